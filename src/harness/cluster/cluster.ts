@@ -1,59 +1,60 @@
+/** The interfaces of a running cluster: what every cluster can be asked, and what can be done to a launched one. */
 import type { ProcessExit } from "../host/managed-process.ts";
 import type { Logins } from "./credentials.ts";
 import type { DiskFaultType, MemberDisks } from "./disk-faults.ts";
 import type { ServerBuild } from "./targets/target.ts";
 
-/** A cluster that could not be brought up; the message has the log of whoever did not come up. */
+/** The cluster could not be started. The message includes the end of the failed process's log. */
 export class LaunchError extends Error {
   override readonly name = "LaunchError";
 }
 
 export interface ClusterMember {
   readonly name: string;
-  /** URL for clients: through the proxy. */
+  /** The client URL through the member's proxy, which faults affect. */
   readonly clientEndpoint: string;
-  /** URL past the proxy: for questions that faults must not touch. */
+  /** The client URL that bypasses the proxy, for probes that faults must not affect. */
   readonly directClientEndpoint: string;
-  /** Null while it is down. */
+  /** Null while the member is down, and in an external cluster. */
   readonly pid: number | null;
-  /** It ended by itself, and nobody starts it again. */
+  /** The member crashed, and is not restarted automatically. */
   readonly hasCrashed: boolean;
   readonly dataDir: string;
 }
 
-/** One end of one member's process. */
+/** One exit of a member's process. */
 export interface MemberExit extends ProcessExit {
   readonly member: string;
-  /** Somebody asked for it: a fault, a restart, the end of the run. */
+  /** The harness caused or allowed the exit: a fault, a restart, or the end of the run. */
   readonly planned: boolean;
-  /** It ended by itself: an exit code of its own, an abort, a fault of its memory. Then it stays down. */
+  /** The process failed on its own, with an error code or a signal such as SIGSEGV. It stays down. */
   readonly crashed: boolean;
 }
 
-/** What a member's process reports of itself; null where it does not. */
+/** Resource usage from a member's /metrics. A field is null if the member does not report it. */
 export interface MemberUsage {
   /** User and system time since the process started. */
   readonly cpuSeconds: number | null;
   readonly residentBytes: number | null;
 }
 
-/** One that a fault may add to the cluster. It is among `members` from `prepareToJoin` until `vacate`. */
+/** A member that a fault may add to the cluster. It is in `members` from `prepareToJoin` until `removeSpare`. */
 export interface SpareMember extends Pick<ClusterMember, "name" | "clientEndpoint" | "directClientEndpoint"> {
-  /** What the cluster has to be told of it. */
+  /** The URL to pass to MemberAdd. */
   readonly peerUrl: string;
 }
 
-/** Whether it is one of the cluster's members just now. */
+/** Whether `member` currently belongs to the cluster. */
 export function isMember({ members }: Pick<Cluster, "members">, member: string): boolean {
   return members.some(({ name }) => name === member);
 }
 
-/** The names of all members that the cluster has or may get. */
+/** The names of the current members and of all spares. */
 export function allMemberNames({ members, spares }: Pick<LaunchedCluster, "members" | "spares">): readonly string[] {
   return [...new Set([...members, ...spares].map(({ name }) => name))];
 }
 
-/** The names of those that belong to it from its launch to its end. */
+/** The names of the members that the cluster was launched with, which excludes spares. */
 export function initialMemberNames({
   members,
   spares,
@@ -61,53 +62,53 @@ export function initialMemberNames({
   return members.map(({ name }) => name).filter((member) => !spares.some(({ name }) => name === member));
 }
 
-/** Whether those that have not crashed can still decide anything. */
+/** Whether a majority of the members has not crashed. */
 export function mayHaveQuorum(members: readonly Pick<ClusterMember, "hasCrashed">[]): boolean {
   return members.filter(({ hasCrashed }) => !hasCrashed).length > members.length / 2;
 }
 
-/** A running cluster, whoever launched it, and what may be asked of it. */
+/** A running cluster, launched by faultline or external. Its queries bypass the proxies, so faults do not block them. */
 export interface Cluster {
-  /** Those that belong to it just now. The questions below go to these. */
+  /** The current members. The queries below go to these. */
   readonly members: readonly ClusterMember[];
-  /** The same cluster with what may be done to it. Null: somebody else launched it, and nothing may. */
+  /** The same cluster with the operations that faults need. Null for an external cluster. */
   readonly launched: LaunchedCluster | null;
-  /** What stands between the members, for the report. */
+  /** Describes the proxy between the members, for the report. */
   readonly proxyVersion: string;
-  /** Absent: nobody has to log in. */
+  /** Absent if authentication is disabled. */
   readonly logins?: Logins | undefined;
-  /** By the members' own word, asked past the proxies; of several claims the highest term counts. Null: nobody knows one. */
+  /** The leader named by the member with the highest term. Resolves with null if no member knows a leader. */
   leader(): Promise<{ readonly member: string; readonly term: number } | null>;
-  /** The revision each member has applied; null where it does not answer. */
+  /** Each member's current revision; null for a member that does not respond. */
   revisions(): Promise<Readonly<Record<string, number | null>>>;
-  /** The newest entry of the log that each member has applied; null where it does not answer. */
+  /** Each member's applied Raft index; null for a member that does not respond. */
   appliedIndexes(): Promise<Readonly<Record<string, number | null>>>;
-  /** Whether the member, asked past the proxies, confirms a read with a quorum in time. */
+  /** Whether the member serves a linearizable read within the timeout. */
   servesLinearizable(member: string, timeoutMs: number): Promise<boolean>;
-  /** Whether each member answers a linearizable read of somebody who has not logged in; null where it says nothing in time. */
+  /** Whether each member serves a linearizable read without authentication; null if the read fails for another reason. */
   servesUnauthenticated(): Promise<Readonly<Record<string, boolean | null>>>;
-  /** etcd's HashKV of each member at a revision, with where it is compacted, as one text; null where a member does not say. */
+  /** Each member's HashKV at `revision` and its compact revision, as one string; null if the request fails. */
   hashes(revision: number): Promise<Readonly<Record<string, string | null>>>;
   /** The CPU time and memory of each member's process. */
   usage(): Promise<Readonly<Record<string, MemberUsage>>>;
-  /** A member's process ended; also the proxy's as "toxiproxy" and the peer dialer's as "peer-dialer", which always count as crashes. */
+  /** Reports each exit of a member, or of a helper such as "toxiproxy". A helper's exit before `stop` is a crash. */
   onExit(listener: (exit: MemberExit) => void): void;
-  /** A member's process was started again. */
+  /** Reports each start of a member's process after the launch. */
   onStart(listener: (member: string, pid: number) => void): void;
-  /** Heals all proxies, stops the members, then the proxy. May be called more than once and at any time. */
+  /** Heals all links, then stops the members and the proxy. May be called at any time, and more than once. */
   stop(): Promise<void>;
-  /** SIGKILL to every process, the proxy too, without waiting: for one who is about to exit and cannot `stop`. */
+  /** Kills all processes without waiting, for a caller that is about to exit and cannot await `stop`. */
   killAll(): void;
 }
 
-/** What members run, and what else they can be started with. */
+/** The builds that a cluster's members can run. */
 export interface ClusterBuilds {
-  /** The plan's own target. */
+  /** The plan's target, which all members start with. */
   readonly initial: ServerBuild;
-  /** By the target as the plan writes it. */
+  /** The targets that faults switch members to, keyed as the plan writes them. */
   readonly others: ReadonlyMap<string, ServerBuild>;
-  /** Why members cannot have this trouble with their disks here, in one line; null when they can. Absent: not known yet. */
-  whyNoDiskFault?(trouble: DiskFaultType): string | null;
+  /** Returns why this disk fault is impossible here, or null if it is possible. Absent until the runtime is known. */
+  whyNoDiskFault?(fault: DiskFaultType): string | null;
 }
 
 /** For a fault's `refuse`: returns why members cannot be added or removed, or null if they can. */
@@ -115,43 +116,43 @@ export function whyNoMembershipChange({ initial }: ClusterBuilds): string | null
   return initial.capabilities.includes("membership") ? null : "this target does not support membership changes";
 }
 
-/** The ability `own-cluster`: members that faultline launched, which may be broken. Made by a runtime (launch.ts). */
+/** A cluster that faultline launched, so that faults can be injected. Methods fail for an unknown member name. */
 export interface LaunchedCluster extends Cluster {
-  /** Of the Toxiproxy between the members: HTTP API. Proxies are named by `clientProxy` and `peerProxy` (network.ts). */
+  /** The HTTP API of the Toxiproxy between the members. `clientProxy` and `peerProxy` (proxies.ts) name its proxies. */
   readonly proxyUrl: string;
   readonly builds: ClusterBuilds;
   readonly disks: MemberDisks;
   readonly spares: readonly SpareMember[];
-  /** Grows as the member says something. */
+  /** The path of the member's log, which continues across restarts. */
   logFile(member: string): string;
   /**
-   * Whether the member may end by itself from now on, because of what is done to it: that is then no crash, and it stays down until
+   * For faults that a member need not survive. While `allowed`, its crash counts as planned, and it stays down until
    * `restart`.
    */
-  allowCrash(member: string, may: boolean): void;
-  /** The spare is about to be removed: until `vacate` it may end in order by itself, and then stays down. A crash is still one. */
+  allowCrash(member: string, allowed: boolean): void;
+  /** Call before MemberRemove: until `removeSpare`, the spare's clean exit is planned. A crash still counts. */
   expectRemoval(spare: string): void;
-  /** Ends the spare, which has been removed or never came, as `terminate` does. Afterwards it is not among `members`. */
+  /** Terminates a spare that was removed or never joined, and drops it from `members`. */
   removeSpare(spare: string): Promise<void>;
-  /** SIGKILL; the member stays down until `restart`. */
+  /** Sends SIGKILL. The member stays down until `restart`. */
   kill(member: string): Promise<void>;
-  /** SIGTERM, so that it ends in order (SIGKILL when it does not); the member stays down until `restart`. */
+  /** Sends SIGTERM, and SIGKILL after 15 s. The member stays down until `restart`. */
   terminate(member: string): Promise<void>;
   /**
-   * The member, which is down, runs another of the cluster's builds from its next start on; null: the plan's own target. Resolves with
-   * what that is, for people.
+   * Makes a stopped member run another build from its next start on. `target` is a key of `builds.others`, or null for
+   * the initial build. Resolves with the build's label.
    */
   setTarget(member: string, target: string | null): Promise<string>;
   /**
-   * The member, which is down and not one of the cluster's, has an empty disk from its next start on, and joins the others: they have
-   * to be told of it before. `peerUrls`: of all that belong to the cluster then, this one among them.
+   * Gives a stopped member an empty data directory, and makes its next start join the running cluster, which needs a
+   * MemberAdd first. `peerUrls` are those of all members at that point, including this one.
    */
   prepareToJoin(member: string, peerUrls: readonly string[]): Promise<void>;
-  /** Kills it when it runs and starts it on its data. Does not wait until it serves. */
+  /** Kills the member if it is running, and starts it on its data. Does not wait until it serves. */
   restart(member: string): Promise<void>;
-  /** Freezes the member, or wakes it up; does nothing to one that is down. */
+  /** Freezes the member's process. Has no effect on a member that is down. */
   pause(member: string): Promise<void>;
   resume(member: string): Promise<void>;
-  /** Whether the system says that it does not let the member run. */
+  /** Whether the OS or the container engine reports the member as frozen. */
   isPaused(member: string): Promise<boolean>;
 }

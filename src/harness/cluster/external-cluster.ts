@@ -11,7 +11,7 @@ import type { StreamNetwork } from "../../env/streams.ts";
 import type { Member, StatusResponse } from "../../proto/gen/etcdserverpb.ts";
 import type { Cluster, ClusterMember } from "./cluster.ts";
 import type { Logins } from "./credentials.ts";
-import { MemberProbes } from "./probed-cluster.ts";
+import { ProbedCluster } from "./probed-cluster.ts";
 import { TargetError } from "./targets/target.ts";
 
 /** Looks at each address, each over a connection of its own: a balancer's members take turns. */
@@ -112,7 +112,7 @@ interface Connected extends EndpointsOptions {
  * Members that somebody else runs: questions and load, no proxy, no faults. Its end removes the run's keys, and nothing else of
  * the cluster is ever changed.
  */
-export class ExternalCluster implements Cluster {
+export class ExternalCluster extends ProbedCluster implements Cluster {
   readonly members: readonly ClusterMember[];
   readonly launched = null;
   readonly proxyVersion = "none: members that ran already";
@@ -122,14 +122,14 @@ export class ExternalCluster implements Cluster {
   /** Dials the members' clientEndpoint. */
   readonly network: StreamNetwork;
   readonly #options: Connected;
-  readonly #probes: MemberProbes;
   #stopping: Promise<void> | null = null;
   #removed = false;
 
   constructor(options: Connected) {
     assert(options.keyPrefix.endsWith("/"), "the run's keys are apart from all others");
+    const { login, tls, names, endpoints } = options;
+    super(new Map(endpoints.map((endpoint, i) => [names[i] as string, endpoint])), options.prng.fork(), { tls, login });
     this.#options = options;
-    const { login, tls } = options;
     this.logins = login === undefined ? undefined : { operator: login, clients: [login] };
     this.version = options.version;
     this.network = options.network;
@@ -141,36 +141,6 @@ export class ExternalCluster implements Cluster {
       hasCrashed: false,
       dataDir: "",
     }));
-    const urls = new Map(this.members.map(({ name, clientEndpoint }) => [name, clientEndpoint]));
-    this.#probes = new MemberProbes(urls, options.prng.fork(), { tls, login });
-  }
-
-  leader(): Promise<{ readonly member: string; readonly term: number } | null> {
-    return this.#probes.leader();
-  }
-
-  revisions(): Promise<Readonly<Record<string, number | null>>> {
-    return this.#probes.revisions();
-  }
-
-  appliedIndexes(): ReturnType<Cluster["appliedIndexes"]> {
-    return this.#probes.appliedIndexes();
-  }
-
-  servesLinearizable(member: string, timeoutMs: number): Promise<boolean> {
-    return this.#probes.servesLinearizable(member, timeoutMs);
-  }
-
-  servesUnauthenticated(): ReturnType<Cluster["servesUnauthenticated"]> {
-    return this.#probes.servesUnauthenticated();
-  }
-
-  hashes(revision: number): ReturnType<Cluster["hashes"]> {
-    return this.#probes.hashes(revision);
-  }
-
-  usage(): ReturnType<Cluster["usage"]> {
-    return this.#probes.usage();
   }
 
   /** Processes nobody here started end unseen. */
@@ -189,7 +159,7 @@ export class ExternalCluster implements Cluster {
 
   async #stop(): Promise<void> {
     await this.#removeKeys();
-    this.#probes.close();
+    this.closeProbes();
     this.#options.client.close();
   }
 

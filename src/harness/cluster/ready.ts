@@ -1,6 +1,7 @@
 import type { Prng } from "../../base/prng.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import { pollUntil } from "../../env/poll.ts";
+import type { ProcessExit } from "../host/managed-process.ts";
 import { LaunchError, type LaunchedCluster } from "./cluster.ts";
 import { MemberProbe } from "./probe.ts";
 
@@ -19,8 +20,8 @@ export async function waitUntilReady({ cluster, prng, signal, logTail }: ReadyOp
   const failure = async (name: string, what: string): Promise<LaunchError> =>
     new LaunchError(`${name} ${what}; ${await logTail(name)}`);
   let ended: { readonly name: string; readonly what: string } | null = null;
-  cluster.onExit(({ member, signal, code }) => {
-    ended ??= { name: member, what: `ended with ${signal ?? `exit code ${code}`}` };
+  cluster.onExit((exit) => {
+    ended ??= { name: exit.member, what: exitText(exit) };
   });
   const probes = cluster.members.map(({ name, clientEndpoint }) => ({
     name,
@@ -44,6 +45,10 @@ export async function waitUntilReady({ cluster, prng, signal, logTail }: ReadyOp
   } finally {
     for (const { probe } of probes) probe.close();
   }
+}
+
+export function exitText({ code, signal }: ProcessExit): string {
+  return `exited with ${signal ?? `code ${code}`}`;
 }
 
 /** Retries `request` to a program that is starting. Rejects with the last error on timeout or once `hasExited`. */

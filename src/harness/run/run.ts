@@ -243,7 +243,7 @@ class Run {
 
   async #sweepOnly(): Promise<null> {
     const { reportsDir, progress } = this.#options;
-    for (const line of await sweep(reportsDir)) progress.say(`swept up: ${line}`);
+    for (const line of await sweep(reportsDir)) progress.say(`cleaned up: ${line}`);
     return null;
   }
 

@@ -5,8 +5,8 @@ import type { DiskNeeds } from "../cluster/disk-faults.ts";
 import { whyNoDiskFault } from "../cluster/disks/process-disks.ts";
 import { ImageError } from "../cluster/docker/images/model.ts";
 import { launchCluster } from "../cluster/process/launch.ts";
-import { findProgram } from "../cluster/targets/resolve.ts";
-import type { MemberFlags, Program } from "../cluster/targets/target.ts";
+import { findProgram, findServers } from "../cluster/targets/resolve.ts";
+import type { MemberFlags } from "../cluster/targets/target.ts";
 import { TargetError } from "../cluster/targets/target.ts";
 import { proxyProgram } from "../faults/network/proxy-program.ts";
 import { RUN_FILES } from "../history/run-files.ts";
@@ -35,7 +35,7 @@ export interface RuntimeOptions extends Pick<Plan, "runtime" | "proxy" | "member
   /** Keeps the members' data. */
   readonly keep: boolean;
   readonly environment: NodeJS.ProcessEnv;
-  /** Told what takes long, and what was swept up. */
+  /** Told what takes long, and what was cleaned up. */
   readonly say: (text: string) => void;
   readonly signal: AbortSignal;
 }
@@ -59,7 +59,7 @@ export interface Launched {
 
 /** Sweeps up what earlier runs left, in `reportsDir` and in an engine, and finds what the cluster is made of. */
 export async function findRuntime(options: RuntimeOptions, reportsDir: string): Promise<Runtime> {
-  for (const line of await sweep(reportsDir)) options.say(`swept up: ${line}`);
+  for (const line of await sweep(reportsDir)) options.say(`cleaned up: ${line}`);
   if (options.runtime === "process") return await findProcesses(options);
   // testcontainers takes half a second to load.
   const { findContainers } = await import("./runtime-docker.ts");
@@ -72,42 +72,25 @@ export function isEnvironmentError(error: unknown): error is Error {
 }
 
 async function findProcesses(options: RuntimeOptions): Promise<Runtime> {
-  const { members, spares = 0, logLevel, flags = {}, logins, keep, signal, environment } = options;
-  const context = { environment, say: options.say, signal, diskHooks: options.disks?.injectable === true };
-  const find = (one: LaunchedTarget): Promise<Program> => findProgram(one, options.registry.targets, context);
-  const target = await find(options.target);
-  // Whoever cannot do without is refused; a nemesis draws something else.
+  const { environment, say, signal, registry } = options;
   const { megabytes, ...needs } = options.disks ?? {};
+  const context = { environment, say, signal, diskHooks: needs.injectable === true };
+  const { target, others } = await findServers(options, (one) => findProgram(one, registry.targets, context));
+  // Disks that this host cannot provide are left out: a fault that needs one is refused, and a nemesis picks another.
   const isSmall = megabytes !== undefined && whyNoDiskFault(target, "full") === null;
   const powerLoss = needs.powerLoss === true && whyNoDiskFault(target, "power-loss") === null;
   const disks = { ...needs, powerLoss, ...(isSmall ? { megabytes } : {}) };
-  const others = new Map<string, Program>();
-  for (const [name, other] of options.others ?? []) others.set(name, await find(other));
   const proxy = proxyProgram(options.proxy, environment);
+  const launchOptions = { ...options, target, others, disks, proxy, keepData: options.keep };
   return {
     label: target.label,
     identity: target.identity,
-    builds: { initial: target, others, whyNoDiskFault: (trouble) => whyNoDiskFault(target, trouble) },
+    builds: { initial: target, others, whyNoDiskFault: (fault) => whyNoDiskFault(target, fault) },
     launch: async (runDir, seed) => {
-      const own = powerLoss || isSmall ? storageEnvironment(powerLoss ? "ext4 on a loop device" : "tmpfs", null) : {};
-      const machine = { ...inspectEnvironment(join(runDir, RUN_FILES.data)), ...own };
-      const made = {
-        members,
-        spares,
-        runDir,
-        logLevel,
-        flags,
-        disks,
-        logins,
-        target,
-        others,
-        proxy,
-        seed,
-        keepData: keep,
-        signal,
-      };
-      const cluster = await launchCluster(made);
-      return { cluster, machine, runsAs: "processes" };
+      const mounted =
+        powerLoss || isSmall ? storageEnvironment(powerLoss ? "ext4 on a loop device" : "tmpfs", null) : {};
+      const machine = { ...inspectEnvironment(join(runDir, RUN_FILES.data)), ...mounted };
+      return { cluster: await launchCluster({ ...launchOptions, runDir, seed }), machine, runsAs: "processes" };
     },
   };
 }

@@ -8,7 +8,7 @@ import { Prng } from "../../../src/base/prng.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
 import { GrpcConnection } from "../../../src/grpc/connection.ts";
-import { MemberProbes } from "../../../src/harness/cluster/probed-cluster.ts";
+import { ProbedCluster } from "../../../src/harness/cluster/probed-cluster.ts";
 import type { GoEtcd } from "../../../src/harness/cluster/targets/go-etcd.ts";
 import { freePorts, type ServerOptions, ServerProcess } from "../../support/etcd-server.ts";
 import { Cleanups, type Owner } from "../../support/owner.ts";
@@ -100,6 +100,19 @@ export class BenchMember extends ServerProcess {
   }
 }
 
+class MemberProbes extends ProbedCluster {
+  readonly members: readonly BenchMember[];
+
+  constructor(members: readonly BenchMember[]) {
+    super(new Map(members.map(({ name, clientUrl }) => [name, clientUrl])), new Prng(1), {});
+    this.members = members;
+  }
+
+  close(): void {
+    this.closeProbes();
+  }
+}
+
 /** Owns the members' processes, ports and data until `stop` is called or this process exits, including by a signal. */
 export class BenchCluster {
   readonly members: readonly BenchMember[];
@@ -126,7 +139,7 @@ export class BenchCluster {
     this.members = members;
     this.#endings = endings;
     this.#isProfiled = isProfiled;
-    this.#probes = new MemberProbes(new Map(members.map(({ name, clientUrl }) => [name, clientUrl])), new Prng(1));
+    this.#probes = new MemberProbes(members);
   }
 
   async leader(): Promise<BenchMember> {

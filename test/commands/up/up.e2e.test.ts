@@ -224,7 +224,7 @@ test("the next start cleans up after kill -9, and a second Ctrl-C forces exit co
   await killed.signal("SIGKILL");
   assert.equal(processes.filter(isRunning).length, 4, "the orphaned processes are still running");
   const next = new Up(["--members", "1"], killed.out);
-  await next.program.waitForStderr(/swept up: .* was killed in the middle: stopped .*n1.*data removed/);
+  await next.program.waitForStderr(/cleaned up: .* was killed in the middle: stopped .*n1.*data removed/);
   assert.deepEqual(processes.filter(isRunning), []);
   assert.equal(existsSync(join(left, "data")), false);
   rmSync(left, { recursive: true });
@@ -265,7 +265,7 @@ test("a failed launch exits with 69, prints the end of the log and keeps the log
   const up = new Up(["--target", `etcd=${notEtcd}`]);
   const { code, stderr } = await up.program.ended;
   assert.equal(code, 69, stderr);
-  assert.match(stderr, /n\d ended with exit code 7; the end of .*n\d\.log:\nno licence/);
+  assert.match(stderr, /n\d exited with code 7; the end of .*n\d\.log:\nno licence/);
   const [left = ""] = up.folders();
   assert.deepEqual(readdirSync(left), ["logs"]);
 });

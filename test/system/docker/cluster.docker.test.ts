@@ -65,7 +65,7 @@ test("a cluster in containers: labelled, published on this machine only, isolate
   });
 
   await t.test("storage and CPU are those of the members", async () => {
-    const { filesystem, fsyncP99Ns } = await cluster.storage();
+    const { filesystem, fsyncP99Ns } = await cluster.driver.storage();
     assert.notEqual(filesystem, "unknown");
     assert.ok(fsyncP99Ns === null || fsyncP99Ns > 0);
     for (const { cpuSeconds: seconds } of Object.values(await cluster.usage())) assert.ok((seconds ?? 0) > 0);
@@ -121,10 +121,10 @@ test("a cluster in containers: labelled, published on this machine only, isolate
   });
 
   await t.test("without its network nobody reaches a member; with it, it is back at the same address", async () => {
-    await cluster.disconnect("n3");
+    await cluster.driver.disconnect("n3");
     assert.equal(await served(cluster, "n3"), false);
     assert.equal(await putAt("n3", "lost"), null);
-    await cluster.reconnect("n3");
+    await cluster.driver.reconnect("n3");
     await eventually(() => cluster.servesLinearizable("n3", 1000));
     await eventually(async () => (await putAt("n3", "kept")) !== null);
   });
@@ -188,7 +188,7 @@ test("limits are the containers'; a small disk gets full, its member ends by its
   assert.equal(HostConfig.NanoCpus, 750_000_000);
   assert.equal(HostConfig.Memory, 640 * 1024 * 1024);
   assert.equal(HostConfig.MemorySwap, HostConfig.Memory);
-  const { filesystem, warnings } = await cluster.storage();
+  const { filesystem, warnings } = await cluster.driver.storage();
   assert.equal(filesystem, "tmpfs");
   assert.match(warnings.join(), /data lies in memory/);
   const client = clientOf(t, (cluster.members[0] as Cluster["members"][number]).clientEndpoint);

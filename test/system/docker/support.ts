@@ -4,12 +4,12 @@ import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import type { EtcdClient } from "../../../src/client/client.ts";
-import type { DockerCluster } from "../../../src/harness/cluster/docker/driver.ts";
 import { connectEngine, type Engine } from "../../../src/harness/cluster/docker/engine/engine.ts";
 import { pingEngine } from "../../../src/harness/cluster/docker/engine/ping.ts";
 import { embeddedProxyImage, findMemberImage } from "../../../src/harness/cluster/docker/images/images.ts";
 import { LABEL } from "../../../src/harness/cluster/docker/labels.ts";
-import { type DockerLaunchOptions, launchInContainers } from "../../../src/harness/cluster/docker/launch.ts";
+import { type DockerCluster, launchInContainers } from "../../../src/harness/cluster/docker/launch.ts";
+import type { DockerLaunchOptions } from "../../../src/harness/cluster/docker/layout.ts";
 import { TARGET_KINDS } from "../../../src/harness/cluster/targets/catalogue.ts";
 import { ToxiproxyClient } from "../../../src/toxiproxy/client.ts";
 import { temporaryDirectory } from "../../harness/cluster/support.ts";
@@ -45,10 +45,8 @@ export async function launch(
   const runDir = temporaryDirectory(t, () => cluster?.stop());
   cluster = await launchInContainers({
     engine,
-    images: {
-      ...(await findMemberImage({ kind: "ts" }, TARGET_KINDS, imageOptions)),
-      proxy: await embeddedProxyImage(imageOptions),
-    },
+    target: await findMemberImage({ kind: "ts" }, TARGET_KINDS, imageOptions),
+    proxy: await embeddedProxyImage(imageOptions),
     members: 3,
     resources: { cpus: null, memoryMegabytes: null, dataMegabytes: null },
     logLevel: "info",

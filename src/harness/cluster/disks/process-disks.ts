@@ -4,6 +4,7 @@ import type { Prng } from "../../../base/prng.ts";
 import { throttle, whyNoThrottle } from "../../host/cgroup-io.ts";
 import type { Corruption, CorruptionSite, DiskFaultType, MemberDisks } from "../disk-faults.ts";
 import { whyUnsupported } from "../disk-faults.ts";
+import type { MemberSupervisor } from "../driver.ts";
 import { memberDataDir } from "../paths.ts";
 import type { ServerBuild } from "../targets/target.ts";
 import { corruptFile } from "./corrupt-file.ts";
@@ -20,10 +21,9 @@ const WRITES_PER_SYNC = 2;
 export interface ProcessDisksOptions {
   readonly runDir: string;
   readonly target: ServerBuild;
-  /** Null: members write to the machine's own disk. */
-  readonly mounts: MountedDisks | null;
-  readonly pidOf: (member: string) => number | null;
-  readonly kill: (member: string) => Promise<void>;
+  /** Returns null if the members write to the host's own file system. */
+  readonly mounts: () => MountedDisks | null;
+  readonly supervisorOf: (member: string) => Pick<MemberSupervisor, "pid" | "kill">;
 }
 
 /**
@@ -43,7 +43,7 @@ export class ProcessDisks extends DiskHooks implements MemberDisks {
   /** Does `work` with the member's data folder while no loss of power takes that away. */
   async use<T>(member: string, work: (folder: string) => Promise<T>): Promise<T> {
     const folder = memberDataDir(this.#options.runDir, member);
-    return await (this.#options.mounts?.use(folder, work) ?? work(folder));
+    return await (this.#options.mounts()?.use(folder, work) ?? work(folder));
   }
 
   async fill(member: string): Promise<number> {
@@ -77,9 +77,11 @@ export class ProcessDisks extends DiskHooks implements MemberDisks {
   }
 
   async cutPower(members: readonly string[]): Promise<number | null> {
-    const { runDir, kill } = this.#options;
+    const { runDir, supervisorOf } = this.#options;
     const folders = members.map((member) => memberDataDir(runDir, member));
-    return await this.#mounts.cutPower(folders, () => Promise.all(members.map(kill)));
+    return await this.#mounts.cutPower(folders, () =>
+      Promise.all(members.map((member) => supervisorOf(member).kill())),
+    );
   }
 
   async corrupt(member: string, corruption: Corruption, prng: Prng): Promise<CorruptionSite> {
@@ -96,14 +98,14 @@ export class ProcessDisks extends DiskHooks implements MemberDisks {
     this.#throttles.get(member)?.();
     this.#throttles.delete(member);
     if (delayMs === 0) return;
-    const pid = this.#options.pidOf(member);
+    const { pid } = this.#options.supervisorOf(member);
     if (pid === null) throw new Error(`${member} is down`);
     const writesPerSecond = Math.max(1, Math.round((WRITES_PER_SYNC * 1000) / delayMs));
     this.#throttles.set(member, throttle(pid, folder, writesPerSecond));
   }
 
   get #mounts(): MountedDisks {
-    const { mounts } = this.#options;
+    const mounts = this.#options.mounts();
     if (mounts === null) throw new Error("the members were launched without disks of their own");
     return mounts;
   }

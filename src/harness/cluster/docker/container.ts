@@ -1,5 +1,5 @@
 import type { Resources } from "../../model/plan.ts";
-import type { Engine, EngineContainer } from "./engine/engine.ts";
+import type { Engine } from "./engine/engine.ts";
 
 const MEGABYTE: number = 1024 * 1024;
 /** Of what a container says: the engine keeps two files of this size. */
@@ -19,12 +19,14 @@ export interface ContainerSpec {
   /** Volume -> path. */
   readonly volumes: ReadonlyMap<string, string>;
   readonly limits: Pick<Resources, "cpus" | "memoryMegabytes">;
-  /** Between creation and start. Throws to prevent the start. */
-  readonly created: (container: EngineContainer) => Promise<void>;
 }
 
 /** Resolves when it has been started and its ports are published. Made by testcontainers, with what that has no words for. */
-export async function startContainer(engine: Engine, spec: ContainerSpec): Promise<void> {
+export async function startContainer(
+  engine: Engine,
+  spec: ContainerSpec,
+  beforeStart: () => Promise<void>,
+): Promise<void> {
   const { testcontainers, dockerode } = engine;
   const { name, command, labels, networks, ports, volumes, limits } = spec;
   const container = new testcontainers.GenericContainer(spec.image)
@@ -64,7 +66,7 @@ export async function startContainer(engine: Engine, spec: ContainerSpec): Promi
   container.containerCreated = async (id) => {
     for (const { name: network, aliases } of others)
       await dockerode.getNetwork(network).connect({ Container: id, EndpointConfig: { Aliases: [...aliases] } });
-    await spec.created(dockerode.getContainer(id));
+    await beforeStart();
   };
   await container.start();
 }

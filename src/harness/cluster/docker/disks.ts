@@ -5,7 +5,7 @@ import type { ServerBuild } from "../targets/target.ts";
 import { type Engine, engineErrorText } from "./engine/engine.ts";
 
 /** Where the members' containers and the proxy's have the volume by which members are told how their disks are to behave. */
-export const HOOKS_DIR = "/told";
+export const HOOKS_DIR = "/hooks";
 
 /** Programs for the proxy's container, which has all volumes mounted. Each is given `fs`, `path` and `text`, and prints what it has found. */
 const STEPS = {

@@ -1,390 +1,295 @@
+/** The driver that runs members and the proxy as containers, in the star of networks that topology.ts describes. */
 import { spawn } from "node:child_process";
 import { createWriteStream } from "node:fs";
-import { join } from "node:path";
+import { dirname } from "node:path";
 import type { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import type { Prng } from "../../../base/prng.ts";
+import { assert } from "../../../base/assert.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { makeDirectories } from "../../../env/node/directories.ts";
 import type { StorageEnvironment } from "../../host/environment.ts";
+import { describeLogTail, type ProcessExit } from "../../host/managed-process.ts";
 import type { Ports } from "../../host/ports.ts";
-import type { Cluster, ClusterBuilds, ClusterMember, LaunchedCluster, MemberExit, SpareMember } from "../cluster.ts";
-import type { Logins } from "../credentials.ts";
+import { LaunchError } from "../cluster.ts";
+import type { DiskFaultType } from "../disk-faults.ts";
+import {
+  type Driver,
+  type DriverEvents,
+  type DriverMember,
+  HELPER_GRACE_MS,
+  type MemberConfig,
+  PROXY_NAME,
+} from "../driver.ts";
 import { memberDataDir, memberLogFile } from "../paths.ts";
-import { MemberProbes } from "../probed-cluster.ts";
-import { PROXY_NAME } from "../process/driver.ts";
-import { TERMINATE_LIMIT_MS } from "../process/supervisor.ts";
 import type { ProxyControl } from "../proxies.ts";
-import { Seats } from "../roster.ts";
+import { exitText, firstResponse } from "../ready.ts";
 import { removeCluster } from "./cleanup.ts";
+import { type ContainerSpec, startContainer } from "./container.ts";
 import { type DieEventWatch, watchDieEvents } from "./die-events.ts";
 import { DockerDisks, whyNoDiskFault } from "./disks.ts";
-import { type Engine, type EngineContainer, engineErrorText, withTimeout } from "./engine/engine.ts";
-import type { ClusterImages, MemberImage } from "./images/model.ts";
+import { type EngineContainer, engineErrorText, withTimeout } from "./engine/engine.ts";
+import type { MemberImage } from "./images/model.ts";
+import type { ClusterLayout, DockerLaunchOptions } from "./layout.ts";
 import { LogFile } from "./log-file.ts";
 import { exitOf, MemberContainer } from "./member-container.ts";
 import { inspectStorage } from "./storage.ts";
-import { DATA_DIR, type MemberNode, memberAliases, peerUrl, type Topology } from "./topology.ts";
+import { DATA_DIR, type MemberNode, memberAliases, peerUrl, proxySpecs } from "./topology.ts";
 
-/** As which the engine is told to have ended, when it does not answer any more. */
+/** The name in the exit event that reports a lost connection to the engine. */
 const ENGINE_NAME = "docker engine";
-const MEMBER_GRACE_MS = 3000;
-const PROXY_GRACE_MS = 1000;
-const HEAL_LIMIT_MS = 2000;
-const LOGS_LIMIT_MS = 2000;
+const LOG_FLUSH_TIMEOUT_MS = 2000;
 
-/** Ports on the engine's address. */
-export interface PublishedPorts {
-  readonly proxyApi: number;
-  /** By member: through the proxy, and past it. */
-  readonly client: ReadonlyMap<string, number>;
-  readonly direct: ReadonlyMap<string, number>;
+interface ContainerMember extends DriverMember<MemberImage> {
+  readonly node: MemberNode;
+  readonly supervisor: MemberContainer;
 }
 
-export interface DockerClusterOptions {
-  readonly engine: Engine;
-  readonly images: ClusterImages;
-  readonly topology: Topology;
-  /** So many of its members, the last ones, do not start with the others. Default: none. */
-  readonly spares?: number;
-  readonly runDir: string;
-  readonly ports: Ports;
-  readonly published: PublishedPorts;
-  readonly connect: (url: string) => ProxyControl;
-  /** The members' data directories are copied to <run>/data as tar files before they are removed. */
-  readonly keepData: boolean;
-  /** Absent: nobody will have to log in. */
-  readonly logins?: Logins | undefined;
-  readonly prng: Prng;
-  /** Told what goes wrong in the end, when it is too late to fail. */
-  readonly say: (text: string) => void;
-}
-
-/** What a member's container is made for. */
-export interface MemberLife {
-  readonly image: MemberImage;
-  /** How often its data was thrown away. */
-  readonly disks: number;
-  /** Of all that belong to the cluster when it comes; with its first disk it founds the cluster with them. */
-  readonly peerUrls: readonly string[];
-}
-
-interface Member {
-  readonly place: MemberNode;
-  readonly container: MemberContainer;
-}
-
-/** Members as containers (topology.ts). It owns everything labelled with its topology's id, and its ports, from its construction on. */
-export class DockerCluster implements LaunchedCluster {
-  readonly launched: this = this;
+/** Owns the ports, and everything in the engine that is labelled with the cluster's ID. */
+export class DockerDriver implements Driver<MemberImage> {
+  readonly members: readonly ContainerMember[];
   readonly proxyUrl: string;
   readonly control: ProxyControl;
-  readonly builds: ClusterBuilds;
-  readonly logins: Logins | undefined;
   readonly disks: DockerDisks;
-  readonly spares: readonly SpareMember[];
-  /** Set by whoever launches it, once the proxy has said it. */
-  proxyVersion = "";
-  readonly #options: DockerClusterOptions;
-  readonly #seats: Seats<MemberNode>;
-  readonly #members: readonly Member[];
+  readonly #options: DockerLaunchOptions;
+  readonly #layout: ClusterLayout;
+  readonly #ports: Ports;
+  readonly #events: DriverEvents;
   readonly #proxyLog: LogFile;
-  readonly #direct: MemberProbes;
-  /** Make a member's container and start it. */
-  readonly #makes = new Map<string, (life: MemberLife) => Promise<void>>();
-  readonly #lives = new Map<string, MemberLife>();
-  readonly #exitListeners: ((exit: MemberExit) => void)[] = [];
-  readonly #startListeners: ((member: string, pid: number) => void)[] = [];
-  #deaths: DieEventWatch | null = null;
-  #stopping: Promise<void> | null = null;
-  /** From now on no end of anything is a crash. */
-  #ending = false;
+  /** Members whose container has been created. A spare gets one only when it joins. */
+  readonly #created = new Set<MemberNode>();
+  /** The launch's requests that create something. `discard` waits for them. */
+  readonly #creations: Promise<unknown>[] = [];
+  #dieEvents: DieEventWatch | null = null;
+  /** Fails the launch, if it is still in progress. */
+  #failLaunch: ((name: string, exit: ProcessExit) => void) | null = null;
+  /** No container may start any more. */
+  #isClosing = false;
 
-  /** Nothing is there yet. */
-  constructor(options: DockerClusterOptions) {
+  constructor(options: DockerLaunchOptions, layout: ClusterLayout, ports: Ports, events: DriverEvents) {
     this.#options = options;
-    this.logins = options.logins;
-    const { topology, published, images } = options;
-    this.builds = {
-      initial: images,
-      others: images.others ?? new Map(),
-      whyNoDiskFault: (trouble) => whyNoDiskFault(images, trouble),
-    };
-    this.disks = new DockerDisks(options.engine, topology.proxyContainer);
-    this.proxyUrl = this.#url(published.proxyApi);
+    this.#layout = layout;
+    this.#ports = ports;
+    this.#events = events;
+    const { members, proxyContainer } = layout.topology;
+    this.members = members.map((node) => this.#createMember(node));
+    this.proxyUrl = layout.proxyUrl;
     this.control = options.connect(this.proxyUrl);
-    this.#members = topology.members.map((place) => ({ place, container: this.#memberContainer(place) }));
-    this.#proxyLog = this.#logFile(PROXY_NAME, topology.proxyContainer);
-    this.#seats = new Seats(topology.members, options.spares);
-    this.spares = this.#seats.spares.map((place) => ({ ...this.#endpointsOf(place), peerUrl: peerUrl(place) }));
-    const belongs = (name: string): boolean => this.#seats.isTaken(name);
-    const endpoints = [...published.direct].map(([name, port]) => [name, this.#url(port)] as const);
-    this.#direct = new MemberProbes(new Map(endpoints), options.prng, { login: options.logins?.operator }, belongs);
+    this.disks = new DockerDisks(options.engine, proxyContainer);
+    this.#proxyLog = this.#logFile(PROXY_NAME, proxyContainer);
   }
 
-  /** Before the first container. */
-  async listen(): Promise<void> {
-    const { engine, topology } = this.#options;
-    const died = (part: string, exitCode: number): void => {
-      const member = this.#members.find(({ place }) => place.name === part);
-      if (member !== undefined) member.container.died(exitCode);
-      else {
-        this.#proxyLog.follow();
-        this.#emitExit({ member: part, ...exitOf(exitCode), planned: this.#ending, crashed: !this.#ending });
-      }
-    };
-    this.#deaths = await watchDieEvents(engine, topology.id, died, () => {
-      if (!this.#ending)
-        this.#emitExit({ member: ENGINE_NAME, code: null, signal: null, planned: false, crashed: true });
+  whyNoDiskFault(fault: DiskFaultType): string | null {
+    return whyNoDiskFault(this.#options.target, fault);
+  }
+
+  /** Rejects as soon as the signal aborts or a container exits. */
+  async start(configs: ReadonlyMap<string, MemberConfig<MemberImage>>): Promise<string> {
+    const { engine, signal } = this.#options;
+    this.#dieEvents = await watchDieEvents(
+      engine,
+      this.#layout.topology.id,
+      (part, exitCode) => this.#died(part, exitCode),
+      () => this.#helperExited(ENGINE_NAME, { code: null, signal: null }),
+    );
+    signal.throwIfAborted();
+    const done = new AbortController();
+    const failed = new Promise<never>((_, reject) => {
+      signal.addEventListener("abort", () => reject(signal.reason), { signal: done.signal });
+      this.#failLaunch = (name, exit) =>
+        void this.logTail(name).then((tail) => reject(new LaunchError(`${name} ${exitText(exit)}; ${tail}`)));
     });
+    try {
+      await Promise.race([this.#createAll(configs), failed]);
+      return await Promise.race([this.#createProxies(), failed]);
+    } finally {
+      this.#failLaunch = null;
+      done.abort();
+    }
   }
 
-  /** A spare's container is made when it joins. */
-  async startMember(name: string, make: (life: MemberLife) => Promise<void>): Promise<void> {
-    const life = { image: this.#options.images, disks: 0, peerUrls: this.#seats.founders.map(peerUrl) };
-    this.#makes.set(name, make);
-    this.#lives.set(name, life);
-    if (this.#seats.isTaken(name)) await this.#member(name).container.startFirst(() => make(life));
+  async logTail(name: string): Promise<string> {
+    const log = this.members.find((member) => member.name === name)?.supervisor.log ?? this.#proxyLog;
+    await flushed(log);
+    return describeLogTail(log.path);
   }
 
-  async startProxy(start: () => Promise<void>): Promise<void> {
-    await start();
-    this.#proxyLog.follow();
-  }
-
-  /** Its log is complete after its end. Does not wait for one that goes on. */
-  async logOf(name: string): Promise<string> {
-    const log = this.#members.find(({ place }) => place.name === name)?.container.log ?? this.#proxyLog;
-    await Promise.race([log.ended, delay(LOGS_LIMIT_MS, undefined, { ref: false })]);
-    return log.path;
-  }
-
-  get members(): readonly ClusterMember[] {
-    const seated = this.#members.filter(({ place }) => this.#seats.isTaken(place.name));
-    return seated.map(({ place, container }) => ({
-      ...this.#endpointsOf(place),
-      pid: container.pid,
-      hasCrashed: container.hasCrashed,
-      dataDir: memberDataDir(this.#options.runDir, place.name),
-    }));
-  }
-
-  /** What the members' data lies on, measured in the first one. */
+  /** Measures the file system of the members' data, inside the first member's container. */
   async storage(): Promise<StorageEnvironment> {
-    const { engine, topology } = this.#options;
-    return await inspectStorage(engine, (topology.members[0] as MemberNode).objectName, DATA_DIR);
+    return await inspectStorage(this.#options.engine, this.#nodeOf("n1").objectName, DATA_DIR);
   }
 
-  leader(): ReturnType<Cluster["leader"]> {
-    return this.#direct.leader();
-  }
-
-  revisions(): ReturnType<Cluster["revisions"]> {
-    return this.#direct.revisions();
-  }
-
-  appliedIndexes(): ReturnType<Cluster["appliedIndexes"]> {
-    return this.#direct.appliedIndexes();
-  }
-
-  servesLinearizable(member: string, timeoutMs: number): Promise<boolean> {
-    return this.#direct.servesLinearizable(member, timeoutMs);
-  }
-
-  servesUnauthenticated(): ReturnType<Cluster["servesUnauthenticated"]> {
-    return this.#direct.servesUnauthenticated();
-  }
-
-  hashes(revision: number): ReturnType<Cluster["hashes"]> {
-    return this.#direct.hashes(revision);
-  }
-
-  usage(): ReturnType<Cluster["usage"]> {
-    return this.#direct.usage();
-  }
-
-  onExit(listener: (exit: MemberExit) => void): void {
-    this.#exitListeners.push(listener);
-  }
-
-  onStart(listener: (member: string, pid: number) => void): void {
-    this.#startListeners.push(listener);
-  }
-
-  logFile(member: string): string {
-    return memberLogFile(this.#options.runDir, member);
-  }
-
-  allowCrash(member: string, may: boolean): void {
-    this.#member(member).container.crashAllowed = may;
-  }
-
-  expectRemoval(spare: string): void {
-    this.#member(spare).container.removalExpected = true;
-  }
-
-  async removeSpare(spare: string): Promise<void> {
-    this.#seats.vacate(spare);
-    await this.terminate(spare);
-    this.#member(spare).container.removalExpected = false;
-  }
-
-  async kill(member: string): Promise<void> {
-    await this.#member(member).container.kill();
-  }
-
-  /** SIGTERM, so that it ends in order; it stays down until `restart`. */
-  async terminate(member: string): Promise<void> {
-    await this.#member(member).container.terminate(TERMINATE_LIMIT_MS);
-  }
-
-  async setTarget(member: string, target: string | null): Promise<string> {
-    const { images } = this.#options;
-    const image = target === null ? images : images.others?.get(target);
-    if (image === undefined) throw new Error(`the cluster was launched without ${target}`);
-    await this.#change(member, { image });
-    return image.label;
-  }
-
-  async prepareToJoin(member: string, peerUrls: readonly string[]): Promise<void> {
-    await this.#change(member, { disks: (this.#lives.get(member)?.disks ?? 0) + 1, peerUrls });
-    this.#seats.take(member);
-  }
-
-  /** From its next start on. */
-  async #change(member: string, change: Partial<MemberLife>): Promise<void> {
-    const before = this.#lives.get(member) as MemberLife;
-    const life = { ...before, ...change };
-    this.#lives.set(member, life);
-    await this.#member(member).container.replace(async () => await this.#makes.get(member)?.(life));
-  }
-
-  async restart(member: string): Promise<void> {
-    const { container } = this.#member(member);
-    await container.kill();
-    await container.start();
-  }
-
-  async pause(member: string): Promise<void> {
-    await this.#member(member).container.pause();
-  }
-
-  async resume(member: string): Promise<void> {
-    await this.#member(member).container.resume();
-  }
-
-  async isPaused(member: string): Promise<boolean> {
-    const { State } = await this.#container(this.#member(member).place.objectName).inspect(withTimeout());
-    return State.Paused;
-  }
-
-  /** Takes its network from a member, as when its cable is pulled: from peers, clients and probes alike. */
+  /** Detaches a member from its network, like a pulled cable: peers, clients and probes all lose it. */
   async disconnect(member: string): Promise<void> {
-    const { objectName: object } = this.#member(member).place;
-    const request = { Container: object, Force: true, ...withTimeout() };
-    await this.#options.engine.dockerode.getNetwork(object).disconnect(request);
+    const { objectName } = this.#nodeOf(member);
+    const request = { Container: objectName, Force: true, ...withTimeout() };
+    await this.#options.engine.dockerode.getNetwork(objectName).disconnect(request);
   }
 
   async reconnect(member: string): Promise<void> {
-    const { place } = this.#member(member);
-    const { objectName: object } = place;
-    // Neither its name nor its published ports outlive a disconnection; the ports come back by themselves.
-    const request = { Container: object, EndpointConfig: { Aliases: [...memberAliases(place)] }, ...withTimeout() };
-    await this.#options.engine.dockerode.getNetwork(object).connect(request);
+    const node = this.#nodeOf(member);
+    // A disconnect drops the aliases and the published ports. Docker restores only the ports.
+    const request = { Container: node.objectName, EndpointConfig: { Aliases: [...memberAliases(node)] } };
+    await this.#options.engine.dockerode.getNetwork(node.objectName).connect({ ...request, ...withTimeout() });
   }
 
-  stop(): Promise<void> {
-    this.#stopping ??= this.#stop();
-    return this.#stopping;
+  async close(): Promise<void> {
+    this.#isClosing = true;
+    const proxy = this.#container(this.#layout.topology.proxyContainer);
+    await proxy.stop({ t: Math.ceil(HELPER_GRACE_MS / 1000), ...withTimeout() }).catch(() => undefined);
+    await Promise.all([...this.members.map(({ supervisor }) => supervisor.log), this.#proxyLog].map(flushed));
+    if (this.#options.keepData) await Promise.all([...this.#created].map((node) => this.#saveData(node)));
+    await this.#removeAll();
+    await this.#release();
   }
 
-  /** A process of its own does it: the one who asks is about to exit, and the engine is asked over a socket. */
+  /** Removes everything twice: the first pass unblocks requests in flight, and those may still create something. */
+  async discard(): Promise<void> {
+    this.#isClosing = true;
+    await this.#removeAll();
+    await Promise.allSettled(this.#creations);
+    await this.#removeAll();
+    await this.#release();
+  }
+
+  /** Leaves the removal to a detached process, because requests to the engine take time and the caller is exiting. */
   killAll(): void {
-    this.#end();
+    this.#isClosing = true;
     const program = fileURLToPath(new URL("./remove-main.js", import.meta.url));
-    const child = spawn(process.execPath, [program, this.#options.topology.id], { detached: true, stdio: "ignore" });
+    const child = spawn(process.execPath, [program, this.#layout.topology.id], { detached: true, stdio: "ignore" });
     child.on("error", () => undefined);
     child.unref();
   }
 
-  /** For a launch that failed: `starting` settles when nothing new can come into being. */
-  async discard(starting: Promise<unknown>): Promise<void> {
-    this.#stopping ??= (async () => {
-      this.#end();
-      await this.#remove();
-      await starting;
-      await this.#remove();
-      await this.#close();
-    })();
-    await this.#stopping;
+  /** Creates the networks and volumes, and then the containers, each group concurrently. */
+  async #createAll(configs: ReadonlyMap<string, MemberConfig<MemberImage>>): Promise<void> {
+    const { dockerode } = this.#options.engine;
+    const all = (requests: readonly Promise<unknown>[]): Promise<unknown> => {
+      this.#creations.push(...requests);
+      return Promise.all(requests);
+    };
+    await all([
+      ...this.#layout.networks().map((network) => dockerode.createNetwork({ ...network, ...withTimeout() })),
+      ...this.#layout.volumes().map((volume) => dockerode.createVolume({ ...volume, ...withTimeout() })),
+    ]);
+    if (this.#isClosing) return;
+    await all([
+      this.#startContainer(this.#layout.proxyContainer()).then(() => this.#proxyLog.follow()),
+      ...this.members.flatMap(({ node, supervisor }) => {
+        const config = configs.get(node.name);
+        return config === undefined ? [] : [supervisor.startFirst(() => this.#startMember(node, config))];
+      }),
+    ]);
   }
 
-  async #stop(): Promise<void> {
-    this.#end();
-    const { engine, topology, keepData } = this.#options;
-    // A heal that hangs must not keep anything alive; stopping the proxy ends its request.
-    const healed = this.control.reset().catch(() => undefined);
-    await Promise.race([healed, delay(HEAL_LIMIT_MS, undefined, { ref: false })]);
-    await Promise.allSettled(this.#members.map(({ container }) => container.stop(MEMBER_GRACE_MS)));
-    const proxy = engine.dockerode.getContainer(topology.proxyContainer);
-    await proxy.stop({ t: Math.ceil(PROXY_GRACE_MS / 1000), ...withTimeout() }).catch(() => undefined);
-    await Promise.all([...this.#members.map(({ place }) => place.name), PROXY_NAME].map((name) => this.logOf(name)));
-    // A spare that never joined has no container.
-    const stored = topology.members.filter(({ name }) => this.#seats.isTaken(name) || this.#lives.get(name)?.disks);
-    if (keepData) await Promise.all(stored.map((place) => this.#saveData(place)));
-    await this.#remove();
-    await this.#close();
+  /** Waits for the proxy's API, and creates a proxy for each link. Resolves with the proxy's description. */
+  async #createProxies(): Promise<string> {
+    const { engine, proxy, signal } = this.#options;
+    const { topology } = this.#layout;
+    const version = await firstResponse(
+      () => this.control.version(),
+      signal,
+      () => this.#isClosing,
+    ).catch(async (error: Error) => {
+      signal.throwIfAborted();
+      const advice = `if the engine at ${engine.url} is reached through a tunnel, name its machine in DOCKER_HOST, because ports are published there`;
+      const tail = await this.logTail(PROXY_NAME);
+      throw new LaunchError(`the proxy does not respond at ${this.proxyUrl}: ${error.message}; ${advice}; ${tail}`);
+    });
+    const { NetworkSettings } = await this.#container(topology.proxyContainer).inspect(withTimeout());
+    const addressIn = ({ objectName }: MemberNode): string => {
+      const address = NetworkSettings.Networks[objectName]?.IPAddress ?? "";
+      assert(address !== "", "the proxy has an address in every member's network", { objectName });
+      return address;
+    };
+    await this.control.populate(proxySpecs(topology, addressIn));
+    return `${proxy.name} ${version}, in a container`;
   }
 
-  #end(): void {
-    this.#ending = true;
-    for (const { container } of this.#members) container.abandon();
+  async #startMember(node: MemberNode, config: MemberConfig<MemberImage>): Promise<void> {
+    await this.#startContainer(this.#layout.memberContainer(node, config));
+    this.#created.add(node);
   }
 
-  async #remove(): Promise<void> {
-    const { engine, topology, say } = this.#options;
-    try {
-      await removeCluster(engine, topology.id);
-    } catch (error) {
-      say(`containers of this run are left in the engine, the next start tries again: ${engineErrorText(error)}`);
-    }
-  }
-
-  async #close(): Promise<void> {
-    this.#deaths?.close();
-    this.#direct.close();
-    await this.#options.ports.close();
-  }
-
-  async #saveData({ name, objectName: object }: MemberNode): Promise<void> {
-    const { engine, runDir, say } = this.#options;
-    const file = `${memberDataDir(runDir, name)}.tar`;
-    try {
-      makeDirectories(join(file, ".."));
-      const archive = await engine.dockerode.getContainer(object).getArchive({ path: DATA_DIR });
-      await pipeline(archive as Readable, createWriteStream(file));
-    } catch (error) {
-      say(`the data of ${name} could not be kept: ${engineErrorText(error)}`);
-    }
-  }
-
-  #memberContainer(place: MemberNode): MemberContainer {
-    const { name, objectName: object } = place;
-    return new MemberContainer({
-      member: name,
-      container: this.#container(object),
-      log: this.#logFile(name, object),
-      clock: nodeClock,
-      started: (pid) => {
-        for (const listener of this.#startListeners) listener(name, pid);
-      },
-      exited: (exit) => this.#emitExit(exit),
+  async #startContainer(spec: ContainerSpec): Promise<void> {
+    // The ports stay reserved until just before the engine binds them.
+    await startContainer(this.#options.engine, spec, async () => {
+      if (this.#isClosing || this.#options.signal.aborted) throw new Error("the cluster is shutting down");
+      for (const port of spec.ports.values()) await this.#ports.release(port);
     });
   }
 
-  /** By name: known before it is there. */
+  #died(part: string, exitCode: number): void {
+    const member = this.members.find(({ name }) => name === part);
+    if (member !== undefined) member.supervisor.died(exitCode);
+    else {
+      this.#proxyLog.follow();
+      this.#helperExited(part, exitOf(exitCode));
+    }
+  }
+
+  #helperExited(name: string, exit: ProcessExit): void {
+    this.#failLaunch?.(name, exit);
+    this.#events.helperExited(name, exit);
+  }
+
+  async #removeAll(): Promise<void> {
+    const { engine, say } = this.#options;
+    try {
+      await removeCluster(engine, this.#layout.topology.id);
+    } catch (error) {
+      say(`cannot remove this run's containers; the next run tries again: ${engineErrorText(error)}`);
+    }
+  }
+
+  async #release(): Promise<void> {
+    this.#dieEvents?.close();
+    await this.#ports.close();
+  }
+
+  /** Copies the member's volume to data/NAME.tar in the run folder. */
+  async #saveData({ name, objectName }: MemberNode): Promise<void> {
+    const { runDir, say } = this.#options;
+    const file = `${memberDataDir(runDir, name)}.tar`;
+    try {
+      makeDirectories(dirname(file));
+      const archive = await this.#container(objectName).getArchive({ path: DATA_DIR });
+      await pipeline(archive as Readable, createWriteStream(file));
+    } catch (error) {
+      say(`cannot save the data of ${name}: ${engineErrorText(error)}`);
+    }
+  }
+
+  #createMember(node: MemberNode): ContainerMember {
+    const { name, objectName } = node;
+    const supervisor = new MemberContainer({
+      member: name,
+      container: this.#container(objectName),
+      log: this.#logFile(name, objectName),
+      clock: nodeClock,
+      started: (pid) => this.#events.started(name, pid),
+      exited: (exit) => {
+        this.#failLaunch?.(name, exit);
+        this.#events.exited(exit);
+      },
+    });
+    return {
+      name,
+      clientEndpoint: this.#layout.clientEndpoint(name, "client"),
+      directClientEndpoint: this.#layout.clientEndpoint(name, "direct"),
+      peerUrl: peerUrl(node),
+      node,
+      supervisor,
+      configure: (config) => supervisor.replace(() => this.#startMember(node, config)),
+      async restart() {
+        await supervisor.kill();
+        await supervisor.start();
+      },
+    };
+  }
+
+  /** A handle by name, which works before the container exists and after it is replaced. */
   #container(name: string): EngineContainer {
     return this.#options.engine.dockerode.getContainer(name);
   }
@@ -394,23 +299,14 @@ export class DockerCluster implements LaunchedCluster {
     return new LogFile(memberLogFile(runDir, name), this.#container(container), engine.dockerode.modem);
   }
 
-  #endpointsOf({ name }: MemberNode): Omit<SpareMember, "peerUrl"> {
-    const { client, direct } = this.#options.published;
-    const [proxied, past] = [client.get(name) as number, direct.get(name) as number];
-    return { name, clientEndpoint: this.#url(proxied), directClientEndpoint: this.#url(past) };
-  }
-
-  #url(port: number): string {
-    return `http://${this.#options.engine.address}:${port}`;
-  }
-
-  #emitExit(exit: MemberExit): void {
-    for (const listener of this.#exitListeners) listener(exit);
-  }
-
-  #member(name: string): Member {
-    const member = this.#members.find(({ place }) => place.name === name);
+  #nodeOf(name: string): MemberNode {
+    const member = this.members.find((each) => each.name === name);
     if (member === undefined) throw new Error(`the cluster has no member ${name}`);
-    return member;
+    return member.node;
   }
+}
+
+/** Waits until the log of a container that has exited is complete. Times out for a container that is still running. */
+async function flushed(log: LogFile): Promise<void> {
+  await Promise.race([log.ended, delay(LOG_FLUSH_TIMEOUT_MS, undefined, { ref: false })]);
 }

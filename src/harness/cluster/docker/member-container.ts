@@ -1,7 +1,7 @@
 import type { Clock, Timer } from "../../../env/clock.ts";
 import type { ProcessExit } from "../../host/managed-process.ts";
 import type { MemberExit } from "../cluster.ts";
-import { isCrash, RESTART_DELAY_MS } from "../process/supervisor.ts";
+import { isCrash, type MemberSupervisor, RESTART_DELAY_MS } from "../driver.ts";
 import { CrashReasons, foundNoCluster } from "../targets/crash-signature.ts";
 import { type EngineContainer, isAlreadyDone, withTimeout } from "./engine/engine.ts";
 import type { LogFile } from "./log-file.ts";
@@ -42,7 +42,7 @@ export interface MemberContainerOptions {
  * One member's container over its starts and ends, as Supervisor does it for processes: brought back after a second when someone
  * else ended it, left down when it crashed. What is asked of it happens in the order asked.
  */
-export class MemberContainer {
+export class MemberContainer implements MemberSupervisor {
   readonly #options: MemberContainerOptions;
   readonly #reasons = new CrashReasons();
   #pid: number | null = null;
@@ -52,9 +52,7 @@ export class MemberContainer {
   #exitRequested = false;
   #stopped = false;
   #crashed = false;
-  /** Something is done to it by which it may well end. */
   crashAllowed = false;
-  /** As Supervisor has it. */
   removalExpected = false;
   #restart: Timer | null = null;
   /** Its next start: a container that is there already is only started. */
@@ -71,7 +69,6 @@ export class MemberContainer {
     return this.#pid;
   }
 
-  /** As Supervisor has it. */
   get hasCrashed(): boolean {
     return this.#crashed;
   }
@@ -111,20 +108,17 @@ export class MemberContainer {
     });
   }
 
-  /** SIGKILL; it stays down until `start`. */
   async kill(): Promise<void> {
     this.#cancelRestart();
     await this.#enqueue(() => this.#end(() => this.#options.container.kill({ signal: "SIGKILL", ...withTimeout() })));
   }
 
-  /** SIGTERM, then SIGKILL; it stays down until `start`. */
   async terminate(graceMs: number): Promise<void> {
     this.#cancelRestart();
     const t = Math.ceil(graceMs / 1000);
     await this.#enqueue(() => this.#end(() => this.#options.container.stop({ t, ...withTimeout() })));
   }
 
-  /** The same, for good. */
   async stop(graceMs: number): Promise<void> {
     this.abandon();
     await this.terminate(graceMs);
@@ -143,7 +137,10 @@ export class MemberContainer {
     await this.#enqueue(() => this.#unpause());
   }
 
-  /** From now on nothing is brought back. */
+  async isPaused(): Promise<boolean> {
+    return (await this.#options.container.inspect(withTimeout())).State.Paused;
+  }
+
   abandon(): void {
     this.#stopped = true;
     this.#cancelRestart();

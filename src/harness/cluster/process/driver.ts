@@ -1,322 +1,221 @@
+/** The driver that runs members, the proxy and the other helpers as processes on 127.0.0.1. */
+import { mkdirSync } from "node:fs";
 import { basename } from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
-import type { Prng } from "../../../base/prng.ts";
+import { assert } from "../../../base/assert.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
-import { pollUntil } from "../../../env/poll.ts";
-import { ManagedProcess } from "../../host/managed-process.ts";
-import { isStopped } from "../../host/pid.ts";
-import type { ProcessRegistry } from "../../host/pid-registry.ts";
+import { describeLogTail, logTail, ManagedProcess } from "../../host/managed-process.ts";
+import { ProcessRegistry } from "../../host/pid-registry.ts";
 import type { Ports } from "../../host/ports.ts";
-import type { LogLevel } from "../../model/plan.ts";
-import type { Cluster, ClusterBuilds, ClusterMember, LaunchedCluster, MemberExit, SpareMember } from "../cluster.ts";
-import type { Logins } from "../credentials.ts";
-import type { DiskNeeds } from "../disk-faults.ts";
+import { LaunchError } from "../cluster.ts";
+import type { DiskFaultType } from "../disk-faults.ts";
 import { DISK_HOOKS_VARIABLE } from "../disks/disk-hooks.ts";
-import type { MountedDisks } from "../disks/mounts.ts";
+import { MountedDisks } from "../disks/mounts.ts";
 import { hookFile, ProcessDisks, whyNoDiskFault } from "../disks/process-disks.ts";
+import {
+  type Driver,
+  type DriverEvents,
+  type DriverMember,
+  HELPER_GRACE_MS,
+  type MemberConfig,
+  PROXY_NAME,
+} from "../driver.ts";
+import type { ClusterOptions } from "../launched-cluster.ts";
 import { memberDataDir, memberLogFile } from "../paths.ts";
-import { MemberProbes } from "../probed-cluster.ts";
-import { localUrl, type MemberAddresses, type ProxyControl } from "../proxies.ts";
-import { Seats } from "../roster.ts";
-import { formatFlags, memberEnvironment } from "../targets/command-line.ts";
-import { dialerEnvironment, peerUrlOf } from "../targets/dialer.ts";
-import type { MemberFlags, Program } from "../targets/target.ts";
-import { Supervisor, TERMINATE_LIMIT_MS } from "./supervisor.ts";
+import { createProxies, localUrl, type MemberAddresses, type ProxyControl, type ProxyProgram } from "../proxies.ts";
+import { firstResponse } from "../ready.ts";
+import { memberEnvironment } from "../targets/command-line.ts";
+import { dialerEnvironment, peerUrlOf, pingDialer, startDialer } from "../targets/dialer.ts";
+import type { Program } from "../targets/target.ts";
+import { Supervisor } from "./supervisor.ts";
 
-export const PROXY_NAME = "toxiproxy";
-const MEMBER_GRACE_MS = 3000;
-const PROXY_GRACE_MS = 1000;
-const HEAL_LIMIT_MS = 2000;
-const PAUSE_LIMIT_MS = 2000;
-
-export interface ProcessClusterOptions {
-  readonly target: Program;
-  /** What members can be started with instead, by the target as the plan writes it. */
-  readonly others?: ReadonlyMap<string, Program>;
-  readonly runDir: string;
-  readonly logLevel?: LogLevel;
-  readonly flags?: MemberFlags;
-  readonly disks?: DiskNeeds;
-  /** Absent: nobody will have to log in. */
-  readonly logins?: Logins | undefined;
-  /** What they write to. Null: the machine's own. */
-  readonly ownDisks: MountedDisks | null;
-  readonly addresses: readonly MemberAddresses[];
-  /** So many of those, the last ones, do not start with the others. Default: none. */
-  readonly spares?: number;
-  readonly ports: Ports;
-  readonly registry: ProcessRegistry;
-  /** What stands between the members: the proxy, and the peer dialer where the target needs it. */
-  readonly between: readonly ManagedProcess[];
-  readonly proxyUrl: string;
-  readonly proxyVersion: string;
-  readonly control: ProxyControl;
-  readonly prng: Prng;
+export interface LaunchOptions extends ClusterOptions<Program> {
+  /** The Toxiproxy to run between the members (faults/network/proxy-program.ts). */
+  readonly proxy: ProxyProgram;
 }
 
-interface Member {
-  readonly addresses: MemberAddresses;
+/** The ports reserved for a cluster. */
+interface Network {
+  readonly ports: Ports;
+  readonly addresses: readonly MemberAddresses[];
+  readonly proxyPort: number;
+}
+
+interface ProcessMember extends DriverMember<Program> {
   readonly supervisor: Supervisor;
 }
 
-/** Members as processes on 127.0.0.1. It owns everything in its options from its construction to the end of `stop`. */
-export class ProcessCluster implements LaunchedCluster {
-  readonly launched: this = this;
+export class ProcessDriver implements Driver<Program> {
+  readonly members: readonly ProcessMember[];
   readonly proxyUrl: string;
-  readonly proxyVersion: string;
-  readonly builds: ClusterBuilds;
-  readonly logins: Logins | undefined;
+  readonly control: ProxyControl;
   readonly disks: ProcessDisks;
-  readonly spares: readonly SpareMember[];
-  readonly #options: ProcessClusterOptions;
-  readonly #seats: Seats<MemberAddresses>;
-  readonly #members: readonly Member[];
-  /** Of those that do not run the plan's own target. */
-  readonly #changed = new Map<string, Program>();
-  /** Those that did not found the cluster: the peer URLs of whom they joined. */
-  readonly #joining = new Map<string, readonly string[]>();
-  readonly #direct: MemberProbes;
-  readonly #exitListeners: ((exit: MemberExit) => void)[] = [];
-  readonly #startListeners: ((member: string, pid: number) => void)[] = [];
-  #stopping: Promise<void> | null = null;
-  /** From now on the end of what stands between the members is no crash. */
-  #ending = false;
+  readonly #options: LaunchOptions;
+  readonly #network: Network;
+  readonly #events: DriverEvents;
+  readonly #registry: ProcessRegistry;
+  /** The proxy, and where needed the peer dialer and the process that holds the mounts. */
+  readonly #helpers: ManagedProcess[] = [];
+  readonly #configs = new Map<string, MemberConfig<Program>>();
+  /** Null if the members write to the host's own file system. */
+  #mounts: MountedDisks | null = null;
 
-  /** Nothing runs yet but what stands between the members. */
-  constructor(options: ProcessClusterOptions) {
+  /** Takes ownership of `network.ports`. */
+  constructor(options: LaunchOptions, network: Network, events: DriverEvents) {
     this.#options = options;
-    this.logins = options.logins;
-    this.proxyUrl = options.proxyUrl;
-    this.proxyVersion = options.proxyVersion;
-    this.builds = {
-      ...{ initial: options.target, others: options.others ?? new Map() },
-      whyNoDiskFault: (trouble) => whyNoDiskFault(options.target, trouble),
-    };
-    const pidOf = (member: string): number | null => this.#member(member).supervisor.process?.pid ?? null;
-    this.disks = new ProcessDisks({ ...options, mounts: options.ownDisks, pidOf, kill: (member) => this.kill(member) });
-    this.#members = options.addresses.map((addresses) => ({
-      addresses,
-      supervisor: this.#supervise(addresses),
-    }));
-    this.#seats = new Seats(options.addresses, options.spares);
-    this.spares = this.#seats.spares.map((each) => ({
-      ...endpointsOf(each),
-      peerUrl: peerUrlOf(options.target, each),
-    }));
-    const belongs = (name: string): boolean => this.#seats.isTaken(name);
-    const endpoints = options.addresses.map(({ name, clientPort }) => [name, localUrl(clientPort)] as const);
-    this.#direct = new MemberProbes(new Map(endpoints), options.prng, { login: options.logins?.operator }, belongs);
-    for (const { name, exited } of options.between)
-      void exited.then((exit) => {
-        this.#emitExit({ member: name, ...exit, planned: this.#ending, crashed: !this.#ending });
-      });
-  }
-
-  /** Frees the members' ports and starts the founders. */
-  async startMembers(): Promise<void> {
-    for (const { addresses, supervisor } of this.#members) {
-      await this.#options.ports.release(addresses.clientPort);
-      await this.#options.ports.release(addresses.peerPort);
-      if (this.#seats.isTaken(addresses.name)) supervisor.start();
-    }
-  }
-
-  get members(): readonly ClusterMember[] {
-    const seated = this.#members.filter(({ addresses }) => this.#seats.isTaken(addresses.name));
-    return seated.map(({ addresses, supervisor }) => ({
-      ...endpointsOf(addresses),
-      pid: supervisor.process?.pid ?? null,
-      hasCrashed: supervisor.hasCrashed,
-      dataDir: memberDataDir(this.#options.runDir, addresses.name),
-    }));
-  }
-
-  leader(): ReturnType<Cluster["leader"]> {
-    return this.#direct.leader();
-  }
-
-  revisions(): ReturnType<Cluster["revisions"]> {
-    return this.#direct.revisions();
-  }
-
-  appliedIndexes(): ReturnType<Cluster["appliedIndexes"]> {
-    return this.#direct.appliedIndexes();
-  }
-
-  servesLinearizable(member: string, timeoutMs: number): Promise<boolean> {
-    return this.#direct.servesLinearizable(member, timeoutMs);
-  }
-
-  servesUnauthenticated(): ReturnType<Cluster["servesUnauthenticated"]> {
-    return this.#direct.servesUnauthenticated();
-  }
-
-  hashes(revision: number): ReturnType<Cluster["hashes"]> {
-    return this.#direct.hashes(revision);
-  }
-
-  usage(): ReturnType<Cluster["usage"]> {
-    return this.#direct.usage();
-  }
-
-  onExit(listener: (exit: MemberExit) => void): void {
-    this.#exitListeners.push(listener);
-  }
-
-  onStart(listener: (member: string, pid: number) => void): void {
-    this.#startListeners.push(listener);
-  }
-
-  logFile(member: string): string {
-    return memberLogFile(this.#options.runDir, member);
-  }
-
-  allowCrash(member: string, may: boolean): void {
-    this.#member(member).supervisor.crashAllowed = may;
-  }
-
-  expectRemoval(spare: string): void {
-    this.#member(spare).supervisor.removalExpected = true;
-  }
-
-  async removeSpare(spare: string): Promise<void> {
-    this.#seats.vacate(spare);
-    await this.terminate(spare);
-    this.#member(spare).supervisor.removalExpected = false;
-  }
-
-  async kill(member: string): Promise<void> {
-    await this.#member(member).supervisor.kill();
-  }
-
-  async terminate(member: string): Promise<void> {
-    await this.#member(member).supervisor.terminate(TERMINATE_LIMIT_MS);
-  }
-
-  async setTarget(member: string, target: string | null): Promise<string> {
-    const program = target === null ? this.#options.target : this.#options.others?.get(target);
-    if (program === undefined) throw new Error(`the cluster was launched without ${target}`);
-    this.#changed.set(member, program);
-    return program.label;
-  }
-
-  async prepareToJoin(member: string, peerUrls: readonly string[]): Promise<void> {
-    await this.disks.empty(member);
-    this.#joining.set(member, peerUrls);
-    this.#seats.take(member);
-  }
-
-  async restart(member: string): Promise<void> {
-    const { supervisor } = this.#member(member);
-    await this.disks.use(member, async () => {
-      await supervisor.kill();
-      supervisor.start();
+    this.#network = network;
+    this.#events = events;
+    this.#registry = new ProcessRegistry(options.runDir, options);
+    this.members = network.addresses.map((addresses) => this.#createMember(addresses));
+    this.proxyUrl = localUrl(network.proxyPort);
+    this.control = options.proxy.connect(this.proxyUrl);
+    this.disks = new ProcessDisks({
+      runDir: options.runDir,
+      target: options.target,
+      mounts: () => this.#mounts,
+      supervisorOf: (member) => this.#supervisorOf(member),
     });
   }
 
-  /** Resolves when it stands still: while others have the cores, its threads go on until one of them has taken the signal. */
-  async pause(member: string): Promise<void> {
-    this.#member(member).supervisor.process?.pause();
-    await pollUntil(() => this.isPaused(member), { clock: nodeClock, intervalMs: 2, timeoutMs: PAUSE_LIMIT_MS });
+  whyNoDiskFault(fault: DiskFaultType): string | null {
+    return whyNoDiskFault(this.#options.target, fault);
   }
 
-  async resume(member: string): Promise<void> {
-    this.#member(member).supervisor.process?.resume();
+  async start(configs: ReadonlyMap<string, MemberConfig<Program>>): Promise<string> {
+    const { runDir, target, disks } = this.#options;
+    const { ports, addresses } = this.#network;
+    const dataDirs = addresses.map(({ name }) => memberDataDir(runDir, name));
+    for (const dataDir of dataDirs) mkdirSync(dataDir, { recursive: true });
+    const proxyVersion = await this.#startProxy();
+    if (target.peerDialing === "socks5") await this.#startDialer();
+    if (disks?.megabytes !== undefined || disks?.powerLoss === true) {
+      const logFile = memberLogFile(runDir, "own-disks");
+      this.#mounts = await MountedDisks.mount(dataDirs, disks, { logFile, registry: this.#registry });
+      this.#addHelper(this.#mounts.process);
+    }
+    for (const [name, config] of configs) this.#configs.set(name, config);
+    for (const { name, clientPort, peerPort } of addresses) {
+      await ports.release(clientPort);
+      await ports.release(peerPort);
+      if (configs.has(name)) this.#supervisorOf(name).start();
+    }
+    // The extra hop adds latency, so the report mentions it.
+    return target.peerDialing === "socks5" ? `${proxyVersion}, peers dialled through SOCKS5` : proxyVersion;
   }
 
-  async isPaused(member: string): Promise<boolean> {
-    const { pid } = this.#member(member).supervisor.process ?? {};
-    return pid !== undefined && isStopped(pid);
+  async logTail(name: string): Promise<string> {
+    return describeLogTail(memberLogFile(this.#options.runDir, name));
   }
 
-  stop(): Promise<void> {
-    this.#stopping ??= this.#stop();
-    return this.#stopping;
+  async close(): Promise<void> {
+    this.disks.close();
+    // Failing to save the data must not keep the run from its verdict.
+    await this.#mounts?.save().catch(() => undefined);
+    await Promise.all(this.#helpers.map((helper) => helper.stop(HELPER_GRACE_MS)));
+    await this.#network.ports.close();
+    this.#registry.close();
   }
 
   killAll(): void {
-    this.#ending = true;
-    for (const { supervisor } of this.#members) supervisor.abandon();
-    for (const each of this.#options.between) void each.kill();
+    for (const helper of this.#helpers) void helper.kill();
   }
 
-  async #stop(): Promise<void> {
-    this.#ending = true;
-    const { control, between, ports, registry, ownDisks } = this.#options;
-    // A heal that hangs must not keep the processes alive; stopping them ends its request.
-    const healed = control.reset().catch(() => undefined);
-    const limit = new AbortController();
-    await Promise.race([healed, delay(HEAL_LIMIT_MS, undefined, { signal: limit.signal }).catch(() => undefined)]);
-    limit.abort();
-    await Promise.all(this.#members.map(({ supervisor }) => supervisor.stop(MEMBER_GRACE_MS)));
-    this.#direct.close();
-    this.disks.close();
-    // Without it the run goes on to its verdict.
-    await ownDisks?.save().catch(() => undefined);
-    await Promise.all(between.map((each) => each.stop(PROXY_GRACE_MS)));
-    await ports.close();
-    registry.close();
+  async #startProxy(): Promise<string> {
+    const { proxy, runDir, seed } = this.#options;
+    const { ports, addresses, proxyPort } = this.#network;
+    await ports.release(proxyPort);
+    const helper = ManagedProcess.start({
+      name: PROXY_NAME,
+      command: proxy.command(proxyPort, seed),
+      logFile: memberLogFile(runDir, PROXY_NAME),
+      registry: this.#registry,
+    });
+    const version = await this.#awaitHelper(helper, "the proxy", () => this.control.version());
+    await createProxies(addresses, ports, this.control);
+    return `${proxy.name} ${proxy.version ?? version}`;
   }
 
-  #supervise(addresses: MemberAddresses): Supervisor {
-    return new Supervisor({
-      member: addresses.name,
-      start: () => this.#start(addresses),
-      clock: nodeClock,
-      started: (pid) => {
-        for (const listener of this.#startListeners) listener(addresses.name, pid);
-      },
-      exited: (exit) => this.#emitExit(exit),
+  async #startDialer(): Promise<void> {
+    const { ports, addresses } = this.#network;
+    for (const { socksPort } of addresses) await ports.release(socksPort);
+    const helper = startDialer(addresses, (name) => memberLogFile(this.#options.runDir, name), this.#registry);
+    await this.#awaitHelper(helper, "the peer dialer", () => pingDialer(addresses));
+  }
+
+  /** Takes ownership of a helper that is starting, and retries `request` until it responds. */
+  async #awaitHelper<T>(helper: ManagedProcess, what: string, request: () => Promise<T>): Promise<T> {
+    const { signal } = this.#options;
+    this.#addHelper(helper);
+    return await firstResponse(request, signal, () => helper.exit !== null).catch((error: Error) => {
+      signal?.throwIfAborted();
+      throw new LaunchError(`${what} did not start: ${error.message}\n${logTail(helper.logFile)}`);
     });
   }
 
-  #start(member: MemberAddresses): ManagedProcess {
-    const { target, addresses, runDir, registry, logLevel = "info", flags = {}, disks, ownDisks } = this.#options;
-    const { name } = member;
-    const program = this.#changed.get(name) ?? target;
-    const joined = this.#joining.get(name);
-    const peers = addresses.map((each) => ({ name: each.name, peerUrl: peerUrlOf(target, each) }));
-    const current = joined ?? this.#seats.founders.map((each) => peerUrlOf(target, each));
-    const args = program.flags({
+  #addHelper(helper: ManagedProcess): void {
+    this.#helpers.push(helper);
+    void helper.exited.then((exit) => this.#events.helperExited(helper.name, exit));
+  }
+
+  #createMember(addresses: MemberAddresses): ProcessMember {
+    const { name } = addresses;
+    const supervisor = new Supervisor({
+      member: name,
+      start: () => this.#spawn(addresses),
+      clock: nodeClock,
+      started: (pid) => this.#events.started(name, pid),
+      exited: (exit) => this.#events.exited(exit),
+    });
+    return {
       name,
+      clientEndpoint: localUrl(addresses.proxiedClientPort),
+      directClientEndpoint: localUrl(addresses.clientPort),
+      peerUrl: peerUrlOf(this.#options.target, addresses),
+      supervisor,
+      configure: async (config) => {
+        const generation = this.#configs.get(name)?.generation ?? 0;
+        this.#configs.set(name, config);
+        if (config.generation !== generation) await this.disks.empty(name);
+      },
+      restart: () =>
+        this.disks.use(name, async () => {
+          await supervisor.kill();
+          supervisor.start();
+        }),
+    };
+  }
+
+  #spawn(addresses: MemberAddresses): ManagedProcess {
+    const { runDir, target, disks } = this.#options;
+    const { name, dialPorts } = addresses;
+    const config = this.#configs.get(name);
+    assert(config !== undefined, "a spare is prepared to join before it is started", { name });
+    const flags = config.server.flags({
+      ...config.settings,
       token: basename(runDir),
       dataDir: memberDataDir(runDir, name),
-      listenPeerUrl: localUrl(member.peerPort),
-      listenClientUrl: localUrl(member.clientPort),
-      advertiseClientUrl: localUrl(member.proxiedClientPort),
-      initialCluster: new Map(peers.filter(({ peerUrl }) => current.includes(peerUrl)).map((p) => [p.name, p.peerUrl])),
-      initialClusterState: joined === undefined ? "new" : "existing",
-      peerRoutes: peers
-        .filter((peer) => peer.name !== name)
-        .map((peer) => ({ ...peer, proxyUrl: localUrl(member.dialPorts.get(peer.name) as number) })),
-      logLevel,
-      extraFlags: formatFlags(program, flags),
+      listenPeerUrl: localUrl(addresses.peerPort),
+      listenClientUrl: localUrl(addresses.clientPort),
+      advertiseClientUrl: localUrl(addresses.proxiedClientPort),
+      peerRoutes: this.members.flatMap((peer) => {
+        const port = dialPorts.get(peer.name);
+        return port === undefined ? [] : [{ name: peer.name, peerUrl: peer.peerUrl, proxyUrl: localUrl(port) }];
+      }),
     });
-    const environment =
-      target.peerDialing === "socks5" ? dialerEnvironment(memberEnvironment(), member.socksPort) : memberEnvironment();
+    let environment = memberEnvironment();
+    if (target.peerDialing === "socks5") environment = dialerEnvironment(environment, addresses.socksPort);
+    if (disks?.injectable === true) environment[DISK_HOOKS_VARIABLE] = hookFile(runDir, name);
     return ManagedProcess.start({
       name,
-      command: [...(ownDisks?.commandPrefix ?? []), ...program.command, ...args],
-      environment: {
-        ...environment,
-        ...(disks?.injectable === true ? { [DISK_HOOKS_VARIABLE]: hookFile(runDir, name) } : {}),
-      },
+      command: [...(this.#mounts?.commandPrefix ?? []), ...config.server.command, ...flags],
+      environment,
       logFile: memberLogFile(runDir, name),
-      registry,
+      registry: this.#registry,
     });
   }
 
-  #emitExit(exit: MemberExit): void {
-    for (const listener of this.#exitListeners) listener(exit);
-  }
-
-  #member(name: string): Member {
-    const member = this.#members.find(({ addresses }) => addresses.name === name);
+  #supervisorOf(name: string): Supervisor {
+    const member = this.members.find((each) => each.name === name);
     if (member === undefined) throw new Error(`the cluster has no member ${name}`);
-    return member;
+    return member.supervisor;
   }
-}
-
-function endpointsOf({ name, proxiedClientPort, clientPort }: MemberAddresses): Omit<SpareMember, "peerUrl"> {
-  return { name, clientEndpoint: localUrl(proxiedClientPort), directClientEndpoint: localUrl(clientPort) };
 }

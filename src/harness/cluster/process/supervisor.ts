@@ -1,6 +1,9 @@
 import type { Clock, Timer } from "../../../env/clock.ts";
+import { pollUntil } from "../../../env/poll.ts";
 import type { ManagedProcess, ProcessExit } from "../../host/managed-process.ts";
+import { isStopped } from "../../host/pid.ts";
 import type { MemberExit } from "../cluster.ts";
+import { isCrash, type MemberSupervisor, RESTART_DELAY_MS } from "../driver.ts";
 import { CrashReasons, foundNoCluster } from "../targets/crash-signature.ts";
 
 export interface SupervisorOptions {
@@ -12,33 +15,13 @@ export interface SupervisorOptions {
   readonly exited: (exit: MemberExit) => void;
 }
 
-export const RESTART_DELAY_MS = 1000;
-/** For a member that is told to stop while the run goes on: Go etcd waits some seconds for clients that hold a watch. */
-export const TERMINATE_LIMIT_MS = 15_000;
-
-/** Signals by which a program ends itself; any other comes from outside (SIGKILL also from a kernel out of memory). */
-const CRASH_SIGNALS: ReadonlySet<NodeJS.Signals> = new Set([
-  "SIGABRT",
-  "SIGSEGV",
-  "SIGBUS",
-  "SIGILL",
-  "SIGFPE",
-  "SIGTRAP",
-  "SIGSYS",
-]);
-/** A server that is told to stop may end in order: by 0 or as a shell counts SIGTERM and SIGINT. By itself it never does. */
-const GRACEFUL_CODES: ReadonlySet<number> = new Set([0, 128 + 2, 128 + 15]);
-
-export function isCrash({ code, signal }: ProcessExit): boolean {
-  if (signal !== null) return CRASH_SIGNALS.has(signal);
-  return code === null || !GRACEFUL_CODES.has(code);
-}
+const PAUSE_TIMEOUT_MS = 2000;
 
 /**
  * Keeps one member running: brings it back after a second when someone else ended it, or when it found no cluster to join, and leaves it
  * down when it crashed.
  */
-export class Supervisor {
+export class Supervisor implements MemberSupervisor {
   readonly #options: SupervisorOptions;
   readonly #reasons = new CrashReasons();
   #process: ManagedProcess | null = null;
@@ -47,9 +30,7 @@ export class Supervisor {
   #exitRequested = false;
   #stopped = false;
   #crashed = false;
-  /** Something is done to it by which it may well end. */
   crashAllowed = false;
-  /** The cluster is removing it, and it ends in order when it hears of that. */
   removalExpected = false;
 
   constructor(options: SupervisorOptions) {
@@ -61,7 +42,10 @@ export class Supervisor {
     return this.#process;
   }
 
-  /** It ended by itself since its last start, and stays down. */
+  get pid(): number | null {
+    return this.#process?.pid ?? null;
+  }
+
   get hasCrashed(): boolean {
     return this.#crashed;
   }
@@ -78,21 +62,18 @@ export class Supervisor {
     void process.exited.then((exit) => this.#ended(exit, process.logFile));
   }
 
-  /** SIGKILL; it stays down until `start`. */
   async kill(): Promise<void> {
     this.#cancelRestart();
     this.#exitRequested = true;
     await this.#process?.kill();
   }
 
-  /** SIGTERM, then SIGKILL; it stays down until `start`. */
   async terminate(graceMs: number): Promise<void> {
     this.#cancelRestart();
     this.#exitRequested = true;
     await this.#process?.stop(graceMs);
   }
 
-  /** The same, for good. */
   async stop(graceMs: number): Promise<void> {
     this.#stopped = true;
     await this.terminate(graceMs);
@@ -102,6 +83,20 @@ export class Supervisor {
   abandon(): void {
     this.#stopped = true;
     void this.kill();
+  }
+
+  /** Waits until the process has stopped: on a busy host its threads run on until one of them takes the signal. */
+  async pause(): Promise<void> {
+    this.#process?.pause();
+    await pollUntil(() => this.isPaused(), { clock: this.#options.clock, intervalMs: 2, timeoutMs: PAUSE_TIMEOUT_MS });
+  }
+
+  async resume(): Promise<void> {
+    this.#process?.resume();
+  }
+
+  async isPaused(): Promise<boolean> {
+    return this.#process !== null && isStopped(this.#process.pid);
   }
 
   #ended(exit: ProcessExit, logFile: string): void {

@@ -43,6 +43,17 @@ export async function findProgram(target: LaunchedTarget, kinds: Kinds, context:
   return { ...describeFound(target, kinds, found), command: found.command };
 }
 
+/** Finds a cluster's initial target and the others, one at a time, because each may start a long build. */
+export async function findServers<Server>(
+  wanted: { readonly target: LaunchedTarget; readonly others?: ReadonlyMap<string, LaunchedTarget> },
+  find: (target: LaunchedTarget) => Promise<Server>,
+): Promise<{ readonly target: Server; readonly others: ReadonlyMap<string, Server> }> {
+  const target = await find(wanted.target);
+  const others = new Map<string, Server>();
+  for (const [name, other] of wanted.others ?? []) others.set(name, await find(other));
+  return { target, others };
+}
+
 function kindOf(target: LaunchedTarget, kinds: Kinds): TargetKind<Target> {
   const kind = kinds.find(({ name }) => name === target.kind);
   assert(kind !== undefined, "a plan is run with the registry that it was parsed with", { target: target.kind });

@@ -6,7 +6,7 @@ import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import { isMember } from "../../cluster/cluster.ts";
 import { CORRUPTIBLE_FILES, type Corruption, DAMAGES } from "../../cluster/disk-faults.ts";
-import { isCrash } from "../../cluster/process/supervisor.ts";
+import { isCrash } from "../../cluster/driver.ts";
 import { readLogEnd } from "../../host/managed-process.ts";
 import type { MemberChoice } from "../../model/plan.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";

@@ -9,7 +9,8 @@ import type { EtcdClient } from "../../../../src/client/client.ts";
 import type { MemberExit } from "../../../../src/harness/cluster/cluster.ts";
 import { LaunchError, type LaunchedCluster } from "../../../../src/harness/cluster/cluster.ts";
 import { MemberProbe } from "../../../../src/harness/cluster/probe.ts";
-import { type LaunchOptions, launchCluster } from "../../../../src/harness/cluster/process/launch.ts";
+import type { LaunchOptions } from "../../../../src/harness/cluster/process/driver.ts";
+import { launchCluster } from "../../../../src/harness/cluster/process/launch.ts";
 import { EMBEDDED_TOXIPROXY } from "../../../../src/harness/faults/network/proxy-program.ts";
 import { processStart } from "../../../../src/harness/host/pid.ts";
 import { readRegistry } from "../../../../src/harness/host/pid-registry.ts";
@@ -148,7 +149,7 @@ test("a proxy that does not come up fails the launch with the end of its log, an
   const launching = launchCluster({ ...optionsIn(runDir), proxy: { ...EMBEDDED_TOXIPROXY, command } });
   await assert.rejects(launching, (error) => {
     assert.ok(error instanceof LaunchError);
-    assert.match(error.message, /the proxy did not come up: .*\n.*no such luck/);
+    assert.match(error.message, /the proxy did not start: .*\n.*no such luck/);
     return true;
   });
   assert.equal(existsSync(join(runDir, "processes.json")), false);

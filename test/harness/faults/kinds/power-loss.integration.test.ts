@@ -8,8 +8,7 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { cutPower } from "../../../../src/harness/cluster/disks/power-cut.ts";
 import { whyNoDiskFault } from "../../../../src/harness/cluster/disks/process-disks.ts";
-import type { ProcessCluster } from "../../../../src/harness/cluster/process/driver.ts";
-import { launchCluster } from "../../../../src/harness/cluster/process/launch.ts";
+import { launchCluster, type ProcessCluster } from "../../../../src/harness/cluster/process/launch.ts";
 import { FAULT_KINDS } from "../../../../src/harness/faults/catalogue.ts";
 import { EMBEDDED_TOXIPROXY } from "../../../../src/harness/faults/network/proxy-program.ts";
 import { ETCD_TS } from "../../cluster/programs.ts";
@@ -32,7 +31,7 @@ describe("a power loss", { timeout, skip: whyNoDiskFault(target, "power-loss") ?
   before(async () => {
     runDir = mkdtempSync(join(tmpdir(), "faultline it's "));
     const options = { members: 1, target, proxy: EMBEDDED_TOXIPROXY, seed: 1, keepData: false, runDir };
-    cluster = (await launchCluster({ ...options, disks: { powerLoss: true, megabytes: 48 } })) as ProcessCluster;
+    cluster = await launchCluster({ ...options, disks: { powerLoss: true, megabytes: 48 } });
   });
   after(async () => {
     await cluster?.stop();

@@ -27,10 +27,3 @@ export interface MemberImage extends ServerBuild, BuildName {
   /** Leading arguments for the entry point, before the member's flags. */
   readonly args: readonly string[];
 }
-
-/** What the cluster's containers are made of: images that are in the engine. */
-export interface ClusterImages extends MemberImage {
-  /** Of what members can be started with instead, by the target as the plan writes it. */
-  readonly others?: ReadonlyMap<string, MemberImage>;
-  readonly proxy: ProxyImage;
-}
