@@ -7,6 +7,11 @@ import type { ProcessRegistry } from "./pid-registry.ts";
 
 const LOG_END_MAX_BYTES = 4 * 1024 * 1024;
 
+/** The program does not exist, or is not executable. */
+export class SpawnError extends Error {
+  override readonly name = "SpawnError";
+}
+
 export interface ProcessOptions {
   readonly name: string;
   /** Program and arguments. */
@@ -67,7 +72,8 @@ export class ManagedProcess {
       const child = spawn(program, args, { detached: true, stdio: ["ignore", log, log], env: options.environment });
       // Comes a turn later with the reason; whether there is a process is known now.
       child.on("error", () => undefined);
-      if (child.pid === undefined) throw new Error(`${options.name} could not be started: is ${program} a program?`);
+      if (child.pid === undefined)
+        throw new SpawnError(`cannot start ${options.name}: ${program} is not an executable program`);
       const managed = new ManagedProcess(options, child, child.pid);
       ManagedProcess.#running.add(managed);
       try {

@@ -11,6 +11,7 @@ import { TargetError } from "../cluster/targets/target.ts";
 import { proxyProgram } from "../faults/network/proxy-program.ts";
 import { RUN_FILES } from "../history/run-files.ts";
 import { inspectEnvironment, storageEnvironment } from "../host/environment.ts";
+import { SpawnError } from "../host/managed-process.ts";
 import { sweep } from "../host/sweep.ts";
 import { LoadError } from "../load/kind.ts";
 import type { BuildIdentity } from "../model/build.ts";
@@ -68,7 +69,7 @@ export async function findRuntime(options: RuntimeOptions, reportsDir: string): 
 
 /** The machine lacks something, or does not let it be done: the message says what, and no stack is needed. */
 export function isEnvironmentError(error: unknown): error is Error {
-  return [TargetError, LaunchError, ImageError, LoadError].some((kind) => error instanceof kind);
+  return [TargetError, LaunchError, SpawnError, ImageError, LoadError].some((kind) => error instanceof kind);
 }
 
 async function findProcesses(options: RuntimeOptions): Promise<Runtime> {

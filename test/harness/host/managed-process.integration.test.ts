@@ -76,7 +76,7 @@ test("a paused process does nothing until it is resumed", { timeout }, async (t)
 test("a program that is not there is one clear error", { timeout }, (t) => {
   assert.throws(
     () => start(t, ["/nonexistent/program"]),
-    /n1 could not be started: is \/nonexistent\/program a program/,
+    /cannot start n1: \/nonexistent\/program is not an executable program/,
   );
 });
 

@@ -10,7 +10,7 @@ import { parsePlan, planJsonSchema, planText } from "../../../../src/harness/pla
 import { BUILT_IN, type Registry } from "../../../../src/harness/registry.ts";
 import { loadPlanFile } from "../../../../src/harness/run/plan-file.ts";
 import { type RunResult, runPlan } from "../../../../src/harness/run/run.ts";
-import { whyNot } from "../../../support/etcd-server.ts";
+import { whyUnavailable } from "../../../support/etcd-server.ts";
 import { temporaryDirectory } from "../support.ts";
 
 const WRAPPED: TargetKind = {
@@ -47,14 +47,23 @@ test("a plugin's target survives plan.json and plan.yaml, with or without an arg
   assert.deepEqual(planOf("wrapped=a=b@c").target, { kind: "wrapped", argument: "a=b@c" });
   for (const plan of [planOf("wrapped"), planOf("wrapped=./my etcd")])
     for (const text of [JSON.stringify(plan), planText(plan, registry)])
-      assert.deepEqual(parsePlan(text, "stored", () => 1, registry), plan);
+      assert.deepEqual(
+        parsePlan(text, "stored", () => 1, registry),
+        plan,
+      );
 });
 
 test("a plugin's target appears in the schema and in errors, and is unknown without the plugin", async () => {
   assert.match(JSON.stringify(planJsonSchema(registry)), /or wrapped=SCRIPT\./);
-  assert.throws(() => planOf("wraped=x"), /"wraped=x" is not a target; .* or wrapped=SCRIPT; did you mean wrapped=x\?$/);
+  assert.throws(
+    () => planOf("wraped=x"),
+    /"wraped=x" is not a target; .* or wrapped=SCRIPT; did you mean wrapped=x\?$/,
+  );
   for (const text of ["wrapped=", "wrapped@1", "wrapped:x"]) assert.throws(() => planOf(text), /is not a target/);
-  assert.throws(() => parsePlan(JSON.stringify(planOf("wrapped=x")), "stored", () => 1, BUILT_IN), /"wrapped=x" is not a target/);
+  assert.throws(
+    () => parsePlan(JSON.stringify(planOf("wrapped=x")), "stored", () => 1, BUILT_IN),
+    /"wrapped=x" is not a target/,
+  );
   assert.equal((await loadPlanFile("steady", { registry, target: "wrapped" })).plan.target.kind, "wrapped");
   await assert.rejects(loadPlanFile("steady", { target: "wrapped" }), /--target: "wrapped" is not a target/);
 });
@@ -87,7 +96,10 @@ test("a program that does not exist is an environment error", { timeout: 60_000 
   await assert.rejects(running, { kind: "environment", message: /cannot start n1: .*absent/ });
 });
 
-test("a plugin's target gets partitions, kills and pauses", { timeout: 150_000, skip: whyNot("etcd") ?? false }, async (t) => {
+test("a plugin's target gets partitions, kills and pauses", {
+  timeout: 150_000,
+  skip: whyUnavailable("etcd") ?? false,
+}, async (t) => {
   const folder = temporaryDirectory(t);
   const script = join(folder, "wrapper");
   writeFileSync(script, `#!/bin/sh\necho "$1" >> "$0.calls"\nexec etcd "$@"\n`, { mode: 0o755 });
