@@ -1,6 +1,6 @@
-# The server's image, and that of the embedded Toxiproxy (--target toxiproxy): the same files, another program.
-# Any base that has node, npm, sh and a user "node" with id 1000 will do; where no registry answers, docker/local-base makes one:
-# --build-arg BASE=faultline-base:local.
+# The images of etcd-ts (the default stage) and of the embedded Toxiproxy (--target toxiproxy). They share their files.
+# The base needs node, npm, sh and a user "node" with ID 1000. Without access to a registry, run docker/local-base and
+# pass --build-arg BASE=faultline-base:local.
 ARG BASE=node:20-bookworm-slim
 
 FROM ${BASE} AS dependencies
@@ -28,14 +28,14 @@ COPY dist/src/toxiproxy dist/src/toxiproxy
 USER node
 
 FROM programs AS toxiproxy
-# Node looks names up on half of these threads, and each member that is down may keep one waiting.
+# Node runs DNS lookups on half of these threads, and the lookup of each stopped member can block one.
 ENV UV_THREADPOOL_SIZE=32
 EXPOSE 8474
 HEALTHCHECK --interval=15s --timeout=5s --start-period=10s CMD ["node", "/app/health.js", "http://127.0.0.1:8474/version"]
 ENTRYPOINT ["node", "--enable-source-maps", "/app/dist/src/toxiproxy/main.js"]
 
-# In the place of etcd's own image, in manifests as kubeadm's: etcd and etcdctl are on the PATH, and run as root unless the manifest says
-# otherwise, as files of an etcd may be root's alone.
+# A drop-in replacement for etcd's official image, for manifests such as kubeadm's. etcd and etcdctl are on the PATH.
+# It runs as root by default, because etcd's files are often readable only by root.
 #   docker build --file docker/Dockerfile --target etcd --tag etcd-ts:etcd .
 FROM programs AS etcd
 ENV NODE_OPTIONS="--enable-source-maps --v8-pool-size=1"
@@ -45,7 +45,7 @@ RUN ln -s /app/dist/src/etcd/main.js /usr/local/bin/etcd \
 EXPOSE 2379 2380
 CMD ["etcd"]
 
-# Broken on purpose, for --target mutant:NAME: the first argument says how.
+# The server with a seeded bug, for --target mutant:NAME. The first argument is the name of the mutant.
 FROM programs AS etcd-ts-mutant
 COPY dist/src/mutants dist/src/mutants
 ENTRYPOINT ["node", "--enable-source-maps", "--v8-pool-size=1", "/app/dist/src/mutants/main.js"]

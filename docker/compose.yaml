@@ -1,15 +1,15 @@
-# Three members of etcd-ts to play with, and the Toxiproxy through which they reach each other:
+# A three-member etcd-ts cluster for experiments, with Toxiproxy on every link:
 #   docker compose -f docker/compose.yaml up --build
-# In a clone: npm run build first. Where no registry of images answers: docker/local-base first, and FAULTLINE_BASE_IMAGE=faultline-base:local
-# before the command. Then, for example:
+# In a checkout, run `npm run build` first. Without access to an image registry, run docker/local-base and set
+# FAULTLINE_BASE_IMAGE=faultline-base:local. Then, for example:
 #   etcdctl --endpoints 127.0.0.1:2379,127.0.0.1:22379,127.0.0.1:32379 put greeting hello
 #   docker compose -f docker/compose.yaml exec n1 etcdctl-ts get greeting
 #   curl -s 127.0.0.1:8474/proxies
-#   curl -s -X POST 127.0.0.1:8474/proxies/peer-n1-n2 -d '{"enabled": false}'     what n1 says to n2 is lost
+#   curl -s -X POST 127.0.0.1:8474/proxies/peer-n1-n2 -d '{"enabled": false}'     # cuts the link from n1 to n2
 #   curl -s -X POST 127.0.0.1:8474/reset
 #
-# Each member has a network of its own with only the proxy in it, so that it cannot reach the others past it. proxies.json holds a proxy for the
-# clients of each member and one for each ordered pair; nI dials nJ at the proxy's port 140IJ.
+# Each member shares its network only with the proxy, so it cannot bypass it. proxies.json defines a client proxy for
+# each member and a peer proxy for each ordered pair: nI dials nJ at the proxy's port 140IJ.
 
 x-base: &base { BASE: "${FAULTLINE_BASE_IMAGE:-node:20-bookworm-slim}" }
 

@@ -1,4 +1,4 @@
-# faultline itself, for job.yaml, which says how it is built.
+# The image of faultline itself, for job.yaml, which has the build command.
 ARG BASE=node:20-bookworm-slim
 
 FROM ${BASE}

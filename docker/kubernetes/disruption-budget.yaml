@@ -1,4 +1,4 @@
-# Drains and upgrades of nodes take one member at a time: two of three stay, and they are a majority.
+# Lets node drains and upgrades evict only one member at a time, so that two of three keep a quorum.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

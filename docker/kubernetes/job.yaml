@@ -1,11 +1,11 @@
-# A plan against the running members: load and checks, no faults. Its exit code is the Job's: 0 completes it, anything else fails it
-# and is not tried again. The keys it writes have a prefix of their own and are removed. The reports stay on the volume.
+# Runs a plan against the running cluster: load and checks, no faults. Exit code 0 completes the Job; any other fails
+# it without a retry. The run's keys have their own prefix and are deleted afterwards. Reports stay on the volume.
 #
 #   npm run build
 #   tar -c package.json package-lock.json dist/src workloads docker/kubernetes/Dockerfile | docker build -f docker/kubernetes/Dockerfile -t faultline:0.1.0 -
 #   kubectl apply -f docker/kubernetes/job.yaml && kubectl logs -f job/faultline
 #
-# --yes is the word that these members may be put under load.
+# --yes confirms that this cluster may be put under load.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
@@ -28,7 +28,7 @@ spec:
   backoffLimit: 0
   activeDeadlineSeconds: 900
   ttlSecondsAfterFinished: 86400
-  # A node that is drained says nothing about the store; every exit code of faultline's own does.
+  # A node drain is no result and is retried; any failing exit code of faultline fails the Job.
   podFailurePolicy:
     rules:
       - action: Ignore
@@ -48,7 +48,7 @@ spec:
       restartPolicy: Never
       automountServiceAccountToken: false
       enableServiceLinks: false
-      # Time to remove its keys and write down what there is.
+      # Allows time to delete the keys and write the results so far.
       terminationGracePeriodSeconds: 60
       securityContext:
         runAsNonRoot: true

@@ -1,5 +1,5 @@
-# For the Prometheus operator: every member's metrics, by way of the headless Service, so that one that is not ready is seen, too. An
-# operator that selects monitors by label wants its own label here.
+# For the Prometheus operator. Scrapes through the headless Service, so that members that are not ready are included.
+# If your operator selects monitors by label, add that label here.
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:

@@ -1,7 +1,7 @@
-# Names for the members, and one address for clients.
+# DNS names for the members, and one address for clients.
 #
-# Headless: etcd-0.etcd-peers and so on lead to each member, also to those that are not ready: before they have found each other
-# none is.
+# The headless Service gives each member a name such as etcd-0.etcd-peers. It includes members that are not ready,
+# because none can become ready before they have found each other.
 apiVersion: v1
 kind: Service
 metadata:
@@ -24,7 +24,7 @@ spec:
       port: 2380
       targetPort: peer
 ---
-# For clients: any member that is ready. Not a target for faultline, which has to know whom it asks.
+# For clients: any ready member. faultline cannot use it, because it must know which member serves each request.
 apiVersion: v1
 kind: Service
 metadata:

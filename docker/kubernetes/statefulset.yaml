@@ -3,10 +3,10 @@
 #   docker build -f docker/Dockerfile --target etcd-ts -t etcd-ts:0.1.0 .     # then push it, or load it into the cluster's nodes
 #   kubectl apply -f docker/kubernetes/services.yaml -f docker/kubernetes/disruption-budget.yaml -f docker/kubernetes/statefulset.yaml
 #   kubectl apply -f docker/kubernetes/service-monitor.yaml                   # where the Prometheus operator runs
-#   kubectl apply -f docker/kubernetes/job.yaml                               # load and checks; see there
+#   kubectl apply -f docker/kubernetes/job.yaml                               # load and checks
 #
-# The founders are fixed: for five members write five names into --initial-cluster, before the first start. A member whose volume is
-# lost has forgotten its votes and must not come back under its name with an empty one.
+# The initial members are fixed: for five, list five names in --initial-cluster before the first start. A member that
+# has lost its volume has lost its Raft votes, and must not restart under the same name with an empty one.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -17,9 +17,9 @@ metadata:
 spec:
   serviceName: etcd-peers
   replicas: 3
-  # Nobody serves before a majority runs, so none waits for the one before it.
+  # No member is ready before a quorum runs, so the pods must not wait for each other.
   podManagementPolicy: Parallel
-  # One after the other, each ready again before the next.
+  # Updates one member at a time, and waits until it is ready again.
   updateStrategy:
     type: RollingUpdate
   selector:
@@ -35,7 +35,7 @@ spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
       terminationGracePeriodSeconds: 30
-      # Two members on one node are lost together. On a cluster with fewer than three nodes make this preferred.
+      # Two members on one node are lost together. With fewer than three nodes, make this rule "preferred".
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -76,7 +76,7 @@ spec:
               containerPort: 2379
             - name: peer
               containerPort: 2380
-          # A long log takes its time: nothing answers before it is read.
+          # A member does not respond until it has replayed its WAL, which can take long.
           startupProbe:
             httpGet:
               path: /version
@@ -84,7 +84,7 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 300
-          # Whether the process still answers at all. Not /health: a restart does not bring a lost majority back.
+          # Checks only that the process responds. Not /health, because a restart does not restore a lost quorum.
           livenessProbe:
             httpGet:
               path: /version
@@ -92,8 +92,8 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          # A linearizable read: a member that is cut off from the majority gets no clients from the Service. Not /health: a store that
-          # is full must be reached by whoever makes room in it.
+          # A linearizable read, so a partitioned member gets no clients from the Service. Not /health, because a
+          # store that is out of space must stay reachable for compaction and defragmentation.
           readinessProbe:
             httpGet:
               path: /readyz

@@ -1,6 +1,6 @@
-/** Exit code 0 when the URL answers with 2xx in time. */
+/** The health check of the images: exits with 0 if the URL responds with 2xx within 3 s. */
 import { get } from "node:http";
 
-get(process.argv[2], { timeout: 3000 }, (answer) => process.exit(answer.statusCode < 300 ? 0 : 1))
+get(process.argv[2], { timeout: 3000 }, (response) => process.exit(response.statusCode < 300 ? 0 : 1))
   .on("timeout", () => process.exit(1))
   .on("error", () => process.exit(1));

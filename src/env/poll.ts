@@ -15,8 +15,8 @@ type Pending = false | null | undefined;
 
 /**
  * Calls `attempt` until it returns something other than false, null or undefined, and resolves with that. Resolves with
- * null on timeout or abort. There is always at least one attempt, and one follows every pause, so a stalled process does
- * not time out on a condition that has long been true. Rejects if `attempt` does.
+ * null on timeout or abort. There is always at least one attempt, and one follows every pause, so a stalled process
+ * does not time out on a condition that has long been true. Rejects if `attempt` does.
  */
 export async function pollUntil<T>(
   attempt: () => T | Pending | Promise<T | Pending>,

@@ -154,7 +154,7 @@ test("the packed package installs in an empty project, its programs run, and a p
     // The target is resolved after the plan is loaded, so an error about the target proves that the plan was found.
     const absent = await run(PROJECT, "node_modules/.bin/faultline", "run", "quickstart", "--target", "etcd=./absent");
     assert.equal(absent.code, 69, absent.stderr);
-    assert.match(absent.stderr, /absent is not a program that can be run/);
+    assert.match(absent.stderr, /absent is not an executable program/);
   });
 
   await context.test("without testcontainers, --runtime docker fails with installation instructions", async (sub) => {
@@ -162,7 +162,7 @@ test("the packed package installs in an empty project, its programs run, and a p
     const { at } = await mockEngine(sub);
     const up = await run(PROJECT, "env", `DOCKER_HOST=${at}`, "node_modules/.bin/faultline", "up", "--runtime=docker");
     const line =
-      /^containers need the package testcontainers, which is not installed: npm install testcontainers@11\.\S+, or take --runtime process\n$/;
+      /^containers need the package testcontainers, which is not installed: npm install testcontainers@11\.\S+, or use --runtime process\n$/;
     assert.equal(up.code, 69);
     assert.match(up.stderr, line);
   });

@@ -140,10 +140,7 @@ test("an output folder that cannot be created gives exit code 69", async () => {
 test("a missing target binary gives a one-line error and exit code 69, and creates no run folder", async () => {
   const { code, stderr } = await place.run("--target", "etcd=/nowhere/etcd").ended;
   assert.equal(code, 69);
-  assert.match(
-    stderr,
-    /^\/nowhere\/etcd is not a program that can be run; name another with --target etcd=BINARY.*\n$/,
-  );
+  assert.match(stderr, /^\/nowhere\/etcd is not an executable program; name another with --target etcd=BINARY.*\n$/);
   assert.deepEqual(place.runs(), []);
 });
 

@@ -171,7 +171,7 @@ async function checkDocker(environment: NodeJS.ProcessEnv): Promise<Finding> {
       figures: { host: endpoint.host, setting: endpoint.setting, version, apiVersion, clientVersion },
     };
   }
-  const closed = engine.reasons.some((reason) => reason.endsWith("is not open to this user"));
+  const closed = engine.reasons.some((reason) => reason.endsWith("is not accessible to this user"));
   const without =
     client.state === "missing" ? "no engine" : `a client (${clientVersion ?? "unknown"}) without an engine`;
   return {

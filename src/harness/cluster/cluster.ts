@@ -67,7 +67,7 @@ export function mayHaveQuorum(members: readonly Pick<ClusterMember, "hasCrashed"
   return members.filter(({ hasCrashed }) => !hasCrashed).length > members.length / 2;
 }
 
-/** A running cluster, launched by faultline or external. Its queries bypass the proxies, so faults do not block them. */
+/** A running cluster, launched or external. Its queries bypass the proxies, so network faults do not block them. */
 export interface Cluster {
   /** The current members. The queries below go to these. */
   readonly members: readonly ClusterMember[];
@@ -85,7 +85,9 @@ export interface Cluster {
   appliedIndexes(): Promise<Readonly<Record<string, number | null>>>;
   /** Whether the member serves a linearizable read within the timeout. */
   servesLinearizable(member: string, timeoutMs: number): Promise<boolean>;
-  /** Whether each member serves a linearizable read without authentication; null if the read fails for another reason. */
+  /**
+   * Whether each member serves a linearizable read without authentication; null if the read fails for another reason.
+   */
   servesUnauthenticated(): Promise<Readonly<Record<string, boolean | null>>>;
   /** Each member's HashKV at `revision` and its compact revision, as one string; null if the request fails. */
   hashes(revision: number): Promise<Readonly<Record<string, string | null>>>;

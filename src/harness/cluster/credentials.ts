@@ -1,17 +1,18 @@
+/** The users that the harness logs in as when authentication is enabled. */
 import { Login } from "../../client/login.ts";
 
 /**
- * Who the harness is to members that ask. Clients share a login, so that members whom faults have cut off are asked with one that they know:
- * to log in takes a quorum.
+ * Clients share each `Login` and its token. Logging in needs a quorum, so a partitioned member can only be reached with
+ * a token that was issued earlier.
  */
 export interface Logins {
-  /** May do everything. */
+  /** Has full permissions. */
   readonly operator: Login;
-  /** Of the load: its clients in turn. At least one. */
+  /** The load's clients use these in rotation. Never empty. */
   readonly clients: readonly Login[];
 }
 
-/** For members on this machine that only this run uses. */
+/** A fixed password, because the cluster exists only for this run. */
 export const PASSWORD = "faultline";
 export const ROOT = "root";
 
@@ -19,7 +20,7 @@ export function clientUser(index: number): string {
   return `client-${index + 1}`;
 }
 
-/** Of `enableAuth`, with so many users for the load. */
+/** The logins that `enableAuth` creates: root, and `users` users for the load. */
 export function makeLogins(users: number): Logins {
   const login = (username: string): Login => new Login({ username, password: PASSWORD });
   return { operator: login(ROOT), clients: Array.from({ length: users }, (_, i) => login(clientUser(i))) };

@@ -1,7 +1,8 @@
+/** The interface through which faults act on the members' disks, in every runtime. */
 import type { Prng } from "../../base/prng.ts";
 import type { ServerBuild } from "./targets/target.ts";
 
-/** What can be the matter with the disk of a member. */
+/** "forgetful" is a disk that drops unsynced writes when its member is killed. */
 export type DiskFaultType = "full" | "slow" | "forgetful" | "power-loss" | "corrupt";
 
 export const CORRUPTIBLE_FILES = ["database", "wal", "snapshot"] as const;
@@ -12,41 +13,45 @@ export interface Corruption {
   readonly damage: (typeof DAMAGES)[number];
 }
 
-/** Where damage was done: a path inside the data directory, and a byte offset. */
+/** Where a file was corrupted: a path relative to the data directory, and a byte offset. */
 export interface CorruptionSite {
   readonly path: string;
   readonly offset: number;
 }
 
-/** What members' disks have to be from their start on, for something to be the matter with them later. */
+/** How the members' disks must be set up at launch for a later disk fault to work. */
 export interface DiskNeeds {
-  /** Each a small file system of its own, so that it can get full. */
+  /** Gives each member its own file system of this size, so that it can be filled. */
   readonly megabytes?: number;
-  /** The member's program can be told to be slow with its disk, and to forget what it did not sync. */
+  /** Starts members with the disk hooks, which delay syncs or drop unsynced writes on request. */
   readonly injectable?: boolean;
-  /** Each a file system of its own on a device, so that it can lose what has not reached that device. */
+  /** Gives each member a file system on a loop device, so that unsynced data can be lost. */
   readonly powerLoss?: boolean;
 }
 
-/** The members' disks, as far as something can be done to them. Each step rejects where the cluster was launched without it. */
+/** The members' disks. A method rejects if the cluster was launched without the `DiskNeeds` that it requires. */
 export interface MemberDisks {
-  /** Leaves no room at all, and resolves with the bytes that it took. */
+  /** Fills the disk completely. Resolves with the number of bytes written. */
   fill(member: string): Promise<number>;
-  /** Gives that room back. Does nothing to a disk that was not filled. */
+  /** Frees the space that `fill` took. Has no effect on a disk that was not filled. */
   unfill(member: string): Promise<void>;
   freeBytes(member: string): Promise<number>;
-  /** Each sync takes `delayMs` longer from now on; 0: as long as the disk itself takes. */
+  /** Adds `delayMs` to every sync from now on. 0 removes the delay. */
   slow(member: string, delayMs: number): Promise<void>;
-  /** Whether a kill loses what the member has written to its log and not synced. */
+  /** While enabled, a kill loses the member's unsynced WAL writes. */
   dropUnsyncedWrites(member: string, enabled: boolean): Promise<void>;
-  /** How many bytes that was at the member's last write since it was told to forget; null: it has written nothing since. */
+  /**
+   * The bytes that a kill would have lost after the member's latest write. Null if it has not written since
+   * `dropUnsyncedWrites` was enabled.
+   */
   unsyncedBytes(member: string): Promise<number | null>;
   /**
-   * Kills the members, which stay down until `restart`, and their file systems lose all that was not synced. Resolves with how many bytes
-   * that was, in whole pages; null: the system does not say. Rejects when a disk has kept what it should have lost.
+   * Kills the members and discards all unsynced data on their file systems. They stay down until `restart`. Resolves
+   * with the bytes lost, in whole pages, or with null if the kernel does not report that. Rejects if a disk kept an
+   * unsynced write.
    */
   cutPower(members: readonly string[]): Promise<number | null>;
-  /** Damages a file of a member that is down, at a place that `prng` picks. */
+  /** Corrupts a file of a stopped member, at an offset chosen by `prng`. */
   corrupt(member: string, corruption: Corruption, prng: Prng): Promise<CorruptionSite>;
 }
 

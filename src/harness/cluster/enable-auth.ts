@@ -1,3 +1,4 @@
+/** Enables authentication on a newly launched cluster. */
 import type { Prng } from "../../base/prng.ts";
 import { EtcdClient } from "../../client/client.ts";
 import { nodeClock } from "../../env/node/clock.ts";
@@ -11,8 +12,8 @@ const CLIENTS = "clients";
 const ALL_KEYS = new Uint8Array(1);
 
 /**
- * From now on the members of a new cluster ask everybody who they are: the operator, or one of the clients' users, who may read and write
- * every key and do nothing else. Rejects with `LaunchError`.
+ * Creates root and the load's users, who may read and write every key and nothing else, and then enables
+ * authentication. Rejects with `LaunchError`.
  */
 export async function enableAuth(
   { members }: Pick<Cluster, "members">,
@@ -21,7 +22,9 @@ export async function enableAuth(
 ): Promise<void> {
   const client = new EtcdClient({
     endpoints: members.map(({ directClientEndpoint }) => directClientEndpoint),
-    ...{ network: nodeStreams, clock: nodeClock, prng: prng.fork() },
+    network: nodeStreams,
+    clock: nodeClock,
+    prng: prng.fork(),
   });
   const { auth } = client;
   try {
@@ -34,10 +37,10 @@ export async function enableAuth(
       await auth.addUser({ name, password: PASSWORD });
       await auth.grantRole(name, name === ROOT ? ROOT : CLIENTS);
     }
-    // Last: a member that lags behind serves everybody until it knows all users.
+    // Enabled last, so that a lagging member requires a login only after it has applied all users.
     await auth.enable();
   } catch (error) {
-    throw new LaunchError(`the members could not be made to ask for logins: ${(error as Error).message}`);
+    throw new LaunchError(`cannot enable authentication: ${(error as Error).message}`);
   } finally {
     client.close();
   }

@@ -1,3 +1,4 @@
+/** A cluster that is already running, reached through `--target endpoints=...`. */
 import { assert } from "../../base/assert.ts";
 import type { Prng } from "../../base/prng.ts";
 import { EtcdClient } from "../../client/client.ts";
@@ -14,29 +15,29 @@ import type { Logins } from "./credentials.ts";
 import { ProbedCluster } from "./probed-cluster.ts";
 import { TargetError } from "./targets/target.ts";
 
-/** Looks at each address, each over a connection of its own: a balancer's members take turns. */
+/** Status requests per endpoint, each on a new connection. Different member IDs reveal a load balancer. */
 const STATUS_REQUESTS = 4;
 const STATUS_TIMEOUT_MS = 5000;
 const REMOVE_TIMEOUT_MS = 10_000;
 const encoder = new TextEncoder();
 
 export interface EndpointsOptions {
-  /** URLs of members of one cluster. */
+  /** The client URLs of the members of one cluster. */
   readonly endpoints: readonly string[];
-  /** Of https endpoints: whom to believe, and who to be. */
+  /** The CA bundle and the client certificate, for https endpoints. */
   readonly tls: TlsOptions;
-  /** Where members ask who it is. */
+  /** Required if the cluster has authentication enabled. */
   readonly user?: Credentials | undefined;
-  /** Ends in "/". All keys of this run begin with it, and nobody else's do. */
+  /** The prefix of all this run's keys, which no other client uses. Ends in "/". */
   readonly keyPrefix: string;
   readonly prng: Prng;
-  /** Told what a person should know of. */
+  /** Adds a note for the user. */
   readonly say: (text: string) => void;
 }
 
 /**
- * Looks at members that run already. Rejects with TargetError when one does not answer, or when they are not, each of them, one
- * member of the same cluster.
+ * Connects to a running cluster. Rejects with `TargetError` if an endpoint does not respond, or unless each endpoint is
+ * a different voting member of the same cluster.
  */
 export async function connectEndpoints(options: EndpointsOptions): Promise<ExternalCluster> {
   const { endpoints, prng } = options;
@@ -44,15 +45,13 @@ export async function connectEndpoints(options: EndpointsOptions): Promise<Exter
   const network = endpoints.some((endpoint) => endpoint.startsWith("https:")) ? tlsStreams(options.tls) : nodeStreams;
   const statuses: StatusResponse[] = [];
   for (const endpoint of endpoints) {
-    // In turn: an address before several members gives them away only when nobody else dials in between.
+    // Sequential, because a round-robin balancer shows different members only if no other connection comes between.
     const seen: StatusResponse[] = [];
     for (let i = 0; i < STATUS_REQUESTS; i++) seen.push(await fetchStatus(endpoint, network, prng, login));
     const [first] = seen as [StatusResponse];
     if (seen.some((each) => each.header?.memberId !== first.header?.memberId))
-      throw new TargetError(
-        `${endpoint} answers for several members: name the members, not what balances between them`,
-      );
-    if (first.isLearner) throw new TargetError(`${endpoint} is a learner, which serves nobody`);
+      throw new TargetError(`${endpoint} leads to several members: list the members, not their load balancer`);
+    if (first.isLearner) throw new TargetError(`${endpoint} is a learner, which does not serve clients`);
     const same = statuses.findIndex((each) => each.header?.memberId === first.header?.memberId);
     if (same >= 0) throw new TargetError(`${endpoint} and ${endpoints[same]} are the same member: name it once`);
     if (statuses[0] !== undefined && statuses[0].header?.clusterId !== first.header?.clusterId)
@@ -60,8 +59,13 @@ export async function connectEndpoints(options: EndpointsOptions): Promise<Exter
     statuses.push(first);
   }
   const client = new EtcdClient({
-    ...{ endpoints, network, secureNetwork: network, clock: nodeClock, prng: prng.fork() },
-    ...{ timeoutMs: STATUS_TIMEOUT_MS, user: login },
+    endpoints,
+    network,
+    secureNetwork: network,
+    clock: nodeClock,
+    prng: prng.fork(),
+    timeoutMs: STATUS_TIMEOUT_MS,
+    user: login,
   });
   try {
     const { members } = await client.cluster.memberList();
@@ -70,7 +74,7 @@ export async function connectEndpoints(options: EndpointsOptions): Promise<Exter
     return new ExternalCluster({ ...options, login, network, client, names, version });
   } catch (error) {
     client.close();
-    throw new TargetError(`the members of ${endpoints[0]} could not be listed: ${(error as Error).message}`);
+    throw new TargetError(`cannot list the members of ${endpoints[0]}: ${(error as Error).message}`);
   }
 }
 
@@ -81,19 +85,26 @@ async function fetchStatus(
   user: Login | undefined,
 ): Promise<StatusResponse> {
   const client = new EtcdClient({
-    ...{ endpoints: [endpoint], network, secureNetwork: network, clock: nodeClock, prng: prng.fork() },
-    ...{ timeoutMs: STATUS_TIMEOUT_MS, dialTimeoutMs: STATUS_TIMEOUT_MS, pinned: true, user },
+    endpoints: [endpoint],
+    network,
+    secureNetwork: network,
+    clock: nodeClock,
+    prng: prng.fork(),
+    timeoutMs: STATUS_TIMEOUT_MS,
+    dialTimeoutMs: STATUS_TIMEOUT_MS,
+    pinned: true,
+    user,
   });
   try {
     return await client.maintenance.status();
   } catch (error) {
-    throw new TargetError(`${endpoint} does not answer: ${(error as Error).message}`);
+    throw new TargetError(`${endpoint} does not respond: ${(error as Error).message}`);
   } finally {
     client.close();
   }
 }
 
-/** The names the members have given themselves; n1, n2, ... where these do not tell them apart. */
+/** The members' own names, or n1, n2, ... if those are missing or not unique. */
 function namesOf(statuses: readonly StatusResponse[], members: readonly Member[]): readonly string[] {
   const names = statuses.map(({ header }) => members.find(({ id }) => id === header?.memberId)?.name ?? "");
   return names.includes("") || new Set(names).size < names.length ? statuses.map((_, i) => `n${i + 1}`) : names;
@@ -103,30 +114,30 @@ interface Connected extends EndpointsOptions {
   readonly login: Login | undefined;
   readonly network: StreamNetwork;
   readonly client: EtcdClient;
-  /** Of the endpoints, in their order. */
+  /** The member names, in the order of the endpoints. */
   readonly names: readonly string[];
   readonly version: string;
 }
 
 /**
- * Members that somebody else runs: questions and load, no proxy, no faults. Its end removes the run's keys, and nothing else of
- * the cluster is ever changed.
+ * An external cluster gets load and probes, but no proxy and no faults. `stop` deletes the run's keys; nothing else in
+ * the cluster is changed.
  */
 export class ExternalCluster extends ProbedCluster implements Cluster {
   readonly members: readonly ClusterMember[];
   readonly launched = null;
-  readonly proxyVersion = "none: members that ran already";
+  readonly proxyVersion = "none (external cluster)";
   readonly logins: Logins | undefined;
-  /** By their own word. */
+  /** The versions that the members report, comma-separated. */
   readonly version: string;
-  /** Dials the members' clientEndpoint. */
+  /** The network for connections to `clientEndpoint`, with TLS if needed. */
   readonly network: StreamNetwork;
   readonly #options: Connected;
   #stopping: Promise<void> | null = null;
   #removed = false;
 
   constructor(options: Connected) {
-    assert(options.keyPrefix.endsWith("/"), "the run's keys are apart from all others");
+    assert(options.keyPrefix.endsWith("/"), "the run's key prefix ends in a slash");
     const { login, tls, names, endpoints } = options;
     super(new Map(endpoints.map((endpoint, i) => [names[i] as string, endpoint])), options.prng.fork(), { tls, login });
     this.#options = options;
@@ -143,7 +154,7 @@ export class ExternalCluster extends ProbedCluster implements Cluster {
     }));
   }
 
-  /** Processes nobody here started end unseen. */
+  /** Exits and starts of external processes cannot be observed. */
   onExit(): void {}
 
   onStart(): void {}
@@ -163,12 +174,12 @@ export class ExternalCluster extends ProbedCluster implements Cluster {
     this.#options.client.close();
   }
 
-  /** Until a read shows none, or time is up. */
+  /** Deletes the run's keys until a read finds none, because writes may still be in flight. */
   async #removeKeys(): Promise<void> {
     const { client, keyPrefix, say } = this.#options;
     const key = encoder.encode(keyPrefix);
     const rangeEnd = encoder.encode(`${keyPrefix.slice(0, -1)}0`); // "0" follows "/".
-    let reason = "they come again";
+    let reason = "they keep reappearing";
     let removed = 0;
     const removeAll = async (): Promise<boolean> => {
       try {
@@ -186,6 +197,6 @@ export class ExternalCluster extends ProbedCluster implements Cluster {
 
   #warnKeysRemain(reason: string): void {
     const { keyPrefix, say } = this.#options;
-    say(`keys with the prefix ${keyPrefix} stay (${reason}); remove them: etcdctl del --prefix ${keyPrefix}`);
+    say(`keys with the prefix ${keyPrefix} remain (${reason}); remove them: etcdctl del --prefix ${keyPrefix}`);
   }
 }

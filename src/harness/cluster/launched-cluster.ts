@@ -1,4 +1,4 @@
-/** The launched cluster: its roster, each member's configuration, its listeners, and the order of launch and shutdown. */
+/** The launched cluster: its roster, member configurations and listeners, and the order of launch and shutdown. */
 import { setTimeout as delay } from "node:timers/promises";
 import { Prng } from "../../base/prng.ts";
 import type { LogLevel } from "../model/plan.ts";
@@ -27,7 +27,9 @@ export interface ClusterOptions<Server> {
   /** The run folder, which gets logs/ and data/. */
   readonly runDir: string;
   readonly target: Server;
-  /** The targets that faults switch members to, keyed as the plan writes them. They must dial peers as `target` does. */
+  /**
+   * The targets that faults switch members to, keyed as the plan writes them. They must dial peers as `target` does.
+   */
   readonly others?: ReadonlyMap<string, Server>;
   readonly seed: number;
   /** Default: info. */

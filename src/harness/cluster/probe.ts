@@ -1,3 +1,4 @@
+/** Status, health and usage queries to a single member. */
 import { request as requestHttp } from "node:http";
 import { type RequestOptions, request as requestHttps } from "node:https";
 import type { Prng } from "../../base/prng.ts";
@@ -9,10 +10,10 @@ import { contextOptions, type TlsOptions, tlsStreams } from "../../env/node/stre
 import type { MemberUsage } from "./cluster.ts";
 
 const STATUS_TIMEOUT_MS = 1000;
-/** It reads the whole store. */
+/** HashKV reads the whole store. */
 const HASH_TIMEOUT_MS = 30_000;
 const UNAUTHENTICATED_TIMEOUT_MS = 5000;
-/** What a member says to whoever has not logged in and has to. */
+/** etcd's error for an unauthenticated request while authentication is enabled. */
 const USER_EMPTY_ERROR = "etcdserver: user name is empty";
 const PROBE_READ = { key: new TextEncoder().encode("faultline/probe"), serializable: false };
 const METRICS_TIMEOUT_MS = 2000;
@@ -20,24 +21,27 @@ const METRICS_MAX_BYTES: number = 16 * 1024 * 1024;
 
 export interface MemberStatus {
   readonly memberId: bigint;
-  /** 0n: it knows of no leader. */
+  /** 0n if the member knows no leader. */
   readonly leaderId: bigint;
   readonly term: number;
   readonly revision: number;
-  /** The newest entry of the log that it has applied. */
+  /** The applied Raft index. */
   readonly applied: number;
-  /** Of its program, by its own word: "3.7.3". */
+  /** The server version that the member reports, such as "3.7.3". */
   readonly version: string;
 }
 
 export interface ProbeOptions {
   /** For an https endpoint. */
   readonly tls?: TlsOptions | undefined;
-  /** Where members ask who it is. */
+  /** Required if authentication is enabled. */
   readonly login?: Login | undefined;
 }
 
-/** Questions to one member at one address, direct or through the proxy. Answers null when it does not say in time. */
+/**
+ * Queries one member at one address, direct or through the proxy. A query that fails or times out resolves with null or
+ * false and never rejects.
+ */
 export class MemberProbe {
   readonly #endpoint: string;
   readonly #tls: TlsOptions;
@@ -76,7 +80,7 @@ export class MemberProbe {
     }
   }
 
-  /** Whether it confirms a read with a quorum in time. Leaves no trace in the store, unlike a write. */
+  /** Whether the member serves a linearizable read in time. Unlike a write, this leaves the store unchanged. */
   async servesLinearizable(timeoutMs: number): Promise<boolean> {
     return await this.#client.kv.range(PROBE_READ, { timeoutMs }).then(
       () => true,
@@ -84,7 +88,7 @@ export class MemberProbe {
     );
   }
 
-  /** Whether it commits a write in time. Deletes a key that does not exist, which leaves the revision as it is. */
+  /** Whether the member commits a write in time. Deletes a key that does not exist, so the revision does not change. */
   async servesWrites(timeoutMs: number): Promise<boolean> {
     return await this.#client.kv.deleteRange({ key: PROBE_READ.key }, { timeoutMs }).then(
       () => true,
@@ -92,7 +96,9 @@ export class MemberProbe {
     );
   }
 
-  /** Whether it answers such a read of somebody who has not logged in; null: it does not say. */
+  /**
+   * Whether the member serves a linearizable read without authentication; null if the read fails for another reason.
+   */
   async servesUnauthenticated(): Promise<boolean | null> {
     const anonymous = this.#connect(undefined);
     try {
@@ -105,7 +111,7 @@ export class MemberProbe {
     }
   }
 
-  /** Of all keys at a revision, with where the store is compacted: both must be another member's, too. */
+  /** HashKV at `revision`, together with the compact revision. Both must match between members. */
   async hash(revision: number): Promise<string | null> {
     try {
       const { hash, compactRevision } = await this.#client.maintenance.hashKv(
@@ -119,7 +125,7 @@ export class MemberProbe {
     }
   }
 
-  /** From the process metrics that Prometheus clients export. */
+  /** Reads the standard Prometheus process metrics. */
   async usage(): Promise<MemberUsage> {
     const text = (await httpGet(`${this.#endpoint}/metrics`, this.#tls)) ?? "";
     const read = (metric: string): number | null => {
@@ -146,7 +152,7 @@ export class MemberProbe {
   }
 }
 
-/** Null on any failure. */
+/** Resolves with the body, or with null on any failure. */
 function httpGet(url: string, tls: TlsOptions): Promise<string | null> {
   return new Promise((resolve) => {
     const failed = (): void => resolve(null);

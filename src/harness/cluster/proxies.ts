@@ -1,37 +1,40 @@
+/** The proxies in front of each member and on each peer link: their names, their ports, and their creation. */
 import type { Ports } from "../host/ports.ts";
 import { memberNames } from "../model/plan.ts";
 
-/** One proxy to be created. */
 export interface ProxySpec {
   readonly name: string;
   readonly listen: string;
   readonly upstream: string;
 }
 
-/** What a cluster needs of the server between its members; toxiproxy implements it. */
+/** The part of Toxiproxy's API that a cluster needs. */
 export interface ProxyControl {
   version(): Promise<string>;
   populate(proxies: readonly ProxySpec[]): Promise<unknown>;
-  /** Everything up, no toxics. */
+  /** Enables all proxies and removes all toxics. */
   reset(): Promise<void>;
 }
 
-/** How to run such a server and talk to it. */
+/** How to start a Toxiproxy server and connect to it. */
 export interface ProxyProgram {
   readonly name: string;
-  /** Known better than it says itself; null: it is asked. */
+  /** Overrides the version that the server reports. Null uses the reported one. */
   readonly version: string | null;
   /** Program and arguments that serve the HTTP API on 127.0.0.1:`port`. */
   command(port: number, seed: number): readonly string[];
   connect(url: string): ProxyControl;
 }
 
-/** In front of a member, for its clients. */
+/** The name of the proxy between a member and its clients. */
 export function clientProxy(member: string): string {
   return `client-${member}`;
 }
 
-/** Carries the connections that `from` opens to `to`. Ours sends on no others (D7); Go etcd sends both ways on each. */
+/**
+ * The name of the proxy for the connections that `from` opens to `to`. etcd-ts sends only on connections that it opened
+ * (D7); Go etcd sends in both directions.
+ */
 export function peerProxy(from: string, to: string): string {
   return `peer-${from}-${to}`;
 }
@@ -42,16 +45,16 @@ export interface MemberAddresses {
   readonly peerPort: number;
   /** The proxy's port for the member's clients. */
   readonly proxiedClientPort: number;
-  /** For each other member, the proxy's port on which this one dials it. */
+  /** For each peer, the proxy port that this member dials to reach it. */
   readonly dialPorts: ReadonlyMap<string, number>;
-  /** Of its own SOCKS5 server (dialer.ts), for a server that needs one. */
+  /** The port of this member's SOCKS5 server (targets/dialer.ts), if its target needs one. */
   readonly socksPort: number;
 }
 
 export const localUrl = (port: number): string => `http://127.0.0.1:${port}`;
 const localAddress = (port: number): string => `127.0.0.1:${port}`;
 
-/** Ports for members n1 to nN and for a proxy in front of each and between each ordered pair. All stay reserved. */
+/** Reserves ports for members n1 to nN, for a client proxy each, and for a peer proxy for each ordered pair. */
 export async function reserveAddresses(count: number, ports: Ports): Promise<readonly MemberAddresses[]> {
   const names = memberNames(count);
   const addresses: MemberAddresses[] = [];
@@ -70,7 +73,7 @@ export async function reserveAddresses(count: number, ports: Ports): Promise<rea
   return addresses;
 }
 
-/** Creates all proxies: for N members N for clients and N(N-1) between them. */
+/** Creates all proxies: N client proxies and N(N-1) peer proxies for N members. */
 export async function createProxies(
   members: readonly MemberAddresses[],
   ports: Ports,

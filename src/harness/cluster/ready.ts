@@ -1,3 +1,4 @@
+/** Waits for a starting cluster, or one of its helpers, to come up. */
 import type { Prng } from "../../base/prng.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import { pollUntil } from "../../env/poll.ts";
@@ -11,11 +12,14 @@ export interface ReadyOptions {
   readonly cluster: Pick<LaunchedCluster, "members" | "builds" | "leader" | "onExit">;
   readonly prng: Prng;
   readonly signal: AbortSignal | undefined;
-  /** "the end of FILE:" and the last lines of what `name`, a member or what stands between them, has said. */
+  /** Returns the path and the last lines of a member's or a helper's log, for an error message. */
   readonly logTail: (name: string) => string | Promise<string>;
 }
 
-/** Waits until each member answers through its proxy and all name the same leader. Rejects with LaunchError, or the signal's reason. */
+/**
+ * Waits until the target's `isReady` accepts the members' statuses, read through their proxies. Rejects with
+ * `LaunchError` if a process exits or time runs out, or with the signal's reason.
+ */
 export async function waitUntilReady({ cluster, prng, signal, logTail }: ReadyOptions): Promise<void> {
   const failure = async (name: string, what: string): Promise<LaunchError> =>
     new LaunchError(`${name} ${what}; ${await logTail(name)}`);
@@ -41,7 +45,7 @@ export async function waitUntilReady({ cluster, prng, signal, logTail }: ReadyOp
   };
   try {
     if (!(await pollStartup(isReady, signal)))
-      throw await failure(unready, `did not serve within ${READY_TIMEOUT_MS / 1000} s`);
+      throw await failure(unready, `was not ready within ${READY_TIMEOUT_MS / 1000} s`);
   } finally {
     for (const { probe } of probes) probe.close();
   }

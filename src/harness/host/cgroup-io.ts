@@ -1,6 +1,6 @@
 /**
- * A process whose writes to a disk are held up by the system: Linux's control groups, of either version, which only root may make. The group
- * carries the harness's process in its name, so that the next start can remove it when that was killed.
+ * Limits a process's disk writes with a cgroup (v1 or v2), which requires root. The group's name contains faultline's
+ * process ID, so that the next run can remove it if this one is killed.
  */
 import {
   accessSync,
@@ -21,7 +21,7 @@ const CGROUP_V1 = "/sys/fs/cgroup/blkio";
 const CGROUP_V2 = "/sys/fs/cgroup";
 const PREFIX = "faultline-";
 
-/** Where groups are, and how one is told what a disk may do. */
+/** The root of the cgroup hierarchy, and the file and syntax for a write IOPS limit. */
 interface Hierarchy {
   readonly root: string;
   readonly file: string;
@@ -41,10 +41,10 @@ function hierarchy(): Hierarchy | null {
   return { root: CGROUP_V2, file: "io.max", rule: (device, writes) => `${device} wiops=${writes ?? "max"}` };
 }
 
-/** Null when it can be done here. */
+/** Returns why writes cannot be throttled on this host, or null if they can. */
 export function whyNoThrottle(): string | null {
   const found = process.platform === "linux" ? hierarchy() : null;
-  const needs = "a control group of Linux holds up what other servers than etcd-ts write, and only root may make one";
+  const needs = "servers other than etcd-ts are slowed down with a Linux cgroup, which requires root";
   if (found === null) return needs;
   try {
     accessSync(found.root, constants.W_OK);
@@ -54,13 +54,16 @@ export function whyNoThrottle(): string | null {
   }
 }
 
-/** Lets the process write only so often a second to the disk that `folder` is on; resolves to what ends that. Throws the system's errors. */
+/**
+ * Limits the process's writes per second to the disk under `folder`. Returns a function that removes the limit. Throws
+ * system errors.
+ */
 export function throttle(pid: number, folder: string, writesPerSecond: number): () => void {
   const found = hierarchy();
   if (found === null) throw new Error(whyNoThrottle() ?? "");
   const { root, file, rule } = found;
   const group = join(root, `${PREFIX}${process.pid}-${pid}`);
-  // Linux takes no rule for a partition.
+  // Linux accepts limits only for whole disks, not for partitions.
   const device = wholeDiskOf(deviceOf(statSync(folder).dev));
   mkdirSync(group);
   try {
@@ -76,7 +79,7 @@ export function throttle(pid: number, folder: string, writesPerSecond: number): 
   };
 }
 
-/** Removes the groups of harnesses that were killed. */
+/** Removes the cgroups of faultline processes that were killed. */
 export function sweepThrottles(): void {
   const root = process.platform === "linux" ? hierarchy()?.root : undefined;
   if (root === undefined || process.getuid?.() !== 0) return;
@@ -86,13 +89,13 @@ export function sweepThrottles(): void {
   }
 }
 
-/** Whoever is still in a group goes to its root. */
+/** Moves any remaining processes to the root group first. */
 function removeGroup(root: string, group: string): void {
   for (const pid of readFileSync(join(group, "cgroup.procs"), "utf8").split("\n").filter(Boolean))
     try {
       writeFileSync(join(root, "cgroup.procs"), pid);
     } catch (error) {
-      // It has ended.
+      // The process has exited.
       if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
     }
   rmdirSync(group);

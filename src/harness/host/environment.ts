@@ -1,3 +1,4 @@
+/** Describes the host for the report: CPU, platform, file system and sync latency. */
 import { execFileSync } from "node:child_process";
 import * as fs from "node:fs";
 import { cpus } from "node:os";
@@ -8,20 +9,23 @@ import type { MachineEnvironment } from "../model/samples.ts";
 const SYNC_WRITES = 200;
 const SYNC_PROBE = ".sync-probe";
 const SYNC_BUDGET_MS = 1000;
-/** A 99th percentile of fewer is a maximum. */
+/** With fewer samples, the p99 would just be the maximum. */
 const SYNC_SAMPLES_MIN = 100;
 
-/** What a member's data lies on. */
+/** The storage under a member's data directory. */
 export type StorageEnvironment = Pick<MachineEnvironment, "filesystem" | "fsyncP99Ns" | "warnings">;
 
-/** Looks at the machine and measures syncs in `dataDir`, which is created: at most a second, before the run begins. */
+/**
+ * Describes the host, and measures sync latency in `dataDir`, which it creates. Blocks for up to a second, so call it
+ * before the load.
+ */
 export function inspectEnvironment(dataDir: string): MachineEnvironment {
   makeDirectories(dataDir);
   const filesystem = filesystemOf(fs.realpathSync(dataDir));
   return { ...inspectMachine(), ...storageEnvironment(filesystem, measureSyncs(dataDir).p99Ns) };
 }
 
-/** All but the storage. */
+/** Describes the host without its storage. */
 export function inspectMachine(): Omit<MachineEnvironment, keyof StorageEnvironment> {
   return {
     node: process.version,
@@ -34,16 +38,23 @@ export function inspectMachine(): Omit<MachineEnvironment, keyof StorageEnvironm
 export function storageEnvironment(filesystem: string, fsyncP99Ns: number | null): StorageEnvironment {
   const warnings: string[] = [];
   if (filesystem === "tmpfs" || filesystem === "ramfs")
-    warnings.push(`data lies in memory (${filesystem}): syncs cost nothing here, figures are not comparable`);
+    warnings.push(
+      `the data is in memory (${filesystem}): syncs cost nothing, so metrics are not comparable with runs on a disk`,
+    );
   return { filesystem, fsyncP99Ns, warnings };
 }
 
-/** Appends small records to a file in `folder`, each synced, as a WAL does. Null when too few fit into the time. */
+/**
+ * Measures sync latency by appending small synced records, as a WAL does. The quantiles are null if too few syncs
+ * complete in time.
+ */
 export function measureSyncs(folder: string): { readonly p50Ns: number | null; readonly p99Ns: number | null } {
   return syncQuantiles(timeSyncs(fs, join(folder, SYNC_PROBE), SYNC_WRITES, SYNC_BUDGET_MS));
 }
 
-/** The same as a program for `node -e` on another machine: prints what `syncQuantiles` reads. */
+/**
+ * The measurement of `measureSyncs` as a script for `node -e` in a container. It prints the input of `syncQuantiles`.
+ */
 export function syncProgram(folder: string): string {
   const call = [JSON.stringify(`${folder}/${SYNC_PROBE}`), SYNC_WRITES, SYNC_BUDGET_MS].join(", ");
   return `console.log(JSON.stringify((${timeSyncs.toString()})(require("node:fs"), ${call})))`;
@@ -59,7 +70,7 @@ export function syncQuantiles(samplesNs: readonly number[]): {
   return { p50Ns: quantile(0.5), p99Ns: quantile(0.99) };
 }
 
-/** Knows nothing but its arguments: its text also runs elsewhere. */
+/** Must use nothing but its arguments and globals, because `syncProgram` serializes its source. */
 function timeSyncs(
   files: Pick<typeof fs, "openSync" | "writeSync" | "fdatasyncSync" | "closeSync" | "rmSync">,
   path: string,
@@ -84,7 +95,9 @@ function timeSyncs(
   return tookNs;
 }
 
-/** The type of the filesystem that holds `path`, an absolute path without links; "unknown" where it cannot be told. */
+/**
+ * The type of the file system that holds `path`, an absolute path without symbolic links. Returns "unknown" on failure.
+ */
 export function filesystemOf(path: string): string {
   try {
     const mounts =
@@ -100,7 +113,10 @@ export interface Mount {
   readonly type: string;
 }
 
-/** Of mounts on the same point the last one counts: it hides the others. */
+/**
+ * The file system type of the deepest mount that contains `path`. Of mounts on the same point, the last hides the
+ * others.
+ */
 export function longestMount(path: string, mounts: readonly Mount[]): string | undefined {
   let best: Mount | undefined;
   for (const mount of mounts) {
@@ -110,7 +126,7 @@ export function longestMount(path: string, mounts: readonly Mount[]): string | u
   return best?.type;
 }
 
-/** /proc/self/mounts: device, mount point (blanks as octal escapes), type, options. */
+/** Parses /proc/self/mounts: device, mount point (with spaces as octal escapes), type, options. */
 export function linuxMounts(text: string): readonly Mount[] {
   return text
     .split("\n")
@@ -122,7 +138,7 @@ export function linuxMounts(text: string): readonly Mount[] {
     }));
 }
 
-/** mount's own words: "/dev/disk3s1 on /System/Volumes/Data (apfs, local, journaled)". */
+/** Parses the output of BSD's `mount`: "/dev/disk3s1 on /System/Volumes/Data (apfs, local, journaled)". */
 function otherMounts(): Mount[] {
   return execFileSync("/sbin/mount", { encoding: "utf8" })
     .split("\n")

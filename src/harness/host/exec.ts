@@ -1,3 +1,4 @@
+/** Runs a short-lived external command with a timeout. */
 import { spawn } from "node:child_process";
 
 const OUTPUT_KEPT_CHARACTERS = 64 * 1024;
@@ -9,10 +10,10 @@ export interface CommandOptions {
   readonly timeoutMs: number;
 }
 
-/** A program that was started did not end with 0; the message says in one line which, how, and its own last word. */
+/** A command failed. The message is one line with the command, how it ended, and the last line of its stderr. */
 export class CommandFailure extends Error {
   override readonly name = "CommandFailure";
-  /** The end of its standard error. */
+  /** The end of the command's stderr. */
   readonly stderr: string;
   constructor(message: string, stderr = "") {
     super(message);
@@ -21,14 +22,14 @@ export class CommandFailure extends Error {
 }
 
 /**
- * Runs a program to its end and answers its standard output; null when there is no such program. Rejects with CommandFailure. On an
- * abort, and after the limit, it is ended with all that it has started.
+ * Runs a command to completion and resolves with its stdout, or with null if the program does not exist or is not
+ * executable. Rejects with `CommandFailure`. An abort or a timeout kills its whole process group.
  */
 export async function runCommand(command: readonly string[], options: CommandOptions): Promise<string | null> {
   const [program = "", ...args] = command;
   const ends = AbortSignal.any([options.signal, AbortSignal.timeout(options.timeoutMs)]);
   ends.throwIfAborted();
-  // A group of its own, so that nothing it starts outlives it, and Ctrl-C reaches only the harness.
+  // A separate process group lets us kill its children too, and keeps Ctrl-C from reaching it directly.
   const child = spawn(program, args, {
     cwd: options.folder,
     env: options.environment,
@@ -49,8 +50,8 @@ export async function runCommand(command: readonly string[], options: CommandOpt
       if (outcome.code === "ENOENT" || outcome.code === "EACCES") return null;
       throw new CommandFailure(`${command.join(" ")}: ${outcome.message}`);
     }
-    const why = options.signal.aborted ? "was interrupted" : ends.aborted ? "took too long" : `ended with ${outcome}`;
-    throw new CommandFailure(`${command.join(" ")} ${why}: ${lastLine(errors()) || "it said nothing"}`, errors());
+    const why = options.signal.aborted ? "was interrupted" : ends.aborted ? "timed out" : `exited with ${outcome}`;
+    throw new CommandFailure(`${command.join(" ")} ${why}: ${lastLine(errors()) || "no output"}`, errors());
   } finally {
     ends.removeEventListener("abort", end);
   }
@@ -61,11 +62,11 @@ function killGroup(pid: number | undefined): void {
   try {
     process.kill(-pid, "SIGKILL");
   } catch {
-    // Gone already.
+    // The group has already exited.
   }
 }
 
-/** The end of what a stream says. */
+/** Keeps the end of a stream's output. */
 function collect(stream: NodeJS.ReadableStream): () => string {
   let text = "";
   stream.setEncoding("utf8");

@@ -1,3 +1,4 @@
+/** Starts, signals and stops a run's long-lived processes, and reads the end of their logs. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 import { dirname } from "node:path";
@@ -14,30 +15,30 @@ export class SpawnError extends Error {
 
 export interface ProcessOptions {
   readonly name: string;
-  /** Program and arguments. */
+  /** The program and its arguments. */
   readonly command: readonly string[];
-  /** Default: ours. */
+  /** Default: `process.env`. */
   readonly environment?: NodeJS.ProcessEnv;
-  /** Standard output and error are appended to it. */
+  /** stdout and stderr are appended to this file. */
   readonly logFile: string;
   readonly registry: ProcessRegistry;
 }
 
-/** Exactly one of the two is set. */
+/** Exactly one of the two fields is not null. */
 export interface ProcessExit {
   readonly code: number | null;
   readonly signal: NodeJS.Signals | null;
 }
 
 /**
- * A process of the run, in a group of its own: Ctrl-C in the terminal reaches only the harness, which decides what ends when. It does not
- * outlive a harness that ends by a bug; one that is killed has left it to `sweep`.
+ * A child in its own process group, so that Ctrl-C reaches only the harness, which controls the order of shutdown. It
+ * is killed if the harness exits, even by an uncaught error. If the harness is killed, the next run's `sweep` ends it.
  */
 export class ManagedProcess {
   readonly name: string;
   readonly pid: number;
   readonly logFile: string;
-  /** Settles when it has ended and the registry knows. */
+  /** Resolves once the process has exited and has been removed from the registry. */
   readonly exited: Promise<ProcessExit>;
   #exit: ProcessExit | null = null;
 
@@ -63,14 +64,14 @@ export class ManagedProcess {
     });
   }
 
-  /** Starts it and enters it in the registry before anything else can happen. Throws when the program cannot be started. */
+  /** Starts the process and registers it in the same tick. Throws `SpawnError` if the program cannot be started. */
   static start(options: ProcessOptions): ManagedProcess {
     const [program = "", ...args] = options.command;
     makeDirectories(dirname(options.logFile));
     const log = openSync(options.logFile, "a");
     try {
       const child = spawn(program, args, { detached: true, stdio: ["ignore", log, log], env: options.environment });
-      // Comes a turn later with the reason; whether there is a process is known now.
+      // A spawn error is emitted on a later tick, but the missing pid shows the failure now.
       child.on("error", () => undefined);
       if (child.pid === undefined)
         throw new SpawnError(`cannot start ${options.name}: ${program} is not an executable program`);
@@ -79,7 +80,7 @@ export class ManagedProcess {
       try {
         options.registry.add(options.name, child.pid);
       } catch (error) {
-        // What no sweep could find must not run.
+        // An unregistered process could never be cleaned up, so it must not keep running.
         managed.#signal("SIGKILL");
         throw error;
       }
@@ -89,12 +90,12 @@ export class ManagedProcess {
     }
   }
 
-  /** Null while it runs. */
+  /** Null while the process is running. */
   get exit(): ProcessExit | null {
     return this.#exit;
   }
 
-  /** SIGTERM, and SIGKILL when it has not ended after `graceMs`. A paused process is woken up to hear it. */
+  /** Sends SIGTERM, and SIGKILL after `graceMs`. A paused process is resumed so that it can handle the signal. */
   async stop(graceMs: number): Promise<ProcessExit> {
     this.#signal("SIGTERM");
     this.#signal("SIGCONT");
@@ -111,7 +112,7 @@ export class ManagedProcess {
     return await this.exited;
   }
 
-  /** Freezes it: its sockets stay open, its time goes on. */
+  /** Sends SIGSTOP. The process's sockets stay open and its clocks keep running. */
   pause(): void {
     this.#signal("SIGSTOP");
   }
@@ -120,13 +121,13 @@ export class ManagedProcess {
     this.#signal("SIGCONT");
   }
 
-  /** To the whole group. After the exit the id may be another's: then nothing is sent. */
+  /** Signals the whole group. Sends nothing after the exit, when the pid may have been reused. */
   #signal(signal: NodeJS.Signals): void {
     if (this.#exit !== null) return;
     try {
       process.kill(-this.pid, signal);
     } catch (error) {
-      // Ended, and the exit not yet noticed.
+      // The process has exited, and the event has not arrived yet.
       if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
     }
   }
@@ -137,7 +138,10 @@ export function logTail(logFile: string, linesMax = 15): string {
   return readLogEnd(logFile).trimEnd().split("\n").slice(-linesMax).join("\n");
 }
 
-/** As much of a log as holds Go's stack traces of some thousand goroutines, but nothing before `fromByte`; empty when it cannot be read. */
+/**
+ * Reads up to the last 4 MiB of a log, enough for the stack traces of several thousand goroutines, but nothing before
+ * `fromByte`. Returns "" if the file cannot be read.
+ */
 export function readLogEnd(logFile: string, fromByte = 0): string {
   let log: number | null = null;
   try {
@@ -152,7 +156,7 @@ export function readLogEnd(logFile: string, fromByte = 0): string {
   }
 }
 
-/** The same with the file's name, as the second half of a sentence. */
+/** `logTail` preceded by the file's name, to end an error message with. */
 export function describeLogTail(logFile: string): string {
   return `the end of ${logFile}:\n${logTail(logFile)}`;
 }

@@ -1,7 +1,8 @@
+/** The location and version of the installed faultline package. */
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 
-/** The package's folder: the compiled files lie in dist/src below it. */
+/** The package's root folder, which holds dist/src. */
 export const PACKAGE_FOLDER: string = fileURLToPath(new URL("../../../../", import.meta.url));
 
 export function faultlineVersion(): string {

@@ -1,3 +1,4 @@
+/** Records a run's processes on disk, so that a later run can clean up if this one is killed. */
 import { readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
@@ -5,9 +6,9 @@ import { assert } from "../../base/assert.ts";
 import { makeDirectories } from "../../env/node/directories.ts";
 import { type ProcessIdentity, processStart } from "./pid.ts";
 
-/** `<run>/processes.json`: what a later start needs to clean up after a harness that was killed. */
+/** The content of processes.json in the run folder. */
 export interface RegistryFile {
-  /** Ids and start times mean nothing on another machine, or in another container that shares the folder. */
+  /** Process IDs and start times mean nothing on another host, or in another container that shares the folder. */
   readonly host: string;
   readonly harness: ProcessIdentity;
   readonly keepData: boolean;
@@ -21,8 +22,8 @@ export interface RegisteredProcess extends ProcessIdentity {
 const FILE_NAME = "processes.json";
 
 /**
- * The processes a run has started and not yet seen end. On disk before anything else is done with them; the file exists from
- * `open` to `close`, so that one without a living harness means: killed in the middle.
+ * The processes that a run has started and not yet seen exit. The file exists from construction until `close`, so a
+ * file whose harness is no longer running marks a killed run.
  */
 export class ProcessRegistry {
   readonly #runDir: string;
@@ -40,7 +41,7 @@ export class ProcessRegistry {
     this.#write();
   }
 
-  /** Synchronous, to be called in the same turn as the spawn. Does nothing when the process is already gone. */
+  /** Synchronous, so that it can run in the same tick as the spawn. Has no effect if the process has already exited. */
   add(name: string, pid: number): void {
     const start = processStart(pid);
     if (start === null) return;
@@ -48,23 +49,23 @@ export class ProcessRegistry {
     this.#write();
   }
 
-  /** The process ended and was noticed. */
+  /** Call when the process has exited. */
   remove(pid: number): void {
     this.#processes = this.#processes.filter((entry) => entry.pid !== pid);
     try {
       this.#write();
     } catch {
-      // A full disk, a folder taken away: an entry that stays is harmless, its start time fits no process any more.
+      // The disk is full or the folder is gone. A stale entry is harmless, because its start time matches no process.
     }
   }
 
-  /** Every process has ended: an orderly end of the run. */
+  /** Deletes the file at the orderly end of a run. All processes must have exited. */
   close(): void {
     assert(this.#processes.length === 0, "a run's processes end before it does", { processes: this.#processes });
     rmSync(join(this.#runDir, FILE_NAME), { force: true });
   }
 
-  /** By rename: a reader sees the old file or the new one, never half of it. */
+  /** Writes atomically by rename, so that a reader never sees a partial file. */
   #write(): void {
     const file: RegistryFile = {
       host: hostname(),
@@ -78,7 +79,10 @@ export class ProcessRegistry {
   }
 }
 
-/** What the run in `runDir` left behind; null when it ended in order or never started a process. Throws when it is unreadable. */
+/**
+ * Reads what the run in `runDir` left behind. Returns null if it ended in order or never launched. Throws if the file
+ * is unreadable.
+ */
 export function readRegistry(runDir: string): RegistryFile | null {
   let text: string;
   try {
@@ -93,7 +97,7 @@ export function readRegistry(runDir: string): RegistryFile | null {
   return value;
 }
 
-/** Takes the list away: nothing of that run is left to clean up. */
+/** Deletes the file once nothing of that run is left to clean up. */
 export function removeRegistry(runDir: string): void {
   rmSync(join(runDir, FILE_NAME), { force: true });
 }
@@ -113,6 +117,6 @@ function isRegistryFile(value: unknown): value is RegistryFile {
 
 function isIdentity(value: unknown): value is ProcessIdentity {
   const identity = value as ProcessIdentity | null;
-  // A signal to a group is sent to minus its id: 0 and 1 would mean every process.
+  // A group is signalled as -pid, so 0 would hit our own group and 1 every process.
   return Number.isSafeInteger(identity?.pid) && (identity?.pid ?? 0) > 1 && typeof identity?.start === "string";
 }

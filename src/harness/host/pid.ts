@@ -1,7 +1,8 @@
+/** Identifies processes and reads their state, from /proc on Linux and from `ps` elsewhere. */
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 
-/** A process for certain: ids are reused, but not together with the start time. */
+/** Identifies a process reliably: a pid may be reused, but not with the same start time. */
 export interface ProcessIdentity {
   readonly pid: number;
   /** See `processStart`. */
@@ -12,19 +13,19 @@ const STATE_FIELD = 3;
 const START_FIELD = 22;
 
 /**
- * When process `pid` started, as text to compare only: Linux's clock ticks since boot with the boot's id, elsewhere what ps
- * says. Null when there is no such process, or only its remains (a zombie).
+ * The start time of a process as an opaque string: clock ticks since boot plus the boot ID on Linux, the output of `ps`
+ * elsewhere. Returns null if the process does not exist or is a zombie.
  */
 export function processStart(pid: number): string | null {
   return process.platform === "linux" ? startFromProc(pid) : startFromPs(pid);
 }
 
-/** True while exactly this process runs. */
+/** Whether this very process, and not another with its pid, is running. */
 export function isRunning({ pid, start }: ProcessIdentity): boolean {
   return processStart(pid) === start;
 }
 
-/** True while SIGSTOP keeps the process from running. */
+/** Whether the process is stopped by SIGSTOP. */
 export function isStopped(pid: number): boolean {
   const state = process.platform === "linux" ? procFields(pid)(STATE_FIELD) : stateFromPs(pid)[0];
   return state?.startsWith("T") ?? false;
@@ -36,7 +37,9 @@ function startFromProc(pid: number): string | null {
   return `${field(START_FIELD)}@${bootId()}`;
 }
 
-/** Of /proc/PID/stat, by their numbers in its manual; empty when there is no such process. */
+/**
+ * Returns an accessor for the fields of /proc/PID/stat, numbered as in proc(5). All are "" if there is no such process.
+ */
 function procFields(pid: number): (number: number) => string {
   let stat: string;
   try {
@@ -44,7 +47,7 @@ function procFields(pid: number): (number: number) => string {
   } catch {
     return () => "";
   }
-  // Field 2, the command's name, stands in parentheses and may hold any character: count from behind it.
+  // Field 2, the command name, is in parentheses and may contain any character, so split after it.
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
   return (number) => fields[number - 3] ?? "";
 }
@@ -62,7 +65,7 @@ function startFromPs(pid: number): string | null {
   return state === "" || state.startsWith("Z") ? null : start.join(" ");
 }
 
-/** The state, then the start in words; empty when there is no such process. */
+/** The state, followed by the words of the start time. Empty if there is no such process. */
 function stateFromPs(pid: number): readonly string[] {
   try {
     const output = execFileSync("ps", ["-o", "stat=,lstart=", "-p", String(pid)], {

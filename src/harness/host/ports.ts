@@ -1,49 +1,49 @@
+/** Reserves local ports for a run, safely against other runs on the same host. */
 import { randomInt } from "node:crypto";
 import { createSocket, type Socket } from "node:dgram";
 import { once } from "node:events";
 import { createServer, type Server } from "node:net";
 
-/** Where people expect an etcd and a Toxiproxy of their own. */
+/** The default ports of etcd and Toxiproxy, which the user may need for their own. */
 const FORBIDDEN: ReadonlySet<number> = new Set([2379, 2380, 8474]);
 /**
- * Below the ranges from which Linux and macOS take the ports of outgoing connections: a member that is down for a moment must
- * find its port free when it comes back.
+ * Ports come from below the ephemeral ranges of Linux and macOS, so that no outgoing connection takes a member's port
+ * while it is down.
  */
 const PORT_MIN = 11_000;
 const PORT_END = 32_000;
 const ATTEMPTS_MAX = 500;
 
-/** What keeps a port for its run. */
 interface Reservation {
   /**
-   * A datagram socket of the same number: other runs of ours ask for it first, so the port stays this run's while nothing listens
-   * there, as between `release` and the bind, or while a killed member is away. It ends with the process, which it does not keep.
+   * A UDP socket on the same port number. Other faultline runs try to bind it first, so the port stays reserved while
+   * nothing listens on TCP, as after `release` or while a member is down. It does not keep the process alive.
    */
   readonly claim: Socket;
-  /** Keeps programs away that know nothing of claims; null once released. */
+  /** Holds the TCP port against programs that ignore claims. Null once released. */
   listener: Server | null;
 }
 
 /**
- * Free ports on 127.0.0.1 for one run: none twice, and none that another run beside this one has, until `close`. Which ports does
- * not matter to a run's outcome: they come from no seed.
+ * Hands out free ports on 127.0.0.1, each once, and holds them against concurrent runs until `close`. Ports do not
+ * affect a run's outcome, so they are not seeded.
  */
 export class Ports {
   readonly #given = new Set<number>();
   readonly #held = new Map<number, Reservation>();
   readonly #nextCandidate: () => number;
 
-  /** `draw`: the next number to try. */
+  /** `nextCandidate` returns the next port to try. */
   constructor(nextCandidate: () => number = () => randomInt(PORT_MIN, PORT_END)) {
     this.#nextCandidate = nextCandidate;
   }
 
-  /** Throws when hardly any port is free. */
+  /** Rejects if no free port is found in 500 attempts. */
   async reserve(): Promise<number> {
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       const port = this.#nextCandidate();
       if (this.#given.has(port) || FORBIDDEN.has(port)) continue;
-      // Two calls may draw one number while the first still binds it.
+      // Mark it before the await, because a concurrent call may pick the same number.
       this.#given.add(port);
       const held = await hold(port);
       if (held === null) {
@@ -56,7 +56,7 @@ export class Ports {
     throw new Error(`no free port found on 127.0.0.1 between ${PORT_MIN} and ${PORT_END}`);
   }
 
-  /** Frees the port for the one it was reserved for, who may bind it now. No other run takes it before `close`. */
+  /** Frees the TCP port so that its intended user can bind it. Other runs still cannot take it before `close`. */
   async release(port: number): Promise<void> {
     const held = this.#held.get(port);
     if (held === undefined || held.listener === null) return;
@@ -65,17 +65,17 @@ export class Ports {
     await new Promise<void>((resolve) => listener.close(() => resolve()));
   }
 
-  /** Gives every port back, once nothing of the run listens there any more. */
+  /** Gives up all ports. Call once nothing of the run listens on them. */
   async close(): Promise<void> {
     const all = [...this.#held];
     await Promise.all(all.map(([port]) => this.release(port)));
-    // Whoever closes meanwhile, too, finds none left.
+    // Deleting first keeps a concurrent `close` from closing a socket twice.
     const claims = all.flatMap(([port, { claim }]) => (this.#held.delete(port) ? [closed(claim)] : []));
     await Promise.all(claims);
   }
 }
 
-/** Null when the port is taken, or another run has it. */
+/** Resolves with null if the port is in use or claimed by another run. */
 async function hold(port: number): Promise<Reservation | null> {
   const claim = createSocket("udp4").unref();
   claim.bind({ address: "127.0.0.1", port, exclusive: true });
@@ -83,7 +83,7 @@ async function hold(port: number): Promise<Reservation | null> {
     await closed(claim);
     return null;
   }
-  // Nobody knows the port yet; who connects all the same is turned away.
+  // The port has not been announced yet, so any connection is a stray one.
   const listener = createServer((socket) => socket.destroy());
   listener.listen({ host: "127.0.0.1", port, exclusive: true });
   if (await isListening(listener)) return { claim, listener };

@@ -1,3 +1,4 @@
+/** Cleans up the processes and data of runs whose faultline process was killed. */
 import { existsSync, readdirSync, rmSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
@@ -9,13 +10,12 @@ import { type RegistryFile, readRegistry, removeRegistry } from "./pid-registry.
 
 const EXIT_TIMEOUT_MS = 5000;
 
-/** A night, or a comparison, is a folder of runs among the others. */
+/** A suite run or a comparison keeps its run folders one level down. */
 const DEPTH = 2;
 
 /**
- * Cleans up after harnesses that were killed: for every run folder in `reportsDir`, or in a folder there, whose harness is gone, ends the process groups
- * it left (only where id and start time still match) and removes its data unless it was to be kept. Answers a line for each such
- * run, for people; none when there was nothing to do.
+ * For each run folder in `reportsDir` whose harness is gone, kills the process groups that it left, if pid and start
+ * time still match, and removes its data unless that was to be kept. Resolves with a message for each such run.
  */
 export async function sweep(reportsDir: string, depth: number = DEPTH): Promise<readonly string[]> {
   sweepThrottles();
@@ -47,15 +47,15 @@ async function sweepRun(runDir: string, run: string): Promise<string | null> {
   if (removesData) rmSync(dataDir, { recursive: true, force: true });
   removeRegistry(runDir);
   const stopped = leftOver.length === 0 ? "no process was left" : `stopped ${names(leftOver)}`;
-  return `${run} was killed in the middle: ${stopped}, data ${removesData ? "removed" : "left in place"}`;
+  return `${run} was killed: ${stopped}, data ${removesData ? "removed" : "left in place"}`;
 }
 
-/** Members lead their own groups. A paused group is killed just the same. */
+/** Each process leads its own group. SIGKILL also ends a paused group. */
 function killGroup({ pid }: ProcessIdentity): void {
   try {
     process.kill(-pid, "SIGKILL");
   } catch {
-    // Gone since it was looked at, or not ours to end: `allGone` tells which.
+    // The group has exited, or belongs to another user. `allGone` finds out which.
   }
 }
 

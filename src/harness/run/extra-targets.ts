@@ -1,3 +1,4 @@
+/** Collects what a plan's faults need from the cluster at launch, and refuses faults that the target cannot support. */
 import type { ClusterBuilds } from "../cluster/cluster.ts";
 import type { DiskNeeds } from "../cluster/disk-faults.ts";
 import { describeTarget } from "../cluster/targets/resolve.ts";
@@ -9,30 +10,32 @@ import { readLaunchedTarget } from "../plan/target.ts";
 import type { Registry } from "../registry.ts";
 import { RunError } from "./error.ts";
 
-/** Targets that the plan's faults start members with, by what the plan calls them. */
+/** The targets that the plan's faults switch members to, keyed as the plan writes them. */
 export function otherTargets({ faults }: Plan, registry: Registry): ReadonlyMap<string, LaunchedTarget> {
   const names = faults.flatMap(({ fault }) => kindOf(fault.kind, registry)?.programs?.(fault) ?? []);
   return new Map(names.map((name) => [name, readLaunchedTarget(name, registry.targets, "faults")]));
 }
 
-/** What members are to be started with by the plan's own words, and by what its faults need, which counts where both say something. */
+/** The plan's `flags` and those that its faults need. A fault's value overrides the plan's. */
 export function memberFlags({ faults, flags = {} }: Plan, registry: Registry): MemberFlags {
   const own = Object.entries(flags).map(([name, value]) => [`--${name}`, value] as const);
   const needed = mergeFlags(faults.map(({ fault }) => kindOf(fault.kind, registry)?.memberFlags?.(fault) ?? {}));
   return { ...Object.fromEntries(own), ...needed };
 }
 
-/** What the plan's faults need members' disks to be. */
+/** The disk setup that the plan's faults need. */
 export function diskNeeds({ faults }: Plan, registry: Registry): DiskNeeds {
   return mergeDiskNeeds(faults.map(({ fault }) => kindOf(fault.kind, registry)?.diskNeeds?.(fault) ?? {}));
 }
 
-/** How many members the plan's faults may add to its own. They take turns, so the most that one of them adds. */
+/**
+ * The number of spare members. Membership faults run one at a time, so this is the maximum that any one of them needs.
+ */
 export function spareCount({ faults }: Plan, registry: Registry): number {
   return Math.max(0, ...faults.map(({ fault }) => kindOf(fault.kind, registry)?.spares?.(fault) ?? 0));
 }
 
-/** `refuseBuilds` by what the targets' names tell, before anything is found or built. */
+/** Applies `refuseBuilds` to what is known of the targets before anything is found or built. */
 export function refuseTargets(plan: Plan, registry: Registry, target: LaunchedTarget): void {
   const others = new Map(
     [...otherTargets(plan, registry)].map(([name, one]) => [name, describeTarget(one, registry.targets)]),
@@ -40,7 +43,7 @@ export function refuseTargets(plan: Plan, registry: Registry, target: LaunchedTa
   refuseBuilds(plan, registry, { initial: describeTarget(target, registry.targets), others });
 }
 
-/** Throws `RunError` when a fault could do nothing with these. */
+/** Throws `RunError` if one of the plan's faults is impossible with these builds. */
 export function refuseBuilds({ faults }: Plan, registry: Registry, builds: ClusterBuilds): void {
   for (const { name, fault } of faults) {
     const reason = kindOf(fault.kind, registry)?.refuse?.(fault, builds) ?? null;

@@ -1,3 +1,4 @@
+/** Launches or connects to a run's cluster, and records its members' starts and exits. */
 import { randomBytes } from "node:crypto";
 import { assert } from "../../base/assert.ts";
 import type { Prng } from "../../base/prng.ts";
@@ -18,20 +19,20 @@ import type { MachineEnvironment } from "../model/samples.ts";
 import type { Journal } from "./journal.ts";
 import type { Runtime } from "./runtime.ts";
 
-/** To members that run already. */
+/** Credentials for an external cluster. */
 export interface Access {
-  /** Of https endpoints. */
+  /** For https endpoints. */
   readonly tls: TlsOptions;
-  /** Where they ask who it is. */
+  /** Required if authentication is enabled. */
   readonly user?: Credentials | undefined;
 }
 
-/** What the load is put on. */
+/** The cluster under load, and what the report says about it. */
 export interface SystemUnderTest {
   readonly cluster: Cluster;
-  /** Dials the members' clientEndpoint. */
+  /** The network for connections to the members' `clientEndpoint`. */
   readonly network: StreamNetwork;
-  /** The plan, with the keys that the load uses. */
+  /** The plan, with the key prefix that the load uses. */
   readonly plan: Plan;
   /** For the report. */
   readonly description: string;
@@ -39,12 +40,15 @@ export interface SystemUnderTest {
   readonly machine: MachineEnvironment;
 }
 
-/** Of a member that ended and was not asked to. */
+/** The number of log lines shown after an unplanned exit. */
 const LAST_LINES = 5;
-/** Of members that run already. */
-const DATA_ELSEWHERE = { filesystem: "unknown", fsyncP99Ns: null, warnings: [] } as const;
+/** The storage of an external cluster cannot be measured. */
+const UNKNOWN_STORAGE = { filesystem: "unknown", fsyncP99Ns: null, warnings: [] } as const;
 
-/** Launches the members in the run's folder and writes down what becomes of them. Rejects as `Runtime.launch` does. */
+/**
+ * Launches the cluster in the run folder, and records each start and unplanned exit in the journal. Rejects as
+ * `Runtime.launch` does.
+ */
 export async function launchMembers(
   runtime: Runtime,
   plan: Plan,
@@ -52,7 +56,7 @@ export async function launchMembers(
   prng: Prng,
   journal: Journal,
 ): Promise<SystemUnderTest> {
-  const { cluster, machine, runsAs: place } = await runtime.launch(folder, prng.uint32());
+  const { cluster, machine, runsAs } = await runtime.launch(folder, prng.uint32());
   for (const { name, pid } of cluster.members)
     if (pid !== null) journal.record({ atNs: 0, kind: "member-started", member: name, pid });
   cluster.onStart((member, pid) => journal.record({ atNs: journal.nowNs(), kind: "member-started", member, pid }));
@@ -65,21 +69,21 @@ export async function launchMembers(
     if (allMemberNames(cluster).includes(member)) {
       const exit = { atNs, kind: "member-exited", member, code, signal, planned, crashed } as const;
       journal.record(reason === null ? exit : { ...exit, reason });
-      journal.note(`what ${member} said last:\n${logTail(log, LAST_LINES)}`);
+      journal.note(`the end of ${member}'s log:\n${logTail(log, LAST_LINES)}`);
     } else
       journal.record({
         atNs,
         kind: "harness-broke",
-        reason: `${member} between the members ended (${signal ?? code ?? "it is not heard any more"})`,
+        reason: `${member} exited during the run (${signal ?? code ?? "connection lost"})`,
       });
   });
-  const description = `${runtime.label}, ${cluster.members.length} members, ${place}`;
+  const description = `${runtime.label}, ${cluster.members.length} members, ${runsAs}`;
   return { cluster, network: nodeStreams, plan, description, build: runtime.identity, machine };
 }
 
 /**
- * Connects to the plan's endpoints, members that run already. The run's keys are apart from everybody else's, also from those of a run
- * that begins elsewhere in the same second. Rejects with `TargetError`.
+ * Connects to the plan's endpoints. The key prefix gets a random part, so that it differs even from that of a run
+ * started elsewhere in the same second. Rejects with `TargetError`.
  */
 export async function connectMembers(
   plan: Plan,
@@ -91,12 +95,12 @@ export async function connectMembers(
 ): Promise<SystemUnderTest> {
   const prefix = `${plan.keys.prefix}${run}-${randomBytes(3).toString("hex")}/`;
   const say = (text: string): void => journal.note(text);
-  assert(isExternal(plan.target), "there is something to connect to");
+  assert(isExternal(plan.target), "the target is external");
   const { endpoints } = plan.target;
   const cluster = await connectEndpoints({ endpoints, ...access, keyPrefix: prefix, prng: prng.fork(), say });
   journal.note(`all keys of this run have the prefix ${prefix}`);
-  const description = `version ${cluster.version} at ${endpoints.join(", ")}: members that ran already`;
-  const machine = { ...inspectEnvironment(folder), ...DATA_ELSEWHERE };
+  const description = `version ${cluster.version} at ${endpoints.join(", ")}, external cluster`;
+  const machine = { ...inspectEnvironment(folder), ...UNKNOWN_STORAGE };
   // The Status RPC reports a version and no commit.
   const build = { version: cluster.version, commit: null, dirty: false };
   return {

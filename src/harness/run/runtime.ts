@@ -1,3 +1,4 @@
+/** Prepares a cluster's launch in the plan's runtime: finds the target, the proxy and what the host supports. */
 import { join } from "node:path";
 import { type ClusterBuilds, LaunchError, type LaunchedCluster } from "../cluster/cluster.ts";
 import type { Logins } from "../cluster/credentials.ts";
@@ -19,55 +20,61 @@ import type { LaunchedTarget, Plan } from "../model/plan.ts";
 import type { MachineEnvironment } from "../model/samples.ts";
 import type { Registry } from "../registry.ts";
 
-/** What a cluster is to be made of, and how. */
 export interface RuntimeOptions extends Pick<Plan, "runtime" | "proxy" | "members" | "resources" | "logLevel"> {
   readonly registry: Pick<Registry, "targets">;
   readonly target: LaunchedTarget;
-  /** What faults start members with instead, by the target as the plan writes it. */
+  /** The targets that faults switch members to, keyed as the plan writes them. */
   readonly others?: ReadonlyMap<string, LaunchedTarget>;
-  /** That the plan's faults need members to have. */
+  /** Extra flags for every member, from the plan and its faults. */
   readonly flags?: MemberFlags;
-  /** The same of their disks. */
+  /** The disk setup that the plan's faults need. */
   readonly disks?: DiskNeeds;
-  /** So many members they may add. */
+  /** The number of members that faults may add. */
   readonly spares?: number;
-  /** Absent: nobody has to log in. */
+  /** Absent if authentication is disabled. */
   readonly logins?: Logins | undefined;
-  /** Keeps the members' data. */
+  /** Keeps the members' data after the run. */
   readonly keep: boolean;
   readonly environment: NodeJS.ProcessEnv;
-  /** Told what takes long, and what was cleaned up. */
+  /** Shows progress: slow steps, and the cleanup of earlier runs. */
   readonly say: (text: string) => void;
   readonly signal: AbortSignal;
 }
 
-/** Everything that is needed is there, and nothing is made yet. */
+/** A cluster that is ready to launch: all its programs or images have been found, and nothing has been started. */
 export interface Runtime {
-  /** What will run, for people. */
+  /** The target's label, such as "etcd-ts". */
   readonly label: string;
   readonly identity: BuildIdentity;
   readonly builds: ClusterBuilds;
-  /** `runDir` is the run's own folder. Rejects as `isEnvironmental` knows, or with the signal's reason; then nothing is left. */
+  /**
+   * Launches the cluster in the run folder. If it rejects, with an `isEnvironmentError` or the signal's reason, nothing
+   * is left running.
+   */
   launch(runDir: string, seed: number): Promise<Launched>;
 }
 
 export interface Launched {
   readonly cluster: LaunchedCluster;
   readonly machine: MachineEnvironment;
-  /** For the report: "processes". */
+  /** For the report, such as "processes". */
   readonly runsAs: string;
 }
 
-/** Sweeps up what earlier runs left, in `reportsDir` and in an engine, and finds what the cluster is made of. */
+/**
+ * Cleans up after killed runs, in `reportsDir` and in the Docker engine, and finds or builds what the cluster needs.
+ */
 export async function findRuntime(options: RuntimeOptions, reportsDir: string): Promise<Runtime> {
   for (const line of await sweep(reportsDir)) options.say(`cleaned up: ${line}`);
   if (options.runtime === "process") return await findProcesses(options);
-  // testcontainers takes half a second to load.
+  // Imported lazily, because testcontainers takes half a second to load.
   const { findContainers } = await import("./runtime-docker.ts");
   return await findContainers(options);
 }
 
-/** The machine lacks something, or does not let it be done: the message says what, and no stack is needed. */
+/**
+ * Whether the error means that the host lacks or forbids something. Its message is then shown without a stack trace.
+ */
 export function isEnvironmentError(error: unknown): error is Error {
   return [TargetError, LaunchError, SpawnError, ImageError, LoadError].some((kind) => error instanceof kind);
 }

@@ -116,9 +116,9 @@ test("a tool that fails or prints no version is poor, and its last output is sho
   );
   assert.equal(run.code, 0);
   const found = findings(run);
-  assert.match(found.get("etcd")?.found ?? "", /did not report its version: .*ended with 127: broken library$/);
+  assert.match(found.get("etcd")?.found ?? "", /did not report its version: .*exited with 127: broken library$/);
   assert.match(found.get("go")?.found ?? "", /did not report its version$/);
-  assert.match(found.get("etcdctl")?.found ?? "", /ended with SIGKILL/);
+  assert.match(found.get("etcdctl")?.found ?? "", /exited with SIGKILL/);
   for (const name of ["etcd", "go", "etcdctl"]) assert.equal(found.get(name)?.state, "poor");
 });
 
@@ -212,12 +212,12 @@ test("a hanging, failing or unreachable engine is reported without blocking the 
   const fails = await engine(t, (_, response) => response.writeHead(500).end("no"));
   const talks = await engine(t, (_, response) => response.end("<html>"));
   for (const [host, found] of [
-    [hangs, "does not answer within 5 s"],
-    [stalls, "does not answer within 5 s"],
-    [fails, "answers with HTTP status 500: no"],
-    [talks, "answers, but not as an engine does"],
+    [hangs, "does not respond within 5 s"],
+    [stalls, "does not respond within 5 s"],
+    [fails, "responds with HTTP status 500: no"],
+    [talks, "responds, but is not a Docker engine"],
     ["tcp://127.0.0.1:1", "refuses connections"],
-    ["fd://", "cannot be asked from here: only unix://, tcp://, http://, https:// and ssh:// can"],
+    ["fd://", "has an unsupported scheme: expected unix://, tcp://, http://, https:// or ssh://"],
   ] as const) {
     const finding = await dockerFinding(host);
     assert.equal(finding.state, "missing");

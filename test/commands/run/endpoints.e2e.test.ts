@@ -132,10 +132,10 @@ for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[])
     const converged = events.find((event) => event.kind === "converged");
     assert.ok(converged?.converged && converged.needed !== undefined, JSON.stringify(converged));
     const { environment, capacity } = readSamples(run);
-    assert.match(environment.target, /^version 3\.\d+\.\d+ at http:\S+, .*: members that ran already$/);
+    assert.match(environment.target, /^version 3\.\d+\.\d+ at http:\S+, .*, external cluster$/);
     assert.match(environment.proxy, /^none/);
     assert.notEqual(capacity[0]?.serverCpuMicrosPerOperation ?? null, null);
-    assert.ok(readFileSync(join(run, "report.html"), "utf8").includes("members that ran already"));
+    assert.ok(readFileSync(join(run, "report.html"), "utf8").includes("external cluster"));
     assert.equal(existsSync(join(run, "data")), false);
 
     // The foreign writes create revisions that the history cannot explain, which must not count as a violation.
@@ -214,7 +214,7 @@ test("TLS options make a schemeless endpoint https, and both certificates are ve
       tls: trusted,
     });
   const refused = (error: unknown) =>
-    error instanceof TargetError && /^https:\S+ does not answer: /.test(error.message);
+    error instanceof TargetError && /^https:\S+ does not respond: /.test(error.message);
   await assert.rejects(() => connectWith({ ...CLIENT, ca: UNTRUSTED.cert }), refused);
   await assert.rejects(() => connectWith({ ca: CA }), refused, "a client without a certificate is rejected");
 });
@@ -303,5 +303,5 @@ test("incompatible plans, endpoints and options give a one-line error and exit c
 test("unreachable endpoints give a one-line error and exit code 69", async () => {
   const { code, stderr } = await place.run("--target", "endpoints=127.0.0.1:1").ended;
   assert.equal(code, 69, stderr);
-  assert.match(stderr, /^http:\/\/127\.0\.0\.1:1 does not answer: /m);
+  assert.match(stderr, /^http:\/\/127\.0\.0\.1:1 does not respond: /m);
 });

@@ -115,7 +115,7 @@ test("the next run cleans up the processes that a killed run left behind", async
   await killed.ended;
   assert.equal(processes.filter(isRunning).length, 4, "the orphaned processes are still running");
   const next = place.run();
-  await next.waitForStderr(/cleaned up: .* was killed in the middle: stopped .*n1/);
+  await next.waitForStderr(/cleaned up: .* was killed: stopped .*n1/);
   assert.deepEqual(processes.filter(isRunning), []);
   assert.equal(existsSync(join(run, "data")), false);
   next.process.kill("SIGTERM");

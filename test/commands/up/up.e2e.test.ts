@@ -224,7 +224,7 @@ test("the next start cleans up after kill -9, and a second Ctrl-C forces exit co
   await killed.signal("SIGKILL");
   assert.equal(processes.filter(isRunning).length, 4, "the orphaned processes are still running");
   const next = new Up(["--members", "1"], killed.out);
-  await next.program.waitForStderr(/cleaned up: .* was killed in the middle: stopped .*n1.*data removed/);
+  await next.program.waitForStderr(/cleaned up: .* was killed: stopped .*n1.*data removed/);
   assert.deepEqual(processes.filter(isRunning), []);
   assert.equal(existsSync(join(left, "data")), false);
   rmSync(left, { recursive: true });
@@ -275,7 +275,7 @@ test("an invalid size, target or folder gives a one-line error", async () => {
     [["--members", "0"], 64, /^faultline: .*--members.*expected 1 to 7 members\.\n$/],
     [["--members", "three"], 64, /^faultline: .*--members.*expected 1 to 7 members\.\n$/],
     [["--target", "zookeeper"], 64, /^faultline: .*--target.*"zookeeper" is not a target; write ts, /],
-    [["--target", "etcd=/nowhere/etcd"], 69, /^\/nowhere\/etcd is not a program that can be run;.*\n$/],
+    [["--target", "etcd=/nowhere/etcd"], 69, /^\/nowhere\/etcd is not an executable program;.*\n$/],
     [["--out", "/dev/null/inside"], 69, /^\/dev\/null\/inside: ENOTDIR.*; name another folder with --out\n$/],
   ] as const) {
     const ended = await faultline("up", ...args);

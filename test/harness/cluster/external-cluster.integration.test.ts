@@ -1,3 +1,4 @@
+/** Connecting to clusters that are already running. */
 import assert from "node:assert/strict";
 import net from "node:net";
 import { type TestContext, test } from "node:test";
@@ -14,15 +15,15 @@ const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
 interface Connected {
   readonly cluster: ExternalCluster;
-  readonly said: readonly string[];
+  readonly messages: readonly string[];
 }
 
 async function connect(context: TestContext, ...endpoints: readonly string[]): Promise<Connected> {
-  const said: string[] = [];
-  const say = (text: string): number => said.push(text);
+  const messages: string[] = [];
+  const say = (text: string): number => messages.push(text);
   const cluster = await connectEndpoints({ endpoints, tls: {}, keyPrefix: "run/1/", prng: new Prng(1), say });
   context.after(() => cluster.stop());
-  return { cluster, said };
+  return { cluster, messages };
 }
 
 const refused = (expected: RegExp) => (error: unknown) => error instanceof TargetError && expected.test(error.message);
@@ -33,7 +34,7 @@ function clientOf(context: TestContext, ...endpoints: readonly string[]): EtcdCl
   return client;
 }
 
-/** An address that gives each connection to the next of these ports, as a balancer does. */
+/** A round-robin TCP load balancer in front of `ports`. Resolves with its URL. */
 async function balanced(context: TestContext, ports: readonly number[]): Promise<string> {
   const sockets = new Set<net.Socket>();
   let turn = 0;
@@ -58,11 +59,11 @@ async function balanced(context: TestContext, ports: readonly number[]): Promise
 }
 
 for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[]) {
-  test(`${kind} that runs already: it is asked under its members' own names, and loses nothing but the run's keys`, async (t) => {
+  test(`external ${kind}: members keep their own names, and only the run's keys are deleted`, async (t) => {
     const unavailable = whyUnavailable(kind);
     if (unavailable !== null) return t.skip(unavailable);
     const servers = await startThree(t, kind);
-    const { cluster, said } = await connect(t, ...servers.map((server) => server.clientUrl));
+    const { cluster, messages } = await connect(t, ...servers.map((server) => server.clientUrl));
     assert.deepEqual(
       cluster.members.map(({ name, clientEndpoint, pid }) => [name, clientEndpoint, pid]),
       servers.map((server, i) => [["a", "b", "c"][i], server.clientUrl, null]),
@@ -87,29 +88,32 @@ for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[])
       left.kvs.map(({ key }) => new TextDecoder().decode(key)),
       ["run/1", "run/1.", "run/10", "run/2/a", "z"],
     );
-    assert.deepEqual(said, ["removed 2 keys with the prefix run/1/"]);
+    assert.deepEqual(messages, ["removed 2 keys with the prefix run/1/"]);
     cluster.killAll();
-    assert.equal(said.length, 1, "nothing stays, so nothing is said");
+    assert.equal(messages.length, 1, "no warning once the keys are removed");
   });
 }
 
-test("nothing is done to members that somebody else runs; keys that could not be removed are named", async (t) => {
+test("killAll leaves external members running, and reports the keys that remain", async (t) => {
   const [clientPort] = await freePorts(t, 1);
   const server = new ServerProcess(t, { clientPort: clientPort as number });
   server.start();
   await server.ready();
-  const { cluster, said } = await connect(t, server.clientUrl);
+  const { cluster, messages } = await connect(t, server.clientUrl);
   const [member] = cluster.members;
-  assert.equal(cluster.launched, null, "there is nothing to break it with");
+  assert.equal(cluster.launched, null, "faults cannot be injected");
   cluster.killAll();
-  assert.match(said.join(), /^keys with the prefix run\/1\/ stay \(.*\); remove them: etcdctl del --prefix run\/1\/$/);
+  assert.match(
+    messages.join(),
+    /^keys with the prefix run\/1\/ remain \(.*\); remove them: etcdctl del --prefix run\/1\/$/,
+  );
   assert.equal(await cluster.servesLinearizable(member?.name ?? "", 5000), true);
 });
 
-test("addresses that are not, each, one member of one cluster are refused and named", async (t) => {
+test("endpoints that are not distinct members of one cluster are rejected by name", async (t) => {
   const ports = await freePorts(t, 3);
   const servers = ports.slice(0, 2).map((clientPort, i) => {
-    // Ids are hashes of peer URLs and token.
+    // Different tokens give different cluster and member IDs.
     const flags = [`--initial-cluster-token=${i}`];
     return new ServerProcess(t, { clientPort, flags });
   });
@@ -123,7 +127,7 @@ test("addresses that are not, each, one member of one cluster are refused and na
     () => connect(t, first, local),
     refused(/localhost:\d+ and .* are the same member: name it once$/),
   );
-  await assert.rejects(() => connect(t, nowhere), refused(new RegExp(`^${nowhere} does not answer: `)));
+  await assert.rejects(() => connect(t, nowhere), refused(new RegExp(`^${nowhere} does not respond: `)));
   const both = await balanced(t, ports.slice(0, 2));
-  await assert.rejects(() => connect(t, both), refused(/ answers for several members: name the members, /));
+  await assert.rejects(() => connect(t, both), refused(/ leads to several members: list the members, /));
 });

@@ -1,3 +1,4 @@
+/** Helpers for tests that launch clusters or processes. */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -8,7 +9,7 @@ import { EtcdClient } from "../../../src/client/client.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
 
-/** Removed after the test, once what may still write there has ended. */
+/** Creates a directory that is removed after the test, once `endUsers` has stopped whatever writes to it. */
 export function temporaryDirectory(t: TestContext, endUsers: () => unknown = () => undefined): string {
   const directory = mkdtempSync(join(tmpdir(), "faultline-"));
   t.after(async () => {
@@ -18,15 +19,15 @@ export function temporaryDirectory(t: TestContext, endUsers: () => unknown = () 
   return directory;
 }
 
-/** A process that lives until it is ended, at most a minute. */
+/** A command that idles until it is killed, or for at most a minute. */
 export const IDLE: readonly string[] = [process.execPath, "-e", "setTimeout(() => {}, 60_000); console.log('up')"];
 
-/** Polls a condition that no event announces; the test's time-out is the limit. */
+/** Polls until the condition holds. The test's timeout bounds the wait. */
 export async function eventually(condition: () => boolean | Promise<boolean>): Promise<void> {
   while (!(await condition())) await delay(5);
 }
 
-/** A client of one member, which it stays with. */
+/** A client that is pinned to one member. */
 export function clientOf(t: TestContext, endpoint: string): EtcdClient {
   const client = new EtcdClient({
     endpoints: [endpoint],

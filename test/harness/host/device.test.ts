@@ -1,3 +1,4 @@
+/** Decoding device numbers, and finding a partition's disk in a fake sysfs. */
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -5,7 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { deviceOf, wholeDiskOf } from "../../../src/harness/host/device.ts";
 
-test("a device's two numbers, also where they take more than a byte", () => {
+test("major and minor numbers are decoded, also above 255", () => {
   assert.deepEqual([0x801, 0x10302, 0x10072c].map(deviceOf), ["8:1", "259:2", "7:300"]);
 });
 

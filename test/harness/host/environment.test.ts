@@ -1,3 +1,4 @@
+/** Describing the host and its storage. */
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
@@ -15,10 +16,10 @@ test("the machine is described, and the measurement leaves nothing behind", (t) 
   assert.deepEqual(readdirSync(dataDir), []);
 });
 
-test("data in memory is recognized and warned of", { skip: process.platform !== "linux" && "needs /dev/shm" }, (t) => {
+test("data on tmpfs causes a warning", { skip: process.platform !== "linux" && "needs /dev/shm" }, (t) => {
   const type = filesystemOf("/dev/shm");
   if (type !== "tmpfs") return t.skip(`/dev/shm is ${type}`);
   const dataDir = `/dev/shm/faultline-test-${process.pid}`;
   t.after(async () => (await import("node:fs")).rmSync(dataDir, { recursive: true, force: true }));
-  assert.match(inspectEnvironment(dataDir).warnings[0] ?? "", /lies in memory \(tmpfs\)/);
+  assert.match(inspectEnvironment(dataDir).warnings[0] ?? "", /is in memory \(tmpfs\)/);
 });

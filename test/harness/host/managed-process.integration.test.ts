@@ -1,3 +1,4 @@
+/** Starting, signalling and registering real child processes. */
 import assert from "node:assert/strict";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -23,7 +24,7 @@ function start(
 const node = (code: string): readonly string[] => [process.execPath, "-e", code];
 const entries = (runDir: string): RegistryFile["processes"] | undefined => readRegistry(runDir)?.processes;
 
-test("a started process is on disk with id and start time in the same turn, and gone from it when it ends", {
+test("a process is registered with pid and start time in the same tick, and removed when it exits", {
   timeout,
 }, async (t) => {
   const { runDir, registry, child } = start(t, IDLE);
@@ -38,7 +39,7 @@ test("a started process is on disk with id and start time in the same turn, and 
   assert.equal(existsSync(join(runDir, "processes.json")), false);
 });
 
-test("output goes to the log, and an own exit code is told from a signal", { timeout }, async (t) => {
+test("output goes to the log, and an exit code is distinguished from a signal", { timeout }, async (t) => {
   const { child } = start(t, node("console.log('one'); console.error('two'); process.exitCode = 3"));
   assert.deepEqual(await child.exited, { code: 3, signal: null });
   assert.deepEqual(child.exit, { code: 3, signal: null });
@@ -46,7 +47,7 @@ test("output goes to the log, and an own exit code is told from a signal", { tim
   assert.equal(logTail(child.logFile, 1), "two");
 });
 
-test("stop asks first, and insists with one that does not listen or is frozen", { timeout }, async (t) => {
+test("stop sends SIGTERM, resumes a paused process, and kills one that ignores the signal", { timeout }, async (t) => {
   const polite = start(
     t,
     node("process.on('SIGTERM', () => process.exit(7)); setTimeout(() => {}, 60_000); console.log('up')"),
@@ -73,14 +74,14 @@ test("a paused process does nothing until it is resumed", { timeout }, async (t)
   await eventually(() => logTail(child.logFile, 1e6).length > ticks);
 });
 
-test("a program that is not there is one clear error", { timeout }, (t) => {
+test("a missing program gives one clear error", { timeout }, (t) => {
   assert.throws(
     () => start(t, ["/nonexistent/program"]),
     /cannot start n1: \/nonexistent\/program is not an executable program/,
   );
 });
 
-test("a process id alone proves nothing: another start time is another process", { timeout }, () => {
+test("the same pid with another start time is another process", { timeout }, () => {
   const identity = { pid: process.pid, start: processStart(process.pid) ?? "" };
   assert.ok(isRunning(identity));
   assert.equal(isRunning({ ...identity, start: `1${identity.start}` }), false);

@@ -1,3 +1,4 @@
+/** Reserving ports, also against concurrent runs. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:net";
@@ -14,7 +15,7 @@ async function bind(port: number): Promise<void> {
   await once(server, "close");
 }
 
-test("two runs side by side never share a port, no run gives one twice, and none is a default of etcd's", {
+test("concurrent runs never get the same port, or one of etcd's defaults", {
   timeout,
 }, async (t) => {
   const runs = [new Ports(), new Ports()] as const;
@@ -33,7 +34,7 @@ test("a reserved port is held until it is released, and then free to bind", { ti
   await bind(port);
 });
 
-test("no other run takes a port of this one's, though nothing listens there, until it is closed", {
+test("a released port stays unavailable to other runs until close", {
   timeout,
 }, async (t) => {
   const ours = new Ports();

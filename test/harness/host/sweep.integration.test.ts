@@ -1,4 +1,4 @@
-/** After `kill -9` of the harness the next start cleans up, and touches nothing else. */
+/** After a `kill -9` of the harness, the next run cleans up what it left and touches nothing else. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -51,7 +51,7 @@ function leaveRun(reports: string, name: string, file: Partial<RegistryFile> & P
 
 const named = ({ pid, start }: ProcessIdentity, name: string) => ({ name, pid, start });
 
-test("a dead harness's processes are ended, its data removed, its logs kept, and one line says so", {
+test("a dead harness's processes are killed, its data removed and its logs kept, with one message", {
   timeout,
 }, async (t) => {
   const reports = temporaryDirectory(t);
@@ -62,7 +62,7 @@ test("a dead harness's processes are ended, its data removed, its logs kept, and
   const lines = await sweep(reports);
   await Promise.all([left.ended, paused.ended]);
   assert.equal(lines.length, 1);
-  assert.match(lines[0] ?? "", /^run-1 was killed in the middle: stopped n1 \(\d+\), n2 \(\d+\), data removed$/);
+  assert.match(lines[0] ?? "", /^run-1 was killed: stopped n1 \(\d+\), n2 \(\d+\), data removed$/);
   assert.equal(existsSync(join(runDir, "data")), false);
   assert.equal(existsSync(join(runDir, "logs")), true);
   assert.equal(readRegistry(runDir), null);
@@ -71,8 +71,8 @@ test("a dead harness's processes are ended, its data removed, its logs kept, and
 
 test("a run in a folder of runs is found, too", { timeout }, async (t) => {
   const reports = temporaryDirectory(t);
-  const runDir = leaveRun(join(reports, "night"), "run-1", { harness: await deadHarness(t) });
-  assert.match((await sweep(reports))[0] ?? "", /^run-1 was killed in the middle/);
+  const runDir = leaveRun(join(reports, "suite"), "run-1", { harness: await deadHarness(t) });
+  assert.match((await sweep(reports))[0] ?? "", /^run-1 was killed/);
   assert.equal(existsSync(join(runDir, "data")), false);
 });
 
@@ -83,7 +83,7 @@ test("data that was to be kept is kept", { timeout }, async (t) => {
   assert.equal(existsSync(join(runDir, "data", "n1", "wal")), true);
 });
 
-test("a process that only took over the id is left alone", { timeout }, async (t) => {
+test("a process that merely reuses the pid is left alone", { timeout }, async (t) => {
   const reports = temporaryDirectory(t);
   const innocent = dummy(t);
   const harness = await deadHarness(t);
@@ -92,7 +92,7 @@ test("a process that only took over the id is left alone", { timeout }, async (t
   assert.equal(innocent.hasEnded(), false);
 });
 
-test("a running harness's run, another machine's, a finished one and a broken list are left alone", {
+test("running, foreign and finished runs, and those with a broken registry, are left alone", {
   timeout,
 }, async (t) => {
   const reports = temporaryDirectory(t);
@@ -115,7 +115,7 @@ test("a running harness's run, another machine's, a finished one and a broken li
   assert.deepEqual(await sweep(join(reports, "nowhere")), []);
 });
 
-/** A harness that starts one member and ends by `end`; what it has left on the list. */
+/** Runs a harness that starts one member and then executes `end`. Resolves with the processes left in its registry. */
 async function endedHarness(runDir: string, end: string): Promise<readonly ProcessIdentity[]> {
   const from = (path: string): string => new URL(path, import.meta.url).href;
   const harness = spawn(
@@ -135,7 +135,7 @@ async function endedHarness(runDir: string, end: string): Promise<readonly Proce
   return readRegistry(runDir)?.processes ?? [];
 }
 
-test("a harness ended by SIGKILL in the middle leaves exactly what the sweep needs", { timeout }, async (t) => {
+test("a harness killed by SIGKILL leaves the registry that the sweep needs", { timeout }, async (t) => {
   const reports = temporaryDirectory(t);
   const left = await endedHarness(join(reports, "run-1"), 'process.kill(process.pid, "SIGKILL");');
   assert.equal(left.length, 1);
@@ -145,12 +145,14 @@ test("a harness ended by SIGKILL in the middle leaves exactly what the sweep nee
   await eventually(() => processStart(pid) === null);
 });
 
-test("a harness that ends by a bug leaves no process, and the rest to the sweep", { timeout }, async (t) => {
+test("a harness that dies of an uncaught error kills its processes, and the sweep does the rest", {
+  timeout,
+}, async (t) => {
   const reports = temporaryDirectory(t);
   const left = await endedHarness(join(reports, "run-1"), 'setImmediate(() => { throw new Error("a bug"); });');
   assert.equal(left.length, 1);
   await eventually(() => !left.some(isRunning));
-  assert.match((await sweep(reports))[0] ?? "", /^run-1 was killed in the middle: no process was left/);
+  assert.match((await sweep(reports))[0] ?? "", /^run-1 was killed: no process was left/);
 });
 
 test("an orderly end leaves nothing to sweep", { timeout }, async (t) => {

@@ -1,4 +1,4 @@
-/** Members in containers: what a run does to them, and what is left afterwards. */
+/** The container runtime with real members: launch, faults, shutdown and cleanup. */
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -20,7 +20,7 @@ async function onlyCluster(engine: Engine): Promise<string> {
   return clusters[0] as string;
 }
 
-test("a cluster in containers: labelled, published on this machine only, isolated, killed, frozen, cut off, and gone", {
+test("a cluster in containers: labels, ports, isolation, faults and cleanup", {
   timeout,
 }, async (t) => {
   const engine = await engineFor(t);
@@ -31,7 +31,7 @@ test("a cluster in containers: labelled, published on this machine only, isolate
   const object = (part: string): string => `faultline-${id}-${part}`;
   const names = cluster.members.map(({ name }) => name);
 
-  await t.test("everything it made carries its labels, and its ports are this machine's alone", async () => {
+  await t.test("everything is labelled, and ports are published only on 127.0.0.1", async () => {
     const found = await labelled(engine, id);
     assert.equal(found.filter((each) => each.startsWith("container")).length, 4);
     assert.equal(found.filter((each) => each.startsWith("network")).length, 3);
@@ -42,15 +42,15 @@ test("a cluster in containers: labelled, published on this machine only, isolate
       const bound = Object.values(NetworkSettings.Ports).flatMap((bindings) => bindings ?? []);
       assert.ok(bound.length > 0 || HostConfig.NetworkMode === "none");
       for (const { HostIp } of bound) assert.equal(HostIp, "127.0.0.1");
-      assert.ok(!Object.keys(NetworkSettings.Networks).includes("bridge"), "not in the network of all");
+      assert.ok(!Object.keys(NetworkSettings.Networks).includes("bridge"), "not in the default network");
     }
   });
 
-  await t.test("a member reaches its peers through the proxy and not past it", async () => {
+  await t.test("a member reaches its peers only through the proxy", async () => {
     const { NetworkSettings } = await dockerode.getContainer(object("n2")).inspect();
     const address = NetworkSettings.Networks[object("n2")]?.IPAddress ?? "";
     assert.match(address, /^\d+\./);
-    // In words of Node, which every one of our images has: prints how a connection went.
+    // A script that prints the outcome of a connection attempt. It uses Node, which all our images have.
     const dial = (host: string): string[] => [
       "node",
       "-e",
@@ -64,7 +64,7 @@ test("a cluster in containers: labelled, published on this machine only, isolate
     assert.notEqual(await from(address), "connect", "its address");
   });
 
-  await t.test("storage and CPU are those of the members", async () => {
+  await t.test("storage and CPU are measured in the members", async () => {
     const { filesystem, fsyncP99Ns } = await cluster.driver.storage();
     assert.notEqual(filesystem, "unknown");
     assert.ok(fsyncP99Ns === null || fsyncP99Ns > 0);
@@ -79,7 +79,7 @@ test("a cluster in containers: labelled, published on this machine only, isolate
   const putAt = (member: string, value: string): Promise<number | null> =>
     put(clients.get(member) as NonNullable<ReturnType<typeof clients.get>>, "k", value);
 
-  await t.test("a paused member is silent and goes on where it was", async () => {
+  await t.test("a paused member does not respond, and continues when resumed", async () => {
     await cluster.pause("n1");
     assert.equal(await served(cluster, "n1"), false);
     await cluster.resume("n1");
@@ -87,7 +87,7 @@ test("a cluster in containers: labelled, published on this machine only, isolate
     assert.deepEqual(exits, []);
   });
 
-  await t.test("killed and started it has its data, also out of the freezer", async () => {
+  await t.test("a member keeps its data across a kill and a restart, also when it was paused", async () => {
     await eventually(async () => (await putAt("n2", "v")) !== null);
     await eventually(async () => new Set(Object.values(await cluster.revisions())).size === 1);
     const before = (await cluster.revisions())["n2"] as number;
@@ -103,14 +103,14 @@ test("a cluster in containers: labelled, published on this machine only, isolate
     assert.deepEqual(
       exits.splice(0).map(({ signal, planned }) => [signal, planned]),
       [[null, true]],
-      "told to stop it ends in order",
+      "SIGTERM leads to a clean exit",
     );
     await cluster.restart("n2");
     await eventually(() => served(cluster, "n2"));
     assert.deepEqual(starts.splice(0), ["n2"]);
   });
 
-  await t.test("one that somebody else killed is brought back, and it is said", async () => {
+  await t.test("a member killed from outside is reported and restarted", async () => {
     await dockerode.getContainer(object("n3")).kill({ signal: "SIGKILL" });
     await eventually(() => starts.length === 1);
     assert.deepEqual(exits.splice(0), [
@@ -120,7 +120,7 @@ test("a cluster in containers: labelled, published on this machine only, isolate
     starts.splice(0);
   });
 
-  await t.test("without its network nobody reaches a member; with it, it is back at the same address", async () => {
+  await t.test("a disconnected member is unreachable, and returns at the same address", async () => {
     await cluster.driver.disconnect("n3");
     assert.equal(await served(cluster, "n3"), false);
     assert.equal(await putAt("n3", "lost"), null);
@@ -129,31 +129,28 @@ test("a cluster in containers: labelled, published on this machine only, isolate
     await eventually(async () => (await putAt("n3", "kept")) !== null);
   });
 
-  await t.test("a partition isolates as it does between processes", async () => {
+  await t.test("a partition isolates a member, as with processes", async () => {
     await eventually(async () => (await cluster.leader()) !== null);
     const partition = begin({ kind: "partition", isolate: "leader" }, cluster);
-    const { members, verifyAtEnd: lasted } = await partition.effect;
+    const { members, verifyAtEnd } = await partition.effect;
     const [cut = ""] = members;
     assert.equal(await cluster.servesLinearizable(cut, 1000), false);
-    assert.equal(await lasted?.(), null);
+    assert.equal(await verifyAtEnd?.(), null);
     await partition.heal();
     await eventually(() => cluster.servesLinearizable(cut, 1000));
   });
 
-  await t.test(
-    "a latency lies between members and their peers, and before their clients, as between processes",
-    async () => {
-      for (const between of ["members", "clients"]) {
-        const settings = { between, of: null, way: null, delayMs: 100, jitterMs: 0, kilobytesPerSecond: null };
-        const { effect, trips, heal } = begin({ kind: "latency", ...settings }, cluster);
-        assert.equal(await (await effect).prove(), null);
-        assert.ok(Object.values(trips.get("during") ?? {}).every((ns) => (ns ?? 0) >= 200e6));
-        await heal();
-      }
-    },
-  );
+  await t.test("latency can be added to peer links and to client links, as with processes", async () => {
+    for (const between of ["members", "clients"]) {
+      const settings = { between, of: null, way: null, delayMs: 100, jitterMs: 0, kilobytesPerSecond: null };
+      const { effect, trips, heal } = begin({ kind: "latency", ...settings }, cluster);
+      assert.equal(await (await effect).prove(), null);
+      assert.ok(Object.values(trips.get("during") ?? {}).every((ns) => (ns ?? 0) >= 200e6));
+      await heal();
+    }
+  });
 
-  await t.test("the end of the proxy is told as a crash", async () => {
+  await t.test("the proxy's exit is reported as a crash", async () => {
     await dockerode.getContainer(object("toxiproxy")).kill({ signal: "SIGKILL" });
     await eventually(() => exits.some(({ member }) => member === "toxiproxy"));
     assert.deepEqual(exits.splice(0), [
@@ -161,25 +158,25 @@ test("a cluster in containers: labelled, published on this machine only, isolate
     ]);
   });
 
-  await t.test("afterwards nothing is left but the logs, complete over every restart", async () => {
+  await t.test("after stop only the logs are left, complete across all restarts", async () => {
     await Promise.all([cluster.stop(), cluster.stop()]);
     assert.deepEqual(await labelled(engine, id), []);
     for (const name of names) {
       const log = readFileSync(join(runDir, "logs", `${name}.log`), "utf8");
       const lines = log.trimEnd().split("\n");
       assert.equal(new Set(lines).size, lines.length, "no line twice");
-      const beginnings = { n1: 1, n2: 3, n3: 2 }[name];
-      assert.equal(log.match(/"msg":"starting etcd-ts"/g)?.length, beginnings, name);
+      const expectedStarts = { n1: 1, n2: 3, n3: 2 }[name];
+      assert.equal(log.match(/"msg":"starting etcd-ts"/g)?.length, expectedStarts, name);
     }
   });
 });
 
-test("limits are the containers'; a small disk gets full, its member ends by itself, and what it has is not lost", {
+test("resource limits apply; a small disk keeps its data across a restart, and crashes its member when full", {
   timeout,
 }, async (t) => {
   const engine = await engineFor(t);
   if (engine === null) return;
-  // What lies on the disk in memory counts as memory of the container, too.
+  // The content of a tmpfs counts towards the container's memory limit.
   const resources = { cpus: 0.75, memoryMegabytes: 640, dataMegabytes: 160 };
   const { cluster } = await launch(t, engine, { members: 1, resources });
   const id = await onlyCluster(engine);
@@ -190,7 +187,7 @@ test("limits are the containers'; a small disk gets full, its member ends by its
   assert.equal(HostConfig.MemorySwap, HostConfig.Memory);
   const { filesystem, warnings } = await cluster.driver.storage();
   assert.equal(filesystem, "tmpfs");
-  assert.match(warnings.join(), /data lies in memory/);
+  assert.match(warnings.join(), /the data is in memory/);
   const client = clientOf(t, (cluster.members[0] as Cluster["members"][number]).clientEndpoint);
   assert.notEqual(await put(client, "before", "v"), null);
   await cluster.kill("n1");
@@ -206,7 +203,7 @@ test("limits are the containers'; a small disk gets full, its member ends by its
   assert.deepEqual(await labelled(engine, id), []);
 });
 
-test("a launch that is called off, at any moment, leaves nothing", { timeout }, async (t) => {
+test("a launch that is aborted at any stage leaves nothing", { timeout }, async (t) => {
   const engine = await engineFor(t);
   if (engine === null) return;
   for (const present of ["network", "container", "running"]) {
@@ -226,7 +223,7 @@ test("a launch that is called off, at any moment, leaves nothing", { timeout }, 
   }
 });
 
-test("one who cannot wait has it removed by a process that outlives him", { timeout }, async (t) => {
+test("killAll removes the cluster through a detached process", { timeout }, async (t) => {
   const engine = await engineFor(t);
   if (engine === null) return;
   const { cluster } = await launch(t, engine, { members: 1 });

@@ -1,4 +1,4 @@
-/** faultline with --runtime docker as a person runs it, and what a harness that is killed leaves to the next one. */
+/** faultline's commands with `--runtime docker`, and the cleanup after one of them is killed. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
@@ -7,24 +7,26 @@ import { temporaryDirectory } from "../../harness/cluster/support.ts";
 import { Faultline, faultline, GROW_PLAN, Workspace } from "../../support/faultline.ts";
 import { clustersOf, engineFor, timeout } from "./support.ts";
 
-test("after kill -9 the next start sweeps up, and touches nothing that is not labelled", { timeout }, async (t) => {
+test("after kill -9 the next run cleans up, and leaves objects without the full labels alone", {
+  timeout,
+}, async (t) => {
   const engine = await engineFor(t);
   if (engine === null) return;
   const Name = `faultline-test-${process.pid}`;
-  const strange = await engine.dockerode.createNetwork({ Name, Labels: { "faultline.cluster": "0123456789ab" } });
-  t.after(() => strange.remove());
+  const foreign = await engine.dockerode.createNetwork({ Name, Labels: { "faultline.cluster": "0123456789ab" } });
+  t.after(() => foreign.remove());
   const up = await oneMemberUp(t);
   up.process.kill("SIGKILL");
   await up.ended;
   const pid = up.process.pid as number;
-  assert.equal((await clustersOf(engine, pid)).length, 1, "nobody has removed it yet");
+  assert.equal((await clustersOf(engine, pid)).length, 1, "the cluster has not been removed yet");
   const lines = (await sweepEngine(engine)).filter((line) => /-up-/.test(line));
-  assert.match(lines.join(), /was killed in the middle: removed 2 containers, 1 networks, 1 volumes/);
+  assert.match(lines.join(), /was killed: removed 2 containers, 1 networks, 1 volumes/);
   assert.deepEqual(await clustersOf(engine, pid), []);
-  await strange.inspect();
+  await foreign.inspect();
 });
 
-test("Ctrl-C ends up in order, and nothing is left", { timeout }, async (t) => {
+test("Ctrl-C stops `up` cleanly, and nothing is left", { timeout }, async (t) => {
   const engine = await engineFor(t);
   if (engine === null) return;
   const up = await oneMemberUp(t);
@@ -35,7 +37,7 @@ test("Ctrl-C ends up in order, and nothing is left", { timeout }, async (t) => {
   assert.deepEqual(await clustersOf(engine, up.process.pid as number), []);
 });
 
-test("a server that is broken on purpose runs in containers, and is found out", { timeout }, async (t) => {
+test("a mutant runs in containers, and its bug is detected", { timeout }, async (t) => {
   if ((await engineFor(t)) === null) return;
   const place = new Workspace();
   t.after(() => place.remove());
@@ -47,7 +49,7 @@ test("a server that is broken on purpose runs in containers, and is found out", 
 test("a cluster in containers grows, shrinks again, and leaves nothing", { timeout }, async (t) => {
   const engine = await engineFor(t);
   if (engine === null) return;
-  // Two names that the proxy cannot look up yet are as many as Node waits for at once by itself.
+  // Two unresolvable spare names are enough to occupy all of Node's default DNS lookup threads in the proxy.
   const place = new Workspace(GROW_PLAN.replace("by: 1", "by: 2"));
   t.after(() => place.remove());
   const run = place.run("--runtime", "docker", "--target", "ts");
@@ -57,7 +59,7 @@ test("a cluster in containers grows, shrinks again, and leaves nothing", { timeo
   assert.deepEqual(await clustersOf(engine, run.process.pid as number), []);
 });
 
-test("without an engine it is one line and exit code 69, at once; a named engine is never replaced by another", async (t) => {
+test("a missing engine gives one line and exit code 69, with no fallback to another engine", async (t) => {
   const before = process.env["DOCKER_HOST"];
   t.after(() => {
     if (before === undefined) delete process.env["DOCKER_HOST"];
@@ -68,11 +70,11 @@ test("without an engine it is one line and exit code 69, at once; a named engine
     process.env["DOCKER_HOST"] = host;
     const { code, stderr } = await faultline("up", "--runtime", "docker", "--out", join(out, "reports"));
     assert.equal(code, 69, stderr);
-    assert.match(stderr, /^no Docker engine: .*; start one, point DOCKER_HOST at one, or take --runtime process\n$/);
+    assert.match(stderr, /^no Docker engine: .*; start one, point DOCKER_HOST at one, or use --runtime process\n$/);
   }
 });
 
-/** `faultline up` with one member in a container, which is up. */
+/** Starts `faultline up` with one member in a container, and waits until it is up. */
 async function oneMemberUp(t: TestContext): Promise<Faultline> {
   const flags = ["--runtime", "docker", "--members", "1", "--proxy", "embedded", "--out", temporaryDirectory(t)];
   const up = new Faultline(["up", ...flags]);

@@ -1,3 +1,4 @@
+/** Checks that docker/compose.yaml, docker/proxies.json and the Dockerfile agree. Needs no engine. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
@@ -32,7 +33,7 @@ function environment(member: string): Readonly<Record<string, string>> {
   return services[member]?.environment ?? {};
 }
 
-test("the compose file's services are stages of the Dockerfile, and only the proxy is open, on 127.0.0.1", () => {
+test("each service is a Dockerfile stage, and only the proxy publishes ports, on 127.0.0.1", () => {
   assert.deepEqual(Object.keys(services).sort(), [...MEMBERS, "toxiproxy"]);
   for (const [name, { build, ports = [] }] of Object.entries(services)) {
     assert.deepEqual([build.context, build.dockerfile], ["..", "docker/Dockerfile"]);
@@ -42,7 +43,7 @@ test("the compose file's services are stages of the Dockerfile, and only the pro
   }
 });
 
-test("each member has a network and a volume of its own, and the proxy is in every network", () => {
+test("each member has its own network and volume, and the proxy is in every network", () => {
   assert.deepEqual(Object.keys(networks), MEMBERS);
   assert.deepEqual(Object.keys(volumes), MEMBERS);
   assert.deepEqual(services["toxiproxy"]?.networks, MEMBERS);
@@ -53,11 +54,11 @@ test("each member has a network and a volume of its own, and the proxy is in eve
   }
 });
 
-test("each ordered pair of members and each member's clients have a proxy, and nothing else passes", () => {
+test("each peer link and each client link has a proxy, and there is no other route", () => {
   const pairs = MEMBERS.flatMap((from) => MEMBERS.filter((to) => to !== from).map((to) => ({ from, to })));
   const names = [...MEMBERS.map((member) => `client-${member}`), ...pairs.map(({ from, to }) => `peer-${from}-${to}`)];
   assert.deepEqual(proxies.map(({ name }) => name).sort(), names.sort());
-  assert.equal(new Set(proxies.map(({ listen }) => listen)).size, proxies.length, "every proxy has a port of its own");
+  assert.equal(new Set(proxies.map(({ listen }) => listen)).size, proxies.length, "every proxy has its own port");
   const portOf = (name: string): string => proxies.find((proxy) => proxy.name === name)?.listen.split(":")[1] as string;
   const upstreamOf = (name: string): string | undefined => proxies.find((proxy) => proxy.name === name)?.upstream;
   const published = new Map(
@@ -74,7 +75,7 @@ test("each ordered pair of members and each member's clients have a proxy, and n
   }
 });
 
-test("all members found the same cluster, each under its own name", () => {
+test("all members have the same initial cluster, each under its own name", () => {
   const cluster = MEMBERS.map((member) => `${member}=http://${member}.member.test:2380`).join(",");
   for (const member of MEMBERS) {
     assert.equal(environment(member)["ETCD_INITIAL_CLUSTER"], cluster);

@@ -1,4 +1,4 @@
-/** Disks of members in containers that are slow, forgetful or full, launched as a run launches them. */
+/** Slow disks, dropped unsynced writes and full disks in containers, launched as a run launches them. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -9,7 +9,7 @@ import { clientOf, temporaryDirectory } from "../../harness/cluster/support.ts";
 import { begin } from "../../harness/faults/support.ts";
 import { clustersOf, engineFor, eventually, labelled, timeout } from "./support.ts";
 
-test("etcd-ts in a container has every trouble with its disk, and leaves no volume", { timeout }, async (t) => {
+test("etcd-ts in a container supports slow, lossy and full disks, and leaves no volume", { timeout }, async (t) => {
   const engine = await engineFor(t);
   if (engine === null) return;
   let cluster: LaunchedCluster | undefined;

@@ -1,4 +1,4 @@
-/** An engine that is reached over TCP, and goes away in the middle. In a file of its own: a process knows one engine. */
+/** Losing the connection to an engine over TCP. It has its own file because a process can use only one engine. */
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -12,7 +12,7 @@ import { engineFor, eventually, launch, timeout } from "./support.ts";
 
 const SOCKET = "/var/run/docker.sock";
 
-test("an engine that goes away is told, stopping does not hang, and when it is back the rest is removed", {
+test("a lost engine is reported, stop does not hang, and leftovers can be removed once it is back", {
   timeout,
 }, async (t) => {
   if (!existsSync(SOCKET)) return t.skip(`no ${SOCKET}`);

@@ -1,3 +1,4 @@
+/** The server image's lock file, build context and Dockerfile. Needs no engine. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
@@ -54,7 +55,7 @@ test("the image holds every file and package that its programs import", () => {
 test("the Dockerfile needs nothing that the classic builder and a base of busybox and node lack", () => {
   assert.doesNotMatch(DOCKERFILE, /^# *syntax|--mount|--chmod|--link|<<|apt|curl|bash/m);
   const users = [...DOCKERFILE.matchAll(/^USER (.*)$/gm)].map(([, user]) => user);
-  assert.deepEqual(users, ["node", "root"], "root is for those alone who put it in the place of etcd's own image");
+  assert.deepEqual(users, ["node", "root"], "only the drop-in replacement for etcd's image runs as root");
   assert.equal(DOCKERFILE.match(/^HEALTHCHECK /gm)?.length, 2);
 });
 

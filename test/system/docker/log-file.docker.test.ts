@@ -1,4 +1,4 @@
-/** What a container says in one breath. */
+/** Very long log lines from a real engine. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -8,7 +8,7 @@ import { LogFile } from "../../../src/harness/cluster/docker/log-file.ts";
 import { temporaryDirectory } from "../../harness/cluster/support.ts";
 import { engineFor, timeout } from "./support.ts";
 
-test("a line of 200 KB is in the log file whole, over a restart of the container", { timeout }, async (t) => {
+test("a 200 KB line reaches the log file intact, across a restart of the container", { timeout }, async (t) => {
   const engine = await engineFor(t);
   if (engine === null) return;
   const { dockerode } = engine;
@@ -23,6 +23,6 @@ test("a line of 200 KB is in the log file whole, over a restart of the container
     file.follow();
     await file.ended;
   }
-  const said = `${"a€".repeat(50_000)}\n1\n`;
-  assert.equal(readFileSync(file.path, "utf8"), `${said}${said}`);
+  const output = `${"a€".repeat(50_000)}\n1\n`;
+  assert.equal(readFileSync(file.path, "utf8"), `${output}${output}`);
 });

@@ -1,6 +1,6 @@
 /**
- * `npm run generate:lock` writes docker/server/npm-shrinkwrap.json: of package-lock.json, what the server's image installs. npm packs no
- * package-lock.json, and the image needs few of this package's dependencies.
+ * `npm run generate:lock` writes docker/server/npm-shrinkwrap.json, the part of package-lock.json that the server's
+ * image installs. It is needed because npm does not pack package-lock.json, and the image uses only a few dependencies.
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -20,7 +20,7 @@ export interface ServerPackage {
   readonly dependencies: Readonly<Record<string, string>>;
 }
 
-/** The part of `lock` that `root` needs, as a lock of its own. */
+/** The part of `lock` that `root` depends on, as a complete lock file. */
 export function serverLock(root: ServerPackage, lock: Lock): object {
   const packages = new Map<string, LockedPackage>();
   const required = new Set<string>();
@@ -55,7 +55,7 @@ export function serverLock(root: ServerPackage, lock: Lock): object {
   };
 }
 
-/** As Node looks for it: in the package's own node_modules, then in those of the folders above. */
+/** Resolves a package as Node does: in the dependent's own node_modules, and then in its ancestors'. */
 function resolvePath(lock: Lock, from: string, name: string): string | null {
   for (let folder = from; ; folder = folder.slice(0, Math.max(0, folder.lastIndexOf("node_modules/") - 1))) {
     const path = `${folder === "" ? "" : `${folder}/`}node_modules/${name}`;
@@ -64,7 +64,7 @@ function resolvePath(lock: Lock, from: string, name: string): string | null {
   }
 }
 
-/** What docker/server/npm-shrinkwrap.json must hold now. */
+/** The expected content of docker/server/npm-shrinkwrap.json. */
 export function wantedLock(): string {
   const read = (path: string): unknown => JSON.parse(readFileSync(path, "utf8"));
   const lock = serverLock(

@@ -1,4 +1,6 @@
-/** What the tests in an engine share. Without an engine they skip and say why; in CI they fail. */
+/**
+ * Helpers for the tests that need a Docker engine. Without one they are skipped with the reason, but in CI they fail.
+ */
 
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
@@ -16,7 +18,7 @@ import { temporaryDirectory } from "../../harness/cluster/support.ts";
 
 export const timeout = 180_000;
 
-/** Null: the test has been skipped. */
+/** Resolves with null after skipping the test if there is no engine. */
 export async function engineFor(t: TestContext): Promise<Engine | null> {
   const answer = await pingEngine(process.env);
   if (answer.kind === "engine") return await connectEngine(process.env);
@@ -31,7 +33,7 @@ export interface Launched {
   readonly runDir: string;
 }
 
-/** A cluster of ours; gone after the test. */
+/** Launches etcd-ts in containers, and stops the cluster after the test. */
 export async function launch(
   t: TestContext,
   engine: Engine,
@@ -62,7 +64,7 @@ export async function launch(
   return { cluster, runDir };
 }
 
-/** Of what is labelled as this cluster's: names of containers, networks and volumes. */
+/** Lists the containers, networks and volumes that are labelled with this cluster's ID. */
 export async function labelled({ dockerode }: Engine, cluster: string): Promise<readonly string[]> {
   const filters = { label: [`${LABEL.cluster}=${cluster}`] };
   const containers = await dockerode.listContainers({ all: true, filters });
@@ -75,7 +77,7 @@ export async function labelled({ dockerode }: Engine, cluster: string): Promise<
   ].sort();
 }
 
-/** Clusters that a harness with this process id has made and not removed. */
+/** The IDs of the clusters that the harness with this process ID has created and not removed. */
 export async function clustersOf({ dockerode }: Engine, pid: number): Promise<readonly string[]> {
   const label = [`${LABEL.pid}=${pid}`];
   const [containers, networks, { Volumes: volumes }] = await Promise.all([
@@ -87,7 +89,7 @@ export async function clustersOf({ dockerode }: Engine, pid: number): Promise<re
   return [...new Set(labels.filter((each) => each !== undefined))];
 }
 
-/** The revision; null when it was not acknowledged. */
+/** Resolves with the revision, or with null if the put was not acknowledged. */
 export async function put(client: EtcdClient, key: string, value: string | Uint8Array): Promise<number | null> {
   const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
   try {
@@ -98,7 +100,7 @@ export async function put(client: EtcdClient, key: string, value: string | Uint8
   }
 }
 
-/** Polls a condition that no event announces; the test's time-out is the limit. */
+/** Polls until the condition holds. The test's timeout bounds the wait. */
 export async function eventually(condition: () => boolean | Promise<boolean>): Promise<void> {
   while (!(await condition())) await delay(20);
 }

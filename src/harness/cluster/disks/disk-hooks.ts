@@ -1,17 +1,19 @@
+/** Controls etcd-ts's disk hooks, through a settings file for each member that the server reads while it runs. */
+
 /** Small files that the harness shares with the members, by name. */
 export interface SharedFiles {
-  /** In one step, since a member reads it at any moment. */
+  /** Replaces the file atomically, because a member may read it at any moment. */
   replace(name: string, text: string): Promise<void>;
-  /** Empties the file that is there, which a member may have open. */
+  /** Truncates the file in place, because a member may have it open. */
   empty(name: string): Promise<void>;
-  /** Empty where there is no such file. */
+  /** Resolves with "" if there is no such file. */
   read(name: string): Promise<string>;
 }
 
-/** The variable by which this package's server hears where that file is (mutants/main.ts). */
+/** The environment variable that gives the server the path of its settings file (mutants/main.ts). */
 export const DISK_HOOKS_VARIABLE = "FAULTLINE_DISK";
 
-/** The file that a member's program reads to know how its disk is to behave. */
+/** The name of a member's settings file. */
 export function hookFileName(member: string): string {
   return `${member}.json`;
 }
@@ -21,11 +23,11 @@ interface HookSettings {
   readonly forgetful: boolean;
 }
 
-/** Tells this package's server to be slow with its disk, or forgetful, in either runtime. The steps are those of `MemberDisks`. */
+/** Implements the `MemberDisks` methods that need disk hooks, for both runtimes. */
 export class DiskHooks {
   readonly #files: SharedFiles;
   readonly #settings = new Map<string, HookSettings>();
-  /** Two faults may tell a member something at once, and the later text has to stay. */
+  /** Serializes the writes: two faults may update one member concurrently, and the later settings must win. */
   #written: Promise<unknown> = Promise.resolve();
 
   constructor(files: SharedFiles) {

@@ -1,15 +1,18 @@
-/** Each is a whole number of the next. */
+/** Fills a file system to the last byte. */
+
+/** The write sizes, largest first. Each is a multiple of the next. */
 const PIECES_BYTES = [1024 * 1024, 4096, 1] as const;
 
 /**
- * Writes until there is no room for another byte, and resolves with how many were written. `write` writes zeros and resolves with how many
- * found room. Where room comes up meanwhile, as when a member ends and what it had set aside is free again, it starts over with large pieces.
+ * Writes until not even one more byte fits, and resolves with the bytes written. `write` resolves with the number of
+ * bytes that fitted. If space is freed meanwhile, as when a member exits and its preallocated files go, it starts over
+ * with large writes.
  */
 export async function fillUp(write: (zeros: Uint8Array) => Promise<number>): Promise<number> {
   let bytes = 0;
   for (let size = 0; size < PIECES_BYTES.length; ) {
     const zeros = new Uint8Array(PIECES_BYTES[size] as number);
-    // More of them than a larger piece holds: there is room for that one again.
+    // If the small writes add up to one of the next larger size, space has been freed.
     let left = size === 0 ? Number.POSITIVE_INFINITY : (PIECES_BYTES[size - 1] as number) / zeros.length;
     let written = 0;
     do {

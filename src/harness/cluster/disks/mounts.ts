@@ -1,7 +1,7 @@
 /**
- * File systems of their own for members that are processes. Those that are to get full are small and in memory; those that are to lose power
- * are ext4 in a sparse file beside the member's folder. They are mounted in a mount namespace that a process keeps: when that ends, also
- * because the harness was killed and its next start sweeps up, they are gone, and so are their loop devices.
+ * Separate file systems for members that run as processes: a small tmpfs for the disk-full fault, or ext4 in a sparse
+ * file for power loss. They are mounted in a mount namespace that a helper process holds. When that process exits, or
+ * is killed by the next run's cleanup, the mounts and their loop devices disappear.
  */
 
 import { spawnSync } from "node:child_process";
@@ -21,30 +21,36 @@ import { CANARY, cutPower, preparePowerCut } from "./power-cut.ts";
 const KEEPER_NAME = "own-disks";
 const MOUNT_TIMEOUT_MS = 10_000;
 const COMMAND_TIMEOUT_MS = 60_000;
-/** Of a disk that is not meant to get full: etcd's largest store, its copy and a snapshot fit. Only what is written takes room. */
+/**
+ * The size of a disk that should never fill up: it fits etcd's largest database, a copy and a snapshot. The file is
+ * sparse.
+ */
 const DEFAULT_MEGABYTES = 32 * 1024;
 const READY_FILE = ".mounted";
 
 const isRoot = (): boolean => process.getuid?.() === 0;
-/** Whoever is not root is so in a user namespace, and there may mount what is in memory. */
+/** Non-root users get a user namespace, in which they may mount tmpfs. */
 const unshareUserFlags = (): readonly string[] => (isRoot() ? [] : ["--user", "--map-root-user"]);
 const nsenterUserFlags = (): readonly string[] => (isRoot() ? [] : ["--user", "--preserve-credentials"]);
 
-/** Why they cannot be had here; null when they can. */
+/** Returns why this host cannot mount such file systems, or null if it can. */
 export function whyNoMounts(): string | null {
   const mount = ["--mount", "--propagation", "private", "mount", "-t", "tmpfs", "-o", "size=64k", "tmpfs", "/tmp"];
   const tried = spawnSync("unshare", [...unshareUserFlags(), ...mount], { stdio: "ignore" });
   const enters = spawnSync("nsenter", ["--version"], { stdio: "ignore" });
   if (tried.status === 0 && enters.status === 0) return null;
-  return "members need small file systems of their own for it, and only root, or whoever Linux lets make a user namespace, can mount them: take --runtime docker";
+  return "it needs a small file system for each member, and mounting one requires root or user namespaces: use --runtime docker";
 }
 
 export class MountedDisks {
   readonly process: ManagedProcess;
   readonly #folders: readonly string[];
-  /** By folder: resolves when the last one who asked for it is done. */
+  /** For each folder, the end of its queue of operations. */
   readonly #queues = new Map<string, Promise<unknown>>();
-  /** Folders whose file system did not come back. A member that started there would find no data, and be blamed for it. */
+  /**
+   * Folders whose file system was not remounted after a power cut. A member started there would find no data and be
+   * wrongly reported for losing it.
+   */
   readonly #lost = new Set<string>();
 
   private constructor(keeper: ManagedProcess, folders: readonly string[]) {
@@ -52,7 +58,7 @@ export class MountedDisks {
     this.#folders = folders;
   }
 
-  /** One in each of these folders, which are there. Rejects with LaunchError. */
+  /** Mounts a file system on each of the existing `folders`. Rejects with `LaunchError`. */
   static async mount(
     folders: readonly string[],
     needs: DiskNeeds,
@@ -66,7 +72,8 @@ export class MountedDisks {
     const keeper = ManagedProcess.start({
       name: KEEPER_NAME,
       command: [...command, "sh", "-c", `${script.join(" && ")} && exec sleep infinity`],
-      ...{ logFile, registry },
+      logFile,
+      registry,
     });
     const disks = new MountedDisks(keeper, folders);
     const isMounted = (): boolean => folders.every((folder) => existsSync(`${disks.#pathOf(folder)}/${READY_FILE}`));
@@ -74,23 +81,23 @@ export class MountedDisks {
     await pollUntil(() => isMounted() || keeper.exit !== null, polling);
     if (isMounted()) return disks;
     await keeper.kill();
-    throw new LaunchError(`the members' disks could not be mounted: ${logTail(logFile)}`);
+    throw new LaunchError(`cannot mount the members' disks: ${logTail(logFile)}`);
   }
 
-  /** The command in front of one that is to see them. */
+  /** Runs the command that follows it inside the mount namespace. */
   get commandPrefix(): readonly string[] {
     return ["nsenter", "--target", String(this.process.pid), ...nsenterUserFlags(), "--mount", "--wd"];
   }
 
   /**
-   * Does `work` with one of the folders, after all who asked for it before: no loss of power takes the file system away meanwhile. `path` is
-   * where the folder is for this process, which does not see the mounts. Rejects as `work`, or when the file system is gone.
+   * Runs `work` with exclusive access to a folder, so that no power cut unmounts it meanwhile. `path` reaches the
+   * folder from this process, which is outside the namespace. Rejects if `work` does, or if the file system is gone.
    */
   use<T>(folder: string, work: (path: string) => Promise<T>): Promise<T> {
     return this.#exclusively([folder], () => work(this.#pathOf(folder)));
   }
 
-  /** As `MemberDisks.cutPower`, with `kill` as power-cut.ts has it. */
+  /** Implements `MemberDisks.cutPower`. See power-cut.ts for `kill`. */
   cutPower(folders: readonly string[], kill: () => Promise<unknown>): Promise<number | null> {
     return this.#exclusively(folders, async () => {
       const disks = folders.map((folder) => ({ folder: this.#pathOf(folder), image: imageOf(folder) }));
@@ -101,21 +108,21 @@ export class MountedDisks {
       await Promise.all(folders.map((folder) => this.#remount(folder)));
       for (const { folder } of disks)
         if ((await readFile(join(folder, CANARY))).some((byte) => byte !== 0))
-          throw new Error("a disk has kept a write that was never synced");
+          throw new Error("a disk kept a write that was never synced");
       return lostBytes;
     });
   }
 
-  /** Copies what is on them to where they are mounted: there it stays, as the data of other members does. */
+  /** Copies each file system's content into the folder under its mount point, so that the data outlives the mounts. */
   async save(): Promise<void> {
     for (const folder of this.#folders) {
-      // What etcd has set aside for its log is zeros, and need not be written.
+      // A sparse copy skips the zeros of preallocated WAL segments.
       await this.use(folder, (path) => run(["cp", "-a", "--sparse=always", `${path}/.`, resolve(folder)]));
       await rm(imageOf(folder), { force: true });
     }
   }
 
-  /** ext4 replays its journal, as after a boot. */
+  /** Mounting replays the ext4 journal, as after a reboot. */
   async #remount(folder: string): Promise<void> {
     await run([...this.commandPrefix, "umount", resolve(folder)]);
     await run([...this.commandPrefix, ...mountImage(resolve(folder))]);
@@ -125,7 +132,7 @@ export class MountedDisks {
   #exclusively<T>(folders: readonly string[], work: () => Promise<T>): Promise<T> {
     const done = Promise.all(folders.map((folder) => this.#queues.get(folder))).then(() => {
       const lost = folders.find((folder) => this.#lost.has(folder));
-      if (lost !== undefined) throw new Error(`the disk at ${lost} did not come back after its loss of power`);
+      if (lost !== undefined) throw new Error(`the disk at ${lost} was not remounted after the power loss`);
       return work();
     });
     const over = done.catch(() => undefined);
@@ -144,7 +151,7 @@ function mountCommands(folder: string, { megabytes = DEFAULT_MEGABYTES, powerLos
   const ready = ["touch", join(folder, READY_FILE)];
   if (powerLoss !== true)
     return [["mount", "-t", "tmpfs", "-o", `size=${megabytes}m,mode=700`, "tmpfs", folder], ready];
-  // A new sparse file is zeros already, so that neither tables nor the journal need to be written.
+  // A new sparse file reads as zeros, so the inode tables and the journal need no initialization.
   const lazily = ["-E", "lazy_itable_init=1,lazy_journal_init=1,nodiscard"];
   return [
     ["truncate", "--size", `${megabytes}M`, imageOf(folder)],
@@ -158,7 +165,7 @@ function mountCommands(folder: string, { megabytes = DEFAULT_MEGABYTES, powerLos
   ];
 }
 
-/** What is durable, and when, is left as ext4 has it by itself: what a member loses here it would lose in production. */
+/** Keeps ext4's default durability options, so a member loses here what it would lose in production. */
 function mountImage(folder: string): Command {
   return ["mount", "-t", "ext4", "-o", "loop,noinit_itable", imageOf(folder), folder];
 }
@@ -169,5 +176,5 @@ function imageOf(folder: string): string {
 
 async function run(command: Command): Promise<void> {
   const options = { environment: process.env, signal: new AbortController().signal, timeoutMs: COMMAND_TIMEOUT_MS };
-  if ((await runCommand(command, options)) === null) throw new Error(`${command[0]} is not on this machine`);
+  if ((await runCommand(command, options)) === null) throw new Error(`${command[0]} is not installed`);
 }

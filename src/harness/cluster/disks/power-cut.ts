@@ -1,6 +1,6 @@
 /**
- * What a loss of power does to ext4: from one moment to the next nothing more is written, neither cached pages nor the journal's open
- * transaction. Linux has an ioctl for it, EXT4_IOC_SHUTDOWN; Node has no ioctls, so the C library is asked.
+ * Simulates a power loss on ext4 with the EXT4_IOC_SHUTDOWN ioctl: from that instant nothing more is written, neither
+ * dirty pages nor the journal's open transaction. Node has no ioctl, so libc is called through koffi.
  */
 import { spawnSync } from "node:child_process";
 import { closeSync, fstatSync, openSync, readdirSync, realpathSync, writeSync } from "node:fs";
@@ -10,7 +10,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { getSystemErrorName } from "node:util";
 import { deviceOf, loopBackingFile } from "../../host/device.ts";
 
-/** The numbers below are Linux's on these processors. */
+/** The architectures for which the ioctl and syscall numbers below are valid. */
 const PROCESSORS = ["x64", "arm64"];
 const EXT4_IOC_SHUTDOWN = 0x8004587d;
 const EXT4_GOING_FLAGS_NOLOGFLUSH = 2;
@@ -19,45 +19,46 @@ const SYS_CACHESTAT = 451;
 const LOAD_RESUMES_MS = 20;
 
 /**
- * A file of ours on each disk, zeros as far as it is synced. It is written over just before the cut, which a full disk allows, too, and must
- * be zeros again afterwards.
+ * A file of synced zeros on each disk. It is overwritten in place just before the cut, which works on a full disk too,
+ * and must read as zeros afterwards: that proves that unsynced data was lost.
  */
 export const CANARY = ".canary";
 
-/** Why this machine cannot cut a file system's power; null when it can. */
+/** Returns why this host cannot simulate a power loss, or null if it can. */
 export function whyNoPowerCut(): string | null {
-  if (process.platform !== "linux" || !PROCESSORS.includes(process.arch)) return "it takes Linux on x64 or arm64";
-  if (process.getuid?.() !== 0) return "members need loop devices for it, which only root can mount";
+  if (process.platform !== "linux" || !PROCESSORS.includes(process.arch)) return "it requires Linux on x64 or arm64";
+  if (process.getuid?.() !== 0) return "it requires loop devices, which only root can mount";
   const works = (program: string, flag: string): boolean =>
     spawnSync(program, [flag], { stdio: "ignore" }).status === 0;
-  if (!works("losetup", "--find")) return "members need loop devices for it, and losetup finds none";
-  if (!works("mkfs.ext4", "-V")) return "it takes mkfs.ext4: install e2fsprogs";
+  if (!works("losetup", "--find")) return "it requires loop devices, and losetup finds none";
+  if (!works("mkfs.ext4", "-V")) return "it requires mkfs.ext4: install e2fsprogs";
   try {
     createRequire(import.meta.url).resolve("koffi");
     return null;
   } catch {
-    return "it takes the optional dependency koffi: install faultline without --omit=optional";
+    return "it requires the optional dependency koffi: install faultline without --omit=optional";
   }
 }
 
-/** Loads what a cut takes, so that the first one does not come late. */
+/** Loads libc ahead of time, so that the first cut is not delayed. */
 export async function preparePowerCut(): Promise<void> {
   await loadLibc();
 }
 
-/** A mounted file system, and the file that it lies in. */
+/** A mount point, and the image file behind its loop device. */
 export interface Mounted {
   readonly folder: string;
   readonly image: string;
 }
 
 /**
- * Stops these file systems at one moment; they are of no use until they have been mounted again. `kill` sends SIGKILL to their writers at
- * once, and resolves when those have ended. The cut comes in between: no writer lives to see its disk fail, and a sync that is under way
- * gets no time to finish.
+ * Shuts these file systems down together; they are unusable until remounted. `kill` must send SIGKILL to their writers
+ * synchronously, and resolve when they have exited. The cut follows the signal at once, so no writer sees an I/O error
+ * and no sync in progress completes.
  *
- * Resolves with the bytes of cached pages that were lost, or null before Linux 6.5, which does not count them. Rejects with the system's
- * error, and before the kill unless each lies in its image: the same call would stop the machine's own disk.
+ * Resolves with the bytes of dirty pages lost, or with null before Linux 6.5, which lacks cachestat. Rejects on a
+ * system error. Also rejects, before the kill, unless each folder is on its image: the ioctl would otherwise shut down
+ * the host's own file system.
  */
 export async function cutPower(disks: readonly Mounted[], kill: () => Promise<unknown>): Promise<number | null> {
   const libc = await loadLibc();
@@ -74,9 +75,10 @@ export async function cutPower(disks: readonly Mounted[], kill: () => Promise<un
       if (loopBackingFile(deviceOf(fstatSync(canary).dev)) === realpathSync(image)) return canary;
       throw new Error(`${folder} is not on ${image}`);
     });
-    // After the cut nothing can be opened.
+    // Open the files now, because nothing can be opened after the cut.
     const files = disks.flatMap(({ folder }) => openAllIn(folder, (path) => open(path, "r")));
-    // All this has held up the load, which runs in this process: a cut right now would find members that have nothing left to write.
+    // The calls above blocked the load, which runs in this process. Let it resume, or the members would have no
+    // unsynced writes to lose.
     await delay(LOAD_RESUMES_MS);
     for (const canary of canaries) writeSync(canary, "never synced");
     ended = kill();
@@ -89,7 +91,7 @@ export async function cutPower(disks: readonly Mounted[], kill: () => Promise<un
   }
 }
 
-/** The member's files. It still runs, so some may be gone by the time they are opened. */
+/** Opens all of a member's files. The member is still running, so some may have been deleted meanwhile. */
 function openAllIn(folder: string, open: (path: string) => number): readonly number[] {
   return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
     const path = join(folder, entry.name);
@@ -117,10 +119,10 @@ async function loadLibc(): Promise<Libc> {
   return {
     shutDown(file) {
       if (ioctl(file, EXT4_IOC_SHUTDOWN, Uint32Array.of(EXT4_GOING_FLAGS_NOLOGFLUSH)) !== 0)
-        throw new Error(`the file system could not be shut down: ${getSystemErrorName(-koffi.errno())}`);
+        throw new Error(`cannot shut down the file system: ${getSystemErrorName(-koffi.errno())}`);
     },
     dirtyBytes(file) {
-      // cachestat(2): a range of zeros is the whole file, and the second of the five counts is that of dirty pages.
+      // cachestat(2): a zeroed range means the whole file, and the second of the five counters is the dirty pages.
       const counts = Buffer.alloc(40);
       const isCounted = syscall(SYS_CACHESTAT, file, Buffer.alloc(16), counts, 0) === 0;
       return isCounted ? Number(counts.readBigUInt64LE(8)) * pageBytes : null;

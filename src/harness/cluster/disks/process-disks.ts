@@ -1,3 +1,4 @@
+/** Disk faults for members that run as processes. */
 import { mkdir, open, readdir, readFile, rename, rm, statfs, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { Prng } from "../../../base/prng.ts";
@@ -15,7 +16,7 @@ import { CANARY, whyNoPowerCut } from "./power-cut.ts";
 
 const BALLAST = "ballast";
 const HOOKS_FOLDER = "disks";
-/** What a file system writes for a sync of a log's last record, and for its own records, at the least. */
+/** The minimum number of device writes for one WAL sync: the record and the file system's journal. */
 const WRITES_PER_SYNC = 2;
 
 export interface ProcessDisksOptions {
@@ -26,13 +27,10 @@ export interface ProcessDisksOptions {
   readonly supervisorOf: (member: string) => Pick<MemberSupervisor, "pid" | "kill">;
 }
 
-/**
- * The disks of members that are processes. Our own server is told by a file to be slow with its disk, or forgetful; what Go etcd writes is held
- * up by the system.
- */
+/** A server with disk hooks delays its own syncs. Any other is slowed down by a cgroup I/O limit. */
 export class ProcessDisks extends DiskHooks implements MemberDisks {
   readonly #options: ProcessDisksOptions;
-  /** Each with how to end it. */
+  /** For each throttled member, the function that removes the limit. */
   readonly #throttles = new Map<string, () => void>();
 
   constructor(options: ProcessDisksOptions) {
@@ -40,7 +38,7 @@ export class ProcessDisks extends DiskHooks implements MemberDisks {
     this.#options = options;
   }
 
-  /** Does `work` with the member's data folder while no loss of power takes that away. */
+  /** Runs `work` on the member's data directory, and keeps power cuts from unmounting it meanwhile. */
   async use<T>(member: string, work: (folder: string) => Promise<T>): Promise<T> {
     const folder = memberDataDir(this.#options.runDir, member);
     return await (this.#options.mounts()?.use(folder, work) ?? work(folder));
@@ -61,7 +59,7 @@ export class ProcessDisks extends DiskHooks implements MemberDisks {
     await this.use(member, (folder) => removeDurably(folder, (name) => name === BALLAST));
   }
 
-  /** Removes all that the member has stored. */
+  /** Deletes all of the member's data. */
   async empty(member: string): Promise<void> {
     await this.use(member, (folder) => removeDurably(folder, (name) => name !== CANARY));
   }
@@ -88,7 +86,7 @@ export class ProcessDisks extends DiskHooks implements MemberDisks {
     return await this.use(member, (folder) => corruptFile(folder, corruption, prng));
   }
 
-  /** Ends what holds members up. */
+  /** Removes all I/O limits. */
   close(): void {
     for (const end of this.#throttles.values()) end();
     this.#throttles.clear();
@@ -106,7 +104,7 @@ export class ProcessDisks extends DiskHooks implements MemberDisks {
 
   get #mounts(): MountedDisks {
     const mounts = this.#options.mounts();
-    if (mounts === null) throw new Error("the members were launched without disks of their own");
+    if (mounts === null) throw new Error("the members were launched without separate file systems");
     return mounts;
   }
 }
@@ -117,19 +115,19 @@ export function whyNoDiskFault(build: ServerBuild, fault: DiskFaultType): string
   if (unsupported !== null) return unsupported;
   if (fault === "full") return cached(whyNoMounts);
   if (fault === "power-loss")
-    return cached(whyNoPowerCut) ?? (cached(whyNoMounts) && "this root may not mount file systems");
+    return cached(whyNoPowerCut) ?? (cached(whyNoMounts) && "root is not permitted to mount file systems here");
   return fault === "slow" && !build.capabilities.includes("disk-hooks") ? whyNoThrottle() : null;
 }
 
 const HOST_CHECKS = new Map<() => string | null, string | null>();
 
-/** Asks once: asking starts programs and holds this process up, and a nemesis asks in the middle of the load. */
+/** Runs each check of the host once: checks spawn programs synchronously, and a nemesis calls them during the load. */
 function cached(ask: () => string | null): string | null {
   if (!HOST_CHECKS.has(ask)) HOST_CHECKS.set(ask, ask());
   return HOST_CHECKS.get(ask) ?? null;
 }
 
-/** What a member's program reads to know how to be with its disk. */
+/** The path of a member's settings file for the disk hooks. */
 export function hookFile(runDir: string, member: string): string {
   return join(runDir, HOOKS_FOLDER, hookFileName(member));
 }
@@ -149,14 +147,14 @@ function filesIn(folder: string): SharedFiles {
   };
 }
 
-/** The folder is synced, or a loss of power would bring back what was removed. */
+/** Syncs the folder afterwards, or a power loss would bring the deleted files back. */
 async function removeDurably(folder: string, shouldRemove: (name: string) => boolean): Promise<void> {
   for (const name of (await readdir(folder)).filter(shouldRemove)) await rm(join(folder, name), { recursive: true });
   const handle = await open(folder, "r");
   await handle.sync().finally(() => handle.close());
 }
 
-/** Written: nothing more. */
+/** Turns ENOSPC into a write of 0 bytes. */
 function zeroIfFull(error: NodeJS.ErrnoException): 0 {
   if (error.code === "ENOSPC") return 0;
   throw error;

@@ -1,3 +1,4 @@
+/** Removes a cluster's containers, networks and volumes from the engine, including those of killed runs. */
 import { hostname } from "node:os";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
@@ -7,7 +8,7 @@ import { abandoned, LABEL, type Labels } from "./labels.ts";
 
 const REMOVE_TIMEOUT_MS = 20_000;
 
-/** How much was removed. */
+/** The number of objects removed. */
 export interface Removed {
   readonly containers: number;
   readonly networks: number;
@@ -15,8 +16,8 @@ export interface Removed {
 }
 
 /**
- * Removes everything of one cluster, whatever state it is in. Rejects when the engine does not answer or something is still there
- * after some time.
+ * Removes everything labelled with the cluster's ID, in any state. Rejects if the engine does not respond, or if
+ * something is still there after 20 s.
  */
 export async function removeCluster(engine: Engine, cluster: string): Promise<Removed> {
   const label = `${LABEL.cluster}=${cluster}`;
@@ -25,7 +26,7 @@ export async function removeCluster(engine: Engine, cluster: string): Promise<Re
   const removeAll = async (): Promise<boolean> => {
     failure = undefined;
     const found = await findAll(engine, label);
-    // Networks and volumes can go when the containers that use them are gone; what was refused is tried again.
+    // Networks and volumes can be removed only after their containers, so failures are retried.
     for (const kind of ["containers", "networks", "volumes"] as const) {
       const names = found[kind].map(({ name }) => name);
       const attempts = await Promise.allSettled(names.map((name) => removeOne(engine, kind, name)));
@@ -37,12 +38,12 @@ export async function removeCluster(engine: Engine, cluster: string): Promise<Re
     return found.containers.length + found.networks.length + found.volumes.length === 0;
   };
   if (!(await pollUntil(removeAll, { clock: nodeClock, intervalMs: 50, timeoutMs: REMOVE_TIMEOUT_MS })))
-    throw failure ?? new Error(`the cluster ${cluster} could not be removed completely`);
+    throw failure ?? new Error(`timed out removing cluster ${cluster}`);
   const count = (kind: string): number => [...removed.values()].filter((each) => each === kind).length;
   return { containers: count("containers"), networks: count("networks"), volumes: count("volumes") };
 }
 
-/** Removes what harnesses of this machine left that were killed. Answers a line for each cluster, for people. */
+/** Removes the clusters that killed faultline processes of this host left behind. Resolves with a message for each. */
 export async function sweepEngine(engine: Engine): Promise<readonly string[]> {
   const { containers, networks, volumes } = await findAll(engine, LABEL.cluster);
   const labels = [...containers, ...networks, ...volumes].map((each) => each.labels);
@@ -51,9 +52,9 @@ export async function sweepEngine(engine: Engine): Promise<readonly string[]> {
     try {
       const removed = await removeCluster(engine, cluster);
       const counts = `${removed.containers} containers, ${removed.networks} networks, ${removed.volumes} volumes`;
-      lines.push(`${run} was killed in the middle: removed ${counts}`);
+      lines.push(`${run} was killed: removed ${counts}`);
     } catch (error) {
-      lines.push(`${run} was killed in the middle: ${engineErrorText(error)}`);
+      lines.push(`${run} was killed: ${engineErrorText(error)}`);
     }
   }
   return lines;

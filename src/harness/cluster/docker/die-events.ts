@@ -1,3 +1,4 @@
+/** Follows the engine's `die` events, to learn when a cluster's containers exit. */
 import type { Readable } from "node:stream";
 import type { Engine } from "./engine/engine.ts";
 import { LABEL } from "./labels.ts";
@@ -7,8 +8,8 @@ export interface DieEventWatch {
 }
 
 /**
- * Listens to the engine for ends of one cluster's containers. `died` gets the container's part (a member, or the proxy) and exit
- * code; `lost` is called once when the engine is heard no more.
+ * Calls `died` with the container's `part` label (a member's name or the proxy's) and its exit code. Calls `lost` once
+ * if the event stream breaks.
  */
 export async function watchDieEvents(
   { dockerode }: Engine,
@@ -41,7 +42,7 @@ export async function watchDieEvents(
   };
 }
 
-/** Null for a line that is something else. */
+/** Returns null unless the line is a `die` event of one of our containers. */
 export function parseDieEvent(line: string): { readonly part: string; readonly exitCode: number } | null {
   let event: { readonly Action?: unknown; readonly Actor?: { readonly Attributes?: Record<string, unknown> } };
   try {

@@ -1,15 +1,19 @@
+/** Disk faults for members that run as containers. */
 import type { DiskFaultType, MemberDisks } from "../disk-faults.ts";
 import { whyUnsupported } from "../disk-faults.ts";
 import { DiskHooks } from "../disks/disk-hooks.ts";
 import type { ServerBuild } from "../targets/target.ts";
 import { type Engine, engineErrorText } from "./engine/engine.ts";
 
-/** Where the members' containers and the proxy's have the volume by which members are told how their disks are to behave. */
+/** The mount point of the disk hooks' volume, in the members' containers and in the proxy's. */
 export const HOOKS_DIR = "/hooks";
 
-/** Programs for the proxy's container, which has all volumes mounted. Each is given `fs`, `path` and `text`, and prints what it has found. */
+/**
+ * Scripts that run in the proxy's container, which mounts all volumes. Each has `fs`, `path` and `text` in scope, and
+ * prints its result.
+ */
 const STEPS = {
-  // A file system in memory takes as much of a write as fits.
+  // tmpfs accepts the part of a write that fits, so one write size is enough.
   fill: `const [file, zeros] = [fs.openSync(path + "/ballast", "a"), Buffer.alloc(1048576)];
 let bytes = 0;
 try { for (;;) bytes += fs.writeSync(file, zeros); }
@@ -24,7 +28,7 @@ console.log(String(bytes));`,
 
 type Run = (step: keyof typeof STEPS, path: string, text?: string) => Promise<string>;
 
-/** The disks of members that are containers. Those that can get full are file systems in memory, which the proxy's container holds. */
+/** A disk that can be filled is a tmpfs volume, which the proxy's container also mounts. */
 export class DockerDisks extends DiskHooks implements MemberDisks {
   readonly #run: Run;
 
@@ -73,19 +77,19 @@ function runIn({ client, dockerode }: Engine, proxyContainer: string): Run {
   };
 }
 
-/** Where the proxy's container has a member's disk. */
+/** The mount point of a member's data volume in the proxy's container. */
 export function proxyMountPoint(member: string): string {
   return `/held/${member}`;
 }
 
-const NO_POWER_LOSS = "an engine's volumes cannot be taken from under it: leave --runtime docker out";
-const NO_CORRUPTION = "a stopped container's files are out of reach: leave --runtime docker out";
+const NO_POWER_LOSS = "Docker volumes cannot lose power: run without --runtime docker";
+const NO_CORRUPTION = "a stopped container's files are not accessible: run without --runtime docker";
 
 /** Returns why containers of this build cannot have the disk fault, or null if they can. */
 export function whyNoDiskFault(build: ServerBuild, fault: DiskFaultType): string | null {
   if (fault === "power-loss") return NO_POWER_LOSS;
   if (fault === "corrupt") return NO_CORRUPTION;
   if (fault === "full" || build.capabilities.includes("disk-hooks")) return whyUnsupported(build, fault);
-  const instead = fault === "forgetful" ? ", and take the fault power-loss" : "";
-  return `in containers only etcd-ts can have one: leave --runtime docker out${instead}`;
+  const instead = fault === "forgetful" ? ", and use the power-loss fault" : "";
+  return `in containers only etcd-ts supports it: run without --runtime docker${instead}`;
 }

@@ -1,17 +1,17 @@
+/**
+ * The labels that name the owner of each container, network and volume, so that they can be removed after faultline was
+ * killed. Objects without the full set of labels are never touched.
+ */
 import type { ProcessIdentity } from "../../host/pid.ts";
 
-/**
- * Everything that a run makes in an engine (containers, networks, volumes) says whose it is, so that it can be removed when the
- * harness cannot do it any more. What does not carry all of these labels is never touched.
- */
 export type Labels = Readonly<Record<string, string>>;
 
 export const LABEL = {
-  /** Of the cluster: random. */
+  /** The cluster's random ID. */
   cluster: "faultline.cluster",
-  /** Name of the run's folder, for people. */
+  /** The name of the run folder, for messages. */
   run: "faultline.run",
-  /** The member it belongs to, or "toxiproxy". */
+  /** The name of the member that the object belongs to, or "toxiproxy". */
   part: "faultline.part",
   host: "faultline.host",
   pid: "faultline.harness.pid",
@@ -21,7 +21,7 @@ export const LABEL = {
 export interface Owner {
   readonly cluster: string;
   readonly run: string;
-  /** An engine may serve harnesses on several machines; process ids mean something on one of them. */
+  /** An engine may serve several hosts, and a process ID is only meaningful on one of them. */
   readonly host: string;
   readonly harness: ProcessIdentity;
 }
@@ -37,7 +37,7 @@ export function labelsOf({ cluster, run, host, harness }: Owner, part: string): 
   };
 }
 
-/** Null when they are not, or not completely, a run's. */
+/** Returns null unless the labels are a complete and valid set. */
 export function ownerOf(labels: Labels): Owner | null {
   const { [LABEL.cluster]: cluster = "", [LABEL.run]: run = "", [LABEL.host]: host = "" } = labels;
   const { [LABEL.pid]: pid = "", [LABEL.start]: start = "" } = labels;
@@ -45,7 +45,7 @@ export function ownerOf(labels: Labels): Owner | null {
   return { cluster, run, host, harness: { pid: Number(pid), start } };
 }
 
-/** The clusters, id -> run, among `found` whose harness ran on this `host` and runs no more. */
+/** Finds the clusters whose faultline process ran on `host` and has exited. Maps each cluster ID to its run's name. */
 export function abandoned(
   found: readonly Labels[],
   host: string,

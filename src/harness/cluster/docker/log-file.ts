@@ -1,3 +1,4 @@
+/** Copies a container's log into the run folder. */
 import { appendFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { type Readable, Writable } from "node:stream";
@@ -6,19 +7,21 @@ import type Dockerode from "dockerode";
 import { makeDirectories } from "../../../env/node/directories.ts";
 import type { EngineContainer } from "./engine/engine.ts";
 
-/** RFC 3339 with nine decimals, as the engine puts it before each line: text in the order of time. */
+/** The engine's timestamp before each line: RFC 3339 with nine decimals, so timestamps compare as strings. */
 const STAMP = /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{9}Z) /;
 const STAMP_BYTES = 31;
 
 /**
- * What a container says on both of its outputs, appended to a file while it runs, over its restarts. It is read from the engine's
- * own log, never from the container itself: a harness that is slow to read must not hold up a member that writes.
+ * Appends a container's stdout and stderr to a file, across restarts. It reads the engine's log and does not attach to
+ * the container, so a slow harness cannot block a member that writes.
  */
 export class LogFile {
   readonly path: string;
   readonly #container: EngineContainer;
   readonly #modem: Dockerode["modem"];
-  /** The stamp of what was written last, and how many pieces that have it were: those of a long line have all the same. */
+  /**
+   * The last timestamp written. `#written` counts the chunks that had it, since all chunks of a long line share one.
+   */
   #lastStamp = "";
   #written = 0;
   #following: Promise<void> = Promise.resolve();
@@ -31,18 +34,18 @@ export class LogFile {
     appendFileSync(path, "");
   }
 
-  /** To be called after each start: follows until the container ends. */
+  /** Call after each start. Follows the log until the container exits. */
   follow(): void {
     this.#following = this.#following.then(() => this.#copy()).catch(() => undefined);
   }
 
-  /** Resolves when everything up to the container's end is in the file, or it cannot be had. */
+  /** Resolves when the file is complete up to the container's exit, or reading has failed. */
   get ended(): Promise<void> {
     return this.#following;
   }
 
   async #copy(): Promise<void> {
-    // What was there before a restart comes again.
+    // After a restart the engine repeats earlier lines, which must be skipped.
     const copied = { stamp: this.#lastStamp, pieces: this.#written };
     const since = Math.floor(Date.parse(this.#lastStamp) / 1000) || 0;
     const options = { follow: true, stdout: true, stderr: true, timestamps: true, since } as const;
@@ -52,7 +55,7 @@ export class LogFile {
         try {
           this.#append(chunk, copied);
         } catch {
-          // A full disk: what the run itself cannot write is told elsewhere.
+          // The disk is full. The run reports that when its own writes fail.
         }
         done();
       },
@@ -61,7 +64,7 @@ export class LogFile {
     await finished(stream, { writable: false });
   }
 
-  /** `piece`: a line with its end, or up to 16 KiB of a longer one, cut between any two bytes. */
+  /** `piece` is a line with its newline, or up to 16 KiB of a longer line, which may be split inside a character. */
   #append(piece: Buffer, copied: { readonly stamp: string; pieces: number }): void {
     const stamp = STAMP.exec(piece.toString("latin1", 0, STAMP_BYTES))?.[1];
     if (stamp === undefined || stamp < copied.stamp || (stamp === copied.stamp && copied.pieces-- > 0)) return;

@@ -1,3 +1,4 @@
+/** Supervises one member that runs as a container. */
 import type { Clock, Timer } from "../../../env/clock.ts";
 import type { ProcessExit } from "../../host/managed-process.ts";
 import type { MemberExit } from "../cluster.ts";
@@ -23,7 +24,7 @@ const SIGNAL_NAMES: Readonly<Record<number, NodeJS.Signals>> = {
   31: "SIGSYS",
 };
 
-/** A container's exit code is that of its process, or says as in a shell which signal ended it. */
+/** Decodes a container's exit code. As in a shell, 128 + N means that signal N ended the process. */
 export function exitOf(exitCode: number): ProcessExit {
   const signal = SIGNAL_NAMES[exitCode - 128];
   return signal === undefined ? { code: exitCode, signal: null } : { code: null, signal };
@@ -39,8 +40,8 @@ export interface MemberContainerOptions {
 }
 
 /**
- * One member's container over its starts and ends, as Supervisor does it for processes: brought back after a second when someone
- * else ended it, left down when it crashed. What is asked of it happens in the order asked.
+ * The container counterpart of `Supervisor`: restarts the member after a second if it was killed from outside, and
+ * leaves it down after a crash. Operations run in the order in which they are called.
  */
 export class MemberContainer implements MemberSupervisor {
   readonly #options: MemberContainerOptions;
@@ -48,14 +49,14 @@ export class MemberContainer implements MemberSupervisor {
   #pid: number | null = null;
   #up = false;
   #paused = false;
-  /** The exit that comes next was asked for. */
+  /** The harness has requested the next exit. */
   #exitRequested = false;
   #stopped = false;
   #crashed = false;
   crashAllowed = false;
   removalExpected = false;
   #restart: Timer | null = null;
-  /** Its next start: a container that is there already is only started. */
+  /** Creates the container at the next start. Null if the existing container is to be started. */
   #next: (() => Promise<unknown>) | null = null;
   #queue: Promise<unknown> = Promise.resolve();
   #onDeath: () => void = () => undefined;
@@ -64,7 +65,7 @@ export class MemberContainer implements MemberSupervisor {
     this.#options = options;
   }
 
-  /** On the engine's machine; null while it is down. */
+  /** The process ID on the engine's host. Null while the member is down. */
   get pid(): number | null {
     return this.#pid;
   }
@@ -77,12 +78,12 @@ export class MemberContainer implements MemberSupervisor {
     return this.#options.log;
   }
 
-  /** Its first start, which also makes it. Rejects when it cannot be started. */
+  /** Runs `start`, which creates and starts the container. Rejects if that fails. */
   async startFirst(start: () => Promise<void>): Promise<void> {
     await this.#enqueue(() => this.#begin(start));
   }
 
-  /** Does nothing while it runs, or after `stop`. */
+  /** Has no effect while the member runs, or after `stop`. */
   async start(): Promise<void> {
     this.#cancelRestart();
     await this.#enqueue(async () => {
@@ -92,16 +93,16 @@ export class MemberContainer implements MemberSupervisor {
     });
   }
 
-  /** Removes the container of a member that is down; `make` makes and starts another at its next start. */
+  /** Removes a stopped member's container. At the next start, `make` creates and starts a new one. */
   async replace(make: () => Promise<void>): Promise<void> {
     await this.#enqueue(async () => {
-      if (this.#up) throw new Error(`${this.#options.member} runs`);
-      // Its data lies in a volume that has a name and stays.
+      if (this.#up) throw new Error(`${this.#options.member} is running`);
+      // The data is in a named volume, which survives the removal.
       const remove = (): Promise<unknown> => this.#options.container.remove({ force: true, ...withTimeout() });
       await this.#options.log.ended;
       await ignoreAlreadyDone(remove());
       this.#next = async () => {
-        // One that was made and could not be started is in the way.
+        // A container from an earlier failed start would block the name.
         await ignoreAlreadyDone(remove());
         await make();
       };
@@ -124,7 +125,7 @@ export class MemberContainer implements MemberSupervisor {
     await this.terminate(graceMs);
   }
 
-  /** The freezer: all of its processes stand still. */
+  /** Freezes all processes in the container with the cgroup freezer. */
   async pause(): Promise<void> {
     await this.#enqueue(async () => {
       if (!this.#up || this.#paused) return;
@@ -146,7 +147,7 @@ export class MemberContainer implements MemberSupervisor {
     this.#cancelRestart();
   }
 
-  /** The engine says that it ended. */
+  /** Handles the engine's `die` event. */
   died(exitCode: number): void {
     if (!this.#up) return;
     const { log } = this.#options;
@@ -154,21 +155,21 @@ export class MemberContainer implements MemberSupervisor {
     this.#paused = false;
     this.#pid = null;
     this.#onDeath();
-    // What it said last, also when it ended before it was listened to.
+    // Fetch the last lines, even if the container exited before its log was followed.
     log.follow();
     const exit = exitOf(exitCode);
-    // As Supervisor has it.
+    // Every exit after `stop` is planned. Before that, a crash is planned only while it is allowed.
     const planned = this.#stopped || (isCrash(exit) ? this.crashAllowed : this.#exitRequested || this.removalExpected);
     if (planned) this.#ended(exit, true, false);
-    // What is asked of it meanwhile has to wait, or it would be taken back.
+    // Queued, so that an operation requested meanwhile runs afterwards and is not undone by the automatic restart.
     else void this.#enqueue(async () => this.#ended(exit, false, await this.#hasCrashedWith(exit)));
   }
 
   async #hasCrashedWith(exit: ProcessExit): Promise<boolean> {
-    // Whoever hears of a crash looks for its reason in the log, which comes from the engine a moment later.
+    // Listeners look for the crash signature in the log, which arrives shortly after the event.
     await this.#logFlushed();
     const reason = this.#reasons.ended(this.log.path, isCrash(exit));
-    // A member that took more memory than its container may have was killed, too, but nobody else did it.
+    // An OOM kill is a SIGKILL that we did not send: count it as a crash.
     return exit.signal === "SIGKILL" ? await this.#ranOutOfMemory() : isCrash(exit) && !foundNoCluster(reason);
   }
 
@@ -176,7 +177,7 @@ export class MemberContainer implements MemberSupervisor {
     try {
       return (await this.#options.container.inspect(withTimeout())).State.OOMKilled;
     } catch {
-      // Removed by whoever killed it, or the engine is gone.
+      // The container has been removed, or the engine is gone.
       return false;
     }
   }
@@ -192,7 +193,7 @@ export class MemberContainer implements MemberSupervisor {
     });
   }
 
-  /** Resolves when they are in the log, or too late. */
+  /** Resolves when the log is complete, or after a timeout. */
   #logFlushed(): Promise<void> {
     const { clock, log } = this.#options;
     return new Promise((resolve) => {
@@ -217,7 +218,7 @@ export class MemberContainer implements MemberSupervisor {
     }
     log.follow();
     const { State } = await container.inspect(withTimeout());
-    // It may have ended in the meantime.
+    // The container may have exited meanwhile.
     if (!this.#up || !State.Running) return;
     this.#pid = State.Pid;
     started(State.Pid);
@@ -239,7 +240,8 @@ export class MemberContainer implements MemberSupervisor {
     });
     const outcome = await Promise.race([dead, late]);
     (timer as Timer | null)?.cancel();
-    if (outcome === "late") throw new Error(`the engine does not say that ${this.#options.member} has ended`);
+    if (outcome === "late")
+      throw new Error(`timed out waiting for the engine to report the exit of ${this.#options.member}`);
   }
 
   async #unpause(): Promise<void> {

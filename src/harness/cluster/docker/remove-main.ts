@@ -1,11 +1,14 @@
-/** Removes the cluster whose id is its one argument, as a process that outlives a harness in a hurry (DockerCluster.killAll). */
+/**
+ * Removes the cluster whose ID is the one argument. `DockerDriver.killAll` runs this as a process that outlives
+ * faultline.
+ */
 
 import { removeCluster } from "./cleanup.ts";
 import { connectEngine } from "./engine/engine.ts";
 
 const TIMEOUT_MS = 60_000;
 
-// What is left is swept up by the next start.
+// On timeout, the next run cleans up what is left.
 setTimeout(() => process.kill(process.pid, "SIGKILL"), TIMEOUT_MS).unref();
 const [, , cluster = ""] = process.argv;
 if (/^[0-9a-f]{12}$/.test(cluster))

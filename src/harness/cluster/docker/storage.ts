@@ -1,3 +1,4 @@
+/** Measures the storage under a container's data directory. */
 import {
   linuxMounts,
   longestMount,
@@ -11,8 +12,9 @@ import { type Engine, engineErrorText } from "./engine/engine.ts";
 const MEASURE_TIMEOUT_MS = 10_000;
 
 /**
- * What a container's `folder` lies on, asked inside of it: the engine's disk need not be the one that the reports are on. Needs
- * Node in the container to measure syncs; where there is none they are unknown, and a warning says so.
+ * Finds the file system type and the sync latency of `folder` from inside the container, because the engine may use
+ * another disk than the reports. Measuring syncs needs Node in the container; without it, the result has a warning
+ * instead.
  */
 export async function inspectStorage(engine: Engine, container: string, folder: string): Promise<StorageEnvironment> {
   const run = async (command: readonly string[]): Promise<string> => {
@@ -26,7 +28,7 @@ export async function inspectStorage(engine: Engine, container: string, folder: 
   let timer: NodeJS.Timeout | undefined;
   try {
     const late = new Promise<never>((_, reject) => {
-      timer = setTimeout(() => reject(new Error("it took too long")), MEASURE_TIMEOUT_MS);
+      timer = setTimeout(() => reject(new Error("timed out")), MEASURE_TIMEOUT_MS);
     });
     const measured = (async () => {
       filesystem = longestMount(folder, linuxMounts(await run(["cat", "/proc/self/mounts"]))) ?? "unknown";
@@ -38,7 +40,7 @@ export async function inspectStorage(engine: Engine, container: string, folder: 
     const { warnings, ...storage } = storageEnvironment(filesystem, null);
     return {
       ...storage,
-      warnings: [...warnings, `syncs could not be measured in ${container}: ${engineErrorText(error)}`],
+      warnings: [...warnings, `cannot measure sync latency in ${container}: ${engineErrorText(error)}`],
     };
   } finally {
     clearTimeout(timer);

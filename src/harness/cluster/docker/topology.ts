@@ -1,13 +1,14 @@
+/**
+ * The network topology of a containerized cluster, a star. Each member has its own network, shared only with the
+ * proxy's container, which has the peer names of all other members as aliases there. n1's connection to n2 therefore
+ * reaches the proxy at its address in n1's network and on n2's peer port, and that pair selects the proxy `peer-n1-n2`.
+ * Docker isolates the networks, so no member can bypass the proxy. Peer URLs are the same for all members, as etcd's
+ * member IDs require.
+ */
 import { clientProxy, type ProxySpec, peerProxy } from "../proxies.ts";
 
-/**
- * The star: each member lives in a network of its own, and the proxy's container is the only other one in it. There it is known
- * under the names of all other members, so that n1's connection to n2 arrives at the proxy, on the port that is n2's alone, at the
- * address that is n1's alone: that pair decides about the proxy `peer-n1-n2`. Docker keeps the networks apart, so a member cannot
- * dial past it. Peer URLs are the same for all members, as etcd's ids demand.
- */
 export interface Topology {
-  /** Of the cluster, unlike any other on the engine. */
+  /** The cluster's ID, unique on the engine. */
   readonly id: string;
   readonly proxyContainer: string;
   readonly members: readonly MemberNode[];
@@ -15,22 +16,22 @@ export interface Topology {
 
 export interface MemberNode {
   readonly name: string;
-  /** One name for its container, its network and its volume: they are of different kinds. */
+  /** The name of the member's container, and also of its network and its volume. */
   readonly objectName: string;
-  /** By which the proxy finds it in its network. */
+  /** The host name by which the proxy reaches the member. */
   readonly alias: string;
-  /** Where its peers find it, as they believe; in their networks the name is the proxy's. */
+  /** The host name in the member's peer URL. In the other members' networks it resolves to the proxy. */
   readonly peerName: string;
   readonly peerPort: number;
-  /** Inside the proxy's container, for the member's clients. */
+  /** The port of the member's client proxy, inside the proxy's container. */
   readonly proxiedClientPort: number;
 }
 
-/** In the members' containers: a volume of its own. */
+/** The mount point of the data volume in each member's container. */
 export const DATA_DIR = "/data";
 export const CLIENT_PORT = 2379;
 export const PROXY_API_PORT = 8474;
-/** n1 listens for peers one above. */
+/** Member nK listens for peers on this port plus K. */
 const PEER_PORT_BASE = 2380;
 const PROXIED_CLIENT_PORT_BASE = 12_379;
 
@@ -53,17 +54,23 @@ export function peerUrl({ peerName, peerPort }: MemberNode): string {
   return `http://${peerName}:${peerPort}`;
 }
 
-/** What a member is called in its own network. etcd 3.4 looks its own peer name up when it joins, and would wait 30 s for it. */
+/**
+ * A member's aliases in its own network. etcd 3.4 resolves its own peer name when it joins, and would wait 30 s without
+ * it.
+ */
 export function memberAliases({ alias, peerName }: MemberNode): readonly string[] {
   return [alias, peerName];
 }
 
-/** What the proxy is called in a member's network. */
+/** The proxy's aliases in a member's network. */
 export function proxyAliases(member: MemberNode, { members }: Topology): readonly string[] {
   return members.filter((other) => other !== member).map(({ peerName }) => peerName);
 }
 
-/** All proxies: for N members N for clients and N(N-1) between them. `addressIn`: the proxy's own in a member's network. */
+/**
+ * All proxies: N client proxies and N(N-1) peer proxies for N members. `addressIn` returns the proxy's IP address in a
+ * member's network.
+ */
 export function proxySpecs({ members }: Topology, addressIn: (member: MemberNode) => string): readonly ProxySpec[] {
   return members.flatMap((member) => [
     {

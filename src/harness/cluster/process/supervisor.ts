@@ -1,3 +1,4 @@
+/** Supervises one member that runs as a process. */
 import type { Clock, Timer } from "../../../env/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import type { ManagedProcess, ProcessExit } from "../../host/managed-process.ts";
@@ -8,7 +9,7 @@ import { CrashReasons, foundNoCluster } from "../targets/crash-signature.ts";
 
 export interface SupervisorOptions {
   readonly member: string;
-  /** Starts the member's process; throws when that cannot be done. */
+  /** Starts the member's process. Throws if it cannot. */
   readonly start: () => ManagedProcess;
   readonly clock: Clock;
   readonly started: (pid: number) => void;
@@ -18,15 +19,15 @@ export interface SupervisorOptions {
 const PAUSE_TIMEOUT_MS = 2000;
 
 /**
- * Keeps one member running: brings it back after a second when someone else ended it, or when it found no cluster to join, and leaves it
- * down when it crashed.
+ * Restarts the member after a second if it was killed from outside or found no cluster to join, and leaves it down
+ * after a crash.
  */
 export class Supervisor implements MemberSupervisor {
   readonly #options: SupervisorOptions;
   readonly #reasons = new CrashReasons();
   #process: ManagedProcess | null = null;
   #restart: Timer | null = null;
-  /** The exit that comes next was asked for. */
+  /** The harness has requested the next exit. */
   #exitRequested = false;
   #stopped = false;
   #crashed = false;
@@ -37,7 +38,7 @@ export class Supervisor implements MemberSupervisor {
     this.#options = options;
   }
 
-  /** The running process; null while it is down. */
+  /** Null while the member is down. */
   get process(): ManagedProcess | null {
     return this.#process;
   }
@@ -50,7 +51,7 @@ export class Supervisor implements MemberSupervisor {
     return this.#crashed;
   }
 
-  /** Does nothing while it runs, or after `stop`. Throws when the process cannot be started. */
+  /** Has no effect while the member runs, or after `stop`. Throws if the process cannot be started. */
   start(): void {
     this.#cancelRestart();
     if (this.#process !== null || this.#stopped) return;
@@ -79,7 +80,7 @@ export class Supervisor implements MemberSupervisor {
     await this.terminate(graceMs);
   }
 
-  /** SIGKILL, for good, without waiting. */
+  /** Also sends SIGKILL. */
   abandon(): void {
     this.#stopped = true;
     void this.kill();
@@ -102,7 +103,7 @@ export class Supervisor implements MemberSupervisor {
   #ended(exit: ProcessExit, logFile: string): void {
     const { member, clock, exited } = this.#options;
     this.#process = null;
-    // One that was told to end and ended otherwise did so by itself; after the run nobody asks.
+    // A crash during a requested shutdown still counts as a crash, except in the final `stop`.
     const planned =
       (this.#exitRequested && this.#stopped) ||
       (isCrash(exit) ? this.crashAllowed : this.#exitRequested || this.removalExpected);

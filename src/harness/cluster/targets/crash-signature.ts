@@ -1,18 +1,24 @@
-/** The crash signature of a member: the cause that its log names last, in one line. */
+/** Extracts a member's crash signature from its log: the fatal message, in one line. */
 import { statSync } from "node:fs";
 import { readLogEnd } from "../../host/managed-process.ts";
 
-/** A dying server may name the cause and then its consequences, with other lines between. It has survived what stands further up. */
+/**
+ * A dying server may log the cause, then ordinary entries, then further fatal messages. A fatal message followed by
+ * more entries than this belongs to something earlier.
+ */
 const LINES_BETWEEN_MAX = 20;
 const REASON_MAX_CHARACTERS = 200;
-/** Nobody answered, or one who has not heard of the addition did. */
+/** A joining member's errors when no peer responds, or when the peer has not yet applied the MemberAdd. */
 const NO_CLUSTER = /cannot fetch cluster info from peer urls|error validating peerURLs/;
 /** etcd's scheduler recovers a panic of the apply loop or of a compaction, and panics again with this message. */
 const JOB_PANICKED = "execute job failed";
 /** A function in a Go stack trace, as the runtime prints it (with arguments) or zap (without). */
 const GO_FRAME = /^(?:[\w.-]+\/)*([\w-]+\.\S+?)(?:\([^()]*\))?$/;
 
-/** A member writes to the same log after each restart, so this keeps where the lines of its latest process begin. */
+/**
+ * Finds the signature of each crash. A log continues across restarts, so this tracks where the latest process's lines
+ * begin.
+ */
 export class CrashReasons {
   readonly #fromByte = new Map<string, number>();
   readonly #signatureOf: (log: string) => string | null;
@@ -21,7 +27,9 @@ export class CrashReasons {
     this.#signatureOf = signatureOf;
   }
 
-  /** To be called whenever a member's process has ended. Null: it did not crash, or its log is not there or does not say. */
+  /**
+   * Call after every exit of a member. Returns null if it did not crash, or if its log is missing or names no cause.
+   */
   ended(logFile: string, crashed: boolean): string | null {
     const reason = crashed ? this.#signatureOf(readLogEnd(logFile, this.#fromByte.get(logFile))) : null;
     this.#fromByte.set(logFile, statSync(logFile, { throwIfNoEntry: false })?.size ?? 0);
@@ -30,16 +38,17 @@ export class CrashReasons {
 }
 
 /**
- * Whether a newcomer ended because it reached no member that knew of it. etcd does so by design, and leaves the next try to whoever
- * supervises it: that is no crash.
+ * Whether a joining member exited because it reached no peer that knew of it. etcd does so by design and expects its
+ * supervisor to retry, so this is not a crash.
  */
 export function foundNoCluster(reason: string | null): boolean {
   return reason !== null && NO_CLUSTER.test(reason);
 }
 
 /**
- * The first of the fatal messages with which Go's runtime, etcd's loggers, Node or etcd-ts end `log`. A Go runtime
- * error is followed by the function that raised it, because one nil dereference reads like any other.
+ * Returns the first of the fatal messages at the end of `log`, from Go's runtime, etcd's loggers, Node or etcd-ts; null
+ * if there is none. A Go runtime error is followed by the function that raised it, because all nil dereferences have
+ * the same message.
  */
 export function crashSignature(log: string): string | null {
   const lines = log.split("\n");
@@ -64,7 +73,7 @@ interface Fatal {
   readonly stack?: readonly string[];
 }
 
-/** Null for a line that a server can survive. */
+/** Returns null unless the line is a fatal message. */
 function fatalIn(line: string): Fatal | null {
   const plain = /^(?:panic|fatal error|FATAL ERROR|etcd-ts): (.+)|^[-\d]+ [\d:.]+ C \| (.+)/.exec(line);
   if (plain !== null) return { message: (plain[1] ?? plain[2] ?? "").replace(/ \[recovered(?:, repanicked)?\]$/, "") };
@@ -75,12 +84,15 @@ function fatalIn(line: string): Fatal | null {
     const message = parts.filter((part) => typeof part === "string" && part !== "").join(": ");
     return message === "" ? null : { message, stack: String(stacktrace).split("\n") };
   } catch {
-    // Cut off in the middle.
+    // The line was truncated.
     return null;
   }
 }
 
-/** "mvcc.(*store).compact": the first frame outside the runtime below the earliest panic of the first goroutine. */
+/**
+ * The first frame outside Go's runtime below the earliest panic of the first goroutine, such as
+ * "mvcc.(*store).compact".
+ */
 function panickingFunction(stack: readonly string[]): string | null {
   const start = stack.findIndex((line) => line.startsWith("goroutine ")) + 1;
   const end = stack.indexOf("", start);
@@ -89,7 +101,7 @@ function panickingFunction(stack: readonly string[]): string | null {
   return below.flatMap((line) => GO_FRAME.exec(line)?.[1] ?? []).find((name) => !name.startsWith("runtime.")) ?? null;
 }
 
-/** An ordinary line of a log, none of a stack trace. */
+/** Whether the line is a log entry, as opposed to part of a stack trace. */
 function isEntry(line: string): boolean {
   return /^\{"level":|^(?:raft)?\d{4}[-/]\d\d[-/]\d\d /.test(line);
 }

@@ -1,4 +1,6 @@
-/** The peer dialer (dialer.ts) as a process: its one argument is a JSON list of `DialerRoute`. Ends by SIGTERM. */
+/**
+ * The peer dialer's process (see dialer.ts). Its one argument is a JSON list of `DialerRoute`. It runs until SIGTERM.
+ */
 import type { DialerRoute } from "./dialer.ts";
 import { createSocksServer } from "./socks.ts";
 
@@ -26,7 +28,7 @@ function main(): void {
     });
 }
 
-/** Null when it is something else. */
+/** Returns null unless `text` is a non-empty list of routes. */
 function readRoutes(text: string): readonly DialerRoute[] | null {
   try {
     const value: unknown = JSON.parse(text);

@@ -1,3 +1,11 @@
+/**
+ * The peer dialer, which routes a server's peer connections through the proxies when the server cannot be given other
+ * addresses to dial (Go etcd; etcd-ts has --peer-dial-override).
+ *
+ * Member IDs are hashes of the peer URLs, so all members must use the same URLs. Each member therefore gets its own
+ * SOCKS5 server through HTTP_PROXY, which identifies the caller: n1's server sends a connection for n2 to the proxy
+ * `peer-n1-n2`.
+ */
 import { connect } from "node:net";
 import { fileURLToPath } from "node:url";
 import { ManagedProcess } from "../../host/managed-process.ts";
@@ -6,22 +14,19 @@ import type { MemberAddresses } from "../proxies.ts";
 import { localUrl } from "../proxies.ts";
 import type { ServerBuild } from "./target.ts";
 
-/**
- * How a server that cannot be told other addresses for its peers (Go etcd; ours has --peer-dial-override) gets through the proxies
- * between them. Ids are hashes of the peer URLs, so the URLs are the same for all members; but each member is given a SOCKS5 server
- * of its own by environment variable, and that server knows who asks. It leads n1's connection to n2 into the proxy `peer-n1-n2`.
- */
+/** The configuration of one member's SOCKS5 server. */
 export interface DialerRoute {
   readonly socksPort: number;
-  /** "host:port" of a peer's URL -> port of the proxy that leads there. */
+  /** Maps the "host:port" of each peer URL to the port of the proxy for that link. */
   readonly ports: Readonly<Record<string, number>>;
 }
 
 const DIALER_NAME = "peer-dialer";
 
 /**
- * Where the others find a member. It is an address, because etcd 3.5 looks names up before it starts, but not 127.0.0.1, for which Go
- * asks no SOCKS5 server. A member that dialled past its own would get to that of the other, which speaks no HTTP.
+ * The "host:port" in a member's peer URL. The host is an IP address because etcd 3.5 resolves names at startup, and not
+ * 127.0.0.1 because Go never proxies loopback. A member that bypassed its SOCKS5 server would reach its peer's, which
+ * does not speak HTTP, so no traffic can avoid the proxies.
  */
 export function peerAuthority({ socksPort }: MemberAddresses): string {
   return `0.0.0.0:${socksPort}`;
@@ -32,7 +37,6 @@ export function peerUrlOf({ peerDialing }: ServerBuild, member: MemberAddresses)
   return peerDialing === "socks5" ? `http://${peerAuthority(member)}` : localUrl(member.peerPort);
 }
 
-/** One route for each member. */
 export function dialerRoutes(members: readonly MemberAddresses[]): readonly DialerRoute[] {
   return members.map(({ socksPort, dialPorts }) => ({
     socksPort,
@@ -60,7 +64,7 @@ export function startDialer(
   });
 }
 
-/** Rejects when somebody's SOCKS5 server does not accept connections. */
+/** Rejects unless every member's SOCKS5 server accepts connections. */
 export async function pingDialer(members: readonly MemberAddresses[]): Promise<void> {
   await Promise.all(members.map(({ socksPort }) => accepts(socksPort)));
 }
@@ -76,7 +80,7 @@ function accepts(port: number): Promise<void> {
   });
 }
 
-/** A member's environment with its SOCKS5 server as the only proxy. */
+/** Returns `environment` with the member's SOCKS5 server as the only proxy. */
 export function dialerEnvironment(environment: NodeJS.ProcessEnv, socksPort: number): NodeJS.ProcessEnv {
   const proxies = /^((HTTPS?|ALL|NO)_PROXY|REQUEST_METHOD)$/i;
   const kept = Object.entries(environment).filter(([name]) => !proxies.test(name));

@@ -1,4 +1,6 @@
-/** The targets `ts`, `ts=DIR` and `mutant:NAME`: this package's etcd-ts, another package's, and one with a seeded bug. */
+/**
+ * The targets `ts`, `ts=DIR` and `mutant:NAME`: this package's etcd-ts, another package's, and one with a seeded bug.
+ */
 
 import { existsSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -133,7 +135,7 @@ function checkPackage(root: string): void {
   const installed = join(root, "node_modules", "faultline");
   const hint = existsSync(installed)
     ? `write ts=${installed}`
-    : "a folder is wanted that holds faultline, a checkout or an installed package";
+    : "expected a checkout or an installed package of faultline";
   let manifest: { readonly name?: unknown } | null;
   try {
     manifest = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));

@@ -1,3 +1,4 @@
+/** Builds releases of Go etcd from source into the user's cache. */
 import { existsSync, mkdtempSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { isAbsolute, join } from "node:path";
@@ -6,11 +7,11 @@ import { runCommand } from "../../host/exec.ts";
 import { TargetError } from "./target.ts";
 
 const MODULE = "go.etcd.io/etcd/server/v3";
-/** Older releases are no Go module of their own. */
+/** Before 3.5 the server was not a separate Go module. */
 const BUILDABLE = /^3\.([5-9]|\d\d+)\./;
 const BUILD_TIMEOUT_MS = 20 * 60_000;
 const BUILD_PREFIX = ".building-";
-/** A build that lies there longer belongs to nobody any more. */
+/** A build folder older than this was left by a killed process. */
 const ABANDONED_MS = 60 * 60_000;
 
 const MAIN = `package main
@@ -30,7 +31,10 @@ export interface BuildOptions {
   readonly signal: AbortSignal;
 }
 
-/** Where releases of Go etcd are kept, a folder for each version (XDG base directories; a relative XDG_CACHE_HOME does not count). */
+/**
+ * The cache of Go etcd releases, with a folder for each version. As the XDG specification says, a relative
+ * XDG_CACHE_HOME is ignored.
+ */
 export function cacheFolder(environment: NodeJS.ProcessEnv): string {
   const configured = environment["XDG_CACHE_HOME"] ?? "";
   const base = isAbsolute(configured) ? configured : join(environment["HOME"] ?? homedir(), ".cache");
@@ -38,9 +42,8 @@ export function cacheFolder(environment: NodeJS.ProcessEnv): string {
 }
 
 /**
- * Builds etcd at `version` from its Go module as `folder`/etcd, in a folder beside it that is renamed when it is complete: whoever
- * else builds the same at this moment cannot be disturbed, and the first to finish wins. Rejects with TargetError, or CommandFailure when Go
- * fails.
+ * Builds etcd `version` as `folder`/etcd. It builds in a temporary folder and renames that, so concurrent builds do not
+ * interfere and the first to finish wins. Rejects with `TargetError`, or with `CommandFailure` if Go fails.
  */
 export async function buildEtcd(version: string, folder: string, options: BuildOptions): Promise<void> {
   const advice = "install that release and name it with --target etcd=BINARY";
@@ -60,7 +63,7 @@ export async function buildEtcd(version: string, folder: string, options: BuildO
   try {
     writeFileSync(join(work, "main.go"), MAIN);
     await go("mod", "init", "faultline/etcd");
-    options.say(`building etcd ${version} from its Go module: this takes a minute or more, once`);
+    options.say(`building etcd ${version} from its Go module: this takes a minute or more, and is cached`);
     await go("get", `${MODULE}@v${version}`);
     await go("build", "-mod=mod", "-trimpath", "-ldflags=-s -w", "-o", "etcd", ".");
     moveInto(work, folder);
@@ -73,12 +76,12 @@ function moveInto(work: string, folder: string): void {
   try {
     renameSync(work, folder);
   } catch (error) {
-    // Somebody else was quicker: a folder that is not empty cannot be replaced, and need not be.
+    // A concurrent build finished first, and its result will do.
     if (!existsSync(join(folder, "etcd"))) throw error;
   }
 }
 
-/** Left by builds that were killed. */
+/** Removes the temporary folders of builds that were killed. */
 function removeAbandoned(cache: string): void {
   for (const name of readdirSync(cache)) {
     if (!name.startsWith(BUILD_PREFIX)) continue;

@@ -114,7 +114,7 @@ export async function findGoEtcd(source: EtcdSource, context: ResolveContext): P
 async function findBinary(name: string, context: ResolveContext): Promise<GoEtcd> {
   const binary = name.includes("/") ? resolve(name) : name;
   const etcd = await readVersion(binary, context);
-  if (etcd === null) throw new TargetError(`${binary} is not a program that can be run; ${ADVICE}`);
+  if (etcd === null) throw new TargetError(`${binary} is not an executable program; ${ADVICE}`);
   return etcd;
 }
 
@@ -136,7 +136,7 @@ async function readVersion(binary: string, { environment, signal }: ResolveConte
   const output = await runCommand([binary, "--version"], { environment, signal, timeoutMs: VERSION_TIMEOUT_MS });
   if (output === null) return null;
   const version = /^etcd Version: (\S+)$/m.exec(output)?.[1];
-  if (version === undefined) throw new TargetError(`${binary} does not say that it is etcd; ${ADVICE}`);
+  if (version === undefined) throw new TargetError(`${binary} does not report an etcd version; ${ADVICE}`);
   const compiler = /^Go Version: (\S+)$/m.exec(output)?.[1] ?? "unknown compiler";
   const commit = /^Git SHA: ([0-9a-f]{7,64})\b/m.exec(output)?.[1];
   return { binary, version, compiler, ...(commit === undefined ? {} : { commit }) };

@@ -1,13 +1,13 @@
-/** The messages of SOCKS5 (RFC 1928, sections 3 to 6), as far as a server needs them that only connects to names and IPv4 addresses. */
+/** The SOCKS5 messages (RFC 1928, sections 3 to 6) that a server needs for CONNECT to host names and IPv4 addresses. */
 
-/** What the bytes received so far say. `length` of them are the message. */
+/** The result of parsing the bytes received so far. `length` is the size of the message. */
 export type Parsed<T> =
   | { readonly kind: "message"; readonly message: T; readonly length: number }
   | { readonly kind: "incomplete" }
   | { readonly kind: "invalid" };
 
 export type SocksRequest =
-  /** "host:port". */
+  /** `destination` is "host:port". */
   | { readonly kind: "connect"; readonly destination: string }
   | { readonly kind: "unsupported"; readonly reason: "command" | "address-type" };
 
@@ -20,7 +20,7 @@ const ADDRESS_NAME = 3;
 const INCOMPLETE = { kind: "incomplete" } as const;
 const INVALID = { kind: "invalid" } as const;
 
-/** Answers to a greeting. */
+/** The replies to a greeting. */
 export const REPLY: { readonly noPassword: Uint8Array; readonly noMethod: Uint8Array } = {
   noPassword: Uint8Array.of(VERSION, METHOD_NONE),
   noMethod: Uint8Array.of(VERSION, 0xff),
@@ -28,12 +28,12 @@ export const REPLY: { readonly noPassword: Uint8Array; readonly noMethod: Uint8A
 
 const REPLY_CODES = { connected: 0, "not-allowed": 2, refused: 5, command: 7, "address-type": 8 } as const;
 
-/** The answer to a request. The bound address that belongs to it is left 0.0.0.0:0: nobody can use it. */
+/** The reply to a request. Its bound address is always 0.0.0.0:0, since clients have no use for it. */
 export function replyTo(result: keyof typeof REPLY_CODES): Uint8Array {
   return Uint8Array.of(VERSION, REPLY_CODES[result], 0, ADDRESS_IPV4, 0, 0, 0, 0, 0, 0);
 }
 
-/** Version, number of methods, methods. */
+/** A greeting is the version, the number of methods, and the methods. */
 export function parseGreeting(bytes: Buffer): Parsed<{ readonly offersNoPassword: boolean }> {
   const [version, count] = bytes;
   if (version !== undefined && version !== VERSION) return INVALID;
@@ -42,7 +42,7 @@ export function parseGreeting(bytes: Buffer): Parsed<{ readonly offersNoPassword
   return { kind: "message", message: { offersNoPassword }, length: 2 + count };
 }
 
-/** Version, command, a zero, type of address, address, port. */
+/** A request is the version, the command, a zero byte, the address type, the address and the port. */
 export function parseRequest(bytes: Buffer): Parsed<SocksRequest> {
   const [version, command, , type, nameLength] = bytes;
   if (version !== undefined && version !== VERSION) return INVALID;

@@ -1,3 +1,4 @@
+/** A minimal SOCKS5 server for the peer dialer. */
 import { connect, createServer, type Server, type Socket } from "node:net";
 import { type Parsed, parseGreeting, parseRequest, REPLY, replyTo } from "./socks-messages.ts";
 
@@ -6,16 +7,16 @@ const HANDSHAKE_TIMEOUT_MS = 5000;
 const HANDSHAKE_MAX_BYTES = 1024;
 
 /**
- * A SOCKS5 server (RFC 1928) that only connects, asks for no password and knows a fixed list of destinations: `portFor` answers the
- * port on 127.0.0.1 that stands for "host:port", or null, which is refused. After the answer bytes pass unchanged in both
- * directions, and an end or a break on one side becomes one on the other.
+ * Creates a SOCKS5 server (RFC 1928) with CONNECT only and no authentication. `portFor` maps "host:port" to a port on
+ * 127.0.0.1, or to null to reject it. After the handshake, bytes pass unchanged in both directions, and a close or
+ * reset is passed on as such.
  */
 export function createSocksServer(portFor: (destination: string) => number | null): Server {
   return createServer({ allowHalfOpen: true, noDelay: true }, (client) => greet(client, portFor));
 }
 
 function greet(client: Socket, portFor: (destination: string) => number | null): void {
-  // Also the end of one who went away in the middle.
+  // Also cleans up after a client that disappears during the handshake.
   client.setTimeout(HANDSHAKE_TIMEOUT_MS, () => client.destroy());
   client.on("error", () => client.destroy());
   readMessage(client, parseGreeting, ({ offersNoPassword }) => {
@@ -30,7 +31,10 @@ function greet(client: Socket, portFor: (destination: string) => number | null):
   });
 }
 
-/** Hands on one message of the handshake; what comes behind it is left to be read. Ends a client that does not speak SOCKS5. */
+/**
+ * Reads one handshake message and leaves any further bytes in the stream. Disconnects a client that does not speak
+ * SOCKS5.
+ */
 function readMessage<T>(client: Socket, parse: (bytes: Buffer) => Parsed<T>, done: (message: T) => void): void {
   let received: Buffer = Buffer.alloc(0);
   const onData = (bytes: Buffer): void => {
@@ -74,7 +78,7 @@ function dial(client: Socket, port: number): void {
   });
 }
 
-/** An end is passed on behind everything that came before it, a reset at once and as a reset. */
+/** Forwards a close after all data before it, and a reset immediately. */
 function forward(from: Socket, to: Socket): void {
   from.pipe(to);
   from.once("close", (broken) => {

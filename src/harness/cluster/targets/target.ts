@@ -76,7 +76,9 @@ export type ServerCapability =
 export type KnownIssue =
   /** A watch progress notification can overtake events (15220). */
   | "progress-overtakes-events"
-  /** A watch from a compacted revision misses its delete (18089), or one from a future revision gets old events (20221). */
+  /**
+   * A watch from a compacted revision misses its delete (18089), or one from a future revision gets old events (20221).
+   */
   | "watch-start-revision"
   /** A waiter acquires a lock although its lease has expired (11456). */
   | "lock-without-lease"
@@ -108,7 +110,9 @@ export interface ServerBuild {
   flags(member: MemberSettings): readonly string[];
   /** Whether a new cluster is up, given each member's status (null: no response). Default: all name the same leader. */
   isReady(statuses: readonly (MemberStatus | null)[]): boolean;
-  /** The cause of a crash in one line, from the end of the log; null if there is none. Default: Go's and Node's formats. */
+  /**
+   * The cause of a crash in one line, from the end of the log; null if there is none. Default: Go's and Node's formats.
+   */
   crashSignature(log: string): string | null;
   /** Finds or builds the image for `--runtime docker`. Default: none, so the target runs only as processes. */
   image?(context: ResolveContext, builder: ImageBuilder): ContainerImage | Promise<ContainerImage>;

@@ -1,4 +1,4 @@
-/** What an engine gives of a container's log, and what stands in the file. */
+/** Copying a container's log from a mock engine into a file. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -11,7 +11,7 @@ import { temporaryDirectory } from "../support.ts";
 
 const stamp = (second: number): string => `2026-01-02T03:04:0${second}.000000001Z `;
 
-/** An engine's log in pieces as the engine sends them, one a frame; each time it is asked it gives the next of `logs`. */
+/** A `LogFile` on a mock container. Each request for the log gets the next entry of `logs`, one chunk per frame. */
 function logged(path: string, logs: (readonly Buffer[])[]): LogFile {
   const container = {
     logs: async () => {
@@ -27,7 +27,7 @@ function logged(path: string, logs: (readonly Buffer[])[]): LogFile {
   return new LogFile(path, container as unknown as EngineContainer, { demuxStream } as unknown as Dockerode["modem"]);
 }
 
-/** As the engine cuts it: pieces of 16 KiB under one stamp, wherever a character may lie. */
+/** Splits a line as the engine does: into 16 KiB chunks with the same timestamp, even inside a character. */
 function pieces(second: number, line: string): Buffer[] {
   const bytes = Buffer.from(line);
   const cut: Buffer[] = [];
@@ -36,11 +36,11 @@ function pieces(second: number, line: string): Buffer[] {
   return cut;
 }
 
-test("a line of any length stands in the file as it was written, and once", async (t) => {
+test("a line of any length is written to the file intact, and only once", async (t) => {
   const path = join(temporaryDirectory(t), "n1.log");
   const long = `${"a€".repeat(30_000)}\n`;
   const before = [...pieces(1, "first\n"), ...pieces(2, long)];
-  // The member starts again: the engine's log begins where it did, and goes on.
+  // After a restart, the engine sends the log from its beginning again, followed by the new lines.
   const file = logged(path, [before, [...before, ...pieces(2, "at the same moment\n"), ...pieces(3, long)]]);
   file.follow();
   await file.ended;

@@ -1,4 +1,4 @@
-/** A member's container over its starts and ends, and its log, with an engine that is played. */
+/** A member's container through starts and exits, and its log, on a fake engine. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -10,15 +10,15 @@ import { LogFile } from "../../../../src/harness/cluster/docker/log-file.ts";
 import { MemberContainer } from "../../../../src/harness/cluster/docker/member-container.ts";
 import { eventually, temporaryDirectory } from "../support.ts";
 
-/** The container as the engine keeps it. Its end is told to the member as an event, after the answer to the request. */
-class PlayedEngine {
+/** Fakes the engine's container. As in Docker, an exit is reported by an event after the response to the request. */
+class FakeEngine {
   running = false;
   paused = false;
   outOfMemory = false;
   pid = 100;
   readonly requests: string[] = [];
   readonly timers: (() => void)[] = [];
-  readonly told: string[] = [];
+  readonly events: string[] = [];
   #log: (readonly [string, string])[] = [];
   readonly member: MemberContainer;
   readonly log: LogFile;
@@ -34,9 +34,9 @@ class PlayedEngine {
       container,
       log: this.log,
       clock: { monotonicMs: () => 0, wallMs: () => 0, after: (_, action) => this.#after(action) },
-      started: (pid) => this.told.push(`started ${pid}`),
+      started: (pid) => this.events.push(`started ${pid}`),
       exited: ({ code, signal, planned, crashed }) =>
-        this.told.push(`ended ${signal ?? code}${planned ? " as asked" : ""}${crashed ? " by itself" : ""}`),
+        this.events.push(`exited ${signal ?? code}${planned ? " (planned)" : ""}${crashed ? " (crashed)" : ""}`),
     });
   }
 
@@ -83,12 +83,12 @@ class PlayedEngine {
     return stream;
   }
 
-  says(stamp: string, text: string): void {
+  writesLog(stamp: string, text: string): void {
     this.#log.push([stamp, text]);
   }
 
   dies(exitCode: number): void {
-    assert.equal(this.paused, false, "a frozen process cannot end in order");
+    assert.equal(this.paused, false, "a frozen process cannot shut down");
     this.running = false;
     setImmediate(() => this.member.died(exitCode));
   }
@@ -103,14 +103,14 @@ async function turn(): Promise<void> {
   for (let i = 0; i < 5; i++) await new Promise((resolve) => setImmediate(resolve));
 }
 
-async function launched(t: TestContext): Promise<PlayedEngine> {
-  const engine = new PlayedEngine(t);
+async function launched(t: TestContext): Promise<FakeEngine> {
+  const engine = new FakeEngine(t);
   await engine.member.startFirst(() => engine.start());
   assert.equal(engine.member.pid, 101);
   return engine;
 }
 
-test("a member that somebody else kills is brought back, one that crashes stays down", async (t) => {
+test("a member killed from outside is restarted, and one that crashes stays down", async (t) => {
   const engine = await launched(t);
   engine.dies(137);
   await turn();
@@ -123,42 +123,42 @@ test("a member that somebody else kills is brought back, one that crashes stays 
   engine.dies(3);
   await turn();
   assert.deepEqual(engine.timers, []);
-  assert.deepEqual(engine.told, ["started 101", "ended SIGKILL", "started 102", "ended 3 by itself"]);
+  assert.deepEqual(engine.events, ["started 101", "exited SIGKILL", "started 102", "exited 3 (crashed)"]);
 });
 
-test("a newcomer that found no cluster is brought back, unless it is killed meanwhile", async (t) => {
+test("a joining member that found no cluster is restarted, unless it is killed meanwhile", async (t) => {
   const engine = await launched(t);
-  engine.says("2026-11-22T20:54:33.000000001Z", "etcd-ts: cannot fetch cluster info from peer urls\n");
+  engine.writesLog("2026-11-22T20:54:33.000000001Z", "etcd-ts: cannot fetch cluster info from peer urls\n");
   engine.dies(69);
-  await eventually(() => engine.told.length === 2);
-  assert.deepEqual([engine.told[1], engine.timers.length], ["ended 69", 1]);
+  await eventually(() => engine.events.length === 2);
+  assert.deepEqual([engine.events[1], engine.timers.length], ["exited 69", 1]);
   await engine.member.start();
-  engine.says("2026-11-22T20:54:34.000000001Z", "etcd-ts: error validating peerURLs: member count is unequal\n");
+  engine.writesLog("2026-11-22T20:54:34.000000001Z", "etcd-ts: error validating peerURLs: member count is unequal\n");
   engine.running = false;
   engine.member.died(69);
   await engine.member.kill();
-  assert.deepEqual([engine.told.at(-1), engine.timers.length], ["ended 69", 0]);
+  assert.deepEqual([engine.events.at(-1), engine.timers.length], ["exited 69", 0]);
 });
 
-test("a member that may end by itself, for what is done to it, has not crashed, and stays down", async (t) => {
+test("an allowed crash counts as planned, and the member stays down", async (t) => {
   const engine = await launched(t);
   engine.member.crashAllowed = true;
   engine.dies(69);
   await turn();
-  assert.deepEqual(engine.told, ["started 101", "ended 69 as asked"]);
+  assert.deepEqual(engine.events, ["started 101", "exited 69 (planned)"]);
   assert.deepEqual(engine.timers, []);
 });
 
-test("a member that took more memory than it may have has crashed, though it was killed", async (t) => {
+test("an OOM kill counts as a crash", async (t) => {
   const engine = await launched(t);
   engine.outOfMemory = true;
   engine.dies(137);
   await turn();
-  assert.deepEqual(engine.told, ["started 101", "ended SIGKILL by itself"]);
+  assert.deepEqual(engine.events, ["started 101", "exited SIGKILL (crashed)"]);
   assert.deepEqual(engine.timers, []);
 });
 
-test("what is asked for happens in the order asked, also while it is being started, and an end that was asked for is no crash", async (t) => {
+test("operations run in call order, also during a start, and a requested exit is not a crash", async (t) => {
   const engine = await launched(t);
   const all = [
     engine.member.pause(),
@@ -171,24 +171,24 @@ test("what is asked for happens in the order asked, also while it is being start
   ];
   await Promise.all(all);
   assert.deepEqual(engine.requests, ["start", "pause", "unpause", "kill", "start", "kill", "start", "stop"]);
-  assert.deepEqual(engine.told, [
+  assert.deepEqual(engine.events, [
     "started 101",
-    "ended SIGKILL as asked",
+    "exited SIGKILL (planned)",
     "started 102",
-    "ended SIGKILL as asked",
+    "exited SIGKILL (planned)",
     "started 103",
-    "ended 0 as asked",
+    "exited 0 (planned)",
   ]);
   assert.deepEqual(engine.timers, []);
 });
 
-test("a member that is down gets another container at its next start, one that runs keeps its own", async (t) => {
+test("a stopped member's container is replaced at its next start, and a running one's cannot be", async (t) => {
   const engine = await launched(t);
   const make = async (): Promise<void> => {
     engine.requests.push("make");
     await engine.start();
   };
-  await assert.rejects(engine.member.replace(make), /n1 runs/);
+  await assert.rejects(engine.member.replace(make), /n1 is running/);
   await engine.member.kill();
   await engine.member.replace(make);
   assert.equal(engine.member.pid, null);
@@ -200,7 +200,7 @@ test("a member that is down gets another container at its next start, one that r
   assert.equal(engine.member.pid, 103);
 });
 
-test("after stop nothing brings it back, and a kill beats the restart that was due", async (t) => {
+test("kill cancels a pending restart, and nothing starts a member after stop", async (t) => {
   const engine = await launched(t);
   engine.dies(137);
   await turn();
@@ -214,28 +214,28 @@ test("after stop nothing brings it back, and a kill beats the restart that was d
   assert.equal(engine.running, false);
 });
 
-test("a first start that fails is told to who asked, and leaves the member down", async (t) => {
-  const engine = new PlayedEngine(t);
+test("a failed first start rejects and leaves the member down", async (t) => {
+  const engine = new FakeEngine(t);
   await assert.rejects(
     engine.member.startFirst(() => Promise.reject(new Error("port is already allocated"))),
     /already allocated/,
   );
   await engine.member.kill();
   assert.deepEqual(engine.requests, []);
-  assert.deepEqual(engine.told, []);
+  assert.deepEqual(engine.events, []);
 });
 
-test("a log has every line once, over restarts and after the end", async (t) => {
-  const engine = new PlayedEngine(t);
+test("the log has every line once, across restarts and after the exit", async (t) => {
+  const engine = new FakeEngine(t);
   const second = "2026-11-22T20:54:33";
-  engine.says(`${second}.000000001Z`, "first\n");
+  engine.writesLog(`${second}.000000001Z`, "first\n");
   await engine.member.startFirst(() => engine.start());
   await engine.log.ended;
-  engine.says(`${second}.000000002Z`, "second, in the same second\n");
+  engine.writesLog(`${second}.000000002Z`, "second, in the same second\n");
   await engine.member.kill();
   await engine.log.ended;
   await engine.member.start();
-  engine.says("2026-11-22T20:54:35.000000000Z", "third\n");
+  engine.writesLog("2026-11-22T20:54:35.000000000Z", "third\n");
   await engine.member.kill();
   await engine.log.ended;
   assert.equal(readFileSync(engine.log.path, "utf8"), "first\nsecond, in the same second\nthird\n");

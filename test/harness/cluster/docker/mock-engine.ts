@@ -1,3 +1,4 @@
+/** A mock Docker engine for tests of engine discovery. */
 import { once } from "node:events";
 import { createServer, type RequestListener, type Server } from "node:http";
 import { createServer as createTlsServer } from "node:https";
@@ -5,15 +6,18 @@ import type { AddressInfo } from "node:net";
 import type { TestContext } from "node:test";
 import type { TlsOptions } from "node:tls";
 
-/** Speaks as much of Docker's API as it takes to be found. */
+/** Implements just enough of Docker's API for a client to connect. */
 export interface MockEngine {
-  /** host:port, or a socket's path. */
+  /** "host:port", or the path of a socket. */
   readonly at: string;
-  /** "GET /version", in their order. */
+  /** The requests received, in order, such as "GET /version". */
   readonly requests: string[];
 }
 
-/** On a free port of 127.0.0.1, or on a socket. `also` answers what the mock does not know; ends with the test. */
+/**
+ * Listens on a free port of 127.0.0.1 or on a socket, until the test ends. `also` handles requests that the mock does
+ * not know.
+ */
 export async function mockEngine(
   t: TestContext,
   options: { readonly socket?: string; readonly tls?: TlsOptions; readonly also?: RequestListener } = {},

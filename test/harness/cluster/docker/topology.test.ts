@@ -1,4 +1,4 @@
-/** The star of networks, and whose something in an engine is: without an engine. */
+/** The network topology, ownership labels and exit events of containers. Needs no engine. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseDieEvent } from "../../../../src/harness/cluster/docker/die-events.ts";
@@ -7,20 +7,23 @@ import { exitOf } from "../../../../src/harness/cluster/docker/member-container.
 import { peerUrl, proxyAliases, proxySpecs, topologyOf } from "../../../../src/harness/cluster/docker/topology.ts";
 import { clientProxy, peerProxy } from "../../../../src/harness/cluster/proxies.ts";
 
-test("what a member dials for a peer arrives at the proxy of exactly that pair", () => {
+test("a member's connection to a peer reaches the proxy of exactly that pair", () => {
   for (const count of [1, 2, 3, 5, 7]) {
     const topology = topologyOf("0123456789ab", count);
     const addressIn = ({ name }: { readonly name: string }): string => `10.0.${name.slice(1)}.2`;
     const specs = proxySpecs(topology, addressIn);
-    assert.equal(specs.length, count * count, "one for each member's clients, one for each ordered pair");
+    assert.equal(specs.length, count * count, "a client proxy per member and a peer proxy per ordered pair");
     assert.equal(new Set(specs.map(({ name }) => name)).size, specs.length);
     assert.equal(new Set(specs.map(({ listen }) => listen)).size, specs.length);
     for (const from of topology.members) {
-      assert.ok(!proxyAliases(from, topology).includes(from.peerName), "its own name is not the proxy's");
+      assert.ok(
+        !proxyAliases(from, topology).includes(from.peerName),
+        "a member's own name is not an alias of the proxy",
+      );
       for (const to of topology.members) {
         if (to === from) continue;
         const { hostname, port } = new URL(peerUrl(to));
-        assert.ok(proxyAliases(from, topology).includes(hostname), "in its network the peer's name is the proxy's");
+        assert.ok(proxyAliases(from, topology).includes(hostname), "a peer's name resolves to the proxy");
         const arrives = specs.filter(({ listen }) => listen === `${addressIn(from)}:${port}`);
         assert.deepEqual(
           arrives.map(({ name, upstream }) => ({ name, upstream })),
@@ -36,7 +39,7 @@ test("what a member dials for a peer arrives at the proxy of exactly that pair",
 test("two clusters have no name in common", () => {
   const names = (id: string): string[] => {
     const { proxyContainer, members } = topologyOf(id, 7);
-    return [proxyContainer, ...members.map(({ objectName: object }) => object)];
+    return [proxyContainer, ...members.map(({ objectName }) => objectName)];
   };
   const all = [...names("0123456789ab"), ...names("ba9876543210")];
   assert.equal(new Set(all).size, all.length);
@@ -49,7 +52,7 @@ const OWNER: Owner = {
   harness: { pid: 4711, start: "99@boot" },
 };
 
-test("labels say whose something is; what lacks one of them, or has it broken, is nobody's", () => {
+test("labels identify the owner, unless one is missing or invalid", () => {
   const labels = labelsOf(OWNER, "n1");
   assert.deepEqual(ownerOf({ ...labels, other: "label" }), OWNER);
   for (const label of [LABEL.cluster, LABEL.run, LABEL.host, LABEL.pid, LABEL.start]) {
@@ -62,7 +65,7 @@ test("labels say whose something is; what lacks one of them, or has it broken, i
   assert.equal(ownerOf({}), null);
 });
 
-test("only what a harness of this machine left that runs no more is swept up, each cluster once", () => {
+test("only clusters of this host's dead harnesses count as abandoned, each once", () => {
   const other = { ...OWNER, cluster: "ba9876543210", harness: { pid: 1, start: "1@boot" } };
   const foreign = { ...OWNER, cluster: "aaaaaaaaaaaa", host: "elsewhere" };
   const found = [
@@ -79,7 +82,7 @@ test("only what a harness of this machine left that runs no more is swept up, ea
   assert.equal(abandoned(found, "nowhere", () => false).size, 0);
 });
 
-test("a container's exit code says what ended its process", () => {
+test("a container's exit code is decoded into a code or a signal", () => {
   assert.deepEqual(exitOf(0), { code: 0, signal: null });
   assert.deepEqual(exitOf(7), { code: 7, signal: null });
   assert.deepEqual(exitOf(137), { code: null, signal: "SIGKILL" });
@@ -88,7 +91,7 @@ test("a container's exit code says what ended its process", () => {
   assert.deepEqual(exitOf(255), { code: 255, signal: null });
 });
 
-test("of the engine's events only the end of a container of ours is one", () => {
+test("only die events of our containers are parsed", () => {
   const event = (Action: string, Attributes: object): string => JSON.stringify({ Action, Actor: { Attributes } });
   assert.deepEqual(parseDieEvent(event("die", { [LABEL.part]: "n2", exitCode: "137" })), { part: "n2", exitCode: 137 });
   assert.equal(parseDieEvent(event("start", { [LABEL.part]: "n2" })), null);

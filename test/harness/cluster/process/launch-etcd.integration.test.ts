@@ -1,4 +1,4 @@
-/** The runtime with Go etcd: the same claims as for ours (launch.test.ts), above all that a cut member is really cut. */
+/** The process runtime with Go etcd. Above all, a partition must really isolate a member that dials through SOCKS5. */
 
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
@@ -22,7 +22,7 @@ import { eventually, temporaryDirectory } from "../support.ts";
 
 const timeout = 90_000;
 
-/** The oldest that matters, the most widespread and the newest, as far as they are here; nothing is built for a test. */
+/** An old, a widespread and the newest release, if they are installed. The test builds none of them. */
 const TARGETS: readonly { readonly title: string; readonly binary: string; readonly hint: string }[] = [
   { title: "etcd on the PATH", binary: "etcd", hint: "Go etcd is not installed (Debian package etcd-server)" },
   ...["3.5.37", "3.7.3"].map((version) => ({
@@ -48,7 +48,7 @@ async function launch(t: TestContext, target: Program): Promise<{ cluster: Launc
 }
 
 for (const { title, binary, hint } of TARGETS) {
-  test(`${title}: comes up behind its proxies, says what the harness asks, and stops without a trace`, {
+  test(`${title}: starts behind its proxies, responds to probes, and stops cleanly`, {
     timeout,
   }, async (t) => {
     const program = await find(binary);
@@ -74,47 +74,53 @@ for (const { title, binary, hint } of TARGETS) {
     assert.equal(existsSync(join(runDir, "processes.json")), false);
   });
 
-  test(`${title}: a cut leader is proven isolated, the others elect another, and it serves again when healed`, {
+  test(`${title}: a partitioned leader is verified isolated and replaced, and serves again after the heal`, {
     timeout,
   }, async (t) => {
     const program = await find(binary);
     if (program === null) return t.skip(hint);
     const { cluster } = await launch(t, program);
     const partition = begin({ kind: "partition", isolate: "leader" }, cluster);
-    const { members, verifyAtEnd: lasted } = await partition.effect;
+    const { members, verifyAtEnd } = await partition.effect;
     const [cut = ""] = members;
     let other = cut;
     await eventually(async () => {
-      // While they elect, nobody knows a leader.
+      // During the election no member knows a leader.
       other = (await cluster.leader())?.member ?? cut;
       return other !== cut;
     });
     await eventually(async () => await cluster.servesLinearizable(other, 1000));
-    assert.equal(await cluster.servesLinearizable(cut, 1000), false, "still cut when the others have gone on");
-    assert.equal(await lasted?.(), null);
+    assert.equal(
+      await cluster.servesLinearizable(cut, 1000),
+      false,
+      "still isolated after the others have elected a leader",
+    );
+    assert.equal(await verifyAtEnd?.(), null);
     await partition.heal();
     await eventually(async () => await cluster.servesLinearizable(cut, 1000));
   });
 }
 
-test("cutting only what a member dials does not isolate it, and the proof says so", { timeout }, async (t) => {
+test("cutting only a member's outgoing connections does not isolate it, and verification fails", {
+  timeout,
+}, async (t) => {
   const program = await find("etcd");
   if (program === null) return t.skip(TARGETS[0]?.hint ?? "");
   const { cluster } = await launch(t, program);
   const toxiproxy = new ToxiproxyClient(cluster.proxyUrl);
   const partition = begin({ kind: "partition", isolate: "follower" }, cluster);
-  const { members, verifyAtEnd: lasted } = await partition.effect;
+  const { members, verifyAtEnd } = await partition.effect;
   const [cut = ""] = members;
   for (const { name } of cluster.members)
     if (name !== cut)
       for (const toxic of await toxiproxy.toxics(peerProxy(name, cut)))
         await toxiproxy.removeToxic(peerProxy(name, cut), toxic);
   await eventually(async () => await cluster.servesLinearizable(cut, 1000));
-  assert.match((await lasted?.()) ?? "", /^\d+ bytes leaked from /);
+  assert.match((await verifyAtEnd?.()) ?? "", /^\d+ bytes leaked from /);
   await partition.heal();
 });
 
-test("a member's environment has its SOCKS5 server and neither other proxies nor settings for etcd", () => {
+test("a member's environment has its SOCKS5 server, but no other proxies or ETCD_ variables", () => {
   const environment = { PATH: "/bin", NO_PROXY: "*", https_proxy: "x", http_proxy: "y", ETCD_NAME: "z", etcd: "kept" };
   assert.deepEqual(dialerEnvironment(memberEnvironment(environment), 1234), {
     PATH: "/bin",

@@ -1,4 +1,4 @@
-/** The whole runtime with real members: what a run does to them, and what is left afterwards. */
+/** The process runtime with real members: launch, faults, shutdown and cleanup. */
 
 import assert from "node:assert/strict";
 import { existsSync, mkdirSync, symlinkSync } from "node:fs";
@@ -36,7 +36,7 @@ async function launch(t: TestContext): Promise<{ cluster: LaunchedCluster; runDi
   return { cluster, runDir };
 }
 
-/** Null: it was not acknowledged. */
+/** Resolves with the revision, or with null if the put was not acknowledged. */
 async function put(client: EtcdClient, value: string): Promise<number | null> {
   try {
     return (await client.kv.put({ key: bytes("k"), value: bytes(value) })).header?.revision ?? null;
@@ -45,7 +45,7 @@ async function put(client: EtcdClient, value: string): Promise<number | null> {
   }
 }
 
-test("a cluster comes up behind its proxies, serves, and stops without a trace", { timeout }, async (t) => {
+test("a cluster starts behind its proxies, serves, and stops cleanly", { timeout }, async (t) => {
   const { cluster, runDir } = await launch(t);
   assert.deepEqual(
     cluster.members.map(({ name }) => name),
@@ -76,18 +76,18 @@ test("a cluster comes up behind its proxies, serves, and stops without a trace",
   assert.ok(exits.every(({ planned }) => planned));
   for (const { pid } of processes) assert.equal(processStart(pid), null);
   assert.equal(existsSync(join(runDir, "processes.json")), false);
-  assert.equal(existsSync(join(runDir, "data", "n1")), true, "the data is the caller's to remove");
+  assert.equal(existsSync(join(runDir, "data", "n1")), true, "removing the data is up to the caller");
   assert.ok(existsSync(join(runDir, "logs", "toxiproxy.log")));
 });
 
-test("an isolated leader is proven isolated, the others elect another, and healing brings it back", {
+test("a partitioned leader is verified isolated and replaced, and rejoins after the heal", {
   timeout,
 }, async (t) => {
   const { cluster } = await launch(t);
   const partition = begin({ kind: "partition", isolate: "leader" }, cluster);
   const first = await cluster.leader();
   assert.ok(first);
-  const { members, verifyAtEnd: lasted } = await partition.effect;
+  const { members, verifyAtEnd } = await partition.effect;
   assert.deepEqual(members, [first.member]);
   assert.equal(await cluster.servesLinearizable(first.member, 1000), false);
   const endpointOf = (name: string): string => cluster.members.find((m) => m.name === name)?.clientEndpoint ?? "";
@@ -102,13 +102,13 @@ test("an isolated leader is proven isolated, the others elect another, and heali
   const second = await cluster.leader();
   assert.ok(second);
   assert.ok(await put(clientOf(t, endpointOf(second.member)), "kept"));
-  assert.equal(await lasted?.(), null);
+  assert.equal(await verifyAtEnd?.(), null);
   await partition.heal();
   await eventually(async () => (await put(cut, "again")) !== null);
   await eventually(async () => new Set(Object.values(await cluster.revisions())).size === 1);
 });
 
-test("a member killed by hand is reported and back on its data after a moment", { timeout }, async (t) => {
+test("a member killed from outside is reported, and restarted on its data", { timeout }, async (t) => {
   const { cluster } = await launch(t);
   const exits: MemberExit[] = [];
   const starts: string[] = [];
@@ -131,7 +131,7 @@ test("a member killed by hand is reported and back on its data after a moment", 
   assert.equal(exits.at(-1)?.planned, true);
 });
 
-test("one who cannot wait ends every process at once, and nothing comes back", { timeout }, async (t) => {
+test("killAll ends every process at once, and nothing restarts", { timeout }, async (t) => {
   const { cluster, runDir } = await launch(t);
   const processes = readRegistry(runDir)?.processes ?? [];
   assert.equal(processes.length, 4);
@@ -141,7 +141,7 @@ test("one who cannot wait ends every process at once, and nothing comes back", {
   assert.equal(existsSync(join(runDir, "processes.json")), false);
 });
 
-test("a proxy that does not come up fails the launch with the end of its log, and nothing stays behind", {
+test("a proxy that does not start fails the launch with the end of its log, and nothing is left", {
   timeout,
 }, async (t) => {
   const runDir = join(temporaryDirectory(t), "run-1");
@@ -155,12 +155,12 @@ test("a proxy that does not come up fails the launch with the end of its log, an
   assert.equal(existsSync(join(runDir, "processes.json")), false);
 });
 
-test("a member that does not come up fails the launch with its name and the end of its log", {
+test("a member that cannot start fails the launch with its name", {
   timeout,
 }, async (t) => {
   const runDir = join(temporaryDirectory(t), "run-1");
   mkdirSync(join(runDir, "data"), { recursive: true });
-  // A link to nowhere where n2's data should be: it can be made into no directory.
+  // A dangling symbolic link keeps n2's data directory from being created.
   symlinkSync("/proc/nowhere/n2", join(runDir, "data", "n2"));
   await assert.rejects(launchCluster(optionsIn(runDir)), (error) => {
     assert.ok(error instanceof Error);

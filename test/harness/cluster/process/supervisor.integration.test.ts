@@ -1,3 +1,4 @@
+/** How the supervisor classifies a member's exits, and when it restarts the member. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
@@ -34,7 +35,7 @@ function supervise(t: TestContext, command: readonly string[]): Supervised {
   return { supervisor, exits, pids, clock };
 }
 
-test("a member killed by hand is reported as unplanned and comes back after a second", { timeout }, async (t) => {
+test("a member killed from outside is reported as unplanned and restarted after a second", { timeout }, async (t) => {
   for (const signal of ["SIGKILL", "SIGTERM"] as const) {
     const { supervisor, exits, pids, clock } = supervise(t, IDLE);
     supervisor.start();
@@ -51,17 +52,17 @@ test("a member killed by hand is reported as unplanned and comes back after a se
   }
 });
 
-test("a member that ends by itself is a crash and stays down", { timeout }, async (t) => {
+test("a member that fails on its own has crashed and stays down", { timeout }, async (t) => {
   for (const code of ["process.exit(4)", "process.abort()"]) {
     const { supervisor, exits, clock } = supervise(t, [process.execPath, "-e", code]);
     supervisor.start();
     await eventually(() => exits.length === 1);
     assert.equal(exits[0]?.crashed, true, code);
-    assert.equal(clock.started, 0, "no restart is waited for");
+    assert.equal(clock.started, 0, "no restart is scheduled");
   }
 });
 
-test("a newcomer that found no cluster is started again; a crash after that is one", { timeout }, async (t) => {
+test("a joining member that found no cluster is restarted, and a later crash still counts", { timeout }, async (t) => {
   const words = ["cannot fetch cluster info from peer urls", "out of range"];
   const code = `console.error("panic: " + ${JSON.stringify(words)}[Math.sign(fs.fstatSync(2).size)]); process.exit(1)`;
   const { supervisor, exits, clock } = supervise(t, [process.execPath, "-e", code]);
@@ -75,27 +76,27 @@ test("a newcomer that found no cluster is started again; a crash after that is o
   );
 });
 
-test("one that is being removed may end in order, and stays down; its crash is still one", { timeout }, async (t) => {
+test("a member being removed may exit cleanly and stays down, but its crash still counts", { timeout }, async (t) => {
   for (const code of [0, 4]) {
     const { supervisor, exits, clock } = supervise(t, [process.execPath, "-e", `process.exit(${code})`]);
     supervisor.removalExpected = true;
     supervisor.start();
     await eventually(() => exits.length === 1);
     assert.deepEqual(exits, [{ member: "n1", code, signal: null, planned: code === 0, crashed: code !== 0 }]);
-    assert.equal(clock.started, 0, "no restart is waited for");
+    assert.equal(clock.started, 0, "no restart is scheduled");
   }
 });
 
-test("one that may end by itself, for what is done to it, has not crashed, and stays down", { timeout }, async (t) => {
+test("an allowed crash counts as planned, and the member stays down", { timeout }, async (t) => {
   const { supervisor, exits, clock } = supervise(t, [process.execPath, "-e", "process.exit(4)"]);
   supervisor.crashAllowed = true;
   supervisor.start();
   await eventually(() => exits.length === 1);
   assert.deepEqual(exits, [{ member: "n1", code: 4, signal: null, planned: true, crashed: false }]);
-  assert.equal(clock.started, 0, "no restart is waited for");
+  assert.equal(clock.started, 0, "no restart is scheduled");
 });
 
-test("a member that crashes while it is told to end has crashed", { timeout }, async (t) => {
+test("a crash during a requested shutdown counts as a crash", { timeout }, async (t) => {
   const code = "process.on('SIGTERM', () => process.exit(4)); setTimeout(() => {}, 60_000); console.log('up')";
   const { supervisor, exits } = supervise(t, [process.execPath, "-e", code]);
   supervisor.start();
@@ -106,7 +107,7 @@ test("a member that crashes while it is told to end has crashed", { timeout }, a
   assert.deepEqual(exits, [{ member: "n1", code: 4, signal: null, planned: false, crashed: true }]);
 });
 
-test("what the harness asks for is planned: kill leaves it down, start brings it back, stop is for good", {
+test("requested exits are planned: after kill a member can be started again, after stop it cannot", {
   timeout,
 }, async (t) => {
   const { supervisor, exits, pids, clock } = supervise(t, IDLE);
@@ -127,7 +128,7 @@ test("what the harness asks for is planned: kill leaves it down, start brings it
       ["SIGTERM", true, false],
     ],
   );
-  assert.equal(clock.started, 0, "no restart is waited for");
+  assert.equal(clock.started, 0, "no restart is scheduled");
 });
 
 test("stop during the wait for a restart cancels it", { timeout }, async (t) => {
@@ -140,7 +141,7 @@ test("stop during the wait for a restart cancels it", { timeout }, async (t) => 
   assert.equal(pids.length, 1);
 });
 
-test("only an end of its own making is a crash", () => {
+test("error codes and self-raised signals are crashes, and graceful exits and outside signals are not", () => {
   const of = (code: number | null, signal: NodeJS.Signals | null): boolean => isCrash({ code, signal });
   assert.deepEqual([of(1, null), of(70, null), of(null, "SIGABRT"), of(null, "SIGSEGV")], [true, true, true, true]);
   assert.deepEqual(

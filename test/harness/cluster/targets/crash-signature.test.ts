@@ -1,3 +1,4 @@
+/** Extracting crash signatures from the logs of Go etcd and etcd-ts. */
 import assert from "node:assert/strict";
 import { appendFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -10,8 +11,8 @@ const fatal = (level: string, msg: string, error?: string): string =>
   JSON.stringify({ level, ts: "2026-12-24T02:55:27.9Z", msg, error, stacktrace: "main.main\n\tmain.go:9" });
 const TRACE = ["", "goroutine 1 [running]:", "main.main()", "\t/src/main.go:9 +0x1d", ""];
 
-test("each kind of server says in its own way why it ends", () => {
-  const said: readonly (readonly [string, readonly string[]])[] = [
+test("the fatal message is found in each log format", () => {
+  const cases: readonly (readonly [string, readonly string[]])[] = [
     [
       "discovery failed: too many learners",
       [info("closed"), fatal("fatal", "discovery failed", "too many learners"), ""],
@@ -23,7 +24,7 @@ test("each kind of server says in its own way why it ends", () => {
     ["a bug: Error: it was not there", ["etcd-ts: a bug: Error: it was not there", "    at f (file.js:1:2)", ""]],
     ["Reached heap limit", ["", "FATAL ERROR: Reached heap limit", " 1: 0xb76db1 node::Abort()", ""]],
   ];
-  for (const [reason, lines] of said) assert.ok(crashSignature(lines.join("\n"))?.endsWith(reason), reason);
+  for (const [reason, lines] of cases) assert.ok(crashSignature(lines.join("\n"))?.endsWith(reason), reason);
 });
 
 const NIL = "runtime error: invalid memory address or nil pointer dereference";
@@ -79,7 +80,7 @@ test("a runtime error is named by the function that raised it, not by one that r
     assert.equal(crashSignature(log(address)), `${NIL} in etcdserver.(*EtcdServer).IsLearner`);
 });
 
-test("a reason is found however much is written after it, and is not something that the server had survived", () => {
+test("the signature is found however much follows it, and is not an error that the server survived", () => {
   const lines = (count: number): string => Array.from({ length: count }, () => info("going on")).join("\n");
   assert.equal(crashSignature(`panic: it broke\n${lines(10)}`), "it broke");
   assert.equal(crashSignature(`panic: it broke\n${lines(100)}`), "it broke");
@@ -88,7 +89,7 @@ test("a reason is found however much is written after it, and is not something t
   assert.equal(crashSignature(""), null);
 });
 
-test("a member is never given the reason of an earlier process", (t) => {
+test("a crash never gets the signature of an earlier process", (t) => {
   const file = join(temporaryDirectory(t), "n1.log");
   const reasons = new CrashReasons();
   const endsWith = (line: string, crashed: boolean) => {
@@ -101,13 +102,13 @@ test("a member is never given the reason of an earlier process", (t) => {
   assert.equal(endsWith(info("going on"), true), null);
 });
 
-test("long and strange words come as one short line", () => {
+test("long messages and control characters become one short line", () => {
   const reason = crashSignature(`panic: \u{1b}[31mred\tand ${"long ".repeat(100)}`) ?? "";
   assert.ok(reason.startsWith("[31mred and long"), reason);
   assert.ok(reason.length < 210 && reason.endsWith("..."));
 });
 
-test("only the end of a large log is read, and one that is not there has no reason", (t) => {
+test("only the end of a large log is read, and a missing log has no signature", (t) => {
   const file = join(temporaryDirectory(t), "n1.log");
   assert.equal(new CrashReasons().ended(file, true), null);
   writeFileSync(file, `${`${info("\u{e9}".repeat(1000))}\n`.repeat(5000)}panic: at last\n`);

@@ -1,3 +1,4 @@
+/** The peer URLs and routes of the peer dialer. */
 import assert from "node:assert/strict";
 import { isIPv4 } from "node:net";
 import { test } from "node:test";
@@ -5,7 +6,7 @@ import { reserveAddresses } from "../../../../src/harness/cluster/proxies.ts";
 import { dialerRoutes, peerAuthority } from "../../../../src/harness/cluster/targets/dialer.ts";
 import { Ports } from "../../../../src/harness/host/ports.ts";
 
-test("Go etcd's peers are addresses that it need not look up, and that Go does not dial past a SOCKS5 server", async () => {
+test("Go etcd's peer URLs are IP addresses outside loopback, so Go dials them through SOCKS5", async () => {
   const ports = new Ports();
   try {
     const members = await reserveAddresses(3, ports);

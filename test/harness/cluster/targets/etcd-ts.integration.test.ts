@@ -1,4 +1,4 @@
-/** Finding another etcd-ts than this package's own, among folders that hold all kinds of things. */
+/** Finding and identifying the etcd-ts of another checkout or installed package. */
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -27,22 +27,22 @@ function write(folder: string, files: Readonly<Record<string, string>>): string 
   return folder;
 }
 
-const about = JSON.stringify({ name: "faultline", version: "9.8.7", type: "module" });
+const manifest = JSON.stringify({ name: "faultline", version: "9.8.7", type: "module" });
 const MAIN = "dist/src/etcd/main.js";
 
-test("this checkout is a build like any other, and says its version", { timeout }, async () => {
+test("this checkout works as ts=DIR and reports its version", { timeout }, async () => {
   assert.match((await find(".")).label, /^etcd-ts \d+\.\d+\.\d+( \([0-9a-f]+(-dirty)?\))?$/);
 });
 
 test("a package that was built without a stamp has a version and no commit", { timeout }, async (t) => {
-  const folder = write(temporaryDirectory(t), { "package.json": about, [MAIN]: "" });
+  const folder = write(temporaryDirectory(t), { "package.json": manifest, [MAIN]: "" });
   assert.equal((await find(folder)).label, "etcd-ts 9.8.7");
 });
 
 test("a checkout, the package built from it and one built from its archive name the commit", { timeout }, async (t) => {
   const [checkout, archive] = [temporaryDirectory(t), temporaryDirectory(t)];
   const stamper = "dist/src/harness/cluster/targets/stamp-main.js";
-  write(checkout, { "package.json": about, [MAIN]: "", ".gitattributes": `${stamper} export-subst\n` });
+  write(checkout, { "package.json": manifest, [MAIN]: "", ".gitattributes": `${stamper} export-subst\n` });
   for (const file of [stamper, "dist/src/harness/cluster/targets/package-identity.js", "dist/src/harness/host/exec.js"])
     cpSync(file, join(checkout, file));
   const git = (...words: string[]): Buffer =>
@@ -60,9 +60,9 @@ test("a checkout, the package built from it and one built from its archive name 
 
   write(checkout, { [MAIN]: "// changed" });
   execFileSync(process.execPath, [join(checkout, stamper)]);
-  // The surrounding repository has moved on, as a user's project does.
+  // The surrounding repository gets a newer commit, as a user's project would.
   git("commit", "-q", "--no-gpg-sign", "-a", "-m", "second");
-  const installed = write(join(checkout, "node_modules", "faultline"), { "package.json": about });
+  const installed = write(join(checkout, "node_modules", "faultline"), { "package.json": manifest });
   cpSync(join(checkout, "dist"), join(installed, "dist"), { recursive: true });
   assert.deepEqual(await identify(installed), { ...clean, dirty: true });
   assert.equal((await find(installed)).label, `etcd-ts 9.8.7 (${clean.commit.slice(0, 7)}-dirty)`);
@@ -80,7 +80,7 @@ test("Go etcd's Git SHA is its commit, unless it was built without one", { timeo
   assert.equal(await commitOf("Not provided (use ./build instead of go build)"), null);
 });
 
-test("what holds no server that starts is named in one line, with what to do", { timeout }, async (t) => {
+test("a folder without a working server is rejected in one line, with the remedy", { timeout }, async (t) => {
   const fails = async (files: Readonly<Record<string, string>>, wanted: RegExp): Promise<void> => {
     await assert.rejects(find(write(temporaryDirectory(t), files)), (error) => {
       assert.ok(error instanceof TargetError, String(error));
@@ -89,15 +89,15 @@ test("what holds no server that starts is named in one line, with what to do", {
       return true;
     });
   };
-  await assert.rejects(find("/no/such/folder"), /^TargetError: \/no\/such\/folder does not exist: a folder is wanted/);
-  await fails({}, / has no package\.json: a folder is wanted that holds faultline/);
-  await fails({ "node_modules/faultline/package.json": about }, / has no package\.json: write ts=\S+\/faultline$/);
+  await assert.rejects(find("/no/such/folder"), /^TargetError: \/no\/such\/folder does not exist: expected a checkout/);
+  await fails({}, / has no package\.json: expected a checkout or an installed package of faultline/);
+  await fails({ "node_modules/faultline/package.json": manifest }, / has no package\.json: write ts=\S+\/faultline$/);
   await fails({ "package.json": "null" }, / holds no package, not faultline: /);
   await fails({ "package.json": '{"name":"other"}' }, / holds other, not faultline: /);
   await fails({ "package.json": "{" }, /JSON/);
-  await fails({ "package.json": about }, / is not built: run npm ci && npm run build there$/);
+  await fails({ "package.json": manifest }, / is not built: run npm ci && npm run build there$/);
   await fails(
-    { "package.json": about, [MAIN]: 'import "no-such-package";' },
+    { "package.json": manifest, [MAIN]: 'import "no-such-package";' },
     / does not start: .*Cannot find package 'no-such-package'.*; run npm ci && npm run build there$/,
   );
 });

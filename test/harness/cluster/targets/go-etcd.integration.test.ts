@@ -19,7 +19,7 @@ class Machine {
   readonly folder: string;
   readonly bin: string;
   readonly cache: string;
-  readonly said: string[] = [];
+  readonly messages: string[] = [];
   readonly abort: AbortController = new AbortController();
   readonly environment: NodeJS.ProcessEnv;
 
@@ -39,7 +39,7 @@ class Machine {
     return path;
   }
 
-  /** Writes down how it was called; its build "is" an etcd of the version that `get` was asked for. */
+  /** Installs a fake `go` that logs its arguments, and "builds" a script that prints the version given to `go get`. */
   go(slow = ""): void {
     this.script(
       "go",
@@ -59,7 +59,7 @@ class Machine {
   }
 
   get context(): ResolveContext {
-    return { environment: this.environment, say: (text) => this.said.push(text), signal: this.abort.signal };
+    return { environment: this.environment, say: (text) => this.messages.push(text), signal: this.abort.signal };
   }
 
   find(source: EtcdSource): Promise<GoEtcd> {
@@ -79,7 +79,7 @@ class Machine {
   }
 }
 
-/** One line, of the kind that ends a run with exit code 69. */
+/** Expects a one-line `TargetError`, which ends a run with exit code 69. */
 const fails = (matching: RegExp) => (error: unknown) => {
   assert.ok(error instanceof TargetError, String(error));
   assert.match(error.message, matching);
@@ -87,23 +87,28 @@ const fails = (matching: RegExp) => (error: unknown) => {
   return true;
 };
 
-test("a binary is asked for its version; a path counts from here, a name is looked up", { timeout }, async (t) => {
+test("a binary's version is read; a relative path starts at the working directory, a name on the PATH", {
+  timeout,
+}, async (t) => {
   const machine = new Machine(t);
   const path = machine.script("etcd-x", "echo etcd Version: 3.5.9; echo Git SHA: abc; echo Go Version: go1.20.1");
   const program = await machine.binary(path);
   assert.deepEqual(program, { binary: path, version: "3.5.9", compiler: "go1.20.1" });
   assert.equal(await machine.label(path), "etcd 3.5.9 (go1.20.1)");
   assert.equal(await machine.label("etcd-x"), "etcd 3.5.9 (go1.20.1)");
-  await assert.rejects(machine.binary("./etcd-x"), fails(/etcd-x is not a program that can be run; name another/));
+  await assert.rejects(machine.binary("./etcd-x"), fails(/etcd-x is not an executable program; name another/));
 });
 
-test("what is not etcd, or fails, is named", { timeout }, async (t) => {
+test("a binary that is missing, fails or is not etcd is rejected by name", { timeout }, async (t) => {
   const machine = new Machine(t);
-  await assert.rejects(machine.binary("no-such-etcd"), fails(/^no-such-etcd is not a program .* --target etcd=BINARY/));
-  await assert.rejects(machine.binary(machine.script("a", "echo hello")), fails(/a does not say that it is etcd/));
+  await assert.rejects(
+    machine.binary("no-such-etcd"),
+    fails(/^no-such-etcd is not an executable program; .* --target etcd=BINARY/),
+  );
+  await assert.rejects(machine.binary(machine.script("a", "echo hello")), fails(/a does not report an etcd version/));
   await assert.rejects(
     machine.binary(machine.script("b", "echo first >&2; echo last word >&2; exit 3")),
-    fails(/b --version ended with 3: last word$/),
+    fails(/b --version exited with 3: last word$/),
   );
 });
 
@@ -115,25 +120,25 @@ test("a release is built once, from its module, and then taken from the cache", 
   assert.deepEqual(program, { binary, version: "3.7.3", compiler: "go1.99" });
   assert.match(readFileSync(join(machine.cache, "3.7.3", "main.go"), "utf8"), /etcdmain\.Main\(os\.Args\)/);
   assert.equal(machine.calls()[1], "get go.etcd.io/etcd/server/v3@v3.7.3");
-  assert.equal(machine.said.length, 1);
+  assert.equal(machine.messages.length, 1);
   const calls = machine.calls().length;
   assert.deepEqual(await machine.release("3.7.3"), program);
   assert.equal(machine.calls().length, calls, "nothing is built the second time");
-  assert.equal(machine.said.length, 1);
+  assert.equal(machine.messages.length, 1);
   assert.equal((await machine.release("3.6.0")).version, "3.6.0");
   assert.deepEqual(readdirSync(machine.cache).sort(), ["3.6.0", "3.7.3"], "nothing else is left");
 });
 
-test("two runs that build the same at once both get it", { timeout }, async (t) => {
+test("two concurrent builds of the same release both succeed", { timeout }, async (t) => {
   const machine = new Machine(t);
-  // Both are building before either is done.
+  // Neither build finishes before both have started.
   machine.go(`while [ "$(grep -c ^build ${machine.folder}/calls)" -lt 2 ]; do sleep 0.01; done`);
   const [first, second] = await Promise.all([machine.release("3.7.3"), machine.release("3.7.3")]);
   assert.deepEqual(first, second);
   assert.deepEqual(readdirSync(machine.cache), ["3.7.3"]);
 });
 
-test("the one on the PATH is taken when it is the release asked for", { timeout }, async (t) => {
+test("the etcd on the PATH is used if it is the requested release", { timeout }, async (t) => {
   const machine = new Machine(t);
   machine.script("etcd", "echo etcd Version: 3.4.23; echo Go Version: go1.19");
   assert.deepEqual(await machine.release("3.4.23"), {
@@ -145,23 +150,23 @@ test("the one on the PATH is taken when it is the release asked for", { timeout 
   assert.equal(existsSync(machine.cache), false);
 });
 
-test("without Go, and when Go fails, it is said what to do, and the cache stays clean", { timeout }, async (t) => {
+test("a missing or failing Go toolchain is reported, and the cache stays clean", { timeout }, async (t) => {
   const machine = new Machine(t);
   machine.environment["PATH"] = machine.bin;
   await assert.rejects(machine.release("3.7.3"), fails(/^etcd 3\.7\.3 is not on this machine .* install Go, or/));
   machine.script("go", 'echo one >&2; echo "unknown revision" >&2; exit 1');
-  await assert.rejects(machine.release("3.7.99"), fails(/ended with 1: unknown revision$/));
+  await assert.rejects(machine.release("3.7.99"), fails(/exited with 1: unknown revision$/));
   assert.deepEqual(readdirSync(machine.cache), []);
 });
 
-test("a cache that cannot be written is no bug of ours", { timeout }, async (t) => {
+test("an unwritable cache is an environment error", { timeout }, async (t) => {
   const machine = new Machine(t);
   machine.go();
   machine.environment["XDG_CACHE_HOME"] = join(machine.bin, "go");
   await assert.rejects(machine.release("3.7.3"), fails(/^ENOTDIR.*; set XDG_CACHE_HOME to a writable folder$/));
 });
 
-test("an abort ends the build with all it has started, and leaves nothing", { timeout }, async (t) => {
+test("an abort kills the build with its child processes, and leaves nothing", { timeout }, async (t) => {
   const machine = new Machine(t);
   machine.go(`sh -c 'echo $$ > ${machine.folder}/pid; exec sleep 60'`);
   const building = machine.release("3.7.3");
@@ -174,7 +179,7 @@ test("an abort ends the build with all it has started, and leaves nothing", { ti
   assert.deepEqual(readdirSync(machine.cache), []);
 });
 
-test("a cached program of another version is not used, and builds of the dead are removed", { timeout }, async (t) => {
+test("a cached binary of another version is rejected, and abandoned builds are removed", { timeout }, async (t) => {
   const machine = new Machine(t);
   machine.go();
   mkdirSync(join(machine.cache, ".building-3.7.3-old"), { recursive: true });
@@ -186,7 +191,7 @@ test("a cached program of another version is not used, and builds of the dead ar
   await assert.rejects(machine.release("3.7.3"), fails(/is not etcd 3\.7\.3: remove .*3\.7\.3 and run again$/));
 });
 
-test("the cache lies where the machine's conventions say", () => {
+test("the cache folder follows the XDG specification", () => {
   assert.equal(cacheFolder({ XDG_CACHE_HOME: "/c", HOME: "/h" }), "/c/faultline/etcd");
   assert.equal(cacheFolder({ XDG_CACHE_HOME: "relative", HOME: "/h" }), "/h/.cache/faultline/etcd");
   assert.equal(cacheFolder({ HOME: "/h" }), "/h/.cache/faultline/etcd");

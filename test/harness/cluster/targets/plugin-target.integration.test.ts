@@ -24,7 +24,7 @@ const registry: Registry = { ...BUILT_IN, targets: [...BUILT_IN.targets, WRAPPED
 const textOf = (target: string, rest = ""): string => `
 name: wrapped
 target: ${target}
-phases: [{ name: steady, open: { ratePerSecond: 50 }, duration: 9s, mix: { put: 1, get: 1 } }]
+phases: [{ name: steady, open: { ratePerSecond: 50 }, duration: 9s, mix: { put: 1 } }]
 ${rest}`;
 const planOf = (target: string, rest = ""): Plan => parsePlan(textOf(target, rest), "p.yaml", () => 7, registry);
 

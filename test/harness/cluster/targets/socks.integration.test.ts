@@ -1,3 +1,4 @@
+/** The SOCKS5 server of the peer dialer, and its message parser. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
@@ -26,7 +27,7 @@ async function listen(t: TestContext, server: Server): Promise<number> {
   return (server.address() as AddressInfo).port;
 }
 
-/** A SOCKS5 server that knows "known.test:80" as `port`, and a connection to it. */
+/** Starts a SOCKS5 server that maps "known.test:80" to `port`, and connects to it. */
 async function client(t: TestContext, port: number): Promise<Socket> {
   const socks = await listen(
     t,
@@ -38,7 +39,7 @@ async function client(t: TestContext, port: number): Promise<Socket> {
   return socket;
 }
 
-/** Exactly so many bytes; what comes behind them stays. */
+/** Reads exactly `length` bytes and leaves the rest in the stream. */
 async function read(socket: Socket, length: number): Promise<Buffer> {
   for (;;) {
     const bytes: Buffer | null = socket.read(length);
@@ -55,7 +56,7 @@ async function join(socket: Socket): Promise<void> {
   await read(socket, 6);
 }
 
-test("messages are understood however they are cut, and no byte behind them is taken", () => {
+test("messages are parsed however they are split, and no following byte is consumed", () => {
   fc.assert(
     fc.property(
       fc.stringMatching(/^[a-z0-9.-]{1,60}$/),
@@ -79,7 +80,7 @@ test("messages are understood however they are cut, and no byte behind them is t
   assert.equal(parseGreeting(Buffer.from([4, 1])).kind, "invalid");
 });
 
-test("bytes pass unchanged both ways in any quantity, and an end goes through behind them", { timeout }, async (t) => {
+test("any amount of data passes unchanged in both directions, followed by the close", { timeout }, async (t) => {
   const echo = createServer({ allowHalfOpen: true }, (socket) => socket.pipe(socket));
   const socket = await client(t, await listen(t, echo));
   await join(socket);
@@ -90,7 +91,7 @@ test("bytes pass unchanged both ways in any quantity, and an end goes through be
   assert.ok(Buffer.concat(parts).equals(sent));
 });
 
-test("a reset on one side becomes one on the other", { timeout }, async (t) => {
+test("a reset on one side is passed on to the other", { timeout }, async (t) => {
   const accepted: Socket[] = [];
   const server = createServer((socket) => {
     socket.on("error", () => undefined);
@@ -104,14 +105,16 @@ test("a reset on one side becomes one on the other", { timeout }, async (t) => {
     await eventually(() => accepted.length > 0);
     const far = accepted.pop() as Socket;
     const [broken, other] = side === "near" ? [socket, far] : [far, socket];
-    const heard = once(other.resume(), "error");
+    const failed = once(other.resume(), "error");
     broken.resetAndDestroy();
-    const [error] = (await heard) as [NodeJS.ErrnoException];
+    const [error] = (await failed) as [NodeJS.ErrnoException];
     assert.equal(error.code, "ECONNRESET", side);
   }
 });
 
-test("what cannot be done is refused with its reason, and the connection ends", { timeout }, async (t) => {
+test("an unsupported or unroutable request gets its error code, and the connection is closed", {
+  timeout,
+}, async (t) => {
   const gone = createServer();
   const deadPort = await listen(t, gone);
   gone.close();
@@ -131,12 +134,12 @@ test("what cannot be done is refused with its reason, and the connection ends", 
     socket.resume();
     await once(socket, "end");
   }
-  const secretive = await client(t, deadPort);
-  secretive.write(Buffer.from([5, 1, 2]));
-  assert.deepEqual([...(await read(secretive, 2))], [5, 255]);
-  const stranger = await client(t, deadPort);
-  stranger.on("error", () => undefined);
-  stranger.write("GET / HTTP/1.1\r\n\r\n");
-  stranger.resume();
-  await once(stranger, "end");
+  const passwordOnly = await client(t, deadPort);
+  passwordOnly.write(Buffer.from([5, 1, 2]));
+  assert.deepEqual([...(await read(passwordOnly, 2))], [5, 255]);
+  const httpClient = await client(t, deadPort);
+  httpClient.on("error", () => undefined);
+  httpClient.write("GET / HTTP/1.1\r\n\r\n");
+  httpClient.resume();
+  await once(httpClient, "end");
 });

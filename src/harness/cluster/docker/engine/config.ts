@@ -1,15 +1,15 @@
-/** The settings that Docker's own client keeps for a person: DOCKER_CONFIG names their folder, ~/.docker is its usual place. */
+/** Reads the Docker CLI's configuration from DOCKER_CONFIG, by default ~/.docker. */
 import { readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 
-/** Of config.json, what is used here. */
+/** The fields of config.json that faultline uses. */
 export interface DockerConfig {
-  /** `docker context use`. */
+  /** Set by `docker context use`. */
   readonly currentContext?: string;
-  /** By registry, as `docker login` writes them. */
+  /** Credentials by registry, as `docker login` writes them. */
   readonly auths?: Readonly<Record<string, StoredCredentials>>;
-  /** Programs docker-credential-NAME that keep credentials: of one registry, and of all others. */
+  /** The NAME of the docker-credential-NAME helper for each registry. `credsStore` names the helper for all others. */
   readonly credHelpers?: Readonly<Record<string, string>>;
   readonly credsStore?: string;
 }
@@ -23,7 +23,7 @@ export interface StoredCredentials {
   readonly registrytoken?: string;
 }
 
-/** Settings that cannot be followed; the message names the culprit in one line. */
+/** The Docker configuration is unusable. The message names the file or setting in one line. */
 export class DockerConfigError extends Error {
   override readonly name = "DockerConfigError";
 }
@@ -36,31 +36,31 @@ export function homeFolder(environment: NodeJS.ProcessEnv): string {
   return variable(environment, "HOME") ?? homedir();
 }
 
-/** Null when it is not set, or empty: Docker makes no difference. */
+/** Returns null if the variable is unset or empty, which Docker treats alike. */
 export function variable(environment: NodeJS.ProcessEnv, name: string): string | null {
   const value = environment[name] ?? "";
   return value === "" ? null : value;
 }
 
-/** Empty where there is no config.json. Throws DockerConfigError. */
+/** Returns an empty configuration if there is no config.json. Throws `DockerConfigError`. */
 export function readDockerConfig(environment: NodeJS.ProcessEnv): DockerConfig {
   return (readJson(join(dockerFolder(environment), "config.json")) ?? {}) as DockerConfig;
 }
 
-/** An object; null when there is no such file. Throws DockerConfigError. */
+/** Reads a JSON object. Returns null if the file does not exist. Throws `DockerConfigError`. */
 export function readJson(path: string): object | null {
   let text: string;
   try {
     text = readFileSync(path, "utf8");
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "ENOENT") return null;
-    throw new DockerConfigError(`${path} cannot be read: ${(error as Error).message}`);
+    throw new DockerConfigError(`cannot read ${path}: ${(error as Error).message}`);
   }
   try {
     const value: unknown = JSON.parse(text);
     if (typeof value === "object" && value !== null) return value;
   } catch {
-    // Said below.
+    // Reported below.
   }
-  throw new DockerConfigError(`${path} is not the JSON that Docker writes`);
+  throw new DockerConfigError(`${path} is not a JSON object`);
 }

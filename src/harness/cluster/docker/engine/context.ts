@@ -1,30 +1,30 @@
-/** Which engine a person has named, by the rules of Docker's own client: DOCKER_HOST, DOCKER_CONTEXT, `docker context use`, in this order. */
+/** Selects the engine as the Docker CLI does: by DOCKER_HOST, then DOCKER_CONTEXT, then `docker context use`. */
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { DockerConfigError, dockerFolder, homeFolder, readDockerConfig, readJson, variable } from "./config.ts";
 
 export interface EngineEndpoint {
-  /** As in DOCKER_HOST. */
+  /** In the format of DOCKER_HOST. */
   readonly host: string;
-  /** What says so, for people. */
+  /** The setting that selected this engine, for messages. */
   readonly setting: string;
-  /** For tcp:// hosts. */
+  /** Applies to tcp:// hosts. */
   readonly tls: Tls;
-  /** The folder of ca.pem, cert.pem and key.pem, each where it is needed. */
+  /** The folder that holds ca.pem, cert.pem and key.pem, each of which is optional. */
   readonly certificates: string;
 }
 
-/** "unverified" believes any certificate. */
+/** "unverified" accepts any server certificate. */
 export type Tls = "none" | "unverified" | "verified";
 
 const SYSTEM_HOST = "unix:///var/run/docker.sock";
-/** The context that stands for none. */
+/** Docker's name for having no context selected. */
 const DEFAULT_CONTEXT = "default";
 
 /**
- * One where one is named; else the system's socket, and those of engines without root and of Docker Desktop where they exist. Throws
- * DockerConfigError.
+ * Returns the configured engine. If none is configured, returns the system socket, and the sockets of rootless Docker
+ * and Docker Desktop if they exist. Throws `DockerConfigError`.
  */
 export function engineEndpoints(environment: NodeJS.ProcessEnv): readonly EngineEndpoint[] {
   const host = variable(environment, "DOCKER_HOST");
@@ -42,16 +42,16 @@ export function engineEndpoints(environment: NodeJS.ProcessEnv): readonly Engine
     join(homeFolder(environment), ".docker", "run", "docker.sock"),
   ];
   const hosts = [SYSTEM_HOST, ...others.filter((path) => existsSync(path)).map((path) => `unix://${path}`)];
-  return hosts.map((each) => ({ host: each, setting: "its usual place", tls: "none", certificates: "" }));
+  return hosts.map((each) => ({ host: each, setting: "default", tls: "none", certificates: "" }));
 }
 
-/** Any value that is not empty switches it on, "0" too. */
+/** Any non-empty value enables these variables, even "0". */
 function tlsOf(environment: NodeJS.ProcessEnv): Tls {
   if (variable(environment, "DOCKER_TLS_VERIFY") !== null) return "verified";
   return variable(environment, "DOCKER_TLS") === null ? "none" : "unverified";
 }
 
-/** A context's files lie in folders that are named by the hash of its name. */
+/** A context's files are in folders named by the SHA-256 of its name. */
 function contextEndpoint(context: string, setting: string, environment: NodeJS.ProcessEnv): EngineEndpoint {
   const contexts = join(dockerFolder(environment), "contexts");
   const id = createHash("sha256").update(context).digest("hex");

@@ -1,8 +1,11 @@
-/** What `docker login` has stored, for pulls: the engine has no credentials of its own, its client sends them along. */
+/**
+ * Reads the registry credentials that `docker login` stored. The engine has none of its own: its client sends them with
+ * each pull.
+ */
 import { execFile } from "node:child_process";
 import { type DockerConfig, readDockerConfig, type StoredCredentials } from "./config.ts";
 
-/** As the engine takes it (X-Registry-Auth). */
+/** The content of the X-Registry-Auth header. */
 export interface RegistryCredentials {
   readonly serveraddress: string;
   readonly username?: string;
@@ -11,16 +14,16 @@ export interface RegistryCredentials {
   readonly registrytoken?: string;
 }
 
-/** Under which credentials for the images of Docker Hub are kept. */
+/** The key under which Docker Hub's credentials are stored. */
 const HUB = "https://index.docker.io/v1/";
 const HELPER_TIMEOUT_MS = 30_000;
 const HELPER_OUTPUT_MAX_BYTES = 256 * 1024;
-/** A helper's name for a token in place of a password. */
+/** The user name with which a helper marks its secret as an identity token. */
 const TOKEN_USER = "<token>";
 
 /**
- * Of the registry that the image comes from; null where nothing is stored. Rejects with an error that names the culprit: a file that
- * cannot be read, or a program that fails.
+ * Resolves with the credentials for the image's registry, or with null if none are stored. Rejects with an error that
+ * names the unreadable file or the failed helper.
  */
 export async function credentialsFor(
   reference: string,
@@ -34,7 +37,10 @@ export async function credentialsFor(
   return found === null ? null : { ...found, serveraddress: registry };
 }
 
-/** An image's name begins with its registry's where that looks like an address. */
+/**
+ * The first component of a reference is the registry if it looks like a host name. Otherwise the registry is Docker
+ * Hub.
+ */
 export function registryOf(reference: string): string {
   const [first = "", ...rest] = reference.split("/");
   const isAddress = rest.length > 0 && (/[.:]/.test(first) || first === "localhost");
@@ -44,7 +50,7 @@ export function registryOf(reference: string): string {
 type Found = Omit<RegistryCredentials, "serveraddress">;
 
 function stored(registry: string, { auths = {} }: DockerConfig): Found | null {
-  // Old versions have written addresses with scheme and path.
+  // Old Docker versions stored keys with a scheme and a path.
   const hostOf = (name: string): string => name.replace(/^https?:\/\//, "").replace(/\/.*/, "");
   const entry = auths[registry] ?? Object.entries(auths).find(([name]) => hostOf(name) === hostOf(registry))?.[1];
   return entry === undefined ? null : fromEntry(entry);
@@ -57,7 +63,7 @@ function fromEntry({ auth = "", username, password, identitytoken, registrytoken
   return user === undefined || secret === undefined ? null : { username: user, password: secret };
 }
 
-/** Docker's protocol for credential helpers: the address on their input, JSON on their output. */
+/** Runs a credential helper: the registry goes to its stdin, and JSON comes back on its stdout. */
 async function runHelper(program: string, registry: string, environment: NodeJS.ProcessEnv): Promise<Found | null> {
   const output = await new Promise<string | null>((resolve, reject) => {
     const limits = { timeout: HELPER_TIMEOUT_MS, maxBuffer: HELPER_OUTPUT_MAX_BYTES };
@@ -66,7 +72,7 @@ async function runHelper(program: string, registry: string, environment: NodeJS.
       else if (/credentials not found/.test(stdout)) resolve(null);
       else reject(new Error(`${program}: ${(stdout || stderr || error.message).trim().split("\n")[0]}`));
     });
-    // One that ends without reading is judged by how it ends.
+    // A helper may exit without reading stdin. Its exit code decides.
     child.stdin?.on("error", () => undefined);
     child.stdin?.end(registry);
   });

@@ -1,4 +1,4 @@
-/** Connections to an engine's HTTP API, wherever it is. */
+/** Opens connections to an engine's HTTP API over a Unix socket, TCP, TLS or ssh. */
 import { spawn } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { connect } from "node:net";
@@ -11,9 +11,8 @@ import type { EngineEndpoint, Tls } from "./context.ts";
 const SYSTEM_SOCKET = "/var/run/docker.sock";
 const PLAIN_PORT = 2375;
 const TLS_PORT = 2376;
-/** ssh's own limit for the connection, in seconds. */
 const SSH_CONNECT_SECONDS = 10;
-/** Characters of what ssh says about itself. */
+/** How much of ssh's stderr is kept for the error message. */
 const STDERR_MAX_CHARACTERS = 1000;
 
 export type EngineAddress =
@@ -27,27 +26,29 @@ export type EngineAddress =
       readonly path: string;
     };
 
-/** Reads a host as Docker's client does: a port, a scheme and a socket's path may be missing. Throws an error that says what is wrong. */
+/**
+ * Parses a host as the Docker CLI does: the port, the scheme and the socket path are optional. Throws if it is invalid.
+ */
 export function addressOf({ host, tls }: EngineEndpoint): EngineAddress {
   if (host.startsWith("unix://")) return { kind: "socket", path: host.slice("unix://".length) || SYSTEM_SOCKET };
   const [, scheme, rest = ""] = /^(?:([a-z]+):\/\/)?(.*)$/s.exec(host) ?? [];
-  // As a scheme that URL does not know: it hides the usual ports of those that it does.
+  // Use a scheme that `URL` does not know, because it drops the default ports of those that it does.
   const text = `engine://${/^(:|$)/.test(rest) ? "localhost" : ""}${rest}`;
   if (!/^(tcp|https?|ssh)$/.test(scheme ?? "tcp"))
-    throw new Error("cannot be asked from here: only unix://, tcp://, http://, https:// and ssh:// can");
+    throw new Error("has an unsupported scheme: expected unix://, tcp://, http://, https:// or ssh://");
   if (!URL.canParse(text)) throw new Error("is not an address");
   const url = new URL(text);
   const name = url.hostname.replace(/^\[(.*)\]$/, "$1");
   const path = url.pathname === "/" ? "" : url.pathname;
   if (scheme === "ssh")
     return { kind: "ssh", host: name, port: url.port, user: decodeURIComponent(url.username), path };
-  if (path !== "") throw new Error("has a path, which cannot be followed");
+  if (path !== "") throw new Error("has a path, which is not supported");
   const secured = scheme === "http" ? "none" : scheme === "https" && tls === "none" ? "verified" : tls;
   const port = url.port === "" ? (secured === "none" ? PLAIN_PORT : TLS_PORT) : Number(url.port);
   return { kind: "tcp", host: name, port, tls: secured };
 }
 
-/** A connection that nobody has used; errors come as the stream's. Throws as `addressOf`. */
+/** Opens a new connection. Connection errors are emitted on the stream. Throws as `addressOf` does. */
 export function dialEngine(endpoint: EngineEndpoint): Duplex {
   const address = addressOf(endpoint);
   if (address.kind === "socket") return connect({ path: address.path });
@@ -63,7 +64,10 @@ export function dialEngine(endpoint: EngineEndpoint): Duplex {
   return connectTls({ host, port, ...files, rejectUnauthorized: tls === "verified" });
 }
 
-/** Docker's own way: its client on the other machine passes on what it hears. Nobody can be asked for a password in the middle of a run. */
+/**
+ * Runs `docker system dial-stdio` on the remote host, as the Docker CLI does. BatchMode keeps ssh from prompting during
+ * a run.
+ */
 function dialSsh({ host, port, user, path }: EngineAddress & { readonly kind: "ssh" }): Duplex {
   const options = ["-T", "-o", "BatchMode=yes", "-o", `ConnectTimeout=${SSH_CONNECT_SECONDS}`];
   if (user !== "") options.push("-l", user);
@@ -72,7 +76,7 @@ function dialSsh({ host, port, user, path }: EngineAddress & { readonly kind: "s
   const child = spawn("ssh", [...options, "--", host, "docker", ...engine, "system", "dial-stdio"]);
   const stream = new Duplex({
     read: () => child.stdout.resume(),
-    // What could not be written is told by how ssh ends, and why.
+    // A failed write is reported through ssh's exit and stderr.
     write: (bytes, _, done) => child.stdin.write(bytes, (error) => (error ? undefined : done())),
     final: (done) => child.stdin.end(done),
   });
@@ -89,7 +93,7 @@ function dialSsh({ host, port, user, path }: EngineAddress & { readonly kind: "s
   );
   child.once("close", (code) => {
     if (code === 0) stream.push(null);
-    else stream.destroy(new Error(stderr.trim().split("\n").at(-1) || `ssh ended with exit code ${code}`));
+    else stream.destroy(new Error(stderr.trim().split("\n").at(-1) || `ssh exited with code ${code}`));
   });
   stream.once("close", () => child.kill());
   return stream;

@@ -1,3 +1,4 @@
+/** Connects to the Docker engine, and interprets its errors. */
 import { lookup } from "node:dns/promises";
 import { createServer, isIP } from "node:net";
 import type Dockerode from "dockerode";
@@ -11,45 +12,47 @@ import { loadTestcontainers, type RuntimeClient, type Testcontainers } from "./t
 
 export type EngineContainer = Dockerode.Container;
 
-/** A Docker engine that answers. */
+/** A connected Docker engine. */
 export interface Engine {
   readonly testcontainers: Testcontainers;
   readonly client: RuntimeClient;
   readonly dockerode: Dockerode;
-  /** As in DOCKER_HOST. */
+  /** In the format of DOCKER_HOST. */
   readonly url: string;
   readonly version: string;
-  /** Ports are published on this address of the engine's machine and dialled there; 127.0.0.1 when it is this one. */
+  /** The address on the engine's host where ports are published and dialled. 127.0.0.1 for a local engine. */
   readonly address: string;
-  /** In which Docker's own client finds this engine and no other. */
+  /** An environment in which the Docker CLI uses this engine. */
   readonly environment: NodeJS.ProcessEnv;
 }
 
-/** For one request; only what runs as long as the cluster has none. */
+/** The timeout for each request, except for the event and log streams. */
 const REQUEST_TIMEOUT_MS = 30_000;
 
-/** A limit for a request, as dockerode takes it. */
+/** A request timeout, as a dockerode option. */
 export function withTimeout(timeoutMs: number = REQUEST_TIMEOUT_MS): { readonly abortSignal: AbortSignal } {
   return { abortSignal: AbortSignal.timeout(timeoutMs) };
 }
 
-/** testcontainers keeps to the first engine that it has found for as long as the process lasts. */
+/** Cached, because testcontainers keeps the first engine that it finds for the life of the process. */
 let connected: { readonly host: string; readonly engine: Promise<Engine> } | null = null;
 
 /**
- * Looks for the engine as Docker's own client does (engine-place.ts). Rejects with LaunchError: within seconds when none answers, and
- * when this process has another one already.
+ * Finds the engine as the Docker CLI does (context.ts). Rejects with `LaunchError` if none responds within seconds, or
+ * if this process already uses another engine.
  */
 export async function connectEngine(environment: NodeJS.ProcessEnv): Promise<Engine> {
   const answer = await pingEngine(environment);
   if (answer.kind === "none")
     throw new LaunchError(
-      `no Docker engine: ${answer.reasons.join("; ")}; start one, point DOCKER_HOST at one, or take --runtime process`,
+      `no Docker engine: ${answer.reasons.join("; ")}; start one, point DOCKER_HOST at one, or use --runtime process`,
     );
   const { endpoint, version } = answer;
   connected ??= { host: endpoint.host, engine: open(endpoint, version, environment) };
   if (connected.host !== endpoint.host)
-    throw new LaunchError(`this process works with the Docker engine at ${connected.host}, not with ${endpoint.host}`);
+    throw new LaunchError(
+      `this process already uses the Docker engine at ${connected.host}, and cannot switch to ${endpoint.host}`,
+    );
   try {
     return await connected.engine;
   } catch (error) {
@@ -85,8 +88,8 @@ function socketOnlyEnvironment(path: string): NodeJS.ProcessEnv {
 }
 
 /**
- * testcontainers has rules of its own for which engine it takes: what ~/.testcontainers.properties says goes before DOCKER_HOST. It reads
- * them, like everything, from this process's environment, which therefore leads to our engine alone while it looks.
+ * Makes testcontainers use our engine. Left alone, it prefers ~/.testcontainers.properties to DOCKER_HOST. It reads
+ * both from `process.env`, so that is overridden while it connects.
  */
 async function runtimeClient(
   testcontainers: Testcontainers,
@@ -100,7 +103,7 @@ async function runtimeClient(
   try {
     const client = await testcontainers.getContainerRuntimeClient();
     const { socketPath } = client.container.dockerode.modem as { readonly socketPath?: unknown };
-    if (socketPath !== socket) throw new Error("testcontainers has taken another one");
+    if (socketPath !== socket) throw new Error("testcontainers selected a different engine");
     return client;
   } finally {
     setEnvironment(before);
@@ -114,8 +117,9 @@ function setEnvironment(variables: readonly (readonly [name: string, value: stri
 }
 
 /**
- * `host`: the engine's machine as testcontainers sees it, or what TESTCONTAINERS_HOST_OVERRIDE says. In a container that is the gateway
- * of the engine's bridge, also where the engine runs in that same container: then it is an address of our own.
+ * Resolves the address for published ports. `host` is the engine's host as testcontainers sees it, or
+ * TESTCONTAINERS_HOST_OVERRIDE. Inside a container that is the bridge's gateway, which is a local address if the engine
+ * runs in the same container.
  */
 export async function publishedAddress(host: string): Promise<string> {
   if (host === "localhost") return "127.0.0.1";
@@ -123,16 +127,16 @@ export async function publishedAddress(host: string): Promise<string> {
   return (await isLocalAddress(address)) ? "127.0.0.1" : address;
 }
 
-/** ssh has names of its own for machines. */
+/** The lookup fails for a host that is only an alias in the ssh configuration. */
 async function lookUp(host: string): Promise<string> {
   try {
     return (await lookup(host, { family: 4 })).address;
   } catch {
-    throw new Error(`the address of ${host} is not known here: say it with TESTCONTAINERS_HOST_OVERRIDE`);
+    throw new Error(`cannot resolve ${host}: set TESTCONTAINERS_HOST_OVERRIDE to its address`);
   }
 }
 
-/** Only an address of this machine can be listened on. A list of its interfaces leaves out a bridge without containers. */
+/** Tests by listening on the address, because `os.networkInterfaces` omits a bridge without containers. */
 function isLocalAddress(address: string): Promise<boolean> {
   return new Promise((resolve) => {
     const server = createServer();
@@ -145,17 +149,17 @@ export function isLocal({ address }: Engine): boolean {
   return address.startsWith("127.");
 }
 
-/** One line for a person; what the engine says is in it. */
+/** The engine's error message in one line, with advice where there is any. */
 export function engineErrorText(error: unknown): string {
   const { json, message } = error as Error & { readonly json?: { readonly message?: string } };
   const text = (json?.message ?? message).trim();
   const advice = /non-overlapping/.test(text)
-    ? "; each member takes a network of the engine's address pools: remove unused ones (docker network prune)"
+    ? "; each member needs a network from the engine's address pools: remove unused ones (docker network prune)"
     : "";
   return `${text}${advice}`;
 }
 
-/** The engine's answer to a request about something that is not there, or is as it should be already. */
+/** Whether the engine rejected a request because the object is gone or is already in the requested state. */
 export function isAlreadyDone(error: unknown): boolean {
   return [304, 404, 409].includes((error as { readonly statusCode?: number }).statusCode ?? 0);
 }

@@ -1,11 +1,12 @@
+/** Checks that a Docker engine responds, without loading dockerode or testcontainers. */
 import { type IncomingMessage, request } from "node:http";
 import { DockerConfigError } from "./config.ts";
 import { type EngineEndpoint, engineEndpoints } from "./context.ts";
 import { addressOf, dialEngine } from "./dial.ts";
 
-/** A busy engine takes its second, and one at the other end of the world, too. */
+/** Allows for a busy or distant engine. */
 const PING_TIMEOUT_MS = 5000;
-/** A shell on the other machine and Docker's client there come first. */
+/** Over ssh, a remote shell and the Docker CLI must start first. */
 const SSH_PING_TIMEOUT_MS = 15_000;
 const RESPONSE_MAX_CHARACTERS = 256 * 1024;
 
@@ -16,10 +17,13 @@ export type PingResult =
       readonly version: string;
       readonly apiVersion: string;
     }
-  /** A reason for each host that was asked, or for what cannot be followed. */
+  /** One reason for each host that was tried, or the configuration error. */
   | { readonly kind: "none"; readonly reasons: readonly string[] };
 
-/** Asks Docker's engine for its version, over its HTTP API, each host for at most 5 s (ssh: 15 s). The first that answers counts. */
+/**
+ * Requests the version from each candidate engine in turn, with a timeout of 5 s (ssh: 15 s). Resolves with the first
+ * that responds.
+ */
 export async function pingEngine(environment: NodeJS.ProcessEnv): Promise<PingResult> {
   let endpoints: readonly EngineEndpoint[];
   try {
@@ -35,7 +39,7 @@ export async function pingEngine(environment: NodeJS.ProcessEnv): Promise<PingRe
     try {
       return { kind: "engine", endpoint, ...readVersion(await fetchVersion(endpoint, signal)) };
     } catch (error) {
-      const why = signal.aborted ? `does not answer within ${timeoutMs / 1000} s` : reason(error);
+      const why = signal.aborted ? `does not respond within ${timeoutMs / 1000} s` : reason(error);
       reasons.push(`${endpoint.host} (${endpoint.setting}) ${why}`);
     }
   }
@@ -43,7 +47,7 @@ export async function pingEngine(environment: NodeJS.ProcessEnv): Promise<PingRe
 }
 
 async function fetchVersion(endpoint: EngineEndpoint, signal: AbortSignal): Promise<string> {
-  // What cannot be dialled is said before the request owns the connection.
+  // Throw for an invalid address here, before the request takes over the connection.
   addressOf(endpoint);
   const incoming = await new Promise<IncomingMessage>((resolve, reject) => {
     const createConnection = (): ReturnType<typeof dialEngine> => dialEngine(endpoint);
@@ -56,11 +60,11 @@ async function fetchVersion(endpoint: EngineEndpoint, signal: AbortSignal): Prom
   incoming.setEncoding("utf8");
   for await (const part of incoming) {
     text += part as string;
-    if (text.length > RESPONSE_MAX_CHARACTERS) throw new Error("answers without end");
+    if (text.length > RESPONSE_MAX_CHARACTERS) throw new Error("sends a response that is too large");
   }
-  // To one who speaks to it without TLS an engine says so in words.
+  // Include the body: an engine that expects TLS explains that in plain text.
   if (incoming.statusCode !== 200)
-    throw new Error(`answers with HTTP status ${incoming.statusCode}: ${text.trim().split("\n")[0]?.slice(0, 200)}`);
+    throw new Error(`responds with HTTP status ${incoming.statusCode}: ${text.trim().split("\n")[0]?.slice(0, 200)}`);
   return text;
 }
 
@@ -73,14 +77,14 @@ function readVersion(text: string): { readonly version: string; readonly apiVers
   }
   const { Version: version, ApiVersion: apiVersion } = (value ?? {}) as Record<string, unknown>;
   if (typeof version !== "string" || typeof apiVersion !== "string")
-    throw new Error("answers, but not as an engine does");
+    throw new Error("responds, but is not a Docker engine");
   return { version, apiVersion };
 }
 
 function reason(error: unknown): string {
   const { code, message } = error as NodeJS.ErrnoException;
   if (code === "ENOENT") return "does not exist";
-  if (code === "EACCES") return "is not open to this user";
+  if (code === "EACCES") return "is not accessible to this user";
   if (code === "ECONNREFUSED") return "refuses connections";
-  return code === undefined ? message : `cannot be asked: ${message}`;
+  return code === undefined ? message : `cannot be reached: ${message}`;
 }

@@ -1,3 +1,4 @@
+/** A local Unix socket that relays to a remote engine. */
 import { mkdtempSync, rmSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
@@ -7,16 +8,16 @@ import type { EngineEndpoint } from "./context.ts";
 import { dialEngine } from "./dial.ts";
 
 /**
- * A socket that only this user can open, and behind it the engine, wherever that is: libraries and Docker's own client understand
- * sockets alike, but TLS, ssh and contexts each in their own way. It lasts as long as this process. Answers its path.
+ * Resolves with the path of a socket that only this user can open, and that lasts as long as this process. The
+ * libraries and the Docker CLI all treat a socket alike, but differ on TLS, ssh and contexts.
  */
 export async function relayEngine(endpoint: EngineEndpoint): Promise<string> {
   const folder = mkdtempSync(join(tmpdir(), "faultline-engine-"));
   process.once("exit", () => rmSync(folder, { recursive: true, force: true }));
-  // Who has said all that he has to say still wants to hear the answer.
+  // A client that has half-closed its side still expects the response.
   const server = createServer({ allowHalfOpen: true }, (client) => {
     const engine = dialEngine(endpoint);
-    // Both are closed when one breaks; that tells the client what there is to tell.
+    // If either side fails, both are closed, which is all that the client needs to know.
     pipeline(client, engine, client, () => undefined);
   });
   server.unref();

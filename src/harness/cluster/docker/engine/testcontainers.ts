@@ -1,3 +1,7 @@
+/**
+ * Loads the optional dependency `testcontainers`, which is half of faultline's install size and only needed for
+ * containers.
+ */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type Dockerode from "dockerode";
@@ -6,11 +10,10 @@ import { LaunchError } from "../../cluster.ts";
 import { packageRoot } from "../package-root.ts";
 
 /**
- * What we use of the package `testcontainers`. It is optional, half of all that faultline installs, and needed for containers alone:
- * these types are our own, so that the rest compiles and runs where it is absent.
+ * The parts of the package that faultline uses. The types are declared here so that the project compiles without it.
  */
 export interface Testcontainers {
-  /** One for the whole process: that of the engine that it finds first. */
+  /** Returns one client for the whole process, for the first engine that it finds. */
   getContainerRuntimeClient(): Promise<RuntimeClient>;
   readonly GenericContainer: new (image: string) => GenericContainer;
   readonly Wait: { forAll(strategies: readonly never[]): object };
@@ -42,26 +45,28 @@ export interface GenericContainer {
   withBindMounts(mounts: { readonly source: string; readonly target: string }[]): this;
   withWaitStrategy(strategy: object): this;
   withAutoCleanup(cleans: boolean): this;
-  /** Its hook between creation and start. */
+  /** A hook that runs between creation and start. */
   containerCreated?: (id: string) => Promise<void>;
   start(): Promise<unknown>;
 }
 
-/** Not in the imports themselves, where the compiler would look for the package. */
+/** A variable, so that the compiler does not try to resolve the package. */
 const PACKAGE: string = "testcontainers";
 
-/** Takes half a second. Rejects with LaunchError where the package is absent. */
+/** Takes half a second. Rejects with `LaunchError` if the package is not installed. */
 export async function loadTestcontainers(): Promise<Testcontainers> {
   try {
     return (await import(PACKAGE)) as Testcontainers;
   } catch (error) {
     const absent = whyNoTestcontainers();
     if (absent === null) throw error;
-    throw new LaunchError(`${absent}, or take --runtime process`);
+    throw new LaunchError(`${absent}, or use --runtime process`);
   }
 }
 
-/** And how to get it, in the version that this package works with; null where it is installed. */
+/**
+ * Returns null if the package is installed, and otherwise a message with the command that installs the right version.
+ */
 export function whyNoTestcontainers(): string | null {
   try {
     import.meta.resolve(PACKAGE);

@@ -1,40 +1,41 @@
+/** Inspects, pulls and builds images through the engine's API, and prunes old ones. */
 import { createHash } from "node:crypto";
 import { credentialsFor } from "../engine/credentials.ts";
 import { ImageError, type ImageOptions } from "./model.ts";
 import { packTar, type TarFile } from "./tar.ts";
 
-/** What this program builds carries its kind, so that older ones can be found. */
+/** Every image that faultline builds is labelled with its kind, so that older ones can be pruned. */
 const KIND_LABEL = "faultline.image";
 const VERSION_LABEL = "faultline.version";
-/** In docker/Dockerfile; the stage that installs packages stays behind as the builder's cache. */
+/** Set in docker/Dockerfile on the stage that installs packages, which remains as a build cache. */
 const STAGE_LABEL = "faultline.stage";
-/** Of each kind: the newest serve runs on other branches and versions. */
+/** The number of images kept for each kind, so that switching branches or versions does not force a rebuild. */
 const IMAGES_KEPT = 4;
 const INSPECT_TIMEOUT_MS = 30_000;
 const BUILD_TIMEOUT_MS = 10 * 60_000;
-/** A registry that says nothing for so long will not. */
+/** A pull is abandoned after this long without progress. */
 const PULL_IDLE_TIMEOUT_MS = 15_000;
 const OUTPUT_LINES_KEPT = 4;
 
-/** Null when the engine does not have it. */
+/** Resolves with null if the engine does not have the image. */
 export async function inspectImage(
   reference: string,
   { dockerode, signal }: ImageOptions,
 ): Promise<{ readonly id: string; readonly labels: Readonly<Record<string, string>> } | null> {
   try {
     const abortSignal = AbortSignal.any([signal, AbortSignal.timeout(INSPECT_TIMEOUT_MS)]);
-    // Its types know no limits here.
+    // dockerode's types omit `abortSignal` for this call.
     const limits: object = { abortSignal };
     const found = await dockerode.getImage(reference).inspect(limits);
     return { id: found.Id, labels: found.Config.Labels ?? {} };
   } catch (error) {
     signal.throwIfAborted();
     if ((error as { readonly statusCode?: number }).statusCode === 404) return null;
-    throw new ImageError(`the Docker engine does not tell about ${reference}: ${(error as Error).message}`);
+    throw new ImageError(`cannot inspect ${reference}: ${(error as Error).message}`);
   }
 }
 
-/** Takes an image from its registry, with the credentials that are stored for it; answers why not when that is impossible. */
+/** Pulls an image with any stored credentials. Resolves with null on success, and otherwise with the reason. */
 export async function pullImage(reference: string, options: ImageOptions): Promise<string | null> {
   const { dockerode, environment, say, signal } = options;
   const authconfig = await credentialsFor(reference, environment).catch((error: Error) => {
@@ -54,24 +55,24 @@ export async function pullImage(reference: string, options: ImageOptions): Promi
     return failure;
   } catch (error) {
     signal.throwIfAborted();
-    return idle.signal.aborted ? "the registry does not answer" : firstErrorLine(error);
+    return idle.signal.aborted ? "the registry does not respond" : firstErrorLine(error);
   } finally {
     clearTimeout(timer);
   }
 }
 
 export interface Recipe {
-  /** "etcd-ts": the image is faultline-etcd-ts:HASH. */
+  /** The kind "etcd-ts" gives the image name faultline-etcd-ts:HASH. */
   readonly kind: string;
   readonly version: string;
   readonly files: readonly TarFile[];
   readonly dockerfile: string;
-  /** Null: the last one. */
+  /** The Dockerfile stage to build. Null builds the last one. */
   readonly target: string | null;
   readonly base: { readonly reference: string; readonly id: string };
 }
 
-/** Builds the image unless the engine has it: its name holds a hash of all that goes in. Rejects with ImageError. */
+/** Builds the image unless the engine has it. Its tag is a hash of all inputs. Rejects with `ImageError`. */
 export async function buildImage(recipe: Recipe, options: ImageOptions): Promise<string> {
   const { kind, version, files, dockerfile, target, base } = recipe;
   const { dockerode, say, signal } = options;
@@ -103,15 +104,15 @@ export async function buildImage(recipe: Recipe, options: ImageOptions): Promise
     });
   } catch (error) {
     signal.throwIfAborted();
-    failure = abortSignal.aborted ? `it took longer than ${BUILD_TIMEOUT_MS / 60_000} minutes` : firstErrorLine(error);
+    failure = abortSignal.aborted ? `timed out after ${BUILD_TIMEOUT_MS / 60_000} minutes` : firstErrorLine(error);
   }
-  if (failure !== null) throw new ImageError(`${reference} cannot be built: ${failure}; ${output.join(" | ")}`);
+  if (failure !== null) throw new ImageError(`cannot build ${reference}: ${failure}; ${output.join(" | ")}`);
   await removeOlder({ label: [`${KIND_LABEL}=${kind}`] }, reference, IMAGES_KEPT, options);
   await removeOlder({ label: [STAGE_LABEL], dangling: ["true"] }, reference, 1, options);
   return reference;
 }
 
-/** The newest image of a kind and version that was built here; null when there is none. */
+/** The newest image of this kind and version that faultline built, or null if there is none. */
 export async function builtImage(
   kind: string,
   version: string,
@@ -123,7 +124,7 @@ export async function builtImage(
   return found.sort((a, b) => b.Created - a.Created)[0]?.RepoTags?.[0] ?? null;
 }
 
-/** What is in use stays: the engine refuses. */
+/** Removes all but the newest `kept` images. The engine refuses to remove those in use. */
 async function removeOlder(
   filters: Record<string, string[]>,
   except: string,
@@ -133,7 +134,7 @@ async function removeOlder(
   const abortSignal = AbortSignal.any([signal, AbortSignal.timeout(INSPECT_TIMEOUT_MS)]);
   const found = await dockerode.listImages({ filters, abortSignal });
   for (const { Id, RepoTags } of found.sort((a, b) => b.Created - a.Created).slice(kept)) {
-    // One that came out of the builder's cache is as old as it was then.
+    // An image from the build cache keeps its old creation time, so the current one may be among these.
     if (RepoTags?.includes(except)) continue;
     await dockerode
       .getImage(Id)
@@ -142,7 +143,9 @@ async function removeOlder(
   }
 }
 
-/** Reads what the engine tells about its work to the end: a JSON object a line. Answers its error, or null. */
+/**
+ * Reads a pull's or a build's progress stream, one JSON object per line, to its end. Resolves with its error, or null.
+ */
 async function readProgress(
   stream: NodeJS.ReadableStream,
   abortSignal: AbortSignal,
@@ -151,7 +154,7 @@ async function readProgress(
   let rest = "";
   let failure: string | null = null;
   stream.setEncoding("utf8");
-  // A stream that nobody reads any more keeps its connection, and a build goes on.
+  // Destroy the stream on abort, or its connection stays open and the build continues.
   const end = (): void => (stream as NodeJS.ReadableStream & { destroy(error?: Error): void }).destroy();
   abortSignal.addEventListener("abort", end, { once: true });
   try {
@@ -172,7 +175,6 @@ async function readProgress(
   return failure;
 }
 
-/** One line. */
 function firstErrorLine(error: unknown): string {
   const { json, message } = error as Error & { readonly json?: { readonly message?: string } };
   return (json?.message ?? message).trim().split("\n")[0] as string;

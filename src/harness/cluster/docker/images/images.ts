@@ -1,3 +1,4 @@
+/** Finds or builds the images for members and for the proxy, and the base image under them. */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { basename, delimiter, join, resolve } from "node:path";
 import { assert } from "../../../../base/assert.ts";
@@ -11,7 +12,7 @@ import { ImageError, type ImageOptions, type MemberImage, type ProxyImage } from
 import type { TarFile } from "./tar.ts";
 
 const BASE_IMAGE = "node:20-bookworm-slim";
-/** Made of this machine's Node (docker/local-base), under a name that nobody else builds on. */
+/** Built from this host's Node (docker/local-base). It has its own name so that other projects do not build on it. */
 const LOCAL_BASE_IMAGE = "faultline-base:local";
 const LOCAL_BASE_LABEL = "local.base";
 const ETCD_IMAGE = "gcr.io/etcd-development/etcd";
@@ -19,7 +20,7 @@ const TOXIPROXY_IMAGE = "ghcr.io/shopify/toxiproxy:2.12.0";
 const LOCAL_BASE_TIMEOUT_MS = 2 * 60_000;
 const LDD_TIMEOUT_MS = 10_000;
 const DOCKERFILE = "docker/Dockerfile";
-/** Beside an executable; where it lies in the image. */
+/** The folder in the image for the etcd binary and its libraries. */
 const ETCD_ROOT = "/opt/etcd";
 
 type Base = { readonly reference: string; readonly id: string };
@@ -53,26 +54,29 @@ async function ensurePulled(reference: string, options: ImageOptions): Promise<b
   return (await inspectImage(reference, options)) !== null;
 }
 
-/** `auto`: no fault needs what only the embedded one has (`stall`, chances drawn from the seed). */
+/**
+ * "auto" prefers Shopify's image. A plan with faults never gets here with "auto", since faults need the embedded
+ * proxy's `stall` toxic and seeded randomness.
+ */
 export async function findProxyImage(choice: ProxyChoice, options: ImageOptions): Promise<ProxyImage> {
   const shopify = choice === "embedded" ? null : await shopifyProxyImage(options);
   if (shopify !== null) return shopify;
   if (choice === "toxiproxy")
     throw new ImageError(
-      "Shopify's Toxiproxy image is not in the Docker engine and cannot be pulled: name another with FAULTLINE_TOXIPROXY_IMAGE, or take the embedded one",
+      "Shopify's Toxiproxy image is not in the Docker engine and cannot be pulled: name another with FAULTLINE_TOXIPROXY_IMAGE, or use --proxy embedded",
     );
   return await embeddedProxyImage(options);
 }
 
 /**
- * The image under all that are built here: the one the engine has, else the public one, else one made of this machine's own Node.
- * Rejects with ImageError.
+ * Finds the base image: the one in the engine, or else the public one, or else one built from this host's Node. Rejects
+ * with `ImageError`.
  */
 export async function ensureBase(options: ImageOptions): Promise<Base> {
   const { environment, say } = options;
   const reference = setting(environment["FAULTLINE_BASE_IMAGE"], BASE_IMAGE);
   const found = await inspectImage(reference, options);
-  // Release 0.1.0 gave what it made of this machine's Node the public name, on which other projects build, too.
+  // Release 0.1.0 tagged its locally built base with the public name, which other projects build on too.
   const isMisnamed = reference === BASE_IMAGE && found?.labels[LOCAL_BASE_LABEL] === "1";
   if (found !== null && !isMisnamed) return { reference, id: found.id };
   const local = await inspectImage(LOCAL_BASE_IMAGE, options);
@@ -80,17 +84,19 @@ export async function ensureBase(options: ImageOptions): Promise<Base> {
   const pullError = await pullImage(reference, options);
   if (pullError !== null) {
     if (isMisnamed)
-      say(`${reference} in the engine is not the public image but was made here: docker rmi ${reference} removes it`);
+      say(
+        `${reference} in the engine is not the public image but was built locally: docker rmi ${reference} removes it`,
+      );
     return await makeLocalBase(reference, pullError, options);
   }
   const pulled = await inspectImage(reference, options);
-  if (pulled === null) throw new ImageError(`${reference} was pulled, and is not in this Docker engine`);
+  if (pulled === null) throw new ImageError(`${reference} was pulled, but is not in this Docker engine`);
   return { reference, id: pulled.id };
 }
 
 async function makeLocalBase(wanted: string, pullError: string, options: ImageOptions): Promise<Base> {
   const { environment, say, signal } = options;
-  say(`${wanted} cannot be pulled (${pullError}): making ${LOCAL_BASE_IMAGE} from this machine's Node`);
+  say(`${wanted} cannot be pulled (${pullError}): building ${LOCAL_BASE_IMAGE} from this host's Node`);
   try {
     const command = ["sh", join(packageRoot(), "docker", "local-base"), LOCAL_BASE_IMAGE];
     await runCommand(command, { environment, signal, timeoutMs: LOCAL_BASE_TIMEOUT_MS });
@@ -98,17 +104,17 @@ async function makeLocalBase(wanted: string, pullError: string, options: ImageOp
     signal.throwIfAborted();
     if (!(error instanceof CommandFailure)) throw error;
     throw new ImageError(
-      `${wanted} is not in the Docker engine and cannot be had: ${error.message}; pull it where you can and load it (docker save, docker load), or name another with FAULTLINE_BASE_IMAGE`,
+      `${wanted} is not in the Docker engine and cannot be pulled or built: ${error.message}; pull it where you can and load it (docker save, docker load), or name another with FAULTLINE_BASE_IMAGE`,
     );
   }
   const made = await inspectImage(LOCAL_BASE_IMAGE, options);
-  if (made === null) throw new ImageError(`${LOCAL_BASE_IMAGE} was made, and is not in this Docker engine`);
+  if (made === null) throw new ImageError(`${LOCAL_BASE_IMAGE} was built, but is not in this Docker engine`);
   return { reference: LOCAL_BASE_IMAGE, id: made.id };
 }
 
 /**
- * An image of the target: its entry point takes etcd's flags, its user 1000 may write in /data. Built once for each content; within
- * milliseconds afterwards. Rejects with ImageError, or the signal's reason.
+ * Builds an image whose entry point is `binary`, and whose user 1000 can write to /data. Images are cached by content.
+ * Rejects with `ImageError`, or with the signal's reason.
  */
 export async function binaryImage(binary: string, version: string, options: ImageOptions): Promise<string> {
   const files = await etcdFiles(binary, options);
@@ -117,8 +123,8 @@ export async function binaryImage(binary: string, version: string, options: Imag
 }
 
 /**
- * An image as `binaryImage` makes it, of etcd's own image of that version, where the engine has it or can pull it; null otherwise, and
- * where one was built of a program already.
+ * Like `binaryImage`, but based on etcd's official image. Resolves with null if that cannot be pulled, or if it is not
+ * in the engine and an image of that version was already built from a binary.
  */
 export async function releaseImage(version: string, options: ImageOptions): Promise<string | null> {
   const official = `${setting(options.environment["FAULTLINE_ETCD_IMAGE"], ETCD_IMAGE)}:v${version}`;
@@ -136,7 +142,7 @@ export async function releaseImage(version: string, options: ImageOptions): Prom
   return await buildImage({ kind, version, files, dockerfile: "Dockerfile", target: null, base }, options);
 }
 
-/** The embedded Toxiproxy of this package. Rejects as `binaryImage`. */
+/** The image of this package's embedded Toxiproxy. Rejects as `binaryImage` does. */
 export async function embeddedProxyImage(options: ImageOptions): Promise<ProxyImage> {
   return {
     image: await serverImage("toxiproxy", options),
@@ -145,7 +151,7 @@ export async function embeddedProxyImage(options: ImageOptions): Promise<ProxyIm
   };
 }
 
-/** Shopify's own Toxiproxy, where the engine has it or can pull it; null otherwise. It draws its chances without our seed. */
+/** Shopify's Toxiproxy, or null if the engine does not have it and cannot pull it. It does not use the run's seed. */
 export async function shopifyProxyImage(options: ImageOptions): Promise<ProxyImage | null> {
   const image = setting(options.environment["FAULTLINE_TOXIPROXY_IMAGE"], TOXIPROXY_IMAGE);
   if (!(await ensurePulled(image, options))) return null;
@@ -161,7 +167,10 @@ async function serverImage(target: string, options: ImageOptions): Promise<strin
   return await buildImage({ kind: target, version, files, dockerfile: DOCKERFILE, target, base }, options);
 }
 
-/** The files that the Dockerfile copies, by its own word: of `root`, and of `built` what lies under dist/. */
+/**
+ * The build context: the files that the Dockerfile's COPY lines name. Paths under dist/ come from `built`, others from
+ * `root`.
+ */
 export function contextFiles(dockerfile: string, root: string, built: string): readonly TarFile[] {
   const copied = [...dockerfile.matchAll(/^COPY (?!--from)(.+)$/gm)].flatMap((line) =>
     (line[1] as string).split(" ").slice(0, -1),
@@ -171,14 +180,14 @@ export function contextFiles(dockerfile: string, root: string, built: string): r
     const path = name.startsWith("dist/") ? join(built, name.slice("dist/".length)) : join(root, name);
     if (!existsSync(path)) throw new ImageError(`${path} is missing, which ${DOCKERFILE} needs: run npm run build`);
     for (const each of filesUnder(path)) {
-      // Declarations serve compilers.
+      // Type declarations are not needed at run time.
       if (!each.endsWith(".d.ts")) files.push(file(`${name}${each}`, `${path}${each}`, each.endsWith("/main.js")));
     }
   }
   return files;
 }
 
-/** "" for a file, else "/a/b.js" for each file in the folder. */
+/** Returns [""] for a file, and a suffix such as "/a/b.js" for each file in a folder. */
 function filesUnder(path: string): readonly string[] {
   const isFile = (entry: { isFile(): boolean }): boolean => entry.isFile();
   try {
@@ -191,7 +200,9 @@ function filesUnder(path: string): readonly string[] {
   }
 }
 
-/** A program that needs libraries takes those it was found with along, and their loader: an older base would lack them. */
+/**
+ * A dynamically linked binary is packed with its libraries and their loader, because the base image's may be too old.
+ */
 async function etcdFiles(binary: string, options: ImageOptions): Promise<readonly TarFile[]> {
   const path = onPath(binary, options.environment);
   const libraries = await librariesOf(path, options);
@@ -207,7 +218,7 @@ async function etcdFiles(binary: string, options: ImageOptions): Promise<readonl
   ];
 }
 
-/** Starting it once, while the image is built, shows that it can run there. */
+/** Running `--version` during the build proves that the binary works in the image. */
 function etcdDockerfile(entrypoint: readonly string[]): string {
   const health = ["node", `${ETCD_ROOT}/health.js`, "http://127.0.0.1:2379/health"];
   return `ARG BASE
@@ -222,7 +233,7 @@ ENTRYPOINT ${JSON.stringify(entrypoint)}
 `;
 }
 
-/** etcd's own image holds no shell. */
+/** The official image has no shell, so /data is copied in and not created by RUN. */
 function officialDockerfile(official: string): string {
   return `FROM ${official}
 COPY --chown=1000:1000 data/ /data/
@@ -232,7 +243,7 @@ ENTRYPOINT ["/usr/local/bin/etcd"]
 `;
 }
 
-/** Empty for a program that is linked statically. */
+/** The paths of a binary's shared libraries. Empty if it is statically linked. */
 async function librariesOf(path: string, { environment, signal }: ImageOptions): Promise<readonly string[]> {
   try {
     const output = await runCommand(["ldd", path], { environment, signal, timeoutMs: LDD_TIMEOUT_MS });

@@ -1,22 +1,26 @@
+/** The types shared by the code that finds and builds images. */
 import type Dockerode from "dockerode";
 import type { BuildName, ResolveContext, ServerBuild } from "../../targets/target.ts";
 
 export interface ImageOptions extends ResolveContext {
   readonly dockerode: Dockerode;
-  /** With DOCKER_HOST as that of the same engine, for Docker's own client. FAULTLINE_BASE_IMAGE, FAULTLINE_ETCD_IMAGE and FAULTLINE_TOXIPROXY_IMAGE name other images than the usual ones. */
+  /**
+   * Its DOCKER_HOST must select the same engine as `dockerode`, for the Docker CLI. FAULTLINE_BASE_IMAGE,
+   * FAULTLINE_ETCD_IMAGE and FAULTLINE_TOXIPROXY_IMAGE override the default images.
+   */
   readonly environment: NodeJS.ProcessEnv;
 }
 
-/** Of a Toxiproxy, either kind. */
+/** The image of a Toxiproxy, Shopify's or the embedded one. */
 export interface ProxyImage {
   readonly image: string;
-  /** For the report. */
+  /** The proxy's name in the report. */
   readonly name: string;
-  /** Arguments of its entry point with which it serves its API at `port` of all addresses. */
+  /** The arguments that make it serve its API on `port`, on all interfaces. */
   readonly command: (port: number, seed: number) => readonly string[];
 }
 
-/** No image can be had: why and what to do, in one line. Exit code 69. */
+/** An image cannot be found or built. The message is one line with the cause and the remedy. Exit code 69. */
 export class ImageError extends Error {
   override readonly name = "ImageError";
 }

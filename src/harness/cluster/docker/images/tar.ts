@@ -1,8 +1,9 @@
+/** Packs a Docker build context as a reproducible tar archive. */
 import { assert } from "../../../../base/assert.ts";
 
-/** One file of an archive. Folders come with their files. */
+/** A file in an archive. Its parent folders are implied. */
 export interface TarFile {
-  /** Relative, with "/": "dist/src/main.js". */
+  /** A relative path with forward slashes, such as "dist/src/main.js". */
   readonly name: string;
   readonly bytes: Uint8Array;
   readonly executable: boolean;
@@ -13,8 +14,8 @@ const NAME_MAX_BYTES = 100;
 const SIZE_MAX_BYTES: number = 512 * 1024 * 1024;
 
 /**
- * A tar archive (POSIX ustar) of the files in the order of their names. Everything in it is root's and from 1970: equal files make
- * equal archives, so that a hash of one names its content and an engine finds the layers that it has already built.
+ * Packs the files as POSIX ustar, sorted by name, owned by root and dated 1970. Equal files give equal archives, so a
+ * hash identifies the content and the engine's layer cache applies.
  */
 export function packTar(files: readonly TarFile[]): Buffer {
   const parts: Uint8Array[] = [];
@@ -39,7 +40,7 @@ function header({ name, bytes, executable }: TarFile): Buffer {
   octal(bytes.length, 124, 11);
   octal(0, 136, 11);
   block.write("0ustar\x0000", 156);
-  // The sum of the header's bytes, with blanks where the sum itself stands.
+  // The checksum is the sum of the header's bytes, with spaces in the checksum field.
   block.fill(" ", 148, 156);
   octal(
     block.reduce((sum, byte) => sum + byte, 0),

@@ -1,4 +1,7 @@
-/** Finds the engine as a run does, and prints what it has found: a process knows one engine. */
+/**
+ * Connects to the engine as a run does, and prints the result. It is a program because a process can use only one
+ * engine.
+ */
 import { connectEngine } from "../../../../../src/harness/cluster/docker/engine/engine.ts";
 
 const before = JSON.stringify(process.env);

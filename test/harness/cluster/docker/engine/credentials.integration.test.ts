@@ -1,4 +1,4 @@
-/** What a pull tells the engine of who asks, by what `docker login` has left. */
+/** The registry credentials that a pull sends to the engine, from what `docker login` stored. */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -10,12 +10,15 @@ import { temporaryDirectory } from "../../support.ts";
 import { mockEngine } from "../mock-engine.ts";
 
 interface Pulled {
-  /** What the engine was told; null: nothing. */
+  /** The decoded X-Registry-Auth header, or null if there was none. */
   readonly sent: unknown;
-  readonly said: readonly string[];
+  readonly messages: readonly string[];
 }
 
-/** Pulls through a mock of an engine, with this config.json, and this program on the PATH as docker-credential-keys. */
+/**
+ * Pulls through a mock engine, with `config` as config.json and the script `helper` on the PATH as
+ * docker-credential-keys.
+ */
 async function pull(t: TestContext, image: string, config: object | string, helper = "exit 1"): Promise<Pulled> {
   const folder = temporaryDirectory(t);
   writeFileSync(join(folder, "config.json"), typeof config === "string" ? config : JSON.stringify(config));
@@ -29,22 +32,22 @@ async function pull(t: TestContext, image: string, config: object | string, help
       response.end('{"status":"Pulled"}\n');
     },
   });
-  const said: string[] = [];
+  const messages: string[] = [];
   const refused = await pullImage(image, {
     dockerode: new Dockerode({ socketPath: engine.at }),
     environment: { DOCKER_CONFIG: folder, PATH: `${folder}:/usr/bin:/bin` },
-    say: (text) => said.push(text),
+    say: (text) => messages.push(text),
     signal: new AbortController().signal,
   });
   assert.equal(refused, null);
-  return { sent, said: said.slice(0, -1) };
+  return { sent, messages: messages.slice(0, -1) };
 }
 
 const auth = Buffer.from("me:se:cret").toString("base64");
 const me = { username: "me", password: "se:cret" };
 const HUB = "https://index.docker.io/v1/";
 
-test("an image's registry is told from its name", () => {
+test("the registry is derived from the image reference", () => {
   for (const name of ["node:20", "me/app", "docker.io/library/node", "index.docker.io/me/app:1"])
     assert.equal(registryOf(name), HUB, name);
   assert.equal(registryOf("ghcr.io/shopify/toxiproxy:2.12.0"), "ghcr.io");
@@ -52,7 +55,7 @@ test("an image's registry is told from its name", () => {
   assert.equal(registryOf("mine:5000/app"), "mine:5000");
 });
 
-test("credentials of config.json go to their own registry alone", async (t) => {
+test("credentials in config.json are sent only to their own registry", async (t) => {
   const auths = {
     "ghcr.io": { auth },
     [HUB]: { auth },
@@ -63,10 +66,10 @@ test("credentials of config.json go to their own registry alone", async (t) => {
   assert.deepEqual((await pull(t, "node:20", { auths })).sent, { ...me, serveraddress: HUB });
   assert.deepEqual((await pull(t, "old.example/a", { auths })).sent, { ...me, serveraddress: "old.example" });
   assert.deepEqual((await pull(t, "t.io/a", { auths })).sent, { identitytoken: "t", serveraddress: "t.io" });
-  assert.deepEqual(await pull(t, "other.io/a", { auths }), { sent: null, said: [] });
+  assert.deepEqual(await pull(t, "other.io/a", { auths }), { sent: null, messages: [] });
 });
 
-test("credential helpers are asked for the registry, the one of that registry first", async (t) => {
+test("a registry's own credential helper overrides the default store", async (t) => {
   const keys = `read -r server; echo "{\\"ServerURL\\":\\"$server\\",\\"Username\\":\\"me\\",\\"Secret\\":\\"for $server\\"}"`;
   const of = (server: string): object => ({ username: "me", password: `for ${server}`, serveraddress: server });
   assert.deepEqual((await pull(t, "node:20", { credsStore: "keys" }, keys)).sent, of(HUB));
@@ -76,14 +79,14 @@ test("credential helpers are asked for the registry, the one of that registry fi
   const { sent } = await pull(t, "ghcr.io/a", both, token);
   assert.deepEqual(sent, { identitytoken: "t", serveraddress: "ghcr.io" });
   const none = "echo credentials not found in native keychain; exit 1";
-  assert.deepEqual(await pull(t, "ghcr.io/a", both, none), { sent: null, said: [] });
+  assert.deepEqual(await pull(t, "ghcr.io/a", both, none), { sent: null, messages: [] });
 });
 
-test("what cannot be read is said, and the pull goes on without", async (t) => {
+test("unreadable credentials are reported, and the pull continues without them", async (t) => {
   const locked = await pull(t, "ghcr.io/a", { credsStore: "keys" }, "echo the keychain is locked; exit 1");
   assert.equal(locked.sent, null);
-  assert.deepEqual(locked.said, [
+  assert.deepEqual(locked.messages, [
     "ghcr.io/a is pulled without credentials: docker-credential-keys: the keychain is locked",
   ]);
-  assert.match((await pull(t, "ghcr.io/a", "{")).said.join(), /config\.json is not the JSON that Docker writes$/);
+  assert.match((await pull(t, "ghcr.io/a", "{")).messages.join(), /config\.json is not a JSON object$/);
 });

@@ -1,11 +1,11 @@
-/** Where the ports of an engine are: this machine's own addresses are all the same to a member, 127.0.0.1 is nobody else's. */
+/** The address on which ports are published: 127.0.0.1 for a local engine, so that other hosts cannot reach them. */
 import assert from "node:assert/strict";
 import { networkInterfaces } from "node:os";
 import { test } from "node:test";
 import { publishedAddress } from "../../../../../src/harness/cluster/docker/engine/engine.ts";
 
-test("an engine at any address of this machine's own publishes on 127.0.0.1, as one within the same container does", async () => {
-  // Those of one link alone are no address without its name.
+test("an engine at any local address publishes on 127.0.0.1", async () => {
+  // Link-local IPv6 addresses cannot be used without their interface name.
   const own = Object.values(networkInterfaces())
     .flatMap((addresses) => addresses ?? [])
     .filter((each) => each.family === "IPv4" || each.scopeid === 0);
@@ -14,7 +14,7 @@ test("an engine at any address of this machine's own publishes on 127.0.0.1, as 
   assert.equal(await publishedAddress("localhost"), "127.0.0.1");
 });
 
-test("an engine elsewhere publishes where it is", async () => {
-  // Of the block that RFC 5737 keeps for documentation.
+test("a remote engine publishes on its own address", async () => {
+  // An address from the documentation range of RFC 5737.
   assert.equal(await publishedAddress("192.0.2.7"), "192.0.2.7");
 });

@@ -1,4 +1,6 @@
-/** Engines as people have set them up. All of them are mocks of this test, on 127.0.0.1 and on sockets. */
+/**
+ * Selecting the engine from the user's Docker settings. All engines here are mocks, on 127.0.0.1 or on Unix sockets.
+ */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -13,7 +15,7 @@ import { CA, CLIENT, SERVER, UNTRUSTED } from "../../../../support/tls.ts";
 import { temporaryDirectory } from "../../support.ts";
 import { type MockEngine, mockEngine } from "../mock-engine.ts";
 
-/** "HOST (SETTING)" of the engine that answers, or why none does. */
+/** Resolves with "HOST (SETTING)" of the engine that responds, or with the reasons why none does. */
 async function found(environment: NodeJS.ProcessEnv): Promise<string> {
   const answer = await pingEngine(environment);
   return answer.kind === "none" ? answer.reasons.join("; ") : `${answer.endpoint.host} (${answer.endpoint.setting})`;
@@ -26,7 +28,7 @@ function writeCertificates(folder: string, pair: typeof CLIENT = CLIENT): void {
   writeFileSync(join(folder, "key.pem"), pair.key);
 }
 
-/** As `docker context create` writes it. */
+/** Writes a context as `docker context create` does. Returns the folder for its certificates. */
 function writeContext(folder: string, name: string, endpoint: object): string {
   const id = createHash("sha256").update(name).digest("hex");
   mkdirSync(join(folder, "contexts", "meta", id), { recursive: true });
@@ -35,12 +37,15 @@ function writeContext(folder: string, name: string, endpoint: object): string {
   return join(folder, "contexts", "tls", id, "docker");
 }
 
-/** An `ssh` that reaches whoever it is asked for at `socket`, and fails for the host "stranger". Answers the folder for the PATH. */
+/**
+ * Writes an `ssh` that connects every host to `socket`, except that it fails for "unknown-host". Returns the folder to
+ * put on the PATH.
+ */
 function fakeSsh(t: TestContext, socket: string): string {
   const folder = temporaryDirectory(t);
   const bridge = `const s = require("node:net").connect(${JSON.stringify(socket)}); process.stdin.pipe(s).pipe(process.stdout);`;
   const script = `#!/bin/sh
-case "$*" in *stranger*) echo "Host key verification failed." >&2; exit 255;; esac
+case "$*" in *unknown-host*) echo "Host key verification failed." >&2; exit 255;; esac
 echo "$@" >> ${folder}/asked
 exec ${process.execPath} -e '${bridge}'
 `;
@@ -48,7 +53,7 @@ exec ${process.execPath} -e '${bridge}'
   return folder;
 }
 
-test("a host is read as Docker's client reads it", () => {
+test("a host is parsed as the Docker CLI parses it", () => {
   const read = (host: string, tls: "none" | "verified" = "none"): object =>
     addressOf({ host, tls, setting: "", certificates: "" });
   const tcp = (host: string, port: number, tls = "none"): object => ({ kind: "tcp", host, port, tls });
@@ -62,11 +67,11 @@ test("a host is read as Docker's client reads it", () => {
   assert.deepEqual(read("unix://"), { kind: "socket", path: "/var/run/docker.sock" });
   const ssh = { kind: "ssh", host: "engine", user: "me", port: "2222", path: "/run/d.sock" };
   assert.deepEqual(read("ssh://me@engine:2222/run/d.sock"), ssh);
-  assert.throws(() => read("fd://3"), /only unix:/);
+  assert.throws(() => read("fd://3"), /unsupported scheme: expected unix:/);
   assert.throws(() => read("tcp://engine:2375/behind/a/proxy"), /has a path/);
 });
 
-test("without any setting the usual sockets are asked: the system's, and those of this user that exist", (t) => {
+test("by default the system socket is tried, and the user's sockets if they exist", (t) => {
   const home = temporaryDirectory(t);
   const hosts = (environment: NodeJS.ProcessEnv): string[] => engineEndpoints(environment).map(({ host }) => host);
   assert.deepEqual(hosts({ HOME: home, XDG_RUNTIME_DIR: home }), ["unix:///var/run/docker.sock"]);
@@ -76,7 +81,7 @@ test("without any setting the usual sockets are asked: the system's, and those o
   assert.deepEqual(hosts({ HOME: home, XDG_RUNTIME_DIR: home, DOCKER_CONTEXT: "default" }), both);
 });
 
-test("TLS is spoken whatever DOCKER_TLS_VERIFY says, with the certificates in each of their places", async (t) => {
+test("any value of DOCKER_TLS_VERIFY enables TLS, with certificates from each supported folder", async (t) => {
   const tls = { ...SERVER, ca: CA, requestCert: true, rejectUnauthorized: true };
   const host = `tcp://${(await mockEngine(t, { tls })).at}`;
   const named = `${host} (DOCKER_HOST)`;
@@ -88,15 +93,15 @@ test("TLS is spoken whatever DOCKER_TLS_VERIFY says, with the certificates in ea
   const elsewhere = { DOCKER_HOST: host, DOCKER_TLS_VERIFY: "1", HOME: "/nowhere" };
   assert.equal(await found({ ...elsewhere, DOCKER_CONFIG: join(home, "config") }), named);
   assert.equal(await found({ ...elsewhere, DOCKER_CERT_PATH: join(home, "certificates") }), named);
-  assert.match(await found(elsewhere), /\(DOCKER_HOST\) cannot be asked: .*certificate/);
-  assert.match(await found(environment), /answers|cannot be asked|hang up/, "without TLS");
+  assert.match(await found(elsewhere), /\(DOCKER_HOST\) cannot be reached: .*certificate/);
+  assert.match(await found(environment), /responds|cannot be reached|hang up/, "without TLS");
 
-  const stranger = `tcp://${(await mockEngine(t, { tls: UNTRUSTED })).at}`;
-  assert.match(await found({ ...environment, DOCKER_HOST: stranger, DOCKER_TLS_VERIFY: "1" }), /certificate/);
-  assert.match(await found({ ...environment, DOCKER_HOST: stranger, DOCKER_TLS: "1" }), /\(DOCKER_HOST\)$/);
+  const untrusted = `tcp://${(await mockEngine(t, { tls: UNTRUSTED })).at}`;
+  assert.match(await found({ ...environment, DOCKER_HOST: untrusted, DOCKER_TLS_VERIFY: "1" }), /certificate/);
+  assert.match(await found({ ...environment, DOCKER_HOST: untrusted, DOCKER_TLS: "1" }), /\(DOCKER_HOST\)$/);
 });
 
-test("a context is followed, whoever names it, and DOCKER_HOST goes before it", async (t) => {
+test("a context from DOCKER_CONTEXT or config.json is used, and DOCKER_HOST overrides it", async (t) => {
   const [used, named, secure, host] = [
     await mockEngine(t),
     await mockEngine(t),
@@ -121,10 +126,10 @@ test("a context is followed, whoever names it, and DOCKER_HOST goes before it", 
   const absent = 'there is no Docker context "absent" (DOCKER_CONTEXT); docker context ls shows them';
   assert.equal(await found(by("absent")), absent);
   writeFileSync(join(folder, "config.json"), "{");
-  assert.equal(await found(environment), `${join(folder, "config.json")} is not the JSON that Docker writes`);
+  assert.equal(await found(environment), `${join(folder, "config.json")} is not a JSON object`);
 });
 
-test("what testcontainers' own settings name is never asked: containers start where Docker's own client would start them", async (t) => {
+test("testcontainers' own settings are ignored in favour of the Docker CLI's engine", async (t) => {
   const home = temporaryDirectory(t);
   const trap = await mockEngine(t);
   const properties = `tc.host=tcp://${trap.at}\ndocker.host=tcp://${trap.at}\n`;
@@ -159,6 +164,6 @@ test("what testcontainers' own settings name is never asked: containers start wh
     assert.ok(engine.requests.includes("GET /info"), url);
   }
   assert.deepEqual(trap.requests, []);
-  const { stderr } = await connect({ DOCKER_HOST: "ssh://stranger" });
-  assert.match(stderr, /ssh:\/\/stranger \(DOCKER_HOST\) Host key verification failed\./);
+  const { stderr } = await connect({ DOCKER_HOST: "ssh://unknown-host" });
+  assert.match(stderr, /ssh:\/\/unknown-host \(DOCKER_HOST\) Host key verification failed\./);
 });

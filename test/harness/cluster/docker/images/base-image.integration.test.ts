@@ -1,4 +1,4 @@
-/** Under which image all others are built, by what the engine has and can get. */
+/** Choosing the base image, by what the engine has and can pull. */
 import assert from "node:assert/strict";
 import { Readable } from "node:stream";
 import { test } from "node:test";
@@ -8,12 +8,12 @@ import { ImageError, type ImageOptions } from "../../../../../src/harness/cluste
 const PUBLIC = "node:20-bookworm-slim";
 const LOCAL = "faultline-base:local";
 
-/** An engine with these images, name -> labels; it can pull those of `registry`. */
+/** Runs `ensureBase` on a mock engine that has `images` (name to labels) and can pull those in `registry`. */
 async function baseOf(
   images: Record<string, object>,
   registry: readonly string[] = [],
   named: NodeJS.ProcessEnv = {},
-): Promise<{ readonly base: string | null; readonly said: string }> {
+): Promise<{ readonly base: string | null; readonly messages: string }> {
   const dockerode = {
     getImage: (name: string) => ({
       inspect: async () => {
@@ -27,36 +27,36 @@ async function baseOf(
       return Readable.from(['{"status":"Pulled"}\n']);
     },
   };
-  const said: string[] = [];
-  // Nothing can be made on a machine without programs.
+  const messages: string[] = [];
+  // With an empty PATH, building a local base image fails.
   const environment = { PATH: "/nowhere", HOME: "/nowhere", ...named };
-  const say = (text: string): void => void said.push(text);
+  const say = (text: string): void => void messages.push(text);
   const options = { dockerode, environment, say, signal: new AbortController().signal } as unknown as ImageOptions;
   const base = await ensureBase(options).catch((error: unknown) => {
     assert.ok(error instanceof ImageError);
     return null;
   });
   if (base !== null) assert.equal(base.id, `sha256:${base.reference}`);
-  return { base: base?.reference ?? null, said: said.join("\n") };
+  return { base: base?.reference ?? null, messages: messages.join("\n") };
 }
 
-test("the public image is taken where it is or can be pulled, one made here only under its own name", async () => {
-  assert.deepEqual(await baseOf({ [PUBLIC]: {}, [LOCAL]: { "local.base": "1" } }), { base: PUBLIC, said: "" });
+test("the public image is used if present or pullable, and a local base only under its own name", async () => {
+  assert.deepEqual(await baseOf({ [PUBLIC]: {}, [LOCAL]: { "local.base": "1" } }), { base: PUBLIC, messages: "" });
   assert.equal((await baseOf({}, [PUBLIC])).base, PUBLIC);
   assert.equal((await baseOf({ [LOCAL]: { "local.base": "1" } })).base, LOCAL);
 });
 
-test("what release 0.1.0 made under the public name is not taken for the public image", async () => {
+test("the local base that release 0.1.0 tagged with the public name is not mistaken for it", async () => {
   const misnamed = { [PUBLIC]: { "local.base": "1" } };
-  assert.deepEqual(await baseOf({ ...misnamed, [LOCAL]: {} }), { base: LOCAL, said: "" });
+  assert.deepEqual(await baseOf({ ...misnamed, [LOCAL]: {} }), { base: LOCAL, messages: "" });
   assert.match(
-    (await baseOf({ ...misnamed })).said,
-    /docker rmi node:20-bookworm-slim removes it\n.*making faultline-base:local/,
+    (await baseOf({ ...misnamed })).messages,
+    /docker rmi node:20-bookworm-slim removes it\n.*building faultline-base:local/,
   );
   assert.equal((await baseOf({ ...misnamed }, [PUBLIC])).base, PUBLIC);
 });
 
-test("an image that a person has named is theirs, wherever it comes from", async () => {
+test("an image named by FAULTLINE_BASE_IMAGE is used whatever its origin", async () => {
   const environment = { FAULTLINE_BASE_IMAGE: "mine" };
   assert.equal((await baseOf({ mine: { "local.base": "1" } }, [], environment)).base, "mine");
   assert.equal((await baseOf({}, ["mine"], environment)).base, "mine");
