@@ -26,26 +26,28 @@ interface ReadModesOptions extends OutputOptions {
   readonly out: string;
 }
 
-/** Members elect a leader again when they have not heard of one for a second. */
+/** Stays well below the election timeout of one second. */
 const DELAY_MAX_MS = 100;
-/** A plan has 50 phases. */
+/** Each delay adds eight phases, and a plan can have at most 50. */
 const DELAYS_MAX = 6;
 const DEFAULT_OUT = "reports";
 const BUDGET_MAX_MS = 24 * 3_600_000;
 
-/** `faultline bench read-modes`: what each read mode costs, in one table and one chart. */
+/** `faultline bench read-modes`: measures what each read mode costs, and shows it in one table and one chart. */
 export function addBench(program: Command, exit: (code: number) => void): void {
   const bench = program.command("bench");
   addOutputOptions(bench.command("read-modes"))
-    .description("serializable against linearizable reads: rate, latency, CPU and staleness, in contact and cut off")
-    .addOption(list("--targets", "stores to compare", readTargets, "ts,etcd@3.7.3"))
-    .addOption(list("--members", "sizes of the cluster", readSizes, "1,3,5"))
-    .addOption(list("--delays", "milliseconds between members, each way: 0,1,5,20", readDelays, "0,5"))
-    .option("--budget <time>", "measures as long as fits into it: 20m; by itself as short as makes sense", (text) =>
-      parseTime(text, 0, BUDGET_MAX_MS, "it measures for at most 24h"),
+    .description("compare serializable and linearizable reads: throughput, latency, CPU and staleness")
+    .addOption(list("--targets", "targets to compare", readTargets, "ts,etcd@3.7.3"))
+    .addOption(list("--members", "cluster sizes", readSizes, "1,3,5"))
+    .addOption(list("--delays", "one-way delays between members in milliseconds, such as 0,1,5,20", readDelays, "0,5"))
+    .option(
+      "--budget <time>",
+      "lengthen the measurements to fill this time, such as 20m (default: the minimum)",
+      (text) => parseTime(text, 0, BUDGET_MAX_MS, "must be at most 24h"),
     )
-    .option("--out <dir>", "where page, JSON and the runs' folders go", DEFAULT_OUT)
-    .option("--json", "print the figures as JSON instead of the table")
+    .option("--out <dir>", "directory for the report, the JSON result and the runs' folders", DEFAULT_OUT)
+    .option("--json", "print the metrics as JSON instead of the table")
     .action(async (options: ReadModesOptions) => exit(await readModes(options)));
 }
 
@@ -53,11 +55,11 @@ async function readModes(options: ReadModesOptions): Promise<number> {
   const { targets, members, delays: delaysMs, budget, out } = options;
   const registry = await registryOf({});
   for (const target of targets) readLaunchedTarget(target, registry.targets, "faultline: --targets");
-  const question = withinBudget({ targets, members, delaysMs }, budget);
+  const config = withinBudget({ targets, members, delaysMs }, budget);
   const command = commandLine(options);
   const runCommand = (folder: string): string => commandText(["run", folder]);
-  return await withSeriesContext("this run is ended, and what there is written", async (context) => {
-    const benchmark = { question, registry, reportsDir: out, command, runCommand };
+  return await withSeriesContext("stopping, and writing the results so far", async (context) => {
+    const benchmark = { question: config, registry, reportsDir: out, command, runCommand };
     const { result, reportPath: path } = await benchmarkReadModes(benchmark, context);
     context.progress.end();
     const json = { command, ...result };
@@ -73,15 +75,15 @@ async function readModes(options: ReadModesOptions): Promise<number> {
   });
 }
 
-function textOf(result: SeriesResult, page: string, command: string): string {
+function textOf(result: SeriesResult, reportPath: string, command: string): string {
   const parts = tableOf(result.figures).flatMap(({ title, columns, rows }) => [[""], [title], columns, ...rows]);
   return [
     ...answers(result.figures),
     formatTable(parts),
     "",
-    ...(parts.length > 0 ? [`each pair is ${PAIRS}; ≥: the load driver had no time for more`] : []),
+    ...(parts.length > 0 ? [`each pair is ${PAIRS}; ≥: limited by the load generator`] : []),
     ...(result.indicativeOnly === null ? [] : [paint(`indicative only: ${result.indicativeOnly}`, "yellow")]),
-    `page     ${page}`,
+    `report   ${reportPath}`,
     `repeat   ${command}`,
   ].join("\n");
 }
@@ -95,8 +97,8 @@ function commandLine({ targets, members, delays, budget, out }: ReadModesOptions
   ]);
 }
 
-function list<Item>(flag: string, about: string, read: (text: string) => readonly Item[], byItself: string): Option {
-  return new Option(`${flag} <list>`, about).argParser(read).default(read(byItself), byItself);
+function list<Item>(flag: string, about: string, read: (text: string) => readonly Item[], defaultText: string): Option {
+  return new Option(`${flag} <list>`, about).argParser(read).default(read(defaultText), defaultText);
 }
 
 function readTargets(text: string): readonly string[] {
@@ -113,10 +115,10 @@ function readDelays(text: string): readonly number[] {
   return delays;
 }
 
-/** Each once, the smallest first. */
+/** Parses a comma-separated list of integers. Returns them sorted and without duplicates. */
 function readNumbers(text: string, min: number, max: number, what: string): readonly number[] {
   const numbers = text.split(",").map((word) => (/^\s*\d+\s*$/.test(word) ? Number(word) : Number.NaN));
   if (!numbers.every((number) => number >= min && number <= max))
-    throw new InvalidArgumentError(`whole numbers of ${what} from ${min} to ${max}, with commas between them.`);
+    throw new InvalidArgumentError(`expected a comma-separated list of ${what}, each from ${min} to ${max}.`);
   return [...new Set(numbers)].sort((a, b) => a - b);
 }

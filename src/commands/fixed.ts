@@ -29,16 +29,16 @@ const EXITS: Readonly<Record<FixedAnswer["kind"], number>> = {
   unknown: EXIT.inconclusive,
 };
 
-/** `faultline fixed <plan> --old A --new B`: whether B no longer breaks what A does. */
+/** `faultline fixed <plan> --old A --new B`: tests whether B fixes a failure that A shows. */
 export function addFixed(program: Command, exit: (code: number) => void): void {
   addPluginOptions(program.command("fixed"))
-    .argument("<plan>", "a plan that breaks a promise of the old build, or the folder of such a run")
+    .argument("<plan>", "a plan that fails on the old build, or the folder of such a run")
     .requiredOption("--old <target>", `the build that has the bug: ${TARGET_FORMS}`)
-    .requiredOption("--new <target>", "the build that should not")
+    .requiredOption("--new <target>", "the build that should fix it")
     .option("--old-rate <k/n>", "the old build failed in k of n earlier runs, so one failure here is enough", parseRate)
     .addOption(new Option("--was <k/n>").argParser(parseRate).conflicts("oldRate").hideHelp())
-    .option("--out <dir>", "where the folders of runs that fail go", "reports")
-    .option("--json", "print the answer as JSON")
+    .option("--out <dir>", "directory for the folders of failed runs", "reports")
+    .option("--json", "print the result as JSON")
     .action(async (plan: string, options: FixedCommandOptions) => exit(await fixed(plan, options)));
 }
 
@@ -50,18 +50,17 @@ async function fixed(argument: string, options: FixedCommandOptions): Promise<nu
   const { plan, registry } = await loadPlanFile(argument, { ...plugins, target: targets.old, seed: null });
   const trials = { registry, reportsDir: options.out, pluginArguments: pluginArguments(options) };
   const known = { failure: recordedFailures(argument)?.[0] ?? null, was: options.oldRate ?? options.was ?? null };
-  return await withSeriesContext("this run is the last", async (context) => {
+  return await withSeriesContext("stopping", async (context) => {
     const series = new Series(context, { firstSeed: plan.seed });
-    const answer = await verifyFix(plan, targets, known, new TrialRunner(series, trials));
+    const result = await verifyFix(plan, targets, known, new TrialRunner(series, trials));
     context.progress.end();
-    await print(options.json ? JSON.stringify(answer, null, 2) : answer.text);
-    return EXITS[answer.kind];
+    await print(options.json ? JSON.stringify(result, null, 2) : result.text);
+    return EXITS[result.kind];
   });
 }
 
 function parseRate(text: string): Rate {
   const [, failed = 0, runs = 0] = (/^(\d{1,4})\/(\d{1,4})$/.exec(text) ?? []).map(Number);
-  if (failed < 1 || failed > runs)
-    throw new InvalidArgumentError("write how often it failed, and of how many runs: 8/15.");
+  if (failed < 1 || failed > runs) throw new InvalidArgumentError("expected failed runs/all runs, such as 8/15.");
   return { failed, runs };
 }

@@ -18,25 +18,26 @@ import { withSeriesContext } from "./shared/series-context.ts";
 
 interface HuntCommandOptions extends OutputOptions, PluginOptions {
   readonly target: string;
-  readonly budget: number;
+  readonly budget?: number;
   readonly plans?: number;
   readonly seed?: number;
   readonly out: string;
 }
 
+const BUDGET_DEFAULT_MS = 3_600_000;
 const BUDGET_MIN_MS = 10_000;
 const BUDGET_MAX_MS = 7 * 24 * 3_600_000;
 const PLANS_MAX = 1_000_000;
 
-/** `faultline hunt`: drawn plans, until something breaks or the time is over. */
+/** `faultline hunt`: runs random plans until the budget is spent, and shrinks those that fail. */
 export function addHunt(program: Command, exit: (code: number) => void): void {
   addPluginOption(addOutputOptions(program.command("hunt")))
     .option("--target <target>", TARGET_FORMS, "ts")
-    .option("--budget <time>", "how long, shrinking included: 30m, 3h", parseBudget, 3_600_000)
-    .option("--plans <n>", "at most so many plans", (text: string) => parseCount(text, PLANS_MAX, "plans"))
-    .option("--seed <n>", "the first plan's; each next one has one more", parseSeed)
-    .option("--out <dir>", "where the folders of runs that fail go", "reports")
-    .option("--json", "print what was found as JSON")
+    .option("--budget <time>", "total time limit including shrinking, such as 30m or 3h (default: 1h)", parseBudget)
+    .option("--plans <n>", "maximum number of plans", (text: string) => parseCount(text, PLANS_MAX, "plans"))
+    .option("--seed <n>", "seed of the first plan; each further plan uses the next one (default: random)", parseSeed)
+    .option("--out <dir>", "directory for the folders of failed runs", "reports")
+    .option("--json", "print the findings as JSON")
     .action(async (options: HuntCommandOptions) => exit(await huntFor(options)));
 }
 
@@ -44,18 +45,24 @@ async function huntFor(options: HuntCommandOptions): Promise<number> {
   const registry = await registryOf(options);
   const target = readLaunchedTarget(options.target, registry.targets, "faultline: --target");
   const seed = options.seed ?? drawSeed();
-  const request = { target, targetText: options.target, seed, budgetMs: options.budget, plansMax: options.plans };
+  const request = {
+    target,
+    targetText: options.target,
+    seed,
+    budgetMs: options.budget ?? BUDGET_DEFAULT_MS,
+    plansMax: options.plans,
+  };
   const trials = { registry, reportsDir: options.out, pluginArguments: pluginArguments(options) };
-  return await withSeriesContext("this run is the last", async (context) => {
-    const hunted = await huntTarget(request, trials, context);
+  return await withSeriesContext("stopping", async (context) => {
+    const result = await huntTarget(request, trials, context);
     context.progress.end();
     const interruptedBy = context.interruption.by;
     const detailsOf = (kind: Kind): readonly string[] => reproductionLines(kind, options);
-    const outcome = outcomeOfHunt(hunted, { interruptedBy, durationMs: performance.now(), detailsOf });
-    const tally = `${hunted.plans} plans on ${options.target} from seed ${seed}, ${hunted.passed} of them passed`;
+    const outcome = outcomeOfHunt(result, { interruptedBy, durationMs: performance.now(), detailsOf });
+    const tally = `${result.plans} plans on ${options.target} from seed ${seed}, ${result.passed} of them passed`;
     const headline = headlineOf(outcome, `Nothing found: ${tally}`);
     const text = huntText(outcome, headline, tally);
-    return await publishResult({ name: "hunt", outcome, headline, text, json: { seed, ...hunted } }, options);
+    return await publishResult({ name: "hunt", outcome, headline, text, json: { seed, ...result } }, options);
   });
 }
 
@@ -69,14 +76,14 @@ function huntText(outcome: Outcome, headline: string, tally: string): string {
 
 function reproductionLines({ first: { plan, folder }, shrunk }: Kind, options: HuntCommandOptions): readonly string[] {
   const number = plan.name.slice(PLAN_NAME_PREFIX.length);
-  const words = ["--target", options.target, "--seed", number, "--plans", "1", ...pluginArguments(options)];
+  const args = ["--target", options.target, "--seed", number, "--plans", "1", ...pluginArguments(options)];
   return [
-    `again    faultline hunt ${words.map(shellWord).join(" ")}`,
+    `repeat   faultline hunt ${args.map(shellWord).join(" ")}`,
     ...(folder === "" ? [] : [`first    ${folder}`]),
-    ...(shrunk === null ? [] : [`smaller  ${join(folder, SHRUNK_FILE)}`]),
+    ...(shrunk === null ? [] : [`shrunk   ${join(folder, SHRUNK_FILE)}`]),
   ];
 }
 
 function parseBudget(text: string): number {
-  return parseTime(text, BUDGET_MIN_MS, BUDGET_MAX_MS, "a hunt takes 10s to 168h");
+  return parseTime(text, BUDGET_MIN_MS, BUDGET_MAX_MS, "must be between 10s and 168h");
 }

@@ -27,16 +27,16 @@ interface ShrinkCommandOptions extends PluginOptions {
 
 const RUNS_MAX = 10_000;
 
-/** `faultline shrink <run>`: the smallest plan that still fails in the same way, on standard output. */
+/** `faultline shrink <run>`: prints the smallest plan that still fails in the same way. */
 export function addShrink(program: Command, exit: (code: number) => void): void {
   addPluginOptions(program.command("shrink"))
-    .argument("<run>", "the folder of a run that broke a promise or crashed a member, or a plan that does")
-    .option("--target <target>", `${TARGET_FORMS}: wins over the plan's`)
+    .argument("<run>", "the folder of a run with a consistency violation or a crash, or a plan that causes one")
+    .option("--target <target>", `${TARGET_FORMS}: overrides the plan's target`)
     .option("--check <name>", "the failure to preserve, if there are several: linearizable, 'watch (Ordered)', crash")
     .addOption(new Option("--promise <name>").conflicts("check").hideHelp())
-    .option("--runs <n>", "at most so many runs", (text: string) => parseCount(text, RUNS_MAX, "runs"), 200)
-    .option("--out <dir>", "where the folders of runs that fail go", "reports")
-    .option("--json", "print the plan and its rates as JSON")
+    .option("--runs <n>", "maximum number of runs", (text: string) => parseCount(text, RUNS_MAX, "runs"), 200)
+    .option("--out <dir>", "directory for the folders of failed runs", "reports")
+    .option("--json", "print the plan and its failure rates as JSON")
     .action(async (run: string, options: ShrinkCommandOptions) => exit(await shrink(run, options)));
 }
 
@@ -44,8 +44,8 @@ async function shrink(run: string, options: ShrinkCommandOptions): Promise<numbe
   const plugins = { registry: await registryOf(options), trust: options.trust };
   const { plan, registry } = await loadPlanFile(run, { ...plugins, target: options.target, seed: null });
   if (isExternal(plan.target))
-    throw new CommandError("shrink starts a new cluster for each run: name a --target that faultline can launch");
-  return await withSeriesContext("this run is the last", async (context) => {
+    throw new CommandError("shrink starts a new cluster for each run: pass a --target that faultline can launch");
+  return await withSeriesContext("stopping", async (context) => {
     const { progress, interruption } = context;
     const trials = new TrialRunner(new Series(context, { firstSeed: plan.seed }), {
       registry,

@@ -38,34 +38,42 @@ interface Options extends OutputOptions, PluginOptions {
 
 const DEFAULTS = { plan: "steady", safetyPlan: "safety", out: "reports" } as const;
 const COMPARE_MS = 15 * 60_000;
-/** 40 rounds of two pairs. */
+/** The default budget of `--calibrate`: enough for 40 rounds of two pairs. */
 const CALIBRATE_MS = 48 * 60_000;
 const DURATION_MS = { min: 1000, max: 60_000 } as const;
 
-/** `faultline compare A B`: whether B regressed against A, once both have passed a safety run. */
+/** `faultline compare A B`: tests whether B regressed against A, after both have passed a safety run. */
 export function addCompare(program: Command, exit: (code: number) => void): void {
   addPluginOptions(addOutputOptions(program.command("compare")))
     .argument("[a]", `the baseline: ${TARGET_FORMS}`)
     .argument("[b]", "the build under test")
-    .option("--plan <plan>", "whose load both are put under, without its faults", DEFAULTS.plan)
+    .option("--plan <plan>", "the plan that supplies the load; its faults are ignored", DEFAULTS.plan)
     .option(
       "--safety-plan <plan>",
-      "the run with faults and checks that each build must pass first",
+      "the plan with faults and checks that each build must pass first",
       DEFAULTS.safetyPlan,
     )
-    .option("--duration <time>", "of the measured phase of each run: 20s by default; shorter is noisier", checkDuration)
-    .option("--budget <time>", "how long it may take: 20 pairs in 15m, the default, 40 in 30m", checkBudget)
-    .option("--limit <limit>", "how much worse B may be: 'put.steady.p99 +10%'; may be repeated", addTo)
-    .option("--thresholds <file>", "thresholds for B's metrics")
+    .option(
+      "--duration <time>",
+      "length of each run's measured phase; shorter is noisier (default: 20s)",
+      checkDuration,
+    )
+    .option(
+      "--budget <time>",
+      "total time limit: 15m allows 20 pairs of runs, 30m allows 40 (default: 15m)",
+      checkBudget,
+    )
+    .option("--limit <limit>", "how much worse B may be: 'put.steady.p99 +10%'; repeatable", addTo)
+    .option("--thresholds <file>", "a file of thresholds for B's metrics")
     .addOption(labelOption())
-    .option("--calibrate", "measure this machine instead: how small a difference a comparison can see here")
-    .option("--seed <n>", "the order of the runs, their keys and arrivals", parseSeed)
-    .option("--out <dir>", "where the folder goes", DEFAULTS.out)
+    .option("--calibrate", "instead of comparing, measure how small a regression this host can detect")
+    .option("--seed <n>", "seeds the launch order, keys and arrival times (default: random)", parseSeed)
+    .option("--out <dir>", "directory for the results", DEFAULTS.out)
     .option("--json", "print the comparison as JSON instead of the table")
     .action(async (a: string | undefined, b: string | undefined, options: Options) => {
-      if (options.calibrate === true) exit(await measureMachine(options));
+      if (options.calibrate === true) exit(await runCalibration(options));
       else if (a === undefined || b === undefined)
-        throw new CommandError("faultline compare: name two builds, such as ts=LAST ts, or add --calibrate");
+        throw new CommandError("faultline compare: expected two builds, such as ts=LAST ts, or --calibrate");
       else exit(await run(a, b, options));
     });
 }
@@ -74,8 +82,8 @@ async function run(a: string, b: string, options: Options): Promise<number> {
   const seed = options.seed ?? drawSeed();
   const registry = await registryOf(options);
   const request = {
-    a: askedTarget(a, registry),
-    b: askedTarget(b, registry),
+    a: namedTarget(a, registry),
+    b: namedTarget(b, registry),
     ...(await prepareComparison(options, { seed, registry, trust: options.trust })),
     label: options.label,
     durationMs: durationOf(options),
@@ -97,8 +105,8 @@ async function run(a: string, b: string, options: Options): Promise<number> {
   });
 }
 
-/** `faultline compare --calibrate`. */
-async function measureMachine(options: Options): Promise<number> {
+/** `faultline compare --calibrate`: measures how small a regression this host can detect. */
+async function runCalibration(options: Options): Promise<number> {
   const seed = options.seed ?? drawSeed();
   const compared = await loadComparedPlan(options.plan, {
     seed,
@@ -127,15 +135,15 @@ async function measureMachine(options: Options): Promise<number> {
   });
 }
 
-function budgetOf({ budget }: Options, otherwise: number): number {
-  return budget === undefined ? otherwise : (parseDurationMs(budget) as number);
+function budgetOf({ budget }: Options, defaultMs: number): number {
+  return budget === undefined ? defaultMs : (parseDurationMs(budget) as number);
 }
 
 function durationOf({ duration }: Options): number | undefined {
   return duration === undefined ? undefined : (parseDurationMs(duration) as number);
 }
 
-function askedTarget(text: string, { targets }: Registry): AskedTarget {
+function namedTarget(text: string, { targets }: Registry): AskedTarget {
   return { text, target: readLaunchedTarget(text, targets, "faultline compare") };
 }
 
@@ -154,13 +162,13 @@ function argumentsOf(options: Options): readonly string[] {
   ];
 }
 
-/** As it was written, for the command that repeats the comparison. */
+/** Validates the budget but keeps it as written, for the command that repeats the comparison. */
 function checkBudget(text: string): string {
   parseTime(text, BUDGET_MIN_MS, BUDGET_MAX_MS, BUDGET_RANGE);
   return text;
 }
 
 function checkDuration(text: string): string {
-  parseTime(text, DURATION_MS.min, DURATION_MS.max, "the measured phase of a run lasts 1s to 1m");
+  parseTime(text, DURATION_MS.min, DURATION_MS.max, "must be between 1s and 1m");
   return text;
 }

@@ -8,11 +8,11 @@ import { evidenceLines, statusLine } from "../shared/outcome-text.ts";
 import { formatTable } from "../shared/table.ts";
 
 /** The outcome with its cause first, then its evidence, the builds and the metrics. */
-export function comparisonText(comparison: Comparison, page: string): string {
+export function comparisonText(comparison: Comparison, reportPath: string): string {
   const { a, b, judged, pairs, headline, outcome, command, tookMs } = comparison;
   const [names, builds] = [namesOf(comparison), buildTexts(comparison)];
   const rows = [...judged.filter((one) => one.pairs > 0), ...mainOthers(comparison)].map(changeCells);
-  // Every summary here can be read without its subject.
+  // Each summary already names its subject.
   const evidence = evidenceOf(outcome).map((one) => ({ ...one, subject: "" }));
   return [
     statusLine(outcome, headline),
@@ -25,7 +25,7 @@ export function comparisonText(comparison: Comparison, page: string): string {
     ...(pairs.length === 0
       ? []
       : [`${pairs.length} pairs at ${formatRate(comparison.ratePerSecond)} in ${formatDuration(tookMs * 1e6)}`]),
-    `report   ${page}`,
+    `report   ${reportPath}`,
     `repeat   ${command}`,
   ].join("\n");
 }
@@ -34,8 +34,8 @@ export function comparisonText(comparison: Comparison, page: string): string {
 export function calibrationText({ rounds, spread, planted, smallestLimit, found }: Calibration): string {
   const percent = (share: number): string => `${(share * 100).toFixed(1)} %`;
   return [
-    `spread            ${percent(spread)}: how much two runs of one build differ in CPU a request, over ${rounds} rounds`,
-    `smallest limit    ${percent(smallestLimit)}: what a comparison of 15 minutes clears an unchanged build of, 9 times in 10`,
-    `a tenth more CPU  was measured as ${signed(planted)}; ${found.toFixed(0)} of 100 such comparisons find it at a limit of 5 %`,
+    `spread            ${percent(spread)}: standard deviation of CPU per request between two runs of one build (${rounds} rounds)`,
+    `smallest limit    ${percent(smallestLimit)}: an unchanged build passes this limit in 9 of 10 comparisons of 15 minutes`,
+    `10 % more CPU     measured as ${signed(planted)}; ${found.toFixed(0)} of 100 such comparisons detect it at a limit of 5 %`,
   ].join("\n");
 }

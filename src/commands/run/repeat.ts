@@ -50,6 +50,6 @@ function rateText({ runs, violations }: RepeatResult): string {
     [runs.filter(({ verdict }) => verdict === null).length, "without a verdict"],
   ] as const;
   const others = rest.flatMap(([count, what]) => (count > 0 ? [`${formatCount(count)} ${what}`] : []));
-  const rate = `${times(EXIT.safety)} of ${runs.length} runs broke a promise${which.length > 0 ? `: ${which.join(", ")}` : ""}`;
+  const rate = `${times(EXIT.safety)} of ${runs.length} runs had a consistency violation${which.length > 0 ? `: ${which.join(", ")}` : ""}`;
   return [rate, ...others].join("; ");
 }

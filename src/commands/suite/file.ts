@@ -1,3 +1,4 @@
+/** Finds and reads a suite file, loads its plans, and applies the command line's overrides. */
 import { existsSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { displayName, STANDARD_INPUT } from "../../env/node/text-files.ts";
@@ -20,36 +21,39 @@ import { withThresholds } from "../../harness/series/suite/thresholds.ts";
 import { accessOf } from "../run/endpoints.ts";
 import { exitCodeOf } from "../shared/exit.ts";
 
-/** What a command line says about a suite. */
+/** The command-line options that affect how a suite is loaded. */
 export interface SuiteAsked extends Pick<LoadPlanOptions, "trust"> {
   readonly registry: Registry;
   readonly target?: readonly string[];
   readonly against?: string;
-  /** Milliseconds. */
+  /** The time budget in milliseconds. */
   readonly budget?: number;
-  /** A file. */
+  /** A file with more thresholds. */
   readonly thresholds?: string;
   readonly label?: string;
-  /** The flags that stand for `registry` and `trust`. */
+  /** The flags that give a child process the same `registry` and `trust`. */
   readonly pluginArguments?: readonly string[];
 }
 
-/** A suite from a file, from standard input ("-"), or by name from those that ship. Rejects with `PlanError`. */
-export async function loadSuite(argument: string, asked: SuiteAsked, known?: string): Promise<Suite> {
-  const { target = null, against = null, budget, thresholds, label = null, pluginArguments = [] } = asked;
-  const kinds = asked.registry.targets;
+/**
+ * Loads a suite from a file, from standard input ("-"), or by the name of a shipped suite. `content` is the file's
+ * text, if the caller has read it already. Rejects with `PlanError`.
+ */
+export async function loadSuite(argument: string, options: SuiteAsked, content?: string): Promise<Suite> {
+  const { target = null, against = null, budget, thresholds, label = null, pluginArguments = [] } = options;
+  const kinds = options.registry.targets;
   for (const text of target ?? []) readTarget(text, kinds, "faultline: --target");
   if (against !== null) readTarget(against, kinds, "faultline: --against");
   const file = findSuite(argument);
   if (file === null) throw new PlanError(noSuchSuite(argument));
-  const find = finderIn(file === STANDARD_INPUT ? "." : dirname(file), asked);
-  const text = known ?? (await readInputFile(file));
+  const find = finderIn(file === STANDARD_INPUT ? "." : dirname(file), options);
+  const text = content ?? (await readInputFile(file));
   const parsed = await parseSuite(text, displayName(file), find, { targets: target, against }, kinds);
   const suite = { ...parsed, budgetMs: budget ?? parsed.budgetMs, label, pluginArguments };
   if (thresholds === undefined) return suite;
-  const judged = withThresholds(suite, await readThresholdFile(thresholds));
-  if (judged.mistakes.length === 0) return judged.suite;
-  throw new PlanError(judged.mistakes.map(({ message }) => `${displayName(thresholds)}: ${message}`).join("\n"));
+  const extended = withThresholds(suite, await readThresholdFile(thresholds));
+  if (extended.mistakes.length === 0) return extended.suite;
+  throw new PlanError(extended.mistakes.map(({ message }) => `${displayName(thresholds)}: ${message}`).join("\n"));
 }
 
 function findSuite(argument: string): string | null {
@@ -58,13 +62,13 @@ function findSuite(argument: string): string | null {
   return shippedFile(argument);
 }
 
-/** Finds plans as `faultline run` does, and first those that lie beside the suite. */
-function finderIn(folder: string, asked: SuiteAsked): PlanFinder {
-  return async (wanted) => {
-    const beside = join(folder, wanted.argument);
-    const argument = isFile(beside) ? beside : wanted.argument;
+/** Finds plans as `faultline run` does, but looks in the suite's folder first. */
+function finderIn(folder: string, options: SuiteAsked): PlanFinder {
+  return async (request) => {
+    const beside = join(folder, request.argument);
+    const argument = isFile(beside) ? beside : request.argument;
     try {
-      const [loaded] = await Promise.all(wanted.targets.map((target) => load(argument, target, wanted, asked)));
+      const [loaded] = await Promise.all(request.targets.map((target) => load(argument, target, request, options)));
       return loaded === undefined ? "no target" : { ...loaded, argument };
     } catch (error) {
       if (exitCodeOf(error) === EXIT.usage) return (error as Error).message.split("\n", 1)[0] as string;
@@ -73,13 +77,13 @@ function finderIn(folder: string, asked: SuiteAsked): PlanFinder {
   };
 }
 
-/** As it will run: what cannot is to be known now, and not in the middle of a night. */
-async function load(argument: string, target: string, wanted: PlanWanted, asked: SuiteAsked): Promise<LoadedPlan> {
-  const { part, scale, against } = wanted;
+/** Loads a plan exactly as its run will, so that a plan that cannot run is rejected before the suite starts. */
+async function load(argument: string, target: string, request: PlanWanted, options: SuiteAsked): Promise<LoadedPlan> {
+  const { part, scale, against } = request;
   const isUpgrade = part === "upgrades";
   const loaded = await loadPlanFile(argument, {
-    registry: asked.registry,
-    trust: asked.trust,
+    registry: options.registry,
+    trust: options.trust,
     target: isUpgrade && against !== null ? against : target,
     upgradeTo: isUpgrade ? target : undefined,
     seed: 0,

@@ -1,4 +1,4 @@
-/** `faultline merge`. */
+/** `faultline merge`: reads the shards' folders, copies their reports, and publishes the merged suite run. */
 import { cpSync, existsSync, realpathSync } from "node:fs";
 import { join } from "node:path";
 import type { Command } from "commander";
@@ -15,7 +15,7 @@ import { nightResult } from "./text.ts";
 
 interface MergeOptions extends OutputOptions {
   readonly out: string;
-  /** Milliseconds. */
+  /** The maximum age of a shard's result, in milliseconds. */
   readonly maxAge?: number;
 }
 
@@ -24,13 +24,15 @@ const HOUR_MS = 3_600_000;
 const MAX_AGE_DEFAULT_MS = 12 * HOUR_MS;
 const MAX_AGE_MAX_MS = 8760 * HOUR_MS;
 
-/** `faultline merge <folders>`: combines the last suite run of each shard's folder, and adds the result to the history. */
+/**
+ * `faultline merge <folders>`: combines the last suite run of each shard's folder, and adds the result to the history.
+ */
 export function addMerge(program: Command, exit: (code: number) => void): void {
   addOutputOptions(program.command("merge"))
     .argument("<reports...>", "folders that `faultline suite --shard i/n` wrote, one for each shard")
-    .option("--out <dir>", "where the merged folder and the history go", "reports")
-    .option("--max-age <time>", "a shard that ended longer ago is stale (default: 12h)", (text) =>
-      parseTime(text, 1000, MAX_AGE_MAX_MS, "the age is 1s to 8760h"),
+    .option("--out <dir>", "directory for the merged folder and the history", "reports")
+    .option("--max-age <time>", "treat shards that ended longer ago as stale (default: 12h)", (text) =>
+      parseTime(text, 1000, MAX_AGE_MAX_MS, "must be between 1s and 8760h"),
     )
     .option("--json", "print the merged suite run as JSON instead of the table")
     .action(async (folders: readonly string[], options: MergeOptions) => exit(await run(folders, options)));
@@ -38,13 +40,13 @@ export function addMerge(program: Command, exit: (code: number) => void): void {
 
 async function run(folders: readonly string[], options: MergeOptions): Promise<number> {
   const { out, maxAge: maxAgeMs = MAX_AGE_DEFAULT_MS } = options;
-  const found = folders.map((folder) => ({ folder, last: lastNight(folder) }));
+  const found = folders.map((folder) => ({ folder, last: lastSuiteRun(folder) }));
   const [first] = found as [(typeof found)[number]];
-  const places = found.map(({ folder }) => realpathSync(folder));
+  const realPaths = found.map(({ folder }) => realpathSync(folder));
   for (const [i, { folder, last }] of found.entries()) {
-    if (places.indexOf(places[i] as string) < i) throw new CommandError(`${folder} stands here twice`);
+    if (realPaths.indexOf(realPaths[i] as string) < i) throw new CommandError(`${folder} is listed twice`);
     if (last.suite !== first.last.suite || last.faultlineVersion !== first.last.faultlineVersion)
-      throw new CommandError(`${folder}: ${nameOf(last)}, and ${first.folder} has ${nameOf(first.last)}`);
+      throw new CommandError(`${folder} has ${nameOf(last)}, but ${first.folder} has ${nameOf(first.last)}`);
   }
   checkReportsDir(out);
   const name = makeRunFolder(out, first.last.suite, new Date(first.last.startedAt));
@@ -52,10 +54,10 @@ async function run(folders: readonly string[], options: MergeOptions): Promise<n
     const runs = last.runs.map((one) => withReport(one, folder, last, out, join(name, `machine-${i + 1}`)));
     return { folder, night: { ...last, runs }, unfinished: unfinishedAfter(last, folder) };
   });
-  const night = mergeNights(shards, { name, now: new Date(), maxAgeMs, history: readSuiteHistory(out).suiteRuns });
-  appendSuiteRun(out, night);
+  const merged = mergeNights(shards, { name, now: new Date(), maxAgeMs, history: readSuiteHistory(out).suiteRuns });
+  appendSuiteRun(out, merged);
   writeIndex(out);
-  return await publishResult(nightResult(night, out), options);
+  return await publishResult(nightResult(merged, out), options);
 }
 
 /** A suite run that was killed or interrupted is not in the history, whose last line is then an older result. */
@@ -63,22 +65,23 @@ function unfinishedAfter({ suite, startedAt }: SuiteRun, folder: string): string
   return nightFiles(folder, suite).find(({ header }) => header.startedAt > startedAt)?.night ?? null;
 }
 
-function lastNight(folder: string): SuiteRun {
+function lastSuiteRun(folder: string): SuiteRun {
   const last = readSuiteHistory(folder).suiteRuns.at(-1);
-  if (last === undefined) throw new CommandError(`${folder}: no night has ended there; name a folder of reports`);
+  if (last === undefined)
+    throw new CommandError(`${folder}: contains no finished suite run; expected the --out directory of a shard`);
   return last;
 }
 
 function nameOf({ suite, faultlineVersion }: SuiteRun): string {
-  return `a night of ${suite} by faultline ${faultlineVersion}`;
+  return `a run of the suite ${suite} by faultline ${faultlineVersion}`;
 }
 
-/** Copies what a machine kept of a run, and says where it lies now. */
+/** Copies a run's folder from a shard into the merged folder, and returns the entry with the new report path. */
 function withReport(run: SuiteEntry, from: string, { night }: SuiteRun, out: string, into: string): SuiteEntry {
   const { report } = run;
   const folder = report === null ? null : report.split("/").slice(0, -1).join("/");
   if (report === null || folder === null || !existsSync(join(from, report))) return { ...run, report: null };
-  const place = join(into, folder.slice(night.length + 1));
-  cpSync(join(from, folder), join(out, place), { recursive: true });
-  return { ...run, report: join(place, report.slice(folder.length + 1)) };
+  const destination = join(into, folder.slice(night.length + 1));
+  cpSync(join(from, folder), join(out, destination), { recursive: true });
+  return { ...run, report: join(destination, report.slice(folder.length + 1)) };
 }

@@ -1,4 +1,4 @@
-/** `faultline suite`. */
+/** `faultline suite`: its options, and the result that it publishes. */
 
 import { type Command, InvalidArgumentError } from "commander";
 import { TARGET_FORMS } from "../../harness/cluster/targets/catalogue.ts";
@@ -37,19 +37,19 @@ const BUDGET_MAX_MS = 7 * 24 * 3_600_000;
 /** `faultline suite <file>`: runs plans on targets within a time budget, and compares them with the history. */
 export function addSuite(program: Command, exit: (code: number) => void): void {
   addPluginOptions(addOutputOptions(program.command("suite")))
-    .argument("[suite]", "a file, or the name of a suite that ships: nightly, release")
-    .option("--target <target>", `${TARGET_FORMS}: instead of the suite's; may be repeated`, addTo)
-    .option("--against <target>", "the build before, which members are upgraded from and speed is compared with")
-    .option("--budget <time>", "how long all of it may take: 30m, 8h; wins over the suite's", (text) =>
-      parseTime(text, BUDGET_MIN_MS, BUDGET_MAX_MS, "a night takes 10s to 168h"),
+    .argument("[suite]", "a suite file, or the name of a shipped suite: nightly, release")
+    .option("--target <target>", `${TARGET_FORMS}: overrides the suite's targets; repeatable`, addTo)
+    .option("--against <target>", "the previous build, which upgrades start from and comparisons use as baseline")
+    .option("--budget <time>", "total time limit, such as 30m or 8h; overrides the suite's budget", (text) =>
+      parseTime(text, BUDGET_MIN_MS, BUDGET_MAX_MS, "must be between 10s and 168h"),
     )
-    .option("--seed <n>", "repeat a night: the seeds of its runs are drawn from it", parseSeed)
-    .option("--shard <i/n>", "search on n machines, this one is the i-th: the first also does what is timed", readShard)
-    .option("--thresholds <file>", "a list of what figures must reach, beside the suite's own")
+    .option("--seed <n>", "the seed from which the seeds of all runs are derived (default: random)", parseSeed)
+    .option("--shard <i/n>", "run as shard i of n: all shards run `search`, and shard 1 also runs the rest", readShard)
+    .option("--thresholds <file>", "a file of thresholds, in addition to the suite's")
     .addOption(labelOption())
-    .option("--out <dir>", "where the night's folder and the history go", "reports")
-    .option("--new", "begin a new night although the last one was interrupted")
-    .option("--json", "print the night as JSON instead of the table")
+    .option("--out <dir>", "directory for the suite run's folder and the history", "reports")
+    .option("--new", "start over instead of resuming an interrupted suite run")
+    .option("--json", "print the suite run as JSON instead of the table")
     .action(async (argument: string | undefined, options: SuiteOptions) => exit(await run(argument ?? "", options)));
 }
 
@@ -58,13 +58,15 @@ async function run(argument: string, options: SuiteOptions): Promise<number> {
   const plugins = { registry: await registryOf(options), pluginArguments: pluginArguments(options) };
   const suite = await loadSuite(argument, { ...options, ...plugins });
   if (shareOf(suite, shard).entries.every(({ part }) => part === "mustFail"))
-    throw new CommandError(`${argument}: has no \`search\`, and only that is spread over machines`);
-  return await withSeriesContext("the run that is under way is ended", async (context) => {
-    const here = {
+    throw new CommandError(
+      `${argument}: nothing to run on this shard: only \`search\` is sharded, and the suite has none`,
+    );
+  return await withSeriesContext("stopping the current run", async (context) => {
+    const launcher = {
       program: [process.execPath, ...process.execArgv, process.argv[1] ?? ""],
       environment: process.env,
     } as const;
-    const night = await runNight({
+    const suiteRun = await runNight({
       suite,
       reportsDir: options.out,
       seed: options.seed ?? null,
@@ -75,18 +77,18 @@ async function run(argument: string, options: SuiteOptions): Promise<number> {
       version: faultlineVersion(),
       program: programText(),
       ...context,
-      run: (wanted) => runOnce(wanted, here),
+      run: (request) => runOnce(request, launcher),
       probe: timeMachine,
     });
-    const exitCode = await publishResult(nightResult(night, options.out), options);
+    const exitCode = await publishResult(nightResult(suiteRun, options.out), options);
     if (context.interruption.by !== null)
-      context.progress.say("interrupted: the same command resumes from here, and --new starts over");
+      context.progress.say("interrupted: the same command resumes from launcher, and --new starts over");
     return exitCode;
   });
 }
 
 function readShard(text: string): Shard {
   const shard = parseShard(text, SHARDS_MAX);
-  if (shard === null) throw new InvalidArgumentError("write 2/3 for the second of three machines.");
+  if (shard === null) throw new InvalidArgumentError("expected i/n, such as 2/3 for the second of three shards.");
   return shard;
 }

@@ -11,24 +11,31 @@ import { evidenceLines, statusLine } from "../shared/outcome-text.ts";
 import type { CommandResult } from "../shared/outputs.ts";
 import { formatTable, paint } from "../shared/table.ts";
 
-/** `reportsDir`: where the history is. */
-export function nightResult(night: DecidedNight, reportsDir: string): CommandResult {
-  const { suite: name, outcome, headline } = night;
-  return { name, outcome, headline, markdown: markdownOfNight(night), text: nightText(night, reportsDir), json: night };
+/** `reportsDir` is the directory that holds the history. */
+export function nightResult(suiteRun: DecidedNight, reportsDir: string): CommandResult {
+  const { suite: name, outcome, headline } = suiteRun;
+  return {
+    name,
+    outcome,
+    headline,
+    markdown: markdownOfNight(suiteRun),
+    text: terminalText(suiteRun, reportsDir),
+    json: suiteRun,
+  };
 }
 
-function nightText(night: DecidedNight, reportsDir: string): string {
-  const { suite, outcome, headline, runs, tookMs } = night;
+function terminalText(suiteRun: DecidedNight, reportsDir: string): string {
+  const { suite, outcome, headline, runs, tookMs } = suiteRun;
   const evidence = evidenceOf(outcome);
-  const figures = figureRows(runs);
-  const [builds, machine] = [buildsText(night), machineText(night)];
+  const metrics = figureRows(runs);
+  const [builds, noise] = [buildsText(suiteRun), machineText(suiteRun)];
   return [
     statusLine(outcome, `${suite}, ${formatDuration(tookMs * 1e6)}: ${headline}`),
     ...evidenceLines(evidence).flatMap((line, i) => [line, ...detailLines(evidence[i] as Evidence)]),
-    ...(machine === "" ? [] : [`  ${paint("noisy host", "yellow")}: ${machine}`]),
-    ...(figures.length > 1 ? ["", formatTable(figures), ""] : []),
+    ...(noise === "" ? [] : [`  ${paint("noisy host", "yellow")}: ${noise}`]),
+    ...(metrics.length > 1 ? ["", formatTable(metrics), ""] : []),
     ...(builds === "" ? [] : [`builds     ${builds}`]),
-    `runs       ${join(reportsDir, night.night)}`,
+    `runs       ${join(reportsDir, suiteRun.night)}`,
     `history    ${join(reportsDir, SUITE_HISTORY_FILE)}`,
     `dashboard  ${join(reportsDir, INDEX_FILE)}`,
   ].join("\n");

@@ -1,52 +1,55 @@
+/** Statistics of failure rates: how many runs a conclusion needs, and a sequential test. */
 import { assert } from "../../base/assert.ts";
 
-/** So many of all runs failed. */
+/** An observed failure rate: `failed` out of `runs`. */
 export interface Rate {
   readonly failed: number;
   readonly runs: number;
 }
 
-/** Beyond this nobody waits, and a rate that low says nothing about a fix. */
+/** The maximum number of clean runs to ask for. A failure that needs more is too rare to verify its fix. */
 export const CLEAN_RUNS_MAX = 1000;
 
 /**
- * How many runs of a new build, all without the failure, show that it fails less often than the old one did: Fisher's exact test, one
- * sided, may err in `error` of all cases. Null: more than `CLEAN_RUNS_MAX`.
+ * How many clean runs show that a new build fails less often than the old one did, by a one-sided Fisher's exact test
+ * at the significance level `error`. Returns null if that is more than `CLEAN_RUNS_MAX`.
  */
 export function cleanRunsNeeded({ failed, runs }: Rate, error: number): number | null {
   assert(failed > 0 && failed <= runs && error > 0, "some runs failed", { failed, runs, error });
-  // That all failures fall among the old runs: of all ways to choose who failed, those within the old ones.
-  let chance = 1;
+  // The p-value is the probability that all failures fall among the old build's runs by chance.
+  let pValue = 1;
   for (let clean = 1; clean <= CLEAN_RUNS_MAX; clean++) {
     const all = runs + clean;
-    chance *= (all - failed) / all;
-    if (chance <= error) return clean;
+    pValue *= (all - failed) / all;
+    if (pValue <= error) return clean;
   }
   return null;
 }
 
-/** How many runs show the failure at least once, but for `error` of all cases, if it comes at this rate. */
+/** How many runs reproduce a failure of this rate at least once, with probability 1 - `error`. */
 export function runsToSee({ failed, runs }: Rate, error: number): number {
   assert(failed > 0 && failed <= runs, "some runs failed", { failed, runs });
   return failed === runs ? 1 : Math.ceil(Math.log(error) / Math.log(1 - failed / runs));
 }
 
-/** The highest rate at which this many clean runs still come about in one case of twenty: what may hide behind them. */
+/** The 95 % upper confidence bound on the failure rate after `clean` runs without a failure. */
 export function mayStillHide(clean: number): number {
   return 1 - 0.05 ** (1 / clean);
 }
 
-/** What a series of runs has decided. */
+/** The state of the sequential test. "open" needs more runs. */
 export type Decision = "fails" | "passes" | "open";
 
-/** Wald's sequential test between two rates that lie alike above and below a half: whoever is this far ahead has won. */
-const AHEAD = 3;
-/** Whoever is not ahead by then fails too seldom to go on with. */
+/**
+ * Wald's sequential test between two rates that are symmetric around 50 % ends when either result leads by this much.
+ */
+const DECIDING_LEAD = 3;
+/** A plan that is still undecided after this many runs counts as failing too rarely. */
 export const DECIDING_RUNS_MAX = 15;
 
-/** Whether a plan fails often enough to work with, from its runs so far, of which there may be `runsMax`. */
+/** Decides from the runs so far whether a plan fails in most runs. It is never "open" after `runsMax` runs. */
 export function decide({ failed, runs }: Rate, runsMax: number = DECIDING_RUNS_MAX): Decision {
   const ahead = failed - (runs - failed);
-  if (ahead >= AHEAD) return "fails";
-  return ahead <= -AHEAD || runs >= runsMax ? "passes" : "open";
+  if (ahead >= DECIDING_LEAD) return "fails";
+  return ahead <= -DECIDING_LEAD || runs >= runsMax ? "passes" : "open";
 }

@@ -1,50 +1,54 @@
+/** Change-point detection for the history of a metric. */
 import { median } from "./median.ts";
 import { studentTails } from "./student-t.ts";
 
-/** Nights on each side of a change, at least. */
+/** The minimum number of values on each side of a change point. */
 const SIDE_MIN = 3;
-/** So unlikely must a change be by chance, as Student's t-test sees it. */
-const CHANCE_MAX = 1e-4;
-/** Candidates may be likelier: a neighbour that is found later can make them clear. */
-const CANDIDATE_CHANCE_MAX = 1e-3;
-/** 3 %, on the logarithmic scale. */
+/** The maximum p-value of a change point, by Student's t-test. */
+const P_VALUE_MAX = 1e-4;
+/** The looser p-value for candidates, because a neighbouring change point that is found later can sharpen them. */
+const CANDIDATE_P_VALUE_MAX = 1e-3;
+/** The minimum size of a change, 3 %, as a logarithm. */
 const SIZE_MIN = Math.log(1.03);
-/** Looked at together, in steps of half of it: in a long series a change that was taken back soon drowns. */
+/** The series is searched in half-overlapping windows of this size, because a brief change is lost in a long series. */
 const WINDOW = 50;
-/** A value is an outlier when it is so many typical differences between neighbours away from the values around it. */
+/**
+ * A value is an outlier if it is further from its local median than this many median differences between neighbours.
+ */
 const OUTLIER_DIFFERENCES = 6;
 
 export interface ChangePoint {
-  /** The first value after the change, as far as can be told: it lies somewhere near. */
+  /** The estimated index of the first value after the change. */
   readonly index: number;
-  /** Geometric means since the change before it, and until the one after it. */
+  /** The geometric means of the segments before and after the change point. */
   readonly before: number;
   readonly after: number;
-  /** Of a difference like this without a change. */
+  /** The p-value of the difference between those segments. */
   readonly chance: number;
 }
 
 /** How two groups of values differ, on the logarithmic scale. */
 interface Difference {
-  /** Means of the logarithms. */
+  /** The means of the logarithms in each group. */
   readonly before: number;
   readonly after: number;
   readonly chance: number;
 }
 
 /**
- * Where the level of a series of positive values changed for at least 3 values, by at least 3 %. Places are found by E-divisive (Matteson
- * and James, A Nonparametric Approach for Multiple Change Point Analysis, JASA 2014, section 2), in windows and judged by a t-test between
- * neighbouring segments as in Hunter (Fleming et al., ICPE 2023, section 3). Nothing in it is drawn by chance.
+ * Finds where a series of positive values changed its level by at least 3 %, for at least 3 values. Candidates come
+ * from E-divisive (Matteson and James, A Nonparametric Approach for Multiple Change Point Analysis, JASA 2014, section
+ * 2), applied in windows, and are confirmed by a t-test between neighbouring segments as in Hunter (Fleming et al.,
+ * ICPE 2023, section 3). The result is deterministic.
  */
 export function changePoints(values: readonly number[]): readonly ChangePoint[] {
   const logs = withoutOutliers(values.map(Math.log));
-  const places = new Set<number>();
+  const positions = new Set<number>();
   for (let start = 0; start === 0 || start + WINDOW / 2 < logs.length; start += WINDOW / 2)
-    split(logs, start, Math.min(logs.length, start + WINDOW), places);
+    split(logs, start, Math.min(logs.length, start + WINDOW), positions);
   return merge(
     logs,
-    [...places].sort((a, b) => a - b),
+    [...positions].sort((a, b) => a - b),
   );
 }
 
@@ -63,16 +67,16 @@ function withoutOutliers(logs: readonly number[]): Float64Array {
   });
 }
 
-/** Adds the best place to cut [from, to) if it may be a change, and those of both parts. */
-function split(logs: Float64Array, from: number, to: number, places: Set<number>): void {
-  const place = bestCut(logs, from, to);
-  if (place === null || compare(logs, from, place, to).chance > CANDIDATE_CHANCE_MAX) return;
-  places.add(place);
-  split(logs, from, place, places);
-  split(logs, place, to, places);
+/** Adds the best split of [from, to) to the candidates if it is significant, and recurses into both halves. */
+function split(logs: Float64Array, from: number, to: number, positions: Set<number>): void {
+  const position = bestCut(logs, from, to);
+  if (position === null || compare(logs, from, position, to).chance > CANDIDATE_P_VALUE_MAX) return;
+  positions.add(position);
+  split(logs, from, position, positions);
+  split(logs, position, to, positions);
 }
 
-/** Where the energy distance of both sides, scaled by their sizes, is largest: O(n^2). */
+/** The split that maximizes the energy distance between both sides, weighted by their sizes. Takes O(n^2) time. */
 function bestCut(x: Float64Array, from: number, to: number): number | null {
   const distances = (i: number, start: number, end: number): number => {
     let sum = 0;
@@ -81,44 +85,44 @@ function bestCut(x: Float64Array, from: number, to: number): number | null {
   };
   let [left, right, across] = [0, 0, 0];
   for (let i = from; i < to; i++) right += distances(i, i + 1, to);
-  let best: { readonly place: number; readonly distance: number } | null = null;
-  for (let place = from + 1; place <= to - SIDE_MIN; place++) {
-    const before = distances(place - 1, from, place - 1);
-    const after = distances(place - 1, place, to);
+  let best: { readonly position: number; readonly distance: number } | null = null;
+  for (let position = from + 1; position <= to - SIDE_MIN; position++) {
+    const before = distances(position - 1, from, position - 1);
+    const after = distances(position - 1, position, to);
     left += before;
     right -= after;
     across += after - before;
-    const [n, m] = [place - from, to - place];
+    const [n, m] = [position - from, to - position];
     if (n < SIDE_MIN) continue;
     const distance = (2 * across - (2 * m * left) / (n - 1) - (2 * n * right) / (m - 1)) / (n + m);
-    if (best === null || distance > best.distance) best = { place, distance };
+    if (best === null || distance > best.distance) best = { position, distance };
   }
-  return best === null ? null : best.place;
+  return best === null ? null : best.position;
 }
 
-/** Takes the least certain place out until every one that is left is a change between its neighbours. */
+/** Removes the least significant candidate until every remaining one is a significant change between its neighbours. */
 function merge(logs: Float64Array, candidates: readonly number[]): readonly ChangePoint[] {
-  const places = [...candidates];
+  const positions = [...candidates];
   for (;;) {
-    const changes = places.map((index, i) => ({
+    const changes = positions.map((index, i) => ({
       index,
-      ...compare(logs, places[i - 1] ?? 0, index, places[i + 1] ?? logs.length),
+      ...compare(logs, positions[i - 1] ?? 0, index, positions[i + 1] ?? logs.length),
     }));
     const doubtful = changes.filter(
-      ({ chance, before, after }) => chance > CHANCE_MAX || Math.abs(after - before) < SIZE_MIN,
+      ({ chance, before, after }) => chance > P_VALUE_MAX || Math.abs(after - before) < SIZE_MIN,
     );
     if (doubtful.length === 0)
       return changes.map((one) => ({ ...one, before: Math.exp(one.before), after: Math.exp(one.after) }));
     const worst = doubtful.reduce((a, b) => (b.chance > a.chance ? b : a));
-    places.splice(places.indexOf(worst.index), 1);
+    positions.splice(positions.indexOf(worst.index), 1);
   }
 }
 
-function compare(logs: Float64Array, from: number, place: number, to: number): Difference {
-  return differenceOf(logs.subarray(from, place), logs.subarray(place, to));
+function compare(logs: Float64Array, from: number, position: number, to: number): Difference {
+  return differenceOf(logs.subarray(from, position), logs.subarray(position, to));
 }
 
-/** Student's t-test of two groups of logarithms that share one variance; at least 3 values together. */
+/** Student's t-test with pooled variance on two groups of logarithms, which must have at least 3 values together. */
 export function differenceOf(before: Float64Array, after: Float64Array): Difference {
   const [a, b] = [meanOf(before), meanOf(after)];
   const degrees = before.length + after.length - 2;

@@ -1,22 +1,26 @@
+/** The p-value of Student's t distribution, computed through the incomplete beta function. */
 import { assert } from "../../base/assert.ts";
 
-/** Lanczos' coefficients for g = 7: ln Gamma to 15 digits (Godfrey 2001). */
+/** The Lanczos coefficients for g = 7, which give ln Gamma to 15 digits (Godfrey 2001). */
 const LANCZOS = [
   0.99999999999980993, 676.5203681218851, -1259.1392167224028, 771.32342877765313, -176.61502916214059,
   12.507343278686905, -0.13857109526572012, 9.9843695780195716e-6, 1.5056327351493116e-7,
 ] as const;
 const PRECISION = 1e-14;
-/** Far more than any fraction here needs. */
+/** The iteration limit of the continued fraction, far above what it needs to converge. */
 const STEPS_MAX = 500;
 
-/** The probability that Student's t with so many degrees of freedom lies further from 0 than `t`, on either side (DLMF 8.17). */
+/** The two-sided p-value of `t` with `degrees` degrees of freedom (DLMF 8.17). */
 export function studentTails(t: number, degrees: number): number {
   assert(degrees > 0, "a t-test has degrees of freedom", { degrees });
   if (!Number.isFinite(t)) return 0;
   return incompleteBeta(degrees / (degrees + t * t), degrees / 2, 0.5);
 }
 
-/** I_x(a, b), by the continued fraction of DLMF 8.17.22 on whichever side it converges fast. */
+/**
+ * The regularized incomplete beta function I_x(a, b), by the continued fraction of DLMF 8.17.22. It uses the symmetry
+ * in x to evaluate the side that converges faster.
+ */
 function incompleteBeta(x: number, a: number, b: number): number {
   if (x <= 0) return 0;
   if (x >= 1) return 1;
@@ -24,7 +28,7 @@ function incompleteBeta(x: number, a: number, b: number): number {
   return x < (a + 1) / (a + b + 2) ? (front * fraction(x, a, b)) / a : 1 - (front * fraction(1 - x, b, a)) / b;
 }
 
-/** Lentz's method, as in Thompson and Barnett 1986. */
+/** Evaluates the continued fraction by Lentz's method, as in Thompson and Barnett 1986. */
 function fraction(x: number, a: number, b: number): number {
   const TINY = 1e-300;
   const kept = (value: number): number => (Math.abs(value) < TINY ? TINY : value);

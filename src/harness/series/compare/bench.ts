@@ -1,4 +1,4 @@
-/** Runs that are measured and watched for crashes and liveness, without a history or consistency checks. */
+/** Benchmark runs for a comparison. They detect crashes and liveness failures, but run no consistency checks. */
 
 import { rmSync } from "node:fs";
 import { join } from "node:path";
@@ -26,15 +26,15 @@ import { type LoadResult, runLoad } from "../../run/load.ts";
 import type { Runtime } from "../../run/runtime.ts";
 import { headerOf } from "../../run/write.ts";
 
-/** Every figure of a run that nothing was checked in. */
+/** The metrics of a run without checks, which therefore has no staleness. */
 export function measuredIn(samples: Samples): readonly Metric[] {
   return metricsOf(samples, { staleness: [] });
 }
 
 export interface Loaded {
-  /** Why the run is no valid measurement: a crash or a liveness failure, or something inconclusive. */
+  /** Why the run is not a valid measurement: a crash, a liveness failure, or something inconclusive. */
   readonly reasons: readonly Evidence[];
-  /** Of the open-loop phases. Null if a crash kept the load from running. */
+  /** The samples of the open-loop phases. Null if a crash kept the load from running. */
   readonly samples: Samples | null;
   /** Successful requests per second in the measured closed-loop phase. */
   readonly capacityPerSecond: number;
@@ -46,7 +46,7 @@ export interface BenchOptions {
   readonly interruption: Interruption;
 }
 
-/** One cluster at a time lives in the bench's folder, where a later start sweeps up what a killed one has left. */
+/** Runs one cluster at a time in a fixed folder, where a later start can clean up after a killed harness. */
 export class Bench {
   readonly folder: string;
   readonly #interruption: Interruption;
@@ -60,9 +60,12 @@ export class Bench {
     this.#registry = registry;
   }
 
-  /** Launches a new cluster, which is there until `end`. Rejects as `Runtime.launch` does, and with `RunError` when interrupted. */
+  /**
+   * Launches a new cluster, which runs until `end`. Rejects as `Runtime.launch` does, and with `RunError` if
+   * interrupted.
+   */
   async launch(runtime: Runtime, plan: Plan): Promise<Cluster> {
-    this.#journal = new Journal(silent(() => {}));
+    this.#journal = new Journal(statusOnly(() => {}));
     try {
       this.#subject = await launchMembers(runtime, plan, this.folder, new Prng(plan.seed), this.#journal);
       return this.#subject.cluster;
@@ -73,8 +76,8 @@ export class Bench {
   }
 
   /**
-   * Puts the plan's load on the cluster that was launched for it, recording `percentiles` beside the standard ones.
-   * Rejects as `runLoad` does unless a member crashed, and with `RunError` when interrupted.
+   * Runs the plan's load on the launched cluster, and records `percentiles` in addition to the standard ones. Rejects
+   * as `runLoad` does unless a member crashed, and with `RunError` if interrupted.
    */
   async load(show: (text: string) => void, percentiles: readonly number[] = []): Promise<Loaded> {
     const [subject, journal] = [this.#subject, this.#journal];
@@ -86,7 +89,7 @@ export class Bench {
       prng,
       journal,
       signal: this.#interruption.signal,
-      progress: silent(show),
+      progress: statusOnly(show),
       registry: this.#registry,
       diskFolder: this.folder,
     };
@@ -114,7 +117,7 @@ export class Bench {
     const { events } = journal;
     const phasesOf = (kind: Phase["loop"]["kind"]): readonly Phase[] =>
       plan.phases.map((phase) => (phase.loop.kind === kind ? phase : { ...phase, measured: false }));
-    // Apart, so that the deliberately saturated closed loop stays out of the metrics of the run.
+    // Summarize the loops separately, so that the deliberately saturated closed loop stays out of the run's metrics.
     const open = samplesOf({ ...measured, phases: phasesOf("open") }, operations, watchEvents);
     const closed = samplesOf({ ...measured, phases: phasesOf("closed") }, operations, watchEvents);
     const capacityPerSecond = capacityIn(closed);
@@ -166,7 +169,7 @@ export class Bench {
     if (by !== null) throw new RunError("interrupted before there was anything to compare", by);
   }
 
-  /** Ends every process at once. */
+  /** Kills every member immediately. */
   kill(): void {
     this.#subject?.cluster.killAll();
   }
@@ -177,8 +180,8 @@ export class Bench {
 }
 
 /**
- * Throughput counts requests by their start, so in a short phase a slow server is credited with those that it finishes
- * afterwards. By Little's law a closed loop completes no more than its concurrency per mean latency.
+ * Throughput counts requests by their start, so in a short phase a slow server is credited with requests that it
+ * finishes later. Cap it by Little's law: a closed loop completes at most its concurrency per mean latency.
  */
 function capacityIn({ total, capacity: [phase] }: Samples): number {
   const { perSecond = 0, latency } = total?.requests ?? {};
@@ -193,6 +196,6 @@ function crashEvidence(event: RunEvent): readonly Evidence[] {
   return [{ subject: RUN_SUBJECT, kind: "crash", summary: `${event.member} crashed (${cause})` }];
 }
 
-function silent(show: (text: string) => void): Progress {
+function statusOnly(show: (text: string) => void): Progress {
   return { say: () => {}, show, end: () => {} };
 }

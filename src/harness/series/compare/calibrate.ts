@@ -1,3 +1,4 @@
+/** Runs the rounds of `faultline compare --calibrate`. */
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Prng } from "../../../base/prng.ts";
@@ -25,13 +26,13 @@ export interface CalibrateOptions
 }
 
 const ROUNDS_MAX = 40;
-/** Two pairs, until a round has been measured. */
+/** The estimated duration of a round (two pairs), until one has been measured. */
 const ROUND_MS = 70_000;
 const FILE = "calibration.json";
 
 /**
- * Measures what a comparison can see on this machine: in each round this package's server is compared with itself, and with one that burns
- * a tenth more CPU a request. Rejects as `compare` does, and when it is interrupted before the second round.
+ * Measures how small a regression this host can detect. Each round compares etcd-ts with itself, and with a mutant that
+ * uses 10 % more CPU per request. Rejects as `compare` does, and if it is interrupted before two rounds have ended.
  */
 export async function calibrate(options: CalibrateOptions): Promise<Calibration> {
   const { seed, reportsDir, interruption } = options;
@@ -62,16 +63,16 @@ async function measureRounds(options: CalibrateOptions, folder: string, rounds: 
     for (const one of [bench, duet]) one.kill();
   });
   progress.say(`${slower.text}: measuring its capacity`);
-  const most = { ...capacityPlan(plan, phase, durationMs), target: slower.target, seed };
-  const solo = await soloOf(bench, slower.runtime, most, (state) => progress.show(state));
+  const saturating = { ...capacityPlan(plan, phase, durationMs), target: slower.target, seed };
+  const solo = await soloOf(bench, slower.runtime, saturating, (state) => progress.show(state));
   const rate = fixedRate(phase, [unlessFailed(solo).capacityPerSecond]);
   const load = pairPlan(plan, phase, rate, durationMs);
-  progress.say(`rounds of two pairs at ${rate} requests a second`);
+  progress.say(`running rounds of two pairs at ${rate} requests per second`);
   const prng = new Prng(seed);
   const valueIn = (run: Loaded): number => {
     const { samples } = unlessFailed(run);
     const value = (samples === null ? [] : measuredIn(samples)).find(({ name }) => name === figure)?.value;
-    if (value === undefined) throw new RunError(`${figure} cannot be measured on this machine`, "environment");
+    if (value === undefined) throw new RunError(`${figure} cannot be measured on this host`, "environment");
     return value;
   };
   const changeTo = async (b: Found, { show }: Progress): Promise<number> => {

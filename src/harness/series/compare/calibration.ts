@@ -1,10 +1,11 @@
+/** Estimates the sensitivity of a comparison from calibration rounds. */
 import { assert } from "../../../base/assert.ts";
 import { Prng } from "../../../base/prng.ts";
 import { changeOf, judgeChange, tailsOf } from "./changes.ts";
 import type { Change } from "./comparison.ts";
 import { plannedLooks } from "./schedule.ts";
 
-/** By what share CPU a request changed between a build and itself, and between it and the same with a tenth more CPU a request. */
+/** The relative change in CPU per request from a build to itself, and to the mutant that uses 10 % more. */
 export interface Round {
   readonly unchanged: number;
   readonly slower: number;
@@ -12,24 +13,24 @@ export interface Round {
 
 export interface Calibration {
   readonly rounds: number;
-  /** Standard deviation of a pair's change where nothing changed. */
+  /** The standard deviation of the change between two runs of the same build. */
   readonly spread: number;
-  /** What the planted tenth was measured as. */
+  /** The measured change of the mutant, whose true change is 10 %. */
   readonly planted: number;
-  /** The smallest limit that a comparison of 15 minutes clears an unchanged build of, nine times in ten. */
+  /** The smallest limit that an unchanged build passes in nine of ten 15-minute comparisons. */
   readonly smallestLimit: number;
-  /** How many of a hundred such comparisons find the planted tenth, at a limit of 5 %. */
+  /** The percentage of such comparisons that detect the mutant at a limit of 5 %. */
   readonly found: number;
 }
 
 const BUDGET_MS = 15 * 60_000;
-const DRAWS = 1000;
-const SHARE_WANTED = 0.9;
+const RESAMPLES = 1000;
+const PASS_RATE = 0.9;
 const LIMIT = { text: "", figure: "cpu", share: 0.05, required: true };
 
-/** What comparisons would say on this machine: drawn again and again from the rounds that it was measured by (bootstrap). */
+/** Simulates comparisons on this host by resampling the measured rounds (bootstrap). */
 export function calibrationOf(rounds: readonly Round[], seed: number): Calibration {
-  assert(rounds.length >= 2, "two rounds at the least tell how they differ", { rounds: rounds.length });
+  assert(rounds.length >= 2, "calibration needs at least two rounds", { rounds: rounds.length });
   const looks = plannedLooks(BUDGET_MS);
   const count = looks.at(-1) as number;
   const tails = tailsOf(LIMIT, [LIMIT], looks.length);
@@ -41,18 +42,18 @@ export function calibrationOf(rounds: readonly Round[], seed: number): Calibrati
   const unchanged = changes("unchanged", rounds);
   const highs: number[] = [];
   let found = 0;
-  for (let i = 0; i < DRAWS; i++) {
-    const drawn = Array.from({ length: count }, () => prng.pick(rounds));
-    // Whatever the same build happened to differ by is chance: the true change is none.
-    highs.push((1 + (changes("unchanged", drawn).high as number)) / (1 + unchanged.median) - 1);
-    if (judgeChange(changes("slower", drawn), LIMIT).decision === "fail") found++;
+  for (let i = 0; i < RESAMPLES; i++) {
+    const resampled = Array.from({ length: count }, () => prng.pick(rounds));
+    // The true change of an unchanged build is zero, so remove the median that was measured by chance.
+    highs.push((1 + (changes("unchanged", resampled).high as number)) / (1 + unchanged.median) - 1);
+    if (judgeChange(changes("slower", resampled), LIMIT).decision === "fail") found++;
   }
   highs.sort((a, b) => a - b);
   return {
     rounds: rounds.length,
     spread: unchanged.spread,
     planted: changes("slower", rounds).median,
-    smallestLimit: highs[Math.ceil(DRAWS * SHARE_WANTED) - 1] as number,
-    found: (100 * found) / DRAWS,
+    smallestLimit: highs[Math.ceil(RESAMPLES * PASS_RATE) - 1] as number,
+    found: (100 * found) / RESAMPLES,
   };
 }

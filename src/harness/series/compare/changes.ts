@@ -6,7 +6,7 @@ import { estimateMiddle } from "../../stats/signed-rank.ts";
 import type { Change, Decision, JudgedChange, Limit, Pair } from "./comparison.ts";
 
 /** The probability of a false alarm over all looks and metrics together, and likewise that of a false pass. */
-const ERROR = 0.01;
+const ERROR_PROBABILITY = 0.01;
 
 /**
  * A rank test needs ten pairs, however large a regression is. So B also fails when it is `factor` times worse in every
@@ -14,13 +14,13 @@ const ERROR = 0.01;
  */
 export const LARGE = { factor: 3, pairs: 3, metrics: /\.(cpu|p50|capacity|memory)$/ as RegExp } as const;
 
-/** The probability with which each end of an interval may err. */
+/** The error probability at each end of a confidence interval. */
 export interface Tails {
   readonly low: number;
   readonly high: number;
 }
 
-/** Judges each limit at one of `looks` planned looks. */
+/** Evaluates each limit at one of `looks` planned interim analyses. */
 export function judgeLimits(
   pairs: readonly Pair[],
   limits: readonly Limit[],
@@ -35,26 +35,27 @@ export function judgeLimits(
 }
 
 /**
- * Any metric can raise a false alarm, so they share its probability (Bonferroni): half goes to the required limits, so
- * that the other defaults do not blunt them. A pass needs every limit, so the passing end is only split over the looks.
+ * Any metric can raise a false alarm, so the metrics share that probability (Bonferroni). Half of it goes to the
+ * required limits, so that the other defaults do not weaken them. A pass needs every limit to pass, so the probability
+ * of a false pass is split only over the looks.
  */
 export function tailsOf(limit: Limit, limits: readonly Limit[], looks: number): Tails {
   const family = limits.filter(({ required }) => required === limit.required).length;
-  const [failing, passing] = [ERROR / (2 * family * looks), ERROR / looks];
+  const [failing, passing] = [ERROR_PROBABILITY / (2 * family * looks), ERROR_PROBABILITY / looks];
   return limit.share > 0 ? { low: failing, high: passing } : { low: passing, high: failing };
 }
 
-/** See `LARGE`. */
+/** Whether B is so much worse in every pair that no rank test is needed; see `LARGE`. */
 export function isLarge(pairs: readonly Pair[], { figure, share }: Limit): boolean {
   if (pairs.length < LARGE.pairs || !LARGE.metrics.test(figure)) return false;
-  const border = Math.max(Math.log(LARGE.factor), Math.abs(Math.log1p(share)));
+  const bound = Math.max(Math.log(LARGE.factor), Math.abs(Math.log1p(share)));
   return pairs.every(({ a, b }) => {
     const [before, after] = [a[figure] ?? 0, b[figure] ?? 0];
-    return before > 0 && after > 0 && Math.sign(share) * Math.log(after / before) > border;
+    return before > 0 && after > 0 && Math.sign(share) * Math.log(after / before) > bound;
   });
 }
 
-/** What the pairs say of a figure. Ratios are compared, so all is done on their logarithms. */
+/** Estimates how a metric changed from A to B. The changes are ratios, so the statistics work on their logarithms. */
 export function changeOf(pairs: readonly Pair[], figure: string, unit: MetricUnit, tails: Tails): Change {
   const both = pairs.flatMap(({ a, b }) => {
     const [before, after] = [a[figure] ?? 0, b[figure] ?? 0];
@@ -78,18 +79,18 @@ export function changeOf(pairs: readonly Pair[], figure: string, unit: MetricUni
 }
 
 /**
- * Fails when B is worse for certain and, most likely, by more than the limit; passes when it is certainly not worse by as much. Anything
- * else is inconclusive, however small the difference looks.
+ * Fails if B is significantly worse and the estimate exceeds the limit. Passes if the whole confidence interval is
+ * within the limit. Anything else is inconclusive, however small the difference looks.
  */
 export function judgeChange(change: Change, limit: Limit): JudgedChange {
-  // As logarithms, and mirrored where less is worse.
+  // Convert to logarithms, with the sign flipped for metrics where lower is worse.
   const worse = (share: number): number => Math.sign(limit.share) * Math.log1p(share);
   const [least, most] = limit.share > 0 ? [change.low, change.high] : [change.high, change.low];
   const [low, high] = [least === null ? -Infinity : worse(least), most === null ? Infinity : worse(most)];
-  const [middle, border] = [worse(change.median), worse(limit.share)];
-  const decision: Decision = low > 0 && middle > border ? "fail" : high < border ? "pass" : "inconclusive";
-  // An interval shrinks with the square root of the number of pairs; its middle is assumed to stay where it is.
-  const [reach, room] = middle > border ? [middle - low, middle] : [high - middle, border - middle];
+  const [middle, bound] = [worse(change.median), worse(limit.share)];
+  const decision: Decision = low > 0 && middle > bound ? "fail" : high < bound ? "pass" : "inconclusive";
+  // The interval narrows with the square root of the number of pairs. Assume that its centre stays where it is.
+  const [reach, room] = middle > bound ? [middle - low, middle] : [high - middle, bound - middle];
   const all = change.pairs * (reach / room) ** 2;
   const isOpen = decision === "inconclusive" && Number.isFinite(all);
   return {
@@ -101,7 +102,7 @@ export function judgeChange(change: Change, limit: Limit): JudgedChange {
   };
 }
 
-/** Of a single value there is none to tell: 0. */
+/** The sample standard deviation, or 0 for a single value. */
 function deviation(values: readonly number[]): number {
   const mean = values.reduce((sum, value) => sum + value, 0) / values.length;
   const squares = values.reduce((sum, value) => sum + (value - mean) ** 2, 0);

@@ -1,4 +1,4 @@
-/** Leads a comparison: qualifies both builds, measures pairs until it is decided, and writes its folder. */
+/** Executes a comparison: qualifies both builds, measures pairs of runs until it is decided, and writes its folder. */
 
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -27,7 +27,7 @@ import { namesOf } from "./text.ts";
 
 export const COMPARISON_FILES = { comparison: "comparison.json", page: "report.html" } as const;
 
-/** Discarding more pairs could hide a build that fails whenever the host is busy. */
+/** The maximum number of discarded pairs. More could hide a build that fails whenever the host is busy. */
 const DISCARDED_MAX = 2;
 
 /**
@@ -36,17 +36,17 @@ const DISCARDED_MAX = 2;
  * interrupted before the first pair.
  */
 export async function compare(options: CompareOptions): Promise<Comparison> {
-  const comparing = new Comparing(options);
-  const outcome = await Promise.race([comparing.go(), options.interruption.again]);
+  const runner = new ComparisonRunner(options);
+  const outcome = await Promise.race([runner.run(), options.interruption.again]);
   if (typeof outcome !== "string") return outcome;
-  comparing.kill();
-  throw new RunError("stopped at once", outcome);
+  runner.kill();
+  throw new RunError("stopped immediately", outcome);
 }
 
-class Comparing {
+class ComparisonRunner {
   readonly #options: CompareOptions;
   readonly #startedAt = new Date();
-  /** Owns the budget, and runs the pairs. */
+  /** Tracks the budget and runs the pairs. */
   readonly #series: Series;
   readonly #prng: Prng;
   readonly #names: readonly [string, string];
@@ -54,9 +54,9 @@ class Comparing {
   readonly #pairs: Pair[] = [];
   readonly #thresholdRuns: (readonly ThresholdResult[])[] = [];
   #discarded = 0;
-  /** Of all figures that any run had. */
+  /** The unit of every metric that any run had. */
   readonly #units = new Map<string, MetricUnit>();
-  #run = "";
+  #name = "";
   #benches: readonly { kill(): void }[] = [];
 
   constructor(options: CompareOptions) {
@@ -66,33 +66,33 @@ class Comparing {
     this.#names = namesOf({ a: { target: options.a.text }, b: { target: options.b.text } });
   }
 
-  async go(): Promise<Comparison> {
+  async run(): Promise<Comparison> {
     const { reportsDir, plan, interruption } = this.#options;
     checkReportsDir(reportsDir);
     try {
       const options = this.#options;
       const [a, b] = [await findBuild(options.a, options), await findBuild(options.b, options)];
-      this.#run = makeRunFolder(reportsDir, `compare-${plan.name}`, this.#startedAt);
+      this.#name = makeRunFolder(reportsDir, `compare-${plan.name}`, this.#startedAt);
       const bench = new Bench(this.#folder, options);
       const duet = new Duet(this.#folder, options);
       this.#benches = [bench, duet];
-      const know = async (found: Found, name: string, label?: string): Promise<Build> => {
+      const qualify = async (found: Found, name: string, label?: string): Promise<Build> => {
         const { build, evidence } = await knowBuild({ ...found, name, label, seed: this.#drawSeed() }, bench, options);
         this.#evidence.push(...evidence);
         return build;
       };
-      const known = await know(a, this.#names[0]);
-      const isKept = known.promises.verdict === "kept";
-      const builds = { a: known, b: isKept ? await know(b, this.#names[1], options.label) : untried(b) };
+      const baseline = await qualify(a, this.#names[0]);
+      const isQualified = baseline.promises.verdict === "kept";
+      const builds = { a: baseline, b: isQualified ? await qualify(b, this.#names[1], options.label) : untried(b) };
       if (builds.b.promises.verdict !== "kept") return this.#end(builds, 0);
       const capacities = [builds.a, builds.b].map(({ capacityPerSecond }) => capacityPerSecond as number);
       const rate = fixedRate(this.#options.phase, capacities);
       await this.#measure(duet, { a, b }, rate);
-      // Only a failed pair, or a measured one, is worth reporting after an interrupt.
+      // After an interrupt, there is something to report only if a pair failed or was measured.
       if (this.#pairs.length === 0 && this.#series.runs === this.#discarded) bench.throwIfInterrupted();
       return this.#end(builds, rate);
     } catch (error) {
-      if (this.#run !== "" && interruption.by !== null) rmSync(this.#folder, { recursive: true, force: true });
+      if (this.#name !== "" && interruption.by !== null) rmSync(this.#folder, { recursive: true, force: true });
       throw isEnvironmentError(error) ? new RunError(error.message, "environment") : error;
     }
   }
@@ -102,25 +102,25 @@ class Comparing {
   }
 
   get #folder(): string {
-    return join(this.#options.reportsDir, this.#run);
+    return join(this.#options.reportsDir, this.#name);
   }
 
-  /** Pair after pair, until the comparison is decided, a run fails or the budget is spent. */
+  /** Runs pairs until the comparison is decided, a run fails or the budget is spent. */
   async #measure(duet: Duet, builds: Readonly<Record<"a" | "b", Found>>, rate: number): Promise<void> {
     const { plan, phase, limits, durationMs, budgetMs, progress } = this.#options;
     const series = this.#series;
     const looks = plannedLooks(budgetMs);
-    const most = looks.at(-1) as number;
+    const pairsMax = looks.at(-1) as number;
     const required = limits.filter(({ required }) => required).map(({ figure }) => figure);
     const load = pairPlan(plan, phase, rate, durationMs ?? measuredMs(phase, rate, required));
-    progress.say(`up to ${most} pairs at ${rate} requests per second`);
+    progress.say(`up to ${pairsMax} pairs at ${rate} requests per second`);
     const pairMs = (): number => (series.runs === 0 ? PAIR_MS : series.runningMs / series.runs);
     // The first pair always runs. Any other starts if at least half of it fits into the budget.
     for (const step of series.steps(Infinity, () => (series.runs === 0 ? -Infinity : pairMs() / 2))) {
       const done = this.#pairs.length;
-      if (done === most) return;
-      const leftMs = Math.max(pairMs(), Math.min((most - done) * pairMs(), series.leftMs));
-      const label = `pair ${done + 1} of ${most}, ${Math.ceil(leftMs / 60_000)} min left`;
+      if (done === pairsMax) return;
+      const leftMs = Math.max(pairMs(), Math.min((pairsMax - done) * pairMs(), series.leftMs));
+      const label = `pair ${done + 1} of ${pairsMax}, ${Math.ceil(leftMs / 60_000)} min left`;
       const end = await series.run(label, ({ show }) => this.#pair(duet, builds, load, `pair ${step + 1}`, show));
       if (end.error !== null && series.isInterrupted && done > 0) return;
       const result = resultOf(end);
@@ -129,7 +129,7 @@ class Comparing {
     }
   }
 
-  /** A pair that the host spoiled is discarded with a warning; a failure never is. */
+  /** Runs one pair. An inconclusive pair is discarded with a warning; a failure is never discarded. */
   async #pair(
     duet: Duet,
     builds: Readonly<Record<"a" | "b", Found>>,
@@ -138,7 +138,7 @@ class Comparing {
     show: (state: string) => void,
   ): Promise<"measured" | "discarded" | "failed"> {
     const { limits, thresholds } = this.#options;
-    // The same seed for both: the same keys, values and arrivals.
+    // Both builds get the same seed, and so the same keys, values and arrival times.
     const seed = this.#drawSeed();
     const first = this.#prng.pick(["a", "b"] as const);
     const { a, b } = await duet.play(builds, { ...load, seed }, first, show, percentilesIn([...limits, ...thresholds]));
@@ -193,7 +193,7 @@ class Comparing {
     const looks = plannedLooks(budgetMs);
     const comparison: Comparison = {
       version: 1,
-      run: this.#run,
+      run: this.#name,
       command,
       startedAt: this.#startedAt.toISOString(),
       tookMs: Math.round(this.#series.elapsedMs),

@@ -1,31 +1,30 @@
+/**
+ * The result of comparing a baseline A with a build under test B. `Comparison` is stored as comparison.json, so the
+ * field names here are part of that format.
+ */
 import type { BuildIdentity } from "../../model/build.ts";
 import type { Metric } from "../../model/metric.ts";
 import type { Outcome } from "../../model/outcome.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 
-/**
- * The words of a comparison: two builds, A as it was and B as it is to be. All that is known of one stands in `Comparison`, which lies as
- * comparison.json in its folder.
- */
-
-/** How much worse B may be than A in one figure. */
+/** How much worse B may be than A in one metric. */
 export interface Limit {
-  /** As it was written: "put.steady.p99 +10%". */
+  /** The limit as it was written, such as "put.steady.p99 +10%". */
   readonly text: string;
-  /** `Figure.name`. */
+  /** The metric's name. */
   readonly figure: string;
-  /** 0.1: a tenth more. Negative where less is worse. */
+  /** The allowed relative change: 0.1 means 10 % more. Negative for metrics where lower is worse. */
   readonly share: number;
-  /** Left undecided, a required limit makes the comparison inconclusive; any other is a warning. */
+  /** An undecided limit makes the comparison inconclusive if it is required, and is only a warning otherwise. */
   readonly required: boolean;
 }
 
-/** One build in one run: what it measured, by the figure's name. */
+/** The metrics of one run of one build, by name. */
 export type Measured = Readonly<Record<string, number>>;
 
-/** Each build once, on a new cluster, both under the same load at the same time. */
+/** One run of each build, on new clusters, at the same time and under the same load. */
 export interface Pair {
-  /** Who was launched, and asked, first where only one can be. */
+  /** The build whose cluster and load were started first. */
   readonly first: "a" | "b";
   readonly seed: number;
   readonly a: Measured;
@@ -34,57 +33,57 @@ export interface Pair {
 
 export type Decision = "pass" | "fail" | "inconclusive";
 
-/** What the pairs say of one figure. All but counts as shares of A: 0.1 is a tenth more. */
+/** How one metric changed from A to B. Changes are relative to A: 0.1 means 10 % more. */
 export interface Change {
   readonly figure: string;
   readonly unit: Metric["unit"];
-  /** Medians of the runs. */
+  /** The median of each build's runs. */
   readonly a: number;
   readonly b: number;
-  /** Those in which both builds have the figure. */
+  /** The number of pairs in which both builds have the metric. */
   readonly pairs: number;
   readonly median: number;
-  /** The true change lies above `low` and below `high`, but for the chance that each end may err with. Null: so few pairs cannot say. */
+  /** The confidence interval of the change. An end is null if there are too few pairs to bound it. */
   readonly low: number | null;
   readonly high: number | null;
-  /** Standard deviation of the pairs' changes: the noise of this machine. */
+  /** The standard deviation of the pairs' log ratios, which measures the host's noise. */
   readonly spread: number;
 }
 
 export interface JudgedChange extends Change {
   readonly limit: Limit;
   readonly decision: Decision;
-  /** It fails because B was several times worse in every pair (`LARGE`), whatever the interval says. */
+  /** True if B was several times worse in every pair (`LARGE`), which fails the limit whatever the interval is. */
   readonly large: boolean;
-  /** How many more pairs are likely to decide it; null where it is decided, or no number would. */
+  /** An estimate of how many more pairs would decide the limit. Null if it is decided, or if there is no estimate. */
   readonly pairsNeeded: number | null;
 }
 
-/** Whether a build may be compared at all. */
+/** The result of a build's safety checks, which it must pass before its performance is compared. */
 export interface Promises {
-  /** `broken`: a consistency violation. `unknown`: anything else but a pass, a crash included. */
+  /** `kept` is a pass, `broken` a consistency violation, and `unknown` anything else, including a crash. */
   readonly verdict: "kept" | "broken" | "unknown";
   readonly headline: string;
-  /** The folder of its safety run; null if that did not run. */
+  /** The folder of the build's safety run, or null if there was none. */
   readonly run: string | null;
-  /** In what share of puts, one at a time, the machine's disks were flushed before the answer: 1 is a must. Null where the disk counts none. */
+  /** The share of sequential puts with a disk flush before their response. It must be 1. Null if it is unknown. */
   readonly flushed: number | null;
 }
 
 export interface Build {
-  /** As it was asked for: "ts=DIR". */
+  /** The target as the user wrote it, such as "ts=DIR". */
   readonly target: string;
-  /** What it is: "etcd-ts 0.1.0 (f09421d)". */
+  /** The program and version, such as "etcd-ts 0.1.0 (f09421d)". */
   readonly label: string;
   readonly build: BuildIdentity;
   readonly promises: Promises;
-  /** Operations a second, as many as it can. */
+  /** The build's maximum throughput when it runs alone, in requests per second. */
   readonly capacityPerSecond: number | null;
 }
 
 export interface Comparison {
   readonly version: 1;
-  /** The folder's name. */
+  /** The name of the comparison's folder. */
   readonly run: string;
   readonly command: string;
   readonly startedAt: string;
@@ -95,20 +94,20 @@ export interface Comparison {
   readonly b: Build;
   /** From `--label`: the user's name for B. */
   readonly label?: string;
-  /** The same for every run. */
+  /** The fixed request rate of every measured run. */
   readonly ratePerSecond: number;
-  /** After how many pairs it is looked what they say. */
+  /** The numbers of pairs after which the results are tested (the interim analyses). */
   readonly looks: readonly number[];
   readonly pairs: readonly Pair[];
-  /** Those with a limit. */
+  /** The changes of metrics that have a limit. */
   readonly judged: readonly JudgedChange[];
-  /** All others: they decide nothing. */
+  /** The changes of all other metrics. They do not affect the outcome. */
   readonly others: readonly Change[];
-  /** Of B, by the median of its runs. */
+  /** The thresholds on B, evaluated over all of its runs. */
   readonly thresholds: readonly ThresholdResult[];
   readonly outcome: Outcome;
   readonly headline: string;
-  /** See model/exit.ts. */
+  /** The exit code of `outcome`. */
   readonly exitCode: number;
   readonly interrupted: boolean;
 }

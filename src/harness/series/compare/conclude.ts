@@ -1,4 +1,4 @@
-/** Turns what a comparison has found into evidence, and that into its outcome. Pure. */
+/** Turns a comparison's measurements into evidence and an outcome. It has no side effects. */
 
 import { evaluateThresholds } from "../../metrics/thresholds.ts";
 import { type MetricUnit, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
@@ -14,22 +14,22 @@ import { changeText, neededText, signed } from "./text.ts";
 import { judgeWork, WORK_SUBJECT } from "./work.ts";
 
 export interface Findings {
-  /** Of A and B: see `namesOf`. */
+  /** The display names of A and B, from `namesOf`. */
   readonly names: readonly [string, string];
   /** The compared phase, as metrics name it. */
   readonly phase: string;
   readonly limits: readonly Limit[];
   readonly thresholds: readonly Threshold[];
-  /** How many looks are planned. */
+  /** The number of planned interim analyses. */
   readonly looks: number;
-  /** Of single runs (safety, crashes, liveness), and of a signal. */
+  /** Evidence from single runs (safety, crashes, liveness) and from an interrupt. */
   readonly evidence: readonly Evidence[];
   readonly pairs: readonly Pair[];
   /** The thresholds' results in each of B's runs. */
   readonly thresholdRuns: readonly (readonly ThresholdResult[])[];
-  /** Of every metric that any run had. */
+  /** The unit of every metric that any run had. */
   readonly units: ReadonlyMap<string, MetricUnit>;
-  /** How long the pairs took. */
+  /** The total duration of the pairs. */
   readonly pairsMs: number;
 }
 
@@ -37,7 +37,7 @@ export type Conclusion = Pick<Comparison, "judged" | "others" | "thresholds" | "
 
 /** The error probability at each end of the interval of a metric without a limit. */
 const OTHERS_TAILS = { low: 0.01, high: 0.01 } as const;
-/** Stands for everything that is missing when no pair was measured. */
+/** The subject that is reported as missing if no pair was measured. */
 const PERFORMANCE_SUBJECT = "performance";
 
 export function conclude(findings: Findings): Conclusion {
@@ -45,7 +45,7 @@ export function conclude(findings: Findings): Conclusion {
   const safety = names.map(safetySubject);
   if (pairs.length === 0) {
     const outcome = decideOutcome([...safety, PERFORMANCE_SUBJECT], findings.evidence);
-    return { judged: [], others: [], thresholds: [], ...announced(outcome, [], names) };
+    return { judged: [], others: [], thresholds: [], ...withHeadline(outcome, [], names) };
   }
   const judged = judgeLimits(pairs, limits, units, findings.looks);
   const thresholds = findings.thresholds.map((one, i) =>
@@ -69,10 +69,10 @@ export function conclude(findings: Findings): Conclusion {
       ...thresholds.map(thresholdEvidence),
     ],
   );
-  return { judged, others: othersOf(findings), thresholds, ...announced(outcome, judged, names) };
+  return { judged, others: othersOf(findings), thresholds, ...withHeadline(outcome, judged, names) };
 }
 
-/** Whether to stop after the latest pair. Between planned looks only a large regression ends a comparison. */
+/** Whether to stop after the latest pair. Between interim analyses (`isLook`), only a large regression stops it. */
 export function isDecided(findings: Findings, isLook: boolean): boolean {
   const { pairs, limits, units, looks, phase, names } = findings;
   if (!isLook) return limits.some((limit) => isLarge(pairs, limit));
@@ -100,7 +100,7 @@ function regressionText(a: string, b: string): string {
   return `Regression in ${b} against ${a}`;
 }
 
-function announced(
+function withHeadline(
   outcome: Outcome,
   judged: readonly JudgedChange[],
   [a, b]: Findings["names"],
@@ -110,7 +110,7 @@ function announced(
   const [failed, undecided] = [having("fail"), having("inconclusive").map(({ figure }) => figure)];
   const passed = having("pass").map(({ figure, median }) => `${figure} ${signed(median)}`);
   const ifPassed = `No regression in ${b} against ${a}: ${passed.join(", ")}${undecided.length === 0 ? "" : `; not decided: ${undecided.join(", ")}`}`;
-  // What a failure left unmeasured is no further cause.
+  // Checks that did not run because of a failure are not listed as further causes.
   const causes = outcome.reasons.filter(({ kind }) => statusOf(kind) === outcome.status);
   const headline = failed.some(({ limit }) => limitSubject(limit) === causes[0]?.subject)
     ? `${regressionText(a, b)}: ${failed.map(changeText).join(", ")}`
@@ -120,7 +120,7 @@ function announced(
 
 function othersOf({ pairs, units, limits }: Findings): readonly Change[] {
   return [...units].flatMap(([figure, unit]): Change[] => {
-    // Throughput is the fixed rate on both sides, and the whole run is the one measured phase.
+    // Skip throughput, which is the fixed rate for both builds, and whole-run metrics, which repeat the only phase.
     const { where, measure } = splitMetricName(figure) ?? {};
     if (unit === "per-second" || (where === WHOLE_RUN && measure !== "outage")) return [];
     if (limits.some((limit) => limit.figure === figure)) return [];
@@ -129,12 +129,12 @@ function othersOf({ pairs, units, limits }: Findings): readonly Change[] {
   });
 }
 
-/** A threshold over B's runs: the worst run for an outage or a maximum, otherwise the median. */
+/** Evaluates a threshold over B's runs: on the worst run for an outage or a maximum, otherwise on the median. */
 function overRuns(threshold: Threshold, runs: readonly ThresholdResult[]): ThresholdResult {
   const decided = runs.filter(({ verdict }) => verdict !== "inconclusive");
   const [first] = decided;
   if (first === undefined) return runs[0] ?? (evaluateThresholds([threshold], [])[0] as ThresholdResult);
-  // A decided result without a value fell on a timeout.
+  // A decided result has no value if the percentile fell on a request that timed out.
   const values = decided.map(({ value }) => value ?? Number.POSITIVE_INFINITY);
   const value = /\.(outage|longest|max)$/.test(threshold.figure) ? Math.max(...values) : median(values);
   if (!Number.isFinite(value)) return decided[values.indexOf(value)] as ThresholdResult;

@@ -1,3 +1,4 @@
+/** Duet benchmarking (Bulej et al., ICPE 2020): runs two builds at the same time, so that host noise affects both. */
 import { existsSync, readdirSync, rmdirSync } from "node:fs";
 import { join } from "node:path";
 import type { LaunchedTarget, Plan } from "../../model/plan.ts";
@@ -10,31 +11,30 @@ export interface Player {
 }
 
 /**
- * Two builds at the same time, each on a new cluster, under the same load: what the machine does meanwhile happens to both. On two cores
- * their CPU a request then differs by 2 % from pair to pair, where it did by 14 % when one ran after the other (Bulej et al., Duet
- * Benchmarking, ICPE 2020).
+ * Runs each build on a new cluster, under the same load. On two cores, the ratio of their CPU per request varies by 2 %
+ * from pair to pair, compared with 14 % when they run one after the other.
  */
 export class Duet {
   readonly #a: Bench;
   readonly #b: Bench;
 
-  /** `folder`: there each has its own. */
+  /** Each build gets its own subfolder of `folder`. */
   constructor(folder: string, options: BenchOptions) {
     this.#a = new Bench(join(folder, "a"), options);
     this.#b = new Bench(join(folder, "b"), options);
   }
 
-  /** `first`: whose turn it is where only one can be first. Rejects as `Bench` does; then nothing runs any more. */
+  /** Runs one pair; `first` is started first. Rejects as `Bench` does, after both clusters have stopped. */
   async play(
-    players: { readonly a: Player; readonly b: Player },
+    builds: { readonly a: Player; readonly b: Player },
     load: Plan,
     first: "a" | "b",
     show: (text: string) => void,
     percentiles: readonly number[] = [],
   ): Promise<{ readonly a: Loaded; readonly b: Loaded }> {
     const sides = [
-      { bench: this.#a, ...players.a },
-      { bench: this.#b, ...players.b },
+      { bench: this.#a, ...builds.a },
+      { bench: this.#b, ...builds.b },
     ] as const;
     const order = first === "a" ? sides : sides.toReversed();
     try {
@@ -44,7 +44,7 @@ export class Duet {
       return { a, b };
     } finally {
       await all(sides.map(({ bench }) => bench.end()));
-      // A failed run leaves its logs.
+      // The folder of a failed run still holds its logs.
       for (const { bench } of sides) if (isEmpty(bench.folder)) rmdirSync(bench.folder);
     }
   }
@@ -55,7 +55,7 @@ export class Duet {
   }
 }
 
-/** Waits for every one, also when one of them rejects: none may go on unseen. */
+/** Like `Promise.all`, but waits for every promise before it rejects, so that no run continues unobserved. */
 async function all<Value>(promises: readonly Promise<Value>[]): Promise<readonly Value[]> {
   await Promise.allSettled(promises);
   return await Promise.all(promises);

@@ -1,21 +1,22 @@
 /**
- * Whether a server syncs what it acknowledges, seen from outside: with one put at a time, a disk's cache is flushed between each request and
- * its answer. Linux counts flushes for whole disks (Documentation/admin-guide/iostats.rst, field 16): others' are among them, so their sum
- * says little, but they do not come at every put.
+ * Detects from outside whether a server syncs before it acknowledges: with one put at a time, a disk cache must be
+ * flushed between each request and its response. Linux counts flushes per disk, not per process
+ * (Documentation/admin-guide/iostats.rst, field 16). Other processes inflate the total, but do not flush during every
+ * put.
  */
 import { closeSync, fdatasyncSync, openSync, readFileSync, rmSync, writeSync } from "node:fs";
 import { join } from "node:path";
 
 const DISK_STATS = "/proc/diskstats";
-/** Behind major number, minor number and name. */
+/** The index of the flush count in a line, which starts with the major number, minor number and device name. */
 const FLUSHES_COLUMN = 18;
 
 const TRIED_SYNCS = 10;
 const PUTS = 300;
-/** So many answers without a flush are no accident. */
+/** The number of puts without a flush that is tolerated as chance. */
 const MISSING_MAX = 2;
 
-/** How many flushes the machine's disks have done since it started; null where the system does not say. */
+/** The number of flushes of all disks since boot, or null if the system does not report it. */
 export function flushesDone(statistics: string = readStatistics()): number | null {
   const counts = statistics
     .trim()
@@ -25,7 +26,7 @@ export function flushesDone(statistics: string = readStatistics()): number | nul
   return known.length === 0 ? null : known.reduce((sum, count) => sum + count, 0);
 }
 
-/** Whether the disk under a folder counts flushes: one without a cache of its own has none, nor has one in memory. */
+/** Whether the disk under `folder` counts flushes. A disk without a write cache does not, and neither does tmpfs. */
 export function countsFlushes(folder: string): boolean {
   const path = join(folder, "flushes");
   const file = openSync(path, "w");
@@ -43,7 +44,10 @@ export function countsFlushes(folder: string): boolean {
   }
 }
 
-/** Puts again and again, each after the answer to the one before, and returns in what share of them the disks were flushed meanwhile. */
+/**
+ * Sends sequential puts. Returns 1 if at most `MISSING_MAX` of them lacked a disk flush; otherwise stops, and returns
+ * the share that had one.
+ */
 export async function flushedShare(
   put: () => Promise<unknown>,
   done: () => number,

@@ -8,9 +8,9 @@ import type { Limit } from "./comparison.ts";
 import { steadyPlan, whereOf } from "./load.ts";
 
 const FORM = /^\s*(\S+)\s+([+-]?)\s*(\d+(?:\.\d+)?)\s*%\s*$/;
-/** A difference of more than ten times needs no statistics. */
+/** The largest limit, 1000 %. A greater difference needs no statistics. */
 const SHARE_MAX = 10;
-/** Documented in docs/compare.md. The noisier a metric is from pair to pair, the wider its limit. */
+/** The default limits, as in docs/compare.md. The noisier a metric is from pair to pair, the wider its limit. */
 const DEFAULT_PERCENT = { cpu: 5, p50: 20, p99: 50, capacity: -20, memory: 20 } as const;
 
 /** Server CPU per successful request, the metric that varies least between runs. */
@@ -23,7 +23,7 @@ export function capacityMetric(phase: Phase): string {
   return `request.${whereOf(phase)}.capacity`;
 }
 
-/** The metrics of a pair's runs, with their units. `metricsOf` decides whether older spellings are among them. */
+/** The metrics of a pair's runs, with their units. `metricsOf` decides whether older spellings are included. */
 export function comparedMetrics(
   plan: Plan,
   phase: Phase,
@@ -32,8 +32,10 @@ export function comparedMetrics(
   return new Map(metricsOf(steadyPlan(plan, phase, 1, phase.durationMs))).set(capacityMetric(phase), "per-second");
 }
 
-/** The limits of a comparison: those in `asked`, and the default of each default metric that `asked` leaves out. */
-export function withDefaultLimits(phase: Phase, asked: readonly Limit[]): readonly Limit[] {
+/**
+ * Returns the `explicit` limits, plus each default limit whose metric they do not cover. Required limits come first.
+ */
+export function withDefaultLimits(phase: Phase, explicit: readonly Limit[]): readonly Limit[] {
   const [name, { mix }] = [whereOf(phase), phase];
   const classes = OPERATION_CLASSES.filter((one) => (mix[one] ?? 0) > 0).sort((a, b) => (mix[b] ?? 0) - (mix[a] ?? 0));
   // In a read-heavy mix, slower writes do not move the median of all requests.
@@ -46,7 +48,10 @@ export function withDefaultLimits(phase: Phase, asked: readonly Limit[]): readon
     defaultLimit(capacityMetric(phase), DEFAULT_PERCENT.capacity),
     defaultLimit(`member.${name}.memory`, DEFAULT_PERCENT.memory),
   ];
-  const all = [...defaults.filter(({ figure }) => !asked.some((one) => standardName(one.figure) === figure)), ...asked];
+  const all = [
+    ...defaults.filter(({ figure }) => !explicit.some((one) => standardName(one.figure) === figure)),
+    ...explicit,
+  ];
   return [...all.filter(({ required }) => required), ...all.filter(({ required }) => !required)];
 }
 
@@ -54,7 +59,7 @@ function defaultLimit(figure: string, percent: number, required = false): Limit 
   return { text: `${figure} ${percent > 0 ? "+" : ""}${percent}%`, figure, share: percent / 100, required };
 }
 
-/** Parses the limits of a comparison by `phase` of `plan`. A validation error has the limit's place in `texts`. */
+/** Parses the limits for comparing `phase` of `plan`. Each validation error has the index of its limit in `texts`. */
 export function readLimits(
   texts: readonly string[],
   plan: Plan,
@@ -79,12 +84,12 @@ export function readLimits(
 }
 
 /**
- * Parses "put.steady.p99 +10%" or "request.steady.capacity -10%"; a string result says what is wrong with it. `known`:
- * the metrics of a pair's runs, with their units.
+ * Parses "put.steady.p99 +10%" or "request.steady.capacity -10%". Returns a string on error. `known` maps the metrics
+ * of a pair's runs to their units.
  */
 function parseLimit(text: string, known: ReadonlyMap<string, MetricUnit>): Limit | string {
   const match = FORM.exec(text);
-  if (match === null) return `"${text}" is not a limit; write, for example, 'put.steady.p99 +10%'`;
+  if (match === null) return `"${text}" is not a limit; expected, for example, 'put.steady.p99 +10%'`;
   const [, name, sign, percent] = match as unknown as readonly [string, string, string, string];
   const unit = unitOf(name, known);
   if (unit === undefined) {
@@ -100,9 +105,9 @@ function parseLimit(text: string, known: ReadonlyMap<string, MetricUnit>): Limit
   if (unit === "per-second")
     return sign === "-" && share > 0 && share < 1
       ? { ...limit, share: -share }
-      : `${name}: less is worse, so its limit lies between -100% and 0%, such as -10%`;
+      : `${name}: lower is worse, so its limit must be between -100% and 0%, such as -10%`;
   if (sign === "-" || share <= 0 || share > SHARE_MAX)
-    return `${name}: a limit lies above 0% and is at most ${SHARE_MAX * 100}%`;
+    return `${name}: the limit must be above 0% and at most ${SHARE_MAX * 100}%`;
   return { ...limit, share };
 }
 

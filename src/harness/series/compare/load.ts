@@ -5,42 +5,44 @@ import { splitMetricName, standardName, WHOLE_RUN } from "../../model/metric.ts"
 import type { Phase, Plan } from "../../model/plan.ts";
 
 const CONCURRENCY = { warmUp: 30, capacity: 60 } as const;
-/** Of the slower build's capacity, for both builds together: busier servers queue, which magnifies small differences. */
+/** The share of the slower build's capacity that both builds use together. Queueing would magnify small differences. */
 const UTILIZATION_MAX = 0.5;
-/** The mix is random, so a run aims at more samples than a percentile needs. */
+/** The mix is random, so a run aims for more samples than a percentile needs. */
 const SAMPLES_MARGIN = 1.15;
-/** Warm-up and capacity phases, relative to the measured phase. A JIT compiler is still busy during the warm-up. */
+/** The duration of the warm-up and capacity phases, relative to the measured phase. The warm-up is for the JIT. */
 const CLOSED_LOOP = { share: 0.15, minMs: 500, maxMs: 3000 } as const;
 const MEASURED_MAX_MS = 60_000;
 
-/** The measured phase of a run lasts this long by default. */
+/** The default duration of a run's measured phase. */
 export const MEASURED_MS = 20_000;
 
-export const NO_COMPARED_PHASE = "builds are compared at a fixed rate, and no phase has one";
+export const NO_COMPARED_PHASE = "builds are compared at a fixed rate, but the plan has no measured open-loop phase";
 
-/** The part of a plan that two builds are compared by: its first measured open-loop phase. Null if it has none. */
+/** The phase that builds are compared on: the plan's first measured open-loop phase. Null if it has none. */
 export function comparedPhase({ phases }: Plan): Phase | null {
   return phases.find(({ loop, measured }) => measured && loop.kind === "open") ?? null;
 }
 
-/** The WHERE in the names of the phase's metrics: "busy-hour" for the phase "Busy hour". */
+/** The phase's name as it appears in metric names: "busy-hour" for the phase "Busy hour". */
 export function whereOf(phase: Phase): string {
   const [first = ""] = planMetrics({ phases: [phase], faults: [] }).keys();
   return splitMetricName(first)?.where ?? phase.name;
 }
 
-/** A warm-up, then the phase's mix in a closed loop. `measuredMs` is that of the pairs, and scales both. */
+/** A warm-up, then the phase's mix in a closed loop. Both scale with `measuredMs`, the pairs' measured duration. */
 export function capacityPlan(plan: Plan, phase: Phase, measuredMs: number): Plan {
   return withPhases(plan, phase, [closedLoop("warmUp", phase, measuredMs), closedLoop("capacity", phase, measuredMs)]);
 }
 
-/** The phase alone, at a fixed rate: what limits and thresholds can refer to. */
+/** The phase alone, at a fixed rate. Its metrics are those that limits and thresholds can refer to. */
 export function steadyPlan(plan: Plan, phase: Phase, ratePerSecond: number, durationMs: number): Plan {
   const arrivals = phase.loop.kind === "open" ? phase.loop.arrivals : "poisson";
   return withPhases(plan, phase, [{ ...phase, loop: { kind: "open", ratePerSecond, arrivals }, durationMs }]);
 }
 
-/** One run of a pair. Capacity comes last, so that the data it writes does not affect the other metrics. */
+/**
+ * The plan for one run of a pair. Capacity comes last, so that the data it writes does not affect the other metrics.
+ */
 export function pairPlan(plan: Plan, phase: Phase, ratePerSecond: number, durationMs: number): Plan {
   const { phases } = steadyPlan(plan, phase, ratePerSecond, durationMs);
   return withPhases(plan, phase, [
@@ -69,18 +71,18 @@ export function sustainableRate(capacityPerSecond: number): number {
   return Math.max(1, Math.floor(capacityPerSecond * UTILIZATION_MAX));
 }
 
-/** Milliseconds in which the percentiles among `metrics` get their samples: from `MEASURED_MS` to a minute. */
+/** How long to measure so that the percentiles among `metrics` get enough samples: from `MEASURED_MS` to a minute. */
 export function measuredMs({ mix }: Phase, ratePerSecond: number, metrics: readonly string[]): number {
   const total = Object.values(mix).reduce((sum, weight) => sum + weight, 0);
   const weights: Readonly<Record<string, number>> = { ...mix, request: total };
-  const wanted = metrics.flatMap((metric) => {
+  const neededMs = metrics.flatMap((metric) => {
     const { what = "", measure = "" } = splitMetricName(standardName(metric)) ?? {};
     const weight = weights[what];
     return weight === undefined
       ? []
       : [(1000 * SAMPLES_MARGIN * samplesNeeded(measure) * total) / (weight * ratePerSecond)];
   });
-  return Math.ceil(Math.min(MEASURED_MAX_MS, Math.max(MEASURED_MS, ...wanted)));
+  return Math.ceil(Math.min(MEASURED_MAX_MS, Math.max(MEASURED_MS, ...neededMs)));
 }
 
 function closedLoop(kind: keyof typeof CONCURRENCY, phase: Phase, measuredMs: number): Phase {
@@ -95,8 +97,8 @@ function closedLoop(kind: keyof typeof CONCURRENCY, phase: Phase, measuredMs: nu
 }
 
 /**
- * Consistency is checked in the safety run. Thresholds are not judged here, but the error rate that the plan allows in
- * the compared phase is allowed in every phase derived from it.
+ * Drops faults and checks, because consistency is checked in the safety run. Thresholds are not evaluated here, but the
+ * error rate that the plan allows in the compared phase is allowed in every phase derived from it.
  */
 function withPhases(plan: Plan, compared: Phase, phases: readonly Phase[]): Plan {
   const own = `.${whereOf(compared)}.`;

@@ -1,9 +1,9 @@
-/** The tables of a comparison as Markdown; they follow its outcome. */
+/** The Markdown tables that follow a comparison's outcome in its summary. */
 import { plain, table } from "../../report/markdown.ts";
 import type { Change, Comparison } from "./comparison.ts";
 import { buildTexts, changeCells, mainOthers, namesOf } from "./text.ts";
 
-/** The builds, the judged metrics, and the others in a collapsed section. */
+/** Lists the builds and the metrics with a limit, then the other metrics in a collapsed section. */
 export function markdownOfComparison(comparison: Comparison): string {
   const [names, builds, others] = [namesOf(comparison), buildTexts(comparison), mainOthers(comparison)];
   const tableOf = (changes: readonly Change[]): string =>

@@ -1,4 +1,4 @@
-/** What a comparison is asked to do. */
+/** The options of a comparison. */
 
 import type { LaunchedTarget, Phase, Plan } from "../../model/plan.ts";
 import type { Threshold } from "../../model/threshold.ts";
@@ -7,34 +7,36 @@ import type { SeriesContext } from "../series.ts";
 import type { Limit } from "./comparison.ts";
 
 export interface CompareOptions extends SeriesContext {
-  /** The build that is known, and the one that is asked about: each as it was written, and what that means. */
+  /** The baseline (A) and the build under test (B). */
   readonly a: AskedTarget;
   readonly b: AskedTarget;
-  /** What both are put under, without its faults: `phase` of it (`comparedPhase`). */
+  /** The plan that supplies the load. Only `phase` is run (see `comparedPhase`), and without faults. */
   readonly plan: Plan;
   readonly phase: Phase;
   /** The plan of each build's safety run. */
   readonly safety: Plan;
   /** The user's name for B. */
   readonly label?: string | undefined;
-  /** Of the measured phase of each run. Default: `measuredMs`. */
+  /** The duration of each run's measured phase. Default: computed by `measuredMs`. */
   readonly durationMs?: number | undefined;
-  /** From `withDefaultLimits`. */
+  /** All limits, including the defaults (`withDefaultLimits`). */
   readonly limits: readonly Limit[];
-  /** For B. */
+  /** Thresholds on B's metrics. */
   readonly thresholds: readonly Threshold[];
-  /** At least `BUDGET_MIN_MS`. */
+  /** The total time limit; at least `BUDGET_MIN_MS`. */
   readonly budgetMs: number;
   readonly seed: number;
-  /** Where the comparison's folder goes, and those of the safety runs. */
+  /** The directory for the folders of the comparison and of the safety runs. */
   readonly reportsDir: string;
-  /** Repeats the comparison; repeats the safety run in `folder`. */
+  /** The command line that repeats the comparison. */
   readonly command: string;
+  /** The command line that repeats the safety run in `folder`. */
   readonly runCommand: (folder: string, target: string) => string;
   readonly registry: Registry;
   readonly version: string;
 }
 
+/** A target, with the text that the user wrote for it. */
 export interface AskedTarget {
   readonly text: string;
   readonly target: LaunchedTarget;

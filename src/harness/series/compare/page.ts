@@ -15,7 +15,7 @@ const BADGES = { pass: "valid", fail: "invalid", inconclusive: "unknown" } as co
 const STATUS_BADGES = { PASS: "valid", FAIL: "invalid", INCONCLUSIVE: "unknown" } as const;
 const PLOT = { width: 900, left: 10, right: 10, height: 74, middle: 35 } as const;
 
-/** The whole comparison as one file that needs neither network nor scripts. */
+/** Renders the comparison as one self-contained HTML file without scripts. */
 export function comparisonPage(comparison: Comparison): string {
   const { judged, thresholds, pairs, headline, outcome, command } = comparison;
   const others = comparison.others.filter(({ figure }) => figure === standardName(figure));
@@ -28,30 +28,30 @@ export function comparisonPage(comparison: Comparison): string {
   }</p>
 ${remarks.filter(({ summary }) => summary !== headline).map(({ kind, summary }) => html`<p class="warning">${kind === "warning" ? "WARNING" : statusOf(kind)}: ${summary}</p>`)}</header>
 <main>
-<h2 id="builds">The builds</h2>
+<h2 id="builds">Builds</h2>
 <div class="scroll"><table class="facts"><tr><th></th><th class="name">A</th><th class="name">B</th></tr>
 ${buildRows(comparison)}</table></div>
-${judged.length === 0 ? null : html`<h2 id="judged">What was judged</h2>${judged.map((one) => judgedFigure(one, pairs))}`}
+${judged.length === 0 ? null : html`<h2 id="judged">Metrics with a limit</h2>${judged.map((one) => limitFigure(one, pairs))}`}
 ${
   thresholds.length === 0
     ? null
-    : html`<h2 id="thresholds">What ${nameB} must reach</h2>
+    : html`<h2 id="thresholds">Thresholds on ${nameB}</h2>
 <div class="scroll"><table><tr><th></th><th class="text">threshold</th><th>median of the runs</th></tr>
 ${thresholds.map((one) => html`<tr><td>${thresholdBadge(one)}</td><td class="text"><code>${one.text}</code></td><td>${measuredText(one)}</td></tr>\n`)}</table></div>`
 }
 ${
   others.length === 0
     ? null
-    : html`<h2 id="others">Everything else that was measured</h2>
-<p>These decide nothing. Of fifty that did not change, one may well look as if it had.</p>
+    : html`<h2 id="others">Other metrics</h2>
+<p>These do not affect the outcome. About one in fifty unchanged metrics appears to have changed by chance.</p>
 <div class="scroll"><table><tr><th>metric</th><th>${nameA}</th><th>${nameB}</th><th>change</th><th>interval</th></tr>
 ${others.map(otherRow)}</table></div>`
 }
-<h2 id="how">How it was measured</h2>
+<h2 id="how">Method</h2>
 <p>${
     pairs.length === 0
-      ? "No speed was compared."
-      : `${pairs.length} pairs of runs, both builds at the same time, each on a new cluster, at ${formatRate(comparison.ratePerSecond)}. The change is the Hodges-Lehmann median of the pairs' ratios; its interval is that of Wilcoxon's signed-rank test, on logarithms. It was looked at after ${comparison.looks.join(", ")} pairs at the most.`
+      ? "Performance was not compared."
+      : `${pairs.length} pairs of runs, both builds at the same time, each on a new cluster, at ${formatRate(comparison.ratePerSecond)}. The change is the Hodges-Lehmann median of the pairs' ratios; its interval is that of Wilcoxon's signed-rank test, on logarithms. Interim analyses were planned after ${comparison.looks.join(", ")} pairs.`
   }</p>
 <pre>${command}</pre>
 </main>`;
@@ -62,7 +62,7 @@ function buildRows(comparison: Comparison): readonly Html[] {
   const rows: readonly (readonly [string, (build: Build, side: 0 | 1) => Html | string])[] = [
     ["target", ({ target }) => html`<code>${target}</code>`],
     ["build", (_, side) => buildTexts(comparison)[side]],
-    ["safety run", ({ promises }) => promiseCell(promises)],
+    ["safety run", ({ promises }) => safetyCell(promises)],
     ["syncs", syncText],
     ["capacity alone", ({ capacityPerSecond }) => (capacityPerSecond === null ? "–" : formatRate(capacityPerSecond))],
   ];
@@ -72,11 +72,11 @@ function buildRows(comparison: Comparison): readonly Html[] {
   );
 }
 
-function promiseCell({ run, headline }: Build["promises"]): Html | string {
+function safetyCell({ run, headline }: Build["promises"]): Html | string {
   return run === null ? headline : html`<a href="../${run}/report.html">${headline}</a>`;
 }
 
-function judgedFigure(change: JudgedChange, pairs: readonly Pair[]): Html {
+function limitFigure(change: JudgedChange, pairs: readonly Pair[]): Html {
   const { figure, decision, limit, spread } = change;
   const needed = neededText(change);
   const word = decision === "inconclusive" && !limit.required ? "WARNING" : decision.toUpperCase();
@@ -85,26 +85,26 @@ function judgedFigure(change: JudgedChange, pairs: readonly Pair[]): Html {
     return html`<h3>${badge} <code>${figure}</code> was not measured, or has too few samples</h3>`;
   const [before, after] = valuesText(change);
   return html`<figure><h3>${badge} <code>${figure}</code> ${signed(change.median)}</h3>
-<figcaption>${before} to ${after}; interval ${intervalText(change)}, limit ${signed(limit.share)}; one pair differs from another by ${(spread * 100).toFixed(1)} %${needed === "" ? "" : `; ${needed} would decide it`}</figcaption>
+<figcaption>${before} to ${after}; interval ${intervalText(change)}, limit ${signed(limit.share)}; standard deviation between pairs ${(spread * 100).toFixed(1)} %${needed === "" ? "" : `; ${needed} would decide it`}</figcaption>
 ${plot(change, pairs)}</figure>
 `;
 }
 
-/** Each pair's change as a dot, the interval as a bar, and where nothing changed and where the limit lies. */
+/** Plots each pair's change as a dot and the confidence interval as a bar, with lines at zero and at the limit. */
 function plot({ figure, median, low, high, limit }: JudgedChange, pairs: readonly Pair[]): Html {
   const changes = pairs.flatMap(({ a, b }) => {
     const [before, after] = [a[figure] ?? 0, b[figure] ?? 0];
     return before > 0 && after > 0 ? [after / before - 1] : [];
   });
   const shown = [0, limit.share, median, ...changes, ...(low === null ? [] : [low]), ...(high === null ? [] : [high])];
-  const [least, most] = [Math.min(...shown), Math.max(...shown)];
+  const [min, max] = [Math.min(...shown), Math.max(...shown)];
   const x = (share: number): string => {
     const width = PLOT.width - PLOT.left - PLOT.right;
-    return (PLOT.left + (width * (share - least)) / (most - least)).toFixed(1);
+    return (PLOT.left + (width * (share - min)) / (max - min)).toFixed(1);
   };
-  // One label above and one below, each turned away from a near edge: a large change squeezes both lines into a corner.
+  // One label goes above and one below, aligned away from a near edge: a large change squeezes both lines together.
   const line = (share: number, text: string, y: number): Html => {
-    const place = (share - least) / (most - least);
+    const place = (share - min) / (max - min);
     const anchor = place < 0.1 ? "start" : place > 0.9 ? "end" : "middle";
     return html`<line x1="${x(share)}" x2="${x(share)}" y1="16" y2="54" stroke="currentColor" opacity=".4" stroke-dasharray="3 3"/><text x="${x(share)}" y="${y}" font-size="11" fill="currentColor" text-anchor="${anchor}">${text}</text>`;
   };

@@ -6,7 +6,7 @@ import { readLimits, withDefaultLimits } from "./limits.ts";
 import { comparedPhase, NO_COMPARED_PHASE, steadyPlan } from "./load.ts";
 import type { CompareOptions } from "./options.ts";
 
-/** What the command line names. Plans are named as `loadPlanFile` expects. */
+/** The inputs as named on the command line. Plans are named as `loadPlanFile` expects. */
 export interface ComparisonSources {
   readonly plan: string;
   readonly safetyPlan: string;
@@ -32,8 +32,8 @@ export async function prepareComparison(
   options: LoadOptions,
 ): Promise<ComparedPlan & Pick<CompareOptions, "safety" | "limits" | "thresholds">> {
   const { plan, phase, registry } = await loadComparedPlan(sources.plan, options);
-  const { limits, mistakes } = readLimits(sources.limit ?? [], plan, phase);
-  refuse("--limit", mistakes);
+  const { limits, mistakes: errors } = readLimits(sources.limit ?? [], plan, phase);
+  refuse("--limit", errors);
   const file = sources.thresholds;
   const texts = file === undefined ? [] : await readThresholdFile(file);
   const read = readThresholds({ ...steadyPlan(plan, phase, 1, phase.durationMs), thresholds: texts });

@@ -18,28 +18,31 @@ export interface Found extends AskedTarget {
   readonly runtime: Runtime;
 }
 
-/** A found build in one comparison. */
+/** A resolved build in its role as A or B. */
 export interface Candidate extends Found {
-  /** See `namesOf`. */
+  /** The display name, from `namesOf`. */
   readonly name: string;
-  /** Recorded with its safety run. */
+  /** The user's label, which is recorded with the safety run. */
   readonly label?: string | undefined;
   readonly seed: number;
 }
 
-/** Rejects as `findRuntime` does. */
+/** Finds or builds the target's program. Rejects as `findRuntime` does. */
 export async function findBuild(
-  asked: AskedTarget,
+  named: AskedTarget,
   options: Pick<CompareOptions, "registry" | "plan" | "environment" | "reportsDir" | "progress" | "interruption">,
 ): Promise<Found> {
   const { plan, environment, reportsDir, progress, interruption } = options;
   const say = (text: string): void => progress.say(text);
-  const made = { ...plan, target: asked.target, flags: memberFlags(plan, options.registry), keep: false };
-  const wanted = { ...made, registry: options.registry, environment, say, signal: interruption.signal };
-  return { ...asked, runtime: await findRuntime(wanted, reportsDir) };
+  const launch = { ...plan, target: named.target, flags: memberFlags(plan, options.registry), keep: false };
+  const request = { ...launch, registry: options.registry, environment, say, signal: interruption.signal };
+  return { ...named, runtime: await findRuntime(request, reportsDir) };
 }
 
-/** Stops at the first failure. The build qualifies if `build.promises.verdict` is "kept". Rejects as `Bench` does. */
+/**
+ * Runs the sync probe, the capacity run and the safety run, and stops at the first failure. The build qualifies if
+ * `build.promises.verdict` is "kept". Rejects as `Bench` does.
+ */
 export async function knowBuild(
   candidate: Candidate,
   bench: Bench,
@@ -48,7 +51,7 @@ export async function knowBuild(
   const { name, text, label, target, runtime, seed } = candidate;
   const { plan, phase, durationMs = MEASURED_MS, progress } = options;
   const show = (state: string): void => progress.show(`${name}: ${state}`);
-  progress.say(`${name} is ${runtime.label}: measuring its capacity, and whether it syncs`);
+  progress.say(`${name} is ${runtime.label}: measuring its capacity and checking that it syncs`);
   const solo = await soloOf(bench, runtime, { ...capacityPlan(plan, phase, durationMs), target, seed }, show);
   const { flushed, capacityPerSecond } = solo;
   const build = { ...untried(candidate), capacityPerSecond };
@@ -65,7 +68,7 @@ export async function knowBuild(
     const promises = { ...build.promises, verdict, headline: cause ?? build.promises.headline, flushed } as const;
     return { build: { ...build, promises }, evidence: safety };
   }
-  progress.say(`${name}: safety run (${safety.name}), to check that it keeps its promises under a fault`);
+  progress.say(`${name}: safety run (${safety.name}), to check consistency under a fault`);
   const command = (folder: string): string => options.runCommand(folder, text);
   const attempt = (number: number, status: Progress): Promise<RunResult> =>
     runPlan({
@@ -81,7 +84,7 @@ export async function knowBuild(
   return { build: { ...build, promises: promisesOf(verdict, flushed) }, evidence };
 }
 
-/** One build alone: the sync probe, then the plan's load. */
+/** Runs one build alone: the sync probe, then the plan's load. */
 export async function soloOf(
   bench: Bench,
   runtime: Runtime,
@@ -96,15 +99,15 @@ export async function soloOf(
   }
 }
 
-/** A build of which nothing has been measured. */
+/** The record of a build that has not been run. */
 export function untried({ text, runtime: { label, identity } }: Found): Build {
   const promises = { verdict: "unknown", headline: "not run", run: null, flushed: null } as const;
   return { target: text, label, build: identity, promises, capacityPerSecond: null };
 }
 
 /**
- * What ends a comparison after a measured run, as evidence about `subject`: a proven failure, or any doubt about a run
- * without capacity, which may have hung.
+ * The evidence about `subject` that ends a comparison: a proven failure, or anything inconclusive in a run with zero
+ * capacity, which may have hung.
  */
 export function failuresIn({ reasons, capacityPerSecond, durationMs }: Loaded, subject: string): readonly Evidence[] {
   return reasons
@@ -118,8 +121,9 @@ export function failuresIn({ reasons, capacityPerSecond, durationMs }: Loaded, s
 }
 
 /**
- * The safety plan at a rate that the build can sustain, since overload would fail its liveness check; or the failures
- * of the run that measured this rate. The compared plan may be far heavier, so its capacity only says whether to look.
+ * Scales the safety plan down to a rate that the build can sustain, since overload would fail its liveness check.
+ * Returns evidence instead if the run that measures this rate fails. `capacityPerSecond` is for the compared plan,
+ * which may be far heavier, so it only decides whether to measure.
  */
 async function withinCapacity(
   { name, target, seed }: Candidate,

@@ -42,7 +42,7 @@ export async function runSafety(
   }
 }
 
-/** A silent phase may have been a hang, which a second attempt must not erase. */
+/** A phase without responses may have been a hang, which a second attempt must not hide. */
 function mayRepeat({ outcome: { reasons }, silentPhases = [] }: Verdict): boolean {
   return reasons.length > 0 && reasons.every(({ kind }) => kind === "inconclusive") && silentPhases.length === 0;
 }

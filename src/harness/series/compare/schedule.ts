@@ -1,21 +1,21 @@
-/** When a comparison looks at what it has, and what still fits into its time. */
+/** The time budget of a comparison, and the points at which its results are tested. */
 
-/** What a pair is expected to take until one has been measured. */
+/** The estimated duration of a pair, until one has been measured. */
 export const PAIR_MS = 40_000;
-/** Promises and capacities of both builds. */
-const PROMISES_MS = 75_000;
+/** The estimated duration of both builds' capacity and safety runs. */
+const QUALIFICATION_MS = 75_000;
 const LOOKS = [10, 20, 40] as const;
 
-export const BUDGET_MIN_MS: number = PROMISES_MS + LOOKS[0] * PAIR_MS;
+export const BUDGET_MIN_MS: number = QUALIFICATION_MS + LOOKS[0] * PAIR_MS;
 export const BUDGET_MAX_MS: number = 24 * 3_600_000;
-/** Why any other budget is refused. */
-export const BUDGET_RANGE = "ten pairs of runs are the least that can say anything: a comparison takes 8m to 24h";
+/** The error message for a budget outside that range. */
+export const BUDGET_RANGE = "must be between 8m and 24h, because a comparison needs at least ten pairs of runs";
 
 /**
- * After how many pairs it is looked: 10, 20 and 40, as far as the budget reaches. Every look may err, so more of them make each less
- * sharp: they are fixed before the first pair.
+ * The numbers of pairs after which the results are tested: 10, 20 and 40, as far as the budget allows. Every such
+ * interim analysis ("look") uses up part of the error probability, so they are fixed before the first pair.
  */
 export function plannedLooks(budgetMs: number): readonly number[] {
-  const pairs = Math.floor((budgetMs - PROMISES_MS) / PAIR_MS);
+  const pairs = Math.floor((budgetMs - QUALIFICATION_MS) / PAIR_MS);
   return LOOKS.filter((look, i) => i === 0 || look <= pairs);
 }

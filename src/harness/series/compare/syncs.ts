@@ -8,8 +8,8 @@ import type { Plan } from "../../model/plan.ts";
 import { countsFlushes, flushedShare, flushesDone } from "./flushes.ts";
 
 /**
- * The share of sequential puts during which a disk was flushed, on a cluster whose data lies in `folder`. Null if that
- * disk counts no flushes, or if a put fails: the load that follows reports errors with their rate.
+ * The share of sequential puts during which a disk was flushed, on a cluster whose data is in `folder`. Returns null if
+ * that disk counts no flushes, or if a put fails: the load that follows reports errors with their rate.
  */
 export async function syncsOf(cluster: Cluster, folder: string, plan: Plan): Promise<number | null> {
   const [member] = cluster.members;
@@ -36,12 +36,12 @@ export async function syncsOf(cluster: Cluster, folder: string, plan: Plan): Pro
   }
 }
 
-/** Sorts before or after every key of the load, whose watchers would otherwise get an event that they cannot know. */
+/** A key that sorts before or after every key of the load, whose watchers would otherwise get an unexpected event. */
 function probeKey(prefix: string): string {
   return prefix.startsWith("!") ? "~sync-probe" : "!sync-probe";
 }
 
-/** What is wrong with a server that acknowledges unsynced puts. Null if there is no sign of that. */
+/** Describes the violation if a server acknowledged unsynced puts. Returns null if there is no sign of that. */
 export function unsynced(flushed: number | null): string | null {
   if (flushed === null || flushed === 1) return null;
   const percent = Math.floor(flushed * 100);

@@ -5,19 +5,19 @@ import { formatFigure } from "../../report/format.ts";
 import { LARGE } from "./changes.ts";
 import type { Build, Change, Comparison, JudgedChange } from "./comparison.ts";
 
-/** How the two builds are called: as they were asked for, or by their letters where that is the same. */
+/** The display names of the two builds: their targets as written, prefixed with A and B if those are equal. */
 export function namesOf({ a, b }: Readonly<Record<"a" | "b", Pick<Build, "target">>>): readonly [string, string] {
   return a.target === b.target ? [`A (${a.target})`, `B (${b.target})`] : [a.target, b.target];
 }
 
-/** What A and B are: "etcd-ts, build 0.1.0 (f09421d)", and B's label. */
+/** Describes each build, such as "etcd-ts, build 0.1.0 (f09421d)". B's description includes its label. */
 export function buildTexts({ a, b, label }: Pick<Comparison, "a" | "b" | "label">): readonly [string, string] {
   const text = ({ label: program, build }: Build): string =>
     program.includes(buildText(build)) ? program : `${program}, build ${buildText(build)}`;
   return [text(a), label === undefined ? text(b) : `${text(b)}, label ${label}`];
 }
 
-/** Those of the metrics without a limit that a short table shows. */
+/** The metrics without a limit that the short tables show. */
 export function mainOthers({ others }: Comparison): readonly Change[] {
   return others.filter(({ figure }) => figure === standardName(figure) && /\.(p50|p99|max|errors)$/.test(figure));
 }
@@ -27,19 +27,19 @@ export function changeCells(change: Change): readonly string[] {
   return [change.figure, ...valuesText(change), signed(change.median), intervalText(change)];
 }
 
-/** "+10.2 %". */
+/** Formats a relative change, such as "+10.2 %". */
 export function signed(share: number): string {
   const percent = share * 100;
   return `${percent < 0 ? "-" : "+"}${Math.abs(percent).toFixed(1)} %`;
 }
 
-/** "+8.1 to +12.4 %", or that there is none. */
+/** Formats a confidence interval, such as "+8.1 to +12.4 %". */
 export function intervalText({ low, high }: Pick<Change, "low" | "high">): string {
   if (low === null) return high === null ? "too few pairs" : `at most ${signed(high)}`;
   return high === null ? `at least ${signed(low)}` : `${signed(low).slice(0, -2)} to ${signed(high)}`;
 }
 
-/** "request.steady.cpu +10.2 % (+8.1 to +12.4 %, limit +5 %)". */
+/** For example "request.steady.cpu +10.2 % (+8.1 to +12.4 %, limit +5 %)". */
 export function changeText(change: JudgedChange): string {
   const { figure, median, pairs, limit, large } = change;
   if (pairs === 0) return `${figure} was not measured, or has too few samples`;
@@ -47,7 +47,7 @@ export function changeText(change: JudgedChange): string {
   return `${figure} ${signed(median)} (${proof}, limit ${limit.share > 0 ? "+" : ""}${Number((limit.share * 100).toPrecision(3))} %)`;
 }
 
-/** What would decide it; empty where it is decided. */
+/** How many more pairs would decide the limit, in words. Empty if it is decided. */
 export function neededText({ decision, pairsNeeded }: JudgedChange): string {
   if (decision !== "inconclusive") return "";
   if (pairsNeeded === null) return "more pairs";

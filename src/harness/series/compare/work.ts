@@ -9,9 +9,12 @@ import type { Pair } from "./comparison.ts";
 
 export const WORK_SUBJECT = "same work";
 
-/** By how much the error rates of an operation class may differ in the median pair: one percentage point. */
+/**
+ * The maximum difference between the builds' error rates for an operation class: one percentage point in the median
+ * pair.
+ */
 const ERROR_RATE_GAP_MAX = 0.01;
-/** Ten pairs are enough to prove a gap at this level. */
+/** The significance level for a difference in error rates. Ten pairs are enough to reach it. */
 const GAP_TAIL = 0.001;
 
 /**

@@ -27,9 +27,9 @@ export interface HuntRequest {
   readonly targetText: string;
   /** The seed of the first plan. Each further plan uses the next one. */
   readonly seed: number;
-  /** Includes shrinking. */
+  /** The total time limit, including shrinking. */
   readonly budgetMs: number;
-  /** Default: unlimited. */
+  /** The maximum number of plans. Default: unlimited. */
   readonly plansMax?: number | undefined;
 }
 
@@ -38,7 +38,7 @@ export async function huntTarget(request: HuntRequest, options: TrialOptions, co
   const { target, targetText, seed, budgetMs, plansMax = Infinity } = request;
   const { registry } = options;
   const avoided = await avoidedOn(target, registry, context);
-  context.progress.say(`drawn plans on ${targetText}, from seed ${seed}`);
+  context.progress.say(`running random plans on ${targetText}, from seed ${seed}`);
   const kinds = randomKinds(registry);
   for (const note of kinds.notes) context.progress.say(note);
   const series = new Series(context, { budgetMs, firstSeed: seed });
@@ -52,7 +52,7 @@ export async function huntTarget(request: HuntRequest, options: TrialOptions, co
       return run({ ...randomPlan(seed + index, name, avoided, kinds, registry), target }, `plan ${index + 1}`);
     },
     shrink: async ({ plan, folder }, failure, stopped) => {
-      context.progress.say(`making ${plan.name} smaller: ${failure}`);
+      context.progress.say(`shrinking ${plan.name}: ${failure}`);
       const runCandidate = (candidate: Plan): Promise<Catch> => run(candidate, plan.name);
       const shrunk = await shrinkWith(trials, { plan, failure, runsMax: SHRINK_RUNS_MAX, stopped, run: runCandidate });
       // If time ran out before the original failure rate was measured, nothing has been shrunk.
@@ -66,7 +66,7 @@ export async function huntTarget(request: HuntRequest, options: TrialOptions, co
   });
 }
 
-/** The bugs that the target is known to have, and that would be found all the time. */
+/** What random plans must avoid on this target: its known bugs would otherwise be found again and again. */
 async function avoidedOn(target: LaunchedTarget, registry: Registry, context: SeriesContext): Promise<Avoided> {
   const { progress, interruption, environment } = context;
   const options = { environment, say: (text: string) => progress.say(text), signal: interruption.signal };
@@ -77,7 +77,7 @@ async function avoidedOn(target: LaunchedTarget, registry: Registry, context: Se
   const builds = {
     initial: program,
     others: new Map(),
-    whyNoDiskFault: (trouble: DiskFaultType) => whyNoDiskFault(program, trouble),
+    whyNoDiskFault: (type: DiskFaultType) => whyNoDiskFault(program, type),
   };
   const has = (issue: KnownIssue): boolean => program.knownIssues.includes(issue);
   const ifHas = <Name extends string>(issue: KnownIssue, name: Name): Name[] => (has(issue) ? [name] : []);

@@ -1,19 +1,20 @@
+/** The strategy of `faultline hunt`: how the budget is split between running random plans and shrinking failures. */
 import type { Series } from "../series.ts";
 import type { Shrunk } from "../shrink/shrink.ts";
-import type { Failure } from "../trials/failure.ts";
+import { type Failure, failureText } from "../trials/failure.ts";
 import type { Catch } from "../trials/trial.ts";
 
 export interface HuntOptions {
   readonly plansMax: number;
-  /** Draws and runs the plan of that number, counted from 0. */
-  readonly run: (number: number) => Promise<Catch>;
-  /** Of a broken promise or a crash. Null: it did not come again. Ends soon after `stopped` says so. */
+  /** Generates and runs the plan with this index, counted from 0. */
+  readonly run: (index: number) => Promise<Catch>;
+  /** Shrinks a violation or a crash, and returns soon after `stopped` is true. Returns null if it did not recur. */
   readonly shrink: (found: Catch, failure: Failure, stopped: () => boolean) => Promise<Shrunk | null>;
-  /** Removes the files of a run of which there are enough like it. */
+  /** Deletes the folder of a run, once enough runs with the same failure have been kept. */
   readonly discard: (found: Catch) => void;
 }
 
-/** Runs that failed alike: by what they broke first, or else by what was odd first. */
+/** Runs that failed in the same way: grouped by their first violation or crash, or else by their first anomaly. */
 export interface Kind {
   readonly failure: Failure;
   readonly count: number;
@@ -23,29 +24,31 @@ export interface Kind {
 
 export interface Hunted {
   readonly plans: number;
-  /** Of those, the runs that kept every promise with every fault proven. */
+  /** The number of runs that passed every check, with every fault verified. */
   readonly passed: number;
   readonly kinds: readonly Kind[];
-  /** The checks that had nothing to judge in most of their runs: the hunt says little about their promises. */
+  /**
+   * The checks that had nothing to check in most of their runs, so that the hunt says little about their guarantees.
+   */
   readonly idle: readonly string[];
 }
 
 /** The share of the budget that is reserved for shrinking, once there is a failure to shrink. */
 const SHRINKING_SHARE = 0.4;
-/** A week on a broken store would fill any disk. */
-const KEPT_OF_A_KIND = 10;
+/** The number of folders kept for each failure. A week on a buggy store would otherwise fill any disk. */
+const KEPT_PER_FAILURE = 10;
 
 /**
- * Runs drawn plans one after the other, groups those that fail by how they fail first, and makes the first of each kind smaller.
- * Rejects as `run` does.
+ * Runs random plans one after the other, groups the failed runs by their first failure, and shrinks the first run of
+ * each group. Rejects as `options.run` does.
  */
 export async function hunt(series: Series, options: HuntOptions): Promise<Hunted> {
   const say = (text: string): void => series.context.progress.say(text);
   const found = new Map<Failure, Pick<Kind, "first" | "count">>();
-  /** By check: in how many more runs it was idle than not. */
+  /** For each check, its runs with nothing to check minus its other runs. */
   const idleness = new Map<string, number>();
   let [plans, passed] = [0, 0];
-  // What is only odd cannot be looked for again.
+  // Only violations and crashes can be shrunk, because the search has to recognize them again.
   let toShrink = 0;
   const reserveMs = (): number => (toShrink > 0 ? series.budgetMs * SHRINKING_SHARE : 0);
   for (const index of series.steps(options.plansMax, reserveMs)) {
@@ -53,7 +56,7 @@ export async function hunt(series: Series, options: HuntOptions): Promise<Hunted
     plans++;
     if (one.passed) passed++;
     for (const text of one.unproven) say(`${one.plan.name}: ${text}`);
-    if (one.idle.length > 0) say(`${one.plan.name}: nothing to judge for ${one.idle.join(", ")}`);
+    if (one.idle.length > 0) say(`${one.plan.name}: nothing to check for ${one.idle.join(", ")}`);
     for (const check of one.plan.checks)
       idleness.set(check, (idleness.get(check) ?? 0) + (one.idle.includes(check) ? 1 : -1));
     const failures = [...one.broken, ...one.odd];
@@ -62,9 +65,11 @@ export async function hunt(series: Series, options: HuntOptions): Promise<Hunted
     const { first = one, count = 0 } = found.get(failure) ?? {};
     found.set(failure, { first, count: count + 1 });
     if (count === 0 && one.broken.includes(failure)) toShrink++;
-    const isKept = count < KEPT_OF_A_KIND;
+    const isKept = count < KEPT_PER_FAILURE;
     if (!isKept) options.discard(one);
-    say(`${one.plan.name}: ${failures.join(", ")}${count === 0 ? " (new)" : ""}${isKept ? `: ${one.folder}` : ""}`);
+    say(
+      `${one.plan.name}: ${failures.map(failureText).join(", ")}${count === 0 ? " (new)" : ""}${isKept ? `: ${one.folder}` : ""}`,
+    );
   }
   const kinds: Kind[] = [];
   for (const [failure, { first, count }] of found) {

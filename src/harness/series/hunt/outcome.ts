@@ -1,4 +1,4 @@
-/** The outcome of a hunt: each kind of failure is evidence, and a pass needs enough runs that decided something. */
+/** The outcome of a hunt. Each group of failures is evidence, and a pass needs enough conclusive runs. */
 import type { StopSignal } from "../../model/events.ts";
 import {
   decideOutcome,
@@ -7,7 +7,7 @@ import {
   interruptEvidence,
   type Outcome,
 } from "../../model/outcome.ts";
-import { isCrashFailure, isLivenessFailure } from "../trials/failure.ts";
+import { failureText, isCrashFailure, isLivenessFailure } from "../trials/failure.ts";
 import type { Hunted, Kind } from "./hunt.ts";
 
 const SUBJECT = "hunt";
@@ -15,7 +15,7 @@ const SUBJECT = "hunt";
 export interface HuntFacts {
   readonly interruptedBy: StopSignal | null;
   readonly durationMs: number;
-  /** Lines that say how to reproduce a kind of failure. */
+  /** The lines that say how to reproduce a group's failure. */
   readonly detailsOf: (kind: Kind) => readonly string[];
 }
 
@@ -24,7 +24,7 @@ export function outcomeOfHunt({ plans, passed, kinds, idle }: Hunted, facts: Hun
     (kind): Evidence => ({
       subject: kind.failure,
       kind: evidenceKindOf(kind),
-      summary: `${kind.failure}: in ${kind.count} of ${plans} runs`,
+      summary: `${failureText(kind.failure)}: in ${kind.count} of ${plans} runs`,
       details: facts.detailsOf(kind),
     }),
   );
@@ -35,7 +35,7 @@ export function outcomeOfHunt({ plans, passed, kinds, idle }: Hunted, facts: Hun
       summary: `The check ${check} had nothing to check in most of its runs`,
     }),
   );
-  // Random faults can get in each other's way, so some undecided runs are normal; a majority of them is not.
+  // Random faults can interfere with each other, so some inconclusive runs are normal; a majority of them is not.
   const undecided = plans - passed - kinds.reduce((sum, { count }) => sum + count, 0);
   const isCovered = plans > 0 && undecided * 2 <= plans;
   const coverage: Evidence = {

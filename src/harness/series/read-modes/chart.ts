@@ -1,3 +1,4 @@
+/** The chart of the read-modes report, as a Vega-Lite specification. */
 import type { TopLevelSpec } from "vega-lite";
 import type { Chart } from "../../report/chart-parts.ts";
 import type { ModeFigures } from "./metrics.ts";
@@ -9,32 +10,34 @@ const PANEL_HEIGHT = 110;
 
 interface Measure {
   readonly title: string;
-  readonly figureOf: (figures: ModeFigures) => number | null;
-  /** Where one mode takes a hundred times as long as the other. */
+  readonly metricOf: (metrics: ModeFigures) => number | null;
+  /** A log scale is for metrics in which the two modes can differ a hundredfold. */
   readonly scale: "linear" | "log";
 }
 
 const MEASURES: readonly Measure[] = [
-  { title: "reads/s at most", figureOf: ({ mostPerSecond }) => mostPerSecond, scale: "linear" },
-  { title: "p50 (ms)", figureOf: ({ p50Ns }) => inMs(p50Ns), scale: "log" },
-  { title: "CPU a read (µs)", figureOf: ({ cpuMicros }) => cpuMicros, scale: "log" },
+  { title: "max reads/s", metricOf: ({ mostPerSecond }) => mostPerSecond, scale: "linear" },
+  { title: "p50 (ms)", metricOf: ({ p50Ns }) => inMs(p50Ns), scale: "log" },
+  { title: "CPU per read (µs)", metricOf: ({ cpuMicros }) => cpuMicros, scale: "log" },
   {
-    title: "stale by up to (ms)",
-    figureOf: ({ mode, staleNs }) => (mode === "linearizable" ? 0 : inMs(staleNs)),
+    title: "max staleness (ms)",
+    metricOf: ({ mode, staleNs }) => (mode === "linearizable" ? 0 : inMs(staleNs)),
     scale: "linear",
   },
 ];
 
-/** Every figure of the healthy clusters in one picture: a row for each measure, a column for each cluster and who is asked. */
-export function chartOf(figures: readonly ModeFigures[]): Chart {
-  const healthy = figures.filter(({ cut }) => !cut);
+/**
+ * Charts the metrics without a partition: a row for each metric, and a column for each cluster size and read target.
+ */
+export function chartOf(metrics: readonly ModeFigures[]): Chart {
+  const healthy = metrics.filter(({ cut }) => !cut);
   const columns = [...new Set(healthy.map(columnOf))];
   const targets = [...new Set(healthy.map(({ target }) => target))];
-  const rows = MEASURES.map(({ title, figureOf, scale }, i) => {
+  const rows = MEASURES.map(({ title, metricOf, scale }, i) => {
     const values = healthy.flatMap((one) => {
-      const value = figureOf(one);
+      const value = metricOf(one);
       if (value === null) return [];
-      return [{ where: columnOf(one), apart: one.delayMs, mode: one.mode, store: one.target, value }];
+      return [{ where: columnOf(one), delay: one.delayMs, mode: one.mode, store: one.target, value }];
     });
     const header = i === 0 ? { title: null, labelColor: "currentColor" } : { title: null, labels: false };
     return {
@@ -46,9 +49,9 @@ export function chartOf(figures: readonly ModeFigures[]): Chart {
         mark: { type: "line", point: { size: 36 }, strokeWidth: 1.6 },
         encoding: {
           x: {
-            field: "apart",
+            field: "delay",
             type: "ordinal",
-            title: i === MEASURES.length - 1 ? "ms apart" : null,
+            title: i === MEASURES.length - 1 ? "delay (ms)" : null,
             axis: { labelAngle: 0 },
           },
           y: {
@@ -73,7 +76,7 @@ export function chartOf(figures: readonly ModeFigures[]): Chart {
           tooltip: [
             { field: "store" },
             { field: "mode" },
-            { field: "apart", title: "ms apart" },
+            { field: "delay", title: "delay (ms)" },
             { field: "value", title, format: ",.3~r" },
           ],
         },
@@ -83,15 +86,14 @@ export function chartOf(figures: readonly ModeFigures[]): Chart {
   return {
     id: "read-modes",
     title: "What each read mode costs",
-    caption:
-      "While all members are in contact, by the delay between them, each way. Colours are read modes, dashes are stores.",
-    // Built from plain objects: Vega-Lite's own types do not follow a spec that is put together in parts.
+    caption: "Without a partition, by the one-way delay between members. Colours are read modes, dashes are targets.",
+    // The cast is needed because Vega-Lite's types cannot follow a specification that is assembled from parts.
     spec: { vconcat: rows, spacing: 8 } as unknown as TopLevelSpec,
   };
 }
 
-function columnOf(figures: ModeFigures): string {
-  return figures.members === 1 ? "1 member" : `${figures.members} members, ${askedText(figures)}`;
+function columnOf(metrics: ModeFigures): string {
+  return metrics.members === 1 ? "1 member" : `${metrics.members} members, ${askedText(metrics)}`;
 }
 
 function inMs(ns: number | null): number | null {

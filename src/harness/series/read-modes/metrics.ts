@@ -1,61 +1,64 @@
+/** Extracts the metrics of each read mode from a run. They are stored in read-modes.json, so their names are fixed. */
 import type { ClassSummary, NamedIntervalSummary, Samples } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { type Place, placesOf, READ_MODES, type ReadMode, type Setting } from "./options.ts";
 import { cutName, DEADLINE_MS, phaseName } from "./plan.ts";
 
-/** What one read mode did in one place. What was not measured, or has too few samples to say, is null. */
+/** The metrics of one read mode in one scenario. A metric is null if it was not measured or has too few samples. */
 export interface ModeFigures extends Place {
   readonly mode: ReadMode;
-  /** The most that 60 readers got at once, answers a second; null while somebody is cut off. */
+  /** The throughput of 60 concurrent readers, in successful reads per second. Null during a partition. */
   readonly mostPerSecond: number | null;
-  /** The load driver had no time for more: the store may do more. */
+  /** The load generator was saturated, so the store's capacity may be higher. */
   readonly driverWasLimit: boolean;
-  /** Of all members, user and system, for each of these reads. */
+  /** CPU per read at that throughput: user and system time of all members. */
   readonly cpuMicros: number | null;
-  /** At a steady rate, from when a read was due to its answer or its deadline. */
+  /** Latency at a fixed rate, from a read's scheduled start to its response or timeout. */
   readonly p50Ns: number | null;
   readonly p99Ns: number | null;
-  /** Of the reads at that rate, 0 to 1. */
+  /** The share of the fixed-rate reads that succeeded, from 0 to 1. */
   readonly answered: number | null;
-  /** The longest that an answer's successor had been acknowledged before the read was called; 0: none was stale. */
+  /**
+   * The maximum staleness: how long a newer revision had been acknowledged when a read started. 0 if none was stale.
+   */
   readonly staleNs: number | null;
 }
 
-/** The figures of one run of a setting's plan. */
+/** The metrics of every scenario and read mode in one cluster's run. */
 export function figuresOfRun(setting: Setting, samples: Samples, verdict: Verdict): readonly ModeFigures[] {
   const { stretches = [], environment } = samples;
-  return placesOf(setting).flatMap((place) => {
-    const steadyPhase = phaseName(place, null);
-    const isCut = ({ faults }: NamedIntervalSummary): boolean => faults.includes(cutName(place));
-    const steady = stretches.find((one) => one.phase === steadyPhase && isCut(one) === place.cut);
+  return placesOf(setting).flatMap((scenario) => {
+    const steadyPhase = phaseName(scenario, null);
+    const isCut = ({ faults }: NamedIntervalSummary): boolean => faults.includes(cutName(scenario));
+    const steady = stretches.find((one) => one.phase === steadyPhase && isCut(one) === scenario.cut);
     return READ_MODES.map((mode) => {
-      const phase = phaseName(place, mode);
-      const most = place.cut ? undefined : stretches.find((one) => one.phase === phase);
+      const phase = phaseName(scenario, mode);
+      const capacity = scenario.cut ? undefined : stretches.find((one) => one.phase === phase);
       const reads = classOf(steady, mode);
       return {
-        ...place,
+        ...scenario,
         mode,
-        mostPerSecond: classOf(most, mode)?.perSecond ?? null,
+        mostPerSecond: classOf(capacity, mode)?.perSecond ?? null,
         driverWasLimit: environment.warnings.some((warning) => warning.startsWith(`${phase}: the load driver`)),
-        cpuMicros: most?.serverCpuMicrosPerOperation ?? null,
+        cpuMicros: capacity?.serverCpuMicrosPerOperation ?? null,
         p50Ns: reads?.latency.p50Ns ?? null,
         p99Ns: reads?.latency.p99Ns ?? null,
-        answered: steady === undefined ? null : answeredIn(samples, steady, mode),
-        staleNs: mode === "serializable" && steady !== undefined ? stalest(verdict, steady.name) : null,
+        answered: steady === undefined ? null : successRateIn(samples, steady, mode),
+        staleNs: mode === "serializable" && steady !== undefined ? maxStaleness(verdict, steady.name) : null,
       };
     });
   });
 }
 
-function classOf(stretch: NamedIntervalSummary | undefined, mode: ReadMode): ClassSummary | undefined {
-  return stretch?.classes.find((one) => one.class === `get-${mode}`);
+function classOf(interval: NamedIntervalSummary | undefined, mode: ReadMode): ClassSummary | undefined {
+  return interval?.classes.find((one) => one.class === `get-${mode}`);
 }
 
 /**
- * The share of those that were due long enough before the stretch's end: the others may have been answered because a fault was healed.
- * By the charts' columns, whole ones.
+ * The success rate of the reads in an interval, from whole time buckets. It leaves out reads that were scheduled within
+ * one timeout of the end, because those may have succeeded only after the fault was healed.
  */
-function answeredIn(
+function successRateIn(
   { series, bucketNs }: Samples,
   { startNs, durationNs }: NamedIntervalSummary,
   mode: ReadMode,
@@ -63,12 +66,12 @@ function answeredIn(
   const lastNs = startNs + durationNs - DEADLINE_MS * 1e6 - bucketNs;
   const own = series.filter((one) => one.class === `get-${mode}` && one.atNs >= startNs && one.atNs <= lastNs);
   const ok = own.reduce((sum, one) => sum + one.ok, 0);
-  const asked = own.reduce((sum, one) => sum + one.ok + one.failed + one.unknown, 0);
-  return asked === 0 ? null : ok / asked;
+  const total = own.reduce((sum, one) => sum + one.ok + one.failed + one.unknown, 0);
+  return total === 0 ? null : ok / total;
 }
 
-/** Over all members; null where none answered. */
-function stalest({ stretchStaleness = [] }: Verdict, stretch: string): number | null {
-  const rows = stretchStaleness.filter(({ window }) => window === stretch);
+/** The maximum staleness over all members in an interval. Null if no member served a read. */
+function maxStaleness({ stretchStaleness = [] }: Verdict, interval: string): number | null {
+  const rows = stretchStaleness.filter(({ window }) => window === interval);
   return rows.length === 0 ? null : Math.max(...rows.map(({ worstNs }) => worstNs));
 }

@@ -1,15 +1,17 @@
-/** What `bench read-modes` is asked: every target with so many members, so far apart. */
+/** The parameters of the read-modes benchmark, and the clusters and scenarios that they expand to. */
+
+/** Every combination of target, cluster size and delay is measured. */
 export interface Question {
-  /** As people write them: "ts", "etcd@3.7.3". */
+  /** The targets as written on the command line, such as "ts" or "etcd@3.7.3". */
   readonly targets: readonly string[];
   readonly members: readonly number[];
-  /** Between members, each way. */
+  /** The one-way delays between members. */
   readonly delaysMs: readonly number[];
-  /** How many times as long each measurement lasts as it must. */
+  /** The factor by which each measurement is longer than its minimum duration. */
   readonly pace: number;
 }
 
-/** One launch of a cluster: everything is measured on it, at one distance after the other. */
+/** One cluster, on which every delay is measured in turn. */
 export interface Setting {
   readonly target: string;
   readonly members: number;
@@ -19,20 +21,20 @@ export interface Setting {
 
 export const READ_MODES = ["serializable", "linearizable"] as const;
 export type ReadMode = (typeof READ_MODES)[number];
-/** Whom the reads go through. While the leader is cut off: it, or those that it is cut off from. */
+/** The member that reads are sent to. During a partition, "leader" means the isolated old leader. */
 export type Asked = "leader" | "follower";
 
-/** One pair of the table's figures: both read modes in the same place. */
+/** The conditions under which both read modes are measured: one row of the table. */
 export interface Place {
   readonly target: string;
   readonly members: number;
   readonly delayMs: number;
   readonly asked: Asked;
-  /** The leader was cut off from its peers. */
+  /** Whether the leader is partitioned from its peers. */
   readonly cut: boolean;
 }
 
-/** Targets take turns, so that what changes on the machine meanwhile changes all of them. One member has nobody to be far away from. */
+/** Targets alternate, so that drift of the host affects all of them. A single member has no peers, and so no delay. */
 export function settingsOf({ targets, members, delaysMs, pace }: Question): readonly Setting[] {
   return members.flatMap((count) =>
     targets.map((target) => ({ target, members: count, delaysMs: count === 1 ? [0] : delaysMs, pace })),
@@ -41,14 +43,14 @@ export function settingsOf({ targets, members, delaysMs, pace }: Question): read
 
 export function placesOf({ target, members, delaysMs }: Setting): readonly Place[] {
   const asked: readonly Asked[] = members === 1 ? ["leader"] : ["leader", "follower"];
-  // Cut off, a member needs peers that are a quorum without it.
+  // Partitioning the leader needs peers that form a quorum without it.
   const states = members < 3 ? [false] : [false, true];
   return delaysMs.flatMap((delayMs) =>
     asked.flatMap((one) => states.map((cut) => ({ target, members, delayMs, asked: one, cut }))),
   );
 }
 
-/** "ts, 3 members" */
+/** For example "ts, 3 members". */
 export function clusterText({ target, members }: Pick<Place, "target" | "members">): string {
   return `${target}, ${members === 1 ? "1 member" : `${members} members`}`;
 }

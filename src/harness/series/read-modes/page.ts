@@ -1,3 +1,4 @@
+/** The HTML report of the read-modes benchmark. */
 import { statusOf } from "../../model/outcome.ts";
 import { chartFigure, chartScripts } from "../../report/chart-figures.ts";
 import { wholePage } from "../../report/document.ts";
@@ -12,7 +13,10 @@ import { answers } from "./conclusions.ts";
 import type { RunOutcome, SeriesResult } from "./series.ts";
 import { PAIRS, type TablePart, tableOf } from "./table.ts";
 
-/** One file that needs no network: the answer, the table, the chart and the runs behind them. `linkTo` makes a report's path one from the page. */
+/**
+ * Renders the summary, table, chart and runs as one self-contained file. `linkTo` makes the path of a run's report
+ * relative to this report.
+ */
 export async function pageOf(
   { outcome, figures, runs, machine, indicativeOnly }: SeriesResult,
   command: string,
@@ -20,25 +24,25 @@ export async function pageOf(
 ): Promise<string> {
   const scripts = pageScripts();
   const charts = figures.length === 0 ? [] : [await renderChart(chartOf(figures))];
-  const body = html`<h1>Serializable against linearizable reads</h1>
+  const body = html`<h1>Serializable versus linearizable reads</h1>
 <main>
 ${outcome.reasons.map(({ kind, summary }) => html`<p>${statusBadge(statusOf(kind))} ${summary}</p>`)}
 ${answers(figures).map((text) => html`<p>${text}</p>`)}
 ${indicativeOnly === null ? null : html`<p class="warning">Indicative only: ${indicativeOnly}.</p>`}
-<p class="soft">A serializable read is answered by the member that is asked, a linearizable one after a quorum has confirmed who leads.</p>
+<p class="soft">A serializable read is served by the member that receives it. A linearizable read first waits for a quorum to confirm the leader.</p>
 ${tableOf(figures).map(part)}
-<p class="soft">Each pair is ${PAIRS}. The most: 60 readers at once. Latency: from when a read was due, at 450 reads a second of each mode beside 100 puts.
-CPU is that of all members. Stale: how long a newer revision had been acknowledged when the read was called. ≥: the load driver had no time for more.</p>
+<p class="soft">Each pair is ${PAIRS}. Max reads/s: with 60 concurrent readers. Latency: from a read's scheduled start, at 450 reads of each mode and 100 puts per second.
+CPU: summed over all members. Staleness: how long a newer revision had been acknowledged when the read started. ≥: limited by the load generator.</p>
 ${charts.map(chartFigure)}
 <h2>Runs</h2>
-<div class="scroll"><table><thead><tr><th>store</th><th>members</th><th class="text">verdict</th></tr></thead><tbody>
+<div class="scroll"><table><thead><tr><th>target</th><th>members</th><th class="text">verdict</th></tr></thead><tbody>
 ${runs.map((run) => runRow(run, linkTo))}</tbody></table></div>
 ${
   machine === null
     ? null
     : html`<p class="soft">${machine.cpu}, ${machine.cores} cores, ${machine.filesystem}, fsync p99 ${formatDuration(machine.fsyncP99Ns)}, Node ${machine.node}, faultline ${machine.faultlineVersion}</p>`
 }
-<p>To measure again:</p><pre>${command}</pre>
+<p>To repeat this benchmark:</p><pre>${command}</pre>
 </main>
 ${chartScripts(charts, scripts)}`;
   return wholePage({ title: "Read modes", policy: scripts.policy, style: STYLE, body });

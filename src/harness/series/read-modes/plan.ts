@@ -1,81 +1,94 @@
+/** Generates the plan for one cluster of the read-modes benchmark, and estimates its duration. */
 import { type Place, placesOf, READ_MODES, type ReadMode, type Setting } from "./options.ts";
 
 const WARM_UP_MS = 1500;
-/** Each read mode alone, as much as there is. */
-const MOST_MS = 1000;
-/** For a p99 of each read mode: 1,000 samples, and some more because chance decides which operation comes next. */
+/** The duration of the closed-loop phase that measures the maximum throughput of one read mode. */
+const CAPACITY_MS = 1000;
+/** A p99 needs 1,000 samples of each read mode, plus a margin because the mix is random. */
 const STEADY_MS = 2500;
-/** After this a read is not answered any more. */
+/** The request timeout. */
 export const DEADLINE_MS = 1000;
-/** An election takes up to two seconds; then there is something that the one cut off does not know. */
-const CUT_MS = 3500;
-/** The clients that are asked are chosen as the phase begins, while there is still a leader; and a delay is seen to be there. */
-const CUT_AFTER_MS = 800;
-/** The member that was cut off learns what it has missed. */
+/**
+ * The duration of the partition. The election takes up to two seconds, and only then does the old leader fall behind.
+ */
+const PARTITION_MS = 3500;
+/**
+ * The partition starts this late, so that the phase can pick its members while there is a leader, and verify the delay.
+ */
+const PARTITION_AFTER_MS = 800;
+/** The time for the old leader to catch up after the partition. */
 const HEALED_MS = 1000;
-/** Beside the phases: launching, settling, judging and writing. */
-const AROUND_RUN_MS = 10_000;
-/** Around a phase with a delay, which is looked at before, during and after. */
-const AROUND_DELAY_MS = 1100;
+/** The estimated time for launching, settling, checking and writing the report. */
+const RUN_OVERHEAD_MS = 10_000;
+/** The estimated extra time of a phase with a delay, which is probed before, during and after the phase. */
+const DELAY_OVERHEAD_MS = 1100;
 
-/** As a plan's file has it. */
+/** A plan in plan-file syntax. */
 export type PlanWords = Readonly<Record<string, unknown>>;
 
-/** The phase of a place at a steady rate of both modes; with a mode, the one in which nothing else is read. */
+/**
+ * The name of a scenario's closed-loop phase for `mode`, or of its fixed-rate phase with both modes if `mode` is null.
+ */
 export function phaseName({ delayMs, asked, cut }: Place, mode: ReadMode | null): string {
-  const what = mode ?? (cut ? "leader cut off" : "steady");
+  const what = mode ?? (cut ? "leader partitioned" : "steady");
   return `${delayMs} ms, ${asked}, ${what}`;
 }
 
-/** The name of the fault that cuts the leader off in such a phase. */
-export function cutName(place: Place): string {
-  return `cut-${place.delayMs}-${place.asked}`;
+/** The name of the fault that partitions the leader in this scenario. */
+export function cutName(scenario: Place): string {
+  return `cut-${scenario.delayMs}-${scenario.asked}`;
 }
 
-/** What is measured on one cluster, for the reader of plans. */
 export function planOf(setting: Setting): PlanWords {
-  const places = placesOf(setting);
-  const phases = places.flatMap((place) => phasesOf(place, setting.pace));
+  const scenarios = placesOf(setting);
+  const phases = scenarios.flatMap((scenario) => phasesOf(scenario, setting.pace));
   const mix = { put: 2, "get-serializable": 1, "get-linearizable": 1 };
   const warmUp = { name: "warm-up", closed: { concurrency: 60 }, duration: `${WARM_UP_MS}ms`, mix };
   return {
     name: "read-modes",
-    description: "Serializable against linearizable reads, through the leader and through followers.",
+    description: "Serializable versus linearizable reads, through the leader and through followers.",
     target: setting.target,
     members: setting.members,
     keys: { prefix: "read-modes/", count: 512, valueBytes: 256 },
     clients: { connectionsPerMember: 2, deadline: `${DEADLINE_MS}ms`, watchersPerMember: 0 },
-    phases: [{ ...warmUp, measured: false }, ...phases.map(({ words }) => words)],
-    faults: [...phases.flatMap(({ name, delayMs }) => delays(name, delayMs)), ...places.flatMap(cuts(setting.pace))],
+    phases: [{ ...warmUp, measured: false }, ...phases.map(({ written }) => written)],
+    faults: [
+      ...phases.flatMap(({ name, delayMs }) => delays(name, delayMs)),
+      ...scenarios.flatMap(partitions(setting.pace)),
+    ],
     checks: ["linearizable", "serializable", "converged"],
   };
 }
 
-/** How long a run of it takes, about. */
+/** The estimated duration of one cluster's run. */
 export function expectedMs(setting: Setting): number {
-  const phases = placesOf(setting).flatMap((place) => phasesOf(place, setting.pace));
+  const phases = placesOf(setting).flatMap((scenario) => phasesOf(scenario, setting.pace));
   const distant = phases.filter(({ delayMs }) => delayMs > 0).length;
-  return AROUND_RUN_MS + WARM_UP_MS + AROUND_DELAY_MS * distant + phases.reduce((sum, { ms }) => sum + ms, 0);
+  return RUN_OVERHEAD_MS + WARM_UP_MS + DELAY_OVERHEAD_MS * distant + phases.reduce((sum, { ms }) => sum + ms, 0);
 }
 
-function phasesOf(place: Place, pace: number) {
-  const { asked, cut, delayMs } = place;
+function phasesOf(scenario: Place, pace: number) {
+  const { asked, cut, delayMs } = scenario;
   const phase = (mode: ReadMode | null, ms: number, load: object) => {
-    const name = phaseName(place, mode);
-    return { name, delayMs, ms, words: { name, duration: `${ms}ms`, ...load } };
+    const name = phaseName(scenario, mode);
+    return { name, delayMs, ms, written: { name, duration: `${ms}ms`, ...load } };
   };
-  // Who is cut off from the leader goes on writing, so that the leader's answers get old.
+  // During the partition, writes go to the majority side, so that the old leader's reads become stale.
   const via = { "get-serializable": asked, "get-linearizable": asked, put: cut ? "follower" : "leader" };
   const steady = {
     open: { ratePerSecond: 1000 },
     mix: { "get-serializable": 45, "get-linearizable": 45, put: 10 },
     via,
   };
-  if (cut) return [phase(null, CUT_AFTER_MS + Math.round(CUT_MS * pace) + HEALED_MS, steady)];
-  const most = READ_MODES.map((mode) =>
-    phase(mode, Math.round(MOST_MS * pace), { closed: { concurrency: 60 }, mix: { [`get-${mode}`]: 1 }, via: asked }),
+  if (cut) return [phase(null, PARTITION_AFTER_MS + Math.round(PARTITION_MS * pace) + HEALED_MS, steady)];
+  const capacity = READ_MODES.map((mode) =>
+    phase(mode, Math.round(CAPACITY_MS * pace), {
+      closed: { concurrency: 60 },
+      mix: { [`get-${mode}`]: 1 },
+      via: asked,
+    }),
   );
-  return [...most, phase(null, Math.round(STEADY_MS * pace), steady)];
+  return [...capacity, phase(null, Math.round(STEADY_MS * pace), steady)];
 }
 
 function delays(phase: string, delayMs: number) {
@@ -83,11 +96,11 @@ function delays(phase: string, delayMs: number) {
   return [{ latency: { between: "members", delay: `${delayMs}ms` }, phase, name: nameOf(phase) }];
 }
 
-function cuts(pace: number) {
-  return (place: Place) => {
-    if (!place.cut) return [];
-    const times = { at: `${CUT_AFTER_MS}ms`, duration: `${Math.round(CUT_MS * pace)}ms` };
-    return [{ partition: { isolate: "leader" }, phase: phaseName(place, null), ...times, name: cutName(place) }];
+function partitions(pace: number) {
+  return (scenario: Place) => {
+    if (!scenario.cut) return [];
+    const times = { at: `${PARTITION_AFTER_MS}ms`, duration: `${Math.round(PARTITION_MS * pace)}ms` };
+    return [{ partition: { isolate: "leader" }, phase: phaseName(scenario, null), ...times, name: cutName(scenario) }];
   };
 }
 

@@ -10,16 +10,16 @@ import { clusterText, type Question, type Setting, settingsOf } from "./options.
 import { type PlanWords, planOf } from "./plan.ts";
 import { totalMs } from "./time.ts";
 
-/** Of the driver's own starts: a tenth of most p99 would hide in it. */
+/** The p99 scheduling delay above which the load generator noticeably distorts the measured latencies. */
 const LAG_MAX_NS = 2e6;
 
-/** One run, as it went. */
+/** How the run of one cluster ended. */
 export interface RunOutcome extends Pick<Setting, "target" | "members"> {
   readonly exitCode: number;
-  /** The verdict's headline, or why there is none. */
+  /** The verdict's headline, or the error if there is no verdict. */
   readonly said: string;
   readonly report: string | null;
-  /** Repeats it; null where it left nothing. */
+  /** The command line that repeats the run. Null if the run left no folder. */
   readonly command: string | null;
 }
 
@@ -29,20 +29,20 @@ export interface SeriesResult {
   readonly runs: readonly RunOutcome[];
   readonly interrupted: boolean;
   readonly machine: RunResult["samples"]["environment"] | null;
-  /** Why latencies say more about this machine than about the stores; null: they do not. */
+  /** Why the latencies reflect the host more than the targets. Null if they are reliable. */
   readonly indicativeOnly: string | null;
 }
 
 /**
- * Measures one setting after the other. A run that fails does not end the others; the figures of a store that broke a promise are left
- * out, because an answer that may be wrong is easy to give fast.
+ * Measures one cluster after the other. A failed run does not stop the others. The metrics of a run with a consistency
+ * violation are dropped, because a wrong response is easy to give fast.
  */
 export async function measureReadModes(
-  question: Question,
+  config: Question,
   run: (plan: PlanWords, progress: Progress) => Promise<RunResult>,
   context: SeriesContext,
 ): Promise<SeriesResult> {
-  const settings = settingsOf(question);
+  const settings = settingsOf(config);
   const series = new Series(context);
   const figures: ModeFigures[] = [];
   const runs: RunOutcome[] = [];
@@ -80,7 +80,7 @@ export async function measureReadModes(
   evidence.push(...interruptEvidence("bench", context.interruption.by));
   const outcome = decideOutcome(settings.map(clusterText), evidence);
   const indicativeOnly =
-    lagNs > LAG_MAX_NS ? `the machine was busy: reads were started up to ${formatDuration(lagNs)} late (p99)` : null;
+    lagNs > LAG_MAX_NS ? `noisy host: the p99 scheduling delay of requests was ${formatDuration(lagNs)}` : null;
   return { outcome, figures, runs, interrupted: series.isInterrupted, machine, indicativeOnly };
 }
 

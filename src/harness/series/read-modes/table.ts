@@ -1,41 +1,42 @@
+/** The result table of the read-modes benchmark, for the terminal, Markdown and HTML. */
 import { formatCount, formatDuration, formatMicros, formatShare, WITHHELD } from "../../report/format.ts";
 import type { ModeFigures } from "./metrics.ts";
 import { type Place, READ_MODES } from "./options.ts";
 
-/** A part of the table, of the cluster as it should be or with its leader cut off. */
+/** One section of the table: either the healthy cluster, or the cluster with its leader partitioned. */
 export interface TablePart {
   readonly title: string;
   readonly columns: readonly string[];
   readonly rows: readonly (readonly string[])[];
 }
 
-/** Above each pair of figures. */
+/** The legend for cells that hold a value for each read mode. */
 export const PAIRS = "serializable / linearizable";
 
-/** Both read modes side by side, the targets below each other. */
-export function tableOf(figures: readonly ModeFigures[]): readonly TablePart[] {
-  const healthy = partOf(figures, false, ["reads/s at most", "CPU a read"], ([first, second]) => [
-    pair(most(first), most(second)),
+/** Shows both read modes in each cell, with a row for each scenario and target. */
+export function tableOf(metrics: readonly ModeFigures[]): readonly TablePart[] {
+  const healthy = partOf(metrics, false, ["max reads/s", "CPU per read"], ([first, second]) => [
+    pair(throughput(first), throughput(second)),
     pair(formatMicros(first.cpuMicros), formatMicros(second.cpuMicros)),
   ]);
-  const cut = partOf(figures, true, ["answered"], ([first, second]) => [pair(answered(first), answered(second))]);
+  const cut = partOf(metrics, true, ["success rate"], ([first, second]) => [pair(answered(first), answered(second))]);
   return [
-    { title: "All members in contact", ...healthy },
-    { title: "The leader cut off from its peers", ...cut },
+    { title: "Healthy cluster", ...healthy },
+    { title: "Leader partitioned from its peers", ...cut },
   ].filter(({ rows }) => rows.length > 0);
 }
 
 type Pair = readonly [ModeFigures, ModeFigures];
 
 function partOf(
-  figures: readonly ModeFigures[],
+  metrics: readonly ModeFigures[],
   cut: boolean,
   own: readonly string[],
   cells: (modes: Pair) => readonly string[],
 ): Omit<TablePart, "title"> {
-  const pairs = pairsOf(figures.filter((one) => one.cut === cut));
+  const pairs = pairsOf(metrics.filter((one) => one.cut === cut));
   return {
-    columns: ["members", "apart", "asked", "store", ...own, "p50", "p99", "stale up to"],
+    columns: ["members", "delay", "reads via", "target", ...own, "p50", "p99", "max staleness"],
     rows: pairs.map((modes) => {
       const [first, second] = modes;
       return [
@@ -52,12 +53,12 @@ function partOf(
   };
 }
 
-/** In the order in which people compare: the same place in each target. */
-function pairsOf(figures: readonly ModeFigures[]): readonly Pair[] {
+/** Pairs the two read modes. Rows of the same scenario are adjacent, so that the targets are easy to compare. */
+function pairsOf(metrics: readonly ModeFigures[]): readonly Pair[] {
   const keyOf = ({ members, delayMs, asked }: Place): string => `${members} ${delayMs} ${asked}`;
-  const places = new Set(figures.map(keyOf));
-  return [...places].flatMap((place) => {
-    const here = figures.filter((one) => keyOf(one) === place);
+  const scenarios = new Set(metrics.map(keyOf));
+  return [...scenarios].flatMap((scenario) => {
+    const here = metrics.filter((one) => keyOf(one) === scenario);
     return [...new Set(here.map(({ target }) => target))].map((target) => {
       const [first, second] = READ_MODES.map((mode) => here.find((one) => one.target === target && one.mode === mode));
       return [first, second] as Pair;
@@ -67,11 +68,11 @@ function pairsOf(figures: readonly ModeFigures[]): readonly Pair[] {
 
 export function askedText({ members, asked, cut }: Place): string {
   if (members === 1) return "the member";
-  if (cut) return asked === "leader" ? "who is cut off" : "the others";
+  if (cut) return asked === "leader" ? "isolated leader" : "majority";
   return asked === "leader" ? "leader" : "followers";
 }
 
-function most({ mostPerSecond, driverWasLimit }: ModeFigures): string {
+function throughput({ mostPerSecond, driverWasLimit }: ModeFigures): string {
   return mostPerSecond === null ? WITHHELD : `${driverWasLimit ? "≥ " : ""}${formatCount(Math.round(mostPerSecond))}`;
 }
 

@@ -44,7 +44,8 @@ export async function shrinkRun(request: ShrinkRequest, trials: TrialRunner): Pr
   if (failure === null) throw new RunError(`${source}: nothing failed in ${FIRST_RUNS} runs`, "inconclusive");
   series.context.progress.say(`looking for the smallest plan with this failure: ${failure}`);
   const shrunk = await shrinkWith(trials, { plan, failure, runsMax });
-  if (shrunk === null) throw new RunError(`${source}: ${failure}: no fresh run of this plan failed so`, "inconclusive");
+  if (shrunk === null)
+    throw new RunError(`${source}: ${failure}: not reproduced by any new run of this plan`, "inconclusive");
   const text = shrunkText(shrunk, failure, options.registry);
   // The search may have taken hours, so its result should outlive the terminal.
   if (existsSync(join(source, RUN_FILES.plan))) writeFileSync(join(source, SHRUNK_FILE), text);
@@ -97,13 +98,13 @@ function recordedFailure(source: string, wanted: string | undefined): Failure | 
   const failures = recordedFailures(source);
   if (failures === null) return null;
   if (failures.length === 0)
-    throw new RunError(`${source} broke no promise, and no member crashed: there is nothing to shrink`, "usage");
+    throw new RunError(`${source} has no consistency violation and no crash: there is nothing to shrink`, "usage");
   const found = failures.find((failure) => isWanted(failure, wanted));
   if (found !== undefined) return found;
-  throw new RunError(`${source} did not fail by "${wanted}", but by ${failures.join(", ")}`, "usage");
+  throw new RunError(`${source} has no failure "${wanted}"; it has ${failures.join(", ")}`, "usage");
 }
 
-/** `wanted`: its whole name, the check that found it, or the beginning of a crash signature. */
+/** `wanted` can be the failure's full name, the check that found it, or a prefix of a crash signature. */
 function isWanted(failure: Failure, wanted: string | undefined): boolean {
   if (wanted === undefined || wanted === failure || wanted === checkOf(failure)) return true;
   return isCrashFailure(failure) && failure.startsWith(wanted.replace(/(?:\.{3})?\)$/, ""));
@@ -116,17 +117,17 @@ function validateWanted(wanted: string, { checks }: Registry): void {
     throw new RunError(`--check ${wanted}: expected crash or one of the checks ${names.join(", ")}`, "usage");
 }
 
-/** A plan file whose first lines say what is known of it. */
+/** The shrunk plan as YAML, with its failure rates in a leading comment. */
 export function shrunkText(shrunk: Shrunk, failure: Failure, registry: Registry): string {
   const { plan, runs, before, after, without, stoppedBy } = shrunk;
   const lines = [
-    isCrashFailure(failure) ? `A member ends by itself: ${failure}.` : `Breaks a promise: ${failure}.`,
+    isCrashFailure(failure) ? `A member crashes: ${failure}.` : `Consistency violation: ${failure}.`,
     after === null
-      ? // It was ended before that had been counted to its end.
-        `As it was: ${before.runs === 0 ? "how often it fails is not known yet" : rateText(before)}.`
-      : `This plan ${rateText(after)}; as it was: ${rateText(before)}.`,
+      ? // The search stopped before the result's failure rate was measured.
+        `Original plan: ${before.runs === 0 ? "failure rate not measured yet" : rateText(before)}.`
+      : `This plan ${rateText(after)}; the original ${rateText(before)}.`,
     ...without.map(({ fault, rate }) => `Without ${fault}: ${rateText(rate)}.`),
-    ...(stoppedBy === null ? [] : [`Perhaps it can be smaller: ${stoppedBy}.`]),
+    ...(stoppedBy === null ? [] : [`It may not be minimal: ${stoppedBy}.`]),
     `Found with ${runs} runs.`,
   ];
   return planText(plan, registry, { comment: lines.join("\n"), seeded: false });

@@ -1,3 +1,7 @@
+/**
+ * The search for the smallest plan that still fails. Failures are probabilistic, so each candidate is run several
+ * times.
+ */
 import { deltaDebug } from "../../../base/delta-debug.ts";
 import type { Phase, Plan, PlannedFault } from "../../model/plan.ts";
 import { DECIDING_RUNS_MAX, type Rate } from "../../stats/binomial.ts";
@@ -8,53 +12,59 @@ import { type Amount, amountsOf, bare, simplificationsOf, simplified } from "./s
 
 export interface ShrinkOptions {
   readonly plan: Plan;
-  /** What has to break. */
+  /** The failure that the smaller plan must still show. */
   readonly failure: Failure;
   readonly run: RunTrial;
-  /** Whether a plan's reader would take it. */
+  /** Whether a candidate passes plan validation. */
   readonly isPlan: (plan: Plan) => boolean;
-  /** The names of the kinds of load beside the operations. */
+  /** The names of the workloads, which the search tries to remove. */
   readonly loads: readonly string[];
-  /** The checks of a plan that names none. */
+  /** The checks that a plan gets by default. */
   readonly checksOf: (plan: Plan) => readonly string[];
   readonly runsMax: number;
-  /** Asked before each run: whoever waits wants what there is. */
+  /** Polled before each run. Once it is true, the search returns its best plan so far. */
   readonly stopped: () => boolean;
-  /** A step begun, or what became of it. */
+  /** Receives a progress line for each step. */
   readonly say: (text: string) => void;
 }
 
 export interface Shrunk {
   readonly plan: Plan;
   readonly runs: number;
-  /** Fresh runs of the plan as it was handed in, and of the one that is left; null: they were not made. */
+  /** The failure rates of the original and of the shrunk plan. `after` is null if it was not measured. */
   readonly before: Rate;
   readonly after: Rate | null;
-  /** How often it fails without each fault that is left. */
+  /** The failure rate of the shrunk plan without each of its remaining faults. */
   readonly without: readonly { readonly fault: string; readonly rate: Rate }[];
-  /** Why it went no further; null: nothing was left to leave out. */
+  /** Why the search stopped early. Null if it ran to completion. */
   readonly stoppedBy: string | null;
 }
 
-/** Fresh runs that say how often a plan fails, and how many of them have to. */
-const FRESH = { runs: 20, failed: 14 };
-/** So many in a row say the same of the plan as it was, whose runs are the longest of all: at 5 of 10 that comes once in 128 times. */
-const FAILED_AT_ONCE = 7;
-/** A failure that needs luck gets as many chances in one run. */
-const CHANCES = [2, 4, 8];
-/** Between what is too small and what is small enough: a shorter run is worth some runs, a smaller number hardly any. */
-const GUESSES = { time: 3, other: 1 };
-
-/** 5 of 7 is three ahead: a setting without which it fails less often than that is worth its words, since the result has to fail 7 times in 10. */
-const SETTING_RUNS_MAX = 7;
-
-/** Ends the search when there are no more runs to be had. */
-class Enough extends Error {}
+/** A plan fails often if it fails in at least 14 of 20 new runs. */
+const OFTEN = { runs: 20, failed: 14 };
+/**
+ * For the original plan, whose runs are the longest, this many failures in a row are enough. At a failure rate of 50 %
+ * that happens once in 128 tries.
+ */
+const FAILURES_IN_A_ROW = 7;
+/** If a plan fails rarely, its faults are repeated this many times within one run. */
+const REPETITIONS = [2, 4, 8];
+/** The bisection steps for each number. A shorter duration speeds up all later runs, so it is worth more steps. */
+const BISECTIONS = { time: 3, other: 1 };
 
 /**
- * Makes a plan that fails as small as it can be while it still fails in the same way: fewer faults (delta debugging), fewer phases and
- * members, less of everything else. Each candidate is run until failures or passes are three ahead (Wald's sequential test). Null: it
- * does not fail at all. Rejects as `run` does.
+ * The maximum number of runs to decide on one setting. A candidate then needs 5 failures of 7, which matches the 70 %
+ * that the result must reach.
+ */
+const SETTING_RUNS_MAX = 7;
+
+/** Thrown to end the search when `runsMax` is reached or `stopped` is true. */
+class SearchStopped extends Error {}
+
+/**
+ * Shrinks a failing plan as far as it still fails in the same way: fewer faults (delta debugging), fewer phases and
+ * members, and smaller settings. Each candidate is run until failures or passes lead by three (Wald's sequential test).
+ * Returns null if the plan does not fail at all. Rejects as `options.run` does.
  */
 export async function shrinkPlan(options: ShrinkOptions): Promise<Shrunk | null> {
   return await new Shrinker(options).shrink();
@@ -63,12 +73,12 @@ export async function shrinkPlan(options: ShrinkOptions): Promise<Shrunk | null>
 class Shrinker {
   readonly #options: ShrinkOptions;
   #runs = 0;
-  /** Fresh runs of what is left; null: there were none, or something has gone since. */
+  /** The measured failure rate of the current plan. Null if it was not measured since the last accepted step. */
   #after: Rate | null = null;
-  /** The newest last: each failed often enough when it was tried. */
+  /** The accepted candidates, oldest first. Each failed often enough when it was tried. */
   readonly #steps: Plan[] = [];
-  /** How often those failed that were not gone on with, by their texts: different things left out can come to the same plan. */
-  readonly #refused = new Map<string, Rate>();
+  /** The failure rates of rejected candidates, by their JSON. Different steps can lead to the same candidate. */
+  readonly #rejected = new Map<string, Rate>();
 
   constructor(options: ShrinkOptions) {
     this.#options = options;
@@ -80,7 +90,7 @@ class Shrinker {
 
   async shrink(): Promise<Shrunk | null> {
     const { failure, say, runsMax } = this.#options;
-    // A run in which nobody crashed has to decide something, too.
+    // When shrinking a crash, keep one check, so that a run without the crash can still pass.
     const plan = bare(this.#options.plan, isCrashFailure(failure) ? "converged" : checkOf(failure));
     let before: Rate = { failed: 0, runs: 0 };
     let without: Shrunk["without"] | null = null;
@@ -88,7 +98,7 @@ class Shrinker {
     try {
       before = await this.#measure(plan, isFirstRateKnown);
       if (before.runs === 0) return null;
-      const often = isOften(before) ? plan : await this.#moreChances(plan);
+      const often = isOften(before) ? plan : await this.#withRepeatedFaults(plan);
       if (often === null && before.failed === 0) return null;
       if (often === null)
         return {
@@ -97,17 +107,17 @@ class Shrinker {
           before,
           after: null,
           without: [],
-          stoppedBy: "it fails too seldom",
+          stoppedBy: "it fails too rarely",
         };
       this.#steps.push(often);
-      await this.#smaller();
+      await this.#reduce();
       while (without === null) {
         await this.#confirm();
         without = await this.#withoutEach();
       }
     } catch (error) {
-      if (!(error instanceof Enough)) throw error;
-      stoppedBy = this.#options.stopped() ? "it was ended early" : `${runsMax} runs were made`;
+      if (!(error instanceof SearchStopped)) throw error;
+      stoppedBy = this.#options.stopped() ? "the search was stopped early" : `the limit of ${runsMax} runs was reached`;
       say(`stopped: ${stoppedBy}`);
     }
     return {
@@ -121,126 +131,126 @@ class Shrinker {
   }
 
   async #run(plan: Plan): Promise<Trial> {
-    if (this.#runs >= this.#options.runsMax || this.#options.stopped()) throw new Enough();
+    if (this.#runs >= this.#options.runsMax || this.#options.stopped()) throw new SearchStopped();
     this.#runs++;
     return await this.#options.run(plan);
   }
 
-  /** As many fresh runs as tell whether it fails often. */
+  /** Runs the plan until it is clear whether it fails often. */
   #measure(plan: Plan, isKnown: (rate: Rate) => boolean = isOftenKnown): Promise<Rate> {
     return countFailures(() => this.#run(plan), this.#options.failure, isKnown);
   }
 
-  async #moreChances(plan: Plan): Promise<Plan | null> {
+  async #withRepeatedFaults(plan: Plan): Promise<Plan | null> {
     const { say, isPlan } = this.#options;
-    for (const times of CHANCES) {
+    for (const times of REPETITIONS) {
       const candidate = repeated(plan, times);
       if (!isPlan(candidate)) return null;
       const rate = await this.#measure(candidate);
-      say(`its faults ${times} times in one run: ${rateText(rate)}`);
+      say(`with its faults repeated ${times} times: ${rateText(rate)}`);
       if (isOften(rate)) return candidate;
     }
     return null;
   }
 
-  async #smaller(): Promise<void> {
+  async #reduce(): Promise<void> {
     const { loads } = this.#options;
     const all = this.#plan;
     await deltaDebug(all.faults, (faults) =>
       this.#try(`${faults.length} of ${all.faults.length} faults`, withFaults(all, faults), DECIDING_RUNS_MAX),
     );
-    await this.#fewerPhases();
+    await this.#dropPhases();
     for (const members of [1, 3])
       if (members < this.#plan.members) await this.#try(`${members} members`, { ...this.#plan, members });
-    await this.#shorter();
+    await this.#shorten();
     const whole = this.#plan;
-    const ways = simplificationsOf(whole, loads);
-    await deltaDebug(ways, (spared) => {
-      const taken = ways.filter((way) => !spared.includes(way));
-      return this.#try(`plainer in ${taken.length} of ${ways.length} ways`, simplified(whole, taken));
+    const simplifications = simplificationsOf(whole, loads);
+    await deltaDebug(simplifications, (spared) => {
+      const taken = simplifications.filter((each) => !spared.includes(each));
+      return this.#try(`${taken.length} of ${simplifications.length} simplifications`, simplified(whole, taken));
     });
-    await this.#lessOfAll(undefined);
+    await this.#reduceAll(undefined);
   }
 
-  /** All the other runs are still to come: a phase ends early before anything else is tried, and again once its faults are shorter. */
-  async #shorter(): Promise<void> {
-    await this.#lessOfAll("start");
-    await this.#lessOfAll("phase");
+  /** Shortens the plan early, because that speeds up every later run. Phases are shortened again after their faults. */
+  async #shorten(): Promise<void> {
+    await this.#reduceAll("start");
+    await this.#reduceAll("phase");
     const before = this.#plan;
-    await this.#lessOfAll("fault");
-    if (this.#plan !== before) await this.#lessOfAll("phase");
+    await this.#reduceAll("fault");
+    if (this.#plan !== before) await this.#reduceAll("phase");
   }
 
-  async #lessOfAll(wanted: Amount["time"]): Promise<void> {
+  async #reduceAll(wanted: Amount["time"]): Promise<void> {
     for (const { name, time } of amountsOf(this.#plan, this.#options.loads))
-      if (time === wanted) await this.#lessOf(name);
+      if (time === wanted) await this.#reduceAmount(name);
   }
 
-  async #fewerPhases(): Promise<void> {
+  async #dropPhases(): Promise<void> {
     const all = this.#plan;
     const isNeeded = ({ name }: Phase): boolean => all.faults.some(({ phase }: PlannedFault) => phase === name);
     await deltaDebug(
       all.phases.filter((phase) => !isNeeded(phase)),
       (kept) => {
         const phases = all.phases.filter((phase) => isNeeded(phase) || kept.includes(phase));
-        // A plan without any asks nothing of the store.
+        // A plan needs at least one phase.
         if (phases.length === 0) return Promise.resolve(false);
         return this.#try(`${phases.length} of ${all.phases.length} phases`, { ...all, phases });
       },
     );
   }
 
-  /** The least at once, unless that has been refused, or something between. */
-  async #lessOf(name: string): Promise<void> {
+  /** Reduces one number by bisection. For a time, it first tries the minimum; other minimums were already tried. */
+  async #reduceAmount(name: string): Promise<void> {
     const amount = amountsOf(this.#plan, this.#options.loads).find((each) => each.name === name);
     if (amount === undefined) return;
     let [tooSmall, enough] = [amount.least, amount.read(this.#plan)];
     if (enough <= tooSmall) return;
     if (amount.time !== undefined && (await this.#try(`${name}: ${tooSmall}`, amount.write(this.#plan, tooSmall))))
       return;
-    const most = amount.time !== undefined ? GUESSES.time : GUESSES.other;
-    for (let guesses = 0; guesses < most && enough > 1.5 * Math.max(1, tooSmall); guesses++) {
+    const guessesMax = amount.time !== undefined ? BISECTIONS.time : BISECTIONS.other;
+    for (let guesses = 0; guesses < guessesMax && enough > 1.5 * Math.max(1, tooSmall); guesses++) {
       const guess = between(tooSmall, enough, amount);
       if (await this.#try(`${name}: ${guess}`, amount.write(this.#plan, guess))) enough = guess;
       else tooSmall = guess;
     }
   }
 
-  /** Goes on with the candidate if it still fails often enough. */
+  /** Accepts the candidate as the current plan if it still fails often enough. */
   async #try(what: string, candidate: Plan, deciding: number = SETTING_RUNS_MAX): Promise<boolean> {
     const { isPlan, failure, say, runsMax } = this.#options;
     const text = JSON.stringify(candidate);
     if (text === JSON.stringify(this.#plan)) return true;
-    if (this.#refused.has(text) || !isPlan(candidate)) return false;
+    if (this.#rejected.has(text) || !isPlan(candidate)) return false;
     const { fails, rate } = await stillFails(() => this.#run(candidate), failure, deciding);
     if (fails) {
       this.#steps.push(candidate);
       this.#after = null;
-    } else this.#refused.set(text, rate);
-    say(`${this.#runs} of at most ${runsMax} runs: ${what}: ${rateText(rate)}, ${fails ? "kept" : "refused"}`);
+    } else this.#rejected.set(text, rate);
+    say(`${this.#runs} of at most ${runsMax} runs: ${what}: ${rateText(rate)}, ${fails ? "accepted" : "rejected"}`);
     return fails;
   }
 
-  /** The last step is taken back, then two more, four more, until what is left fails often in fresh runs, too. */
+  /** Measures the result again. If it fails too rarely, undoes the last step, then two more, then four, and so on. */
   async #confirm(): Promise<void> {
     for (let back = 1; ; back *= 2) {
       const steps = this.#steps.length;
-      // A plan that names no check shows whatever else breaks. Checks take time and do nothing to the cluster: so they come last, and are
-      // not the step to blame when it fails too seldom.
-      await this.#try("every check", { ...this.#plan, checks: this.#options.checksOf(this.#plan) });
+      // Restore the default checks, so that the result also shows other violations. They cost time and do not affect
+      // the cluster, so they come last, and do not count as a step to undo.
+      await this.#try("all checks", { ...this.#plan, checks: this.#options.checksOf(this.#plan) });
       const rate = await this.#measure(this.#plan);
-      this.#options.say(`fresh runs of what is left: ${rateText(rate)}`);
+      this.#options.say(`confirming the result: ${rateText(rate)}`);
       if (isOften(rate) || steps === 1) {
         this.#after = rate;
         return;
       }
-      for (const step of this.#steps.splice(Math.max(1, steps - back))) this.#refused.set(JSON.stringify(step), rate);
+      for (const step of this.#steps.splice(Math.max(1, steps - back))) this.#rejected.set(JSON.stringify(step), rate);
     }
   }
 
   /**
-   * How often what is left fails without each of its faults. Null: one of them was not needed after all, as what has become of the others
-   * shows, and is gone.
+   * Measures the failure rate without each remaining fault. Returns null if one of them has become unnecessary through
+   * the other steps, and was removed.
    */
   async #withoutEach(): Promise<Shrunk["without"] | null> {
     const { faults } = this.#plan;
@@ -251,36 +261,39 @@ class Shrinker {
         faults.filter((other) => other !== fault),
       );
       if (await this.#try(`without ${fault.name}`, left, DECIDING_RUNS_MAX)) return null;
-      rates.push({ fault: fault.name, rate: this.#refused.get(JSON.stringify(left)) ?? { failed: 0, runs: 0 } });
+      rates.push({ fault: fault.name, rate: this.#rejected.get(JSON.stringify(left)) ?? { failed: 0, runs: 0 } });
     }
     return rates;
   }
 }
 
 /**
- * Guesses go by ratios, since nobody knows how large is large. A start is halved instead: a ratio to 0 comes to a few milliseconds, which
- * is the plan that was just refused, and luck may then keep it.
+ * The next value to try: the geometric mean, since the right magnitude is unknown. A start time is halved instead,
+ * because its geometric mean with 0 is a few milliseconds, which would retry the plan that was just rejected.
  */
 function between(tooSmall: number, enough: number, { time }: Amount): number {
   return Math.round(time === "start" ? (tooSmall + enough) / 2 : Math.sqrt(Math.max(1, tooSmall) * enough));
 }
 
 function isOftenKnown({ failed, runs }: Rate): boolean {
-  return failed >= FRESH.failed || runs - failed > FRESH.runs - FRESH.failed;
+  return failed >= OFTEN.failed || runs - failed > OFTEN.runs - OFTEN.failed;
 }
 
-/** Of the plan as it was handed in. It gets all its runs before it is said not to fail: seven runs miss a rate of 1 in 10 every other time. */
+/**
+ * The stopping rule for the original plan. Without any failure it gets all 20 runs, because seven runs miss a failure
+ * rate of 10 % about half of the time.
+ */
 function isFirstRateKnown(rate: Rate): boolean {
-  if (rate.failed === 0) return rate.runs >= FRESH.runs;
-  return (rate.failed === rate.runs && rate.runs >= FAILED_AT_ONCE) || isOftenKnown(rate);
+  if (rate.failed === 0) return rate.runs >= OFTEN.runs;
+  return (rate.failed === rate.runs && rate.runs >= FAILURES_IN_A_ROW) || isOftenKnown(rate);
 }
 
 function isOften({ failed, runs }: Rate): boolean {
-  return runs > 0 && failed / runs >= FRESH.failed / FRESH.runs;
+  return runs > 0 && failed / runs >= OFTEN.failed / OFTEN.runs;
 }
 
-/** "failed in 3 of 4 runs". */
+/** For example "failed in 3 of 4 runs". */
 export function rateText({ failed, runs }: Rate): string {
-  if (runs === 0) return "no run decided anything";
+  if (runs === 0) return "had no conclusive run";
   return `failed in ${failed} of ${runs} run${runs === 1 ? "" : "s"}`;
 }

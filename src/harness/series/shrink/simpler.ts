@@ -1,50 +1,53 @@
-/** Ways to make a plan smaller. Whether what comes out still fails is for runs to say, and whether it is a plan for its reader. */
+/** The candidate simplifications of a plan. The caller checks whether a result is still valid and still fails. */
 import { isDeepStrictEqual } from "node:util";
 import { DEFAULT_KEYS, type Phase, type Plan, type PlannedFault } from "../../model/plan.ts";
 
-/** One number of a plan. */
+/** A numeric setting of a plan that shrinking can reduce. */
 export interface Amount {
   readonly name: string;
-  /** When a fault starts, how long a phase or a fault lasts: the smaller it is, the shorter a run. */
+  /** Set for a fault's start time and the duration of a phase or fault. Reducing these makes each run shorter. */
   readonly time?: "start" | "phase" | "fault";
-  /** The smallest that makes sense, or what a plan has by itself. */
+  /** The smallest useful value, or the setting's default. */
   readonly least: number;
   read(plan: Plan): number;
   write(plan: Plan, value: number): Plan;
 }
 
-/** The plan with one thing less, or one that is plainer. */
+/** Returns the plan with one feature removed or reset. */
 export type Simplify = (plan: Plan) => Plan;
 
-/** Time for a failure to show after the last fault. */
+/** The time that is left after the last fault for a failure to show. */
 const AFTERWARDS_MS = 1000;
 const PHASE_MIN_MS = 1000;
 const FAULT_MIN_MS = 500;
 
-/** Without what does not touch the cluster: other checks, thresholds (which may name faults that go), words. */
+/**
+ * Removes what does not affect the cluster: other checks, the description, and thresholds (which may name removed
+ * faults).
+ */
 export function bare(plan: Plan, check: string): Plan {
   return { ...plan, description: "", thresholds: [], checks: [check] };
 }
 
 /**
- * Everything that this plan may not need, those first that seldom are: what is needed then lies close together, which the search for it
- * likes. All of them can be made at once, in this order.
+ * The simplifications that apply to this plan, with the features that are least likely to matter first. That keeps the
+ * necessary ones adjacent, which delta debugging handles best. All can be applied together, in this order.
  */
 export function simplificationsOf(plan: Plan, loads: readonly string[]): readonly Simplify[] {
   const all = everySimplification(plan, loads);
   const simplest = simplified(plan, all);
-  // Some make a difference only where others have been made, or have not.
+  // Some simplifications change the plan only before the others are applied, and some only afterwards.
   return all.filter((each) => {
     const others = all.filter((other) => other !== each);
     return !isDeepStrictEqual(each(plan), plan) || !isDeepStrictEqual(simplified(plan, others), simplest);
   });
 }
 
-export function simplified(plan: Plan, ways: readonly Simplify[]): Plan {
-  return ways.reduce((from, simplify) => simplify(from), plan);
+export function simplified(plan: Plan, simplifications: readonly Simplify[]): Plan {
+  return simplifications.reduce((from, simplify) => simplify(from), plan);
 }
 
-/** Each leaves a plan as it is that has nothing of the kind. */
+/** Each simplification leaves a plan unchanged that does not use its feature. */
 function everySimplification(plan: Plan, loads: readonly string[]): readonly Simplify[] {
   return [
     (from) => ({ ...from, logLevel: "info" }),
@@ -80,14 +83,14 @@ function everySimplification(plan: Plan, loads: readonly string[]): readonly Sim
   ];
 }
 
-/** What a phase may not need: whom it asks, that its rate rises, and each operation; the last one stays. */
+/** Removes a phase's choice of member, its rate ramp, or one of its operations. The last operation is never removed. */
 function simplerPhases({ mix }: Phase): readonly ((phase: Phase) => Phase)[] {
   const operations = Object.keys(mix).filter((name) => mix[name as keyof typeof mix]);
-  // Hardly anything breaks without a put.
+  // Few failures occur without a put, so it is removed last.
   const putLast = operations.toSorted((one, other) => Number(one === "put") - Number(other === "put"));
   return [
     ({ ask: _, ...phase }) => phase,
-    (phase) => (phase.loop.kind === "open" ? { ...phase, loop: withoutSlope(phase.loop) } : phase),
+    (phase) => (phase.loop.kind === "open" ? { ...phase, loop: withoutRamp(phase.loop) } : phase),
     ...putLast.map((name) => (phase: Phase) => {
       const left = Object.entries(phase.mix).filter(([other, weight]) => other !== name && weight > 0);
       return left.length === 0 ? phase : { ...phase, mix: Object.fromEntries(left) };
@@ -95,17 +98,17 @@ function simplerPhases({ mix }: Phase): readonly ((phase: Phase) => Phase)[] {
   ];
 }
 
-function withoutSlope({ to: _, steps: __, ...loop }: Extract<Phase["loop"], { kind: "open" }>): Phase["loop"] {
+function withoutRamp({ to: _, steps: __, ...loop }: Extract<Phase["loop"], { kind: "open" }>): Phase["loop"] {
   return loop;
 }
 
-/** With as little of this as makes sense, or as much as a plan has by itself, which depends on what else is in the plan. */
+/** Sets the named amount to its minimum, which is looked up again because it depends on the rest of the plan. */
 function atLeast(plan: Plan, name: string, loads: readonly string[]): Plan {
   const amount = amountsOf(plan, loads).find((each) => each.name === name);
   return amount === undefined || amount.read(plan) === amount.least ? plan : amount.write(plan, amount.least);
 }
 
-/** Every number that can become smaller. What a phase needs at least follows from its faults, which come first. */
+/** Every number that can be reduced. Faults come first, because a phase's minimum duration depends on them. */
 export function amountsOf(plan: Plan, loads: readonly string[]): readonly Amount[] {
   const ofPhases = plan.phases.flatMap((phase, i): Amount[] => [
     {
@@ -131,7 +134,7 @@ export function amountsOf(plan: Plan, loads: readonly string[]): readonly Amount
     ...ofPhases,
     ...loads.flatMap((name) => (countOf(plan, name) === null ? [] : [ofLoad(name)])),
     ofClients("connections", "connectionsPerMember", 1),
-    // What a plan has by itself takes no words: fewer watchers or keys would take a line more.
+    // These stop at their defaults: a smaller value would add a line to the plan file.
     ofClients("watchers", "watchersPerMember", 1),
     {
       name: "keys",
@@ -140,7 +143,7 @@ export function amountsOf(plan: Plan, loads: readonly string[]): readonly Amount
       write: (from, count) => ({ ...from, keys: { ...from.keys, count } }),
     },
     {
-      name: "bytes of a value",
+      name: "value size",
       least: DEFAULT_KEYS.valueBytes,
       read: ({ keys: { valueBytes } }) =>
         typeof valueBytes === "number" ? valueBytes : Math.max(...Object.keys(valueBytes).map(Number)),
@@ -192,7 +195,7 @@ function endOfFaults({ faults }: Plan, phase: Phase): number {
   return Math.max(0, ...parts.map(({ atMs, durationMs }) => atMs + durationMs));
 }
 
-/** A fault that lasts as long as its phase still does. */
+/** Changes a phase's duration. A fault that lasted for the whole phase still does. */
 function withDuration(plan: Plan, index: number, durationMs: number): Plan {
   const phase = plan.phases[index] as Phase;
   const faults = plan.faults.map((fault) => (lastsWhole(fault, phase) ? { ...fault, durationMs } : fault));

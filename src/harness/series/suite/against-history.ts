@@ -26,36 +26,39 @@ import {
 import { formatChange, formatFigure } from "../../report/format.ts";
 import type { Attempt } from "./attempt.ts";
 
-/** Judges the measured plans of `night` against `history`, which is every suite run of the folder. */
+/**
+ * Checks the metrics of the `current` suite run against `history`, which holds every suite run of the reports
+ * directory.
+ */
 export function historyEvidence(
-  night: SeriesRun,
+  current: SeriesRun,
   gate: HistoryGate,
   history: readonly SuiteRun[],
 ): readonly Evidence[] {
-  const [earlier, hosts] = [comparableSuiteRuns(night, history), suiteRunsByHost(night, history)];
-  const tracked = night.runs
-    // Each run of a search has other faults, so its metrics are no series.
+  const [earlier, hosts] = [comparableSuiteRuns(current, history), suiteRunsByHost(current, history)];
+  const tracked = current.runs
+    // Each run of a search has different faults, so its metrics cannot be compared over time.
     .filter(({ part }) => part !== "search")
     .flatMap((run) =>
       [...run.figures.map(({ name }) => name), ...(run.unmeasured ?? [])].map((metric) => {
         const series = { plan: run.plan, target: run.target, metric };
-        const { baseline, regression } = standingOf(series, night, earlier, gate.accepted);
+        const { baseline, regression } = standingOf(series, current, earlier, gate.accepted);
         return {
           run,
           series,
           baseline,
-          regression: regression ?? inheritedRegression(series, night, hosts, gate.accepted),
+          regression: regression ?? inheritedRegression(series, current, hosts, gate.accepted),
         };
       }),
     );
   const regressions = tracked
     .flatMap(({ run, series, regression }) => (regression === null ? [] : [{ run, series, regression }]))
     .sort((a, b) => sizeOf(b.regression) - sizeOf(a.regression))
-    .map(({ run, series, regression }) => regressionEvidence(run, series, regression, night, gate));
+    .map(({ run, series, regression }) => regressionEvidence(run, series, regression, current, gate));
   const thresholds = tracked.flatMap(({ run, series, baseline }) =>
     gate.thresholds
       .filter(({ plan, metric }) => plan === series.plan && metric === series.metric)
-      .map((threshold) => thresholdEvidence(threshold, run, night, baseline)),
+      .map((threshold) => thresholdEvidence(threshold, run, current, baseline)),
   );
   const unchecked = tracked.filter(
     ({ run, series, baseline, regression }) =>
@@ -68,19 +71,19 @@ export function historyEvidence(
   ];
 }
 
-/** The thresholds on the baseline that one run missed, so that it is measured again like any other miss. */
+/** The baseline thresholds that one run missed. The run is then repeated, as for any other missed threshold. */
 export function missedAgainstBaseline(
   { plan, target, figures }: Attempt,
-  night: SeriesRun,
+  current: SeriesRun,
   gate: HistoryGate,
   history: readonly SuiteRun[],
 ): readonly string[] {
   return gate.thresholds.flatMap((threshold) => {
-    const figure = threshold.plan === plan ? findMetric(figures, threshold.metric) : undefined;
-    if (figure === undefined) return [];
+    const measured = threshold.plan === plan ? findMetric(figures, threshold.metric) : undefined;
+    if (measured === undefined) return [];
     const series = { plan, target, metric: threshold.metric };
-    const { baseline } = standingOf(series, night, comparableSuiteRuns(night, history), gate.accepted);
-    return evaluateAgainstBaseline(threshold, figure, baseline)?.isMet === false ? [threshold.text] : [];
+    const { baseline } = standingOf(series, current, comparableSuiteRuns(current, history), gate.accepted);
+    return evaluateAgainstBaseline(threshold, measured, baseline)?.isMet === false ? [threshold.text] : [];
   });
 }
 
@@ -92,7 +95,7 @@ function regressionEvidence(
   run: SuiteEntry,
   series: Series,
   regression: Regression,
-  night: SeriesRun,
+  current: SeriesRun,
   gate: HistoryGate,
 ): Evidence {
   const { last, first, before, after } = regression;
@@ -103,7 +106,7 @@ function regressionEvidence(
   const size = `${formatChange(after / before)} (${level(before)} to ${level(after)})`;
   const [from, to] = [buildOf(last), buildOf(first)];
   const builds = from === to ? `on the same build, ${to}` : `between ${from} and ${to}`;
-  const doubt = doubtText(regression, night);
+  const doubt = doubtText(regression, current);
   const [nodeBefore, nodeAfter] = [last.suiteRun.machine.node, first.suiteRun.machine.node];
   const node = nodeBefore === nodeAfter ? "" : `; Node changed too, from ${nodeBefore} to ${nodeAfter}`;
   const day = first.suiteRun.startedAt.slice(0, 10);
@@ -116,10 +119,10 @@ function regressionEvidence(
   };
 }
 
-/** Why a person has to decide whether the build under test has this regression; empty where it is certain. */
-function doubtText({ first, host }: Regression, night: SeriesRun): string {
+/** Why it is uncertain that the build under test has this regression. Returns "" if it is certain. */
+function doubtText({ first, host }: Regression, current: SeriesRun): string {
   const foundOn = hostKind(first.suiteRun.machine);
-  if (foundOn !== hostKind(night.machine))
+  if (foundOn !== hostKind(current.machine))
     return `; it is open on another kind of host (${foundOn}), and this one has no baseline from before it`;
   return host?.isCause === true ? `; the host's ${host.probe} probe changed too, ${formatChange(host.ratio)}` : "";
 }
@@ -128,7 +131,7 @@ function buildOf({ run, suiteRun }: SeriesPoint): string {
   return testedBuild(run, suiteRun) ?? "an unknown build";
 }
 
-/** The entry of `accepted` that makes the level from `night` on the new baseline. */
+/** The hint with the `accepted` entry that starts a new baseline at the given suite run. */
 function acceptanceText({ plan, target, metric }: Series, { startedAt }: SeriesRun): string {
   const fields = Object.entries({ plan, target, metric, since: startedAt.replace(/\.\d+Z$/, "Z") });
   const yaml = (text: string): string => (/^\w[\w./@=:-]*\w$/.test(text) ? text : JSON.stringify(text));
@@ -138,28 +141,28 @@ function acceptanceText({ plan, target, metric }: Series, { startedAt }: SeriesR
 function thresholdEvidence(
   threshold: BaselineThreshold,
   run: SuiteEntry,
-  night: SeriesRun,
+  current: SeriesRun,
   earlier: Standing["baseline"],
 ): Evidence {
   const { text, metric } = threshold;
   const subject = `${runSubject(run)}: ${text}`;
-  const figure = findMetric(run.figures, metric);
+  const measured = findMetric(run.figures, metric);
   const repeat = `repeat: ${run.command}`;
-  if (figure === undefined)
+  if (measured === undefined)
     return { subject, kind: "inconclusive", summary: `${subject}: not measured`, details: [repeat] };
-  const result = evaluateAgainstBaseline(threshold, figure, earlier);
+  const result = evaluateAgainstBaseline(threshold, measured, earlier);
   if (result === null) {
-    const summary = `${subject}: no baseline yet on this kind of host; this run begins one`;
+    const summary = `${subject}: no baseline yet on this kind of host; this run starts one`;
     return { subject, kind: "inconclusive", summary };
   }
-  const level = (value: number): string => formatFigure({ value, unit: figure.unit });
-  const values = `${level(figure.value)} (baseline ${level(result.baseline)}, limit ${level(result.limit)})`;
+  const level = (value: number): string => formatFigure({ value, unit: measured.unit });
+  const values = `${level(measured.value)} (baseline ${level(result.baseline)}, limit ${level(result.limit)})`;
   if (result.isMet) return { subject, kind: "pass", summary: `${subject}: met with ${values}` };
-  const details = [acceptanceText({ plan: run.plan, target: run.target, metric }, night), repeat];
+  const details = [acceptanceText({ plan: run.plan, target: run.target, metric }, current), repeat];
   return { subject, kind: "threshold", summary: `${subject}: missed with ${values}`, details };
 }
 
-/** A CI job that loses its history would otherwise never report a regression, and never say so. */
+/** Warns of metrics without a baseline. A CI job that loses its history would otherwise pass silently forever. */
 function uncheckedWarning(unchecked: readonly { readonly series: Series }[], all: number): readonly Evidence[] {
   const [first] = unchecked;
   if (first === undefined) return [];

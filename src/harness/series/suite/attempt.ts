@@ -1,42 +1,42 @@
-/** One run of a suite as it ended. Everything that is said of a suite run is derived from these records. */
+/** The result of one run within a suite run. The suite run's outcome and history are derived from these records. */
 import type { BuildIdentity } from "../../model/build.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import type { SuiteMetric } from "../../model/suite-run.ts";
 import { thresholdSubject } from "../../model/verdict.ts";
 import type { Part } from "./suite.ts";
 
-/** A line of the suite run's own file. */
+/** Stored in the suite run's journal, so the field names are part of that format. */
 export interface Attempt {
   readonly part: Part;
-  /** `SuitePlan.name`. */
+  /** The plan's name in the suite (`SuitePlan.name`). */
   readonly plan: string;
-  /** As on the command line. */
+  /** The target as written on the command line. */
   readonly target: string;
   readonly seed: number;
   readonly tookMs: number;
   readonly exitCode: number;
   readonly headline: string;
-  /** Reproduces the run. */
+  /** The command line that reproduces the run. */
   readonly command: string;
-  /** As the target reports it; null where no single build ran. */
+  /** The version that the target reports. Null if the run did not test exactly one build. */
   readonly version: string | null;
   readonly build: BuildIdentity | null;
-  /** The name of its folder in the suite run's; null where it left none, or none worth keeping. */
+  /** The run's folder inside the suite run's folder. Null if it left none, or if it was not kept. */
   readonly folder: string | null;
   /** The run's evidence other than passes. */
   readonly evidence: readonly Evidence[];
   /** Checks that found a violation. */
   readonly broken: readonly string[];
-  /** The violated rules of those checks that have several. */
+  /** The violated rules, for each failed check that has several rules. */
   readonly rules: Readonly<Record<string, readonly string[]>>;
-  /** The signature of each crash; null for one without. */
+  /** The signature of each crash, or null for a crash without one. */
   readonly crashes: readonly (string | null)[];
   /** Missed thresholds, as they were written. */
   readonly missed: readonly string[];
   readonly figures: readonly SuiteMetric[];
 }
 
-/** The evidence that no further run can take back: all but missed thresholds, which are measured again. */
+/** The evidence that another run cannot change: everything except missed thresholds, which are measured again. */
 export function lastingEvidence({ evidence, missed }: Attempt): readonly Evidence[] {
   const subjects = missed.map(thresholdSubject);
   return evidence.filter(({ kind, subject }) => kind !== "threshold" || !subjects.includes(subject));

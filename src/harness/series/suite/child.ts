@@ -1,3 +1,4 @@
+/** Runs faultline in a child process, and collects its exit code, JSON result and progress. */
 import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
@@ -25,45 +26,45 @@ export interface ErrorReport {
 export interface ChildOptions {
   /** Node, its flags, and faultline's main file. */
   readonly program: readonly [string, ...string[]];
-  readonly words: readonly string[];
+  readonly args: readonly string[];
   readonly environment: NodeJS.ProcessEnv;
   readonly interruption: Interruption;
-  /** After this it is told to stop, and a minute later it is ended. */
-  readonly limitMs: number;
-  /** Each line of its progress, as it comes. */
+  /** After this time the child gets SIGTERM, and a minute later SIGKILL. */
+  readonly timeoutMs: number;
+  /** Receives each line of the child's progress. */
   readonly onLine: (line: string) => void;
 }
 
 export interface ChildEnd {
   readonly exitCode: number;
-  /** Null: it ended without. */
+  /** The JSON that the child printed, or null if it printed none. */
   readonly report: RunReport | Comparison | ErrorReport | null;
-  /** What it said first that was no progress, or why it said nothing; for one without a report. */
+  /** The child's first error line, or the reason why it died. Explains a missing `report`. */
   readonly error: string;
 }
 
 const GRACE_MS = 60_000;
-/** Of `Progress`: what was said with a time before it. */
+/** Matches the timestamp that `Progress` puts before each progress line. */
 const CLOCK = /^\s*\d+\.\ds /;
 const ERROR_MAX_LENGTH = 500;
 
 /**
- * One run of faultline in a process of its own. A night has hundreds: so no run begins with the memory, the compiled code or the open
- * sockets of those before it, whose figures would then depend on their place in the night, and one that runs out of memory ends alone.
+ * A suite has hundreds of runs. With a process each, no run inherits the heap, JIT state or sockets of earlier runs,
+ * which would make its metrics depend on its position. A run that exhausts its memory does not end the suite.
  */
 export async function runChild(options: ChildOptions): Promise<ChildEnd> {
-  const { program, words, environment, interruption, limitMs, onLine } = options;
+  const { program, args, environment, interruption, timeoutMs, onLine } = options;
   const [command, ...first] = program;
-  const child = spawn(command, [...first, ...words, "--json"], {
+  const child = spawn(command, [...first, ...args, "--json"], {
     stdio: ["ignore", "pipe", "pipe"],
-    // Annotations are the suite's business.
+    // Only the suite writes GitHub annotations.
     env: { ...environment, GITHUB_ACTIONS: "", NO_COLOR: "1" },
   });
   const forward = (): void => void child.kill(interruption.by ?? "SIGTERM");
   interruption.signal.addEventListener("abort", forward);
   void interruption.again.then(forward);
-  const stop = setTimeout(() => child.kill("SIGTERM"), limitMs);
-  const end = setTimeout(() => child.kill("SIGKILL"), limitMs + GRACE_MS);
+  const stop = setTimeout(() => child.kill("SIGTERM"), timeoutMs);
+  const end = setTimeout(() => child.kill("SIGKILL"), timeoutMs + GRACE_MS);
   let error = "";
   const lines = createInterface({ input: child.stderr });
   lines.on("line", (line) => {
@@ -77,8 +78,8 @@ export async function runChild(options: ChildOptions): Promise<ChildEnd> {
         resolve(EXIT.environment);
       });
       child.on("close", (code, signal) => {
-        if (signal !== null && error === "") error = `it was ended by ${signal}`;
-        // One that was stopped before it could listen is like one that ended itself then.
+        if (signal !== null && error === "") error = `killed by ${signal}`;
+        // A child that was signalled before it installed its handlers gets the exit code that they would have used.
         resolve(code ?? SIGNAL_EXITS[signal as StopSignal] ?? EXIT.bug);
       });
     });
@@ -91,7 +92,7 @@ export async function runChild(options: ChildOptions): Promise<ChildEnd> {
   }
 }
 
-/** Null also where it was ended while it wrote. */
+/** Returns null for missing or truncated JSON. */
 function reportIn(output: string): ChildEnd["report"] {
   try {
     return JSON.parse(output);

@@ -1,4 +1,4 @@
-/** Turns a suite's attempts into the lines of its history, each with its evidence. */
+/** Turns a suite run's attempts into the entries that its history records, each with its evidence. */
 import { buildText, isSameBuild } from "../../model/build.ts";
 import { EXIT } from "../../model/exit.ts";
 import { type Evidence, headlineOf } from "../../model/outcome.ts";
@@ -17,37 +17,37 @@ export interface NightFacts {
   readonly suite: Suite;
   readonly seed: number;
   readonly shard: Shard;
-  /** How faultline is called here. */
+  /** The command that starts faultline, for printed command lines. */
   readonly program: string;
   readonly attempts: readonly Attempt[];
   readonly isInterrupted: boolean;
-  /** The path of a run's report; null when it is gone. */
+  /** The path of a run's report, or null if it has been deleted. */
   readonly reportOf: (attempt: Attempt) => string | null;
 }
 
-/** The dashboard follows the first line of a plan and target from run to run, so that is the worst. */
+/** Worst first, because the dashboard shows the first entry of each plan and target. */
 const WORST_OUTCOMES: readonly SuiteEntry["outcome"][] = ["failed", "known", "inconclusive", "passed"];
 const MAJORITY = Math.ceil(MEASURED_AGAIN / 2);
 
-/** A line for each measured plan on each target, and one for each way in which a search's runs ended. */
+/** One entry for each measured plan on each target, and one for each distinct way in which a search's runs ended. */
 export function runsOfNight(facts: NightFacts): readonly SuiteEntry[] {
   return pairsOf(facts.suite, facts.attempts).flatMap((pair) => {
-    // These measure the host, not a target.
+    // The reference runs measure the host, not a target.
     if (pair.part === "before" || pair.part === "after") return [];
     if (pair.ended.length === 0) return [skipped(pair, facts)];
-    if (pair.part === "mustFail") return [mustFailed(pair, facts)];
-    if (pair.part !== "search") return [withAbsentKnown(measured(pair, pair.ended, facts), facts.suite)];
-    const lines = trialsOf(pair).map((trial) => measured(pair, trial, facts));
+    if (pair.part === "mustFail") return [selfCheckEntry(pair, facts)];
+    if (pair.part !== "search") return [withAbsentKnown(measuredEntry(pair, pair.ended, facts), facts.suite)];
+    const lines = trialsOf(pair).map((trial) => measuredEntry(pair, trial, facts));
     return joinAlike(lines).toSorted((a, b) => WORST_OUTCOMES.indexOf(a.outcome) - WORST_OUTCOMES.indexOf(b.outcome));
   });
 }
 
-/** One line for all that ended alike. Lines with different kinds of evidence stay apart, so that none is lost. */
+/** Merges entries that ended in the same way. Entries with different kinds of evidence stay apart, so none is lost. */
 export function joinAlike(lines: readonly SuiteEntry[]): readonly SuiteEntry[] {
   const alike = new Map<string, [SuiteEntry, ...SuiteEntry[]]>();
   for (const line of lines) {
     const { plan, target, outcome, exitCode, broken, isTolerable, evidence = [] } = line;
-    // The summary of a crash is its signature; other summaries differ in their numbers alone.
+    // A crash's summary is its signature. Other summaries differ only in their numbers.
     const kinds = evidence.map(({ subject, kind, summary }) => [subject, kind, kind === "crash" ? summary : ""]);
     const key = JSON.stringify([plan, target, outcome, exitCode, broken, isTolerable, kinds]);
     const same = alike.get(key);
@@ -63,8 +63,8 @@ export function joinAlike(lines: readonly SuiteEntry[]): readonly SuiteEntry[] {
   });
 }
 
-/** `ended`: one run, and those that measured its missed thresholds again. */
-function measured(pair: Pair, ended: readonly Attempt[], facts: NightFacts): SuiteEntry {
+/** The entry for one run. `ended` holds that run and the reruns that measured its missed thresholds again. */
+function measuredEntry(pair: Pair, ended: readonly Attempt[], facts: NightFacts): SuiteEntry {
   const lasting = ended.flatMap((one) => [...lastingEvidence(one), ...replacedBuild(one, facts.attempts)]);
   const isNew = (one: Evidence, i: number): boolean =>
     lasting.findIndex(({ subject, kind }) => subject === one.subject && kind === one.kind) === i;
@@ -75,11 +75,11 @@ function measured(pair: Pair, ended: readonly Attempt[], facts: NightFacts): Sui
       ? one.missed.length === 0
       : one.evidence.some(({ subject, kind }) => subject === reason.subject && kind === reason.kind),
   );
-  const line = lineOf(pair, shown ?? (ended.at(-1) as Attempt), ended, evidence, facts);
+  const line = entryOf(pair, shown ?? (ended.at(-1) as Attempt), ended, evidence, facts);
   return pair.part === "search" && isTolerable(ended, evidence) ? { ...line, isTolerable: true } : line;
 }
 
-/** A threshold fails when most measurements miss it. One that refers to the baseline is judged with the history. */
+/** A threshold fails if most measurements miss it. Baseline thresholds are decided later, against the history. */
 function thresholdEvidence(ended: readonly Attempt[]): readonly Evidence[] {
   return [...new Set(ended.flatMap(({ missed }) => missed))].flatMap((text): readonly Evidence[] => {
     const subject = thresholdSubject(text);
@@ -94,7 +94,7 @@ function thresholdEvidence(ended: readonly Attempt[]): readonly Evidence[] {
   });
 }
 
-/** A suite run that is resumed after a rebuild has tested only part of its plans on the new build. */
+/** Flags a run whose target was rebuilt before the suite run was resumed: it did not test the new build. */
 function replacedBuild({ target, build }: Attempt, attempts: readonly Attempt[]): readonly Evidence[] {
   if (build === null) return [];
   const latest = attempts.findLast((one) => one.target === target && one.build !== null)?.build ?? build;
@@ -102,7 +102,7 @@ function replacedBuild({ target, build }: Attempt, attempts: readonly Attempt[])
   return isSameBuild(build, latest) ? [] : [{ subject: "build", kind: "inconclusive", summary }];
 }
 
-/** Inconclusive without a sign of a bad build: a fault had no effect, or a check or a threshold had too little data. */
+/** Whether a run is inconclusive for a harmless reason: a fault had no effect, or a check or threshold lacked data. */
 function isTolerable(ended: readonly Attempt[], evidence: readonly Evidence[]): boolean {
   const { reasons } = outcomeOfLine(evidence);
   const isHarmless = ({ kind, subject }: Evidence): boolean =>
@@ -111,7 +111,7 @@ function isTolerable(ended: readonly Attempt[], evidence: readonly Evidence[]): 
   return reasons.length > 0 && reasons.every(isHarmless) && ended.every(({ missed }) => missed.length === 0);
 }
 
-function lineOf(
+function entryOf(
   { part, entry }: Pair,
   shown: Attempt,
   ended: readonly Attempt[],
@@ -145,8 +145,8 @@ function lineOf(
   };
 }
 
-function skipped(pair: Pair, { suite, seed: nightSeed, shard, program, isInterrupted }: NightFacts): SuiteEntry {
-  const seed = seedOf(nightSeed, pair, shard);
+function skipped(pair: Pair, { suite, seed: suiteSeed, shard, program, isInterrupted }: NightFacts): SuiteEntry {
+  const seed = seedOf(suiteSeed, pair, shard);
   return {
     plan: pair.entry.name,
     target: pair.target,
@@ -163,17 +163,17 @@ function skipped(pair: Pair, { suite, seed: nightSeed, shard, program, isInterru
   };
 }
 
-/** A deliberately broken server passes when a run finds its violation. */
-function mustFailed(pair: Pair, facts: NightFacts): SuiteEntry {
+/** The entry for the self-check with a deliberately buggy server. It passes if a run detects the violation. */
+function selfCheckEntry(pair: Pair, facts: NightFacts): SuiteEntry {
   const { ended } = pair;
   const found = ended.find(isFound);
-  const summary = `Broken on purpose, and not found in ${ended.length} runs: the suite proves nothing`;
+  const summary = `The deliberate bug was not detected in ${ended.length} runs, so a pass would prove nothing`;
   const evidence = found === undefined ? [{ subject: RUN_SUBJECT, kind: "inconclusive", summary } as const] : [];
-  const line = lineOf(pair, found ?? (ended.at(-1) as Attempt), ended, evidence, facts);
-  return { ...line, broken: [], headline: found ? `Broken on purpose, and found: ${found.headline}` : summary };
+  const line = entryOf(pair, found ?? (ended.at(-1) as Attempt), ended, evidence, facts);
+  return { ...line, broken: [], headline: found ? `The deliberate bug was detected: ${found.headline}` : summary };
 }
 
-/** Says which known failure did not occur: if that goes on, its entry in the suite is out of date. */
+/** Notes each known failure that did not occur, because its entry in the suite file may be out of date. */
 function withAbsentKnown(line: SuiteEntry, { known }: Suite): SuiteEntry {
   const absent = line.outcome === "passed" ? knownOf(known, line) : [];
   if (absent.length === 0) return line;

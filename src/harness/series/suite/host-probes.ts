@@ -1,38 +1,41 @@
+/** Probes that time a fixed amount of CPU and disk work before and after a suite run, to detect a noisy host. */
+
 import assert from "node:assert/strict";
 import { measureSyncs } from "../../host/environment.ts";
 import { hostKind } from "../../metrics/trends/trends.ts";
 import type { MachineProbe, SuiteHost, SuiteRun } from "../../model/suite-run.ts";
 import { machineTrouble } from "../../report/dashboard/text.ts";
 import { formatChange, isLarge } from "../../report/format.ts";
+import { median } from "../../stats/median.ts";
 
-/** What the machine took for the same work, in nanoseconds, by the name of the probe. */
+/** The duration of each probe in nanoseconds, by the probe's name. */
 export type ProbeTimes = Readonly<Record<string, number>>;
 
 const WARM_UP = 3;
 const ROUNDS = 25;
-/** 10 to 30 ms on machines of today. */
+/** Iterations of the CPU probe's loop: 10 to 30 ms on current hardware. */
 const STEPS = 10_000_000;
-/** Fewer do not show which night was the odd one. */
-const NIGHTS_MIN = 3;
-/** Older ones may be of another kernel, or of busier neighbours. */
-const NIGHTS_MAX = 30;
+/** With fewer earlier suite runs, it is unclear which one is the outlier. */
+const EARLIER_RUNS_MIN = 3;
+/** Older suite runs may have had another kernel, or other co-tenants. */
+const EARLIER_RUNS_MAX = 30;
 
-/** A fixed loop, and synced writes into `folder`: less than two seconds. */
+/** Times a fixed CPU loop and fsyncs in `folder`. Takes under two seconds. */
 export function timeMachine(folder: string): ProbeTimes {
   const { p50Ns } = measureSyncs(folder);
   return { cpu: timeLoop(), ...(p50Ns === null ? {} : { sync: p50Ns }) };
 }
 
-/** The middle one of several rounds. Wall time: a neighbour that takes the core slows the night down, too. */
+/** The median of several rounds. Uses wall time, because a co-tenant that takes the core also slows the suite down. */
 function timeLoop(): number {
-  const right = work();
+  const expected = work();
   const times: number[] = [];
   for (let round = 0; round < WARM_UP + ROUNDS; round++) {
     const startedNs = process.hrtime.bigint();
-    assert.equal(work(), right);
+    assert.equal(work(), expected);
     if (round >= WARM_UP) times.push(Number(process.hrtime.bigint() - startedNs));
   }
-  return middle(times);
+  return median(times);
 }
 
 function work(): number {
@@ -41,39 +44,37 @@ function work(): number {
   return state;
 }
 
-/** Those that were measured before a night and after it, against earlier nights on the same machine. */
+/**
+ * Pairs the probe times from before and after a suite run, and compares them with earlier runs on this kind of host.
+ */
 export function probesOf(
   before: ProbeTimes,
   after: ProbeTimes,
   machine: Omit<SuiteHost, "probes">,
-  nights: readonly SuiteRun[],
+  history: readonly SuiteRun[],
 ): readonly MachineProbe[] {
   const name = hostKind({ ...machine, probes: [] });
-  const earlier = nights.filter((night) => hostKind(night.machine) === name).slice(-NIGHTS_MAX);
+  const earlier = history.filter((suiteRun) => hostKind(suiteRun.machine) === name).slice(-EARLIER_RUNS_MAX);
   return Object.entries(before).flatMap(([probe, beforeNs]) => {
     const afterNs = after[probe];
     if (afterNs === undefined) return [];
     const others = earlier.flatMap(({ machine: { probes } }) =>
       probes.filter((one) => one.name === probe).map((one) => (one.beforeNs + one.afterNs) / 2),
     );
-    const ratio = others.length < NIGHTS_MIN ? null : (beforeNs + afterNs) / 2 / middle(others);
+    const ratio = others.length < EARLIER_RUNS_MIN ? null : (beforeNs + afterNs) / 2 / median(others);
     return [{ name: probe, beforeNs, afterNs, ratio }];
   });
 }
 
-function middle(values: readonly number[]): number {
-  return [...values].sort((a, b) => a - b)[(values.length - 1) >> 1] as number;
-}
-
-/** Why a night's figures are doubtful: the machine was not what it is on other nights, or changed on the way. Empty: it was itself. */
-export function machineText(night: SuiteRun): string {
-  const trouble = machineTrouble(night);
-  const changed = night.machine.probes.flatMap(({ name, beforeNs, afterNs }) => {
+/** Describes how the host differed from earlier suite runs, or changed during this one. Returns "" for a quiet host. */
+export function machineText(suiteRun: SuiteRun): string {
+  const noise = machineTrouble(suiteRun);
+  const changed = suiteRun.machine.probes.flatMap(({ name, beforeNs, afterNs }) => {
     const ratio = afterNs / beforeNs;
     return isLarge(ratio) ? [`${name} ${formatChange(ratio)}`] : [];
   });
   return [
-    ...(trouble === "" ? [] : [`${trouble} against earlier suite runs`]),
+    ...(noise === "" ? [] : [`${noise} compared with earlier suite runs`]),
     ...(changed.length === 0 ? [] : [`${changed.join(", ")} from the start of the suite to its end`]),
   ].join("; ");
 }

@@ -1,3 +1,4 @@
+/** The append-only journal in a suite run's folder. It lets an interrupted suite run resume, and records its owner. */
 import { appendFileSync, existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { isRunning, type ProcessIdentity, processStart } from "../../host/pid.ts";
@@ -5,16 +6,16 @@ import type { SuiteHost } from "../../model/suite-run.ts";
 import type { Attempt } from "./attempt.ts";
 import type { ProbeTimes } from "./host-probes.ts";
 
-/** In a night's folder: who it is, then a line for each run that has ended. */
+/** The journal's file name. It holds a header, then one line for each finished run, probe or change of owner. */
 export const NIGHT_FILE = "night.jsonl";
 
-/** What a night is from its start on. */
+/** The facts that are fixed when a suite run starts. */
 export interface NightHeader {
   readonly format: 1;
   readonly suite: string;
   readonly seed: number;
   readonly startedAt: string;
-  /** What is run and by which faultline, as one text: another suite does not go on with this night. */
+  /** Identifies the suite's digest, label and shard. A suite run is resumed only if they are unchanged. */
   readonly asks: string;
   readonly faultlineVersion: string;
   readonly machine: Omit<SuiteHost, "probes">;
@@ -28,13 +29,13 @@ type Line =
   | { readonly type: "probe"; readonly times: ProbeTimes };
 
 export interface NightFile {
-  /** Name of its folder. */
+  /** The name of the suite run's folder. */
   readonly night: string;
   readonly header: NightHeader;
   readonly attempts: readonly Attempt[];
-  /** Of the machine, before the night and after it. */
+  /** The host probes from before and after the suite run. */
   readonly probes: readonly ProbeTimes[];
-  /** Whether the process that led it last still runs. */
+  /** Whether the process that last owned the suite run is still running it. */
   readonly isLed: boolean;
   readonly lastMs: number;
 }
@@ -44,12 +45,12 @@ export function beginNight(folder: string, header: NightHeader): void {
   leadNight(folder);
 }
 
-/** From now on this process leads the night. */
+/** Records this process as the owner of the suite run. */
 export function leadNight(folder: string): void {
   append(folder, { type: "owner", pid: process.pid, start: processStart(process.pid) ?? "" });
 }
 
-/** It has ended, or somebody else may go on with it. */
+/** Gives up ownership: the suite run has ended, or another process may resume it. */
 export function leaveNight(folder: string): void {
   append(folder, { type: "left" });
 }
@@ -62,7 +63,7 @@ export function addProbe(folder: string, times: ProbeTimes): void {
   append(folder, { type: "probe", times });
 }
 
-/** The nights of a suite whose folders are still there, oldest first. */
+/** The journals of a suite's runs whose folders still exist, oldest first. */
 export function nightFiles(reportsDir: string, suite: string): readonly NightFile[] {
   if (!existsSync(reportsDir)) return [];
   return readdirSync(reportsDir)
@@ -88,7 +89,7 @@ function readNightFile(reportsDir: string, night: string): NightFile | null {
   };
 }
 
-/** A line that was torn when the machine went down is a run that is done once more. */
+/** Skips a line that a crash left torn. The run that it described is simply repeated. */
 function parse(line: string): readonly Line[] {
   try {
     return [JSON.parse(line) as Line];
@@ -97,7 +98,7 @@ function parse(line: string): readonly Line[] {
   }
 }
 
-/** Begins with the end of a line that may have been torn. */
+/** Writes the newline first, to terminate a previous line that may be torn. */
 function append(folder: string, line: Line): void {
   appendFileSync(join(folder, NIGHT_FILE), `\n${JSON.stringify(line)}`);
 }

@@ -1,4 +1,4 @@
-/** Matches a run's violations and crashes against the suite's known failures. Nothing else can be known. */
+/** Matches a run's violations and crashes against the suite's `known` list. No other kind of failure can be listed. */
 
 import type { Evidence } from "../../model/outcome.ts";
 import { checkSubject, RUN_SUBJECT } from "../../model/verdict.ts";
@@ -16,10 +16,12 @@ const RULES_OF_ISSUE: ReadonlyMap<string, readonly string[]> = new Map([
   ["20221", ["Resumable"]],
 ]);
 
-/** Violations of these mean lost events, which an entry has to name: it may have been written for a lesser bug. */
+/**
+ * These rules mean lost events. An entry must name them explicitly, because it may have been written for a lesser bug.
+ */
 const LOSS_RULES: readonly string[] = ["Reliable", "Resumable"];
 
-/** The rules of a check; none where the check is a single rule. */
+/** The rules of a check, or an empty list if the check is a single rule. */
 export function rulesOfCheck(check: string, { checks }: Registry): readonly string[] {
   return checks.find(({ name }) => name === check)?.rules ?? [];
 }
@@ -32,7 +34,7 @@ export function knownOf(
   return known.filter((one) => one.plan === plan && one.target === target);
 }
 
-/** "watch, issue 15220" or 'crash "index out of range"'. */
+/** Describes an entry: "watch, issue 15220" or 'crash "index out of range"'. */
 export function knownText({ check, crash, issue }: KnownFailure): string {
   return `${check ?? `crash "${crash}"`}${issue === null ? "" : `, issue ${issue}`}`;
 }
@@ -42,16 +44,16 @@ export function withKnown(attempt: Attempt, known: readonly KnownFailure[], regi
   const entries = knownOf(known, attempt);
   const crash = knownCrashes(attempt, entries);
   return attempt.evidence.flatMap((one): readonly Evidence[] => {
-    if (one.kind === "violation") return judgeViolation(one, attempt, entries, registry);
+    if (one.kind === "violation") return matchViolation(one, attempt, entries, registry);
     if (crash === null) return [one];
     if (one.kind === "crash") return [asKnown(one, crash)];
-    // A dead member can neither take a fault nor be checked: without this, no run with a known crash could pass.
+    // A dead member can be neither faulted nor checked. Without this, no run with a known crash could pass.
     const followsFromCrash = one.subject === RUN_SUBJECT || one.subject.startsWith(checkSubject(""));
     return [one.kind === "inconclusive" && followsFromCrash ? { ...one, kind: "warning" } : one];
   });
 }
 
-/** The entries that match; null unless there was a crash and every crash has a listed signature. */
+/** The entries that match the run's crashes. Returns null unless there was a crash and every crash is listed. */
 function knownCrashes({ crashes }: Attempt, entries: readonly KnownFailure[]): readonly KnownFailure[] | null {
   const matches = crashes.flatMap(
     (signature) => entries.find(({ crash }) => crash !== null && signature?.includes(crash)) ?? [],
@@ -59,7 +61,7 @@ function knownCrashes({ crashes }: Attempt, entries: readonly KnownFailure[]): r
   return crashes.length > 0 && matches.length === crashes.length ? matches : null;
 }
 
-function judgeViolation(
+function matchViolation(
   violation: Evidence,
   attempt: Attempt,
   all: readonly KnownFailure[],
@@ -83,7 +85,7 @@ function judgeViolation(
   return [asKnown(violation, matches), ...warnings];
 }
 
-/** By the entry itself or by its issue: "15220", "#15220" or a link to it. */
+/** The rules that an entry names, directly or through its issue ("15220", "#15220" or a URL). */
 function rulesNamed({ rules, issue }: KnownFailure): readonly string[] | undefined {
   return rules.length > 0 ? rules : RULES_OF_ISSUE.get(/\d+$/.exec(issue ?? "")?.[0] ?? "");
 }

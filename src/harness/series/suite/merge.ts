@@ -1,4 +1,4 @@
-/** Combines the shards of a suite run, and checks that they are all of them and belong together. */
+/** Merges the shards of a suite run, and verifies that they are complete and belong together. */
 import { type BuildIdentity, buildText, isSameBuild } from "../../model/build.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
@@ -6,12 +6,12 @@ import { historyEvidence } from "./against-history.ts";
 import { joinAlike } from "./history-lines.ts";
 import { type DecidedNight, decideNight } from "./outcome.ts";
 
-/** The last suite run in one folder of reports. */
+/** The last suite run in one shard's reports directory. */
 export interface ShardResult {
-  /** As the user named it. */
+  /** The directory as the user wrote it. */
   readonly folder: string;
   readonly night: SuiteRun;
-  /** A later suite run in that folder that never ended; null where there is none. */
+  /** The name of a later suite run in that directory that never finished, or null if there is none. */
   readonly unfinished: string | null;
 }
 
@@ -19,30 +19,30 @@ export interface MergeContext {
   /** The name of the merged suite run. */
   readonly name: string;
   readonly now: Date;
-  /** How long ago a shard may have ended. */
+  /** The maximum time since a shard ended. */
   readonly maxAgeMs: number;
-  /** What the merged run's metrics are compared with. */
+  /** The earlier suite runs that the merged metrics are compared with. */
   readonly history: readonly SuiteRun[];
 }
 
 const HOUR_MS = 3_600_000;
 
 /**
- * One suite run of one or more shards, in any order. A shard that is missing, duplicated, stale or of another suite file
- * or build makes it inconclusive; the failures that any shard found count all the same.
+ * Merges one or more shards, given in any order. A shard that is missing, duplicated, stale, or from another suite file
+ * or build makes the result inconclusive. Failures that any shard found still count.
  */
 export function mergeNights(results: readonly ShardResult[], context: MergeContext): DecidedNight {
   const shards = results.toSorted((a, b) => (a.night.shard?.index ?? 1) - (b.night.shard?.index ?? 1));
-  const nights = shards.map(({ night }) => night);
-  const { shard, outcome, exitCode, headline, ...first } = nights[0] as SuiteRun;
+  const suiteRuns = shards.map(({ night }) => night);
+  const { shard, outcome, exitCode, headline, ...first } = suiteRuns[0] as SuiteRun;
   const evidence = shards.flatMap((one) => shardEvidence(one, shards, context));
   const isSound = evidence.every(({ kind }) => kind === "pass");
-  const runs = joinAlike(withoutCovered(nights.flatMap((one) => one.runs)));
+  const runs = joinAlike(withoutCovered(suiteRuns.flatMap((one) => one.runs)));
   const merged = {
     ...first,
     night: context.name,
-    startedAt: nights.map(({ startedAt }) => startedAt).reduce((a, b) => (a < b ? a : b)),
-    tookMs: Math.max(...nights.map(({ tookMs }) => tookMs)),
+    startedAt: suiteRuns.map(({ startedAt }) => startedAt).reduce((a, b) => (a < b ? a : b)),
+    tookMs: Math.max(...suiteRuns.map(({ tookMs }) => tookMs)),
     // Measurements of doubtful origin must not enter the baseline.
     runs: isSound ? runs : runs.map((run) => ({ ...run, figures: [] })),
   };
@@ -52,7 +52,9 @@ export function mergeNights(results: readonly ShardResult[], context: MergeConte
   return decideNight(merged, expected, [...evidence, ...ofHistory]);
 }
 
-/** A search that one shard had no time for is covered where another ran it. Every shard must pass its own self-check. */
+/**
+ * Drops a skipped search if another shard ran it. A skipped self-check stays, because every shard must pass its own.
+ */
 function withoutCovered(runs: readonly SuiteEntry[]): readonly SuiteEntry[] {
   const ran = new Set(runs.filter(({ outcome }) => outcome !== "skipped").map(runSubject));
   return runs.filter((run) => run.outcome !== "skipped" || run.part === "mustFail" || !ran.has(runSubject(run)));
@@ -72,32 +74,34 @@ function problemsOf(one: ShardResult, before: readonly ShardResult[], context: M
   const { night, unfinished } = one;
   const { shard } = night;
   if (shard === undefined)
-    return ["does not say which shard it is: it was merged already, or is of an earlier release"];
+    return ["does not say which shard it is: it was merged already, or was written by an earlier release"];
   const endedAt = night.endedAt ?? night.startedAt;
   const isStale = context.now.getTime() - Date.parse(endedAt) > context.maxAgeMs;
   const hours = Number((context.maxAgeMs / HOUR_MS).toPrecision(3));
-  const twin = before.find((other) => other.night.shard?.index === shard.index && other.night.shard.of === shard.of);
+  const duplicate = before.find(
+    (other) => other.night.shard?.index === shard.index && other.night.shard.of === shard.of,
+  );
   const difference = before.map((other) => differenceOf(night, other)).find((text) => text !== null);
   return [
     ...(isStale ? [`is stale: it ended at ${endedAt}, more than ${hours} h ago (--max-age)`] : []),
     ...(unfinished === null ? [] : [`is stale: the later run ${unfinished} has not finished`]),
-    ...(twin === undefined ? [] : [`is a duplicate of the one in ${twin.folder}`]),
+    ...(duplicate === undefined ? [] : [`is a duplicate of the one in ${duplicate.folder}`]),
     ...(difference === undefined ? [] : [difference]),
   ];
 }
 
-/** Why two shards are not of one suite run; null where nothing says so. */
+/** Why two shards cannot belong to the same suite run. Returns null if they can. */
 function differenceOf(night: SuiteRun, { folder, night: other }: ShardResult): string | null {
   if (other.shard === undefined) return null;
-  if (night.shard?.of !== other.shard.of) return `does not fit ${folder}, which is one of ${other.shard.of} shards`;
+  if (night.shard?.of !== other.shard.of) return `does not match ${folder}, which is one of ${other.shard.of} shards`;
   if (night.digest !== other.digest) return `ran another suite file, or other plans or targets, than ${folder}`;
   if (night.label !== other.label)
-    return `has the label ${night.label ?? "(none)"}, and ${folder} ${other.label ?? "(none)"}`;
+    return `has the label ${night.label ?? "(none)"}, but ${folder} has ${other.label ?? "(none)"}`;
   const builds = buildsOf(other);
   for (const [target, build] of buildsOf(night)) {
     const theirs = builds.get(target) ?? build;
     if (!isSameBuild(build, theirs))
-      return `tested another build of ${target}: ${buildText(build)}, and ${folder} ${buildText(theirs)}`;
+      return `tested another build of ${target}: ${buildText(build)}, but ${folder} tested ${buildText(theirs)}`;
   }
   return null;
 }

@@ -1,3 +1,4 @@
+/** Selects and aggregates the metrics that a suite's history tracks. */
 import { knownMetrics } from "../../metrics/known.ts";
 import { valueWithTimeouts } from "../../metrics/thresholds.ts";
 import type { SuiteMetric } from "../../model/suite-run.ts";
@@ -6,15 +7,15 @@ import type { RunReport } from "./child.ts";
 import type { SuitePlan } from "./suite.ts";
 import { trackedMetrics } from "./thresholds.ts";
 
-/** A plan that keeps those of the suite, too, as far as it has them. */
+/** Adds those of the suite's metrics that the plan has to the plan's own list. */
 export function withFigures(entry: SuitePlan, ofSuite: readonly string[]): SuitePlan {
   const known = knownMetrics(entry.plan);
   return { ...entry, figures: [...new Set([...entry.figures, ...ofSuite.filter((name) => known.has(name))])] };
 }
 
 /**
- * The metrics that the history keeps of a run, as far as the run has them. Latencies include timeouts: otherwise a build
- * whose slowest requests hang would look faster than its baseline.
+ * The tracked metrics that the run measured. Latencies include timeouts: otherwise a build whose slowest requests hang
+ * would look faster than its baseline.
  */
 export function trackedFigures(
   entry: SuitePlan,
@@ -28,11 +29,14 @@ export function trackedFigures(
   );
 }
 
-/** Of several runs of one plan: the median of each figure, of an even number the better one of the two in the middle. */
+/**
+ * The median of each metric over several runs of one plan. With an even count, it is the better of the two middle
+ * values.
+ */
 export function middleFigures(ended: readonly Pick<Attempt, "figures">[]): readonly SuiteMetric[] {
   const byName = new Map<string, SuiteMetric[]>();
-  for (const figure of ended.flatMap(({ figures }) => figures))
-    byName.set(figure.name, [...(byName.get(figure.name) ?? []), figure]);
+  for (const metric of ended.flatMap(({ figures }) => figures))
+    byName.set(metric.name, [...(byName.get(metric.name) ?? []), metric]);
   return [...byName.values()].map((same) => {
     const sorted = same.sort((a, b) => (a.better === "lower" ? a.value - b.value : b.value - a.value));
     return sorted[Math.floor((sorted.length - 1) / 2)] as SuiteMetric;

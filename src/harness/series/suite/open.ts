@@ -1,3 +1,4 @@
+/** Starts a new suite run, or resumes an interrupted one. */
 import { createHash } from "node:crypto";
 import { realpathSync } from "node:fs";
 import { join } from "node:path";
@@ -13,33 +14,33 @@ import { beginNight, leadNight, type NightFile, type NightHeader, nightFiles } f
 import type { RunWanted } from "./run-once.ts";
 import type { Suite } from "./suite.ts";
 
-/** For so long after its last run a night is gone on with; an older one has seen other builds. */
-const GOES_ON_MS = 12 * 3_600_000;
+/** A suite run can be resumed for this long after its last run. By then its targets have probably been rebuilt. */
+const RESUMABLE_MS = 12 * 3_600_000;
 
 export interface NightOptions extends SeriesContext {
   /** The whole suite, of which `shard` runs its share. */
   readonly suite: Suite;
   readonly reportsDir: string;
-  /** Null: whatever the night that is gone on with has, or a drawn one. */
+  /** If null, a resumed suite run keeps its seed and a new one gets a random seed. */
   readonly seed: number | null;
   readonly shard: Shard;
   readonly drawSeed: () => number;
   readonly now: () => Date;
-  /** Does not go on with a night that was interrupted. */
+  /** Starts over even if the last suite run was interrupted. */
   readonly anew: boolean;
-  /** This program's. */
+  /** The version of faultline. */
   readonly version: string;
-  /** How faultline is called here, for people. */
+  /** The command that starts faultline, for printed command lines. */
   readonly program: string;
-  readonly run: (wanted: RunWanted) => Promise<Attempt>;
-  /** Measures the machine with what lies in this folder. */
+  readonly run: (request: RunWanted) => Promise<Attempt>;
+  /** Runs the host probes, using `folder` for the disk probe. */
   readonly probe: (folder: string) => ProbeTimes;
 }
 
-/** A night that this process leads now. */
+/** A suite run that this process now owns. */
 export type OpenNight = Pick<NightFile, "night" | "header" | "attempts" | "probes">;
 
-/** The suite's last night, when it was interrupted, or a new one. Throws `RunError`. */
+/** Resumes the suite's last run if it was interrupted, and otherwise starts a new one. Throws `RunError`. */
 export function openNight(options: NightOptions): OpenNight {
   const { suite, reportsDir, seed, shard, drawSeed, now, anew, version, progress } = options;
   checkReportsDir(reportsDir);
@@ -47,26 +48,30 @@ export function openNight(options: NightOptions): OpenNight {
   const last = nightFiles(reportsDir, suite.name).at(-1);
   if (last?.isLed === true)
     throw new RunError(
-      `${join(reportsDir, last.night)}: this suite is running already; name another folder with --out`,
+      `${join(reportsDir, last.night)}: this suite is already running; choose another directory with --out`,
       "usage",
     );
   const isOver = last === undefined || readSuiteHistory(reportsDir).suiteRuns.some(({ night }) => night === last.night);
   if (!isOver) {
     const { header, lastMs } = last;
     const isSame = header.asks === asks && header.faultlineVersion === version && (seed ?? header.seed) === header.seed;
-    if (!anew && isSame && Date.now() - lastMs < GOES_ON_MS) {
-      progress.say(`going on with ${last.night} after ${last.attempts.length} runs; --new begins another night`);
+    if (!anew && isSame && Date.now() - lastMs < RESUMABLE_MS) {
+      progress.say(`resuming ${last.night} after ${last.attempts.length} runs; use --new to start over`);
       leadNight(join(reportsDir, last.night));
       return last;
     }
-    progress.say(`${last.night} was interrupted and is given up; what it has stays in its folder`);
+    progress.say(`${last.night} was interrupted and is not resumed; its results stay in its folder`);
   }
   const startedAt = now();
   const night = makeRunFolder(reportsDir, suite.name, startedAt);
   const folder = join(reportsDir, night);
   const { cpu, cores, node } = inspectMachine();
   const header: NightHeader = {
-    ...{ format: 1, suite: suite.name, seed: seed ?? drawSeed(), startedAt: startedAt.toISOString(), asks },
+    format: 1,
+    suite: suite.name,
+    seed: seed ?? drawSeed(),
+    startedAt: startedAt.toISOString(),
+    asks,
     faultlineVersion: version,
     machine: { cpu, cores, node, filesystem: filesystemOf(realpathSync(folder)) },
   };

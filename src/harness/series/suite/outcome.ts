@@ -1,4 +1,4 @@
-/** The outcome of a suite run, from its lines and from evidence about the whole: shards, history, a signal. */
+/** Decides a suite run's outcome from its entries and from evidence about the whole run: shards, history, signals. */
 
 import {
   decideOutcome,
@@ -15,29 +15,29 @@ import { RUN_SUBJECT } from "../../model/verdict.ts";
 export type UndecidedNight = Omit<SuiteRun, "outcome" | "exitCode" | "headline">;
 export type DecidedNight = SuiteRun & { readonly outcome: Outcome };
 
-/** Random seeds now and then give a run that proves nothing. A search needs this many conclusive runs for each. */
+/** A random seed sometimes gives an inconclusive run. A search tolerates one for every this many conclusive runs. */
 const CONCLUSIVE_PER_TOLERATED = 2;
 
-/** `expected` and `evidence` are about the suite run as a whole; every line is expected, too. */
+/** `expected` and `evidence` concern the suite run as a whole. Each of its entries is expected as well. */
 export function decideNight(
-  night: UndecidedNight,
+  suiteRun: UndecidedNight,
   expected: readonly string[],
   evidence: readonly Evidence[],
 ): DecidedNight {
-  const { runs } = night;
-  const ofRuns = runs.flatMap((run) => evidenceOfLine(run, runs));
+  const { runs } = suiteRun;
+  const ofRuns = runs.flatMap((run) => evidenceOfEntry(run, runs));
   const outcome = decideOutcome([...expected, ...runs.map(runSubject)], [...evidence, ...ofRuns]);
   const counts = countsText(runs, outcome);
   const headline = outcome.status === "PASS" ? counts : `${headlineOf(outcome, "")}; ${counts}`;
-  return { ...night, exitCode: outcome.exitCode, headline, outcome };
+  return { ...suiteRun, exitCode: outcome.exitCode, headline, outcome };
 }
 
-/** The outcome of runs that did take place, given their evidence other than passes. */
+/** The outcome of an entry whose runs took place, given their evidence other than passes. */
 export function outcomeOfLine(evidence: readonly Evidence[]): Outcome {
   return decideOutcome([RUN_SUBJECT], [{ subject: RUN_SUBJECT, kind: "pass", summary: "" }, ...evidence]);
 }
 
-function evidenceOfLine(run: SuiteEntry, runs: readonly SuiteEntry[]): readonly Evidence[] {
+function evidenceOfEntry(run: SuiteEntry, runs: readonly SuiteEntry[]): readonly Evidence[] {
   const { headline, command, times, tookMs } = run;
   const part = {
     subject: runSubject(run),
@@ -45,24 +45,24 @@ function evidenceOfLine(run: SuiteEntry, runs: readonly SuiteEntry[]): readonly 
     details: [`repeat: ${command}`],
     ...(tookMs === undefined ? {} : { durationMs: tookMs }),
   };
-  const evidence = run.isTolerable === true ? [toleratedEvidence(run, runs)] : (run.evidence ?? bareEvidence(run));
+  const evidence = run.isTolerable === true ? [toleratedEvidence(run, runs)] : (run.evidence ?? impliedEvidence(run));
   const all = evidenceOfPart(part, outcomeOfLine(evidence));
   if (run.outcome === "passed") return all;
-  // Only a line that passed is shown as a pass. Its duration moves to what is left.
+  // Only an entry that passed is shown as a pass. Otherwise its duration moves to its first remaining evidence.
   const [first, ...rest] = all.filter(({ kind }) => kind !== "pass");
   return first === undefined ? [] : [{ ...first, durationMs: tookMs ?? 0 }, ...rest];
 }
 
-/** Of a skipped line, or one of an earlier release. */
-function bareEvidence({ outcome, exitCode, headline }: SuiteEntry): readonly Evidence[] {
+/** The evidence for an entry that records none: it was skipped, or written by an earlier release. */
+function impliedEvidence({ outcome, exitCode, headline }: SuiteEntry): readonly Evidence[] {
   if (outcome === "passed") return [];
   return [{ subject: RUN_SUBJECT, kind: outcome === "known" ? "known" : kindOfExitCode(exitCode), summary: headline }];
 }
 
 function toleratedEvidence(run: SuiteEntry, runs: readonly SuiteEntry[]): Evidence {
-  const count = (isCounted: (line: SuiteEntry) => boolean): number =>
+  const count = (isCounted: (entry: SuiteEntry) => boolean): number =>
     runs
-      .filter((line) => runSubject(line) === runSubject(run) && isCounted(line))
+      .filter((entry) => runSubject(entry) === runSubject(run) && isCounted(entry))
       .reduce((sum, { times = 1 }) => sum + times, 0);
   const inconclusive = count(({ outcome }) => outcome === "inconclusive");
   const conclusive = count(({ outcome }) => outcome !== "inconclusive" && outcome !== "skipped");
@@ -73,7 +73,7 @@ function toleratedEvidence(run: SuiteEntry, runs: readonly SuiteEntry[]): Eviden
   };
 }
 
-/** "19 of 21 passed, 2 known, 1 warning" */
+/** For example "19 of 21 passed, 2 known, 1 warning". */
 function countsText(runs: readonly SuiteEntry[], { notes }: Outcome): string {
   const count = (outcome: SuiteEntry["outcome"]): number => runs.filter((one) => one.outcome === outcome).length;
   const others = (["failed", "inconclusive", "skipped", "known"] as const).filter((outcome) => count(outcome) > 0);

@@ -1,11 +1,11 @@
-/** What Markdown and the terminal show of a suite run besides its outcome. */
+/** The builds, host noise and metrics of a suite run, as the terminal and the Markdown summary show them. */
 import { buildText } from "../../model/build.ts";
 import type { SuiteEntry, SuiteRun } from "../../model/suite-run.ts";
 import { formatFigure } from "../../report/format.ts";
 import { plain, table } from "../../report/markdown.ts";
 import { machineText } from "./host-probes.ts";
 
-/** "ts: 0.1.0 (f09421d), etcd: 3.4.23, label rc1"; empty where no run recorded a build. */
+/** For example "ts: 0.1.0 (f09421d), etcd: 3.4.23, label rc1". Empty if no run recorded a build. */
 export function buildsText({ runs, label }: SuiteRun): string {
   const builds = runs.flatMap(({ target, build, part }) =>
     build === undefined || part === "mustFail" ? [] : [`${target}: ${buildText(build)}`],
@@ -13,24 +13,24 @@ export function buildsText({ runs, label }: SuiteRun): string {
   return [...new Set(builds), ...(label === undefined ? [] : [`label ${label}`])].join(", ");
 }
 
-export function markdownOfNight(night: SuiteRun): string {
-  const [head = [], ...rows] = figureRows(night.runs);
-  const [builds, machine] = [buildsText(night), machineText(night)];
+export function markdownOfNight(suiteRun: SuiteRun): string {
+  const [head = [], ...rows] = figureRows(suiteRun.runs);
+  const [builds, noise] = [buildsText(suiteRun), machineText(suiteRun)];
   return [
     ...(builds === "" ? [] : [plain(`Builds: ${builds}`)]),
-    ...(machine === "" ? [] : [plain(`Noisy host: ${machine}`)]),
+    ...(noise === "" ? [] : [plain(`Noisy host: ${noise}`)]),
     ...(rows.length === 0 ? [] : [table(head, rows)]),
   ].join("\n\n");
 }
 
-/** The night's figures, a column for each target; the first row names them. None where there are no figures. */
+/** A table with a row for each metric and a column for each target. The first row is the header. */
 export function figureRows(runs: readonly SuiteEntry[]): readonly (readonly string[])[] {
   const targets = [...new Set(runs.flatMap(({ target, figures }) => (figures.length > 0 ? [target] : [])))];
   const rows = new Map<string, Map<string, string>>();
   for (const { plan, target, figures } of runs)
-    for (const figure of figures) {
-      const row = rows.get(`${plan}: ${figure.name}`) ?? new Map<string, string>();
-      rows.set(`${plan}: ${figure.name}`, row.set(target, formatFigure(figure)));
+    for (const metric of figures) {
+      const row = rows.get(`${plan}: ${metric.name}`) ?? new Map<string, string>();
+      rows.set(`${plan}: ${metric.name}`, row.set(target, formatFigure(metric)));
     }
   return [
     ["", ...targets],

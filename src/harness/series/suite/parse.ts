@@ -1,3 +1,4 @@
+/** Parses a suite file into a validated `Suite`, with its plans loaded and its self-checks added. */
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { parseTarget, type TargetSpecs, whyNotTarget } from "../../plan/target.ts";
@@ -8,18 +9,18 @@ import type { Part, Suite, SuiteOverrides, SuitePlan } from "./suite.ts";
 import { withThresholds } from "./thresholds.ts";
 import { mistakesInSuite } from "./validate.ts";
 
-/** What a suite asks `faultline run` for. */
+/** One plan of a suite, with the options that `faultline run` will get for it. */
 export type PlanWanted = Pick<SuitePlan, "part" | "argument" | "scale" | "targets"> & Pick<Suite, "against">;
 
-/** A plan, and the argument by which `faultline run` finds it from here; or, as a text, why there is none. */
-export type PlanFinder = (wanted: PlanWanted) => Promise<Pick<SuitePlan, "plan" | "registry" | "argument"> | string>;
+/** Loads a plan, and returns it with the argument that `faultline run` needs for it. Returns a string on error. */
+export type PlanFinder = (request: PlanWanted) => Promise<Pick<SuitePlan, "plan" | "registry" | "argument"> | string>;
 
-/** CPU tells builds apart, and machines: it counts what was done, however long others took. */
+/** The reference run tracks CPU per request, which depends on the build and the host but not on time spent waiting. */
 const REFERENCE = { plan: "steady", duration: "4s", metrics: ["request.steady.cpu"] } as const;
 
 /**
- * Reads a suite: YAML, as plans are. `file` is only named in errors. Rejects with `PlanError`, with one line for each mistake:
- * "file:line:column path: what".
+ * Parses a suite's YAML. `file` is used only in messages. Rejects with `PlanError`, with one line for each validation
+ * error: "file:line:column path: message".
  */
 export async function parseSuite(
   text: string,
@@ -40,7 +41,7 @@ export async function parseSuite(
     if (typeof found === "string") missing.push({ path, message: found });
     else entries.push(part === "plans" ? withFigures(found, listedMetrics(data).names) : found);
   }
-  // All else would only say again that a plan is not there.
+  // Further validation would only repeat that a plan is missing.
   if (missing.length > 0) throw written.toError(missing);
   const suite: Suite = {
     name: data.name,
@@ -56,13 +57,13 @@ export async function parseSuite(
     pluginHashes: hashPlugins(entries),
     keep: data.keep,
   };
-  const asked = withThresholds(suite, data.thresholds);
-  const mistakes = [
+  const extended = withThresholds(suite, data.thresholds);
+  const errors = [
     ...mistakesInSuite(data, suite, overrides),
-    ...asked.mistakes.map(({ place, message }) => ({ path: ["thresholds", place], message })),
+    ...extended.mistakes.map(({ place, message }) => ({ path: ["thresholds", place], message })),
   ];
-  if (mistakes.length > 0) throw written.toError(mistakes);
-  return asked.suite;
+  if (errors.length > 0) throw written.toError(errors);
+  return extended.suite;
 }
 
 function targetErrors(data: SuiteSettings, kinds: TargetSpecs): readonly ValidationError[] {
@@ -86,27 +87,33 @@ function hashPlugins(entries: readonly SuitePlan[]): Suite["pluginHashes"] {
   return new Map([...files].map((file) => [file, createHash("sha256").update(readFileSync(file)).digest("hex")]));
 }
 
-interface EntryFound {
+interface LocatedEntry {
   readonly part: Part;
   readonly path: ValidationError["path"];
   readonly entry: EntrySettings;
   readonly targets: readonly string[];
 }
 
-/** In the order of their parts. */
-function entriesOf(data: SuiteSettings, targets: readonly string[] | null): readonly EntryFound[] {
+/** All entries, including the self-checks, in the order of `PARTS`. */
+function entriesOf(data: SuiteSettings, targets: readonly string[] | null): readonly LocatedEntry[] {
   const { reference, mustFail } = data;
-  const own = (part: Part, path: string, entry: EntrySettings, target: string): EntryFound => ({
-    ...{ part, path: [path], entry, targets: [target] },
+  const selfCheck = (part: Part, path: string, entry: EntrySettings, target: string): LocatedEntry => ({
+    part,
+    path: [path],
+    entry,
+    targets: [target],
   });
-  const check = (part: Part): readonly EntryFound[] =>
-    reference === undefined ? [] : [own(part, "reference", REFERENCE, reference)];
+  const check = (part: Part): readonly LocatedEntry[] =>
+    reference === undefined ? [] : [selfCheck(part, "reference", REFERENCE, reference)];
   return [
     ...check("before"),
-    ...(mustFail === null ? [] : [own("mustFail", "mustFail", { plan: mustFail.plan }, mustFail.target)]),
+    ...(mustFail === null ? [] : [selfCheck("mustFail", "mustFail", { plan: mustFail.plan }, mustFail.target)]),
     ...LISTS.flatMap((part) =>
       data[part].map((entry, i) => ({
-        ...{ part, path: [part, i], entry, targets: targets ?? entry.targets ?? data.targets },
+        part,
+        path: [part, i],
+        entry,
+        targets: targets ?? entry.targets ?? data.targets,
       })),
     ),
     ...check("after"),

@@ -1,3 +1,4 @@
+/** Limits the disk space of suite runs: compresses members' data, and deletes old folders. */
 import { createReadStream, createWriteStream, existsSync, readdirSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
@@ -8,10 +9,10 @@ import type { Attempt } from "./attempt.ts";
 import { type NightFile, nightFiles } from "./journal.ts";
 import type { Keep } from "./suite.ts";
 
-/** Mostly zeros that a log has set aside: the quickest level takes nearly all of them. */
+/** The gzip level. The data is mostly zeros that the WAL preallocated, which the fastest level removes just as well. */
 const LEVEL = 1;
 
-/** Packs the members' data of a run, each file where it lies: `gunzip -r data` is the way back. */
+/** Compresses each file of a run's member data in place. `gunzip -r data` restores them. */
 export async function packData(folder: string): Promise<void> {
   const data = join(folder, RUN_FILES.data);
   if (!existsSync(data)) return;
@@ -22,23 +23,23 @@ export async function packData(folder: string): Promise<void> {
   }
 }
 
-/** Removes the oldest nights, and of the others' runs what is more than the suite wants to keep. */
+/** Deletes the oldest suite runs, and those runs of the remaining ones that exceed the suite's `keep` limits. */
 export function tidyNights(reportsDir: string, suite: string, keep: Keep): void {
-  const nights = nightFiles(reportsDir, suite);
-  const kept = nights.slice(-keep.suiteRuns);
-  for (const { night } of nights.slice(0, -keep.suiteRuns)) remove(join(reportsDir, night));
-  const runs = kept.flatMap((night) => runsIn(reportsDir, night));
+  const journals = nightFiles(reportsDir, suite);
+  const kept = journals.slice(-keep.suiteRuns);
+  for (const { night } of journals.slice(0, -keep.suiteRuns)) remove(join(reportsDir, night));
+  const runs = kept.flatMap((journal) => runsIn(reportsDir, journal));
   for (const path of tooMany(runs, keep)) remove(path);
 }
 
 export interface KeptRun {
   readonly path: string;
   readonly bytes: number;
-  /** What it failed of; null: it did not. */
+  /** Identifies how the run failed. Null if it passed. */
   readonly kind: string | null;
 }
 
-/** Which of the runs, oldest first, have to go: the newest stay. */
+/** The paths of the runs to delete. `runs` is ordered oldest first, and the newest are kept. */
 export function tooMany(runs: readonly KeptRun[], { failuresPerKind, totalBytes }: Keep): readonly string[] {
   const count = new Map<string, number>();
   let bytes = 0;

@@ -1,3 +1,4 @@
+/** The seed and the command line of each run of a suite. */
 import { namedPrng } from "../../../base/named-prng.ts";
 import { shellWord } from "../../../base/shell-word.ts";
 import { refersToBaseline } from "../../metrics/thresholds.ts";
@@ -6,31 +7,31 @@ import type { Attempt } from "./attempt.ts";
 import { needsMeasuringAgain, type Pair, trialsOf } from "./schedule.ts";
 import { OWN_CHECKS, type Suite } from "./suite.ts";
 
-/** Six digits: a seed that can be read out. */
+/** Seeds have at most six digits, so that they are easy to copy. */
 const SEED_BOUND = 1_000_000;
 
 /**
- * The seed of a plan's next run: of each run its own, and on every target the same, so that all targets get the same load. The searches of
- * several machines share one row of seeds.
+ * The seed of a plan's next run. It differs from run to run but is the same on every target, so that all targets get
+ * the same load. Shards take turns in one sequence of search seeds.
  */
-export function seedOf(nightSeed: number, pair: Pair, { index, of }: Shard): number {
+export function seedOf(suiteSeed: number, pair: Pair, { index, of }: Shard): number {
   const { part, entry, ended } = pair;
   const trials = trialsOf(pair);
   const last = trials.at(-1) ?? [];
   // The seed of a search decides its faults, so a missed threshold is measured again with the same one.
   if (part === "search" && needsMeasuringAgain(last)) return (last[0] as Attempt).seed;
-  const place = part === "search" ? trials.length * of + index - 1 : ended.length;
-  return namedPrng(nightSeed, `${part} ${entry.name} ${place}`).below(SEED_BOUND);
+  const position = part === "search" ? trials.length * of + index - 1 : ended.length;
+  return namedPrng(suiteSeed, `${part} ${entry.name} ${position}`).below(SEED_BOUND);
 }
 
-/** What a run is called with, `faultline` itself left out. */
+/** The command-line arguments of a run, without the program itself. */
 export function wordsOf(
   { part, entry, target }: Pick<Pair, "part" | "entry" | "target">,
   { against, label, pluginArguments }: Pick<Suite, "against" | "label" | "pluginArguments">,
   seed: number,
 ): readonly string[] {
   return [
-    ...asked(part, entry.argument, target, against ?? ""),
+    ...subcommand(part, entry.argument, target, against ?? ""),
     ...Object.entries(entry.scale).flatMap(([name, value]) => [`--${name}`, String(value)]),
     ...entry.thresholds.flatMap((text) => (refersToBaseline(text) ? [] : ["--threshold", text])),
     ...entry.limits.flatMap((text) => ["--limit", text]),
@@ -41,13 +42,13 @@ export function wordsOf(
   ];
 }
 
-function asked(part: Pair["part"], plan: string, target: string, against: string): readonly string[] {
+function subcommand(part: Pair["part"], plan: string, target: string, against: string): readonly string[] {
   if (part === "compare") return ["compare", against, target, "--plan", plan];
   if (part === "upgrades") return ["run", plan, "--target", against, "--upgrade-to", target];
   return ["run", plan, "--target", target];
 }
 
-/** `program`: how faultline is called here, "node dist/src/main.js". */
-export function commandLine(program: string, words: readonly string[]): string {
-  return [program, ...words.map(shellWord)].join(" ");
+/** `program` is the command that starts faultline, such as "node dist/src/main.js". */
+export function commandLine(program: string, args: readonly string[]): string {
+  return [program, ...args.map(shellWord)].join(" ");
 }

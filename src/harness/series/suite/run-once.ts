@@ -1,4 +1,4 @@
-/** Runs one plan on one target in a child process, and turns whatever became of it into an `Attempt`. */
+/** Runs one plan on one target in a child process, and turns the result, whatever it is, into an `Attempt`. */
 import { join } from "node:path";
 import { readEvents } from "../../history/run-files.ts";
 import { SIGNAL_EXITS } from "../../model/exit.ts";
@@ -16,8 +16,8 @@ export interface RunWanted {
   readonly pair: Pair;
   readonly seed: number;
   /** faultline's arguments, without `--out`. */
-  readonly words: readonly string[];
-  /** The same as a command line. */
+  readonly args: readonly string[];
+  /** The arguments as a command line that the user can paste. */
   readonly command: string;
   /** The suite run's folder. */
   readonly folder: string;
@@ -32,27 +32,27 @@ export interface Here {
   readonly environment: NodeJS.ProcessEnv;
 }
 
-/** Beyond the plan's own duration. A Go etcd that has to be built first takes minutes. */
-const LATE_MS = 15 * 60_000;
-/** Findings per piece of evidence that go into the history; the run's report has the rest. */
+/** The child's timeout is its expected duration plus this margin. Building a Go etcd first takes minutes. */
+const TIMEOUT_MARGIN_MS = 15 * 60_000;
+/** The maximum number of details that the history keeps for each piece of evidence. The run's report has the rest. */
 const DETAILS_MAX = 3;
 
-/** Never rejects for anything that the run does. */
-export async function runOnce(wanted: RunWanted, { program, environment }: Here): Promise<Attempt> {
-  const { pair, seed, words, command, folder, show, interruption } = wanted;
+/** Resolves even if the run crashes, hangs or prints no result. */
+export async function runOnce(request: RunWanted, { program, environment }: Here): Promise<Attempt> {
+  const { pair, seed, args, command, folder, show, interruption } = request;
   const startedMs = performance.now();
   const end = await runChild({
     program,
-    words: [...words, "--out", folder],
+    args: [...args, "--out", folder],
     environment,
     interruption,
-    limitMs: expectedMs(pair.entry, pair.ended) + LATE_MS,
+    timeoutMs: expectedMs(pair.entry, pair.ended) + TIMEOUT_MARGIN_MS,
     onLine: show,
   });
   const tookMs = Math.round(performance.now() - startedMs);
   const { exitCode, report, error } = end;
   const stopped = `The run was stopped after ${formatDuration(tookMs * 1e6)}: it hung, or something else signalled it`;
-  const bare: Attempt = {
+  const base: Attempt = {
     part: pair.part,
     plan: pair.entry.name,
     target: pair.target,
@@ -64,7 +64,7 @@ export async function runOnce(wanted: RunWanted, { program, environment }: Here)
     version: null,
     build: null,
     folder: null,
-    // A signal that the suite did not get is no interruption of the suite, and must not leave it resumable.
+    // A signal that only the child received does not interrupt the suite run, and must not leave it resumable.
     evidence: evidenceOfChild(end).map((one) =>
       one.kind in SIGNAL_EXITS && interruption.by === null ? { ...one, kind: "environment", summary: stopped } : one,
     ),
@@ -74,10 +74,10 @@ export async function runOnce(wanted: RunWanted, { program, environment }: Here)
     missed: [],
     figures: [],
   };
-  if (report === null) return bare;
-  if ("samples" in report) return { ...bare, ...factsOf(report, wanted) };
-  if (!("pairs" in report)) return bare;
-  return { ...bare, headline: report.headline, version: report.b.label, build: report.b.build, folder: report.run };
+  if (report === null) return base;
+  if ("samples" in report) return { ...base, ...factsOf(report, request) };
+  if (!("pairs" in report)) return base;
+  return { ...base, headline: report.headline, version: report.b.label, build: report.b.build, folder: report.run };
 }
 
 /** The child's evidence other than passes. Its exit code counts even where its JSON is missing or says less. */
@@ -92,7 +92,7 @@ export function evidenceOfChild({ exitCode, report, error }: ChildEnd): readonly
       details: details.slice(0, DETAILS_MAX),
     }));
   if (outcome?.exitCode === exitCode) return evidence;
-  // Exit code 0 without an outcome proves nothing, and 1 without one is Node's own, not a missed threshold.
+  // Without an outcome, exit code 0 proves nothing, and 1 is an uncaught error in Node rather than a missed threshold.
   const kind = kindOfExitCode(exitCode);
   const isBug = kind === "pass" || (kind !== "violation" && statusOf(kind) === "FAIL");
   const summary = error === "" ? `The run ended with exit code ${exitCode} and no result` : error;
@@ -122,14 +122,14 @@ function factsOf({ samples, verdict, figures }: RunReport, { pair, folder }: Run
   };
 }
 
-/** From the events: the verdict lists each signature once, and does not show a crash without one. */
+/** Reads the crashes from the events, because the verdict lists each signature once and omits crashes without one. */
 function crashesIn(runFolder: string): Attempt["crashes"] {
   return readEvents(runFolder).flatMap((event) =>
     event.kind === "member-exited" && event.crashed ? [event.reason ?? null] : [],
   );
 }
 
-/** "etcd 3.7.3 (go1.26.8)" of "etcd 3.7.3 (go1.26.8), 3 members, processes". */
+/** Extracts "etcd 3.7.3 (go1.26.8)" from "etcd 3.7.3 (go1.26.8), 3 members, processes". */
 function versionOf(target: string): string {
   return target.replace(/, \d+ members.*$/, "");
 }

@@ -1,19 +1,20 @@
+/** Decides which run of a suite comes next, from the runs that have ended and the remaining budget. */
 import { parseDurationMs } from "../../../base/duration.ts";
 import { EXIT } from "../../model/exit.ts";
 import { statusOf } from "../../model/outcome.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
 import type { Part, Suite, SuitePlan } from "./suite.ts";
 
-/** Launching, healing, closing reads, checking and the report, until a plan has shown what it takes. */
-const AROUND_THE_LOAD_MS = 15_000;
-/** A missed threshold counts when it is missed in two of so many. */
+/** The estimated time for launching, healing, final reads, checks and the report, until a plan has run once. */
+const OVERHEAD_MS = 15_000;
+/** After a missed threshold a plan runs this many times in total, and fails if two of the runs miss it. */
 export const MEASURED_AGAIN = 3;
-/** So often a server that is broken on purpose may go unnoticed. */
-const MUST_FAIL_WITHIN = 3;
-/** A search is given up for a target that gives no verdicts. */
+/** The maximum number of runs in which the self-check's deliberate bug has to be detected. */
+const SELF_CHECK_RUNS_MAX = 3;
+/** A search on a target is abandoned after this many runs without a verdict. */
 const WITHOUT_VERDICT_MAX = 3;
 
-/** A plan on a target, and what became of it so far. */
+/** A plan on one target, with its runs so far. */
 export interface Pair {
   readonly part: Part;
   readonly entry: SuitePlan;
@@ -21,7 +22,9 @@ export interface Pair {
   readonly ended: readonly Attempt[];
 }
 
-/** In the order of a night; each plan on one target after the other: what is compared is measured in the same minutes. */
+/**
+ * All jobs in execution order. A plan runs on all of its targets in a row, so that they see similar host conditions.
+ */
 export function pairsOf({ entries }: Suite, attempts: readonly Attempt[]): readonly Pair[] {
   return entries.flatMap((entry) =>
     entry.targets.map((target) => {
@@ -33,16 +36,16 @@ export function pairsOf({ entries }: Suite, attempts: readonly Attempt[]): reado
 }
 
 /**
- * Which run comes next; null when none fits into the time that is left. It follows from what has ended alone, so that an interrupted night
- * goes on where it was.
+ * The job to run next, or null if none fits into `leftMs`. The choice depends only on the finished runs, so that a
+ * resumed suite run continues where it stopped.
  */
 export function nextRun(suite: Suite, attempts: readonly Attempt[], leftMs: number): Pair | null {
   const all = pairsOf(suite, attempts);
-  const last = all.find((pair) => pair.part === "after" && asksForRun(pair));
+  const last = all.find((pair) => pair.part === "after" && needsRun(pair));
   const lastMs = last === undefined ? 0 : expectedMs(last.entry, attempts);
   const possible = all.filter(({ part, entry }) => part !== "after" && expectedMs(entry, attempts) <= leftMs - lastMs);
-  const wanted = possible.find(asksForRun);
-  if (wanted !== undefined) return wanted;
+  const required = possible.find(needsRun);
+  if (required !== undefined) return required;
   const searched = possible.filter(
     ({ part, ended }) => part === "search" && ended.filter(hasNoVerdict).length < WITHOUT_VERDICT_MAX,
   );
@@ -50,10 +53,10 @@ export function nextRun(suite: Suite, attempts: readonly Attempt[], leftMs: numb
   return searched.find(({ ended }) => ended.length === fewest) ?? (lastMs <= leftMs ? last : undefined) ?? null;
 }
 
-/** How far a night is, for people: "7 of 18, 21 min left". */
+/** The suite run's progress, such as "7 of 18, 21 min left". */
 export function howFar(suite: Suite, attempts: readonly Attempt[], leftMs: number): string {
   const planned = pairsOf(suite, attempts).filter(({ part }) => part !== "search");
-  const open = planned.filter(asksForRun);
+  const open = planned.filter(needsRun);
   const needsMs = open.reduce((sum, { entry }) => sum + expectedMs(entry, attempts), 0);
   const fillsTime = suite.entries.some(({ part }) => part === "search");
   const left = `${Math.max(1, Math.round((fillsTime ? leftMs : Math.min(leftMs, needsMs)) / 60_000))} min left`;
@@ -62,22 +65,22 @@ export function howFar(suite: Suite, attempts: readonly Attempt[], leftMs: numbe
   return `${planned.length - open.length + 1} of ${planned.length}, ${left}`;
 }
 
-/** How long a run will take, by its plan or by what it took before. */
+/** The estimated duration of a run: the longest of its earlier runs, or else derived from its phases. */
 export function expectedMs({ part, name, plan, scale }: SuitePlan, attempts: readonly Attempt[]): number {
-  // A comparison fills its time.
+  // A comparison may use its whole budget.
   if (scale.budget !== undefined) return parseDurationMs(scale.budget) as number;
-  // The night's own checks may be called as a plan of the suite is, and are shorter.
+  // Match the part too: a self-check may have the name of a longer plan of the suite.
   const before = attempts.filter((one) => one.part === part && one.plan === name && !hasNoVerdict(one));
   if (before.length > 0) return Math.max(...before.map(({ tookMs }) => tookMs));
-  return plan.phases.reduce((sum, { durationMs }) => sum + durationMs, AROUND_THE_LOAD_MS);
+  return plan.phases.reduce((sum, { durationMs }) => sum + durationMs, OVERHEAD_MS);
 }
 
-/** Whether the pair needs another run before time is spent on fresh seeds. */
-function asksForRun(pair: Pair): boolean {
+/** Whether the job needs another run before time is spent on new search seeds. */
+function needsRun(pair: Pair): boolean {
   const { part, ended } = pair;
   if (part === "search") return needsMeasuringAgain(trialsOf(pair).at(-1) ?? []);
   if (part === "before" || part === "after") return ended.length === 0;
-  if (part === "mustFail") return !ended.some(isFound) && ended.length < MUST_FAIL_WITHIN;
+  if (part === "mustFail") return !ended.some(isFound) && ended.length < SELF_CHECK_RUNS_MAX;
   return ended.length === 0 || needsMeasuringAgain(ended);
 }
 
@@ -88,7 +91,7 @@ export function needsMeasuringAgain(ended: readonly Attempt[]): boolean {
   return ended.length < MEASURED_AGAIN && ended.some(({ missed }) => missed.length > 0) && !ended.some(isFinal);
 }
 
-/** The runs of a search, each with those that measured it again. */
+/** Groups the runs of a search by seed: each run, followed by the reruns that measured it again. */
 export function trialsOf({ ended }: Pair): readonly (readonly Attempt[])[] {
   const trials: Attempt[][] = [];
   for (const one of ended) {
@@ -99,7 +102,7 @@ export function trialsOf({ ended }: Pair): readonly (readonly Attempt[])[] {
   return trials;
 }
 
-/** Of a server that is broken on purpose: whether the run showed it. */
+/** Whether a run of the self-check detected the deliberate bug. */
 export function isFound({ exitCode }: Attempt): boolean {
   return exitCode === EXIT.safety;
 }

@@ -1,3 +1,4 @@
+/** The schema of suite files, for validation and for editors. */
 import { z } from "zod";
 import { durationError, parseDurationMs } from "../../../base/duration.ts";
 import type { Acceptance } from "../../model/suite-run.ts";
@@ -11,11 +12,11 @@ import type { PlanText } from "../../plan/text.ts";
 import { BUDGET_MAX_MS, BUDGET_MIN_MS, BUDGET_RANGE } from "../compare/schedule.ts";
 import type { Keep, KnownFailure, Part } from "./suite.ts";
 
-/** Those of a suite's parts that are lists of plans. */
+/** The parts that a suite file writes as lists of plans. */
 export type ListPart = Extract<Part, "upgrades" | "plans" | "compare" | "search">;
 export const LISTS: readonly ListPart[] = ["upgrades", "plans", "compare", "search"];
 
-/** What stands in such a list; a name alone is the same as `plan` alone. */
+/** One entry of such a list. A bare name is short for `{ plan: NAME }`. */
 export interface EntrySettings {
   readonly plan: string;
   readonly name?: string | undefined;
@@ -27,12 +28,12 @@ export interface EntrySettings {
   readonly metrics?: readonly string[] | undefined;
   /** The older spelling of `metrics`. */
   readonly figures?: readonly string[] | undefined;
-  /** Of a comparison. */
+  /** Only comparisons have `budget` and `limits`. */
   readonly budget?: string;
   readonly limits?: readonly string[];
 }
 
-/** A suite as it is written, with what goes without saying. */
+/** The settings of a suite file, with defaults applied. */
 export interface SuiteSettings extends Readonly<Record<ListPart, readonly EntrySettings[]>> {
   readonly name: string;
   readonly description: string;
@@ -51,7 +52,7 @@ export interface SuiteSettings extends Readonly<Record<ListPart, readonly EntryS
   readonly keep: Keep;
 }
 
-/** Of all plans together: each is a chart. */
+/** The maximum number of tracked metrics over all plans. Each one is a chart on the dashboard. */
 export const FIGURES_MAX = 30;
 const PLANS_MAX = 100;
 const TARGETS_MAX = 20;
@@ -59,7 +60,7 @@ const KNOWN_MAX = 500;
 const RULES_MAX = 20;
 const ACCEPTED_MAX = 200;
 const THRESHOLDS_MAX = 200;
-const NIGHTS_MAX = 10_000;
+const FOLDERS_MAX = 10_000;
 
 const UNIT_BYTES = { KB: 1e3, MB: 1e6, GB: 1e9, TB: 1e12 } as const;
 const SIZE = /^\s*(\d+(?:\.\d+)?)\s*(KB|MB|GB|TB)\s*$/i;
@@ -102,18 +103,23 @@ const size = z.string().transform((text, context) => {
   const match = SIZE.exec(text);
   if (match !== null)
     return Number(match[1]) * UNIT_BYTES[(match[2] as string).toUpperCase() as keyof typeof UNIT_BYTES];
-  context.addIssue({ code: "custom", message: `"${text}" is not a size: write 500MB or 10GB` });
+  context.addIssue({ code: "custom", message: `"${text}" is not a size; expected, for example, 500MB or 10GB` });
   return z.NEVER;
 });
 
 const entry = z
   .strictObject({
-    plan: z.string().min(1).describe("A file, or the name of a plan that ships."),
-    name: z.string().min(1).max(60).describe("By itself the plan's; for one that stands here twice.").optional(),
-    rate: z.number().positive().describe("As --rate of faultline run.").optional(),
-    duration: z.string().describe("As --duration of faultline run.").optional(),
-    members: z.int().positive().describe("As --members of faultline run.").optional(),
-    targets: targets.describe("Instead of the suite's.").optional(),
+    plan: z.string().min(1).describe("A plan file, or the name of a shipped plan."),
+    name: z
+      .string()
+      .min(1)
+      .max(60)
+      .describe("A unique name, needed if a plan is listed twice. Default: the value of `plan`.")
+      .optional(),
+    rate: z.number().positive().describe("Same as `faultline run --rate`.").optional(),
+    duration: z.string().describe("Same as `faultline run --duration`.").optional(),
+    members: z.int().positive().describe("Same as `faultline run --members`.").optional(),
+    targets: targets.describe("Overrides the suite's targets.").optional(),
     thresholds,
     metrics: metrics.describe("Metrics of this plan that the history tracks, in addition to the suite's."),
     figures: aliasOf("metrics", metrics),
@@ -125,14 +131,14 @@ const compared = z.strictObject({
   targets: entry.shape.targets,
   budget: z
     .string()
-    .refine((text) => budgetMistake(text) === null, { error: ({ input }) => budgetMistake(String(input)) })
-    .describe("As --budget of faultline compare.")
+    .refine((text) => budgetError(text) === null, { error: ({ input }) => budgetError(String(input)) })
+    .describe("Same as `faultline compare --budget`.")
     .default("15m"),
-  limits: z.array(z.string().max(200)).max(THRESHOLDS_MAX).describe("As --limit of faultline compare.").default([]),
+  limits: z.array(z.string().max(200)).max(THRESHOLDS_MAX).describe("Same as `faultline compare --limit`.").default([]),
 });
 
-/** Why `faultline compare` would refuse this budget; null where it would not. */
-function budgetMistake(text: string): string | null {
+/** Why `faultline compare` would reject this budget, or null if it is valid. */
+function budgetError(text: string): string | null {
   const ms = parseDurationMs(text);
   if (ms === null) return durationError(text);
   return ms < BUDGET_MIN_MS || ms > BUDGET_MAX_MS ? BUDGET_RANGE : null;
@@ -157,7 +163,7 @@ const known = z.strictObject({
     .string()
     .trim()
     .min(1)
-    .describe("Instead of `check`: a part of the crash signature.")
+    .describe("A substring of the crash signature. Use either this or `check`.")
     .nullable()
     .default(null),
   issue: z.union([z.string(), z.number()]).transform(String).nullable().default(null),
@@ -166,18 +172,20 @@ const known = z.strictObject({
 const accepted = z.strictObject({
   since: z
     .string()
-    // As YAML and `date` write times: with a space for the T, or no colon in the offset.
+    // Also accept times as YAML and `date` write them: a space instead of the T, or no colon in the offset.
     .overwrite((text) => text.replace(/^([\d-]+) /, "$1T").replace(/(:\d\d) ?([+-]\d\d):?(\d\d)$/, "$1$2:$3"))
-    .refine(isMoment, { error: ({ input }) => `"${input}" is not a time: write 2026-12-18 or 2026-12-18T02:00:00Z` })
+    .refine(isDateOrTime, {
+      error: ({ input }) => `"${input}" is not a time; expected, for example, 2026-12-18 or 2026-12-18T02:00:00Z`,
+    })
     .describe("Suite runs from this date (UTC) or time on form the new baseline."),
   plan: z.string().describe("Default: every plan.").optional(),
   target: target.describe("Default: every target.").optional(),
   metric: z.string().describe("Default: every metric.").optional(),
-  reason: z.string().max(500).describe("For readers of the suite file.").optional(),
+  reason: z.string().max(500).describe("A note for readers of the suite file.").optional(),
 });
 
-/** A time needs its zone: it would otherwise mean something else on each machine. */
-function isMoment(text: string): boolean {
+/** A time must include its zone, or it would mean a different instant on each machine. */
+function isDateOrTime(text: string): boolean {
   return z.iso.date().safeParse(text).success || z.iso.datetime({ offset: true }).safeParse(text).success;
 }
 
@@ -186,12 +194,12 @@ const mustFail = z.strictObject({
   target: target.default("mutant:read-locally"),
 });
 
-const folderCount = z.int().min(1).max(NIGHTS_MAX).optional();
+const folderCount = z.int().min(1).max(FOLDERS_MAX).optional();
 const keep = z
   .strictObject({
     suiteRuns: folderCount.describe("How many suite runs keep their folders. Default: 30."),
     failuresPerKind: folderCount.describe(
-      "How many runs with the same plan, target and failure keep theirs. Default: 3.",
+      "How many folders are kept for each plan, target and kind of failure. Default: 3.",
     ),
     total: size.describe("The size limit for all folders together. Default: 10GB.").default(10 * UNIT_BYTES.GB),
     nights: aliasOf("suiteRuns", folderCount),
@@ -211,21 +219,23 @@ const suiteSchema = z
   .strictObject({
     name: z.string().regex(/^[a-z0-9][a-z0-9-]{0,39}$/, "lower-case letters, digits and dashes, at most 40"),
     description: z.string().max(500).default(""),
-    budget: duration.describe("For the whole night, its own checks included."),
+    budget: duration.describe("The time limit for the whole suite run, including its self-checks."),
     targets: targets.default(["ts"]),
-    against: target.describe("The build before, for `upgrades` and `compare`; --against wins over it.").optional(),
+    against: target.describe("The previous build, for `upgrades` and `compare`. --against overrides it.").optional(),
     reference: target
-      .refine((text) => /^(ts|etcd)[=@]/.test(text), "a build that stays the same: etcd@3.7.3, etcd=BINARY or ts=DIR")
-      .describe("A build that stays the same: its CPU before and after the night says whether the machine did, too.")
+      .refine((text) => /^(ts|etcd)[=@]/.test(text), "expected a fixed build: etcd@3.7.3, etcd=BINARY or ts=DIR")
+      .describe("A fixed build that runs first and last. A change in its CPU per request reveals a noisy host.")
       .optional(),
     mustFail: mustFail
       .nullable()
-      .describe("A server broken on purpose: a night that does not find it proves nothing. Null: without this check.")
+      .describe("A self-check on a server with a deliberate bug, which must be detected. null disables it.")
       .default(mustFail.parse({})),
-    upgrades: listOf(entry).describe("Plans with the fault `upgrade`, from the build before to each target."),
-    plans: listOf(entry).describe("Run once on each target, and compared from night to night."),
-    compare: listOf(compared).describe("Speed of each target beside the build before."),
-    search: listOf(entry).describe("Run with fresh seeds for as long as there is time."),
+    upgrades: listOf(entry).describe("Plans with the fault `upgrade`, from the previous build to each target."),
+    plans: listOf(entry).describe(
+      "Plans that run once on each target. Their metrics are compared with earlier suite runs.",
+    ),
+    compare: listOf(compared).describe("Performance comparisons of each target with the previous build."),
+    search: listOf(entry).describe("Plans that are repeated with new seeds until the budget is spent."),
     thresholds,
     metrics: metrics.describe("Metrics that the history tracks for every plan that has them; at most 30 in total."),
     figures: aliasOf("metrics", metrics),
@@ -235,13 +245,11 @@ const suiteSchema = z
       .describe("`fail`: a confirmed regression fails the suite until it is fixed or listed under `accepted`.")
       .default("warn"),
     accepted: z.array(accepted).max(ACCEPTED_MAX).describe("Regressions that become the new baseline.").default([]),
-    keep: keep
-      .describe("Folders of so many nights, of failed runs of a kind, and bytes; the history keeps every line.")
-      .prefault({}),
+    keep: keep.describe("Retention limits for run folders. The history itself is never pruned.").prefault({}),
   })
   .superRefine(oneSpelling("metrics", "figures"));
 
-/** JSON schema of a suite, for editors. */
+/** The JSON schema of a suite file, for editors. */
 export function suiteJsonSchema(): object {
   return { ...forEditors(jsonSchemaOf(suiteSchema)), patternProperties: { "^x-": {} } };
 }
@@ -251,7 +259,7 @@ function withoutAliases(schema: object): object {
   return JSON.parse(JSON.stringify(schema, (_, value) => (value?.deprecated === true ? undefined : value)));
 }
 
-/** Throws `PlanError` with a line for each setting that cannot stand there. */
+/** Throws `PlanError` with one line for each invalid setting. */
 export function readSettings(written: PlanText): SuiteSettings {
   const parsed = parseLeniently(suiteSchema, withoutExtensions(written.value), written.source);
   if (!parsed.success)

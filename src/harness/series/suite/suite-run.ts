@@ -1,4 +1,4 @@
-/** Leads a suite run: picks each next run, records how it ended, and adds the result to the history. */
+/** Executes a suite run: picks each next run, records how it ended, and adds the result to the history. */
 
 import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -26,34 +26,37 @@ import { attemptText } from "./text.ts";
 import { baselineThresholds } from "./thresholds.ts";
 
 /**
- * Runs a suite until everything has run or its time is over, and adds the night to the history. One that is interrupted is not added: the
- * next call goes on with it. Rejects with `RunError` where folders cannot be made, or another process leads the same suite.
+ * Runs a suite until every plan has run or the budget is spent, and appends the result to the history. An interrupted
+ * suite run is not appended, and the next call resumes it. Rejects with `RunError` if a folder cannot be created or
+ * another process is running the same suite.
  */
 export async function runNight(options: NightOptions): Promise<DecidedNight> {
   const { reportsDir, interruption, suite } = options;
-  const lead = new Lead(options, openNight(options));
-  const night = await lead.go();
-  if (interruption.by !== null) return night;
-  appendSuiteRun(reportsDir, night);
+  const runner = new SuiteRunner(options, openNight(options));
+  const suiteRun = await runner.run();
+  if (interruption.by !== null) return suiteRun;
+  appendSuiteRun(reportsDir, suiteRun);
   tidyNights(reportsDir, suite.name, suite.keep);
   writeIndex(reportsDir);
-  return night;
+  return suiteRun;
 }
 
-/** Of a run that the suite's interruption cut short, only a proven failure is kept. Null: it is run again on resuming. */
+/**
+ * Keeps only the proven failures of a run that was interrupted. Returns null if there are none: it is rerun on resume.
+ */
 function salvaged(attempt: Attempt): Attempt | null {
   const evidence = lastingEvidence(attempt).filter(({ kind }) => statusOf(kind) === "FAIL");
   if (evidence.length === 0) return null;
   return { ...attempt, evidence, exitCode: outcomeOfLine(evidence).exitCode, missed: [], figures: [] };
 }
 
-/** A signal to the whole process group can also end a tool that the run has started, and then looks like an error. */
+/** A signal to the whole process group can also kill a tool that the run started, which then looks like an error. */
 function wasCutShort({ exitCode, evidence }: Attempt): boolean {
   return exitCode >= EXIT.usage || evidence.some(({ kind }) => kind in SIGNAL_EXITS);
 }
 
-/** Owns a night while this process leads it. */
-class Lead {
+/** Owns a suite run's journal and folder while this process executes it. */
+class SuiteRunner {
   readonly #options: NightOptions;
   /** What this shard runs. */
   readonly #share: Suite;
@@ -79,14 +82,14 @@ class Lead {
     this.#series = new Series(options, { budgetMs: options.suite.budgetMs, spentMs });
   }
 
-  async go(): Promise<DecidedNight> {
+  async run(): Promise<DecidedNight> {
     try {
       await this.#runAll();
     } finally {
       this.#options.progress.end();
       leaveNight(this.#folder);
     }
-    return this.#night();
+    return this.#result();
   }
 
   async #runAll(): Promise<void> {
@@ -95,9 +98,9 @@ class Lead {
     for (const _ of series.steps()) {
       const pair = nextRun(this.#share, this.#attempts, this.#series.leftMs);
       if (pair === null) break;
-      const attempt = this.#judged(await this.#run(pair), pair);
+      const attempt = this.#withSuiteRules(await this.#run(pair), pair);
       const kept = series.isInterrupted && wasCutShort(attempt) ? salvaged(attempt) : attempt;
-      if (kept === null) this.#forget(attempt);
+      if (kept === null) this.#removeFolder(attempt);
       else await this.#add(kept);
     }
     if (!series.isInterrupted) this.#probe();
@@ -109,19 +112,19 @@ class Lead {
     addProbe(this.#folder, times);
   }
 
-  /** Adds what only the suite knows: its known failures, and its thresholds on the baseline. */
-  #judged(attempt: Attempt, { entry }: Pair): Attempt {
+  /** Applies what the child process does not know: the suite's known failures and baseline thresholds. */
+  #withSuiteRules(attempt: Attempt, { entry }: Pair): Attempt {
     if (OWN_CHECKS.includes(attempt.part)) return attempt;
     const { suite, startedAt, machine } = this.#opened.header;
-    const night = { suite, startedAt, machine: { ...machine, probes: [] }, runs: [] };
+    const current = { suite, startedAt, machine: { ...machine, probes: [] }, runs: [] };
     return {
       ...attempt,
       evidence: withKnown(attempt, this.#share.known, entry.registry),
-      missed: [...attempt.missed, ...missedAgainstBaseline(attempt, night, this.#gate, this.#history)],
+      missed: [...attempt.missed, ...missedAgainstBaseline(attempt, current, this.#gate, this.#history)],
     };
   }
 
-  #night(): DecidedNight {
+  #result(): DecidedNight {
     const { suite, shard, program, reportsDir, interruption, now } = this.#options;
     const isInterrupted = interruption.by !== null;
     const { night: name, header } = this.#opened;
@@ -132,7 +135,7 @@ class Lead {
     };
     const probes = probesOf(this.#timesOf(0, "before"), this.#timesOf(1, "after"), machine, this.#history);
     const attempts = this.#attempts;
-    const night = {
+    const current = {
       format: 1,
       night: name,
       suite: suite.name,
@@ -148,42 +151,42 @@ class Lead {
       machine: { ...machine, probes },
       runs: runsOfNight({ suite: this.#share, seed, shard, program, attempts, isInterrupted, reportOf }),
     } as const;
-    // Shards are compared with the history by `merge`, which keeps it.
-    const ofHistory = isInterrupted || shard.of > 1 ? [] : historyEvidence(night, this.#gate, this.#history);
-    return decideNight(night, [], [...interruptEvidence("suite", interruption.by), ...ofHistory]);
+    // A shard is not compared with the history here; `merge` does that for all shards together.
+    const ofHistory = isInterrupted || shard.of > 1 ? [] : historyEvidence(current, this.#gate, this.#history);
+    return decideNight(current, [], [...interruptEvidence("suite", interruption.by), ...ofHistory]);
   }
 
-  /** What the machine took, with the CPU of the fixed build. */
-  #timesOf(place: 0 | 1, part: Part): ProbeTimes {
+  /** The host probes from before (0) or after (1) the runs, plus the CPU per request of that part's reference run. */
+  #timesOf(index: 0 | 1, part: Part): ProbeTimes {
     const reference = this.#attempts.find((one) => one.part === part)?.figures[0]?.value;
-    return { ...this.#probes[place], ...(reference === undefined ? {} : { reference }) };
+    return { ...this.#probes[index], ...(reference === undefined ? {} : { reference }) };
   }
 
   async #run(pair: Pair): Promise<Attempt> {
     const { suite, shard, program, interruption, run } = this.#options;
     const seed = seedOf(this.#opened.header.seed, pair, shard);
-    const words = wordsOf(pair, suite, seed);
-    const far = howFar(this.#share, this.#attempts, this.#series.leftMs);
-    const request = { pair, seed, words, command: commandLine(program, words), folder: this.#folder, interruption };
-    const label = `${far}: ${pair.entry.name} on ${pair.target}`;
+    const args = wordsOf(pair, suite, seed);
+    const position = howFar(this.#share, this.#attempts, this.#series.leftMs);
+    const request = { pair, seed, args, command: commandLine(program, args), folder: this.#folder, interruption };
+    const label = `${position}: ${pair.entry.name} on ${pair.target}`;
     return resultOf(await this.#series.run(label, ({ show }) => run({ ...request, show })));
   }
 
   async #add(attempt: Attempt): Promise<void> {
     const { suite, reportsDir, progress } = this.#options;
     const passed = attempt.exitCode === EXIT.pass;
-    // Of a search that found nothing, and of the night's own checks, the seed is all that is worth keeping.
+    // The folders of self-checks and of passed search runs are not worth keeping; their seeds are recorded.
     const isKept = attempt.part === "search" ? !passed : !OWN_CHECKS.includes(attempt.part);
-    const bare = isKept ? attempt : { ...attempt, folder: null };
-    this.#attempts.push(bare);
-    addAttempt(this.#folder, bare);
-    progress.say(attemptText(bare));
-    if (bare.folder === null) return this.#forget(attempt);
-    if (!passed) await packData(join(this.#folder, bare.folder));
+    const recorded = isKept ? attempt : { ...attempt, folder: null };
+    this.#attempts.push(recorded);
+    addAttempt(this.#folder, recorded);
+    progress.say(attemptText(recorded));
+    if (recorded.folder === null) return this.#removeFolder(attempt);
+    if (!passed) await packData(join(this.#folder, recorded.folder));
     tidyNights(reportsDir, suite.name, suite.keep);
   }
 
-  #forget({ folder }: Attempt): void {
+  #removeFolder({ folder }: Attempt): void {
     if (folder !== null) rmSync(join(this.#folder, folder), { recursive: true, force: true });
   }
 }

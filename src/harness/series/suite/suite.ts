@@ -1,34 +1,38 @@
+/** The model of a parsed suite: plans that each run on several targets, within a time budget. */
 import type { Plan } from "../../model/plan.ts";
 import type { Acceptance } from "../../model/suite-run.ts";
 import type { Registry } from "../../registry.ts";
 
 /**
- * What a run is there for, in the order of a night. `before` and `after`: the machine's own check, with one fixed build. `mustFail`: a
- * server that is broken on purpose. `upgrades`: from the build before to the one that is asked about. `plans` are measured and compared
- * from night to night, `compare` holds two builds against each other, and `search` looks for broken promises while there is time.
+ * The parts of a suite run, in execution order.
+ * - `before`, `after`: runs of a fixed reference build, which detect a noisy host.
+ * - `mustFail`: a server with a deliberate bug, which the checks must detect.
+ * - `upgrades`: rolling upgrades from the previous build to each target.
+ * - `plans`: measured runs, whose metrics are compared with the history.
+ * - `compare`: performance comparisons of each target with the previous build.
+ * - `search`: runs with new seeds that look for consistency violations until the budget is spent.
  */
 export const PARTS = ["before", "mustFail", "upgrades", "plans", "compare", "search", "after"] as const;
 export type Part = (typeof PARTS)[number];
 
-/** The parts that check the host and the harness, not a target. */
+/** The parts that check the host and the harness rather than a target. */
 export const OWN_CHECKS: readonly Part[] = ["before", "mustFail", "after"];
 
-/** What a file of `faultline suite` says: plans, each on several targets, within a time. */
 export interface Suite {
-  /** Lower-case letters, digits and dashes: part of the names of its nights. */
+  /** Lower-case letters, digits and dashes, because it is used in folder names. */
   readonly name: string;
   readonly description: string;
-  /** For everything, its own checks included. */
+  /** The time limit for the whole suite run, including its self-checks. */
   readonly budgetMs: number;
-  /** The build before, as on the command line; null where no plan needs one. */
+  /** The previous build, written as on the command line. Null if no plan needs one. */
   readonly against: string | null;
-  /** In the order of their parts. */
+  /** The plans in the order of `PARTS`. */
   readonly entries: readonly SuitePlan[];
   readonly known: readonly KnownFailure[];
   /** Whether a confirmed regression fails the suite until it is accepted; otherwise it is a warning. */
   readonly failsOnRegression: boolean;
   readonly accepted: readonly Acceptance[];
-  /** From `--label`. */
+  /** The user's name for the build under test, from `--label`. */
   readonly label: string | null;
   /** `--plugin` and `--trust` as they were given; every run gets them. */
   readonly pluginArguments: readonly string[];
@@ -39,26 +43,26 @@ export interface Suite {
 
 export interface SuitePlan {
   readonly part: Part;
-  /** Unique in the suite, but for those of its own checks. */
+  /** Unique within the suite, except that a self-check may share a name with another plan. */
   readonly name: string;
-  /** As `faultline run` takes it: a file, or the name of a plan that ships. */
+  /** The plan argument for `faultline run`: a file, or the name of a shipped plan. */
   readonly argument: string;
   readonly scale: PlanScale;
-  /** As it will run on any target, with the suite's thresholds. */
+  /** The plan after scaling, as loaded for its first target. */
   readonly plan: Plan;
   /** The registry that `plan` was parsed with. */
   readonly registry: Registry;
-  /** As on the command line. */
+  /** The targets, written as on the command line. */
   readonly targets: readonly string[];
-  /** The suite's, beside the plan's own. */
+  /** The thresholds that the suite adds to the plan's own. */
   readonly thresholds: readonly string[];
-  /** Of a comparison: how much worse a build may be, as `faultline compare --limit` takes it. */
+  /** For a comparison: how much worse a build may be, in the syntax of `faultline compare --limit`. */
   readonly limits: readonly string[];
-  /** Names of those that the history keeps. */
+  /** The names of the metrics that the history tracks. */
   readonly figures: readonly string[];
 }
 
-/** How much of a plan, as the options of `faultline run` have it, and for a comparison its time. */
+/** Options that are passed on as flags: `budget` to `faultline compare`, the others to `faultline run`. */
 export interface PlanScale {
   readonly rate?: number;
   readonly duration?: string;
@@ -69,27 +73,27 @@ export interface PlanScale {
 /** A violation or a crash that is shown, but does not fail the suite. Exactly one of `check` and `crash` is set. */
 export interface KnownFailure {
   readonly target: string;
-  /** `SuitePlan.name`. */
+  /** The plan's name in the suite (`SuitePlan.name`). */
   readonly plan: string;
   readonly check: string | null;
-  /** Of a check that has several. None: those that `issue` implies. */
+  /** The violated rules, for a check that has several. If empty, `issue` may imply them. */
   readonly rules: readonly string[];
-  /** A part of the crash signature. */
+  /** A substring of the crash signature. */
   readonly crash: string | null;
-  /** Where it is written about: a number, or any text. */
+  /** A reference to the bug report: an issue number, or any text. */
   readonly issue: string | null;
 }
 
 export interface Keep {
-  /** Folders of so many nights; their lines stay in the history. */
+  /** The number of suite runs whose folders are kept. Older ones remain in the history. */
   readonly suiteRuns: number;
-  /** Failed runs of one plan on one target with the same broken checks. */
+  /** The number of folders kept for failed runs with the same plan, target, exit code and failed checks. */
   readonly failuresPerKind: number;
-  /** Of all nights together. */
+  /** The size limit for the run folders of all suite runs together. */
   readonly totalBytes: number;
 }
 
-/** What a command line says; it wins over all that stands in the suite. */
+/** Command-line options that override the suite file. Null leaves the file's value. */
 export interface SuiteOverrides {
   readonly targets: readonly string[] | null;
   readonly against: string | null;

@@ -1,4 +1,4 @@
-/** The progress line of each run that has ended. */
+/** The progress line that is printed when a run of a suite ends. */
 import { EXIT } from "../../model/exit.ts";
 import { formatDuration } from "../../report/format.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
@@ -8,7 +8,7 @@ import { isFound } from "./schedule.ts";
 export function attemptText(attempt: Attempt): string {
   const { plan, target, tookMs, headline, command } = attempt;
   const word = wordOf(attempt);
-  // A run does not know the thresholds on the baseline, so its own headline may report a pass.
+  // A run does not know the baseline thresholds, so its own headline may report a pass.
   const unnamed = word === "MISSED" && attempt.exitCode === EXIT.pass;
   const repeat = ["PASS", "FOUND", "KNOWN"].includes(word) ? "" : `\n         repeat: ${command}`;
   return `${word} ${plan} on ${target}, ${formatDuration(tookMs * 1e6)}: ${unnamed ? attempt.missed.join(", ") : headline}${repeat}`;

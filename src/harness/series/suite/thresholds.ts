@@ -1,40 +1,42 @@
-/** Hands a suite's thresholds to its plans. Those that refer to the baseline stay with the suite, which has the history. */
+/**
+ * Distributes a suite's thresholds to its plans. Baseline thresholds are evaluated by the suite, which has the history.
+ */
 import { nearest } from "../../../base/nearest.ts";
 import { knownMetrics } from "../../metrics/known.ts";
 import { parseThreshold, refersToBaseline } from "../../metrics/thresholds.ts";
 import type { BaselineThreshold } from "../../model/suite-run.ts";
 import type { Part, Suite, SuitePlan } from "./suite.ts";
 
-/** A threshold that does not parse, or whose metric no plan has: its place in the list, and why. */
+/** A threshold that does not parse, or whose metric no plan has, with its index in the list. */
 export interface ThresholdMistake {
   readonly place: number;
   readonly message: string;
 }
 
-/** A comparison has limits of its own, and the suite's self-checks are not there to be fast. */
-const JUDGED: readonly Part[] = ["upgrades", "plans", "search"];
+/** The parts that thresholds apply to. A comparison has its own limits, and the self-checks are not benchmarks. */
+const PARTS_WITH_THRESHOLDS: readonly Part[] = ["upgrades", "plans", "search"];
 
 const ON_BASELINE = /^\s*([^\s<>]+)\s*(<=|>=|<|>)\s*baseline\s*(?:([+-])\s*(\d+(?:\.\d+)?)\s*%\s*)?$/i;
 
-/** The suite with more thresholds: each applies to every plan that has its metric. */
+/** Adds thresholds to a suite. Each one applies to every plan that has its metric. */
 export function withThresholds(
   suite: Suite,
   texts: readonly string[],
 ): { readonly suite: Suite; readonly mistakes: readonly ThresholdMistake[] } {
-  const judged = suite.entries.filter(({ part }) => JUDGED.includes(part));
+  const eligible = suite.entries.filter(({ part }) => PARTS_WITH_THRESHOLDS.includes(part));
   const mistakes = texts.flatMap((text, place) => {
-    const message = thresholdMistake(text, judged);
+    const message = thresholdMistake(text, eligible);
     return message === null ? [] : [{ place, message }];
   });
   const entries = suite.entries.map((entry) => {
-    if (!judged.includes(entry)) return entry;
+    if (!eligible.includes(entry)) return entry;
     const own = texts.filter((text) => thresholdMistake(text, [entry]) === null);
     return { ...entry, thresholds: [...entry.thresholds, ...own] };
   });
   return { suite: { ...suite, entries }, mistakes };
 }
 
-/** Why none of `entries` can have this threshold; null where one can. */
+/** Why this threshold applies to none of `entries`. Returns null if it applies to at least one. */
 export function thresholdMistake(text: string, entries: readonly SuitePlan[]): string | null {
   const metricsOf = (some: readonly SuitePlan[]) => new Map(some.flatMap(({ plan }) => [...knownMetrics(plan)]));
   const read = parseThreshold(text, metricsOf(entries));
@@ -42,10 +44,10 @@ export function thresholdMistake(text: string, entries: readonly SuitePlan[]): s
   if (!refersToBaseline(text)) return read;
   const metric = parseOnBaseline(text)?.metric;
   if (metric === undefined)
-    return `"${text}" is not a threshold; write, for example, put.steady.p99 < baseline + 10% or put.steady.throughput > baseline - 10%`;
+    return `"${text}" is not a threshold; expected, for example, put.steady.p99 < baseline + 10% or put.steady.throughput > baseline - 10%`;
   if (metricsOf(entries.filter(({ part }) => part !== "search")).has(metric)) return null;
   if (metricsOf(entries).has(metric))
-    return `${metric}: a search has no baseline, as each of its runs has another seed`;
+    return `${metric}: a search has no baseline, because each of its runs has a different seed`;
   const close = nearest(metric, [...metricsOf(entries).keys()]);
   return `unknown metric "${metric}", or one that the history cannot track${close === null ? "" : `; did you mean ${close}?`}`;
 }
@@ -58,7 +60,7 @@ export function baselineThresholds({ name, thresholds }: SuitePlan): readonly Ba
   });
 }
 
-/** The metrics of one plan that the history keeps: those it names, and those that need a baseline. */
+/** The metrics of one plan that the history tracks: those that the suite lists, and those of baseline thresholds. */
 export function trackedMetrics(entry: SuitePlan): readonly string[] {
   return [...new Set([...entry.figures, ...baselineThresholds(entry).map(({ metric }) => metric)])];
 }

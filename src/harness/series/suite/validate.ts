@@ -1,3 +1,4 @@
+/** Validates a suite against its loaded plans: names, metrics, thresholds, known failures and accepted regressions. */
 import { nearest as nearestWord } from "../../../base/nearest.ts";
 import { knownMetrics } from "../../metrics/known.ts";
 import type { ValidationError } from "../../plan/text.ts";
@@ -8,7 +9,7 @@ import { FIGURES_MAX, LISTS, listedMetrics, type SuiteSettings } from "./schema.
 import type { Suite, SuiteOverrides, SuitePlan } from "./suite.ts";
 import { thresholdMistake, trackedMetrics } from "./thresholds.ts";
 
-/** What a suite says of plans that are not so. */
+/** The errors that the schema cannot find, because they depend on the plans. */
 export function mistakesInSuite(
   data: SuiteSettings,
   suite: Suite,
@@ -16,7 +17,7 @@ export function mistakesInSuite(
 ): readonly ValidationError[] {
   const listed = LISTS.map((part) => ({ part, entries: suite.entries.filter((entry) => entry.part === part) }));
   const all = listed.flatMap(({ entries }) => entries);
-  if (all.length === 0) return [{ path: [], message: "nothing to run: name plans under `plans` or `search`" }];
+  if (all.length === 0) return [{ path: [], message: "nothing to run: list plans under `plans` or `search`" }];
   const names = new Set<string>();
   return [
     ...listed.flatMap(({ part, entries }) =>
@@ -25,7 +26,7 @@ export function mistakesInSuite(
         const twice = names.has(name);
         names.add(name);
         return [
-          ...(twice ? [{ path: [part, i], message: `${name} stands here twice: give one of them a \`name\`` }] : []),
+          ...(twice ? [{ path: [part, i], message: `${name} is listed twice: give one of them a \`name\`` }] : []),
           ...thresholds.flatMap((text, place) => {
             const message = thresholdMistake(text, [entry]);
             return message === null ? [] : [{ path: [part, i, "thresholds", place], message }];
@@ -33,18 +34,18 @@ export function mistakesInSuite(
         ];
       }),
     ),
-    ...all.filter(({ part }) => part === "compare").flatMap(comparisonMistakes),
-    ...againstMistakes(all, suite.against, overrides.against !== null),
-    ...figureMistakes(
+    ...all.filter(({ part }) => part === "compare").flatMap(comparisonErrors),
+    ...againstErrors(all, suite.against, overrides.against !== null),
+    ...metricErrors(
       data,
       all.filter(({ part }) => part === "plans"),
     ),
-    ...knownMistakes(all, suite, overrides.targets !== null),
-    ...acceptedMistakes(all, suite, overrides.targets !== null),
+    ...knownErrors(all, suite, overrides.targets !== null),
+    ...acceptedErrors(all, suite, overrides.targets !== null),
   ];
 }
 
-function comparisonMistakes({ plan, limits }: SuitePlan, i: number): readonly ValidationError[] {
+function comparisonErrors({ plan, limits }: SuitePlan, i: number): readonly ValidationError[] {
   const phase = comparedPhase(plan);
   if (phase === null) return [{ path: ["compare", i], message: NO_COMPARED_PHASE }];
   return readLimits(limits, plan, phase).mistakes.map(({ place, message }) => ({
@@ -53,24 +54,24 @@ function comparisonMistakes({ plan, limits }: SuitePlan, i: number): readonly Va
   }));
 }
 
-function againstMistakes(
+function againstErrors(
   all: readonly SuitePlan[],
   against: string | null,
-  isAsked: boolean,
+  isFromFlag: boolean,
 ): readonly ValidationError[] {
   const first = all.find(({ part }) => part === "upgrades" || part === "compare");
   if (first !== undefined && against === null)
-    return [{ path: [first.part], message: "needs the build before: name it with --against, or as `against`" }];
-  if (first !== undefined || !isAsked) return [];
-  return [{ path: [], message: "has no `upgrades` and no `compare`, so there is nothing to do with --against" }];
+    return [{ path: [first.part], message: "requires the previous build: pass --against, or set `against`" }];
+  if (first !== undefined || !isFromFlag) return [];
+  return [{ path: [], message: "has neither `upgrades` nor `compare`, so --against would have no effect" }];
 }
 
-function figureMistakes(data: SuiteSettings, plans: readonly SuitePlan[]): readonly ValidationError[] {
+function metricErrors(data: SuiteSettings, plans: readonly SuitePlan[]): readonly ValidationError[] {
   const known = plans.map(({ plan }) => [...knownMetrics(plan).keys()]);
   const count = plans.reduce((sum, { figures }) => sum + figures.length, 0);
   const isIdleGate = data.regressions === "fail" && plans.every((entry) => trackedMetrics(entry).length === 0);
   const { key, names } = listedMetrics(data);
-  const tooMany = `${count} with those of each plan, and at most ${FIGURES_MAX} are kept: name some at their plan`;
+  const tooMany = `${count} metrics over all plans, but at most ${FIGURES_MAX} can be tracked: list some under individual plans instead`;
   return [
     ...names.flatMap((name, i) => notOneOf([key, i], "metric of these plans", name, known.flat())),
     ...data.plans
@@ -87,14 +88,14 @@ function figureMistakes(data: SuiteSettings, plans: readonly SuitePlan[]): reado
   ];
 }
 
-/** A failure that can never happen here is a slip, and would hide nothing that it is meant to hide. */
-function knownMistakes(all: readonly SuitePlan[], { known }: Suite, otherTargets: boolean): readonly ValidationError[] {
+/** An entry of `known` that can never match is probably a typo, and would not cover the failure that it is meant to. */
+function knownErrors(all: readonly SuitePlan[], { known }: Suite, otherTargets: boolean): readonly ValidationError[] {
   const names = all.map(({ name }) => name);
   return known.flatMap(({ target, plan, check, rules, crash }, i) => {
     const entry = all.find(({ name }) => name === plan);
     if (entry === undefined) return notOneOf(["known", i, "plan"], "plan", plan, names);
     if ((check === null) === (crash === null))
-      return [{ path: ["known", i], message: "name either the `check` that fails or a `crash` signature" }];
+      return [{ path: ["known", i], message: "specify either the `check` that fails or a `crash` signature" }];
     const what = check === null ? "rule of a crash" : `rule of the check ${check}`;
     return [
       ...(otherTargets ? [] : notOneOf(["known", i, "target"], "target of that plan", target, entry.targets)),
@@ -104,8 +105,8 @@ function knownMistakes(all: readonly SuitePlan[], { known }: Suite, otherTargets
   });
 }
 
-/** An entry that matches no metric would accept nothing, without saying so. */
-function acceptedMistakes(
+/** An entry of `accepted` that matches no metric would silently accept nothing. */
+function acceptedErrors(
   all: readonly SuitePlan[],
   { accepted }: Suite,
   otherTargets: boolean,
@@ -141,5 +142,5 @@ function notOneOf(
 ): readonly ValidationError[] {
   if (words.includes(word)) return [];
   const close = nearestWord(word, words);
-  return [{ path, message: `"${word}" is no ${what}${close === null ? "" : `; did you mean ${close}?`}` }];
+  return [{ path, message: `"${word}" is not a ${what}${close === null ? "" : `; did you mean ${close}?`}` }];
 }

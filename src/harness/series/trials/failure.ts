@@ -1,68 +1,80 @@
+/** Names the ways in which a run failed, so that `hunt`, `shrink` and `fixed` can recognize the same failure again. */
 import { isMembershipTimeout } from "../../faults/members/membership.ts";
 import { isRestartTimeout } from "../../faults/members/rolling.ts";
 import type { Verdict } from "../../model/verdict.ts";
 
-/** The promise by whose name a finding begins, where a check has several: "Ordered: watcher 3 on n1 ...". */
-const PROMISE = /^([A-Z][A-Za-z]*): /;
+/** Matches the rule name that starts a finding of a check with several rules: "Ordered: watcher 3 on n1 ...". */
+const RULE_PREFIX = /^([A-Z][A-Za-z]*): /;
 
 /**
- * A broken promise by its check and, where that watches over several, its own name: "lease", "watch (Ordered)". Or a crash by what the
- * member said last: "crash (index out of range)".
+ * A violation is named by its check and, if that has several, its rule: "lease", "watch (Ordered)". A crash is named by
+ * its signature: "crash (index out of range)".
  */
 export type Failure = string;
 
 const CRASH = "crash";
 const CRASH_NAME_MAX_CHARACTERS = 160;
 
-/** Which promises a run broke, each once, those found first before the others; then how members crashed. */
+/** A run's distinct failures: its violations in the order of the verdict, then its crashes. */
 export function failuresOf(verdict: Pick<Verdict, "checks" | "crashed" | "crashReasons">): readonly Failure[] {
   const { checks, crashed = [], crashReasons = [] } = verdict;
   const broken = checks.filter(({ verdict }) => verdict === "invalid");
   const failures = broken.flatMap(({ check, findings }) => {
-    const promises = findings.flatMap(({ text }) => PROMISE.exec(text)?.[1] ?? []);
-    return promises.length === 0 ? [check] : promises.map((promise) => `${check} (${promise})`);
+    const rules = findings.flatMap(({ text }) => RULE_PREFIX.exec(text)?.[1] ?? []);
+    return rules.length === 0 ? [check] : rules.map((rule) => `${check} (${rule})`);
   });
-  const reasons = crashReasons.map((reason) => `${CRASH} (${alike(reason)})`);
+  const reasons = crashReasons.map((reason) => `${CRASH} (${normalized(reason)})`);
   const crashes = crashed.length > 0 && reasons.length === 0 ? [CRASH] : reasons;
   return [...new Set([...failures, ...crashes])];
 }
 
-/** Without what differs from run to run: numbers, ids and paths. */
-function alike(reason: string): string {
+/** Normalizes a crash signature by replacing what differs from run to run: numbers, ids and paths. */
+function normalized(reason: string): string {
   const same = reason.replace(/(?:\/[^\s/]+)+/g, "PATH").replace(/\b(?:0x)?[0-9a-f]*\d[0-9a-f]*\b/g, "N");
   return same.length > CRASH_NAME_MAX_CHARACTERS ? `${same.slice(0, CRASH_NAME_MAX_CHARACTERS)}...` : same;
 }
 
-/** Whether a member ended by itself, which breaks no promise of what it answered. */
+/** Whether the failure is a crash rather than a consistency violation. */
 export function isCrashFailure(failure: Failure): boolean {
   return checkOf(failure) === CRASH;
 }
 
-/** The check that found it, or "crash". */
+/** The check that found the failure, or "crash". */
 export function checkOf(failure: Failure): string {
   return failure.split(" ")[0] as string;
 }
 
-/** That checks had nothing to judge for want of answers: the store hung, or the machine has no time for a cluster. */
+/** The checks had nothing to check because too few requests succeeded: the store hung, or the host is overloaded. */
 export const TOO_QUIET = "too little was answered";
 
-const NOT_BACK = "a member did not come back";
-const NOT_CHANGED = "a change of members did not come about";
+const RESTART_TIMEOUT = "a member did not come back";
+const MEMBERSHIP_TIMEOUT = "a change of members did not come about";
 const NOT_LIVE = "liveness failure";
 
-/** Whether an oddity shows that the cluster was stuck, rather than that the run decided nothing. */
-export function isLivenessFailure(oddity: string): boolean {
-  return [NOT_BACK, NOT_CHANGED, NOT_LIVE].includes(oddity);
+/** Clearer wording for the terminal. The names themselves are values in `hunt --json`, and must stay as they are. */
+const DISPLAY_TEXTS: ReadonlyMap<string, string> = new Map([
+  [TOO_QUIET, "too few successful requests"],
+  [MEMBERSHIP_TIMEOUT, "a membership change timed out"],
+]);
+
+/** A failure or an anomaly as it is shown to the user. */
+export function failureText(failure: Failure): string {
+  return DISPLAY_TEXTS.get(failure) ?? failure;
 }
 
-/** What needs a look besides violations and crashes: a stuck cluster first, then checks that did not decide. */
+/** Whether an anomaly shows that the cluster was stuck, rather than that the run was inconclusive. */
+export function isLivenessFailure(anomaly: string): boolean {
+  return [RESTART_TIMEOUT, MEMBERSHIP_TIMEOUT, NOT_LIVE].includes(anomaly);
+}
+
+/** What needs attention besides violations and crashes: first a stuck cluster, then inconclusive checks. */
 export function odditiesOf(
   { checks, silentPhases = [], outcome }: Pick<Verdict, "checks" | "silentPhases"> & Partial<Pick<Verdict, "outcome">>,
   unproven: readonly string[] = [],
 ): readonly string[] {
   const stuck = [
-    ...(unproven.some(isRestartTimeout) ? [NOT_BACK] : []),
-    ...(unproven.some(isMembershipTimeout) ? [NOT_CHANGED] : []),
+    ...(unproven.some(isRestartTimeout) ? [RESTART_TIMEOUT] : []),
+    ...(unproven.some(isMembershipTimeout) ? [MEMBERSHIP_TIMEOUT] : []),
     ...(outcome?.reasons.some(({ kind }) => kind === "liveness") ? [NOT_LIVE] : []),
   ];
   const unknown = checks.filter(({ verdict }) => verdict === "unknown");
@@ -72,7 +84,7 @@ export function odditiesOf(
   return [...stuck, ...undecided, ...(isQuiet ? [TOO_QUIET] : [])];
 }
 
-/** Those that had nothing to judge. A store that answers may leave one so: a plan of a second need not ask for what each check reads. */
+/** The checks that had nothing to check. That is normal for a short random plan, which may not exercise every check. */
 export function idleChecksOf({ checks }: Pick<Verdict, "checks">): readonly string[] {
   return checks.filter(({ verdict, judged }) => verdict === "unknown" && judged === 0).map(({ check }) => check);
 }

@@ -1,3 +1,4 @@
+/** The statistical test behind `faultline fixed`: whether a new build no longer shows a failure of an old one. */
 import type { Plan, Target } from "../../model/plan.ts";
 import { RunError } from "../../run/error.ts";
 import { CLEAN_RUNS_MAX, cleanRunsNeeded, mayStillHide, type Rate, runsToSee } from "../../stats/binomial.ts";
@@ -6,33 +7,35 @@ import type { TrialRunner } from "./runner.ts";
 import { SILENT_MAX, type Trial } from "./trial.ts";
 
 export interface FixedOptions {
-  /** A fresh run of the plan on each build. */
+  /** Each runs the plan once on that build, with a new seed. */
   readonly old: () => Promise<Trial>;
   readonly new: () => Promise<Trial>;
-  /** What has to break; null: whatever the old build breaks first. */
+  /** The failure to look for. If null, it is the first failure that the old build shows. */
   readonly failure: Failure | null;
-  /** How often the old build failed elsewhere: here it then has to fail only once. Null: that is counted here. */
+  /** The old build's known failure rate; it then has to fail only once here. If null, the rate is measured. */
   readonly was: Rate | null;
   readonly say: (text: string) => void;
 }
 
 export interface FixedAnswer {
-  /** `unknown`: the old build did not fail here, or too seldom, so that nothing follows from a new one that does not. */
+  /**
+   * `unknown` means inconclusive: for example, the old build failed too rarely for a clean new build to prove anything.
+   */
   readonly kind: "fixed" | "broken" | "unknown";
-  /** One sentence. */
+  /** The result in one sentence. */
   readonly text: string;
   readonly failure: Failure | null;
   readonly old: Rate;
   readonly new: Rate;
-  /** The rate at which it may still fail unseen, from 0 to 1; null unless it is fixed. */
+  /** The 95 % upper confidence bound on the new build's failure rate, from 0 to 1. Null unless `kind` is "fixed". */
   readonly hidden: number | null;
 }
 
-/** How often each conclusion may be wrong: one time in a hundred. */
-const ERROR = 0.01;
+/** The probability that each conclusion is wrong. */
+const ERROR_PROBABILITY = 0.01;
 const OLD_RUNS = 15;
 
-/** Runs `askWhetherFixed` on real clusters. Rejects with `RunError`, also when it is interrupted. */
+/** Runs `askWhetherFixed` on real clusters. Rejects with `RunError` if no run can start, or if it is interrupted. */
 export function verifyFix(
   plan: Plan,
   targets: { readonly old: Target; readonly new: Target },
@@ -42,7 +45,7 @@ export function verifyFix(
   const { progress, interruption } = trials.series.context;
   const runOn = (target: Target) => async (): Promise<Trial> => {
     const trial = await trials.run({ ...plan, target });
-    if (interruption.by !== null) throw new RunError("interrupted before there was an answer", interruption.by);
+    if (interruption.by !== null) throw new RunError("interrupted before there was a result", interruption.by);
     return trial;
   };
   return askWhetherFixed({
@@ -54,14 +57,14 @@ export function verifyFix(
 }
 
 /**
- * Whether a new build no longer breaks what an old one does. The old one has to break it here, too; how often it does says how many clean
- * runs the new one needs. The first failure of the new one, this or another, ends it. Rejects as the runs do.
+ * Tests whether the new build fixes the failure. The old build must reproduce it first, and its failure rate sets how
+ * many clean runs the new build needs. Any violation or crash of the new build ends the test. Rejects as the runs do.
  */
 export async function askWhetherFixed(options: FixedOptions): Promise<FixedAnswer> {
   const { was, say } = options;
   const none: Rate = { failed: 0, runs: 0 };
   const { failure, rate: old } = await runOld(options);
-  const answer = (
+  const result = (
     kind: FixedAnswer["kind"],
     text: string,
     clean: Rate = none,
@@ -75,44 +78,47 @@ export async function askWhetherFixed(options: FixedOptions): Promise<FixedAnswe
     hidden,
   });
   if (failure === null || old.failed === 0)
-    return answer("unknown", `the old build did not fail in ${old.runs} runs here: nothing can be said of the new one`);
-  const needed = cleanRunsNeeded(was ?? old, ERROR);
+    return result("unknown", `the old build did not fail in ${old.runs} runs, so a fix cannot be verified`);
+  const needed = cleanRunsNeeded(was ?? old, ERROR_PROBABILITY);
   if (needed === null)
-    return answer("unknown", `the old build fails too seldom: ${CLEAN_RUNS_MAX} clean runs would not tell`);
+    return result("unknown", `the old build fails too rarely: even ${CLEAN_RUNS_MAX} clean runs would not prove a fix`);
   say(
-    `${old.failed} of ${old.runs} runs of the old build failed (${failure}): ${needed} clean ones of the new build will do`,
+    `${old.failed} of ${old.runs} runs of the old build failed (${failure}): the new build needs ${needed} clean runs`,
   );
   let clean = 0;
-  for (let silent = 0; clean < needed; ) {
+  for (let inconclusive = 0; clean < needed; ) {
     const { broken, passed } = await options.new();
     const [first] = broken;
     if (first !== undefined) {
       const what = broken.includes(failure) ? `still fails (${failure})` : `fails in another way (${first})`;
-      return answer("broken", `the new build ${what}, in run ${clean + 1}`, { failed: 1, runs: clean + 1 });
+      return result("broken", `the new build ${what}, in run ${clean + 1}`, { failed: 1, runs: clean + 1 });
     }
-    silent = passed ? 0 : silent + 1;
+    inconclusive = passed ? 0 : inconclusive + 1;
     if (passed) say(`run ${++clean} of ${needed} of the new build is clean`);
-    if (silent === SILENT_MAX)
-      return answer("unknown", `${silent} runs of the new build decided nothing`, { failed: 0, runs: clean });
+    if (inconclusive === SILENT_MAX)
+      return result("unknown", `${inconclusive} consecutive runs of the new build were inconclusive`, {
+        failed: 0,
+        runs: clean,
+      });
   }
   const hidden = mayStillHide(clean);
-  const text = `fixed: 0 of ${clean} runs of the new build failed (${failure}); a rate below ${Math.ceil(hidden * 100)} % may still hide`;
-  return answer("fixed", text, { failed: 0, runs: clean }, hidden);
+  const text = `fixed: 0 of ${clean} runs of the new build failed (${failure}); its failure rate is below ${Math.ceil(hidden * 100)} % with 95 % confidence`;
+  return result("fixed", text, { failed: 0, runs: clean }, hidden);
 }
 
 async function runOld(options: FixedOptions): Promise<{ readonly failure: Failure | null; readonly rate: Rate }> {
   const { was, say } = options;
-  const most = was === null ? OLD_RUNS : runsToSee(was, ERROR);
+  const runsMax = was === null ? OLD_RUNS : runsToSee(was, ERROR_PROBABILITY);
   let { failure } = options;
-  let [failed, runs, silent] = [0, 0, 0];
-  while (runs < most && silent < SILENT_MAX && (was === null || failed === 0)) {
+  let [failed, runs, inconclusive] = [0, 0, 0];
+  while (runs < runsMax && inconclusive < SILENT_MAX && (was === null || failed === 0)) {
     const { broken, passed } = await options.old();
     failure ??= broken[0] ?? null;
     const fails = failure !== null && broken.includes(failure);
     if (fails) failed++;
-    silent = fails || passed ? 0 : silent + 1;
-    if (silent === 0) runs++;
-    say(`the old build: ${failed} of ${runs} runs failed, at most ${most}`);
+    inconclusive = fails || passed ? 0 : inconclusive + 1;
+    if (inconclusive === 0) runs++;
+    say(`the old build: ${failed} of ${runs} runs failed (at most ${runsMax} runs)`);
   }
   return { failure, rate: { failed, runs } };
 }

@@ -20,11 +20,11 @@ export interface TrialOptions {
   readonly pluginArguments?: readonly string[];
 }
 
-/** Gives each run the next seed of the series, and keeps only the folders of runs that failed or need a look. */
+/** Gives each run the next seed of the series, and keeps only the folders of runs with a failure or an anomaly. */
 export class TrialRunner {
   readonly series: Series;
   readonly options: TrialOptions;
-  /** Set by a second signal, which asks to stop at once. */
+  /** Set by a second signal, which requests an immediate stop. */
   #isForced = false;
 
   constructor(series: Series, options: TrialOptions) {
@@ -50,16 +50,16 @@ export class TrialRunner {
     );
     if (error !== null) {
       if (!(error.cause instanceof RunError) || series.runs === 1 || this.#isForced) throw error.cause;
-      // An interrupted run is no finding, and the results of the earlier runs are still wanted.
+      // An interrupted run is not a finding, and the results of the earlier runs must still be reported.
       const odd = series.isInterrupted ? [] : ["no verdict"];
-      series.context.progress.say(`a run without a verdict: ${error.text}`);
+      series.context.progress.say(`the run ended without a verdict: ${error.text}`);
       return { plan, folder: "", broken: [], odd, unproven: [], idle: [], passed: false };
     }
     const { verdict, reportPath } = result;
     const broken = failuresOf(verdict);
     const folder = dirname(reportPath);
     const unproven = readEvents(folder).flatMap((event) =>
-      event.kind === "fault-unproven" ? [`fault ${event.fault} is not proven: ${event.reason}`] : [],
+      event.kind === "fault-unproven" ? [`fault ${event.fault} could not be verified: ${event.reason}`] : [],
     );
     const odd = series.isInterrupted ? [] : odditiesOf(verdict, unproven);
     if (broken.length + odd.length === 0) rmSync(folder, { recursive: true, force: true });

@@ -1,59 +1,63 @@
+/** A trial is one run of a plan, reduced to how it failed. This file estimates failure rates from repeated trials. */
 import type { Plan } from "../../model/plan.ts";
 import { DECIDING_RUNS_MAX, decide, type Rate } from "../../stats/binomial.ts";
 import type { Failure } from "./failure.ts";
 
-/** What one run of a plan showed. */
+/** The result of one run. `broken` lists its violations and crashes. */
 export interface Trial {
   readonly broken: readonly Failure[];
-  /** Whether it ended with a verdict that all promises were kept. Neither: it says nothing. */
+  /** Whether the run passed. A run that neither passed nor has a failure is inconclusive. */
   readonly passed: boolean;
 }
 
-/** One run of a plan. */
+/** A trial with the details that `hunt` reports. `hunt --json` prints it, so the field names are fixed. */
 export interface Catch extends Trial {
   readonly plan: Plan;
-  /** Each fault whose effect was not proven, with what was seen instead. */
+  /** One line for each fault whose effect could not be verified, with what was observed instead. */
   readonly unproven: readonly string[];
-  /** The checks that had nothing to judge. */
+  /** The checks that had nothing to check. */
   readonly idle: readonly string[];
-  /** What else somebody has to look at (`odditiesOf`); a run without a verdict is odd, too. */
+  /** Anomalies that need attention (`odditiesOf`). Ending without a verdict is one, too. */
   readonly odd: readonly string[];
-  /** Where its files are, when anything is. */
+  /** The run's folder, or "" if it ended without one. It is deleted if the run has no failure or anomaly. */
   readonly folder: string;
 }
 
-/** Runs a plan once, with a fresh seed. Rejects when no run can begin at all. */
+/** Runs a plan once with a new seed. Rejects if no run can start at all. */
 export type RunTrial = (plan: Plan) => Promise<Trial>;
 
-/** So many runs in a row that say nothing end a series of them: more would say nothing either. */
+/** This many inconclusive runs in a row end a measurement, because more would probably be inconclusive too. */
 export const SILENT_MAX = 5;
-/** The same of a plan that was changed: what it lacks now may be just what runs need to say something. */
-const SILENT_MAX_OF_CHANGED = 3;
+/** The same limit for a shrink candidate. It is lower, because the candidate may lack what a conclusive run needs. */
+const CANDIDATE_INCONCLUSIVE_MAX = 3;
 
-/** Runs a plan until `enough` says so, or `silentMax` runs in a row say nothing. Runs that broke something else, or showed nothing, do not count. */
+/**
+ * Runs a plan until `enough` is true, or until `inconclusiveMax` runs in a row are inconclusive. Runs that are
+ * inconclusive or show only another failure are not counted.
+ */
 export async function countFailures(
   run: () => Promise<Trial>,
   failure: Failure,
   enough: (rate: Rate) => boolean,
-  silentMax: number = SILENT_MAX,
+  inconclusiveMax: number = SILENT_MAX,
 ): Promise<Rate> {
   let rate: Rate = { failed: 0, runs: 0 };
-  for (let silent = 0; silent < silentMax && !enough(rate); ) {
+  for (let inconclusive = 0; inconclusive < inconclusiveMax && !enough(rate); ) {
     const { broken, passed } = await run();
     const fails = broken.includes(failure);
-    silent = fails || passed ? 0 : silent + 1;
-    if (silent === 0) rate = { failed: rate.failed + (fails ? 1 : 0), runs: rate.runs + 1 };
+    inconclusive = fails || passed ? 0 : inconclusive + 1;
+    if (inconclusive === 0) rate = { failed: rate.failed + (fails ? 1 : 0), runs: rate.runs + 1 };
   }
   return rate;
 }
 
-/** Whether a changed plan fails in this way often enough to go on with, by as few runs as tell. */
+/** Decides with as few runs as possible whether a shrink candidate still shows the failure often enough. */
 export async function stillFails(
   run: () => Promise<Trial>,
   failure: Failure,
   runsMax: number = DECIDING_RUNS_MAX,
 ): Promise<{ readonly fails: boolean; readonly rate: Rate }> {
   const isDecided = (soFar: Rate): boolean => decide(soFar, runsMax) !== "open";
-  const rate = await countFailures(run, failure, isDecided, SILENT_MAX_OF_CHANGED);
+  const rate = await countFailures(run, failure, isDecided, CANDIDATE_INCONCLUSIVE_MAX);
   return { fails: decide(rate, runsMax) === "fails", rate };
 }

@@ -13,10 +13,10 @@ after(() => rmSync(folder, { recursive: true, force: true }));
 
 interface Asked {
   readonly onLine?: (line: string, stop: (by: StopSignal) => void) => void;
-  readonly limitMs?: number;
+  readonly timeoutMs?: number;
 }
 
-function endOf(program: string, { onLine = () => undefined, limitMs = 60_000 }: Asked = {}): Promise<ChildEnd> {
+function endOf(program: string, { onLine = () => undefined, timeoutMs = 60_000 }: Asked = {}): Promise<ChildEnd> {
   const file = join(folder, "program.mjs");
   writeFileSync(file, program);
   const controller = new AbortController();
@@ -27,7 +27,7 @@ function endOf(program: string, { onLine = () => undefined, limitMs = 60_000 }: 
   };
   return runChild({
     program: [process.execPath, file],
-    words: ["run"],
+    args: ["run"],
     environment: process.env,
     interruption: {
       signal: controller.signal,
@@ -36,7 +36,7 @@ function endOf(program: string, { onLine = () => undefined, limitMs = 60_000 }: 
       },
       again: new Promise(() => undefined),
     },
-    limitMs,
+    timeoutMs,
     onLine: (line) => onLine(line, stop),
   });
 }
@@ -47,10 +47,10 @@ test("a report is read, and progress told without its clock", async () => {
     console.error("   0.1s launching");
     console.error("n1: no space left");
     console.error("see its log");
-    console.log(JSON.stringify({ words: process.argv.slice(2) }));
+    console.log(JSON.stringify({ args: process.argv.slice(2) }));
     process.exitCode = 3;`;
   const end = await endOf(program, { onLine: (line) => lines.push(line) });
-  assert.deepEqual(end, { exitCode: 3, report: { words: ["run", "--json"] }, error: "n1: no space left" });
+  assert.deepEqual(end, { exitCode: 3, report: { args: ["run", "--json"] }, error: "n1: no space left" });
   assert.deepEqual(lines, ["launching", "n1: no space left", "see its log"]);
 });
 
@@ -66,13 +66,13 @@ test("one that is interrupted before it listens for signals was interrupted, and
 });
 
 test("one that takes too long is told to stop", async () => {
-  const { exitCode, error } = await endOf("setTimeout(() => {}, 60_000);", { limitMs: 100 });
+  const { exitCode, error } = await endOf("setTimeout(() => {}, 60_000);", { timeoutMs: 100 });
   assert.deepEqual([exitCode, error], [143, "it was ended by SIGTERM"]);
 });
 
 test("a program that is not there is an answer, too", async () => {
   const interruption = { signal: new AbortController().signal, by: null, again: new Promise<never>(() => undefined) };
-  const rest = { words: [], environment: process.env, interruption, limitMs: 60_000, onLine: () => undefined };
+  const rest = { args: [], environment: process.env, interruption, timeoutMs: 60_000, onLine: () => undefined };
   const end = await runChild({ ...rest, program: [join(folder, "gone")] });
   assert.deepEqual([end.exitCode, end.report], [69, null]);
   assert.match(end.error, /ENOENT/);
