@@ -6,9 +6,9 @@ import { MEMBERS_MAX } from "../harness/model/plan.ts";
 import { readLaunchedTarget } from "../harness/plan/target.ts";
 import { plain, table } from "../harness/report/markdown.ts";
 import { benchmarkReadModes } from "../harness/series/read-modes/benchmark.ts";
-import { answers } from "../harness/series/read-modes/conclusions.ts";
-import type { SeriesResult } from "../harness/series/read-modes/series.ts";
-import { PAIRS, tableOf } from "../harness/series/read-modes/table.ts";
+import { conclusionsOf } from "../harness/series/read-modes/conclusions.ts";
+import type { ReadModesResult } from "../harness/series/read-modes/series.ts";
+import { PAIR_LEGEND, tableOf } from "../harness/series/read-modes/table.ts";
 import { withinBudget } from "../harness/series/read-modes/time.ts";
 import { parseTime } from "./shared/option-values.ts";
 import { evidenceLines, statusLine } from "./shared/outcome-text.ts";
@@ -59,7 +59,7 @@ async function readModes(options: ReadModesOptions): Promise<number> {
   const command = commandLine(options);
   const runCommand = (folder: string): string => commandText(["run", folder]);
   return await withSeriesContext("stopping, and writing the results so far", async (context) => {
-    const benchmark = { question: config, registry, reportsDir: out, command, runCommand };
+    const benchmark = { config, registry, reportsDir: out, command, runCommand };
     const { result, reportPath: path } = await benchmarkReadModes(benchmark, context);
     context.progress.end();
     const json = { command, ...result };
@@ -75,13 +75,13 @@ async function readModes(options: ReadModesOptions): Promise<number> {
   });
 }
 
-function textOf(result: SeriesResult, reportPath: string, command: string): string {
+function textOf(result: ReadModesResult, reportPath: string, command: string): string {
   const parts = tableOf(result.figures).flatMap(({ title, columns, rows }) => [[""], [title], columns, ...rows]);
   return [
-    ...answers(result.figures),
+    ...conclusionsOf(result.figures),
     formatTable(parts),
     "",
-    ...(parts.length > 0 ? [`each pair is ${PAIRS}; ≥: limited by the load generator`] : []),
+    ...(parts.length > 0 ? [`each pair is ${PAIR_LEGEND}; ≥: limited by the load generator`] : []),
     ...(result.indicativeOnly === null ? [] : [paint(`indicative only: ${result.indicativeOnly}`, "yellow")]),
     `report   ${reportPath}`,
     `repeat   ${command}`,

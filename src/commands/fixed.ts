@@ -6,7 +6,7 @@ import { EXIT } from "../harness/model/exit.ts";
 import { readLaunchedTarget } from "../harness/plan/target.ts";
 import { loadPlanFile } from "../harness/run/plan-file.ts";
 import { Series } from "../harness/series/series.ts";
-import { type FixedAnswer, verifyFix } from "../harness/series/trials/fixed.ts";
+import { type FixedResult, verifyFix } from "../harness/series/trials/fixed.ts";
 import { recordedFailures, TrialRunner } from "../harness/series/trials/runner.ts";
 import type { Rate } from "../harness/stats/binomial.ts";
 import { addPluginOptions, type PluginOptions, pluginArguments, registryOf } from "./shared/plugin-options.ts";
@@ -23,7 +23,7 @@ interface FixedCommandOptions extends PluginOptions {
   readonly json?: true;
 }
 
-const EXITS: Readonly<Record<FixedAnswer["kind"], number>> = {
+const EXITS: Readonly<Record<FixedResult["kind"], number>> = {
   fixed: EXIT.pass,
   broken: EXIT.safety,
   unknown: EXIT.inconclusive,
@@ -49,7 +49,7 @@ async function fixed(argument: string, options: FixedCommandOptions): Promise<nu
   const targets = { old: read("old"), new: read("new") };
   const { plan, registry } = await loadPlanFile(argument, { ...plugins, target: targets.old, seed: null });
   const trials = { registry, reportsDir: options.out, pluginArguments: pluginArguments(options) };
-  const known = { failure: recordedFailures(argument)?.[0] ?? null, was: options.oldRate ?? options.was ?? null };
+  const known = { failure: recordedFailures(argument)?.[0] ?? null, oldRate: options.oldRate ?? options.was ?? null };
   return await withSeriesContext("stopping", async (context) => {
     const series = new Series(context, { firstSeed: plan.seed });
     const result = await verifyFix(plan, targets, known, new TrialRunner(series, trials));

@@ -6,7 +6,7 @@ import { shellWord } from "../base/shell-word.ts";
 import { TARGET_FORMS } from "../harness/cluster/targets/catalogue.ts";
 import { headlineOf, type Outcome } from "../harness/model/outcome.ts";
 import { readLaunchedTarget } from "../harness/plan/target.ts";
-import type { Kind } from "../harness/series/hunt/hunt.ts";
+import type { FailureGroup } from "../harness/series/hunt/hunt.ts";
 import { huntTarget, PLAN_NAME_PREFIX } from "../harness/series/hunt/hunt-target.ts";
 import { outcomeOfHunt } from "../harness/series/hunt/outcome.ts";
 import { SHRUNK_FILE } from "../harness/series/shrink/shrink-run.ts";
@@ -57,7 +57,7 @@ async function huntFor(options: HuntCommandOptions): Promise<number> {
     const result = await huntTarget(request, trials, context);
     context.progress.end();
     const interruptedBy = context.interruption.by;
-    const detailsOf = (kind: Kind): readonly string[] => reproductionLines(kind, options);
+    const detailsOf = (kind: FailureGroup): readonly string[] => reproductionLines(kind, options);
     const outcome = outcomeOfHunt(result, { interruptedBy, durationMs: performance.now(), detailsOf });
     const tally = `${result.plans} plans on ${options.target} from seed ${seed}, ${result.passed} of them passed`;
     const headline = headlineOf(outcome, `Nothing found: ${tally}`);
@@ -74,7 +74,10 @@ function huntText(outcome: Outcome, headline: string, tally: string): string {
   return [statusLine(outcome, headline), ...reasons, ...(reasons.length > 0 ? [tally] : [])].join("\n");
 }
 
-function reproductionLines({ first: { plan, folder }, shrunk }: Kind, options: HuntCommandOptions): readonly string[] {
+function reproductionLines(
+  { first: { plan, folder }, shrunk }: FailureGroup,
+  options: HuntCommandOptions,
+): readonly string[] {
   const number = plan.name.slice(PLAN_NAME_PREFIX.length);
   const args = ["--target", options.target, "--seed", number, "--plans", "1", ...pluginArguments(options)];
   return [

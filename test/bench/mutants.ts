@@ -24,7 +24,7 @@ import { loadPlanFile } from "../../src/harness/run/plan-file.ts";
 import { Series } from "../../src/harness/series/series.ts";
 import { checkOf } from "../../src/harness/series/trials/failure.ts";
 import { TrialRunner } from "../../src/harness/series/trials/runner.ts";
-import { SILENT_MAX } from "../../src/harness/series/trials/trial.ts";
+import { INCONCLUSIVE_MAX } from "../../src/harness/series/trials/trial.ts";
 import { MUTANTS, SIMULATED } from "../../src/mutants/catalogue.ts";
 import { PLANS } from "../../src/mutants/plans.ts";
 
@@ -104,7 +104,7 @@ async function runAll(): Promise<number> {
     const startMs = performance.now();
     let [made, hits, inconclusive] = [0, 0, 0];
     const isDecided = (): boolean => (minHits === 0 ? hits > 0 : hits >= minHits || made - hits > runsMax - minHits);
-    while (made < runsMax && inconclusive < SILENT_MAX && !isDecided() && interrupt.by === null) {
+    while (made < runsMax && inconclusive < INCONCLUSIVE_MAX && !isDecided() && interrupt.by === null) {
       const { broken, folder, passed } = await runs.run(plan);
       if (folder !== "") rmSync(folder, { recursive: true, force: true });
       const by = new Set(broken.map(checkOf));

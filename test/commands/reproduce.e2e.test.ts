@@ -1,7 +1,4 @@
-/**
- * Tests `shrink` and `fixed` from the command line, on a failing run with real members. Their search logic is tested in
- * harness/series.
- */
+/** `shrink` and `fixed` on a failed run, with real members. Their search algorithms are tested in harness/series. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -9,7 +6,7 @@ import { test } from "node:test";
 import { faultline, Workspace } from "../support/faultline.ts";
 
 const BROKEN = "mutant:ignore-compares";
-/** The first hundred requests start at once and are all awaited, so a slow machine sees the same failure. */
+/** The first hundred requests start together and have a long timeout, so that a slow machine sees the same failure. */
 const PLAN = `
 name: contended
 seed: 1
@@ -21,14 +18,14 @@ phases:
 checks: [linearizable]
 `;
 
-test("shrink writes a plan for a failing run, and fixed distinguishes the healthy server from the mutant", {
+test("shrink writes a plan for a failed run, and fixed tells the healthy server from the buggy one", {
   timeout: 300_000,
 }, async (t) => {
-  const place = new Workspace(PLAN);
-  t.after(() => place.remove());
-  assert.equal((await place.run("--target", BROKEN).ended).code, 2);
-  const [run = ""] = place.runs();
-  const flags = ["--out", place.reports, "--json"];
+  const workspace = new Workspace(PLAN);
+  t.after(() => workspace.remove());
+  assert.equal((await workspace.run("--target", BROKEN).ended).code, 2);
+  const [run = ""] = workspace.runs();
+  const flags = ["--out", workspace.reports, "--json"];
 
   const shrunk = await faultline("shrink", run, "--runs", "1", ...flags);
   assert.equal(shrunk.code, 0, shrunk.stderr);
@@ -36,7 +33,7 @@ test("shrink writes a plan for a failing run, and fixed distinguishes the health
   const file = join(run, "shrunk.yaml");
   assert.deepEqual([failure, runs, text], ["linearizable", 1, readFileSync(file, "utf8")]);
 
-  const fixed = await faultline("fixed", place.plan, "--old", BROKEN, "--new", "ts", "--was", "200/200", ...flags);
+  const fixed = await faultline("fixed", workspace.plan, "--old", BROKEN, "--new", "ts", "--was", "200/200", ...flags);
   assert.equal(fixed.code, 0, fixed.stdout + fixed.stderr);
   assert.deepEqual(JSON.parse(fixed.stdout).new, { failed: 0, runs: 1 });
 });

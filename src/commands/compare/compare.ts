@@ -12,7 +12,7 @@ import { codeBlock } from "../../harness/report/markdown.ts";
 import { calibrate } from "../../harness/series/compare/calibrate.ts";
 import { COMPARISON_FILES, compare } from "../../harness/series/compare/compare.ts";
 import { markdownOfComparison } from "../../harness/series/compare/markdown.ts";
-import type { AskedTarget } from "../../harness/series/compare/options.ts";
+import type { NamedTarget } from "../../harness/series/compare/options.ts";
 import { loadComparedPlan, prepareComparison } from "../../harness/series/compare/prepare.ts";
 import { BUDGET_MAX_MS, BUDGET_MIN_MS, BUDGET_RANGE } from "../../harness/series/compare/schedule.ts";
 import { CommandError } from "../shared/exit.ts";
@@ -143,7 +143,7 @@ function durationOf({ duration }: Options): number | undefined {
   return duration === undefined ? undefined : (parseDurationMs(duration) as number);
 }
 
-function namedTarget(text: string, { targets }: Registry): AskedTarget {
+function namedTarget(text: string, { targets }: Registry): NamedTarget {
   return { text, target: readLaunchedTarget(text, targets, "faultline compare") };
 }
 

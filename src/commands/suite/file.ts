@@ -15,14 +15,14 @@ import {
   readInputFile,
   readThresholdFile,
 } from "../../harness/run/plan-file.ts";
-import { type PlanFinder, type PlanWanted, parseSuite } from "../../harness/series/suite/parse.ts";
+import { type PlanFinder, type PlanRequest, parseSuite } from "../../harness/series/suite/parse.ts";
 import type { Suite } from "../../harness/series/suite/suite.ts";
 import { withThresholds } from "../../harness/series/suite/thresholds.ts";
 import { accessOf } from "../run/endpoints.ts";
 import { exitCodeOf } from "../shared/exit.ts";
 
 /** The command-line options that affect how a suite is loaded. */
-export interface SuiteAsked extends Pick<LoadPlanOptions, "trust"> {
+export interface LoadSuiteOptions extends Pick<LoadPlanOptions, "trust"> {
   readonly registry: Registry;
   readonly target?: readonly string[];
   readonly against?: string;
@@ -39,7 +39,7 @@ export interface SuiteAsked extends Pick<LoadPlanOptions, "trust"> {
  * Loads a suite from a file, from standard input ("-"), or by the name of a shipped suite. `content` is the file's
  * text, if the caller has read it already. Rejects with `PlanError`.
  */
-export async function loadSuite(argument: string, options: SuiteAsked, content?: string): Promise<Suite> {
+export async function loadSuite(argument: string, options: LoadSuiteOptions, content?: string): Promise<Suite> {
   const { target = null, against = null, budget, thresholds, label = null, pluginArguments = [] } = options;
   const kinds = options.registry.targets;
   for (const text of target ?? []) readTarget(text, kinds, "faultline: --target");
@@ -52,8 +52,8 @@ export async function loadSuite(argument: string, options: SuiteAsked, content?:
   const suite = { ...parsed, budgetMs: budget ?? parsed.budgetMs, label, pluginArguments };
   if (thresholds === undefined) return suite;
   const extended = withThresholds(suite, await readThresholdFile(thresholds));
-  if (extended.mistakes.length === 0) return extended.suite;
-  throw new PlanError(extended.mistakes.map(({ message }) => `${displayName(thresholds)}: ${message}`).join("\n"));
+  if (extended.errors.length === 0) return extended.suite;
+  throw new PlanError(extended.errors.map(({ message }) => `${displayName(thresholds)}: ${message}`).join("\n"));
 }
 
 function findSuite(argument: string): string | null {
@@ -63,7 +63,7 @@ function findSuite(argument: string): string | null {
 }
 
 /** Finds plans as `faultline run` does, but looks in the suite's folder first. */
-function finderIn(folder: string, options: SuiteAsked): PlanFinder {
+function finderIn(folder: string, options: LoadSuiteOptions): PlanFinder {
   return async (request) => {
     const beside = join(folder, request.argument);
     const argument = isFile(beside) ? beside : request.argument;
@@ -78,7 +78,12 @@ function finderIn(folder: string, options: SuiteAsked): PlanFinder {
 }
 
 /** Loads a plan exactly as its run will, so that a plan that cannot run is rejected before the suite starts. */
-async function load(argument: string, target: string, request: PlanWanted, options: SuiteAsked): Promise<LoadedPlan> {
+async function load(
+  argument: string,
+  target: string,
+  request: PlanRequest,
+  options: LoadSuiteOptions,
+): Promise<LoadedPlan> {
   const { part, scale, against } = request;
   const isUpgrade = part === "upgrades";
   const loaded = await loadPlanFile(argument, {

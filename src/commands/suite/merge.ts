@@ -6,12 +6,12 @@ import { appendSuiteRun, readSuiteHistory } from "../../harness/history/suite-hi
 import type { SuiteEntry, SuiteRun } from "../../harness/model/suite-run.ts";
 import { writeIndex } from "../../harness/report/dashboard/write.ts";
 import { checkReportsDir, makeRunFolder } from "../../harness/run/folder.ts";
-import { nightFiles } from "../../harness/series/suite/journal.ts";
-import { mergeNights } from "../../harness/series/suite/merge.ts";
+import { readJournals } from "../../harness/series/suite/journal.ts";
+import { mergeShards } from "../../harness/series/suite/merge.ts";
 import { CommandError } from "../shared/exit.ts";
 import { parseTime } from "../shared/option-values.ts";
 import { addOutputOptions, type OutputOptions, publishResult } from "../shared/outputs.ts";
-import { nightResult } from "./text.ts";
+import { suiteRunResult } from "./text.ts";
 
 interface MergeOptions extends OutputOptions {
   readonly out: string;
@@ -52,17 +52,17 @@ async function run(folders: readonly string[], options: MergeOptions): Promise<n
   const name = makeRunFolder(out, first.last.suite, new Date(first.last.startedAt));
   const shards = found.map(({ folder, last }, i) => {
     const runs = last.runs.map((one) => withReport(one, folder, last, out, join(name, `machine-${i + 1}`)));
-    return { folder, night: { ...last, runs }, unfinished: unfinishedAfter(last, folder) };
+    return { folder, suiteRun: { ...last, runs }, unfinished: unfinishedAfter(last, folder) };
   });
-  const merged = mergeNights(shards, { name, now: new Date(), maxAgeMs, history: readSuiteHistory(out).suiteRuns });
+  const merged = mergeShards(shards, { name, now: new Date(), maxAgeMs, history: readSuiteHistory(out).suiteRuns });
   appendSuiteRun(out, merged);
   writeIndex(out);
-  return await publishResult(nightResult(merged, out), options);
+  return await publishResult(suiteRunResult(merged, out), options);
 }
 
 /** A suite run that was killed or interrupted is not in the history, whose last line is then an older result. */
 function unfinishedAfter({ suite, startedAt }: SuiteRun, folder: string): string | null {
-  return nightFiles(folder, suite).find(({ header }) => header.startedAt > startedAt)?.night ?? null;
+  return readJournals(folder, suite).find(({ header }) => header.startedAt > startedAt)?.name ?? null;
 }
 
 function lastSuiteRun(folder: string): SuiteRun {

@@ -4,10 +4,10 @@ import { type Command, InvalidArgumentError } from "commander";
 import { TARGET_FORMS } from "../../harness/cluster/targets/catalogue.ts";
 import { faultlineVersion } from "../../harness/host/package.ts";
 import type { Shard } from "../../harness/model/suite-run.ts";
-import { timeMachine } from "../../harness/series/suite/host-probes.ts";
+import { probeHost } from "../../harness/series/suite/host-probes.ts";
 import { runOnce } from "../../harness/series/suite/run-once.ts";
 import { shareOf, UNSHARDED } from "../../harness/series/suite/shard.ts";
-import { runNight } from "../../harness/series/suite/suite-run.ts";
+import { runSuite } from "../../harness/series/suite/suite-run.ts";
 import { CommandError } from "../shared/exit.ts";
 import { addTo, drawSeed, labelOption, parseSeed, parseTime } from "../shared/option-values.ts";
 import { addOutputOptions, type OutputOptions, publishResult } from "../shared/outputs.ts";
@@ -16,7 +16,7 @@ import { programText } from "../shared/program-text.ts";
 import { withSeriesContext } from "../shared/series-context.ts";
 import { parseShard } from "../shared/shard.ts";
 import { loadSuite } from "./file.ts";
-import { nightResult } from "./text.ts";
+import { suiteRunResult } from "./text.ts";
 
 interface SuiteOptions extends OutputOptions, PluginOptions {
   readonly target?: readonly string[];
@@ -66,21 +66,21 @@ async function run(argument: string, options: SuiteOptions): Promise<number> {
       program: [process.execPath, ...process.execArgv, process.argv[1] ?? ""],
       environment: process.env,
     } as const;
-    const suiteRun = await runNight({
+    const suiteRun = await runSuite({
       suite,
       reportsDir: options.out,
       seed: options.seed ?? null,
       shard,
       drawSeed,
       now: () => new Date(),
-      anew: options.new === true,
+      startOver: options.new === true,
       version: faultlineVersion(),
       program: programText(),
       ...context,
       run: (request) => runOnce(request, launcher),
-      probe: timeMachine,
+      probe: probeHost,
     });
-    const exitCode = await publishResult(nightResult(suiteRun, options.out), options);
+    const exitCode = await publishResult(suiteRunResult(suiteRun, options.out), options);
     if (context.interruption.by !== null)
       context.progress.say("interrupted: the same command resumes from launcher, and --new starts over");
     return exitCode;

@@ -4,31 +4,31 @@ import { SUITE_HISTORY_FILE } from "../../harness/history/suite-history.ts";
 import { type Evidence, evidenceOf } from "../../harness/model/outcome.ts";
 import { INDEX_FILE } from "../../harness/report/dashboard/write.ts";
 import { formatDuration } from "../../harness/report/format.ts";
-import { machineText } from "../../harness/series/suite/host-probes.ts";
-import type { DecidedNight } from "../../harness/series/suite/outcome.ts";
-import { buildsText, figureRows, markdownOfNight } from "../../harness/series/suite/outputs.ts";
+import { hostNoiseText } from "../../harness/series/suite/host-probes.ts";
+import type { DecidedSuiteRun } from "../../harness/series/suite/outcome.ts";
+import { buildsText, markdownOfSuiteRun, metricRows } from "../../harness/series/suite/outputs.ts";
 import { evidenceLines, statusLine } from "../shared/outcome-text.ts";
 import type { CommandResult } from "../shared/outputs.ts";
 import { formatTable, paint } from "../shared/table.ts";
 
 /** `reportsDir` is the directory that holds the history. */
-export function nightResult(suiteRun: DecidedNight, reportsDir: string): CommandResult {
+export function suiteRunResult(suiteRun: DecidedSuiteRun, reportsDir: string): CommandResult {
   const { suite: name, outcome, headline } = suiteRun;
   return {
     name,
     outcome,
     headline,
-    markdown: markdownOfNight(suiteRun),
+    markdown: markdownOfSuiteRun(suiteRun),
     text: terminalText(suiteRun, reportsDir),
     json: suiteRun,
   };
 }
 
-function terminalText(suiteRun: DecidedNight, reportsDir: string): string {
+function terminalText(suiteRun: DecidedSuiteRun, reportsDir: string): string {
   const { suite, outcome, headline, runs, tookMs } = suiteRun;
   const evidence = evidenceOf(outcome);
-  const metrics = figureRows(runs);
-  const [builds, noise] = [buildsText(suiteRun), machineText(suiteRun)];
+  const metrics = metricRows(runs);
+  const [builds, noise] = [buildsText(suiteRun), hostNoiseText(suiteRun)];
   return [
     statusLine(outcome, `${suite}, ${formatDuration(tookMs * 1e6)}: ${headline}`),
     ...evidenceLines(evidence).flatMap((line, i) => [line, ...detailLines(evidence[i] as Evidence)]),

@@ -27,13 +27,13 @@ export function cleanRunsNeeded({ failed, runs }: Rate, error: number): number |
 }
 
 /** How many runs reproduce a failure of this rate at least once, with probability 1 - `error`. */
-export function runsToSee({ failed, runs }: Rate, error: number): number {
+export function runsToReproduce({ failed, runs }: Rate, error: number): number {
   assert(failed > 0 && failed <= runs, "some runs failed", { failed, runs });
   return failed === runs ? 1 : Math.ceil(Math.log(error) / Math.log(1 - failed / runs));
 }
 
 /** The 95 % upper confidence bound on the failure rate after `clean` runs without a failure. */
-export function mayStillHide(clean: number): number {
+export function failureRateBound(clean: number): number {
   return 1 - 0.05 ** (1 / clean);
 }
 

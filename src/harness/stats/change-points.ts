@@ -1,6 +1,6 @@
 /** Change-point detection for the history of a metric. */
 import { median } from "./median.ts";
-import { studentTails } from "./student-t.ts";
+import { studentPValue } from "./student-t.ts";
 
 /** The minimum number of values on each side of a change point. */
 const SIDE_MIN = 3;
@@ -128,7 +128,7 @@ export function differenceOf(before: Float64Array, after: Float64Array): Differe
   const degrees = before.length + after.length - 2;
   const variance = (squaresFrom(before, a) + squaresFrom(after, b)) / degrees;
   const error = Math.sqrt(variance * (1 / before.length + 1 / after.length));
-  return { before: a, after: b, chance: a === b ? 1 : studentTails((b - a) / error, degrees) };
+  return { before: a, after: b, chance: a === b ? 1 : studentPValue((b - a) / error, degrees) };
 }
 
 function meanOf(values: Float64Array): number {

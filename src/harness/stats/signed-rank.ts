@@ -18,7 +18,7 @@ export interface Estimate {
  * any sample size (Hollander and Wolfe, Nonparametric Statistical Methods, section 3.3). `tail` is the error
  * probability of its lower end, `highTail` that of its upper end.
  */
-export function estimateMiddle(values: readonly number[], tail: number, highTail: number = tail): Estimate {
+export function hodgesLehmann(values: readonly number[], tail: number, highTail: number = tail): Estimate {
   const { length } = values;
   assert(length >= 1 && length <= VALUES_MAX, "1 to 50 values", { length });
   for (const one of [tail, highTail]) assert(one > 0 && one < 0.5, "a tail is a probability below a half", { one });

@@ -11,7 +11,7 @@ const PRECISION = 1e-14;
 const STEPS_MAX = 500;
 
 /** The two-sided p-value of `t` with `degrees` degrees of freedom (DLMF 8.17). */
-export function studentTails(t: number, degrees: number): number {
+export function studentPValue(t: number, degrees: number): number {
   assert(degrees > 0, "a t-test has degrees of freedom", { degrees });
   if (!Number.isFinite(t)) return 0;
   return incompleteBeta(degrees / (degrees + t * t), degrees / 2, 0.5);

@@ -1,4 +1,4 @@
-/** `faultline compare` as a person runs it, as far as it ends soon: builds that break a promise, wrong words, and Ctrl-C. */
+/** The cases in which `faultline compare` ends early: consistency violations, invalid arguments, and Ctrl-C. */
 import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -8,11 +8,11 @@ import type { Comparison } from "../../../src/harness/series/compare/comparison.
 import { countsFlushes } from "../../../src/harness/series/compare/flushes.ts";
 import { Faultline, faultline, Workspace } from "../../support/faultline.ts";
 
-const place = new Workspace();
-after(() => place.remove());
+const workspace = new Workspace();
+after(() => workspace.remove());
 
-const compare = (...words: readonly string[]): Faultline =>
-  new Faultline(["compare", ...words, "--out", place.reports, "--seed", "7"]);
+const compare = (...args: readonly string[]): Faultline =>
+  new Faultline(["compare", ...args, "--out", workspace.reports, "--seed", "7"]);
 
 for (const [name, cause] of [
   ["skip-sync", /^FAIL {2}mutant:skip-sync acknowledges puts before they are synced: /],
@@ -25,11 +25,11 @@ for (const [name, cause] of [
     /^FAIL {2}safety run of mutant:answer-early: Consistency violation \(linearizable\).*client \d+ read /s,
   ],
 ] as const)
-  test(`mutant:${name} is compared with nothing: it breaks a promise`, async (t) => {
-    if (name === "skip-sync" && !countsFlushes(place.folder)) return t.skip("this disk counts no flushes");
-    const [junit, markdown] = [join(place.folder, `${name}.xml`), join(place.folder, `${name}.md`)];
-    const words = [`mutant:${name}`, "ts", "--junit", junit, "--markdown", markdown, "--github"];
-    const { code, stdout, stderr } = await compare(...words).ended;
+  test(`mutant:${name} fails its safety checks, so no pair is measured`, async (t) => {
+    if (name === "skip-sync" && !countsFlushes(workspace.folder)) return t.skip("this disk counts no flushes");
+    const [junit, markdown] = [join(workspace.folder, `${name}.xml`), join(workspace.folder, `${name}.md`)];
+    const args = [`mutant:${name}`, "ts", "--junit", junit, "--markdown", markdown, "--github"];
+    const { code, stdout, stderr } = await compare(...args).ended;
     assert.equal(code, 2, stderr + stdout);
     assert.match(stdout, cause);
     assert.match(stderr, new RegExp(`^::error title=.*safety run of mutant%3A${name}::`, "m"));
@@ -43,32 +43,32 @@ for (const [name, cause] of [
     assert.equal(existsSync(join(folder, "data")), false);
   });
 
-for (const words of [["ts", "ts"], ["--calibrate"]])
-  test(`Ctrl-C leaves nothing behind: compare ${words.join(" ")}`, async () => {
-    const before = existsSync(place.reports) ? readdirSync(place.reports) : [];
-    const running = compare(...words);
+for (const args of [["ts", "ts"], ["--calibrate"]])
+  test(`Ctrl-C leaves nothing behind: compare ${args.join(" ")}`, async () => {
+    const before = existsSync(workspace.reports) ? readdirSync(workspace.reports) : [];
+    const running = compare(...args);
     await running.waitForStderr(/measuring its capacity/);
     running.process.kill("SIGINT");
     const { code, stdout, stderr } = await running.ended;
     assert.deepEqual([code, stdout], [130, ""], stderr);
-    assert.deepEqual(existsSync(place.reports) ? readdirSync(place.reports) : [], before);
+    assert.deepEqual(existsSync(workspace.reports) ? readdirSync(workspace.reports) : [], before);
   });
 
-/** If a wrong option were accepted, this build would end the command before a comparison of many minutes. */
+/** If an invalid option were accepted, this missing build would end the command before a comparison of many minutes. */
 const MISSING = "ts=/no/such/build";
 
-test("what cannot be compared is said in one line, before anything starts", async () => {
-  for (const [words, line] of [
-    [["ts"], /^faultline compare: name two builds/],
+test("invalid arguments are reported in one line before anything starts", async () => {
+  for (const [args, line] of [
+    [["ts"], /^faultline compare: expected two builds/],
     [["ts", "tss"], /^faultline compare: "tss" is not a target; write ts, /],
     [["ts", "endpoints=127.0.0.1"], /is an external cluster; expected a target that faultline can launch/],
-    [[MISSING, "ts", "--duration", "5m"], /lasts 1s to 1m/],
+    [[MISSING, "ts", "--duration", "5m"], /must be between 1s and 1m/],
     [[MISSING, "ts", "--label", "two\nlines"], /a label must be one line/],
-    [[MISSING, "ts", "--budget", "3m"], /a comparison takes 8m to 24h/],
+    [[MISSING, "ts", "--budget", "3m"], /must be between 8m and 24h/],
     [[MISSING, "ts", "--limit", "put.stedy.p99 +10%"], /^--limit: .* did you mean put\.steady\.p99\?/],
     [[MISSING, "ts", "--limit", "put.steady.p99 +1%", "--limit", "put.steady.p99 +2%"], /has two limits/],
   ] as const) {
-    const { code, stdout, stderr } = await faultline("compare", ...words);
+    const { code, stdout, stderr } = await faultline("compare", ...args);
     assert.deepEqual([code, stdout], [64, ""], stderr);
     assert.match(stderr, line);
     assert.equal(stderr.trimEnd().split("\n").length, 1, stderr);

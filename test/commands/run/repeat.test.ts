@@ -1,3 +1,4 @@
+/** `faultline run --repeat`: its exit code and output, with fake runs. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { repeatResult, runLines } from "../../../src/commands/run/repeat.ts";
@@ -13,7 +14,7 @@ const KINDS = { 0: "valid", 1: "valid", 2: "invalid", 3: "unknown", 130: "unknow
 /** A run that ends with this exit code, or with this error. */
 type End = keyof typeof KINDS | Error;
 
-interface Scene {
+interface RepeatOutput {
   readonly exitCode: number;
   readonly printed: readonly string[];
   readonly seeds: readonly number[];
@@ -35,8 +36,8 @@ function result(code: keyof typeof KINDS): RunResult {
   return { samples: {} as RunResult["samples"], verdict, leases: null, reportPath: "reports/r/report.html" };
 }
 
-/** `interruptIn`: Ctrl-C comes while this run, counted from 0, goes on. */
-async function repeat(ends: readonly End[], json = false, interruptIn = -1): Promise<Scene> {
+/** Ctrl-C arrives during the run with the index `interruptIn`. */
+async function repeat(ends: readonly End[], json = false, interruptIn = -1): Promise<RepeatOutput> {
   const seeds: number[] = [];
   const printed: string[] = [];
   const context = new FakeContext();
@@ -62,7 +63,7 @@ async function repeat(ends: readonly End[], json = false, interruptIn = -1): Pro
   return { exitCode: outcome.exitCode, printed: json ? [JSON.stringify(document)] : [...printed, text], seeds };
 }
 
-test("the exit code is the first that occurred of 2, 1, 70, 69, 3, 0", async () => {
+test("the exit code is the most severe one, in the order 2, 1, 70, 69, 3, 0", async () => {
   const environment = new RunError("no such thing", "environment");
   assert.equal((await repeat([0, 0])).exitCode, 0);
   assert.equal((await repeat([0, 1, 0])).exitCode, 1);
@@ -74,7 +75,7 @@ test("the exit code is the first that occurred of 2, 1, 70, 69, 3, 0", async () 
   assert.equal((await repeat([0, new Error("a bug"), environment, 2, 3])).exitCode, 2);
 });
 
-test("one line a run, the failing one with the command that repeats it, then the rate", async () => {
+test("each run gets a line, a failed run its repeat command, and the failure rate comes last", async () => {
   const { printed, seeds } = await repeat([0, 2, 3, 2]);
   assert.deepEqual(seeds, [100, 101, 102, 103]);
   assert.equal(printed.length, 5);
@@ -83,28 +84,28 @@ test("one line a run, the failing one with the command that repeats it, then the
   assert.match(printed[1] ?? "", /\n {2}repeat {3}faultline run p --seed 101$/);
   assert.equal(
     printed[4],
-    "\nFAIL  run 2: Consistency violation (lease): s (and 2 more)\n2 of 4 runs broke a promise: lease in 2; 1 passed; 1 inconclusive",
+    "\nFAIL  run 2: Consistency violation (lease): s (and 2 more)\n2 of 4 runs had a consistency violation: lease in 2; 1 passed; 1 inconclusive",
   );
 });
 
-test("a first run that cannot begin is the last, and says why; a later one is counted", async () => {
+test("an error in the first run ends the series; a later error is only counted", async () => {
   const absent = new RunError("etcd is not here", "environment");
   const first = await repeat([absent, 0]);
   assert.deepEqual([first.exitCode, first.seeds.length], [69, 1]);
   assert.match(first.printed[0] ?? "", /NO VERDICT \(69\) {2}etcd is not here$/);
   const later = await repeat([0, absent, 0]);
   assert.equal(later.seeds.length, 3);
-  assert.match(later.printed.at(-1) ?? "", /0 of 3 runs broke a promise; 2 passed; 1 without a verdict$/);
+  assert.match(later.printed.at(-1) ?? "", /0 of 3 runs had a consistency violation; 2 passed; 1 without a verdict$/);
 });
 
-test("Ctrl-C ends it after the run it came in; a broken promise still wins", async () => {
+test("Ctrl-C ends the series after the current run, and a violation still decides the exit code", async () => {
   const stopped = await repeat([0, 130, 0, 0], false, 1);
   assert.deepEqual([stopped.exitCode, stopped.seeds.length], [130, 2]);
   const broken = await repeat([2, 130, 0], false, 1);
   assert.equal(broken.exitCode, 2);
 });
 
-test("as JSON it is one document with every run", async () => {
+test("--json prints one document with every run", async () => {
   const { printed } = await repeat([0, 2, new RunError("full", "environment")], true);
   assert.equal(printed.length, 1);
   const { planned, exitCode, broken, runs } = JSON.parse(printed[0] ?? "");

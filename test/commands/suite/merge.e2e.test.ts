@@ -1,28 +1,28 @@
-/** `faultline merge`: what several machines searched becomes one night, with the folders of what they found. */
+/** `faultline merge` combines the results and report folders of several shards into one suite run. */
 import assert from "node:assert/strict";
 import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import type { SuiteRun } from "../../../src/harness/model/suite-run.ts";
-import { type Fate, nights, suiteOf } from "../../harness/series/suite/puppet.ts";
+import { fakeSuiteRunner, type ScriptedResult, suiteOf } from "../../harness/series/suite/fake-runner.ts";
 import { faultline } from "../../support/faultline.ts";
 
-const BROKEN: Fate = { exitCode: 2, headline: "A read was stale", broken: ["linearizable"] };
+const BROKEN: ScriptedResult = { exitCode: 2, headline: "A read was stale", broken: ["linearizable"] };
 
-async function machine(t: TestContext, name: string, fate: Fate, index: number = 1): Promise<string> {
-  const place = nights(t);
-  place.startMs = Date.now();
+async function runShard(t: TestContext, name: string, fate: ScriptedResult, index: number = 1): Promise<string> {
+  const fake = fakeSuiteRunner(t);
+  fake.startMs = Date.now();
   const suite = await suiteOf(`name: ${name}\nbudget: 10m\nmustFail: null\nsearch: [steady]\n`);
   const undecided = { exitCode: 3, headline: "undecided", tookMs: 10_000_000 };
-  await place.night(suite, () => ({ ...undecided, ...fate }), { shard: { index, of: 2 } });
-  return place.reports;
+  await fake.run(suite, () => ({ ...undecided, ...fate }), { shard: { index, of: 2 } });
+  return fake.reports;
 }
 
-test("the merged night has the pages of every machine, and the worst exit code", async (t) => {
+test("the merged suite run has every shard's reports and the most severe exit code", async (t) => {
   const out = mkdtempSync(join(tmpdir(), "faultline-merged-"));
   t.after(() => rmSync(out, { recursive: true, force: true }));
-  const [a, b] = [await machine(t, "own", {}), await machine(t, "own", BROKEN, 2)];
+  const [a, b] = [await runShard(t, "own", {}), await runShard(t, "own", BROKEN, 2)];
   const { code, stdout, stderr } = await faultline("merge", a, b, "--out", out, "--json");
   assert.equal(code, 2, stderr);
   const { night, runs, headline } = JSON.parse(stdout) as SuiteRun;
@@ -35,13 +35,13 @@ test("the merged night has the pages of every machine, and the worst exit code",
   assert.match(readFileSync(join(out, "index.html"), "utf8"), /href="[^"]*machine-2\/run-1\/report\.html"/);
 });
 
-test("what is no night of the same suite is refused before anything is written", async (t) => {
-  const [a, other] = [await machine(t, "own", {}), await machine(t, "other", {})];
+test("folders that are not runs of the same suite are rejected before anything is written", async (t) => {
+  const [a, other] = [await runShard(t, "own", {}), await runShard(t, "other", {})];
   const out = join(a, "merged");
   for (const [folders, line] of [
-    [[a, a], /stands here twice/],
-    [[a, other], /a night of other by faultline 1, and .* has a night of own/],
-    [[a, join(a, "nowhere")], /no night has ended there/],
+    [[a, a], /is listed twice/],
+    [[a, other], /a run of the suite other by faultline 1, but .* has a run of the suite own/],
+    [[a, join(a, "nowhere")], /contains no finished suite run/],
   ] as const) {
     const { code, stderr } = await faultline("merge", ...folders, "--out", out);
     assert.equal(code, 64, stderr);
@@ -51,15 +51,15 @@ test("what is no night of the same suite is refused before anything is written",
 });
 
 test("an older result does not stand in for a shard whose latest run was interrupted", async (t) => {
-  const place = nights(t);
-  place.startMs = Date.now();
+  const fake = fakeSuiteRunner(t);
+  fake.startMs = Date.now();
   const suite = await suiteOf("name: own\nbudget: 10m\nmustFail: null\nplans: [steady]\n");
-  await place.night(suite, () => ({}));
-  await place.night(suite, (_, __, stop) => {
+  await fake.run(suite, () => ({}));
+  await fake.run(suite, (_, __, stop) => {
     stop("SIGTERM");
     return { exitCode: 143 };
   });
-  const { code, stdout } = await faultline("merge", place.reports, "--out", join(place.reports, "merged"));
+  const { code, stdout } = await faultline("merge", fake.reports, "--out", join(fake.reports, "merged"));
   assert.equal(code, 3);
   assert.match(stdout, /^INCONCLUSIVE .* is stale: the later run \S+ has not finished/);
 });

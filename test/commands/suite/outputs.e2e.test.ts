@@ -1,4 +1,4 @@
-/** `faultline suite` as a nightly job runs it: real runs, and what the job's other programs read of them. */
+/** `faultline suite` with real runs, and the outputs that a CI job reads. */
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -18,21 +18,21 @@ name: own
 budget: 10m
 mustFail: null
 plans: [tiny.yaml]
-figures: [put.steady.p50]
+metrics: [put.steady.p50]
 `;
 
-const place = new Workspace(PLAN);
-after(() => place.remove());
+const workspace = new Workspace(PLAN);
+after(() => workspace.remove());
 
-test("a threshold of the command line is missed in every output, and the exit code is the gate's", async () => {
-  const [suite, thresholds] = [join(place.folder, "own.yaml"), join(place.folder, "thresholds.yaml")];
-  writeFileSync(join(place.folder, "tiny.yaml"), PLAN);
+test("a missed --thresholds entry shows in every output, and gives exit code 1", async () => {
+  const [suite, thresholds] = [join(workspace.folder, "own.yaml"), join(workspace.folder, "thresholds.yaml")];
+  writeFileSync(join(workspace.folder, "tiny.yaml"), PLAN);
   writeFileSync(suite, SUITE);
   writeFileSync(thresholds, "- put.steady.p50 < 1us\n");
-  const [junit, markdown] = [join(place.folder, "night.xml"), join(place.folder, "night.md")];
+  const [junit, markdown] = [join(workspace.folder, "suite.xml"), join(workspace.folder, "suite.md")];
   const outputs = ["--junit", junit, "--markdown", markdown, "--github", "--json", "--thresholds", thresholds];
   outputs.push("--label", "rc1");
-  const { code, stdout, stderr } = await faultline("suite", suite, "--out", place.reports, ...outputs);
+  const { code, stdout, stderr } = await faultline("suite", suite, "--out", workspace.reports, ...outputs);
   assert.equal(code, 1, stderr + stdout);
 
   const { runs, exitCode, outcome, label } = JSON.parse(stdout) as SuiteRun;

@@ -1,10 +1,11 @@
+/** Loading and validating suite files. */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { CommandError } from "../../../src/commands/shared/exit.ts";
-import { loadSuite, type SuiteAsked } from "../../../src/commands/suite/file.ts";
+import { type LoadSuiteOptions, loadSuite } from "../../../src/commands/suite/file.ts";
 import { shippedSuites } from "../../../src/harness/plan/shipped.ts";
 import { PlanError } from "../../../src/harness/plan/text.ts";
 import { BUILT_IN as registry } from "../../../src/harness/registry.ts";
@@ -14,75 +15,75 @@ import type { Suite } from "../../../src/harness/series/suite/suite.ts";
 const folder = mkdtempSync(join(tmpdir(), "faultline-suites-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
 
-async function refusal(text: string, asked: Partial<SuiteAsked> = {}): Promise<string> {
+async function errorOf(text: string, options: Partial<LoadSuiteOptions> = {}): Promise<string> {
   const file = join(folder, "own.yaml");
   writeFileSync(file, text);
   try {
-    await loadSuite(file, { registry, ...asked });
+    await loadSuite(file, { registry, ...options });
   } catch (error) {
     assert.ok(error instanceof CommandError || error instanceof PlanError, String(error));
     return error.message.replaceAll(`${file}:`, "");
   }
-  return assert.fail("it was taken");
+  return assert.fail("the suite was accepted");
 }
 
-test("every suite that ships can be run as it is", async () => {
+test("every shipped suite loads", async () => {
   const suites = await Promise.all(
     shippedSuites().map(({ name }) => loadSuite(name, name === "release" ? { registry, against: "ts" } : { registry })),
   );
   assert.deepEqual(suites.map(({ name }) => name).sort(), ["nightly", "release"]);
 });
 
-test("what cannot run, or would judge nothing, is refused with its place before the night begins", async () => {
+test("a suite that cannot run, or would check nothing, is rejected with the position of the error", async () => {
   const head = "name: own\nbudget: 5m\n";
-  assert.equal(await refusal(head), "1:1 suite: nothing to run: name plans under `plans` or `search`");
-  assert.equal(await refusal(`${head}plan: [steady]\n`), "3:1 plan: unknown setting; did you mean plans?");
-  assert.match(await refusal(`${head}plans: [stedy]\n`), /^3:9 plans\.0: stedy: no such plan; did you mean steady/);
-  assert.match(await refusal(`${head}plans: [steady, steady]\n`), /^3:17 plans\.1: steady stands here twice/);
+  assert.equal(await errorOf(head), "1:1 suite: nothing to run: list plans under `plans` or `search`");
+  assert.equal(await errorOf(`${head}plan: [steady]\n`), "3:1 plan: unknown setting; did you mean plans?");
+  assert.match(await errorOf(`${head}plans: [stedy]\n`), /^3:9 plans\.0: stedy: no such plan; did you mean steady/);
+  assert.match(await errorOf(`${head}plans: [steady, steady]\n`), /^3:17 plans\.1: steady is listed twice/);
   assert.match(
-    await refusal(`${head}plans: [{ plan: steady, targets: [etc] }]\n`),
+    await errorOf(`${head}plans: [{ plan: steady, targets: [etc] }]\n`),
     /^3:\d+ plans\.0\.targets\.0: .*target/,
   );
   assert.match(
-    await refusal(`${head}plans: [steady]\nthresholds: [put.stedy.p99 < 5ms]\n`),
+    await errorOf(`${head}plans: [steady]\nthresholds: [put.stedy.p99 < 5ms]\n`),
     /^4:14 thresholds\.0: unknown metric "put\.stedy\.p99"; did you mean put\.steady\.p99/,
   );
   assert.match(
-    await refusal(`${head}plans: [steady]\nfigures: [put.stedy.p99]\n`),
+    await errorOf(`${head}plans: [steady]\nfigures: [put.stedy.p99]\n`),
     /^4:11 figures\.0: .* did you mean put\.steady\.p99/,
   );
   assert.match(
-    await refusal(`${head}plans: [steady]\nknown: [{ target: ts, plan: steady, check: lease }]\n`),
-    /^4:\d+ known\.0\.check: "lease" is no check of that plan/,
+    await errorOf(`${head}plans: [steady]\nknown: [{ target: ts, plan: steady, check: lease }]\n`),
+    /^4:\d+ known\.0\.check: "lease" is not a check of that plan/,
   );
-  assert.match(await refusal(`${head}upgrades: [upgrade]\n`), /^3:1 upgrades: needs the build before/);
-  assert.match(await refusal(`${head}plans: [steady]\n`, { against: "ts" }), /nothing to do with --against/);
+  assert.match(await errorOf(`${head}upgrades: [upgrade]\n`), /^3:1 upgrades: requires the previous build/);
+  assert.match(await errorOf(`${head}plans: [steady]\n`, { against: "ts" }), /--against would have no effect/);
   assert.match(
-    await refusal(`${head}upgrades: [steady]\n`, { against: "ts" }),
+    await errorOf(`${head}upgrades: [steady]\n`, { against: "ts" }),
     /requires a plan with an upgrade fault/,
   );
-  assert.match(await refusal(`${head}reference: ts\nplans: [steady]\n`), /^3:1 reference: a build that stays the same/);
+  assert.match(await errorOf(`${head}reference: ts\nplans: [steady]\n`), /^3:1 reference: expected a fixed build/);
 });
 
-test("known failures, accepted regressions and thresholds on the baseline that can match nothing are refused", async () => {
+test("known failures, accepted regressions and baseline thresholds that can match nothing are rejected", async () => {
   const head = "name: own\nbudget: 5m\nplans: [steady]\n";
   const known = (fields: string): string => `known: [{ target: ts, plan: steady, ${fields} }]`;
   for (const [line, message] of [
-    [known("issue: 1"), /known\.0: name either the `check` that fails or a `crash` signature/],
-    [known("check: watch, crash: panic"), /name either/],
+    [known("issue: 1"), /known\.0: specify either the `check` that fails or a `crash` signature/],
+    [known("check: watch, crash: panic"), /specify either/],
     [known("crash: ' '"), /known\.0\.crash/],
-    [known("check: watch, rule: reliable"), /"reliable" is no rule of the check watch; did you mean Reliable/],
-    [known("check: linearizable, rule: Reliable"), /is no rule of the check linearizable/],
+    [known("check: watch, rule: reliable"), /"reliable" is not a rule of the check watch; did you mean Reliable/],
+    [known("check: linearizable, rule: Reliable"), /is not a rule of the check linearizable/],
     ["accepted: [{ since: 18.12.2026 }]", /accepted\.0\.since: "18\.12\.2026" is not a time/],
     ["accepted: [{ since: 2026-12-18T02:00:00 }]", /is not a time/],
     ["accepted: [{ since: 2026-12-18, plan: stedy }]", /did you mean steady/],
     ["accepted: [{ since: 2026-12-18, metric: put.stedy.p99 }]", /did you mean put\.steady\.p99/],
-    ["thresholds: [put.steady.p99 < baseline + 10]", /write, for example, put\.steady\.p99 < baseline \+ 10%/],
+    ["thresholds: [put.steady.p99 < baseline + 10]", /expected, for example, put\.steady\.p99 < baseline \+ 10%/],
     ["thresholds: [put.steady.p99 > baseline - 100%]", /is not a threshold/],
     ["thresholds: [put.stedy.p99 < baseline + 10%]", /did you mean put\.steady\.p99/],
     ["search: [{ plan: short, thresholds: [put.steady.p99 < baseline] }]", /a search has no baseline/],
   ] as const)
-    assert.match(await refusal(`${head}${line}\n`), message);
+    assert.match(await errorOf(`${head}${line}\n`), message);
 });
 
 test("the time of an accepted regression may be written as YAML and `date` write it", async () => {
@@ -94,13 +95,13 @@ test("the time of an accepted regression may be written as YAML and `date` write
   assert.deepEqual(read, new Array(3).fill(Date.UTC(2026, 11, 18, 2)));
 });
 
-test("at most 30 figures are kept, those of all plans together", async () => {
+test("at most 30 metrics are tracked over all plans", async () => {
   const plans = ["steady", "reads", "short", "quickstart"].map((plan) => `  - ${plan}\n`).join("");
-  const figures = ["put", "get-linearizable", "get-serializable"].flatMap((one) =>
+  const metrics = ["put", "get-linearizable", "get-serializable"].flatMap((one) =>
     ["p50", "p99", "rate"].map((measure) => `${one}.steady.${measure}`),
   );
-  const text = `name: own\nbudget: 5m\nplans:\n${plans}figures: [${figures.join(", ")}]\n`;
-  assert.match(await refusal(text), /figures: 36 with those of each plan, and at most 30 are kept/);
+  const text = `name: own\nbudget: 5m\nplans:\n${plans}metrics: [${metrics.join(", ")}]\n`;
+  assert.match(await errorOf(text), /metrics: 36 metrics over all plans, but at most 30 can be tracked/);
 });
 
 test("older spellings of keys mean the same as the standard ones, but cannot be mixed with them", async () => {
@@ -114,7 +115,7 @@ test("older spellings of keys mean the same as the standard ones, but cannot be 
   const standard = await load("metrics", "suiteRuns: 7, failuresPerKind: 2");
   assert.deepEqual(await load("figures", "nights: 7, failedOfAKind: 2"), standard);
   assert.deepEqual(standard.keep, { suiteRuns: 7, failuresPerKind: 2, totalBytes: 1e10 });
-  assert.deepEqual(standard.entries.at(-1)?.figures, ["put.steady.p99", "put.steady.p50"]);
+  assert.deepEqual(standard.entries.at(-1)?.metrics, ["put.steady.p99", "put.steady.p50"]);
   for (const [lines, message] of [
     ["plans: [steady]\nmetrics: []\nfigures: []", /^5:1 figures: an older spelling of metrics/],
     ["plans: [{ plan: steady, metrics: [], figures: [] }]", /plans\.0\.figures: an older spelling of metrics/],
@@ -123,7 +124,7 @@ test("older spellings of keys mean the same as the standard ones, but cannot be 
     ["plans: [steady]\nmetrics: [put.stedy.p99]", /^4:11 metrics\.0: .* did you mean put\.steady\.p99/],
     ["plans: [steady]\nfigurs: []", /figurs: unknown setting; remove or correct it/],
   ] as const)
-    assert.match(await refusal(`${head}${lines}\n`), message);
+    assert.match(await errorOf(`${head}${lines}\n`), message);
   const { properties } = suiteJsonSchema() as { properties: Record<string, { deprecated?: true }> };
   assert.deepEqual([properties["metrics"]?.deprecated, properties["figures"]?.deprecated], [undefined, true]);
 });

@@ -12,7 +12,7 @@ import type { Plan } from "../../../src/harness/model/plan.ts";
 import { parsePlan, planText } from "../../../src/harness/plan/plan.ts";
 import { shippedPlans } from "../../../src/harness/plan/shipped.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
-import { drawPlan, randomKinds } from "../../../src/harness/series/hunt/random-plan.ts";
+import { generatePlan, randomKinds } from "../../../src/harness/series/hunt/random-plan.ts";
 import fc from "../../support/fast-check.ts";
 
 const readBack = (text: string): Plan => parsePlan(text, "p", () => assert.fail("the seed is kept"), BUILT_IN);
@@ -138,7 +138,7 @@ test("random plans with arbitrary names survive the round trip", () => {
   fc.assert(
     fc.property(fc.nat(), words, words, target, fc.boolean(), (seed, description, name, target, named) => {
       const drawn = JSON.stringify({
-        ...drawPlan(
+        ...generatePlan(
           new Prng(seed),
           "drawn",
           { progress: false, starts: false, locks: false, operations: [] },

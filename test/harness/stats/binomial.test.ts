@@ -1,23 +1,24 @@
+/** The statistics of failure rates. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { cleanRunsNeeded, decide, mayStillHide, runsToSee } from "../../../src/harness/stats/binomial.ts";
+import { cleanRunsNeeded, decide, failureRateBound, runsToReproduce } from "../../../src/harness/stats/binomial.ts";
 
-test("clean runs that Fisher's exact test asks for, one time in a hundred wrong", () => {
+test("the clean runs that Fisher's exact test needs at a significance level of 1 %", () => {
   assert.equal(cleanRunsNeeded({ failed: 8, runs: 15 }, 0.01), 9);
   assert.equal(cleanRunsNeeded({ failed: 3, runs: 20 }, 0.01), 70);
-  // 1 in C(2n, n): n = 5 is the first with less than one in a hundred.
+  // The p-value is 1 / C(5 + n, n), and n = 4 clean runs are the first to bring it below 0.01.
   assert.equal(cleanRunsNeeded({ failed: 5, runs: 5 }, 0.01), 4);
   assert.equal(cleanRunsNeeded({ failed: 1, runs: 1000 }, 0.01), null);
 });
 
-test("runs until a failure shows, and what hides behind clean ones", () => {
-  assert.equal(runsToSee({ failed: 1, runs: 1 }, 0.01), 1);
-  assert.equal(runsToSee({ failed: 8, runs: 15 }, 0.01), 7);
-  assert.equal(Math.ceil(mayStillHide(9) * 100), 29);
-  assert.equal(Math.ceil(mayStillHide(1) * 100), 95);
+test("the runs needed to reproduce a failure, and the bound on the failure rate after clean runs", () => {
+  assert.equal(runsToReproduce({ failed: 1, runs: 1 }, 0.01), 1);
+  assert.equal(runsToReproduce({ failed: 8, runs: 15 }, 0.01), 7);
+  assert.equal(Math.ceil(failureRateBound(9) * 100), 29);
+  assert.equal(Math.ceil(failureRateBound(1) * 100), 95);
 });
 
-test("three ahead decides, and fifteen runs end it, or fewer", () => {
+test("the sequential test ends at a lead of three, or at the run limit", () => {
   assert.equal(decide({ failed: 3, runs: 3 }), "fails");
   assert.equal(decide({ failed: 0, runs: 3 }), "passes");
   assert.equal(decide({ failed: 8, runs: 14 }), "open");

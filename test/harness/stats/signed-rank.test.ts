@@ -1,12 +1,13 @@
+/** The Hodges-Lehmann estimate and its confidence interval. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
-import { estimateMiddle } from "../../../src/harness/stats/signed-rank.ts";
+import { hodgesLehmann } from "../../../src/harness/stats/signed-rank.ts";
 
-test("nine patients before and after a tranquilizer, as published (Hollander and Wolfe, table 3.1)", () => {
+test("matches the published tranquilizer example (Hollander and Wolfe, table 3.1)", () => {
   const before = [1.83, 0.5, 1.62, 2.48, 1.68, 1.88, 1.55, 3.06, 1.3];
   const after = [0.878, 0.647, 0.598, 2.05, 1.06, 1.29, 1.06, 3.14, 1.29];
-  const { median, low, high } = estimateMiddle(
+  const { median, low, high } = hodgesLehmann(
     after.map((value, i) => value - (before[i] as number)),
     0.02,
   );
@@ -16,19 +17,19 @@ test("nine patients before and after a tranquilizer, as published (Hollander and
   );
 });
 
-test("too few values have no interval", () => {
-  assert.deepEqual(estimateMiddle([1, 2, 3], 0.025), { median: 2, low: -Infinity, high: Infinity });
+test("too few values give an unbounded interval", () => {
+  assert.deepEqual(hodgesLehmann([1, 2, 3], 0.025), { median: 2, low: -Infinity, high: Infinity });
 });
 
-test("each end errs as often as it may, and not much less", () => {
+test("each end of the interval errs at close to its nominal rate", () => {
   const prng = new Prng(5);
   const rounds = 4000;
   let below = 0;
   let above = 0;
   for (let round = 0; round < rounds; round++) {
-    // Symmetric about 0, with long tails.
+    // The values are symmetric about 0, with long tails.
     const values = Array.from({ length: 20 }, () => (prng.float() - 0.5) ** 3);
-    const { low, high } = estimateMiddle(values, 0.05);
+    const { low, high } = hodgesLehmann(values, 0.05);
     if (low > 0) above++;
     if (high < 0) below++;
   }

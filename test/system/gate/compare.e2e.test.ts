@@ -7,24 +7,24 @@ import { pathToFileURL } from "node:url";
 import type { Comparison } from "../../../src/harness/series/compare/comparison.ts";
 import { faultline, Workspace } from "../../support/faultline.ts";
 
-const place = new Workspace();
-after(() => place.remove());
+const workspace = new Workspace();
+after(() => workspace.remove());
 
 function file(path: string, text: string): string {
-  mkdirSync(join(place.folder, path, ".."), { recursive: true });
-  writeFileSync(join(place.folder, path), text);
-  return join(place.folder, path);
+  mkdirSync(join(workspace.folder, path, ".."), { recursive: true });
+  writeFileSync(join(workspace.folder, path), text);
+  return join(workspace.folder, path);
 }
 
 const PHASES = "phases: [{ name: steady, open: { ratePerSecond: 40, arrivals: even }, duration: 1s, mix: { put: 1 } }]";
-// Without `keys`: the sync probe once collided with the default prefix.
+// The plan has no `keys`, so that it tests the sync probe next to the default key prefix.
 const PLAN = file("plan.yaml", `name: short\nmembers: 1\n${PHASES}\n`);
 const SAFETY = file("safety.yaml", `name: safety\nmembers: 1\nkeys: { prefix: safety/ }\n${PHASES}\n`);
 
 /**
- * A package whose server runs `onPut`, a function body that may return a response, before each put. `once()` is true
- * only in the first process that calls it, so a repeated run would pass; in later processes `startedLater` is true.
- * `inSafetyRun` tells the run by its keys.
+ * Builds a package whose server runs `onPut`, a function body that may return a response, before each put. `once()` is
+ * true only in the first process that calls it, so a repeated run would pass; in later processes `startedLater` is
+ * true. `inSafetyRun` recognizes the safety run by its keys.
  */
 function brokenBuild(name: string, onPut: string): string {
   file(`${name}/package.json`, JSON.stringify({ name: "faultline", version: "0.0.1", type: "module" }));
@@ -32,7 +32,7 @@ function brokenBuild(name: string, onPut: string): string {
     `${name}/dist/src/etcd/main.js`,
     `import { existsSync, mkdirSync } from "node:fs";
     import { serve } from ${JSON.stringify(pathToFileURL(resolve("dist/src/etcd/server/process.js")))};
-    const marker = ${JSON.stringify(join(place.folder, name, "once"))};
+    const marker = ${JSON.stringify(join(workspace.folder, name, "once"))};
     const startedLater = existsSync(marker);
     const once = () => !startedLater && (mkdirSync(marker, { recursive: true }), true);
     const onPut = (inSafetyRun) => { ${onPut} };
@@ -43,12 +43,12 @@ function brokenBuild(name: string, onPut: string): string {
       }),
     });`,
   );
-  return `ts=${join(place.folder, name)}`;
+  return `ts=${join(workspace.folder, name)}`;
 }
 
-/** Asserts exit code 1 and the cause, in the first line and in JUnit. */
+/** Compares `b` with ts. Asserts exit code 1, the cause in the first line, and a failure in the JUnit file. */
 async function failing(name: string, b: string, cause: RegExp): Promise<Comparison> {
-  const [out, junit] = [join(place.folder, `${name}-out`), join(place.folder, `${name}.xml`)];
+  const [out, junit] = [join(workspace.folder, `${name}-out`), join(workspace.folder, `${name}.xml`)];
   const short = ["--plan", PLAN, "--safety-plan", SAFETY, "--duration", "1s", "--budget", "8m", "--seed", "7"];
   const { code, stdout, stderr } = await faultline(
     "compare",

@@ -46,23 +46,23 @@ function shell(script: string, cwd: string, variables: NodeJS.ProcessEnv = {}) {
   return { status, output: `${stdout}${stderr}` };
 }
 
-function must(script: string, cwd: string, variables: NodeJS.ProcessEnv = {}): string {
+function runOrFail(script: string, cwd: string, variables: NodeJS.ProcessEnv = {}): string {
   const { status, output } = shell(script, cwd, variables);
   assert.equal(status, 0, `${script}\n${output}`);
   return output;
 }
 
-/** A repository whose `make build` produces bin/etcd. */
+/** Creates a repository whose `make build` produces bin/etcd. */
 function project(name: string, files: Readonly<Record<string, string>>): string {
   const folder = join(scratch, name);
   mkdirSync(folder);
   const makefile = 'build:\n\tmkdir -p bin && ln -sf "$$(command -v etcd)" bin/etcd\n';
   for (const [file, text] of Object.entries({ Makefile: makefile, ...files })) writeFileSync(join(folder, file), text);
-  must("git init -q . && git add . && git commit -qm first", folder);
+  runOrFail("git init -q . && git add . && git commit -qm first", folder);
   return folder;
 }
 
-/** The sources without any build, as a runner downloads an action. */
+/** Copies the sources without any build output, as a runner downloads an action, and returns the action's path. */
 function actionPath(): string {
   const root = join(scratch, "action");
   if (!existsSync(root))
@@ -114,7 +114,7 @@ test("actionlint accepts our workflows, the documented ones, and their use of th
     writeFileSync(join(folder, ".github/workflows", `recipe-${name}.yml`), text);
   }
   assert.equal(readdirSync(join(folder, ".github/workflows")).length, readdirSync(".github/workflows").length + 2);
-  must("actionlint", folder);
+  runOrFail("actionlint", folder);
 });
 
 test("the GitHub gate fails with the command's exit code, an annotation and a summary", { skip }, () => {
@@ -141,21 +141,21 @@ test("the nightly workflow carries its history from one empty runner to the next
   const origin = project("origin", { "plan.yaml": PLAN, "suite.yaml": suite });
   const workflow = recipe(/^name: nightly\n/);
   const runner = (name: string): string => {
-    must(`git clone -q --depth 1 "file://${origin}" ${name}`, scratch);
+    runOrFail(`git clone -q --depth 1 "file://${origin}" ${name}`, scratch);
     return join(scratch, name);
   };
   for (const name of ["first", "second"]) {
     const { failures, log } = runWorkflow(workflow, runner(name));
     assert.deepEqual(failures, [], log);
   }
-  const history = must("git show faultline-history:history.jsonl", origin).trim().split("\n");
+  const history = runOrFail("git show faultline-history:history.jsonl", origin).trim().split("\n");
   assert.equal(history.length, 2);
-  const files = must("git ls-tree -r --name-only faultline-history", origin).split("\n");
+  const files = runOrFail("git ls-tree -r --name-only faultline-history", origin).split("\n");
   const reports = history.flatMap((line) => JSON.parse(line).runs.map(({ report }: { report: string }) => report));
   for (const file of ["index.html", ...reports]) assert.ok(files.includes(file), file);
 
   const offline = runner("offline");
-  must("git remote set-url origin /nonexistent", offline);
+  runOrFail("git remote set-url origin /nonexistent", offline);
   const { failures, outputs } = runWorkflow(workflow, offline);
   assert.deepEqual([failures.length, outputs], [1, ""]);
 });
@@ -163,11 +163,11 @@ test("the nightly workflow carries its history from one empty runner to the next
 test("the GitLab, Jenkins and git bisect recipes install our package, and follow its exit code", { skip }, () => {
   const folder = project("installed", { "plan.yaml": PLAN, ".gitignore": "bin\nreports\n.faultline\n*.tgz\n" });
   // Without scripts: prepack would remove the build that is running this test.
-  const tarball = must(`npm pack --silent --ignore-scripts --pack-destination "${folder}"`, ".").trim();
+  const tarball = runOrFail(`npm pack --silent --ignore-scripts --pack-destination "${folder}"`, ".").trim();
   const variables = { FAULTLINE_PACKAGE: `./${tarball}`, npm_config_audit: "false" };
   const junit = (): string => readFileSync(join(folder, "reports/junit.xml"), "utf8");
-  must("make build", folder);
-  must(parse(recipe(/^faultline:\n/)).faultline.script.join("\n"), folder, variables);
+  runOrFail("make build", folder);
+  runOrFail(parse(recipe(/^faultline:\n/)).faultline.script.join("\n"), folder, variables);
   assert.match(junit(), /failures="0" errors="0"/);
 
   writeFileSync(join(folder, "plan.yaml"), PLAN + UNREACHABLE_THRESHOLD);
@@ -175,7 +175,10 @@ test("the GitLab, Jenkins and git bisect recipes install our package, and follow
   assert.equal(shell(jenkins, folder, variables).status, 1);
   assert.match(junit(), /failures="1"/);
 
-  must("git commit -qam regression && git commit -q --allow-empty -m later && git bisect start HEAD HEAD~2", folder);
-  must(recipe(/git bisect run/), folder, variables);
-  assert.equal(must("git log -1 --format=%s refs/bisect/bad", folder), "regression\n");
+  runOrFail(
+    "git commit -qam regression && git commit -q --allow-empty -m later && git bisect start HEAD HEAD~2",
+    folder,
+  );
+  runOrFail(recipe(/git bisect run/), folder, variables);
+  assert.equal(runOrFail("git log -1 --format=%s refs/bisect/bad", folder), "regression\n");
 });

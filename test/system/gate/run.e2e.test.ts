@@ -1,4 +1,4 @@
-/** `faultline run` on servers that are broken on purpose: the exit code is not 0, and the first line names the cause. */
+/** `faultline run` on servers with deliberate bugs: the exit code is not 0, and the first line names the cause. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -15,7 +15,7 @@ phases:
 thresholds: [put.steady.p50 < 1s]
 `;
 
-/** The snapshot of etcd-ts is its database, so cutting it off always loses committed data. */
+/** The snapshot of etcd-ts is its database, so truncating it always loses committed data. */
 const CORRUPTION = `
 name: corruption
 members: 3
@@ -28,12 +28,12 @@ faults:
 `;
 
 async function run(t: TestContext, plan: string, target: string) {
-  const place = new Workspace(plan);
-  t.after(() => place.remove());
-  const junit = join(place.folder, "junit.xml");
-  const { code, stdout, stderr } = await place.run("--target", target, "--seed", "1", "--junit", junit, "--github")
+  const workspace = new Workspace(plan);
+  t.after(() => workspace.remove());
+  const junit = join(workspace.folder, "junit.xml");
+  const { code, stdout, stderr } = await workspace.run("--target", target, "--seed", "1", "--junit", junit, "--github")
     .ended;
-  const folder = place.runs()[0] as string;
+  const folder = workspace.runs()[0] as string;
   const page = readFileSync(join(folder, "report.html"), "utf8");
   return { code, stdout, stderr, folder, page, junit: readFileSync(junit, "utf8") };
 }
@@ -55,7 +55,7 @@ test("a store that lets 95 % of puts time out meets no latency threshold", async
   assert.match(stdout, /^ {2}FAIL +Threshold missed: put\.steady\.p50 < 1s/m);
 });
 
-test("a member that refuses to start on a truncated database is no failure", async (t) => {
+test("a member that refuses to start on a truncated database is not a failure", async (t) => {
   const { code, stdout, folder } = await run(t, CORRUPTION, "ts");
   assert.equal(code, 0, stdout);
   const refusals = readEvents(folder).flatMap((event) => (event.kind === "member-refused" ? [event.reason] : []));

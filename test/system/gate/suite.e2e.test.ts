@@ -11,19 +11,23 @@ import { type CommandResult, Faultline, faultline } from "../../support/faultlin
 const root = mkdtempSync(join(tmpdir(), "faultline-suite-gate-"));
 after(() => rmSync(root, { recursive: true, force: true }));
 
-/** A search starts a run only with 15 s to spare, and then goes on until the budget is spent. */
+/** A search starts a run only with 15 s to spare, and then continues until the budget is spent. */
 const SEARCH = "budget: 20s\nsearch: [plan.yaml]\n";
 const ONCE = "budget: 10m\nplans: [plan.yaml]\n";
 const DAY_MS = 86_400_000;
 
-interface Place {
+interface SuiteFiles {
   readonly plan: string;
   readonly reports: string;
   /** The arguments that run the suite. */
   readonly suite: readonly string[];
 }
 
-function place(target: string, suite: string, { duration = "1s", deadline = "30s", watchers = 1 } = {}): Place {
+function writeSuite(
+  target: string,
+  suite: string,
+  { duration = "1s", deadline = "30s", watchers = 1 } = {},
+): SuiteFiles {
   const folder = mkdtempSync(join(root, "suite-"));
   const plan = `name: tiny
 members: 1
@@ -42,25 +46,28 @@ function assertEnded({ code, stdout, stderr }: CommandResult, exitCode: number, 
   assert.equal(code, exitCode, stdout + stderr);
 }
 
-function writeHistory(reports: string, nights: readonly SuiteRun[]): void {
-  writeFileSync(join(reports, SUITE_HISTORY_FILE), nights.map((night) => `${JSON.stringify(night)}\n`).join(""));
+function writeHistory(reports: string, suiteRuns: readonly SuiteRun[]): void {
+  writeFileSync(
+    join(reports, SUITE_HISTORY_FILE),
+    suiteRuns.map((suiteRun) => `${JSON.stringify(suiteRun)}\n`).join(""),
+  );
 }
 
-function daysEarlier(night: SuiteRun, days: number): SuiteRun {
-  const moved = new Date(Date.parse(night.startedAt) - days * DAY_MS).toISOString();
-  return { ...night, startedAt: moved, endedAt: moved };
+function daysEarlier(suiteRun: SuiteRun, days: number): SuiteRun {
+  const moved = new Date(Date.parse(suiteRun.startedAt) - days * DAY_MS).toISOString();
+  return { ...suiteRun, startedAt: moved, endedAt: moved };
 }
 
-// Most of each test is waiting, for a budget or for a server that hangs.
+// Each test mostly waits, for a budget or for a server that hangs, so three can run at once.
 describe("suite and merge", { concurrency: 3 }, () => {
   test("a store that hangs fails the suite, and is not run again", async () => {
-    const { suite, reports } = place("mutant:hang", ONCE, { duration: "4s", deadline: "1s" });
+    const { suite, reports } = writeSuite("mutant:hang", ONCE, { duration: "4s", deadline: "1s" });
     assertEnded(await faultline(...suite), 1, /^FAIL .*plan\.yaml on mutant:hang: Liveness failure/);
     assert.equal(readSuiteHistory(reports).suiteRuns[0]?.runs[0]?.times, undefined);
   });
 
-  test("a threshold that only a search has is judged", async () => {
-    const { suite } = place("ts", `${SEARCH}thresholds: [put.steady.p50 < 1us]\n`);
+  test("a threshold that only a search has is evaluated", async () => {
+    const { suite } = writeSuite("ts", `${SEARCH}thresholds: [put.steady.p50 < 1us]\n`);
     assertEnded(
       await faultline(...suite, "--budget", "30s"),
       1,
@@ -69,41 +76,41 @@ describe("suite and merge", { concurrency: 3 }, () => {
   });
 
   test("a search whose runs are inconclusive is inconclusive", async () => {
-    const { suite } = place("ts", `${SEARCH}thresholds: [put.steady.p99.9 < 30s]\n`);
+    const { suite } = writeSuite("ts", `${SEARCH}thresholds: [put.steady.p99.9 < 30s]\n`);
     assertEnded(await faultline(...suite), 3, /^INCONCLUSIVE .*search runs were inconclusive: .*too few samples/);
   });
 
   test("a merge of one shard alone, or of last week's results, is inconclusive", async () => {
-    const { suite, reports } = place("ts", SEARCH);
+    const { suite, reports } = writeSuite("ts", SEARCH);
     assertEnded(await faultline(...suite, "--shard", "2/3"), 0, /^PASS /);
     const merge = ["merge", reports, "--out", `${reports}-merged`];
     assertEnded(await faultline(...merge), 3, /^INCONCLUSIVE .*No result for shard 1\/3/);
-    const [night] = readSuiteHistory(reports).suiteRuns as [SuiteRun];
-    writeHistory(reports, [{ ...daysEarlier(night, 7), shard: { index: 1, of: 1 } }]);
+    const [suiteRun] = readSuiteHistory(reports).suiteRuns as [SuiteRun];
+    writeHistory(reports, [{ ...daysEarlier(suiteRun, 7), shard: { index: 1, of: 1 } }]);
     assertEnded(await faultline(...merge), 3, /^INCONCLUSIVE .*shard 1\/1 in .* is stale: it ended at/);
   });
 
   test("an unrelated known watch bug does not excuse dropped events", async () => {
     const known = "known: [{ target: mutant:watch-loss, plan: plan.yaml, check: watch, issue: 15220 }]\n";
-    const { suite } = place("mutant:watch-loss", ONCE + known);
+    const { suite } = writeSuite("mutant:watch-loss", ONCE + known);
     assertEnded(await faultline(...suite), 2, /^FAIL .*\(watch: Reliable\), which is not listed as known/);
   });
 
   test("a known failure does not excuse a missed threshold", async () => {
     const known = "known: [{ target: mutant:watch-loss, plan: plan.yaml, check: watch, rule: Reliable }]\n";
-    const { suite } = place("mutant:watch-loss", `${ONCE}${known}thresholds: [put.steady.p50 < 1us]\n`);
+    const { suite } = writeSuite("mutant:watch-loss", `${ONCE}${known}thresholds: [put.steady.p50 < 1us]\n`);
     assertEnded(await faultline(...suite), 1, /^FAIL .*put\.steady\.p50 < 1us: missed in 3 of 3 runs/);
   });
 
   test("a metric that is five times worse fails each suite run from the third on", async () => {
-    const { suite, reports } = place("mutant:slower", `${ONCE}figures: [request.steady.cpu]\nregressions: fail\n`);
+    const { suite, reports } = writeSuite("mutant:slower", `${ONCE}metrics: [request.steady.cpu]\nregressions: fail\n`);
     assertEnded(await faultline(...suite, "--label", "slow"), 0, /^PASS /);
     // This run stands for the first two slow ones, after a week in which a request took a fifth of the CPU time.
     const [measured] = readSuiteHistory(reports).suiteRuns as [SuiteRun];
     const slow = { ...measured, machine: { ...measured.machine, probes: [] } };
     const runs = slow.runs.map((run) => ({
       ...run,
-      figures: run.figures.map((figure) => ({ ...figure, value: figure.value / 5 })),
+      figures: run.figures.map((metric) => ({ ...metric, value: metric.value / 5 })),
     }));
     const week = [8, 7, 6, 5, 4, 3, 2].map((days) => daysEarlier({ ...slow, runs, label: "fast" }, days));
     writeHistory(reports, [...week, daysEarlier(slow, 1), slow]);
@@ -117,8 +124,8 @@ describe("suite and merge", { concurrency: 3 }, () => {
   });
 
   test("Ctrl-C just before a run's first phase is an interruption, not a failure of the cluster", async () => {
-    // Many watchers make the time between the election and the first phase longer.
-    const { plan, reports } = place("ts", ONCE, { watchers: 60 });
+    // Many watchers widen the window between the election and the first phase.
+    const { plan, reports } = writeSuite("ts", ONCE, { watchers: 60 });
     const run = new Faultline(["run", plan, "--out", reports]);
     await run.waitForStderr(/leads term/);
     run.process.kill("SIGINT");

@@ -27,11 +27,11 @@ import type { Runtime } from "../../run/runtime.ts";
 import { headerOf } from "../../run/write.ts";
 
 /** The metrics of a run without checks, which therefore has no staleness. */
-export function measuredIn(samples: Samples): readonly Metric[] {
+export function uncheckedMetrics(samples: Samples): readonly Metric[] {
   return metricsOf(samples, { staleness: [] });
 }
 
-export interface Loaded {
+export interface BenchResult {
   /** Why the run is not a valid measurement: a crash, a liveness failure, or something inconclusive. */
   readonly reasons: readonly Evidence[];
   /** The samples of the open-loop phases. Null if a crash kept the load from running. */
@@ -79,7 +79,7 @@ export class Bench {
    * Runs the plan's load on the launched cluster, and records `percentiles` in addition to the standard ones. Rejects
    * as `runLoad` does unless a member crashed, and with `RunError` if interrupted.
    */
-  async load(show: (text: string) => void, percentiles: readonly number[] = []): Promise<Loaded> {
+  async load(show: (text: string) => void, percentiles: readonly number[] = []): Promise<BenchResult> {
     const [subject, journal] = [this.#subject, this.#journal];
     assert(subject !== null && journal !== null, "a cluster is launched before its load");
     const { plan, machine, description, cluster } = subject;
@@ -139,7 +139,7 @@ export class Bench {
   }
 
   /** Keeps the members' logs only if something went wrong. */
-  #ended(journal: Journal, liveness: readonly Evidence[]): Pick<Loaded, "reasons" | "durationMs"> {
+  #ended(journal: Journal, liveness: readonly Evidence[]): Pick<BenchResult, "reasons" | "durationMs"> {
     const { events } = journal;
     const broken = events.flatMap((event) => (event.kind === "harness-broke" ? [event.reason] : []));
     // Requests that a dead proxy lost say nothing about the store.

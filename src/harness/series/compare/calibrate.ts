@@ -9,13 +9,13 @@ import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
 import type { Progress } from "../../run/hooks.ts";
 import { isEnvironmentError } from "../../run/runtime.ts";
 import { resultOf, Series } from "../series.ts";
-import { Bench, type Loaded, measuredIn } from "./bench.ts";
+import { Bench, type BenchResult, uncheckedMetrics } from "./bench.ts";
 import { type Calibration, calibrationOf, type Round } from "./calibration.ts";
 import { Duet } from "./duet.ts";
 import { cpuMetric } from "./limits.ts";
 import { capacityPlan, fixedRate, MEASURED_MS, pairPlan } from "./load.ts";
 import type { CompareOptions } from "./options.ts";
-import { type Found, findBuild, soloOf } from "./qualify.ts";
+import { findBuild, type ResolvedBuild, runAlone } from "./qualify.ts";
 
 export interface CalibrateOptions
   extends Pick<
@@ -54,7 +54,7 @@ async function measureRounds(options: CalibrateOptions, folder: string, rounds: 
   const { plan, phase, seed, progress, interruption, durationMs = MEASURED_MS, budgetMs } = options;
   const figure = cpuMetric(phase);
   const series = new Series(options, { budgetMs });
-  const find = (text: string, target: LaunchedTarget): Promise<Found> => findBuild({ text, target }, options);
+  const find = (text: string, target: LaunchedTarget): Promise<ResolvedBuild> => findBuild({ text, target }, options);
   const ts = await find("ts", { kind: "ts" });
   const slower = await find("mutant:slower", { kind: "mutant", name: "slower" });
   const duet = new Duet(folder, options);
@@ -64,21 +64,21 @@ async function measureRounds(options: CalibrateOptions, folder: string, rounds: 
   });
   progress.say(`${slower.text}: measuring its capacity`);
   const saturating = { ...capacityPlan(plan, phase, durationMs), target: slower.target, seed };
-  const solo = await soloOf(bench, slower.runtime, saturating, (state) => progress.show(state));
+  const solo = await runAlone(bench, slower.runtime, saturating, (state) => progress.show(state));
   const rate = fixedRate(phase, [unlessFailed(solo).capacityPerSecond]);
   const load = pairPlan(plan, phase, rate, durationMs);
   progress.say(`running rounds of two pairs at ${rate} requests per second`);
   const prng = new Prng(seed);
-  const valueIn = (run: Loaded): number => {
+  const valueIn = (run: BenchResult): number => {
     const { samples } = unlessFailed(run);
-    const value = (samples === null ? [] : measuredIn(samples)).find(({ name }) => name === figure)?.value;
+    const value = (samples === null ? [] : uncheckedMetrics(samples)).find(({ name }) => name === figure)?.value;
     if (value === undefined) throw new RunError(`${figure} cannot be measured on this host`, "environment");
     return value;
   };
-  const changeTo = async (b: Found, { show }: Progress): Promise<number> => {
+  const changeTo = async (b: ResolvedBuild, { show }: Progress): Promise<number> => {
     const plan = { ...load, seed: prng.below(1_000_000) };
     const first = prng.pick(["a", "b"] as const);
-    const pair = await duet.play({ a: ts, b }, plan, first, (state) => show(`${b.text}, ${state}`));
+    const pair = await duet.run({ a: ts, b }, plan, first, (state) => show(`${b.text}, ${state}`));
     return valueIn(pair.b) / valueIn(pair.a) - 1;
   };
   const roundMs = (): number => (series.runs === 0 ? ROUND_MS : series.runningMs / series.runs);
@@ -94,7 +94,7 @@ async function measureRounds(options: CalibrateOptions, folder: string, rounds: 
   bench.throwIfInterrupted();
 }
 
-function unlessFailed(run: Loaded): Loaded {
+function unlessFailed(run: BenchResult): BenchResult {
   const failure = run.reasons.find(({ kind }) => statusOf(kind) === "FAIL");
   if (failure !== undefined) throw new RunError([failure.summary, ...(failure.details ?? [])].join("; "), "gate");
   return run;

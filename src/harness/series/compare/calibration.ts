@@ -1,7 +1,7 @@
 /** Estimates the sensitivity of a comparison from calibration rounds. */
 import { assert } from "../../../base/assert.ts";
 import { Prng } from "../../../base/prng.ts";
-import { changeOf, judgeChange, tailsOf } from "./changes.ts";
+import { changeOf, evaluateChange, tailsOf } from "./changes.ts";
 import type { Change } from "./comparison.ts";
 import { plannedLooks } from "./schedule.ts";
 
@@ -46,7 +46,7 @@ export function calibrationOf(rounds: readonly Round[], seed: number): Calibrati
     const resampled = Array.from({ length: count }, () => prng.pick(rounds));
     // The true change of an unchanged build is zero, so remove the median that was measured by chance.
     highs.push((1 + (changes("unchanged", resampled).high as number)) / (1 + unchanged.median) - 1);
-    if (judgeChange(changes("slower", resampled), LIMIT).decision === "fail") found++;
+    if (evaluateChange(changes("slower", resampled), LIMIT).decision === "fail") found++;
   }
   highs.sort((a, b) => a - b);
   return {

@@ -2,8 +2,8 @@
 
 import type { MetricUnit } from "../../model/metric.ts";
 import { median } from "../../stats/median.ts";
-import { estimateMiddle } from "../../stats/signed-rank.ts";
-import type { Change, Decision, JudgedChange, Limit, Pair } from "./comparison.ts";
+import { hodgesLehmann } from "../../stats/signed-rank.ts";
+import type { Change, Decision, Limit, LimitResult, Pair } from "./comparison.ts";
 
 /** The probability of a false alarm over all looks and metrics together, and likewise that of a false pass. */
 const ERROR_PROBABILITY = 0.01;
@@ -21,15 +21,15 @@ export interface Tails {
 }
 
 /** Evaluates each limit at one of `looks` planned interim analyses. */
-export function judgeLimits(
+export function evaluateLimits(
   pairs: readonly Pair[],
   limits: readonly Limit[],
   units: ReadonlyMap<string, MetricUnit>,
   looks: number,
-): readonly JudgedChange[] {
+): readonly LimitResult[] {
   return limits.map((limit) => {
     const change = changeOf(pairs, limit.figure, units.get(limit.figure) ?? "ns", tailsOf(limit, limits, looks));
-    const judged = judgeChange(change, limit);
+    const judged = evaluateChange(change, limit);
     return isLarge(pairs, limit) ? { ...judged, decision: "fail", large: true, pairsNeeded: null } : judged;
   });
 }
@@ -63,7 +63,7 @@ export function changeOf(pairs: readonly Pair[], figure: string, unit: MetricUni
   });
   if (both.length === 0) return { figure, unit, a: 0, b: 0, pairs: 0, median: 0, low: null, high: null, spread: 0 };
   const logs = both.map(({ log }) => log);
-  const { median: center, low, high } = estimateMiddle(logs, tails.low, tails.high);
+  const { median: center, low, high } = hodgesLehmann(logs, tails.low, tails.high);
   const finite = (log: number): number | null => (Number.isFinite(log) ? Math.expm1(log) : null);
   return {
     figure,
@@ -82,7 +82,7 @@ export function changeOf(pairs: readonly Pair[], figure: string, unit: MetricUni
  * Fails if B is significantly worse and the estimate exceeds the limit. Passes if the whole confidence interval is
  * within the limit. Anything else is inconclusive, however small the difference looks.
  */
-export function judgeChange(change: Change, limit: Limit): JudgedChange {
+export function evaluateChange(change: Change, limit: Limit): LimitResult {
   // Convert to logarithms, with the sign flipped for metrics where lower is worse.
   const worse = (share: number): number => Math.sign(limit.share) * Math.log1p(share);
   const [least, most] = limit.share > 0 ? [change.low, change.high] : [change.high, change.low];

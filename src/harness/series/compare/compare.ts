@@ -13,15 +13,15 @@ import { RunError } from "../../run/error.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
 import { isEnvironmentError } from "../../run/runtime.ts";
 import { resultOf, Series } from "../series.ts";
-import { Bench, measuredIn } from "./bench.ts";
+import { Bench, uncheckedMetrics } from "./bench.ts";
 import type { Build, Comparison, Measured, Pair } from "./comparison.ts";
 import { conclude, type Findings, isDecided } from "./conclude.ts";
 import { Duet } from "./duet.ts";
 import { capacityMetric } from "./limits.ts";
-import { fixedRate, measuredMs, pairPlan, whereOf } from "./load.ts";
+import { fixedRate, measuredMs, metricScopeOf, pairPlan } from "./load.ts";
 import type { CompareOptions } from "./options.ts";
 import { comparisonPage } from "./page.ts";
-import { type Found, failuresIn, findBuild, knowBuild, untried } from "./qualify.ts";
+import { failuresIn, findBuild, qualifyBuild, type ResolvedBuild, untestedBuild } from "./qualify.ts";
 import { PAIR_MS, plannedLooks } from "./schedule.ts";
 import { namesOf } from "./text.ts";
 
@@ -76,14 +76,21 @@ class ComparisonRunner {
       const bench = new Bench(this.#folder, options);
       const duet = new Duet(this.#folder, options);
       this.#benches = [bench, duet];
-      const qualify = async (found: Found, name: string, label?: string): Promise<Build> => {
-        const { build, evidence } = await knowBuild({ ...found, name, label, seed: this.#drawSeed() }, bench, options);
+      const qualify = async (found: ResolvedBuild, name: string, label?: string): Promise<Build> => {
+        const { build, evidence } = await qualifyBuild(
+          { ...found, name, label, seed: this.#drawSeed() },
+          bench,
+          options,
+        );
         this.#evidence.push(...evidence);
         return build;
       };
       const baseline = await qualify(a, this.#names[0]);
       const isQualified = baseline.promises.verdict === "kept";
-      const builds = { a: baseline, b: isQualified ? await qualify(b, this.#names[1], options.label) : untried(b) };
+      const builds = {
+        a: baseline,
+        b: isQualified ? await qualify(b, this.#names[1], options.label) : untestedBuild(b),
+      };
       if (builds.b.promises.verdict !== "kept") return this.#end(builds, 0);
       const capacities = [builds.a, builds.b].map(({ capacityPerSecond }) => capacityPerSecond as number);
       const rate = fixedRate(this.#options.phase, capacities);
@@ -106,7 +113,7 @@ class ComparisonRunner {
   }
 
   /** Runs pairs until the comparison is decided, a run fails or the budget is spent. */
-  async #measure(duet: Duet, builds: Readonly<Record<"a" | "b", Found>>, rate: number): Promise<void> {
+  async #measure(duet: Duet, builds: Readonly<Record<"a" | "b", ResolvedBuild>>, rate: number): Promise<void> {
     const { plan, phase, limits, durationMs, budgetMs, progress } = this.#options;
     const series = this.#series;
     const looks = plannedLooks(budgetMs);
@@ -132,7 +139,7 @@ class ComparisonRunner {
   /** Runs one pair. An inconclusive pair is discarded with a warning; a failure is never discarded. */
   async #pair(
     duet: Duet,
-    builds: Readonly<Record<"a" | "b", Found>>,
+    builds: Readonly<Record<"a" | "b", ResolvedBuild>>,
     load: Plan,
     subject: string,
     show: (state: string) => void,
@@ -141,7 +148,7 @@ class ComparisonRunner {
     // Both builds get the same seed, and so the same keys, values and arrival times.
     const seed = this.#drawSeed();
     const first = this.#prng.pick(["a", "b"] as const);
-    const { a, b } = await duet.play(builds, { ...load, seed }, first, show, percentilesIn([...limits, ...thresholds]));
+    const { a, b } = await duet.run(builds, { ...load, seed }, first, show, percentilesIn([...limits, ...thresholds]));
     const failures = [a, b].flatMap((run, i) => failuresIn(run, `${subject}, run of ${this.#names[i]}`));
     this.#evidence.push(...failures);
     if (failures.length > 0 || a.samples === null || b.samples === null) return "failed";
@@ -167,7 +174,7 @@ class ComparisonRunner {
       value: capacityPerSecond,
       unit: "per-second",
     } as const;
-    const metrics = [...measuredIn(samples), capacity];
+    const metrics = [...uncheckedMetrics(samples), capacity];
     for (const { name, unit } of metrics) this.#units.set(name, unit);
     return Object.fromEntries(metrics.map(({ name, value }) => [name, value]));
   }
@@ -176,7 +183,7 @@ class ComparisonRunner {
     const { phase, limits, thresholds, budgetMs, interruption } = this.#options;
     return {
       names: this.#names,
-      phase: whereOf(phase),
+      phase: metricScopeOf(phase),
       limits,
       thresholds,
       looks: plannedLooks(budgetMs).length,

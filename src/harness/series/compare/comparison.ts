@@ -50,7 +50,7 @@ export interface Change {
   readonly spread: number;
 }
 
-export interface JudgedChange extends Change {
+export interface LimitResult extends Change {
   readonly limit: Limit;
   readonly decision: Decision;
   /** True if B was several times worse in every pair (`LARGE`), which fails the limit whatever the interval is. */
@@ -60,7 +60,7 @@ export interface JudgedChange extends Change {
 }
 
 /** The result of a build's safety checks, which it must pass before its performance is compared. */
-export interface Promises {
+export interface SafetyResult {
   /** `kept` is a pass, `broken` a consistency violation, and `unknown` anything else, including a crash. */
   readonly verdict: "kept" | "broken" | "unknown";
   readonly headline: string;
@@ -76,7 +76,7 @@ export interface Build {
   /** The program and version, such as "etcd-ts 0.1.0 (f09421d)". */
   readonly label: string;
   readonly build: BuildIdentity;
-  readonly promises: Promises;
+  readonly promises: SafetyResult;
   /** The build's maximum throughput when it runs alone, in requests per second. */
   readonly capacityPerSecond: number | null;
 }
@@ -100,7 +100,7 @@ export interface Comparison {
   readonly looks: readonly number[];
   readonly pairs: readonly Pair[];
   /** The changes of metrics that have a limit. */
-  readonly judged: readonly JudgedChange[];
+  readonly judged: readonly LimitResult[];
   /** The changes of all other metrics. They do not affect the outcome. */
   readonly others: readonly Change[];
   /** The thresholds on B, evaluated over all of its runs. */

@@ -7,11 +7,11 @@ import type { Threshold, ThresholdResult } from "../../model/threshold.ts";
 import { thresholdSubject } from "../../model/verdict.ts";
 import { thresholdEvidence } from "../../run/gate.ts";
 import { median } from "../../stats/median.ts";
-import { changeOf, isLarge, judgeLimits } from "./changes.ts";
-import type { Change, Comparison, JudgedChange, Limit, Pair } from "./comparison.ts";
+import { changeOf, evaluateLimits, isLarge } from "./changes.ts";
+import type { Change, Comparison, Limit, LimitResult, Pair } from "./comparison.ts";
 import { safetySubject } from "./safety.ts";
 import { changeText, neededText, signed } from "./text.ts";
-import { judgeWork, WORK_SUBJECT } from "./work.ts";
+import { compareErrorRates, WORK_SUBJECT } from "./work.ts";
 
 export interface Findings {
   /** The display names of A and B, from `namesOf`. */
@@ -47,7 +47,7 @@ export function conclude(findings: Findings): Conclusion {
     const outcome = decideOutcome([...safety, PERFORMANCE_SUBJECT], findings.evidence);
     return { judged: [], others: [], thresholds: [], ...withHeadline(outcome, [], names) };
   }
-  const judged = judgeLimits(pairs, limits, units, findings.looks);
+  const judged = evaluateLimits(pairs, limits, units, findings.looks);
   const thresholds = findings.thresholds.map((one, i) =>
     overRuns(
       one,
@@ -64,7 +64,9 @@ export function conclude(findings: Findings): Conclusion {
     [
       ...findings.evidence,
       // The pairs' time is counted once, here: all metrics come from the same runs.
-      ...judgeWork(pairs, phase, names).map((one, i) => (i === 0 ? { ...one, durationMs: findings.pairsMs } : one)),
+      ...compareErrorRates(pairs, phase, names).map((one, i) =>
+        i === 0 ? { ...one, durationMs: findings.pairsMs } : one,
+      ),
       ...judged.map((one) => changeEvidence(one, names)),
       ...thresholds.map(thresholdEvidence),
     ],
@@ -76,11 +78,11 @@ export function conclude(findings: Findings): Conclusion {
 export function isDecided(findings: Findings, isLook: boolean): boolean {
   const { pairs, limits, units, looks, phase, names } = findings;
   if (!isLook) return limits.some((limit) => isLarge(pairs, limit));
-  const judged = judgeLimits(pairs, limits, units, looks);
-  const work = judgeWork(pairs, phase, names).map(({ kind }) => statusOf(kind));
+  const judged = evaluateLimits(pairs, limits, units, looks);
+  const work = compareErrorRates(pairs, phase, names).map(({ kind }) => statusOf(kind));
   if (work.includes("FAIL") || judged.some(({ decision }) => decision === "fail")) return true;
   // More pairs cannot decide a default metric that no run has, such as a p99 at a low rate.
-  const isOpen = (one: JudgedChange): boolean => one.decision !== "pass" && (one.limit.required || one.pairs > 0);
+  const isOpen = (one: LimitResult): boolean => one.decision !== "pass" && (one.limit.required || one.pairs > 0);
   return !work.includes("INCONCLUSIVE") && !judged.some(isOpen);
 }
 
@@ -88,7 +90,7 @@ function limitSubject({ text }: Limit): string {
   return `limit ${text}`;
 }
 
-function changeEvidence(change: JudgedChange, [a, b]: Findings["names"]): Evidence {
+function changeEvidence(change: LimitResult, [a, b]: Findings["names"]): Evidence {
   const [subject, text] = [limitSubject(change.limit), changeText(change)];
   if (change.decision === "pass") return { subject, kind: "pass", summary: text };
   if (change.decision === "fail") return { subject, kind: "regression", summary: `${regressionText(a, b)}: ${text}` };
@@ -102,10 +104,10 @@ function regressionText(a: string, b: string): string {
 
 function withHeadline(
   outcome: Outcome,
-  judged: readonly JudgedChange[],
+  judged: readonly LimitResult[],
   [a, b]: Findings["names"],
 ): Pick<Conclusion, "outcome" | "headline" | "exitCode"> {
-  const having = (decision: JudgedChange["decision"]): readonly JudgedChange[] =>
+  const having = (decision: LimitResult["decision"]): readonly LimitResult[] =>
     judged.filter((one) => one.decision === decision);
   const [failed, undecided] = [having("fail"), having("inconclusive").map(({ figure }) => figure)];
   const passed = having("pass").map(({ figure, median }) => `${figure} ${signed(median)}`);

@@ -3,9 +3,9 @@ import { existsSync, readdirSync, rmdirSync } from "node:fs";
 import { join } from "node:path";
 import type { LaunchedTarget, Plan } from "../../model/plan.ts";
 import type { Runtime } from "../../run/runtime.ts";
-import { Bench, type BenchOptions, type Loaded } from "./bench.ts";
+import { Bench, type BenchOptions, type BenchResult } from "./bench.ts";
 
-export interface Player {
+export interface DuetBuild {
   readonly runtime: Runtime;
   readonly target: LaunchedTarget;
 }
@@ -25,13 +25,13 @@ export class Duet {
   }
 
   /** Runs one pair; `first` is started first. Rejects as `Bench` does, after both clusters have stopped. */
-  async play(
-    builds: { readonly a: Player; readonly b: Player },
+  async run(
+    builds: { readonly a: DuetBuild; readonly b: DuetBuild },
     load: Plan,
     first: "a" | "b",
     show: (text: string) => void,
     percentiles: readonly number[] = [],
-  ): Promise<{ readonly a: Loaded; readonly b: Loaded }> {
+  ): Promise<{ readonly a: BenchResult; readonly b: BenchResult }> {
     const sides = [
       { bench: this.#a, ...builds.a },
       { bench: this.#b, ...builds.b },
@@ -40,7 +40,7 @@ export class Duet {
     try {
       await all(order.map(({ bench, runtime, target }) => bench.launch(runtime, { ...load, target })));
       const runs = await all(order.map(({ bench }, i) => bench.load(i === 0 ? show : () => {}, percentiles)));
-      const [a, b] = (first === "a" ? runs : runs.toReversed()) as [Loaded, Loaded];
+      const [a, b] = (first === "a" ? runs : runs.toReversed()) as [BenchResult, BenchResult];
       return { a, b };
     } finally {
       await all(sides.map(({ bench }) => bench.end()));

@@ -5,7 +5,7 @@ import { type MetricUnit, standardName } from "../../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../../model/operations.ts";
 import type { Phase, Plan } from "../../model/plan.ts";
 import type { Limit } from "./comparison.ts";
-import { steadyPlan, whereOf } from "./load.ts";
+import { metricScopeOf, steadyPlan } from "./load.ts";
 
 const FORM = /^\s*(\S+)\s+([+-]?)\s*(\d+(?:\.\d+)?)\s*%\s*$/;
 /** The largest limit, 1000 %. A greater difference needs no statistics. */
@@ -15,12 +15,12 @@ const DEFAULT_PERCENT = { cpu: 5, p50: 20, p99: 50, capacity: -20, memory: 20 } 
 
 /** Server CPU per successful request, the metric that varies least between runs. */
 export function cpuMetric(phase: Phase): string {
-  return `request.${whereOf(phase)}.cpu`;
+  return `request.${metricScopeOf(phase)}.cpu`;
 }
 
 /** Successful requests per second in a closed loop with the phase's mix. Only comparisons measure it. */
 export function capacityMetric(phase: Phase): string {
-  return `request.${whereOf(phase)}.capacity`;
+  return `request.${metricScopeOf(phase)}.capacity`;
 }
 
 /** The metrics of a pair's runs, with their units. `metricsOf` decides whether older spellings are included. */
@@ -36,7 +36,7 @@ export function comparedMetrics(
  * Returns the `explicit` limits, plus each default limit whose metric they do not cover. Required limits come first.
  */
 export function withDefaultLimits(phase: Phase, explicit: readonly Limit[]): readonly Limit[] {
-  const [name, { mix }] = [whereOf(phase), phase];
+  const [name, { mix }] = [metricScopeOf(phase), phase];
   const classes = OPERATION_CLASSES.filter((one) => (mix[one] ?? 0) > 0).sort((a, b) => (mix[b] ?? 0) - (mix[a] ?? 0));
   // In a read-heavy mix, slower writes do not move the median of all requests.
   const write = classes.length > 1 ? classes.find((one) => OPERATIONS[one].request !== "get") : undefined;
@@ -66,7 +66,7 @@ export function readLimits(
   phase: Phase,
 ): {
   readonly limits: readonly Limit[];
-  readonly mistakes: readonly { readonly place: number; readonly message: string }[];
+  readonly errors: readonly { readonly index: number; readonly message: string }[];
 } {
   const known = comparedMetrics(plan, phase, knownMetrics);
   const seen = new Set<string>();
@@ -79,7 +79,7 @@ export function readLimits(
   });
   return {
     limits: read.filter((one) => typeof one !== "string"),
-    mistakes: read.flatMap((one, place) => (typeof one === "string" ? [{ place, message: one }] : [])),
+    errors: read.flatMap((one, index) => (typeof one === "string" ? [{ index, message: one }] : [])),
   };
 }
 

@@ -24,7 +24,7 @@ export function comparedPhase({ phases }: Plan): Phase | null {
 }
 
 /** The phase's name as it appears in metric names: "busy-hour" for the phase "Busy hour". */
-export function whereOf(phase: Phase): string {
+export function metricScopeOf(phase: Phase): string {
   const [first = ""] = planMetrics({ phases: [phase], faults: [] }).keys();
   return splitMetricName(first)?.where ?? phase.name;
 }
@@ -101,7 +101,7 @@ function closedLoop(kind: keyof typeof CONCURRENCY, phase: Phase, measuredMs: nu
  * error rate that the plan allows in the compared phase is allowed in every phase derived from it.
  */
 function withPhases(plan: Plan, compared: Phase, phases: readonly Phase[]): Plan {
-  const own = `.${whereOf(compared)}.`;
+  const own = `.${metricScopeOf(compared)}.`;
   const thresholds = (plan.thresholds ?? []).map((text) => text.replace(own, `.${WHOLE_RUN}.`));
   return { ...plan, phases, faults: [], checks: [], thresholds };
 }

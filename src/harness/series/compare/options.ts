@@ -8,8 +8,8 @@ import type { Limit } from "./comparison.ts";
 
 export interface CompareOptions extends SeriesContext {
   /** The baseline (A) and the build under test (B). */
-  readonly a: AskedTarget;
-  readonly b: AskedTarget;
+  readonly a: NamedTarget;
+  readonly b: NamedTarget;
   /** The plan that supplies the load. Only `phase` is run (see `comparedPhase`), and without faults. */
   readonly plan: Plan;
   readonly phase: Phase;
@@ -37,7 +37,7 @@ export interface CompareOptions extends SeriesContext {
 }
 
 /** A target, with the text that the user wrote for it. */
-export interface AskedTarget {
+export interface NamedTarget {
   readonly text: string;
   readonly target: LaunchedTarget;
 }

@@ -8,7 +8,7 @@ import { policyFor } from "../../report/scripts.ts";
 import { thresholdBadge } from "../../report/sections.ts";
 import { STYLE } from "../../report/style.ts";
 import { measuredText } from "../../report/threshold-text.ts";
-import type { Build, Change, Comparison, JudgedChange, Pair } from "./comparison.ts";
+import type { Build, Change, Comparison, LimitResult, Pair } from "./comparison.ts";
 import { buildTexts, intervalText, namesOf, neededText, signed, syncText, valuesText } from "./text.ts";
 
 const BADGES = { pass: "valid", fail: "invalid", inconclusive: "unknown" } as const;
@@ -76,7 +76,7 @@ function safetyCell({ run, headline }: Build["promises"]): Html | string {
   return run === null ? headline : html`<a href="../${run}/report.html">${headline}</a>`;
 }
 
-function limitFigure(change: JudgedChange, pairs: readonly Pair[]): Html {
+function limitFigure(change: LimitResult, pairs: readonly Pair[]): Html {
   const { figure, decision, limit, spread } = change;
   const needed = neededText(change);
   const word = decision === "inconclusive" && !limit.required ? "WARNING" : decision.toUpperCase();
@@ -91,7 +91,7 @@ ${plot(change, pairs)}</figure>
 }
 
 /** Plots each pair's change as a dot and the confidence interval as a bar, with lines at zero and at the limit. */
-function plot({ figure, median, low, high, limit }: JudgedChange, pairs: readonly Pair[]): Html {
+function plot({ figure, median, low, high, limit }: LimitResult, pairs: readonly Pair[]): Html {
   const changes = pairs.flatMap(({ a, b }) => {
     const [before, after] = [a[figure] ?? 0, b[figure] ?? 0];
     return before > 0 && after > 0 ? [after / before - 1] : [];

@@ -32,7 +32,7 @@ export async function prepareComparison(
   options: LoadOptions,
 ): Promise<ComparedPlan & Pick<CompareOptions, "safety" | "limits" | "thresholds">> {
   const { plan, phase, registry } = await loadComparedPlan(sources.plan, options);
-  const { limits, mistakes: errors } = readLimits(sources.limit ?? [], plan, phase);
+  const { limits, errors } = readLimits(sources.limit ?? [], plan, phase);
   refuse("--limit", errors);
   const file = sources.thresholds;
   const texts = file === undefined ? [] : await readThresholdFile(file);

@@ -7,19 +7,19 @@ import { memberFlags } from "../../run/extra-targets.ts";
 import type { Progress } from "../../run/hooks.ts";
 import { type RunResult, runPlan } from "../../run/run.ts";
 import { findRuntime, type Runtime } from "../../run/runtime.ts";
-import type { Bench, Loaded } from "./bench.ts";
+import type { Bench, BenchResult } from "./bench.ts";
 import type { Build } from "./comparison.ts";
 import { capacityPlan, comparedPhase, MEASURED_MS, peakRate, sustainableRate } from "./load.ts";
-import type { AskedTarget, CompareOptions } from "./options.ts";
-import { promisesOf, runSafety, safetySubject } from "./safety.ts";
+import type { CompareOptions, NamedTarget } from "./options.ts";
+import { runSafety, safetyResultOf, safetySubject } from "./safety.ts";
 import { syncsOf, unsynced } from "./syncs.ts";
 
-export interface Found extends AskedTarget {
+export interface ResolvedBuild extends NamedTarget {
   readonly runtime: Runtime;
 }
 
 /** A resolved build in its role as A or B. */
-export interface Candidate extends Found {
+export interface Candidate extends ResolvedBuild {
   /** The display name, from `namesOf`. */
   readonly name: string;
   /** The user's label, which is recorded with the safety run. */
@@ -29,9 +29,9 @@ export interface Candidate extends Found {
 
 /** Finds or builds the target's program. Rejects as `findRuntime` does. */
 export async function findBuild(
-  named: AskedTarget,
+  named: NamedTarget,
   options: Pick<CompareOptions, "registry" | "plan" | "environment" | "reportsDir" | "progress" | "interruption">,
-): Promise<Found> {
+): Promise<ResolvedBuild> {
   const { plan, environment, reportsDir, progress, interruption } = options;
   const say = (text: string): void => progress.say(text);
   const launch = { ...plan, target: named.target, flags: memberFlags(plan, options.registry), keep: false };
@@ -43,7 +43,7 @@ export async function findBuild(
  * Runs the sync probe, the capacity run and the safety run, and stops at the first failure. The build qualifies if
  * `build.promises.verdict` is "kept". Rejects as `Bench` does.
  */
-export async function knowBuild(
+export async function qualifyBuild(
   candidate: Candidate,
   bench: Bench,
   options: CompareOptions,
@@ -52,9 +52,9 @@ export async function knowBuild(
   const { plan, phase, durationMs = MEASURED_MS, progress } = options;
   const show = (state: string): void => progress.show(`${name}: ${state}`);
   progress.say(`${name} is ${runtime.label}: measuring its capacity and checking that it syncs`);
-  const solo = await soloOf(bench, runtime, { ...capacityPlan(plan, phase, durationMs), target, seed }, show);
+  const solo = await runAlone(bench, runtime, { ...capacityPlan(plan, phase, durationMs), target, seed }, show);
   const { flushed, capacityPerSecond } = solo;
-  const build = { ...untried(candidate), capacityPerSecond };
+  const build = { ...untestedBuild(candidate), capacityPerSecond };
   const cause = unsynced(flushed);
   const failures: Evidence[] = [
     ...(cause === null
@@ -81,16 +81,16 @@ export async function knowBuild(
     });
   const { verdict, evidence } = await runSafety(name, attempt, options);
   if (verdict.outcome.status !== "FAIL") bench.throwIfInterrupted();
-  return { build: { ...build, promises: promisesOf(verdict, flushed) }, evidence };
+  return { build: { ...build, promises: safetyResultOf(verdict, flushed) }, evidence };
 }
 
 /** Runs one build alone: the sync probe, then the plan's load. */
-export async function soloOf(
+export async function runAlone(
   bench: Bench,
   runtime: Runtime,
   plan: Plan,
   show: (state: string) => void,
-): Promise<Loaded & { readonly flushed: number | null }> {
+): Promise<BenchResult & { readonly flushed: number | null }> {
   try {
     const flushed = await syncsOf(await bench.launch(runtime, plan), bench.folder, plan);
     return { ...(await bench.load(show)), flushed };
@@ -100,7 +100,7 @@ export async function soloOf(
 }
 
 /** The record of a build that has not been run. */
-export function untried({ text, runtime: { label, identity } }: Found): Build {
+export function untestedBuild({ text, runtime: { label, identity } }: ResolvedBuild): Build {
   const promises = { verdict: "unknown", headline: "not run", run: null, flushed: null } as const;
   return { target: text, label, build: identity, promises, capacityPerSecond: null };
 }
@@ -109,7 +109,10 @@ export function untried({ text, runtime: { label, identity } }: Found): Build {
  * The evidence about `subject` that ends a comparison: a proven failure, or anything inconclusive in a run with zero
  * capacity, which may have hung.
  */
-export function failuresIn({ reasons, capacityPerSecond, durationMs }: Loaded, subject: string): readonly Evidence[] {
+export function failuresIn(
+  { reasons, capacityPerSecond, durationMs }: BenchResult,
+  subject: string,
+): readonly Evidence[] {
   return reasons
     .filter(({ kind }) => statusOf(kind) === "FAIL" || capacityPerSecond === 0)
     .map((one, i) => ({
@@ -135,7 +138,7 @@ async function withinCapacity(
   if (phase === null || 2 * planned <= sustainableRate(capacityPerSecond)) return safety;
   const own = await findBuild({ text: name, target }, { ...options, progress, plan: safety });
   const load = { ...capacityPlan(safety, phase, durationMs / 2), target, seed };
-  const solo = await soloOf(bench, own.runtime, load, (state) => progress.show(`${name}: ${state}`));
+  const solo = await runAlone(bench, own.runtime, load, (state) => progress.show(`${name}: ${state}`));
   const failures = failuresIn(solo, `capacity run of ${name}`);
   if (failures.length > 0) return failures;
   return scaled(safety, { ratePerSecond: Math.min(planned, sustainableRate(solo.capacityPerSecond)) }) ?? safety;

@@ -6,7 +6,7 @@ import { detailedOutcome } from "../../report/run-result.ts";
 import type { Progress } from "../../run/hooks.ts";
 import type { RunResult } from "../../run/run.ts";
 import { resultOf, Series, type SeriesContext } from "../series.ts";
-import type { Promises } from "./comparison.ts";
+import type { SafetyResult } from "./comparison.ts";
 
 /** An attempt that proved nothing, because its fault had no effect for example, is repeated once. */
 const ATTEMPTS_MAX = 2;
@@ -48,7 +48,7 @@ function mayRepeat({ outcome: { reasons }, silentPhases = [] }: Verdict): boolea
 }
 
 /** The safety run's result as comparison.json records it. */
-export function promisesOf({ outcome, headline, run }: Verdict, flushed: number | null): Promises {
+export function safetyResultOf({ outcome, headline, run }: Verdict, flushed: number | null): SafetyResult {
   const isBroken = outcome.reasons.some(({ kind }) => kind === "violation");
   return { run, flushed, headline, verdict: outcome.status === "PASS" ? "kept" : isBroken ? "broken" : "unknown" };
 }

@@ -3,7 +3,7 @@ import { buildText } from "../../model/build.ts";
 import { standardName } from "../../model/metric.ts";
 import { formatFigure } from "../../report/format.ts";
 import { LARGE } from "./changes.ts";
-import type { Build, Change, Comparison, JudgedChange } from "./comparison.ts";
+import type { Build, Change, Comparison, LimitResult } from "./comparison.ts";
 
 /** The display names of the two builds: their targets as written, prefixed with A and B if those are equal. */
 export function namesOf({ a, b }: Readonly<Record<"a" | "b", Pick<Build, "target">>>): readonly [string, string] {
@@ -40,7 +40,7 @@ export function intervalText({ low, high }: Pick<Change, "low" | "high">): strin
 }
 
 /** For example "request.steady.cpu +10.2 % (+8.1 to +12.4 %, limit +5 %)". */
-export function changeText(change: JudgedChange): string {
+export function changeText(change: LimitResult): string {
   const { figure, median, pairs, limit, large } = change;
   if (pairs === 0) return `${figure} was not measured, or has too few samples`;
   const proof = large ? `over ${LARGE.factor} times worse in all ${pairs} pairs` : intervalText(change);
@@ -48,7 +48,7 @@ export function changeText(change: JudgedChange): string {
 }
 
 /** How many more pairs would decide the limit, in words. Empty if it is decided. */
-export function neededText({ decision, pairsNeeded }: JudgedChange): string {
+export function neededText({ decision, pairsNeeded }: LimitResult): string {
   if (decision !== "inconclusive") return "";
   if (pairsNeeded === null) return "more pairs";
   return pairsNeeded > 1000 ? "more than 1,000 more pairs" : `about ${pairsNeeded} more pairs`;

@@ -4,7 +4,7 @@ import { OPERATION_CLASSES } from "../../model/operations.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import { formatFigure } from "../../report/format.ts";
 import { median } from "../../stats/median.ts";
-import { estimateMiddle } from "../../stats/signed-rank.ts";
+import { hodgesLehmann } from "../../stats/signed-rank.ts";
 import type { Pair } from "./comparison.ts";
 
 export const WORK_SUBJECT = "same work";
@@ -21,7 +21,11 @@ const GAP_TAIL = 0.001;
  * Compares the error rates of each class over at least one pair. More errors in B, if proven, are a regression. Any
  * other gap is inconclusive, because the builds' costs are then not comparable.
  */
-export function judgeWork(pairs: readonly Pair[], phase: string, [a, b]: readonly [string, string]): Evidence[] {
+export function compareErrorRates(
+  pairs: readonly Pair[],
+  phase: string,
+  [a, b]: readonly [string, string],
+): Evidence[] {
   const gaps = OPERATION_CLASSES.flatMap((name): Evidence[] => {
     const metric = `${name}.${phase}.errors`;
     const rates = (side: "a" | "b"): number[] => pairs.map((pair) => pair[side][metric] ?? 0);
@@ -29,7 +33,7 @@ export function judgeWork(pairs: readonly Pair[], phase: string, [a, b]: readonl
     const gap = median(differences);
     if (Math.abs(gap) <= ERROR_RATE_GAP_MAX) return [];
     const text = (side: "a" | "b"): string => formatFigure({ value: median(rates(side)), unit: "share" });
-    const isProven = gap > 0 && estimateMiddle(differences, GAP_TAIL).low > 0;
+    const isProven = gap > 0 && hodgesLehmann(differences, GAP_TAIL).low > 0;
     const summary = `The builds did not do the same work: ${name} error rate ${text("a")} in ${a}, ${text("b")} in ${b}`;
     return [{ subject: WORK_SUBJECT, kind: isProven ? "regression" : "inconclusive", summary }];
   });

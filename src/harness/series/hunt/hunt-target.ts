@@ -13,8 +13,8 @@ import { isEnvironmentError } from "../../run/runtime.ts";
 import { Series, type SeriesContext } from "../series.ts";
 import { SHRUNK_FILE, shrinkWith, shrunkText } from "../shrink/shrink-run.ts";
 import { type TrialOptions, TrialRunner } from "../trials/runner.ts";
-import type { Catch } from "../trials/trial.ts";
-import { type Hunted, hunt } from "./hunt.ts";
+import type { TrialRecord } from "../trials/trial.ts";
+import { type HuntResult, hunt } from "./hunt.ts";
 import { type Avoided, randomKinds, randomPlan } from "./random-plan.ts";
 
 /** A random plan's name is this prefix followed by its seed. */
@@ -34,7 +34,11 @@ export interface HuntRequest {
 }
 
 /** Rejects with `RunError` if the target cannot be found or the first run cannot start. */
-export async function huntTarget(request: HuntRequest, options: TrialOptions, context: SeriesContext): Promise<Hunted> {
+export async function huntTarget(
+  request: HuntRequest,
+  options: TrialOptions,
+  context: SeriesContext,
+): Promise<HuntResult> {
   const { target, targetText, seed, budgetMs, plansMax = Infinity } = request;
   const { registry } = options;
   const avoided = await avoidedOn(target, registry, context);
@@ -43,7 +47,7 @@ export async function huntTarget(request: HuntRequest, options: TrialOptions, co
   for (const note of kinds.notes) context.progress.say(note);
   const series = new Series(context, { budgetMs, firstSeed: seed });
   const trials = new TrialRunner(series, options);
-  const run = (plan: Plan, what: string): Promise<Catch> =>
+  const run = (plan: Plan, what: string): Promise<TrialRecord> =>
     trials.run(plan, `${what}, ${Math.max(0, Math.ceil(series.leftMs / 60_000))} min left`);
   return await hunt(series, {
     plansMax,
@@ -53,7 +57,7 @@ export async function huntTarget(request: HuntRequest, options: TrialOptions, co
     },
     shrink: async ({ plan, folder }, failure, stopped) => {
       context.progress.say(`shrinking ${plan.name}: ${failure}`);
-      const runCandidate = (candidate: Plan): Promise<Catch> => run(candidate, plan.name);
+      const runCandidate = (candidate: Plan): Promise<TrialRecord> => run(candidate, plan.name);
       const shrunk = await shrinkWith(trials, { plan, failure, runsMax: SHRINK_RUNS_MAX, stopped, run: runCandidate });
       // If time ran out before the original failure rate was measured, nothing has been shrunk.
       if (shrunk === null || shrunk.before.runs === 0) return null;

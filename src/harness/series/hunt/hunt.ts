@@ -1,32 +1,32 @@
 /** The strategy of `faultline hunt`: how the budget is split between running random plans and shrinking failures. */
 import type { Series } from "../series.ts";
-import type { Shrunk } from "../shrink/shrink.ts";
+import type { ShrunkPlan } from "../shrink/shrink.ts";
 import { type Failure, failureText } from "../trials/failure.ts";
-import type { Catch } from "../trials/trial.ts";
+import type { TrialRecord } from "../trials/trial.ts";
 
 export interface HuntOptions {
   readonly plansMax: number;
   /** Generates and runs the plan with this index, counted from 0. */
-  readonly run: (index: number) => Promise<Catch>;
+  readonly run: (index: number) => Promise<TrialRecord>;
   /** Shrinks a violation or a crash, and returns soon after `stopped` is true. Returns null if it did not recur. */
-  readonly shrink: (found: Catch, failure: Failure, stopped: () => boolean) => Promise<Shrunk | null>;
+  readonly shrink: (found: TrialRecord, failure: Failure, stopped: () => boolean) => Promise<ShrunkPlan | null>;
   /** Deletes the folder of a run, once enough runs with the same failure have been kept. */
-  readonly discard: (found: Catch) => void;
+  readonly discard: (found: TrialRecord) => void;
 }
 
 /** Runs that failed in the same way: grouped by their first violation or crash, or else by their first anomaly. */
-export interface Kind {
+export interface FailureGroup {
   readonly failure: Failure;
   readonly count: number;
-  readonly first: Catch;
-  readonly shrunk: Shrunk | null;
+  readonly first: TrialRecord;
+  readonly shrunk: ShrunkPlan | null;
 }
 
-export interface Hunted {
+export interface HuntResult {
   readonly plans: number;
   /** The number of runs that passed every check, with every fault verified. */
   readonly passed: number;
-  readonly kinds: readonly Kind[];
+  readonly kinds: readonly FailureGroup[];
   /**
    * The checks that had nothing to check in most of their runs, so that the hunt says little about their guarantees.
    */
@@ -42,9 +42,9 @@ const KEPT_PER_FAILURE = 10;
  * Runs random plans one after the other, groups the failed runs by their first failure, and shrinks the first run of
  * each group. Rejects as `options.run` does.
  */
-export async function hunt(series: Series, options: HuntOptions): Promise<Hunted> {
+export async function hunt(series: Series, options: HuntOptions): Promise<HuntResult> {
   const say = (text: string): void => series.context.progress.say(text);
-  const found = new Map<Failure, Pick<Kind, "first" | "count">>();
+  const found = new Map<Failure, Pick<FailureGroup, "first" | "count">>();
   /** For each check, its runs with nothing to check minus its other runs. */
   const idleness = new Map<string, number>();
   let [plans, passed] = [0, 0];
@@ -71,7 +71,7 @@ export async function hunt(series: Series, options: HuntOptions): Promise<Hunted
       `${one.plan.name}: ${failures.map(failureText).join(", ")}${count === 0 ? " (new)" : ""}${isKept ? `: ${one.folder}` : ""}`,
     );
   }
-  const kinds: Kind[] = [];
+  const kinds: FailureGroup[] = [];
   for (const [failure, { first, count }] of found) {
     const { leftMs, elapsedMs } = series;
     const isBroken = first.broken.includes(failure);

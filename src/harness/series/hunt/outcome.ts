@@ -8,7 +8,7 @@ import {
   type Outcome,
 } from "../../model/outcome.ts";
 import { failureText, isCrashFailure, isLivenessFailure } from "../trials/failure.ts";
-import type { Hunted, Kind } from "./hunt.ts";
+import type { FailureGroup, HuntResult } from "./hunt.ts";
 
 const SUBJECT = "hunt";
 
@@ -16,10 +16,10 @@ export interface HuntFacts {
   readonly interruptedBy: StopSignal | null;
   readonly durationMs: number;
   /** The lines that say how to reproduce a group's failure. */
-  readonly detailsOf: (kind: Kind) => readonly string[];
+  readonly detailsOf: (kind: FailureGroup) => readonly string[];
 }
 
-export function outcomeOfHunt({ plans, passed, kinds, idle }: Hunted, facts: HuntFacts): Outcome {
+export function outcomeOfHunt({ plans, passed, kinds, idle }: HuntResult, facts: HuntFacts): Outcome {
   const failures = kinds.map(
     (kind): Evidence => ({
       subject: kind.failure,
@@ -50,7 +50,7 @@ export function outcomeOfHunt({ plans, passed, kinds, idle }: Hunted, facts: Hun
   );
 }
 
-function evidenceKindOf({ failure, first }: Kind): EvidenceKind {
+function evidenceKindOf({ failure, first }: FailureGroup): EvidenceKind {
   if (first.broken.includes(failure)) return isCrashFailure(failure) ? "crash" : "violation";
   return isLivenessFailure(failure) ? "liveness" : "inconclusive";
 }

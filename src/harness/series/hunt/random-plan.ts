@@ -90,7 +90,7 @@ export function randomPlan(seed: number, name: string, known: Avoided, kinds: Ra
   const prng = new Prng(seed);
   for (let attempt = 1; ; attempt++) {
     try {
-      return parsePlan(stringify(drawPlan(prng, name, known, kinds)), name, () => seed, registry);
+      return parsePlan(stringify(generatePlan(prng, name, known, kinds)), name, () => seed, registry);
     } catch (error) {
       if (registry.pluginFiles.length === 0 || attempt === ATTEMPTS_MAX) throw error;
     }
@@ -109,7 +109,7 @@ const LEASE_SECONDS = 6;
  * three or five members, and any mix of operations, workloads, watchers and faults. It names no checks, so every
  * applicable check runs.
  */
-export function drawPlan(prng: Prng, name: string, known: Avoided, kinds: RandomKinds): object {
+export function generatePlan(prng: Prng, name: string, known: Avoided, kinds: RandomKinds): object {
   const chance = (percent: number): boolean => prng.below(100) < percent;
   const members = prng.pick([1, 1, 3, 3, 3, 5]);
   const watchersPerMember = prng.below(3);

@@ -8,13 +8,13 @@ import type { Progress } from "../../run/hooks.ts";
 import { randomSeed } from "../../run/plan-file.ts";
 import { type RunResult, runPlan } from "../../run/run.ts";
 import type { SeriesContext } from "../series.ts";
-import type { Question } from "./options.ts";
-import { pageOf } from "./page.ts";
-import type { PlanWords } from "./plan.ts";
-import { measureReadModes, type SeriesResult } from "./series.ts";
+import type { BenchmarkConfig } from "./options.ts";
+import { readModesReport } from "./page.ts";
+import type { WrittenPlan } from "./plan.ts";
+import { measureReadModes, type ReadModesResult } from "./series.ts";
 
 export interface BenchmarkOptions {
-  readonly question: Question;
+  readonly config: BenchmarkConfig;
   readonly registry: Registry;
   readonly reportsDir: string;
   /** The command line that repeats the benchmark. */
@@ -25,18 +25,18 @@ export interface BenchmarkOptions {
 
 /** Writes read-modes.html, read-modes.json and a folder for each run. Rejects with `RunError` if it cannot write. */
 export async function benchmarkReadModes(
-  { question, registry, reportsDir, command, runCommand }: BenchmarkOptions,
+  { config, registry, reportsDir, command, runCommand }: BenchmarkOptions,
   context: SeriesContext,
-): Promise<{ readonly result: SeriesResult; readonly reportPath: string }> {
+): Promise<{ readonly result: ReadModesResult; readonly reportPath: string }> {
   checkReportsDir(reportsDir);
   const folder = join(reportsDir, makeRunFolder(reportsDir, "read-modes", new Date()));
-  const run = (written: PlanWords, progress: Progress): Promise<RunResult> => {
+  const run = (written: WrittenPlan, progress: Progress): Promise<RunResult> => {
     const plan = parsePlan(JSON.stringify(written), "read-modes", randomSeed, registry);
     return runPlan({ ...context, progress, plan, registry, command: runCommand, reportsDir: folder, keep: false });
   };
-  const result = await measureReadModes(question, run, context);
+  const result = await measureReadModes(config, run, context);
   const reportPath = join(folder, "read-modes.html");
-  writeFileSync(reportPath, await pageOf(result, command, (report) => relative(folder, report)));
+  writeFileSync(reportPath, await readModesReport(result, command, (report) => relative(folder, report)));
   writeFileSync(join(folder, "read-modes.json"), `${JSON.stringify({ command, ...result }, null, 2)}\n`);
   return { result, reportPath };
 }

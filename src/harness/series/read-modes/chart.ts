@@ -1,16 +1,16 @@
 /** The chart of the read-modes report, as a Vega-Lite specification. */
 import type { TopLevelSpec } from "vega-lite";
 import type { Chart } from "../../report/chart-parts.ts";
-import type { ModeFigures } from "./metrics.ts";
+import type { ModeMetrics } from "./metrics.ts";
 import { READ_MODES } from "./options.ts";
-import { askedText } from "./table.ts";
+import { readTargetText } from "./table.ts";
 
 const PANEL_WIDTH = 132;
 const PANEL_HEIGHT = 110;
 
 interface Measure {
   readonly title: string;
-  readonly metricOf: (metrics: ModeFigures) => number | null;
+  readonly metricOf: (metrics: ModeMetrics) => number | null;
   /** A log scale is for metrics in which the two modes can differ a hundredfold. */
   readonly scale: "linear" | "log";
 }
@@ -29,7 +29,7 @@ const MEASURES: readonly Measure[] = [
 /**
  * Charts the metrics without a partition: a row for each metric, and a column for each cluster size and read target.
  */
-export function chartOf(metrics: readonly ModeFigures[]): Chart {
+export function chartOf(metrics: readonly ModeMetrics[]): Chart {
   const healthy = metrics.filter(({ cut }) => !cut);
   const columns = [...new Set(healthy.map(columnOf))];
   const targets = [...new Set(healthy.map(({ target }) => target))];
@@ -92,8 +92,8 @@ export function chartOf(metrics: readonly ModeFigures[]): Chart {
   };
 }
 
-function columnOf(metrics: ModeFigures): string {
-  return metrics.members === 1 ? "1 member" : `${metrics.members} members, ${askedText(metrics)}`;
+function columnOf(metrics: ModeMetrics): string {
+  return metrics.members === 1 ? "1 member" : `${metrics.members} members, ${readTargetText(metrics)}`;
 }
 
 function inMs(ns: number | null): number | null {

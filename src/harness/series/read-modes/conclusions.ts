@@ -1,13 +1,13 @@
 /** Summarizes the read-modes benchmark in prose. */
 import { formatDuration } from "../../report/format.ts";
-import type { ModeFigures } from "./metrics.ts";
+import type { ModeMetrics } from "./metrics.ts";
 import { READ_MODES } from "./options.ts";
 
 /**
  * One paragraph for each target, about its largest cluster at the longest delay. It describes reads through a follower,
  * since that is what most clients are connected to.
  */
-export function answers(metrics: readonly ModeFigures[]): readonly string[] {
+export function conclusionsOf(metrics: readonly ModeMetrics[]): readonly string[] {
   return [...new Set(metrics.map(({ target }) => target))].flatMap((target) => {
     const own = metrics.filter((one) => one.target === target);
     const members = Math.max(...own.map((one) => one.members));
@@ -35,11 +35,11 @@ export function answers(metrics: readonly ModeFigures[]): readonly string[] {
 }
 
 /** The sentence about reads through the partitioned leader. Empty if there was no partition. */
-function partitionText(there: readonly ModeFigures[]): string {
+function partitionText(there: readonly ModeMetrics[]): string {
   const [serializable, linearizable] = READ_MODES.map((mode) =>
     there.find((one) => one.mode === mode && one.cut && one.asked === "leader"),
   );
   if (serializable?.answered == null || linearizable?.answered == null) return "";
-  const share = ({ answered }: ModeFigures): string => `${Math.round(100 * (answered ?? 0))} %`;
+  const share = ({ answered }: ModeMetrics): string => `${Math.round(100 * (answered ?? 0))} %`;
   return ` Partitioned from its peers, a member serves ${share(serializable)} of serializable reads, stale by up to ${formatDuration(serializable.staleNs)}, and ${share(linearizable)} of linearizable ones.`;
 }

@@ -1,11 +1,11 @@
 /** Extracts the metrics of each read mode from a run. They are stored in read-modes.json, so their names are fixed. */
 import type { ClassSummary, NamedIntervalSummary, Samples } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
-import { type Place, placesOf, READ_MODES, type ReadMode, type Setting } from "./options.ts";
-import { cutName, DEADLINE_MS, phaseName } from "./plan.ts";
+import { type ClusterSetup, READ_MODES, type ReadMode, type Scenario, scenariosOf } from "./options.ts";
+import { DEADLINE_MS, partitionName, phaseName } from "./plan.ts";
 
 /** The metrics of one read mode in one scenario. A metric is null if it was not measured or has too few samples. */
-export interface ModeFigures extends Place {
+export interface ModeMetrics extends Scenario {
   readonly mode: ReadMode;
   /** The throughput of 60 concurrent readers, in successful reads per second. Null during a partition. */
   readonly mostPerSecond: number | null;
@@ -25,11 +25,11 @@ export interface ModeFigures extends Place {
 }
 
 /** The metrics of every scenario and read mode in one cluster's run. */
-export function figuresOfRun(setting: Setting, samples: Samples, verdict: Verdict): readonly ModeFigures[] {
+export function metricsOfRun(setup: ClusterSetup, samples: Samples, verdict: Verdict): readonly ModeMetrics[] {
   const { stretches = [], environment } = samples;
-  return placesOf(setting).flatMap((scenario) => {
+  return scenariosOf(setup).flatMap((scenario) => {
     const steadyPhase = phaseName(scenario, null);
-    const isCut = ({ faults }: NamedIntervalSummary): boolean => faults.includes(cutName(scenario));
+    const isCut = ({ faults }: NamedIntervalSummary): boolean => faults.includes(partitionName(scenario));
     const steady = stretches.find((one) => one.phase === steadyPhase && isCut(one) === scenario.cut);
     return READ_MODES.map((mode) => {
       const phase = phaseName(scenario, mode);

@@ -1,7 +1,7 @@
 /** The parameters of the read-modes benchmark, and the clusters and scenarios that they expand to. */
 
 /** Every combination of target, cluster size and delay is measured. */
-export interface Question {
+export interface BenchmarkConfig {
   /** The targets as written on the command line, such as "ts" or "etcd@3.7.3". */
   readonly targets: readonly string[];
   readonly members: readonly number[];
@@ -12,7 +12,7 @@ export interface Question {
 }
 
 /** One cluster, on which every delay is measured in turn. */
-export interface Setting {
+export interface ClusterSetup {
   readonly target: string;
   readonly members: number;
   readonly delaysMs: readonly number[];
@@ -22,27 +22,27 @@ export interface Setting {
 export const READ_MODES = ["serializable", "linearizable"] as const;
 export type ReadMode = (typeof READ_MODES)[number];
 /** The member that reads are sent to. During a partition, "leader" means the isolated old leader. */
-export type Asked = "leader" | "follower";
+export type ReadTarget = "leader" | "follower";
 
 /** The conditions under which both read modes are measured: one row of the table. */
-export interface Place {
+export interface Scenario {
   readonly target: string;
   readonly members: number;
   readonly delayMs: number;
-  readonly asked: Asked;
+  readonly asked: ReadTarget;
   /** Whether the leader is partitioned from its peers. */
   readonly cut: boolean;
 }
 
 /** Targets alternate, so that drift of the host affects all of them. A single member has no peers, and so no delay. */
-export function settingsOf({ targets, members, delaysMs, pace }: Question): readonly Setting[] {
+export function setupsOf({ targets, members, delaysMs, pace }: BenchmarkConfig): readonly ClusterSetup[] {
   return members.flatMap((count) =>
     targets.map((target) => ({ target, members: count, delaysMs: count === 1 ? [0] : delaysMs, pace })),
   );
 }
 
-export function placesOf({ target, members, delaysMs }: Setting): readonly Place[] {
-  const asked: readonly Asked[] = members === 1 ? ["leader"] : ["leader", "follower"];
+export function scenariosOf({ target, members, delaysMs }: ClusterSetup): readonly Scenario[] {
+  const asked: readonly ReadTarget[] = members === 1 ? ["leader"] : ["leader", "follower"];
   // Partitioning the leader needs peers that form a quorum without it.
   const states = members < 3 ? [false] : [false, true];
   return delaysMs.flatMap((delayMs) =>
@@ -51,6 +51,6 @@ export function placesOf({ target, members, delaysMs }: Setting): readonly Place
 }
 
 /** For example "ts, 3 members". */
-export function clusterText({ target, members }: Pick<Place, "target" | "members">): string {
+export function clusterText({ target, members }: Pick<Scenario, "target" | "members">): string {
   return `${target}, ${members === 1 ? "1 member" : `${members} members`}`;
 }

@@ -9,16 +9,16 @@ import { pageScripts } from "../../report/scripts.ts";
 import { statusBadge } from "../../report/sections.ts";
 import { STYLE } from "../../report/style.ts";
 import { chartOf } from "./chart.ts";
-import { answers } from "./conclusions.ts";
-import type { RunOutcome, SeriesResult } from "./series.ts";
-import { PAIRS, type TablePart, tableOf } from "./table.ts";
+import { conclusionsOf } from "./conclusions.ts";
+import type { ReadModesResult, RunOutcome } from "./series.ts";
+import { PAIR_LEGEND, type TablePart, tableOf } from "./table.ts";
 
 /**
  * Renders the summary, table, chart and runs as one self-contained file. `linkTo` makes the path of a run's report
  * relative to this report.
  */
-export async function pageOf(
-  { outcome, figures, runs, machine, indicativeOnly }: SeriesResult,
+export async function readModesReport(
+  { outcome, figures, runs, machine, indicativeOnly }: ReadModesResult,
   command: string,
   linkTo: (report: string) => string,
 ): Promise<string> {
@@ -27,11 +27,11 @@ export async function pageOf(
   const body = html`<h1>Serializable versus linearizable reads</h1>
 <main>
 ${outcome.reasons.map(({ kind, summary }) => html`<p>${statusBadge(statusOf(kind))} ${summary}</p>`)}
-${answers(figures).map((text) => html`<p>${text}</p>`)}
+${conclusionsOf(figures).map((text) => html`<p>${text}</p>`)}
 ${indicativeOnly === null ? null : html`<p class="warning">Indicative only: ${indicativeOnly}.</p>`}
 <p class="soft">A serializable read is served by the member that receives it. A linearizable read first waits for a quorum to confirm the leader.</p>
 ${tableOf(figures).map(part)}
-<p class="soft">Each pair is ${PAIRS}. Max reads/s: with 60 concurrent readers. Latency: from a read's scheduled start, at 450 reads of each mode and 100 puts per second.
+<p class="soft">Each pair is ${PAIR_LEGEND}. Max reads/s: with 60 concurrent readers. Latency: from a read's scheduled start, at 450 reads of each mode and 100 puts per second.
 CPU: summed over all members. Staleness: how long a newer revision had been acknowledged when the read started. ≥: limited by the load generator.</p>
 ${charts.map(chartFigure)}
 <h2>Runs</h2>

@@ -1,5 +1,5 @@
 /** Generates the plan for one cluster of the read-modes benchmark, and estimates its duration. */
-import { type Place, placesOf, READ_MODES, type ReadMode, type Setting } from "./options.ts";
+import { type ClusterSetup, READ_MODES, type ReadMode, type Scenario, scenariosOf } from "./options.ts";
 
 const WARM_UP_MS = 1500;
 /** The duration of the closed-loop phase that measures the maximum throughput of one read mode. */
@@ -24,50 +24,50 @@ const RUN_OVERHEAD_MS = 10_000;
 const DELAY_OVERHEAD_MS = 1100;
 
 /** A plan in plan-file syntax. */
-export type PlanWords = Readonly<Record<string, unknown>>;
+export type WrittenPlan = Readonly<Record<string, unknown>>;
 
 /**
  * The name of a scenario's closed-loop phase for `mode`, or of its fixed-rate phase with both modes if `mode` is null.
  */
-export function phaseName({ delayMs, asked, cut }: Place, mode: ReadMode | null): string {
+export function phaseName({ delayMs, asked, cut }: Scenario, mode: ReadMode | null): string {
   const what = mode ?? (cut ? "leader partitioned" : "steady");
   return `${delayMs} ms, ${asked}, ${what}`;
 }
 
 /** The name of the fault that partitions the leader in this scenario. */
-export function cutName(scenario: Place): string {
+export function partitionName(scenario: Scenario): string {
   return `cut-${scenario.delayMs}-${scenario.asked}`;
 }
 
-export function planOf(setting: Setting): PlanWords {
-  const scenarios = placesOf(setting);
-  const phases = scenarios.flatMap((scenario) => phasesOf(scenario, setting.pace));
+export function planOf(setup: ClusterSetup): WrittenPlan {
+  const scenarios = scenariosOf(setup);
+  const phases = scenarios.flatMap((scenario) => phasesOf(scenario, setup.pace));
   const mix = { put: 2, "get-serializable": 1, "get-linearizable": 1 };
   const warmUp = { name: "warm-up", closed: { concurrency: 60 }, duration: `${WARM_UP_MS}ms`, mix };
   return {
     name: "read-modes",
     description: "Serializable versus linearizable reads, through the leader and through followers.",
-    target: setting.target,
-    members: setting.members,
+    target: setup.target,
+    members: setup.members,
     keys: { prefix: "read-modes/", count: 512, valueBytes: 256 },
     clients: { connectionsPerMember: 2, deadline: `${DEADLINE_MS}ms`, watchersPerMember: 0 },
     phases: [{ ...warmUp, measured: false }, ...phases.map(({ written }) => written)],
     faults: [
       ...phases.flatMap(({ name, delayMs }) => delays(name, delayMs)),
-      ...scenarios.flatMap(partitions(setting.pace)),
+      ...scenarios.flatMap(partitions(setup.pace)),
     ],
     checks: ["linearizable", "serializable", "converged"],
   };
 }
 
 /** The estimated duration of one cluster's run. */
-export function expectedMs(setting: Setting): number {
-  const phases = placesOf(setting).flatMap((scenario) => phasesOf(scenario, setting.pace));
+export function expectedMs(setup: ClusterSetup): number {
+  const phases = scenariosOf(setup).flatMap((scenario) => phasesOf(scenario, setup.pace));
   const distant = phases.filter(({ delayMs }) => delayMs > 0).length;
   return RUN_OVERHEAD_MS + WARM_UP_MS + DELAY_OVERHEAD_MS * distant + phases.reduce((sum, { ms }) => sum + ms, 0);
 }
 
-function phasesOf(scenario: Place, pace: number) {
+function phasesOf(scenario: Scenario, pace: number) {
   const { asked, cut, delayMs } = scenario;
   const phase = (mode: ReadMode | null, ms: number, load: object) => {
     const name = phaseName(scenario, mode);
@@ -97,10 +97,12 @@ function delays(phase: string, delayMs: number) {
 }
 
 function partitions(pace: number) {
-  return (scenario: Place) => {
+  return (scenario: Scenario) => {
     if (!scenario.cut) return [];
     const times = { at: `${PARTITION_AFTER_MS}ms`, duration: `${Math.round(PARTITION_MS * pace)}ms` };
-    return [{ partition: { isolate: "leader" }, phase: phaseName(scenario, null), ...times, name: cutName(scenario) }];
+    return [
+      { partition: { isolate: "leader" }, phase: phaseName(scenario, null), ...times, name: partitionName(scenario) },
+    ];
   };
 }
 

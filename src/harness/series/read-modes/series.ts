@@ -5,16 +5,16 @@ import { formatDuration } from "../../report/format.ts";
 import type { Progress } from "../../run/hooks.ts";
 import type { RunResult } from "../../run/run.ts";
 import { evidenceOfRun, Series, type SeriesContext } from "../series.ts";
-import { figuresOfRun, type ModeFigures } from "./metrics.ts";
-import { clusterText, type Question, type Setting, settingsOf } from "./options.ts";
-import { type PlanWords, planOf } from "./plan.ts";
+import { type ModeMetrics, metricsOfRun } from "./metrics.ts";
+import { type BenchmarkConfig, type ClusterSetup, clusterText, setupsOf } from "./options.ts";
+import { planOf, type WrittenPlan } from "./plan.ts";
 import { totalMs } from "./time.ts";
 
 /** The p99 scheduling delay above which the load generator noticeably distorts the measured latencies. */
 const LAG_MAX_NS = 2e6;
 
 /** How the run of one cluster ended. */
-export interface RunOutcome extends Pick<Setting, "target" | "members"> {
+export interface RunOutcome extends Pick<ClusterSetup, "target" | "members"> {
   readonly exitCode: number;
   /** The verdict's headline, or the error if there is no verdict. */
   readonly said: string;
@@ -23,9 +23,9 @@ export interface RunOutcome extends Pick<Setting, "target" | "members"> {
   readonly command: string | null;
 }
 
-export interface SeriesResult {
+export interface ReadModesResult {
   readonly outcome: Outcome;
-  readonly figures: readonly ModeFigures[];
+  readonly figures: readonly ModeMetrics[];
   readonly runs: readonly RunOutcome[];
   readonly interrupted: boolean;
   readonly machine: RunResult["samples"]["environment"] | null;
@@ -38,26 +38,26 @@ export interface SeriesResult {
  * violation are dropped, because a wrong response is easy to give fast.
  */
 export async function measureReadModes(
-  config: Question,
-  run: (plan: PlanWords, progress: Progress) => Promise<RunResult>,
+  config: BenchmarkConfig,
+  run: (plan: WrittenPlan, progress: Progress) => Promise<RunResult>,
   context: SeriesContext,
-): Promise<SeriesResult> {
-  const settings = settingsOf(config);
+): Promise<ReadModesResult> {
+  const setups = setupsOf(config);
   const series = new Series(context);
-  const figures: ModeFigures[] = [];
+  const figures: ModeMetrics[] = [];
   const runs: RunOutcome[] = [];
   const evidence: Evidence[] = [];
-  let machine: SeriesResult["machine"] = null;
+  let machine: ReadModesResult["machine"] = null;
   let lagNs = 0;
-  for (const index of series.steps(settings.length)) {
-    const setting = settings[index] as Setting;
+  for (const index of series.steps(setups.length)) {
+    const setup = setups[index] as ClusterSetup;
     // Scale the estimate by how much slower or faster than expected the runs have been so far.
-    const slowdown = index === 0 ? 1 : series.elapsedMs / totalMs(settings.slice(0, index));
-    const left = timeText(totalMs(settings.slice(index)) * slowdown);
-    context.progress.say(`${index + 1} of ${settings.length}: ${settingText(setting)}; ${left} left`);
-    const { target, members } = setting;
-    const subject = clusterText(setting);
-    const end = await series.run(`${index + 1}/${settings.length}`, (progress) => run(planOf(setting), progress));
+    const slowdown = index === 0 ? 1 : series.elapsedMs / totalMs(setups.slice(0, index));
+    const left = timeText(totalMs(setups.slice(index)) * slowdown);
+    context.progress.say(`${index + 1} of ${setups.length}: ${setupText(setup)}; ${left} left`);
+    const { target, members } = setup;
+    const subject = clusterText(setup);
+    const end = await series.run(`${index + 1}/${setups.length}`, (progress) => run(planOf(setup), progress));
     if (end.error !== null) {
       // An interrupted run is recorded as inconclusive. The interrupt itself is added to the evidence once, below.
       const isSignal = Object.values<number>(SIGNAL_EXITS).includes(end.error.exitCode);
@@ -71,23 +71,21 @@ export async function measureReadModes(
     runs.push({ target, members, exitCode, said: headline, report: reportPath, command: samples.command });
     machine ??= samples.environment;
     lagNs = Math.max(lagNs, samples.startLag.p99Ns ?? 0);
-    const measured = exitCode === EXIT.safety ? [] : figuresOfRun(setting, samples, verdict);
+    const measured = exitCode === EXIT.safety ? [] : metricsOfRun(setup, samples, verdict);
     figures.push(...measured);
     evidence.push(...evidenceOfRun(subject, end, samples.command));
     if (exitCode === EXIT.pass && measured.length === 0)
       evidence.push({ subject, kind: "inconclusive", summary: `${subject}: nothing was measured` });
   }
   evidence.push(...interruptEvidence("bench", context.interruption.by));
-  const outcome = decideOutcome(settings.map(clusterText), evidence);
+  const outcome = decideOutcome(setups.map(clusterText), evidence);
   const indicativeOnly =
     lagNs > LAG_MAX_NS ? `noisy host: the p99 scheduling delay of requests was ${formatDuration(lagNs)}` : null;
   return { outcome, figures, runs, interrupted: series.isInterrupted, machine, indicativeOnly };
 }
 
-function settingText(setting: Setting): string {
-  return setting.members === 1
-    ? clusterText(setting)
-    : `${clusterText(setting)}, ${setting.delaysMs.join(", ")} ms apart`;
+function setupText(setup: ClusterSetup): string {
+  return setup.members === 1 ? clusterText(setup) : `${clusterText(setup)}, ${setup.delaysMs.join(", ")} ms apart`;
 }
 
 function timeText(ms: number): string {

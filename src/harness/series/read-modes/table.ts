@@ -1,7 +1,7 @@
 /** The result table of the read-modes benchmark, for the terminal, Markdown and HTML. */
 import { formatCount, formatDuration, formatMicros, formatShare, WITHHELD } from "../../report/format.ts";
-import type { ModeFigures } from "./metrics.ts";
-import { type Place, READ_MODES } from "./options.ts";
+import type { ModeMetrics } from "./metrics.ts";
+import { READ_MODES, type Scenario } from "./options.ts";
 
 /** One section of the table: either the healthy cluster, or the cluster with its leader partitioned. */
 export interface TablePart {
@@ -11,10 +11,10 @@ export interface TablePart {
 }
 
 /** The legend for cells that hold a value for each read mode. */
-export const PAIRS = "serializable / linearizable";
+export const PAIR_LEGEND = "serializable / linearizable";
 
 /** Shows both read modes in each cell, with a row for each scenario and target. */
-export function tableOf(metrics: readonly ModeFigures[]): readonly TablePart[] {
+export function tableOf(metrics: readonly ModeMetrics[]): readonly TablePart[] {
   const healthy = partOf(metrics, false, ["max reads/s", "CPU per read"], ([first, second]) => [
     pair(throughput(first), throughput(second)),
     pair(formatMicros(first.cpuMicros), formatMicros(second.cpuMicros)),
@@ -26,10 +26,10 @@ export function tableOf(metrics: readonly ModeFigures[]): readonly TablePart[] {
   ].filter(({ rows }) => rows.length > 0);
 }
 
-type Pair = readonly [ModeFigures, ModeFigures];
+type Pair = readonly [ModeMetrics, ModeMetrics];
 
 function partOf(
-  metrics: readonly ModeFigures[],
+  metrics: readonly ModeMetrics[],
   cut: boolean,
   own: readonly string[],
   cells: (modes: Pair) => readonly string[],
@@ -42,7 +42,7 @@ function partOf(
       return [
         String(first.members),
         `${first.delayMs} ms`,
-        askedText(first),
+        readTargetText(first),
         first.target,
         ...cells(modes),
         pair(formatDuration(first.p50Ns), formatDuration(second.p50Ns)),
@@ -54,8 +54,8 @@ function partOf(
 }
 
 /** Pairs the two read modes. Rows of the same scenario are adjacent, so that the targets are easy to compare. */
-function pairsOf(metrics: readonly ModeFigures[]): readonly Pair[] {
-  const keyOf = ({ members, delayMs, asked }: Place): string => `${members} ${delayMs} ${asked}`;
+function pairsOf(metrics: readonly ModeMetrics[]): readonly Pair[] {
+  const keyOf = ({ members, delayMs, asked }: Scenario): string => `${members} ${delayMs} ${asked}`;
   const scenarios = new Set(metrics.map(keyOf));
   return [...scenarios].flatMap((scenario) => {
     const here = metrics.filter((one) => keyOf(one) === scenario);
@@ -66,17 +66,17 @@ function pairsOf(metrics: readonly ModeFigures[]): readonly Pair[] {
   });
 }
 
-export function askedText({ members, asked, cut }: Place): string {
+export function readTargetText({ members, asked, cut }: Scenario): string {
   if (members === 1) return "the member";
   if (cut) return asked === "leader" ? "isolated leader" : "majority";
   return asked === "leader" ? "leader" : "followers";
 }
 
-function throughput({ mostPerSecond, driverWasLimit }: ModeFigures): string {
+function throughput({ mostPerSecond, driverWasLimit }: ModeMetrics): string {
   return mostPerSecond === null ? WITHHELD : `${driverWasLimit ? "≥ " : ""}${formatCount(Math.round(mostPerSecond))}`;
 }
 
-function answered({ answered: share }: ModeFigures): string {
+function answered({ answered: share }: ModeMetrics): string {
   return share === null ? WITHHELD : formatShare(share, 1);
 }
 

@@ -11,7 +11,7 @@ import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
 import { checkOf, type Failure, isCrashFailure } from "../trials/failure.ts";
 import { recordedFailures, type TrialRunner } from "../trials/runner.ts";
-import { rateText, type ShrinkOptions, type Shrunk, shrinkPlan } from "./shrink.ts";
+import { rateText, type ShrinkOptions, type ShrunkPlan, shrinkPlan } from "./shrink.ts";
 
 /** The name of the smaller plan in the folder of the original run. */
 export const SHRUNK_FILE = "shrunk.yaml";
@@ -29,7 +29,7 @@ export interface ShrinkRequest {
 }
 
 /** What `shrink --json` prints. `text` is the smaller plan as YAML. */
-export type ShrinkResult = Shrunk & { readonly failure: Failure; readonly text: string };
+export type ShrinkResult = ShrunkPlan & { readonly failure: Failure; readonly text: string };
 
 /**
  * Returns null if it is interrupted before the search begins. Rejects with `RunError` if the plan does not fail in the
@@ -56,15 +56,15 @@ export async function shrinkRun(request: ShrinkRequest, trials: TrialRunner): Pr
 export function shrinkWith(
   trials: TrialRunner,
   options: Pick<ShrinkOptions, "plan" | "failure" | "runsMax"> & Partial<Pick<ShrinkOptions, "run" | "stopped">>,
-): Promise<Shrunk | null> {
+): Promise<ShrunkPlan | null> {
   const { series } = trials;
   const { registry } = trials.options;
   return shrinkPlan({
     run: (candidate) => trials.run(candidate),
     stopped: () => series.isInterrupted,
     say: (text) => series.context.progress.say(text),
-    isPlan: (candidate) => isValid(candidate, registry),
-    loads: registry.workloads.map(({ name }) => name),
+    isValid: (candidate) => isValid(candidate, registry),
+    workloads: registry.workloads.map(({ name }) => name),
     checksOf: (candidate) => defaultChecks(candidate, registry.checks),
     ...options,
   });
@@ -118,7 +118,7 @@ function validateWanted(wanted: string, { checks }: Registry): void {
 }
 
 /** The shrunk plan as YAML, with its failure rates in a leading comment. */
-export function shrunkText(shrunk: Shrunk, failure: Failure, registry: Registry): string {
+export function shrunkText(shrunk: ShrunkPlan, failure: Failure, registry: Registry): string {
   const { plan, runs, before, after, without, stoppedBy } = shrunk;
   const lines = [
     isCrashFailure(failure) ? `A member crashes: ${failure}.` : `Consistency violation: ${failure}.`,

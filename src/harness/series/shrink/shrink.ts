@@ -8,7 +8,7 @@ import { DECIDING_RUNS_MAX, type Rate } from "../../stats/binomial.ts";
 import { checkOf, type Failure, isCrashFailure } from "../trials/failure.ts";
 import { countFailures, type RunTrial, stillFails, type Trial } from "../trials/trial.ts";
 import { repeated, withFaults } from "./schedule.ts";
-import { type Amount, amountsOf, bare, simplificationsOf, simplified } from "./simpler.ts";
+import { type Amount, amountsOf, simplificationsOf, simplified, withOnlyCheck } from "./simplifications.ts";
 
 export interface ShrinkOptions {
   readonly plan: Plan;
@@ -16,9 +16,9 @@ export interface ShrinkOptions {
   readonly failure: Failure;
   readonly run: RunTrial;
   /** Whether a candidate passes plan validation. */
-  readonly isPlan: (plan: Plan) => boolean;
+  readonly isValid: (plan: Plan) => boolean;
   /** The names of the workloads, which the search tries to remove. */
-  readonly loads: readonly string[];
+  readonly workloads: readonly string[];
   /** The checks that a plan gets by default. */
   readonly checksOf: (plan: Plan) => readonly string[];
   readonly runsMax: number;
@@ -28,7 +28,7 @@ export interface ShrinkOptions {
   readonly say: (text: string) => void;
 }
 
-export interface Shrunk {
+export interface ShrunkPlan {
   readonly plan: Plan;
   readonly runs: number;
   /** The failure rates of the original and of the shrunk plan. `after` is null if it was not measured. */
@@ -66,7 +66,7 @@ class SearchStopped extends Error {}
  * members, and smaller settings. Each candidate is run until failures or passes lead by three (Wald's sequential test).
  * Returns null if the plan does not fail at all. Rejects as `options.run` does.
  */
-export async function shrinkPlan(options: ShrinkOptions): Promise<Shrunk | null> {
+export async function shrinkPlan(options: ShrinkOptions): Promise<ShrunkPlan | null> {
   return await new Shrinker(options).shrink();
 }
 
@@ -88,12 +88,12 @@ class Shrinker {
     return this.#steps.at(-1) as Plan;
   }
 
-  async shrink(): Promise<Shrunk | null> {
+  async shrink(): Promise<ShrunkPlan | null> {
     const { failure, say, runsMax } = this.#options;
     // When shrinking a crash, keep one check, so that a run without the crash can still pass.
-    const plan = bare(this.#options.plan, isCrashFailure(failure) ? "converged" : checkOf(failure));
+    const plan = withOnlyCheck(this.#options.plan, isCrashFailure(failure) ? "converged" : checkOf(failure));
     let before: Rate = { failed: 0, runs: 0 };
-    let without: Shrunk["without"] | null = null;
+    let without: ShrunkPlan["without"] | null = null;
     let stoppedBy: string | null = null;
     try {
       before = await this.#measure(plan, isFirstRateKnown);
@@ -142,10 +142,10 @@ class Shrinker {
   }
 
   async #withRepeatedFaults(plan: Plan): Promise<Plan | null> {
-    const { say, isPlan } = this.#options;
+    const { say, isValid } = this.#options;
     for (const times of REPETITIONS) {
       const candidate = repeated(plan, times);
-      if (!isPlan(candidate)) return null;
+      if (!isValid(candidate)) return null;
       const rate = await this.#measure(candidate);
       say(`with its faults repeated ${times} times: ${rateText(rate)}`);
       if (isOften(rate)) return candidate;
@@ -154,7 +154,7 @@ class Shrinker {
   }
 
   async #reduce(): Promise<void> {
-    const { loads } = this.#options;
+    const { workloads } = this.#options;
     const all = this.#plan;
     await deltaDebug(all.faults, (faults) =>
       this.#try(`${faults.length} of ${all.faults.length} faults`, withFaults(all, faults), DECIDING_RUNS_MAX),
@@ -164,7 +164,7 @@ class Shrinker {
       if (members < this.#plan.members) await this.#try(`${members} members`, { ...this.#plan, members });
     await this.#shorten();
     const whole = this.#plan;
-    const simplifications = simplificationsOf(whole, loads);
+    const simplifications = simplificationsOf(whole, workloads);
     await deltaDebug(simplifications, (spared) => {
       const taken = simplifications.filter((each) => !spared.includes(each));
       return this.#try(`${taken.length} of ${simplifications.length} simplifications`, simplified(whole, taken));
@@ -182,7 +182,7 @@ class Shrinker {
   }
 
   async #reduceAll(wanted: Amount["time"]): Promise<void> {
-    for (const { name, time } of amountsOf(this.#plan, this.#options.loads))
+    for (const { name, time } of amountsOf(this.#plan, this.#options.workloads))
       if (time === wanted) await this.#reduceAmount(name);
   }
 
@@ -202,9 +202,9 @@ class Shrinker {
 
   /** Reduces one number by bisection. For a time, it first tries the minimum; other minimums were already tried. */
   async #reduceAmount(name: string): Promise<void> {
-    const amount = amountsOf(this.#plan, this.#options.loads).find((each) => each.name === name);
+    const amount = amountsOf(this.#plan, this.#options.workloads).find((each) => each.name === name);
     if (amount === undefined) return;
-    let [tooSmall, enough] = [amount.least, amount.read(this.#plan)];
+    let [tooSmall, enough] = [amount.min, amount.read(this.#plan)];
     if (enough <= tooSmall) return;
     if (amount.time !== undefined && (await this.#try(`${name}: ${tooSmall}`, amount.write(this.#plan, tooSmall))))
       return;
@@ -218,10 +218,10 @@ class Shrinker {
 
   /** Accepts the candidate as the current plan if it still fails often enough. */
   async #try(what: string, candidate: Plan, deciding: number = SETTING_RUNS_MAX): Promise<boolean> {
-    const { isPlan, failure, say, runsMax } = this.#options;
+    const { isValid, failure, say, runsMax } = this.#options;
     const text = JSON.stringify(candidate);
     if (text === JSON.stringify(this.#plan)) return true;
-    if (this.#rejected.has(text) || !isPlan(candidate)) return false;
+    if (this.#rejected.has(text) || !isValid(candidate)) return false;
     const { fails, rate } = await stillFails(() => this.#run(candidate), failure, deciding);
     if (fails) {
       this.#steps.push(candidate);
@@ -252,7 +252,7 @@ class Shrinker {
    * Measures the failure rate without each remaining fault. Returns null if one of them has become unnecessary through
    * the other steps, and was removed.
    */
-  async #withoutEach(): Promise<Shrunk["without"] | null> {
+  async #withoutEach(): Promise<ShrunkPlan["without"] | null> {
     const { faults } = this.#plan;
     const rates: { fault: string; rate: Rate }[] = [];
     for (const fault of faults) {

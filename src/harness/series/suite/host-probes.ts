@@ -21,7 +21,7 @@ const EARLIER_RUNS_MIN = 3;
 const EARLIER_RUNS_MAX = 30;
 
 /** Times a fixed CPU loop and fsyncs in `folder`. Takes under two seconds. */
-export function timeMachine(folder: string): ProbeTimes {
+export function probeHost(folder: string): ProbeTimes {
   const { p50Ns } = measureSyncs(folder);
   return { cpu: timeLoop(), ...(p50Ns === null ? {} : { sync: p50Ns }) };
 }
@@ -67,7 +67,7 @@ export function probesOf(
 }
 
 /** Describes how the host differed from earlier suite runs, or changed during this one. Returns "" for a quiet host. */
-export function machineText(suiteRun: SuiteRun): string {
+export function hostNoiseText(suiteRun: SuiteRun): string {
   const noise = machineTrouble(suiteRun);
   const changed = suiteRun.machine.probes.flatMap(({ name, beforeNs, afterNs }) => {
     const ratio = afterNs / beforeNs;

@@ -7,10 +7,10 @@ import type { Attempt } from "./attempt.ts";
 import type { ProbeTimes } from "./host-probes.ts";
 
 /** The journal's file name. It holds a header, then one line for each finished run, probe or change of owner. */
-export const NIGHT_FILE = "night.jsonl";
+export const JOURNAL_FILE = "night.jsonl";
 
 /** The facts that are fixed when a suite run starts. */
-export interface NightHeader {
+export interface JournalHeader {
   readonly format: 1;
   readonly suite: string;
   readonly seed: number;
@@ -22,36 +22,36 @@ export interface NightHeader {
 }
 
 type Line =
-  | ({ readonly type: "night" } & NightHeader)
+  | ({ readonly type: "night" } & JournalHeader)
   | ({ readonly type: "owner" } & ProcessIdentity)
   | { readonly type: "left" }
   | ({ readonly type: "run" } & Attempt)
   | { readonly type: "probe"; readonly times: ProbeTimes };
 
-export interface NightFile {
+export interface SuiteJournal {
   /** The name of the suite run's folder. */
-  readonly night: string;
-  readonly header: NightHeader;
+  readonly name: string;
+  readonly header: JournalHeader;
   readonly attempts: readonly Attempt[];
   /** The host probes from before and after the suite run. */
   readonly probes: readonly ProbeTimes[];
   /** Whether the process that last owned the suite run is still running it. */
-  readonly isLed: boolean;
-  readonly lastMs: number;
+  readonly isRunning: boolean;
+  readonly modifiedMs: number;
 }
 
-export function beginNight(folder: string, header: NightHeader): void {
+export function createJournal(folder: string, header: JournalHeader): void {
   append(folder, { type: "night", ...header });
-  leadNight(folder);
+  takeOwnership(folder);
 }
 
 /** Records this process as the owner of the suite run. */
-export function leadNight(folder: string): void {
+export function takeOwnership(folder: string): void {
   append(folder, { type: "owner", pid: process.pid, start: processStart(process.pid) ?? "" });
 }
 
 /** Gives up ownership: the suite run has ended, or another process may resume it. */
-export function leaveNight(folder: string): void {
+export function releaseOwnership(folder: string): void {
   append(folder, { type: "left" });
 }
 
@@ -64,28 +64,28 @@ export function addProbe(folder: string, times: ProbeTimes): void {
 }
 
 /** The journals of a suite's runs whose folders still exist, oldest first. */
-export function nightFiles(reportsDir: string, suite: string): readonly NightFile[] {
+export function readJournals(reportsDir: string, suite: string): readonly SuiteJournal[] {
   if (!existsSync(reportsDir)) return [];
   return readdirSync(reportsDir)
     .sort()
-    .flatMap((night) => readNightFile(reportsDir, night) ?? [])
+    .flatMap((name) => readJournal(reportsDir, name) ?? [])
     .filter(({ header }) => header.suite === suite);
 }
 
-function readNightFile(reportsDir: string, night: string): NightFile | null {
-  const file = join(reportsDir, night, NIGHT_FILE);
+function readJournal(reportsDir: string, name: string): SuiteJournal | null {
+  const file = join(reportsDir, name, JOURNAL_FILE);
   if (!existsSync(file)) return null;
   const lines = readFileSync(file, "utf8").split("\n").flatMap(parse);
   const header = lines.find((line) => line.type === "night");
   if (header === undefined) return null;
   const owner = lines.findLast((line) => line.type === "owner" || line.type === "left");
   return {
-    night,
+    name,
     header,
     attempts: lines.filter((line) => line.type === "run"),
     probes: lines.flatMap((line) => (line.type === "probe" ? [line.times] : [])),
-    isLed: owner?.type === "owner" && isRunning(owner),
-    lastMs: statSync(file).mtimeMs,
+    isRunning: owner?.type === "owner" && isRunning(owner),
+    modifiedMs: statSync(file).mtimeMs,
   };
 }
 
@@ -100,5 +100,5 @@ function parse(line: string): readonly Line[] {
 
 /** Writes the newline first, to terminate a previous line that may be torn. */
 function append(folder: string, line: Line): void {
-  appendFileSync(join(folder, NIGHT_FILE), `\n${JSON.stringify(line)}`);
+  appendFileSync(join(folder, JOURNAL_FILE), `\n${JSON.stringify(line)}`);
 }

@@ -3,14 +3,14 @@ import { type BuildIdentity, buildText, isSameBuild } from "../../model/build.ts
 import type { Evidence } from "../../model/outcome.ts";
 import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
 import { historyEvidence } from "./against-history.ts";
-import { joinAlike } from "./history-lines.ts";
-import { type DecidedNight, decideNight } from "./outcome.ts";
+import { mergeSimilarEntries } from "./history-entries.ts";
+import { type DecidedSuiteRun, decideSuiteRun } from "./outcome.ts";
 
 /** The last suite run in one shard's reports directory. */
 export interface ShardResult {
   /** The directory as the user wrote it. */
   readonly folder: string;
-  readonly night: SuiteRun;
+  readonly suiteRun: SuiteRun;
   /** The name of a later suite run in that directory that never finished, or null if there is none. */
   readonly unfinished: string | null;
 }
@@ -31,13 +31,13 @@ const HOUR_MS = 3_600_000;
  * Merges one or more shards, given in any order. A shard that is missing, duplicated, stale, or from another suite file
  * or build makes the result inconclusive. Failures that any shard found still count.
  */
-export function mergeNights(results: readonly ShardResult[], context: MergeContext): DecidedNight {
-  const shards = results.toSorted((a, b) => (a.night.shard?.index ?? 1) - (b.night.shard?.index ?? 1));
-  const suiteRuns = shards.map(({ night }) => night);
+export function mergeShards(results: readonly ShardResult[], context: MergeContext): DecidedSuiteRun {
+  const shards = results.toSorted((a, b) => (a.suiteRun.shard?.index ?? 1) - (b.suiteRun.shard?.index ?? 1));
+  const suiteRuns = shards.map(({ suiteRun }) => suiteRun);
   const { shard, outcome, exitCode, headline, ...first } = suiteRuns[0] as SuiteRun;
   const evidence = shards.flatMap((one) => shardEvidence(one, shards, context));
   const isSound = evidence.every(({ kind }) => kind === "pass");
-  const runs = joinAlike(withoutCovered(suiteRuns.flatMap((one) => one.runs)));
+  const runs = mergeSimilarEntries(withoutCovered(suiteRuns.flatMap((one) => one.runs)));
   const merged = {
     ...first,
     night: context.name,
@@ -49,7 +49,7 @@ export function mergeNights(results: readonly ShardResult[], context: MergeConte
   const count = shard?.of ?? 0;
   const expected = Array.from({ length: count }, (_, i) => `shard ${i + 1}/${count}`);
   const ofHistory = isSound && merged.gate !== undefined ? historyEvidence(merged, merged.gate, context.history) : [];
-  return decideNight(merged, expected, [...evidence, ...ofHistory]);
+  return decideSuiteRun(merged, expected, [...evidence, ...ofHistory]);
 }
 
 /**
@@ -61,7 +61,7 @@ function withoutCovered(runs: readonly SuiteEntry[]): readonly SuiteEntry[] {
 }
 
 function shardEvidence(one: ShardResult, all: readonly ShardResult[], context: MergeContext): readonly Evidence[] {
-  const { shard, tookMs } = one.night;
+  const { shard, tookMs } = one.suiteRun;
   const subject = shard === undefined ? one.folder : `shard ${shard.index}/${shard.of}`;
   const problems = problemsOf(one, all.slice(0, all.indexOf(one)), context);
   if (problems.length === 0)
@@ -71,17 +71,17 @@ function shardEvidence(one: ShardResult, all: readonly ShardResult[], context: M
 }
 
 function problemsOf(one: ShardResult, before: readonly ShardResult[], context: MergeContext): readonly string[] {
-  const { night, unfinished } = one;
-  const { shard } = night;
+  const { suiteRun, unfinished } = one;
+  const { shard } = suiteRun;
   if (shard === undefined)
     return ["does not say which shard it is: it was merged already, or was written by an earlier release"];
-  const endedAt = night.endedAt ?? night.startedAt;
+  const endedAt = suiteRun.endedAt ?? suiteRun.startedAt;
   const isStale = context.now.getTime() - Date.parse(endedAt) > context.maxAgeMs;
   const hours = Number((context.maxAgeMs / HOUR_MS).toPrecision(3));
   const duplicate = before.find(
-    (other) => other.night.shard?.index === shard.index && other.night.shard.of === shard.of,
+    (other) => other.suiteRun.shard?.index === shard.index && other.suiteRun.shard.of === shard.of,
   );
-  const difference = before.map((other) => differenceOf(night, other)).find((text) => text !== null);
+  const difference = before.map((other) => differenceOf(suiteRun, other)).find((text) => text !== null);
   return [
     ...(isStale ? [`is stale: it ended at ${endedAt}, more than ${hours} h ago (--max-age)`] : []),
     ...(unfinished === null ? [] : [`is stale: the later run ${unfinished} has not finished`]),
@@ -91,14 +91,15 @@ function problemsOf(one: ShardResult, before: readonly ShardResult[], context: M
 }
 
 /** Why two shards cannot belong to the same suite run. Returns null if they can. */
-function differenceOf(night: SuiteRun, { folder, night: other }: ShardResult): string | null {
+function differenceOf(suiteRun: SuiteRun, { folder, suiteRun: other }: ShardResult): string | null {
   if (other.shard === undefined) return null;
-  if (night.shard?.of !== other.shard.of) return `does not match ${folder}, which is one of ${other.shard.of} shards`;
-  if (night.digest !== other.digest) return `ran another suite file, or other plans or targets, than ${folder}`;
-  if (night.label !== other.label)
-    return `has the label ${night.label ?? "(none)"}, but ${folder} has ${other.label ?? "(none)"}`;
+  if (suiteRun.shard?.of !== other.shard.of)
+    return `does not match ${folder}, which is one of ${other.shard.of} shards`;
+  if (suiteRun.digest !== other.digest) return `ran another suite file, or other plans or targets, than ${folder}`;
+  if (suiteRun.label !== other.label)
+    return `has the label ${suiteRun.label ?? "(none)"}, but ${folder} has ${other.label ?? "(none)"}`;
   const builds = buildsOf(other);
-  for (const [target, build] of buildsOf(night)) {
+  for (const [target, build] of buildsOf(suiteRun)) {
     const theirs = builds.get(target) ?? build;
     if (!isSameBuild(build, theirs))
       return `tested another build of ${target}: ${buildText(build)}, but ${folder} tested ${buildText(theirs)}`;

@@ -8,16 +8,16 @@ import type { SuitePlan } from "./suite.ts";
 import { trackedMetrics } from "./thresholds.ts";
 
 /** Adds those of the suite's metrics that the plan has to the plan's own list. */
-export function withFigures(entry: SuitePlan, ofSuite: readonly string[]): SuitePlan {
+export function withSuiteMetrics(entry: SuitePlan, ofSuite: readonly string[]): SuitePlan {
   const known = knownMetrics(entry.plan);
-  return { ...entry, figures: [...new Set([...entry.figures, ...ofSuite.filter((name) => known.has(name))])] };
+  return { ...entry, metrics: [...new Set([...entry.metrics, ...ofSuite.filter((name) => known.has(name))])] };
 }
 
 /**
  * The tracked metrics that the run measured. Latencies include timeouts: otherwise a build whose slowest requests hang
  * would look faster than its baseline.
  */
-export function trackedFigures(
+export function trackedValues(
   entry: SuitePlan,
   { figures, samples }: Pick<RunReport, "figures" | "samples">,
 ): readonly SuiteMetric[] {
@@ -33,7 +33,7 @@ export function trackedFigures(
  * The median of each metric over several runs of one plan. With an even count, it is the better of the two middle
  * values.
  */
-export function middleFigures(ended: readonly Pick<Attempt, "figures">[]): readonly SuiteMetric[] {
+export function medianMetrics(ended: readonly Pick<Attempt, "figures">[]): readonly SuiteMetric[] {
   const byName = new Map<string, SuiteMetric[]>();
   for (const metric of ended.flatMap(({ figures }) => figures))
     byName.set(metric.name, [...(byName.get(metric.name) ?? []), metric]);

@@ -10,14 +10,14 @@ import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
 import type { SeriesContext } from "../series.ts";
 import type { Attempt } from "./attempt.ts";
 import type { ProbeTimes } from "./host-probes.ts";
-import { beginNight, leadNight, type NightFile, type NightHeader, nightFiles } from "./journal.ts";
-import type { RunWanted } from "./run-once.ts";
+import { createJournal, type JournalHeader, readJournals, type SuiteJournal, takeOwnership } from "./journal.ts";
+import type { RunRequest } from "./run-once.ts";
 import type { Suite } from "./suite.ts";
 
 /** A suite run can be resumed for this long after its last run. By then its targets have probably been rebuilt. */
 const RESUMABLE_MS = 12 * 3_600_000;
 
-export interface NightOptions extends SeriesContext {
+export interface SuiteRunOptions extends SeriesContext {
   /** The whole suite, of which `shard` runs its share. */
   readonly suite: Suite;
   readonly reportsDir: string;
@@ -27,46 +27,46 @@ export interface NightOptions extends SeriesContext {
   readonly drawSeed: () => number;
   readonly now: () => Date;
   /** Starts over even if the last suite run was interrupted. */
-  readonly anew: boolean;
+  readonly startOver: boolean;
   /** The version of faultline. */
   readonly version: string;
   /** The command that starts faultline, for printed command lines. */
   readonly program: string;
-  readonly run: (request: RunWanted) => Promise<Attempt>;
+  readonly run: (request: RunRequest) => Promise<Attempt>;
   /** Runs the host probes, using `folder` for the disk probe. */
   readonly probe: (folder: string) => ProbeTimes;
 }
 
 /** A suite run that this process now owns. */
-export type OpenNight = Pick<NightFile, "night" | "header" | "attempts" | "probes">;
+export type OpenSuiteRun = Pick<SuiteJournal, "name" | "header" | "attempts" | "probes">;
 
 /** Resumes the suite's last run if it was interrupted, and otherwise starts a new one. Throws `RunError`. */
-export function openNight(options: NightOptions): OpenNight {
-  const { suite, reportsDir, seed, shard, drawSeed, now, anew, version, progress } = options;
+export function openSuiteRun(options: SuiteRunOptions): OpenSuiteRun {
+  const { suite, reportsDir, seed, shard, drawSeed, now, startOver, version, progress } = options;
   checkReportsDir(reportsDir);
   const asks = JSON.stringify([digestOf(suite), suite.label, shard]);
-  const last = nightFiles(reportsDir, suite.name).at(-1);
-  if (last?.isLed === true)
+  const last = readJournals(reportsDir, suite.name).at(-1);
+  if (last?.isRunning === true)
     throw new RunError(
-      `${join(reportsDir, last.night)}: this suite is already running; choose another directory with --out`,
+      `${join(reportsDir, last.name)}: this suite is already running; choose another directory with --out`,
       "usage",
     );
-  const isOver = last === undefined || readSuiteHistory(reportsDir).suiteRuns.some(({ night }) => night === last.night);
+  const isOver = last === undefined || readSuiteHistory(reportsDir).suiteRuns.some(({ night }) => night === last.name);
   if (!isOver) {
-    const { header, lastMs } = last;
+    const { header, modifiedMs } = last;
     const isSame = header.asks === asks && header.faultlineVersion === version && (seed ?? header.seed) === header.seed;
-    if (!anew && isSame && Date.now() - lastMs < RESUMABLE_MS) {
-      progress.say(`resuming ${last.night} after ${last.attempts.length} runs; use --new to start over`);
-      leadNight(join(reportsDir, last.night));
+    if (!startOver && isSame && Date.now() - modifiedMs < RESUMABLE_MS) {
+      progress.say(`resuming ${last.name} after ${last.attempts.length} runs; use --new to start over`);
+      takeOwnership(join(reportsDir, last.name));
       return last;
     }
-    progress.say(`${last.night} was interrupted and is not resumed; its results stay in its folder`);
+    progress.say(`${last.name} was interrupted and is not resumed; its results stay in its folder`);
   }
   const startedAt = now();
-  const night = makeRunFolder(reportsDir, suite.name, startedAt);
-  const folder = join(reportsDir, night);
+  const name = makeRunFolder(reportsDir, suite.name, startedAt);
+  const folder = join(reportsDir, name);
   const { cpu, cores, node } = inspectMachine();
-  const header: NightHeader = {
+  const header: JournalHeader = {
     format: 1,
     suite: suite.name,
     seed: seed ?? drawSeed(),
@@ -75,8 +75,8 @@ export function openNight(options: NightOptions): OpenNight {
     faultlineVersion: version,
     machine: { cpu, cores, node, filesystem: filesystemOf(realpathSync(folder)) },
   };
-  beginNight(folder, header);
-  return { night, header, attempts: [], probes: [] };
+  createJournal(folder, header);
+  return { name, header, attempts: [], probes: [] };
 }
 
 /**
@@ -84,9 +84,9 @@ export function openNight(options: NightOptions): OpenNight {
  * plugins, which may differ between machines; a plugin counts by its content.
  */
 export function digestOf({ entries, against, known, failsOnRegression, accepted, pluginHashes }: Suite): string {
-  const plans = entries.map(({ part, name, scale, targets, thresholds, limits, figures, plan }) => {
+  const plans = entries.map(({ part, name, scale, targets, thresholds, limits, metrics, plan }) => {
     const hashed = { ...plan, plugins: plan.plugins?.map((file) => pluginHashes.get(file)) };
-    return { part, name, scale, targets, thresholds, limits, figures, plan: hashed };
+    return { part, name, scale, targets, thresholds, limits, figures: metrics, plan: hashed };
   });
   const text = JSON.stringify([plans, against, known, failsOnRegression, accepted]);
   return createHash("sha256").update(text).digest("hex").slice(0, 16);

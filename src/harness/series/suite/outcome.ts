@@ -12,18 +12,18 @@ import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-ru
 import { RUN_SUBJECT } from "../../model/verdict.ts";
 
 /** A suite run before it has an outcome. */
-export type UndecidedNight = Omit<SuiteRun, "outcome" | "exitCode" | "headline">;
-export type DecidedNight = SuiteRun & { readonly outcome: Outcome };
+export type UndecidedSuiteRun = Omit<SuiteRun, "outcome" | "exitCode" | "headline">;
+export type DecidedSuiteRun = SuiteRun & { readonly outcome: Outcome };
 
 /** A random seed sometimes gives an inconclusive run. A search tolerates one for every this many conclusive runs. */
 const CONCLUSIVE_PER_TOLERATED = 2;
 
 /** `expected` and `evidence` concern the suite run as a whole. Each of its entries is expected as well. */
-export function decideNight(
-  suiteRun: UndecidedNight,
+export function decideSuiteRun(
+  suiteRun: UndecidedSuiteRun,
   expected: readonly string[],
   evidence: readonly Evidence[],
-): DecidedNight {
+): DecidedSuiteRun {
   const { runs } = suiteRun;
   const ofRuns = runs.flatMap((run) => evidenceOfEntry(run, runs));
   const outcome = decideOutcome([...expected, ...runs.map(runSubject)], [...evidence, ...ofRuns]);
@@ -33,7 +33,7 @@ export function decideNight(
 }
 
 /** The outcome of an entry whose runs took place, given their evidence other than passes. */
-export function outcomeOfLine(evidence: readonly Evidence[]): Outcome {
+export function outcomeOfEntry(evidence: readonly Evidence[]): Outcome {
   return decideOutcome([RUN_SUBJECT], [{ subject: RUN_SUBJECT, kind: "pass", summary: "" }, ...evidence]);
 }
 
@@ -46,7 +46,7 @@ function evidenceOfEntry(run: SuiteEntry, runs: readonly SuiteEntry[]): readonly
     ...(tookMs === undefined ? {} : { durationMs: tookMs }),
   };
   const evidence = run.isTolerable === true ? [toleratedEvidence(run, runs)] : (run.evidence ?? impliedEvidence(run));
-  const all = evidenceOfPart(part, outcomeOfLine(evidence));
+  const all = evidenceOfPart(part, outcomeOfEntry(evidence));
   if (run.outcome === "passed") return all;
   // Only an entry that passed is shown as a pass. Otherwise its duration moves to its first remaining evidence.
   const [first, ...rest] = all.filter(({ kind }) => kind !== "pass");

@@ -3,7 +3,7 @@ import { buildText } from "../../model/build.ts";
 import type { SuiteEntry, SuiteRun } from "../../model/suite-run.ts";
 import { formatFigure } from "../../report/format.ts";
 import { plain, table } from "../../report/markdown.ts";
-import { machineText } from "./host-probes.ts";
+import { hostNoiseText } from "./host-probes.ts";
 
 /** For example "ts: 0.1.0 (f09421d), etcd: 3.4.23, label rc1". Empty if no run recorded a build. */
 export function buildsText({ runs, label }: SuiteRun): string {
@@ -13,9 +13,9 @@ export function buildsText({ runs, label }: SuiteRun): string {
   return [...new Set(builds), ...(label === undefined ? [] : [`label ${label}`])].join(", ");
 }
 
-export function markdownOfNight(suiteRun: SuiteRun): string {
-  const [head = [], ...rows] = figureRows(suiteRun.runs);
-  const [builds, noise] = [buildsText(suiteRun), machineText(suiteRun)];
+export function markdownOfSuiteRun(suiteRun: SuiteRun): string {
+  const [head = [], ...rows] = metricRows(suiteRun.runs);
+  const [builds, noise] = [buildsText(suiteRun), hostNoiseText(suiteRun)];
   return [
     ...(builds === "" ? [] : [plain(`Builds: ${builds}`)]),
     ...(noise === "" ? [] : [plain(`Noisy host: ${noise}`)]),
@@ -24,7 +24,7 @@ export function markdownOfNight(suiteRun: SuiteRun): string {
 }
 
 /** A table with a row for each metric and a column for each target. The first row is the header. */
-export function figureRows(runs: readonly SuiteEntry[]): readonly (readonly string[])[] {
+export function metricRows(runs: readonly SuiteEntry[]): readonly (readonly string[])[] {
   const targets = [...new Set(runs.flatMap(({ target, figures }) => (figures.length > 0 ? [target] : [])))];
   const rows = new Map<string, Map<string, string>>();
   for (const { plan, target, figures } of runs)

@@ -3,17 +3,17 @@ import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { parseTarget, type TargetSpecs, whyNotTarget } from "../../plan/target.ts";
 import { readPlanText, type ValidationError } from "../../plan/text.ts";
-import { withFigures } from "./metrics.ts";
+import { withSuiteMetrics } from "./metrics.ts";
 import { type EntrySettings, LISTS, listedMetrics, readSettings, type SuiteSettings } from "./schema.ts";
 import type { Part, Suite, SuiteOverrides, SuitePlan } from "./suite.ts";
 import { withThresholds } from "./thresholds.ts";
-import { mistakesInSuite } from "./validate.ts";
+import { validateSuite } from "./validate.ts";
 
 /** One plan of a suite, with the options that `faultline run` will get for it. */
-export type PlanWanted = Pick<SuitePlan, "part" | "argument" | "scale" | "targets"> & Pick<Suite, "against">;
+export type PlanRequest = Pick<SuitePlan, "part" | "argument" | "scale" | "targets"> & Pick<Suite, "against">;
 
 /** Loads a plan, and returns it with the argument that `faultline run` needs for it. Returns a string on error. */
-export type PlanFinder = (request: PlanWanted) => Promise<Pick<SuitePlan, "plan" | "registry" | "argument"> | string>;
+export type PlanFinder = (request: PlanRequest) => Promise<Pick<SuitePlan, "plan" | "registry" | "argument"> | string>;
 
 /** The reference run tracks CPU per request, which depends on the build and the host but not on time spent waiting. */
 const REFERENCE = { plan: "steady", duration: "4s", metrics: ["request.steady.cpu"] } as const;
@@ -39,7 +39,7 @@ export async function parseSuite(
   for (const { part, path, entry, targets } of entriesOf(data, overrides.targets)) {
     const found = await planOf(part, entry, targets, against, find);
     if (typeof found === "string") missing.push({ path, message: found });
-    else entries.push(part === "plans" ? withFigures(found, listedMetrics(data).names) : found);
+    else entries.push(part === "plans" ? withSuiteMetrics(found, listedMetrics(data).names) : found);
   }
   // Further validation would only repeat that a plan is missing.
   if (missing.length > 0) throw written.toError(missing);
@@ -59,8 +59,8 @@ export async function parseSuite(
   };
   const extended = withThresholds(suite, data.thresholds);
   const errors = [
-    ...mistakesInSuite(data, suite, overrides),
-    ...extended.mistakes.map(({ place, message }) => ({ path: ["thresholds", place], message })),
+    ...validateSuite(data, suite, overrides),
+    ...extended.errors.map(({ index, message }) => ({ path: ["thresholds", index], message })),
   ];
   if (errors.length > 0) throw written.toError(errors);
   return extended.suite;
@@ -128,7 +128,7 @@ async function planOf(
   find: PlanFinder,
 ): Promise<SuitePlan | string> {
   const { plan: argument, rate, duration, members, budget, thresholds = [], limits = [] } = entry;
-  const figures = listedMetrics(entry).names;
+  const metrics = listedMetrics(entry).names;
   const name = entry.name ?? (part === "compare" ? `compare ${argument}` : argument);
   const scale = {
     ...(rate === undefined ? {} : { rate }),
@@ -137,5 +137,5 @@ async function planOf(
     ...(budget === undefined ? {} : { budget }),
   };
   const found = await find({ part, argument, scale, targets, against });
-  return typeof found === "string" ? found : { part, name, scale, targets, thresholds, limits, figures, ...found };
+  return typeof found === "string" ? found : { part, name, scale, targets, thresholds, limits, metrics, ...found };
 }

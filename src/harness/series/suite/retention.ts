@@ -6,14 +6,14 @@ import { createGzip } from "node:zlib";
 import { RUN_FILES } from "../../history/run-files.ts";
 import { EXIT } from "../../model/exit.ts";
 import type { Attempt } from "./attempt.ts";
-import { type NightFile, nightFiles } from "./journal.ts";
-import type { Keep } from "./suite.ts";
+import { readJournals, type SuiteJournal } from "./journal.ts";
+import type { Retention } from "./suite.ts";
 
 /** The gzip level. The data is mostly zeros that the WAL preallocated, which the fastest level removes just as well. */
 const LEVEL = 1;
 
 /** Compresses each file of a run's member data in place. `gunzip -r data` restores them. */
-export async function packData(folder: string): Promise<void> {
+export async function compressData(folder: string): Promise<void> {
   const data = join(folder, RUN_FILES.data);
   if (!existsSync(data)) return;
   for (const path of filesIn(data)) {
@@ -24,12 +24,12 @@ export async function packData(folder: string): Promise<void> {
 }
 
 /** Deletes the oldest suite runs, and those runs of the remaining ones that exceed the suite's `keep` limits. */
-export function tidyNights(reportsDir: string, suite: string, keep: Keep): void {
-  const journals = nightFiles(reportsDir, suite);
+export function pruneSuiteRuns(reportsDir: string, suite: string, keep: Retention): void {
+  const journals = readJournals(reportsDir, suite);
   const kept = journals.slice(-keep.suiteRuns);
-  for (const { night } of journals.slice(0, -keep.suiteRuns)) remove(join(reportsDir, night));
+  for (const { name } of journals.slice(0, -keep.suiteRuns)) remove(join(reportsDir, name));
   const runs = kept.flatMap((journal) => runsIn(reportsDir, journal));
-  for (const path of tooMany(runs, keep)) remove(path);
+  for (const path of runsToDelete(runs, keep)) remove(path);
 }
 
 export interface KeptRun {
@@ -40,7 +40,7 @@ export interface KeptRun {
 }
 
 /** The paths of the runs to delete. `runs` is ordered oldest first, and the newest are kept. */
-export function tooMany(runs: readonly KeptRun[], { failuresPerKind, totalBytes }: Keep): readonly string[] {
+export function runsToDelete(runs: readonly KeptRun[], { failuresPerKind, totalBytes }: Retention): readonly string[] {
   const count = new Map<string, number>();
   let bytes = 0;
   return runs.toReversed().flatMap(({ path, bytes: more, kind }) => {
@@ -52,9 +52,9 @@ export function tooMany(runs: readonly KeptRun[], { failuresPerKind, totalBytes 
   });
 }
 
-function runsIn(reportsDir: string, { night, attempts }: NightFile): readonly KeptRun[] {
+function runsIn(reportsDir: string, { name, attempts }: SuiteJournal): readonly KeptRun[] {
   return attempts.flatMap((one) => {
-    const path = one.folder === null ? null : join(reportsDir, night, one.folder);
+    const path = one.folder === null ? null : join(reportsDir, name, one.folder);
     if (path === null || !existsSync(path)) return [];
     const bytes = filesIn(path).reduce((sum, file) => sum + statSync(file).size, 0);
     return [{ path, bytes, kind: kindOf(one) }];

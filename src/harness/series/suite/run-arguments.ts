@@ -4,8 +4,8 @@ import { shellWord } from "../../../base/shell-word.ts";
 import { refersToBaseline } from "../../metrics/thresholds.ts";
 import type { Shard } from "../../model/suite-run.ts";
 import type { Attempt } from "./attempt.ts";
-import { needsMeasuringAgain, type Pair, trialsOf } from "./schedule.ts";
-import { OWN_CHECKS, type Suite } from "./suite.ts";
+import { type Job, needsMeasuringAgain, trialsOf } from "./schedule.ts";
+import { SELF_CHECKS, type Suite } from "./suite.ts";
 
 /** Seeds have at most six digits, so that they are easy to copy. */
 const SEED_BOUND = 1_000_000;
@@ -14,9 +14,9 @@ const SEED_BOUND = 1_000_000;
  * The seed of a plan's next run. It differs from run to run but is the same on every target, so that all targets get
  * the same load. Shards take turns in one sequence of search seeds.
  */
-export function seedOf(suiteSeed: number, pair: Pair, { index, of }: Shard): number {
-  const { part, entry, ended } = pair;
-  const trials = trialsOf(pair);
+export function seedOf(suiteSeed: number, job: Job, { index, of }: Shard): number {
+  const { part, entry, ended } = job;
+  const trials = trialsOf(job);
   const last = trials.at(-1) ?? [];
   // The seed of a search decides its faults, so a missed threshold is measured again with the same one.
   if (part === "search" && needsMeasuringAgain(last)) return (last[0] as Attempt).seed;
@@ -25,8 +25,8 @@ export function seedOf(suiteSeed: number, pair: Pair, { index, of }: Shard): num
 }
 
 /** The command-line arguments of a run, without the program itself. */
-export function wordsOf(
-  { part, entry, target }: Pick<Pair, "part" | "entry" | "target">,
+export function argumentsOf(
+  { part, entry, target }: Pick<Job, "part" | "entry" | "target">,
   { against, label, pluginArguments }: Pick<Suite, "against" | "label" | "pluginArguments">,
   seed: number,
 ): readonly string[] {
@@ -35,14 +35,14 @@ export function wordsOf(
     ...Object.entries(entry.scale).flatMap(([name, value]) => [`--${name}`, String(value)]),
     ...entry.thresholds.flatMap((text) => (refersToBaseline(text) ? [] : ["--threshold", text])),
     ...entry.limits.flatMap((text) => ["--limit", text]),
-    ...(label === null || OWN_CHECKS.includes(part) ? [] : ["--label", label]),
+    ...(label === null || SELF_CHECKS.includes(part) ? [] : ["--label", label]),
     ...pluginArguments,
     "--seed",
     String(seed),
   ];
 }
 
-function subcommand(part: Pair["part"], plan: string, target: string, against: string): readonly string[] {
+function subcommand(part: Job["part"], plan: string, target: string, against: string): readonly string[] {
   if (part === "compare") return ["compare", against, target, "--plan", plan];
   if (part === "upgrades") return ["run", plan, "--target", against, "--upgrade-to", target];
   return ["run", plan, "--target", target];

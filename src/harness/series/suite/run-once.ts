@@ -9,11 +9,11 @@ import { detailedOutcome } from "../../report/run-result.ts";
 import type { Interruption } from "../../run/hooks.ts";
 import type { Attempt } from "./attempt.ts";
 import { type ChildEnd, type RunReport, runChild } from "./child.ts";
-import { trackedFigures } from "./metrics.ts";
-import { expectedMs, type Pair } from "./schedule.ts";
+import { trackedValues } from "./metrics.ts";
+import { expectedMs, type Job } from "./schedule.ts";
 
-export interface RunWanted {
-  readonly pair: Pair;
+export interface RunRequest {
+  readonly job: Job;
   readonly seed: number;
   /** faultline's arguments, without `--out`. */
   readonly args: readonly string[];
@@ -26,7 +26,7 @@ export interface RunWanted {
   readonly interruption: Interruption;
 }
 
-export interface Here {
+export interface Launcher {
   /** Node, its flags, and faultline's main file. */
   readonly program: readonly [string, ...string[]];
   readonly environment: NodeJS.ProcessEnv;
@@ -38,24 +38,24 @@ const TIMEOUT_MARGIN_MS = 15 * 60_000;
 const DETAILS_MAX = 3;
 
 /** Resolves even if the run crashes, hangs or prints no result. */
-export async function runOnce(request: RunWanted, { program, environment }: Here): Promise<Attempt> {
-  const { pair, seed, args, command, folder, show, interruption } = request;
+export async function runOnce(request: RunRequest, { program, environment }: Launcher): Promise<Attempt> {
+  const { job, seed, args, command, folder, show, interruption } = request;
   const startedMs = performance.now();
   const end = await runChild({
     program,
     args: [...args, "--out", folder],
     environment,
     interruption,
-    timeoutMs: expectedMs(pair.entry, pair.ended) + TIMEOUT_MARGIN_MS,
+    timeoutMs: expectedMs(job.entry, job.ended) + TIMEOUT_MARGIN_MS,
     onLine: show,
   });
   const tookMs = Math.round(performance.now() - startedMs);
   const { exitCode, report, error } = end;
   const stopped = `The run was stopped after ${formatDuration(tookMs * 1e6)}: it hung, or something else signalled it`;
   const base: Attempt = {
-    part: pair.part,
-    plan: pair.entry.name,
-    target: pair.target,
+    part: job.part,
+    plan: job.entry.name,
+    target: job.target,
     seed,
     command,
     tookMs,
@@ -104,11 +104,11 @@ function outcomeIn(report: ChildEnd["report"]): Outcome | undefined {
   return "samples" in report ? detailedOutcome(report.verdict, report.samples) : report.outcome;
 }
 
-function factsOf({ samples, verdict, figures }: RunReport, { pair, folder }: RunWanted): Partial<Attempt> {
+function factsOf({ samples, verdict, figures }: RunReport, { job, folder }: RunRequest): Partial<Attempt> {
   const { target, build = null } = samples.environment;
   const violated = verdict.checks.filter((one) => one.verdict === "invalid");
   // An upgrade runs two builds.
-  const isOneBuild = pair.part !== "upgrades";
+  const isOneBuild = job.part !== "upgrades";
   return {
     headline: verdict.headline,
     version: isOneBuild ? versionOf(target) : null,
@@ -118,7 +118,7 @@ function factsOf({ samples, verdict, figures }: RunReport, { pair, folder }: Run
     rules: Object.fromEntries(violated.flatMap(({ check, rules }) => (rules === undefined ? [] : [[check, rules]]))),
     crashes: (verdict.crashed ?? []).length === 0 ? [] : crashesIn(join(folder, verdict.run)),
     missed: (verdict.thresholds ?? []).flatMap((one) => (one.verdict === "missed" ? [one.text] : [])),
-    figures: trackedFigures(pair.entry, { figures, samples }),
+    figures: trackedValues(job.entry, { figures, samples }),
   };
 }
 

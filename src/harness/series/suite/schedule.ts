@@ -8,14 +8,14 @@ import type { Part, Suite, SuitePlan } from "./suite.ts";
 /** The estimated time for launching, healing, final reads, checks and the report, until a plan has run once. */
 const OVERHEAD_MS = 15_000;
 /** After a missed threshold a plan runs this many times in total, and fails if two of the runs miss it. */
-export const MEASURED_AGAIN = 3;
+export const MEASUREMENTS_MAX = 3;
 /** The maximum number of runs in which the self-check's deliberate bug has to be detected. */
 const SELF_CHECK_RUNS_MAX = 3;
 /** A search on a target is abandoned after this many runs without a verdict. */
 const WITHOUT_VERDICT_MAX = 3;
 
 /** A plan on one target, with its runs so far. */
-export interface Pair {
+export interface Job {
   readonly part: Part;
   readonly entry: SuitePlan;
   readonly target: string;
@@ -25,7 +25,7 @@ export interface Pair {
 /**
  * All jobs in execution order. A plan runs on all of its targets in a row, so that they see similar host conditions.
  */
-export function pairsOf({ entries }: Suite, attempts: readonly Attempt[]): readonly Pair[] {
+export function jobsOf({ entries }: Suite, attempts: readonly Attempt[]): readonly Job[] {
   return entries.flatMap((entry) =>
     entry.targets.map((target) => {
       const { part, name } = entry;
@@ -39,9 +39,9 @@ export function pairsOf({ entries }: Suite, attempts: readonly Attempt[]): reado
  * The job to run next, or null if none fits into `leftMs`. The choice depends only on the finished runs, so that a
  * resumed suite run continues where it stopped.
  */
-export function nextRun(suite: Suite, attempts: readonly Attempt[], leftMs: number): Pair | null {
-  const all = pairsOf(suite, attempts);
-  const last = all.find((pair) => pair.part === "after" && needsRun(pair));
+export function nextRun(suite: Suite, attempts: readonly Attempt[], leftMs: number): Job | null {
+  const all = jobsOf(suite, attempts);
+  const last = all.find((job) => job.part === "after" && needsRun(job));
   const lastMs = last === undefined ? 0 : expectedMs(last.entry, attempts);
   const possible = all.filter(({ part, entry }) => part !== "after" && expectedMs(entry, attempts) <= leftMs - lastMs);
   const required = possible.find(needsRun);
@@ -54,8 +54,8 @@ export function nextRun(suite: Suite, attempts: readonly Attempt[], leftMs: numb
 }
 
 /** The suite run's progress, such as "7 of 18, 21 min left". */
-export function howFar(suite: Suite, attempts: readonly Attempt[], leftMs: number): string {
-  const planned = pairsOf(suite, attempts).filter(({ part }) => part !== "search");
+export function progressText(suite: Suite, attempts: readonly Attempt[], leftMs: number): string {
+  const planned = jobsOf(suite, attempts).filter(({ part }) => part !== "search");
   const open = planned.filter(needsRun);
   const needsMs = open.reduce((sum, { entry }) => sum + expectedMs(entry, attempts), 0);
   const fillsTime = suite.entries.some(({ part }) => part === "search");
@@ -76,11 +76,11 @@ export function expectedMs({ part, name, plan, scale }: SuitePlan, attempts: rea
 }
 
 /** Whether the job needs another run before time is spent on new search seeds. */
-function needsRun(pair: Pair): boolean {
-  const { part, ended } = pair;
-  if (part === "search") return needsMeasuringAgain(trialsOf(pair).at(-1) ?? []);
+function needsRun(job: Job): boolean {
+  const { part, ended } = job;
+  if (part === "search") return needsMeasuringAgain(trialsOf(job).at(-1) ?? []);
   if (part === "before" || part === "after") return ended.length === 0;
-  if (part === "mustFail") return !ended.some(isFound) && ended.length < SELF_CHECK_RUNS_MAX;
+  if (part === "mustFail") return !ended.some(detectedBug) && ended.length < SELF_CHECK_RUNS_MAX;
   return ended.length === 0 || needsMeasuringAgain(ended);
 }
 
@@ -88,11 +88,11 @@ function needsRun(pair: Pair): boolean {
 export function needsMeasuringAgain(ended: readonly Attempt[]): boolean {
   const isFinal = (one: Attempt): boolean =>
     hasNoVerdict(one) || lastingEvidence(one).some(({ kind }) => statusOf(kind) === "FAIL");
-  return ended.length < MEASURED_AGAIN && ended.some(({ missed }) => missed.length > 0) && !ended.some(isFinal);
+  return ended.length < MEASUREMENTS_MAX && ended.some(({ missed }) => missed.length > 0) && !ended.some(isFinal);
 }
 
 /** Groups the runs of a search by seed: each run, followed by the reruns that measured it again. */
-export function trialsOf({ ended }: Pair): readonly (readonly Attempt[])[] {
+export function trialsOf({ ended }: Job): readonly (readonly Attempt[])[] {
   const trials: Attempt[][] = [];
   for (const one of ended) {
     const last = trials.at(-1);
@@ -103,7 +103,7 @@ export function trialsOf({ ended }: Pair): readonly (readonly Attempt[])[] {
 }
 
 /** Whether a run of the self-check detected the deliberate bug. */
-export function isFound({ exitCode }: Attempt): boolean {
+export function detectedBug({ exitCode }: Attempt): boolean {
   return exitCode === EXIT.safety;
 }
 

@@ -10,7 +10,7 @@ import { jsonSchemaOf } from "../../plan/json-schema.ts";
 import { withoutExtensions } from "../../plan/plan.ts";
 import type { PlanText } from "../../plan/text.ts";
 import { BUDGET_MAX_MS, BUDGET_MIN_MS, BUDGET_RANGE } from "../compare/schedule.ts";
-import type { Keep, KnownFailure, Part } from "./suite.ts";
+import type { KnownFailure, Part, Retention } from "./suite.ts";
 
 /** The parts that a suite file writes as lists of plans. */
 export type ListPart = Extract<Part, "upgrades" | "plans" | "compare" | "search">;
@@ -49,11 +49,11 @@ export interface SuiteSettings extends Readonly<Record<ListPart, readonly EntryS
   readonly known: readonly (Omit<KnownFailure, "rules"> & { readonly rule: readonly string[] })[];
   readonly regressions: "warn" | "fail";
   readonly accepted: readonly Acceptance[];
-  readonly keep: Keep;
+  readonly keep: Retention;
 }
 
 /** The maximum number of tracked metrics over all plans. Each one is a chart on the dashboard. */
-export const FIGURES_MAX = 30;
+export const METRICS_MAX = 30;
 const PLANS_MAX = 100;
 const TARGETS_MAX = 20;
 const KNOWN_MAX = 500;
@@ -69,7 +69,7 @@ const SIZE = /^\s*(\d+(?:\.\d+)?)\s*(KB|MB|GB|TB)\s*$/i;
 const target = z.string();
 const targets = z.array(target).min(1).max(TARGETS_MAX);
 const thresholds = z.array(z.string().max(200)).max(THRESHOLDS_MAX).default([]);
-const metrics = z.array(z.string().max(200)).max(FIGURES_MAX, `at most ${FIGURES_MAX} metrics`).optional();
+const metrics = z.array(z.string().max(200)).max(METRICS_MAX, `at most ${METRICS_MAX} metrics`).optional();
 
 /** An older spelling of the key `standard`. It stays valid, and editors show it as deprecated. */
 function aliasOf<Schema extends z.ZodType>(standard: string, schema: Schema): Schema {
@@ -208,7 +208,7 @@ const keep = z
   .superRefine(oneSpelling("suiteRuns", "nights"))
   .superRefine(oneSpelling("failuresPerKind", "failedOfAKind"))
   .transform(
-    (written): Keep => ({
+    (written): Retention => ({
       suiteRuns: written.suiteRuns ?? written.nights ?? 30,
       failuresPerKind: written.failuresPerKind ?? written.failedOfAKind ?? 3,
       totalBytes: written.total,

@@ -11,17 +11,17 @@ import { writeIndex } from "../../report/dashboard/write.ts";
 import { resultOf, Series } from "../series.ts";
 import { historyEvidence, missedAgainstBaseline } from "./against-history.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
-import { runsOfNight } from "./history-lines.ts";
+import { historyEntries } from "./history-entries.ts";
 import { type ProbeTimes, probesOf } from "./host-probes.ts";
-import { addAttempt, addProbe, leaveNight } from "./journal.ts";
+import { addAttempt, addProbe, releaseOwnership } from "./journal.ts";
 import { withKnown } from "./known.ts";
-import { digestOf, type NightOptions, type OpenNight, openNight } from "./open.ts";
-import { type DecidedNight, decideNight, outcomeOfLine } from "./outcome.ts";
-import { packData, tidyNights } from "./retention.ts";
-import { commandLine, seedOf, wordsOf } from "./run-arguments.ts";
-import { howFar, nextRun, type Pair } from "./schedule.ts";
+import { digestOf, type OpenSuiteRun, openSuiteRun, type SuiteRunOptions } from "./open.ts";
+import { type DecidedSuiteRun, decideSuiteRun, outcomeOfEntry } from "./outcome.ts";
+import { compressData, pruneSuiteRuns } from "./retention.ts";
+import { argumentsOf, commandLine, seedOf } from "./run-arguments.ts";
+import { type Job, nextRun, progressText } from "./schedule.ts";
 import { shareOf } from "./shard.ts";
-import { OWN_CHECKS, type Part, type Suite } from "./suite.ts";
+import { type Part, SELF_CHECKS, type Suite } from "./suite.ts";
 import { attemptText } from "./text.ts";
 import { baselineThresholds } from "./thresholds.ts";
 
@@ -30,13 +30,13 @@ import { baselineThresholds } from "./thresholds.ts";
  * suite run is not appended, and the next call resumes it. Rejects with `RunError` if a folder cannot be created or
  * another process is running the same suite.
  */
-export async function runNight(options: NightOptions): Promise<DecidedNight> {
+export async function runSuite(options: SuiteRunOptions): Promise<DecidedSuiteRun> {
   const { reportsDir, interruption, suite } = options;
-  const runner = new SuiteRunner(options, openNight(options));
+  const runner = new SuiteRunner(options, openSuiteRun(options));
   const suiteRun = await runner.run();
   if (interruption.by !== null) return suiteRun;
   appendSuiteRun(reportsDir, suiteRun);
-  tidyNights(reportsDir, suite.name, suite.keep);
+  pruneSuiteRuns(reportsDir, suite.name, suite.keep);
   writeIndex(reportsDir);
   return suiteRun;
 }
@@ -47,7 +47,7 @@ export async function runNight(options: NightOptions): Promise<DecidedNight> {
 function salvaged(attempt: Attempt): Attempt | null {
   const evidence = lastingEvidence(attempt).filter(({ kind }) => statusOf(kind) === "FAIL");
   if (evidence.length === 0) return null;
-  return { ...attempt, evidence, exitCode: outcomeOfLine(evidence).exitCode, missed: [], figures: [] };
+  return { ...attempt, evidence, exitCode: outcomeOfEntry(evidence).exitCode, missed: [], figures: [] };
 }
 
 /** A signal to the whole process group can also kill a tool that the run started, which then looks like an error. */
@@ -57,18 +57,18 @@ function wasCutShort({ exitCode, evidence }: Attempt): boolean {
 
 /** Owns a suite run's journal and folder while this process executes it. */
 class SuiteRunner {
-  readonly #options: NightOptions;
+  readonly #options: SuiteRunOptions;
   /** What this shard runs. */
   readonly #share: Suite;
   readonly #gate: HistoryGate;
   readonly #history: readonly SuiteRun[];
-  readonly #opened: OpenNight;
+  readonly #opened: OpenSuiteRun;
   readonly #attempts: Attempt[];
   readonly #probes: ProbeTimes[];
   readonly #folder: string;
   readonly #series: Series;
 
-  constructor(options: NightOptions, opened: OpenNight) {
+  constructor(options: SuiteRunOptions, opened: OpenSuiteRun) {
     this.#options = options;
     this.#share = shareOf(options.suite, options.shard);
     const { failsOnRegression, accepted, entries } = options.suite;
@@ -77,17 +77,17 @@ class SuiteRunner {
     this.#opened = opened;
     this.#attempts = [...opened.attempts];
     this.#probes = [...opened.probes];
-    this.#folder = join(options.reportsDir, opened.night);
+    this.#folder = join(options.reportsDir, opened.name);
     const spentMs = this.#attempts.reduce((sum, { tookMs }) => sum + tookMs, 0);
     this.#series = new Series(options, { budgetMs: options.suite.budgetMs, spentMs });
   }
 
-  async run(): Promise<DecidedNight> {
+  async run(): Promise<DecidedSuiteRun> {
     try {
       await this.#runAll();
     } finally {
       this.#options.progress.end();
-      leaveNight(this.#folder);
+      releaseOwnership(this.#folder);
     }
     return this.#result();
   }
@@ -96,9 +96,9 @@ class SuiteRunner {
     const series = this.#series;
     if (this.#probes.length === 0) this.#probe();
     for (const _ of series.steps()) {
-      const pair = nextRun(this.#share, this.#attempts, this.#series.leftMs);
-      if (pair === null) break;
-      const attempt = this.#withSuiteRules(await this.#run(pair), pair);
+      const job = nextRun(this.#share, this.#attempts, this.#series.leftMs);
+      if (job === null) break;
+      const attempt = this.#withSuiteRules(await this.#run(job), job);
       const kept = series.isInterrupted && wasCutShort(attempt) ? salvaged(attempt) : attempt;
       if (kept === null) this.#removeFolder(attempt);
       else await this.#add(kept);
@@ -113,8 +113,8 @@ class SuiteRunner {
   }
 
   /** Applies what the child process does not know: the suite's known failures and baseline thresholds. */
-  #withSuiteRules(attempt: Attempt, { entry }: Pair): Attempt {
-    if (OWN_CHECKS.includes(attempt.part)) return attempt;
+  #withSuiteRules(attempt: Attempt, { entry }: Job): Attempt {
+    if (SELF_CHECKS.includes(attempt.part)) return attempt;
     const { suite, startedAt, machine } = this.#opened.header;
     const current = { suite, startedAt, machine: { ...machine, probes: [] }, runs: [] };
     return {
@@ -124,10 +124,10 @@ class SuiteRunner {
     };
   }
 
-  #result(): DecidedNight {
+  #result(): DecidedSuiteRun {
     const { suite, shard, program, reportsDir, interruption, now } = this.#options;
     const isInterrupted = interruption.by !== null;
-    const { night: name, header } = this.#opened;
+    const { name, header } = this.#opened;
     const { startedAt, faultlineVersion, machine, seed } = header;
     const reportOf = ({ folder }: Attempt): string | null => {
       const report = folder === null ? null : join(name, folder, RUN_FILES.report);
@@ -149,11 +149,11 @@ class SuiteRunner {
       ...(suite.label === null ? {} : { label: suite.label }),
       gate: this.#gate,
       machine: { ...machine, probes },
-      runs: runsOfNight({ suite: this.#share, seed, shard, program, attempts, isInterrupted, reportOf }),
+      runs: historyEntries({ suite: this.#share, seed, shard, program, attempts, isInterrupted, reportOf }),
     } as const;
     // A shard is not compared with the history here; `merge` does that for all shards together.
     const ofHistory = isInterrupted || shard.of > 1 ? [] : historyEvidence(current, this.#gate, this.#history);
-    return decideNight(current, [], [...interruptEvidence("suite", interruption.by), ...ofHistory]);
+    return decideSuiteRun(current, [], [...interruptEvidence("suite", interruption.by), ...ofHistory]);
   }
 
   /** The host probes from before (0) or after (1) the runs, plus the CPU per request of that part's reference run. */
@@ -162,13 +162,13 @@ class SuiteRunner {
     return { ...this.#probes[index], ...(reference === undefined ? {} : { reference }) };
   }
 
-  async #run(pair: Pair): Promise<Attempt> {
+  async #run(job: Job): Promise<Attempt> {
     const { suite, shard, program, interruption, run } = this.#options;
-    const seed = seedOf(this.#opened.header.seed, pair, shard);
-    const args = wordsOf(pair, suite, seed);
-    const position = howFar(this.#share, this.#attempts, this.#series.leftMs);
-    const request = { pair, seed, args, command: commandLine(program, args), folder: this.#folder, interruption };
-    const label = `${position}: ${pair.entry.name} on ${pair.target}`;
+    const seed = seedOf(this.#opened.header.seed, job, shard);
+    const args = argumentsOf(job, suite, seed);
+    const position = progressText(this.#share, this.#attempts, this.#series.leftMs);
+    const request = { job, seed, args, command: commandLine(program, args), folder: this.#folder, interruption };
+    const label = `${position}: ${job.entry.name} on ${job.target}`;
     return resultOf(await this.#series.run(label, ({ show }) => run({ ...request, show })));
   }
 
@@ -176,14 +176,14 @@ class SuiteRunner {
     const { suite, reportsDir, progress } = this.#options;
     const passed = attempt.exitCode === EXIT.pass;
     // The folders of self-checks and of passed search runs are not worth keeping; their seeds are recorded.
-    const isKept = attempt.part === "search" ? !passed : !OWN_CHECKS.includes(attempt.part);
+    const isKept = attempt.part === "search" ? !passed : !SELF_CHECKS.includes(attempt.part);
     const recorded = isKept ? attempt : { ...attempt, folder: null };
     this.#attempts.push(recorded);
     addAttempt(this.#folder, recorded);
     progress.say(attemptText(recorded));
     if (recorded.folder === null) return this.#removeFolder(attempt);
-    if (!passed) await packData(join(this.#folder, recorded.folder));
-    tidyNights(reportsDir, suite.name, suite.keep);
+    if (!passed) await compressData(join(this.#folder, recorded.folder));
+    pruneSuiteRuns(reportsDir, suite.name, suite.keep);
   }
 
   #removeFolder({ folder }: Attempt): void {

@@ -16,7 +16,7 @@ export const PARTS = ["before", "mustFail", "upgrades", "plans", "compare", "sea
 export type Part = (typeof PARTS)[number];
 
 /** The parts that check the host and the harness rather than a target. */
-export const OWN_CHECKS: readonly Part[] = ["before", "mustFail", "after"];
+export const SELF_CHECKS: readonly Part[] = ["before", "mustFail", "after"];
 
 export interface Suite {
   /** Lower-case letters, digits and dashes, because it is used in folder names. */
@@ -38,7 +38,7 @@ export interface Suite {
   readonly pluginArguments: readonly string[];
   /** A hash of each plugin file that the plans were loaded with, by its path. */
   readonly pluginHashes: ReadonlyMap<string, string>;
-  readonly keep: Keep;
+  readonly keep: Retention;
 }
 
 export interface SuitePlan {
@@ -59,7 +59,7 @@ export interface SuitePlan {
   /** For a comparison: how much worse a build may be, in the syntax of `faultline compare --limit`. */
   readonly limits: readonly string[];
   /** The names of the metrics that the history tracks. */
-  readonly figures: readonly string[];
+  readonly metrics: readonly string[];
 }
 
 /** Options that are passed on as flags: `budget` to `faultline compare`, the others to `faultline run`. */
@@ -84,7 +84,7 @@ export interface KnownFailure {
   readonly issue: string | null;
 }
 
-export interface Keep {
+export interface Retention {
   /** The number of suite runs whose folders are kept. Older ones remain in the history. */
   readonly suiteRuns: number;
   /** The number of folders kept for failed runs with the same plan, target, exit code and failed checks. */

@@ -2,8 +2,8 @@
 import { EXIT } from "../../model/exit.ts";
 import { formatDuration } from "../../report/format.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
-import { outcomeOfLine } from "./outcome.ts";
-import { isFound } from "./schedule.ts";
+import { outcomeOfEntry } from "./outcome.ts";
+import { detectedBug } from "./schedule.ts";
 
 export function attemptText(attempt: Attempt): string {
   const { plan, target, tookMs, headline, command } = attempt;
@@ -15,8 +15,8 @@ export function attemptText(attempt: Attempt): string {
 }
 
 function wordOf(attempt: Attempt): string {
-  if (attempt.part === "mustFail") return isFound(attempt) ? "FOUND" : "NOT FOUND";
-  const { status, notes } = outcomeOfLine(lastingEvidence(attempt));
+  if (attempt.part === "mustFail") return detectedBug(attempt) ? "FOUND" : "NOT FOUND";
+  const { status, notes } = outcomeOfEntry(lastingEvidence(attempt));
   if (status !== "PASS") return status;
   if (attempt.missed.length > 0) return "MISSED";
   return notes.some(({ kind }) => kind === "known") ? "KNOWN" : "PASS";

@@ -8,8 +8,8 @@ import type { BaselineThreshold } from "../../model/suite-run.ts";
 import type { Part, Suite, SuitePlan } from "./suite.ts";
 
 /** A threshold that does not parse, or whose metric no plan has, with its index in the list. */
-export interface ThresholdMistake {
-  readonly place: number;
+export interface ThresholdError {
+  readonly index: number;
   readonly message: string;
 }
 
@@ -22,22 +22,22 @@ const ON_BASELINE = /^\s*([^\s<>]+)\s*(<=|>=|<|>)\s*baseline\s*(?:([+-])\s*(\d+(
 export function withThresholds(
   suite: Suite,
   texts: readonly string[],
-): { readonly suite: Suite; readonly mistakes: readonly ThresholdMistake[] } {
+): { readonly suite: Suite; readonly errors: readonly ThresholdError[] } {
   const eligible = suite.entries.filter(({ part }) => PARTS_WITH_THRESHOLDS.includes(part));
-  const mistakes = texts.flatMap((text, place) => {
-    const message = thresholdMistake(text, eligible);
-    return message === null ? [] : [{ place, message }];
+  const errors = texts.flatMap((text, index) => {
+    const message = thresholdError(text, eligible);
+    return message === null ? [] : [{ index, message }];
   });
   const entries = suite.entries.map((entry) => {
     if (!eligible.includes(entry)) return entry;
-    const own = texts.filter((text) => thresholdMistake(text, [entry]) === null);
+    const own = texts.filter((text) => thresholdError(text, [entry]) === null);
     return { ...entry, thresholds: [...entry.thresholds, ...own] };
   });
-  return { suite: { ...suite, entries }, mistakes };
+  return { suite: { ...suite, entries }, errors };
 }
 
 /** Why this threshold applies to none of `entries`. Returns null if it applies to at least one. */
-export function thresholdMistake(text: string, entries: readonly SuitePlan[]): string | null {
+export function thresholdError(text: string, entries: readonly SuitePlan[]): string | null {
   const metricsOf = (some: readonly SuitePlan[]) => new Map(some.flatMap(({ plan }) => [...knownMetrics(plan)]));
   const read = parseThreshold(text, metricsOf(entries));
   if (typeof read !== "string") return null;
@@ -62,7 +62,7 @@ export function baselineThresholds({ name, thresholds }: SuitePlan): readonly Ba
 
 /** The metrics of one plan that the history tracks: those that the suite lists, and those of baseline thresholds. */
 export function trackedMetrics(entry: SuitePlan): readonly string[] {
-  return [...new Set([...entry.figures, ...baselineThresholds(entry).map(({ metric }) => metric)])];
+  return [...new Set([...entry.metrics, ...baselineThresholds(entry).map(({ metric }) => metric)])];
 }
 
 function parseOnBaseline(text: string): Omit<BaselineThreshold, "plan"> | null {

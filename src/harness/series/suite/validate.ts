@@ -5,12 +5,12 @@ import type { ValidationError } from "../../plan/text.ts";
 import { readLimits } from "../compare/limits.ts";
 import { comparedPhase, NO_COMPARED_PHASE } from "../compare/load.ts";
 import { rulesOfCheck } from "./known.ts";
-import { FIGURES_MAX, LISTS, listedMetrics, type SuiteSettings } from "./schema.ts";
+import { LISTS, listedMetrics, METRICS_MAX, type SuiteSettings } from "./schema.ts";
 import type { Suite, SuiteOverrides, SuitePlan } from "./suite.ts";
-import { thresholdMistake, trackedMetrics } from "./thresholds.ts";
+import { thresholdError, trackedMetrics } from "./thresholds.ts";
 
 /** The errors that the schema cannot find, because they depend on the plans. */
-export function mistakesInSuite(
+export function validateSuite(
   data: SuiteSettings,
   suite: Suite,
   overrides: SuiteOverrides,
@@ -27,9 +27,9 @@ export function mistakesInSuite(
         names.add(name);
         return [
           ...(twice ? [{ path: [part, i], message: `${name} is listed twice: give one of them a \`name\`` }] : []),
-          ...thresholds.flatMap((text, place) => {
-            const message = thresholdMistake(text, [entry]);
-            return message === null ? [] : [{ path: [part, i, "thresholds", place], message }];
+          ...thresholds.flatMap((text, index) => {
+            const message = thresholdError(text, [entry]);
+            return message === null ? [] : [{ path: [part, i, "thresholds", index], message }];
           }),
         ];
       }),
@@ -48,8 +48,8 @@ export function mistakesInSuite(
 function comparisonErrors({ plan, limits }: SuitePlan, i: number): readonly ValidationError[] {
   const phase = comparedPhase(plan);
   if (phase === null) return [{ path: ["compare", i], message: NO_COMPARED_PHASE }];
-  return readLimits(limits, plan, phase).mistakes.map(({ place, message }) => ({
-    path: ["compare", i, "limits", place],
+  return readLimits(limits, plan, phase).errors.map(({ index, message }) => ({
+    path: ["compare", i, "limits", index],
     message,
   }));
 }
@@ -68,20 +68,20 @@ function againstErrors(
 
 function metricErrors(data: SuiteSettings, plans: readonly SuitePlan[]): readonly ValidationError[] {
   const known = plans.map(({ plan }) => [...knownMetrics(plan).keys()]);
-  const count = plans.reduce((sum, { figures }) => sum + figures.length, 0);
+  const count = plans.reduce((sum, { metrics }) => sum + metrics.length, 0);
   const isIdleGate = data.regressions === "fail" && plans.every((entry) => trackedMetrics(entry).length === 0);
   const { key, names } = listedMetrics(data);
-  const tooMany = `${count} metrics over all plans, but at most ${FIGURES_MAX} can be tracked: list some under individual plans instead`;
+  const tooMany = `${count} metrics over all plans, but at most ${METRICS_MAX} can be tracked: list some under individual plans instead`;
   return [
     ...names.flatMap((name, i) => notOneOf([key, i], "metric of these plans", name, known.flat())),
     ...data.plans
       .map(listedMetrics)
       .flatMap((own, i) =>
-        own.names.flatMap((name, place) =>
-          notOneOf(["plans", i, own.key, place], "metric of this plan", name, known[i] as readonly string[]),
+        own.names.flatMap((name, index) =>
+          notOneOf(["plans", i, own.key, index], "metric of this plan", name, known[i] as readonly string[]),
         ),
       ),
-    ...(count > FIGURES_MAX ? [{ path: [key], message: tooMany }] : []),
+    ...(count > METRICS_MAX ? [{ path: [key], message: tooMany }] : []),
     ...(isIdleGate
       ? [{ path: ["regressions"], message: "no metric is tracked, so nothing could fail: list some under `metrics`" }]
       : []),

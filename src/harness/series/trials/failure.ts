@@ -45,7 +45,7 @@ export function checkOf(failure: Failure): string {
 }
 
 /** The checks had nothing to check because too few requests succeeded: the store hung, or the host is overloaded. */
-export const TOO_QUIET = "too little was answered";
+export const TOO_FEW_RESPONSES = "too little was answered";
 
 const RESTART_TIMEOUT = "a member did not come back";
 const MEMBERSHIP_TIMEOUT = "a change of members did not come about";
@@ -53,7 +53,7 @@ const NOT_LIVE = "liveness failure";
 
 /** Clearer wording for the terminal. The names themselves are values in `hunt --json`, and must stay as they are. */
 const DISPLAY_TEXTS: ReadonlyMap<string, string> = new Map([
-  [TOO_QUIET, "too few successful requests"],
+  [TOO_FEW_RESPONSES, "too few successful requests"],
   [MEMBERSHIP_TIMEOUT, "a membership change timed out"],
 ]);
 
@@ -68,7 +68,7 @@ export function isLivenessFailure(anomaly: string): boolean {
 }
 
 /** What needs attention besides violations and crashes: first a stuck cluster, then inconclusive checks. */
-export function odditiesOf(
+export function anomaliesOf(
   { checks, silentPhases = [], outcome }: Pick<Verdict, "checks" | "silentPhases"> & Partial<Pick<Verdict, "outcome">>,
   unproven: readonly string[] = [],
 ): readonly string[] {
@@ -81,7 +81,7 @@ export function odditiesOf(
   const undecided = unknown.filter(({ judged }) => judged !== 0).map(({ check }) => `${check} undecided`);
   const idle = idleChecksOf({ checks }).length;
   const isQuiet = idle > 0 && (idle === checks.length || silentPhases.length > 0);
-  return [...stuck, ...undecided, ...(isQuiet ? [TOO_QUIET] : [])];
+  return [...stuck, ...undecided, ...(isQuiet ? [TOO_FEW_RESPONSES] : [])];
 }
 
 /** The checks that had nothing to check. That is normal for a short random plan, which may not exercise every check. */

@@ -1,10 +1,10 @@
 /** The statistical test behind `faultline fixed`: whether a new build no longer shows a failure of an old one. */
 import type { Plan, Target } from "../../model/plan.ts";
 import { RunError } from "../../run/error.ts";
-import { CLEAN_RUNS_MAX, cleanRunsNeeded, mayStillHide, type Rate, runsToSee } from "../../stats/binomial.ts";
+import { CLEAN_RUNS_MAX, cleanRunsNeeded, failureRateBound, type Rate, runsToReproduce } from "../../stats/binomial.ts";
 import type { Failure } from "./failure.ts";
 import type { TrialRunner } from "./runner.ts";
-import { SILENT_MAX, type Trial } from "./trial.ts";
+import { INCONCLUSIVE_MAX, type Trial } from "./trial.ts";
 
 export interface FixedOptions {
   /** Each runs the plan once on that build, with a new seed. */
@@ -13,11 +13,11 @@ export interface FixedOptions {
   /** The failure to look for. If null, it is the first failure that the old build shows. */
   readonly failure: Failure | null;
   /** The old build's known failure rate; it then has to fail only once here. If null, the rate is measured. */
-  readonly was: Rate | null;
+  readonly oldRate: Rate | null;
   readonly say: (text: string) => void;
 }
 
-export interface FixedAnswer {
+export interface FixedResult {
   /**
    * `unknown` means inconclusive: for example, the old build failed too rarely for a clean new build to prove anything.
    */
@@ -35,20 +35,20 @@ export interface FixedAnswer {
 const ERROR_PROBABILITY = 0.01;
 const OLD_RUNS = 15;
 
-/** Runs `askWhetherFixed` on real clusters. Rejects with `RunError` if no run can start, or if it is interrupted. */
+/** Runs `testFix` on real clusters. Rejects with `RunError` if no run can start, or if it is interrupted. */
 export function verifyFix(
   plan: Plan,
   targets: { readonly old: Target; readonly new: Target },
-  known: Pick<FixedOptions, "failure" | "was">,
+  known: Pick<FixedOptions, "failure" | "oldRate">,
   trials: TrialRunner,
-): Promise<FixedAnswer> {
+): Promise<FixedResult> {
   const { progress, interruption } = trials.series.context;
   const runOn = (target: Target) => async (): Promise<Trial> => {
     const trial = await trials.run({ ...plan, target });
     if (interruption.by !== null) throw new RunError("interrupted before there was a result", interruption.by);
     return trial;
   };
-  return askWhetherFixed({
+  return testFix({
     ...known,
     old: runOn(targets.old),
     new: runOn(targets.new),
@@ -60,16 +60,16 @@ export function verifyFix(
  * Tests whether the new build fixes the failure. The old build must reproduce it first, and its failure rate sets how
  * many clean runs the new build needs. Any violation or crash of the new build ends the test. Rejects as the runs do.
  */
-export async function askWhetherFixed(options: FixedOptions): Promise<FixedAnswer> {
-  const { was, say } = options;
+export async function testFix(options: FixedOptions): Promise<FixedResult> {
+  const { oldRate, say } = options;
   const none: Rate = { failed: 0, runs: 0 };
   const { failure, rate: old } = await runOld(options);
   const result = (
-    kind: FixedAnswer["kind"],
+    kind: FixedResult["kind"],
     text: string,
     clean: Rate = none,
     hidden: number | null = null,
-  ): FixedAnswer => ({
+  ): FixedResult => ({
     kind,
     text,
     failure,
@@ -79,7 +79,7 @@ export async function askWhetherFixed(options: FixedOptions): Promise<FixedAnswe
   });
   if (failure === null || old.failed === 0)
     return result("unknown", `the old build did not fail in ${old.runs} runs, so a fix cannot be verified`);
-  const needed = cleanRunsNeeded(was ?? old, ERROR_PROBABILITY);
+  const needed = cleanRunsNeeded(oldRate ?? old, ERROR_PROBABILITY);
   if (needed === null)
     return result("unknown", `the old build fails too rarely: even ${CLEAN_RUNS_MAX} clean runs would not prove a fix`);
   say(
@@ -95,23 +95,23 @@ export async function askWhetherFixed(options: FixedOptions): Promise<FixedAnswe
     }
     inconclusive = passed ? 0 : inconclusive + 1;
     if (passed) say(`run ${++clean} of ${needed} of the new build is clean`);
-    if (inconclusive === SILENT_MAX)
+    if (inconclusive === INCONCLUSIVE_MAX)
       return result("unknown", `${inconclusive} consecutive runs of the new build were inconclusive`, {
         failed: 0,
         runs: clean,
       });
   }
-  const hidden = mayStillHide(clean);
+  const hidden = failureRateBound(clean);
   const text = `fixed: 0 of ${clean} runs of the new build failed (${failure}); its failure rate is below ${Math.ceil(hidden * 100)} % with 95 % confidence`;
   return result("fixed", text, { failed: 0, runs: clean }, hidden);
 }
 
 async function runOld(options: FixedOptions): Promise<{ readonly failure: Failure | null; readonly rate: Rate }> {
-  const { was, say } = options;
-  const runsMax = was === null ? OLD_RUNS : runsToSee(was, ERROR_PROBABILITY);
+  const { oldRate, say } = options;
+  const runsMax = oldRate === null ? OLD_RUNS : runsToReproduce(oldRate, ERROR_PROBABILITY);
   let { failure } = options;
   let [failed, runs, inconclusive] = [0, 0, 0];
-  while (runs < runsMax && inconclusive < SILENT_MAX && (was === null || failed === 0)) {
+  while (runs < runsMax && inconclusive < INCONCLUSIVE_MAX && (oldRate === null || failed === 0)) {
     const { broken, passed } = await options.old();
     failure ??= broken[0] ?? null;
     const fails = failure !== null && broken.includes(failure);

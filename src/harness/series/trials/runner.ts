@@ -9,8 +9,8 @@ import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
 import { runPlan } from "../../run/run.ts";
 import type { Series } from "../series.ts";
-import { type Failure, failuresOf, idleChecksOf, odditiesOf } from "./failure.ts";
-import type { Catch } from "./trial.ts";
+import { anomaliesOf, type Failure, failuresOf, idleChecksOf } from "./failure.ts";
+import type { TrialRecord } from "./trial.ts";
 
 export interface TrialOptions {
   /** The registry that the plans were parsed with. */
@@ -39,7 +39,7 @@ export class TrialRunner {
    * Rejects with `RunError` if the first run of the series cannot start, and after a second signal. Any other run that
    * cannot start counts as inconclusive.
    */
-  async run(planned: Plan, label = `run ${this.series.runs + 1}`): Promise<Catch> {
+  async run(planned: Plan, label = `run ${this.series.runs + 1}`): Promise<TrialRecord> {
     const { series } = this;
     const { registry, reportsDir, pluginArguments = [] } = this.options;
     const plan = { ...planned, seed: series.nextSeed() };
@@ -61,7 +61,7 @@ export class TrialRunner {
     const unproven = readEvents(folder).flatMap((event) =>
       event.kind === "fault-unproven" ? [`fault ${event.fault} could not be verified: ${event.reason}`] : [],
     );
-    const odd = series.isInterrupted ? [] : odditiesOf(verdict, unproven);
+    const odd = series.isInterrupted ? [] : anomaliesOf(verdict, unproven);
     if (broken.length + odd.length === 0) rmSync(folder, { recursive: true, force: true });
     return { plan, folder, broken, odd, unproven, idle: idleChecksOf(verdict), passed: verdict.exitCode === EXIT.pass };
   }

@@ -11,13 +11,13 @@ export interface Trial {
 }
 
 /** A trial with the details that `hunt` reports. `hunt --json` prints it, so the field names are fixed. */
-export interface Catch extends Trial {
+export interface TrialRecord extends Trial {
   readonly plan: Plan;
   /** One line for each fault whose effect could not be verified, with what was observed instead. */
   readonly unproven: readonly string[];
   /** The checks that had nothing to check. */
   readonly idle: readonly string[];
-  /** Anomalies that need attention (`odditiesOf`). Ending without a verdict is one, too. */
+  /** Anomalies that need attention (`anomaliesOf`). Ending without a verdict is one, too. */
   readonly odd: readonly string[];
   /** The run's folder, or "" if it ended without one. It is deleted if the run has no failure or anomaly. */
   readonly folder: string;
@@ -27,7 +27,7 @@ export interface Catch extends Trial {
 export type RunTrial = (plan: Plan) => Promise<Trial>;
 
 /** This many inconclusive runs in a row end a measurement, because more would probably be inconclusive too. */
-export const SILENT_MAX = 5;
+export const INCONCLUSIVE_MAX = 5;
 /** The same limit for a shrink candidate. It is lower, because the candidate may lack what a conclusive run needs. */
 const CANDIDATE_INCONCLUSIVE_MAX = 3;
 
@@ -39,7 +39,7 @@ export async function countFailures(
   run: () => Promise<Trial>,
   failure: Failure,
   enough: (rate: Rate) => boolean,
-  inconclusiveMax: number = SILENT_MAX,
+  inconclusiveMax: number = INCONCLUSIVE_MAX,
 ): Promise<Rate> {
   let rate: Rate = { failed: 0, runs: 0 };
   for (let inconclusive = 0; inconclusive < inconclusiveMax && !enough(rate); ) {

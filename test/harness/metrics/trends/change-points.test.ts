@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { changePoints } from "../../../../src/harness/stats/change-points.ts";
-import { studentTails } from "../../../../src/harness/stats/student-t.ts";
+import { studentPValue } from "../../../../src/harness/stats/student-t.ts";
 import { series } from "./noise.ts";
 
 const SERIES = 200;
@@ -25,9 +25,9 @@ test("Student's t matches the published tables", () => {
     [1.96, 1e6, 0.05],
   ] as const;
   for (const [t, degrees, tails] of table)
-    assert.ok(Math.abs(studentTails(t, degrees) / tails - 1) < 0.002, `${t} with ${degrees}`);
-  assert.equal(studentTails(0, 5), 1);
-  assert.equal(studentTails(Number.POSITIVE_INFINITY, 5), 0);
+    assert.ok(Math.abs(studentPValue(t, degrees) / tails - 1) < 0.002, `${t} with ${degrees}`);
+  assert.equal(studentPValue(0, 5), 1);
+  assert.equal(studentPValue(Number.POSITIVE_INFINITY, 5), 0);
 });
 
 test("false positives: at most 3% of unchanged series at any time in 48 runs, and 1% after a year", () => {

@@ -1,4 +1,4 @@
-/** What follows from measured pairs: the outcome, its first line, and how the report and Markdown show it. */
+/** The outcome and headline that follow from measured pairs, and how the report and Markdown show them. */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -14,7 +14,7 @@ import { HOSTILE } from "../../report/example.ts";
 import { fitsItsWindow, inBrowser, NO_BROWSER } from "../../report/in-browser.ts";
 import { type ByMetric, CAPACITY, CPU, findingsOf, MEMORY, P50, P99, PUT_P50, pairOf } from "./simulated.ts";
 
-/** Pairs with these ratios of B to A, give or take one per cent. */
+/** Pairs with these ratios of B to A, plus or minus 1 %. */
 function pairsWith(ratios: ByMetric, count = 10): readonly Pair[] {
   return Array.from({ length: count }, (_, i) => pairOf((name) => (ratios[name] ?? 1) * (0.991 + i / 500)));
 }
@@ -51,7 +51,7 @@ function comparisonOf(findings: Findings, targetOfB = "ts"): Comparison {
   };
 }
 
-test("a proven regression in any default metric fails, and leads the first line", () => {
+test("a significant regression in any default metric fails, and leads the headline", () => {
   const regressions = { [CPU]: 1.1, [P50]: 1.3, [PUT_P50]: 1.3, [P99]: 2, [CAPACITY]: 0.7, [MEMORY]: 1.3 };
   for (const [metric, ratio] of Object.entries(regressions)) {
     const { exitCode, headline, outcome } = conclude(findingsOf(pairsWith({ [metric]: ratio })));
@@ -70,7 +70,7 @@ test("an equal or a much better build passes", () => {
   }
 });
 
-test("undecided, CPU and every --limit are inconclusive, and another default metric is a warning", () => {
+test("an undecided CPU limit or --limit is inconclusive; any other undecided default is a warning", () => {
   const open = conclude(findingsOf(noisy(CPU)));
   assert.equal(open.exitCode, 3);
   assert.match(open.headline, /^Not decided: request\.steady\.cpu .*: (about \d+|more than 1,000) more pairs would/);
@@ -84,7 +84,7 @@ test("undecided, CPU and every --limit are inconclusive, and another default met
   }
 });
 
-test("a large regression ends a comparison after three pairs, unless it is in a tail or within its limit", () => {
+test("a large regression ends a comparison after three pairs, unless it is a tail latency or within its limit", () => {
   for (const ratios of [{ [P50]: 100 }, { [CAPACITY]: 0.1 }]) {
     assert.equal(isDecided(findingsOf(pairsWith(ratios, 2)), false), false);
     assert.equal(isDecided(findingsOf(pairsWith(ratios, 3)), false), true);
@@ -124,7 +124,7 @@ test("good pairs do not make up for a failed run or missing evidence", () => {
   assert.equal(conclude({ ...good, pairs: [] }).exitCode, 3);
 });
 
-test("a threshold holds for B's median run, an outage for its worst, and a timeout is slower than any limit", () => {
+test("a threshold applies to B's median run, or its worst for an outage, and a timeout misses any limit", () => {
   const verdictOf = (figure: string, values: readonly (number | null)[]): string => {
     const threshold: Threshold = { text: figure, figure, comparison: "<", limit: 10 };
     const thresholdRuns = values.map((value): ThresholdResult[] => [
@@ -139,7 +139,7 @@ test("a threshold holds for B's median run, an outage for its worst, and a timeo
   assert.equal(verdictOf("put.steady.p99", []), "INCONCLUSIVE");
 });
 
-test("every output shows the outcome and the builds, and takes no text for markup", () => {
+test("every output shows the outcome and the builds, and escapes user text", () => {
   const withoutP99 = pairsWith({ [CPU]: 1.1 }).map((pair) => ({ ...pair, b: { ...pair.b, [P99]: 0 } }));
   const slower = comparisonOf(findingsOf(withoutP99));
   const text = comparisonText(slower, "report.html");
@@ -149,12 +149,12 @@ test("every output shows the outcome and the builds, and takes no text for marku
   const page = comparisonPage(slower);
   assert.match(page, /<header><span class="badge invalid">FAIL<\/span>/);
   assert.match(page, /aria-label="10 pairs, median \+10\.0 %"/);
-  assert.ok(!/<old>|<rc1>|<script/.test(page), "text stays text");
+  assert.ok(!/<old>|<rc1>|<script/.test(page), "user text is escaped");
   assert.ok(!page.includes("NaN") && !page.includes("undefined"));
-  assert.match(comparisonPage(comparisonOf(findingsOf([]))), /No speed was compared/);
+  assert.match(comparisonPage(comparisonOf(findingsOf([]))), /Performance was not compared/);
 });
 
-test("Chromium opens the page without a complaint, in 400 pixels", { skip: NO_BROWSER }, async (t) => {
+test("Chromium renders the report without errors at a width of 400 pixels", { skip: NO_BROWSER }, async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "faultline-comparison-"));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const page = join(folder, "report.html");

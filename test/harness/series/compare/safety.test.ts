@@ -1,4 +1,4 @@
-/** Which results of a safety run are repeated. */
+/** Which results of a safety run lead to a second attempt. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -29,7 +29,7 @@ function result(input: Partial<VerdictInput>): RunResult {
   };
 }
 
-/** The kinds of evidence when the first attempt ends so and a second one would pass. */
+/** The kinds of evidence when the first attempt ends as `first` says and a second attempt would pass. */
 async function kindsAfter(first: Partial<VerdictInput>): Promise<readonly string[]> {
   const { evidence } = await runSafety("B", async (attempt) => result(attempt === 1 ? first : {}), new FakeContext());
   return evidence.map(({ kind }) => kind);
@@ -45,7 +45,7 @@ test("an inconclusive attempt is repeated once, and remains as a warning", async
   );
 });
 
-test("a crash, a liveness failure, a silent phase or a signal is never repeated", async () => {
+test("a run with a crash, a liveness failure, an unresponsive phase or a signal is never repeated", async () => {
   const doubts = ["the fault had no effect"];
   assert.deepEqual(await kindsAfter({ crashed: ["n1"], doubts }), ["crash", "inconclusive"]);
   assert.deepEqual(await kindsAfter({ liveness: [{ subject: "liveness", kind: "liveness", summary: "" }] }), [

@@ -19,7 +19,6 @@ export const P99 = "request.steady.p99";
 export const CAPACITY = "request.steady.capacity";
 export const MEMORY = "member.steady.memory";
 
-/** A number for each metric. */
 export type ByMetric = Readonly<Record<string, number>>;
 
 const UNITS = new Map<string, MetricUnit>([
@@ -28,7 +27,7 @@ const UNITS = new Map<string, MetricUnit>([
   [MEMORY, "bytes"],
 ]);
 
-/** Standard normal, by Marsaglia's polar method. */
+/** A standard normal random number, by Marsaglia's polar method. */
 export function normal(prng: Prng): number {
   for (;;) {
     const [u, v] = [2 * prng.float() - 1, 2 * prng.float() - 1];
@@ -47,7 +46,7 @@ export function pairOf(ratio: (metric: string) => number): Pair {
   return { first: "a", seed: 1, a: side(() => 100_000), b: side((name) => 100_000 * ratio(name)) };
 }
 
-/** Of two builds that passed their safety runs. `limits`: as `--limit` takes them. */
+/** The findings for two builds that passed their safety runs. `limits` has the syntax of `--limit`. */
 export function findingsOf(pairs: readonly Pair[], limits: readonly string[] = []): Findings {
   const names = ["ts=<old>", "ts"] as const;
   return {

@@ -1,13 +1,14 @@
+/** How a hunt groups failures, splits its budget and decides its outcome, with fake runs. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { decideOutcome } from "../../../../src/harness/model/outcome.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
-import { type Hunted, hunt } from "../../../../src/harness/series/hunt/hunt.ts";
+import { type HuntResult, hunt } from "../../../../src/harness/series/hunt/hunt.ts";
 import { outcomeOfHunt } from "../../../../src/harness/series/hunt/outcome.ts";
 import { Series } from "../../../../src/harness/series/series.ts";
-import { odditiesOf } from "../../../../src/harness/series/trials/failure.ts";
-import type { Catch } from "../../../../src/harness/series/trials/trial.ts";
+import { anomaliesOf } from "../../../../src/harness/series/trials/failure.ts";
+import type { TrialRecord } from "../../../../src/harness/series/trials/trial.ts";
 import { FakeContext } from "../context.ts";
 
 const plan = parsePlan(
@@ -17,9 +18,9 @@ const plan = parsePlan(
   BUILT_IN,
 );
 
-type Ends = Readonly<Record<number, Partial<Catch>>>;
+type Ends = Readonly<Record<number, Partial<TrialRecord>>>;
 
-/** Plan 3 breaks a promise, so do 5 and 6, and 4 is odd. */
+/** Plans 3, 5 and 6 have a violation, and plan 4 has an inconclusive check. */
 const SOME: Ends = {
   3: { broken: ["watch (Ordered)", "lease"] },
   4: { odd: ["watch undecided"] },
@@ -27,15 +28,15 @@ const SOME: Ends = {
   6: { broken: ["lease"] },
 };
 
-/** Each run takes a second. */
-async function hunted(
+/** Runs a hunt in which each run takes one second on the fake clock. */
+async function runHunt(
   budgetMs: number,
   ends: Ends = SOME,
   shrunk: string[] = [],
-  told: string[] = [],
-): Promise<Hunted> {
+  log: string[] = [],
+): Promise<HuntResult> {
   const context = new FakeContext();
-  context.progress.say = (text) => void told.push(text);
+  context.progress.say = (text) => void log.push(text);
   return await hunt(new Series(context, { budgetMs }), {
     plansMax: 100,
     run: async (number) => {
@@ -56,13 +57,13 @@ async function hunted(
       shrunk.push(`${failure} of ${folder} until ${context.clockMs / 1000} s`);
       return null;
     },
-    discard: ({ folder }) => told.push(`${folder} is removed`),
+    discard: ({ folder }) => log.push(`${folder} is removed`),
   });
 }
 
-test("what fails alike is one kind, and the first of each broken promise is shrunk in what time is left", async () => {
+test("equal failures form one group, and the remaining budget goes to shrinking the first run of each violation", async () => {
   const shrunk: string[] = [];
-  const { plans, kinds } = await hunted(20_000, SOME, shrunk);
+  const { plans, kinds } = await runHunt(20_000, SOME, shrunk);
   assert.equal(plans, 12);
   assert.deepEqual(
     kinds.map(({ failure, count, first }) => [failure, count, first.folder]),
@@ -75,42 +76,42 @@ test("what fails alike is one kind, and the first of each broken promise is shru
   assert.deepEqual(shrunk, ["watch (Ordered) of run 3 until 16 s", "lease of run 6 until 20 s"]);
 });
 
-test("a hunt that finds nothing to shrink takes all its time for plans", async () => {
-  assert.equal((await hunted(20_000, { 4: { odd: ["too little was answered"] } })).plans, 20);
-  assert.deepEqual(await hunted(3000), { plans: 3, passed: 3, kinds: [], idle: [] });
+test("a hunt with nothing to shrink spends its whole budget on plans", async () => {
+  assert.equal((await runHunt(20_000, { 4: { odd: ["too little was answered"] } })).plans, 20);
+  assert.deepEqual(await runHunt(3000), { plans: 3, passed: 3, kinds: [], idle: [] });
 });
 
-test("a run whose fault had no effect is told of, and has not passed", async () => {
-  const told: string[] = [];
-  const ends = { 1: { unproven: ["fault kill is not proven: n1 runs"] } };
-  assert.deepEqual(await hunted(3000, ends, [], told), { plans: 3, passed: 2, kinds: [], idle: [] });
-  assert.deepEqual(told, ["p: fault kill is not proven: n1 runs"]);
+test("a run whose fault had no effect is reported, and does not count as passed", async () => {
+  const log: string[] = [];
+  const ends = { 1: { unproven: ["fault kill could not be verified: n1 runs"] } };
+  assert.deepEqual(await runHunt(3000, ends, [], log), { plans: 3, passed: 2, kinds: [], idle: [] });
+  assert.deepEqual(log, ["p: fault kill could not be verified: n1 runs"]);
 });
 
-test("a check with nothing to judge is told of, and spoils the hunt when that is so in most of its runs", async () => {
-  const told: string[] = [];
+test("a check with nothing to check is reported, and counts as idle if that happens in most of its runs", async () => {
+  const log: string[] = [];
   const idle = { idle: ["watch"] };
-  assert.deepEqual(await hunted(3000, { 1: idle }, [], told), { plans: 3, passed: 2, kinds: [], idle: [] });
-  assert.deepEqual(told, ["p: nothing to judge for watch"]);
-  assert.deepEqual((await hunted(3000, { 0: idle, 2: idle })).idle, ["watch"]);
+  assert.deepEqual(await runHunt(3000, { 1: idle }, [], log), { plans: 3, passed: 2, kinds: [], idle: [] });
+  assert.deepEqual(log, ["p: nothing to check for watch"]);
+  assert.deepEqual((await runHunt(3000, { 0: idle, 2: idle })).idle, ["watch"]);
 });
 
-test("ten runs of a kind keep their files, and all are counted", async () => {
-  const told: string[] = [];
+test("only ten runs of a group keep their folders, but all are counted", async () => {
+  const log: string[] = [];
   const ends = Array.from({ length: 12 }, () => ({ odd: ["watch undecided"] }));
-  assert.equal((await hunted(12_000, ends, [], told)).kinds[0]?.count, 12);
+  assert.equal((await runHunt(12_000, ends, [], log)).kinds[0]?.count, 12);
   assert.deepEqual(
-    told.filter((text) => text.endsWith("removed")),
+    log.filter((text) => text.endsWith("removed")),
     ["run 10 is removed", "run 11 is removed"],
   );
 });
 
-test("a hunt passes only if most of its runs decided something, and none failed", async () => {
+test("a hunt passes only if no run failed and at least half were conclusive", async () => {
   const exitCodeOf = async (ends: Ends, interruptedBy: "SIGINT" | null = null) =>
-    outcomeOfHunt(await hunted(10_000, ends), { interruptedBy, durationMs: 0, detailsOf: () => [] }).exitCode;
+    outcomeOfHunt(await runHunt(10_000, ends), { interruptedBy, durationMs: 0, detailsOf: () => [] }).exitCode;
   const undecided = (count: number): Ends => Object.fromEntries(Array.from({ length: count }, (_, i) => [i, {}]));
   const outcome = decideOutcome(["run"], [{ subject: "liveness", kind: "liveness", summary: "every put failed" }]);
-  const stuck = { odd: odditiesOf({ checks: [], outcome }) };
+  const stuck = { odd: anomaliesOf({ checks: [], outcome }) };
   assert.equal(await exitCodeOf({}), 0);
   assert.equal(await exitCodeOf(undecided(5)), 0);
   assert.equal(await exitCodeOf(undecided(6)), 3);

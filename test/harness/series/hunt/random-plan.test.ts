@@ -1,4 +1,4 @@
-/** Drawn plans are plans, and between them they have everything that a plan can ask for. */
+/** Random plans are valid, cover every feature of a plan, and avoid a target's known bugs. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -16,13 +16,16 @@ import { type Avoided, randomKinds, randomPlan } from "../../../../src/harness/s
 
 const KINDS = randomKinds(BUILT_IN);
 
-function draw(seed: number, avoided: Avoided = { progress: false, starts: false, locks: false, operations: [] }): Plan {
+function planOfSeed(
+  seed: number,
+  avoided: Avoided = { progress: false, starts: false, locks: false, operations: [] },
+): Plan {
   return randomPlan(seed, `drawn-${seed}`, avoided, KINDS, BUILT_IN);
 }
 
-test("every drawn plan is taken, and the same seed draws the same", () => {
-  const plans = Array.from({ length: 400 }, (_, seed) => draw(seed));
-  assert.deepEqual(draw(17), plans[17]);
+test("random plans are valid, deterministic, and together use every feature", () => {
+  const plans = Array.from({ length: 400 }, (_, seed) => planOfSeed(seed));
+  assert.deepEqual(planOfSeed(17), plans[17]);
   const some = (what: string, holds: (plan: Plan) => boolean): void => assert.ok(plans.some(holds), what);
   for (const members of [1, 3, 5]) some(`${members} members`, (plan) => plan.members === members);
   for (const check of CHECK_NAMES) some(check, (plan) => plan.checks.includes(check));
@@ -39,9 +42,9 @@ test("every drawn plan is taken, and the same seed draws the same", () => {
   some("progress", ({ clients }) => clients.progressEveryMs !== null);
 });
 
-test("what a store is known to do wrong is not asked for", () => {
+test("features that trigger a target's known bugs are avoided", () => {
   for (let seed = 0; seed < 50; seed++) {
-    const plan = draw(seed, { progress: true, starts: true, locks: true, operations: ["look-back"] });
+    const plan = planOfSeed(seed, { progress: true, starts: true, locks: true, operations: ["look-back"] });
     const { clients, phases } = plan;
     assert.equal(settingsOf(plan, LOCKS), null);
     assert.equal(clients.progressEveryMs ?? null, null);
@@ -50,9 +53,9 @@ test("what a store is known to do wrong is not asked for", () => {
   }
 });
 
-test("a fault that a store is known not to survive is not drawn", () => {
+test("a fault that triggers a target's known bug is avoided", () => {
   const avoided = { progress: false, starts: false, locks: false, operations: [], faults: ["grow"] };
-  const plans = Array.from({ length: 400 }, (_, seed) => draw(seed, avoided));
+  const plans = Array.from({ length: 400 }, (_, seed) => planOfSeed(seed, avoided));
   assert.ok(plans.every(({ faults }) => faults.every(({ fault }) => fault.kind !== "grow")));
 });
 

@@ -1,3 +1,4 @@
+/** The read-modes benchmark with fake runs: its plans, budget, outcome, table and report. */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -11,44 +12,49 @@ import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { RunError } from "../../../../src/harness/run/error.ts";
 import type { RunResult } from "../../../../src/harness/run/run.ts";
-import { answers } from "../../../../src/harness/series/read-modes/conclusions.ts";
-import { type Question, settingsOf } from "../../../../src/harness/series/read-modes/options.ts";
-import { pageOf } from "../../../../src/harness/series/read-modes/page.ts";
-import { type PlanWords, planOf } from "../../../../src/harness/series/read-modes/plan.ts";
-import { measureReadModes, type SeriesResult } from "../../../../src/harness/series/read-modes/series.ts";
+import { conclusionsOf } from "../../../../src/harness/series/read-modes/conclusions.ts";
+import { type BenchmarkConfig, setupsOf } from "../../../../src/harness/series/read-modes/options.ts";
+import { readModesReport } from "../../../../src/harness/series/read-modes/page.ts";
+import { planOf, type WrittenPlan } from "../../../../src/harness/series/read-modes/plan.ts";
+import { measureReadModes, type ReadModesResult } from "../../../../src/harness/series/read-modes/series.ts";
 import { tableOf } from "../../../../src/harness/series/read-modes/table.ts";
 import { paceWithin, totalMs } from "../../../../src/harness/series/read-modes/time.ts";
 import { fitsItsWindow, inBrowser, NO_BROWSER } from "../../report/in-browser.ts";
 import { onlyOwnScripts } from "../../report/scripts-of-page.ts";
 import { FakeContext } from "../context.ts";
 
-const QUESTION: Question = { targets: ["ts", "etcd@3.7.3"], members: [1, 3], delaysMs: [0, 5], pace: 1 };
+const CONFIG: BenchmarkConfig = { targets: ["ts", "etcd@3.7.3"], members: [1, 3], delaysMs: [0, 5], pace: 1 };
 
-test("every plan can be read, whatever is asked", () => {
-  const widest: Question = { targets: ["ts"], members: [1, 2, 3, 7], delaysMs: [0, 1, 5, 20, 50, 100], pace: 3.3 };
-  for (const setting of settingsOf(widest)) {
-    const plan = parsePlan(JSON.stringify(planOf(setting)), "p", () => 1, BUILT_IN);
+test("the generated plan is valid for every cluster size and the maximum number of delays", () => {
+  const widest: BenchmarkConfig = {
+    targets: ["ts"],
+    members: [1, 2, 3, 7],
+    delaysMs: [0, 1, 5, 20, 50, 100],
+    pace: 3.3,
+  };
+  for (const setup of setupsOf(widest)) {
+    const plan = parsePlan(JSON.stringify(planOf(setup)), "p", () => 1, BUILT_IN);
     const cuts = plan.faults.filter(({ fault }) => fault.kind === "partition");
-    assert.equal(cuts.length, setting.members < 3 ? 0 : 2 * setting.delaysMs.length);
+    assert.equal(cuts.length, setup.members < 3 ? 0 : 2 * setup.delaysMs.length);
     const asksFollowers = JSON.stringify(plan.phases).includes("follower");
-    assert.equal(asksFollowers, setting.members > 1);
+    assert.equal(asksFollowers, setup.members > 1);
   }
 });
 
-test("a budget is used up, and one that is too small is known", () => {
+test("the pace fills the budget, and is below 1 if the budget is too small", () => {
   for (const minutes of [10, 60]) {
-    const pace = paceWithin(minutes * 60_000, QUESTION);
-    const spentMs = totalMs(settingsOf({ ...QUESTION, pace }));
+    const pace = paceWithin(minutes * 60_000, CONFIG);
+    const spentMs = totalMs(setupsOf({ ...CONFIG, pace }));
     assert.ok(Math.abs(spentMs / 60_000 - minutes) < 0.01, `${spentMs} ms of ${minutes} minutes`);
   }
-  assert.ok(paceWithin(60_000, QUESTION) < 1);
+  assert.ok(paceWithin(60_000, CONFIG) < 1);
 });
 
 const BUCKET_NS = 500e6;
 
-/** A run of the plan in which everything is answered but linearizable reads of who is cut off, and those only until it is healed. */
-function runOf(words: PlanWords, exitCode: number): RunResult {
-  const plan = parsePlan(JSON.stringify(words), "p", () => 1, BUILT_IN);
+/** A fake run in which every request succeeds, except linearizable reads through the leader while it is partitioned. */
+function runOf(written: WrittenPlan, exitCode: number): RunResult {
+  const plan = parsePlan(JSON.stringify(written), "p", () => 1, BUILT_IN);
   const stretches: NamedIntervalSummary[] = [];
   const series: Samples["series"][number][] = [];
   const stretchStaleness: NonNullable<Verdict["stretchStaleness"]>[number][] = [];
@@ -63,11 +69,19 @@ function runOf(words: PlanWords, exitCode: number): RunResult {
     });
     const name = cut?.name ?? phase.name;
     stretches.push({
-      ...{ name, phase: phase.name, loop: phase.loop.kind, faults: cut === undefined ? [] : [cut.name], startNs },
-      ...{ durationNs, classes, watchDelivery: { count: 0, p50Ns: null, p99Ns: null, p999Ns: null, maxNs: null } },
-      ...{ serverCpuMicrosPerOperation: 50, clientCpuMicrosPerOperation: 10, outagesNs: {} },
+      name,
+      phase: phase.name,
+      loop: phase.loop.kind,
+      faults: cut === undefined ? [] : [cut.name],
+      startNs,
+      durationNs,
+      classes,
+      watchDelivery: { count: 0, p50Ns: null, p99Ns: null, p999Ns: null, maxNs: null },
+      serverCpuMicrosPerOperation: 50,
+      clientCpuMicrosPerOperation: 10,
+      outagesNs: {},
     });
-    const refuses = cut !== undefined && phase.name.includes("leader, leader cut off");
+    const refuses = cut !== undefined && phase.name.includes("leader, leader partitioned");
     for (let atNs = startNs; atNs < startNs + durationNs; atNs += BUCKET_NS)
       for (const one of ["get-serializable", "get-linearizable"] as const) {
         const isLost = refuses && one === "get-linearizable" && atNs < startNs + durationNs - 1e9;
@@ -86,20 +100,20 @@ function runOf(words: PlanWords, exitCode: number): RunResult {
   return { samples, verdict, leases: null, reportPath: "out/run/report.html" } as unknown as RunResult;
 }
 
-/** What becomes of each run, in their order. */
-async function measured(ends: readonly (number | Error)[], question = QUESTION): Promise<SeriesResult> {
-  let place = 0;
+/** Runs the benchmark with these exit codes or errors, in order. It is interrupted if there are too few of them. */
+async function measured(ends: readonly (number | Error)[], config = CONFIG): Promise<ReadModesResult> {
+  let index = 0;
   const context = new FakeContext();
-  const run = async (plan: PlanWords): Promise<RunResult> => {
-    const end = ends[place++] as number | Error;
-    if (place >= ends.length && place < settingsOf(question).length) context.interruption.by = "SIGINT";
+  const run = async (plan: WrittenPlan): Promise<RunResult> => {
+    const end = ends[index++] as number | Error;
+    if (index >= ends.length && index < setupsOf(config).length) context.interruption.by = "SIGINT";
     if (end instanceof Error) throw end;
     return runOf(plan, end);
   };
-  return measureReadModes(question, run, context);
+  return measureReadModes(config, run, context);
 }
 
-test("targets take turns, and one run that fails does not end the others", async () => {
+test("targets alternate, and a failed run does not stop the others", async () => {
   const result = await measured([0, new RunError("no Go here", "environment"), 0, 2]);
   assert.deepEqual(
     result.runs.map(({ target, members, said }) => [target, members, said]),
@@ -110,11 +124,11 @@ test("targets take turns, and one run that fails does not end the others", async
       ["etcd@3.7.3", 3, "ended with 2"],
     ],
   );
-  // Who broke a promise has no figures.
+  // A run with a consistency violation contributes no metrics.
   assert.deepEqual([...new Set(result.figures.map(({ target }) => target))], ["ts"]);
 });
 
-test("the exit code is the worst that happened, and something missing proves nothing", async () => {
+test("the exit code is the most severe one, and a run without a result is never a pass", async () => {
   const codeOf = async (...ends: readonly (number | Error)[]): Promise<number> =>
     (await measured([...ends])).outcome.exitCode;
   const environment = new RunError("no Go here", "environment");
@@ -127,41 +141,41 @@ test("the exit code is the worst that happened, and something missing proves not
   assert.equal(await codeOf(environment, environment, environment, environment), EXIT.environment);
 });
 
-test("the table has both modes of each place side by side, and answers only count while the cut lasts", async () => {
+test("the table pairs both modes of each scenario, and success rates count only reads during the partition", async () => {
   const { figures } = await measured([0, 0, 0, 0]);
   const [healthy, cut] = tableOf(figures);
   assert.equal(healthy?.rows.length, 2 * (1 + 2 * 2));
   assert.equal(cut?.rows.length, 2 * 2 * 2);
   const row = ["3", "0 ms", "leader", "ts", "1,000 / 250", "50.0 µs / 50.0 µs"];
   assert.deepEqual(healthy?.rows[2], [...row, "1.00 ms / 4.00 ms", "2.00 ms / 8.00 ms", "never"]);
-  assert.deepEqual(cut?.rows[0]?.slice(2, 5), ["who is cut off", "ts", "100 % / 0 %"]);
+  assert.deepEqual(cut?.rows[0]?.slice(2, 5), ["isolated leader", "ts", "100 % / 0 %"]);
   assert.equal(cut?.rows[0]?.at(-1), "2.00 s");
   assert.deepEqual(
     healthy?.rows.slice(2, 4).map((cells) => cells[3]),
     ["ts", "etcd@3.7.3"],
   );
   assert.match(
-    answers(figures)[0] ?? "",
+    conclusionsOf(figures)[0] ?? "",
     /^ts, 3 members 5 ms apart, through a follower: .* 1\.00 ms instead of 4\.00 ms/,
   );
 });
 
-test("the page shows users' text as text, and stands also where nothing was measured", async () => {
-  const nothing = await measured([new RunError("<b>no</b> Go", "environment")], { ...QUESTION, targets: ["ts"] });
-  const empty = await pageOf(nothing, "faultline bench", (path) => path);
+test("the report escapes user text, and renders even if nothing was measured", async () => {
+  const nothing = await measured([new RunError("<b>no</b> Go", "environment")], { ...CONFIG, targets: ["ts"] });
+  const empty = await readModesReport(nothing, "faultline bench", (path) => path);
   assert.match(empty, /&lt;b&gt;no&lt;\/b&gt; Go/);
   assert.doesNotMatch(empty, /<figure/);
-  const full = await pageOf(await measured([0, 0, 0, 0]), "faultline bench", (path) => `to/${path}`);
+  const full = await readModesReport(await measured([0, 0, 0, 0]), "faultline bench", (path) => `to/${path}`);
   assert.match(full, /<a href="to\/out\/run\/report\.html">/);
   assert.match(full, /<svg/);
 });
 
-test("Chromium opens the page without a complaint, in 400 pixels, and its chart comes alive", {
+test("Chromium renders the report without errors at a width of 400 pixels, and its chart becomes interactive", {
   skip: NO_BROWSER,
 }, async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "faultline-read-modes-"));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
-  const text = await pageOf(await measured([0, 0, 0, 0]), "faultline bench", (path) => path);
+  const text = await readModesReport(await measured([0, 0, 0, 0]), "faultline bench", (path) => path);
   onlyOwnScripts(text);
   const page = join(folder, "read-modes.html");
   writeFileSync(page, text);

@@ -1,3 +1,4 @@
+/** Removing and repeating faults that refer to each other with `after`. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Plan } from "../../../../src/harness/model/plan.ts";
@@ -22,24 +23,24 @@ function times(changed: Plan): readonly string[] {
   return changed.faults.map(({ name, after = "start", atMs }) => `${name}: ${after} + ${atMs}`);
 }
 
-const only = (...places: number[]) =>
+const only = (...indexes: number[]) =>
   withFaults(
     plan,
-    plan.faults.filter((_, i) => places.includes(i)),
+    plan.faults.filter((_, i) => indexes.includes(i)),
   );
 
-test("a fault waits for the same one when that gets another number", () => {
+test("`after` follows its fault when that is renumbered", () => {
   assert.deepEqual(times(only(1, 2)), ["kill-all: leader-change + 2000", "mine: kill-all + 1000"]);
 });
 
-test("a fault that waited for those that are gone keeps its time", () => {
+test("a fault keeps its start time when the faults that it followed are removed", () => {
   assert.deepEqual(times(only(3)), ["defragment: leader-change + 6000"]);
 });
 
-test("faults that come again wait for those of their own round", () => {
+test("repeated faults follow the faults of their own repetition", () => {
   assert.deepEqual(times(repeated(plan, 2)).slice(6), ["compact-2: kill-all-4 + 1000", "defragment-2: compact-2 + 0"]);
 });
 
-test("a plan without faults gets its chances by more of its phases", () => {
+test("a plan without faults has its phases repeated", () => {
   assert.equal(repeated(only(), 4).phases.length, 4);
 });

@@ -1,4 +1,4 @@
-/** The search for the smallest plan, on a store that is only a rule: which plans break its promise, and how often. */
+/** The shrinking search against a simulated store: a function that gives each plan's probability of failing. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -7,12 +7,12 @@ import { DEFAULT_KEYS, type Plan } from "../../../../src/harness/model/plan.ts";
 import { defaultChecks } from "../../../../src/harness/plan/checks.ts";
 import { parsePlan, validatePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
-import { type Shrunk, shrinkPlan } from "../../../../src/harness/series/shrink/shrink.ts";
+import { type ShrunkPlan, shrinkPlan } from "../../../../src/harness/series/shrink/shrink.ts";
 import { shrunkText } from "../../../../src/harness/series/shrink/shrink-run.ts";
 
 const TEXT = `
 name: hurt
-description: Four faults of which one hurts.
+description: Five faults, of which only the pause causes the failure.
 members: 5
 logLevel: debug
 keys: { prefix: x/, count: 512, distribution: zipfian, valueBytes: 256 }
@@ -34,17 +34,17 @@ thresholds: ["put.steady.p99 < 50ms"]
 const plan = parsePlan(TEXT, "hurt", () => 1, BUILT_IN);
 const pauses = ({ faults }: Plan): number => faults.filter(({ fault }) => fault.kind === "pause").length;
 
-async function shrunkOn(chance: (plan: Plan) => number, runsMax = 200): Promise<Shrunk | null> {
+async function shrunkOn(probability: (plan: Plan) => number, runsMax = 200): Promise<ShrunkPlan | null> {
   const prng = new Prng(3);
   return await shrinkPlan({
     plan,
     failure: "lease",
     run: async (candidate) => {
-      const fails = prng.float() < chance(candidate);
+      const fails = prng.float() < probability(candidate);
       return { broken: fails ? ["lease"] : prng.below(10) === 0 ? ["watch (Ordered)"] : [], passed: !fails };
     },
-    isPlan: (candidate) => validatePlan(candidate, BUILT_IN).length === 0,
-    loads: ["kubernetes", "leases"],
+    isValid: (candidate) => validatePlan(candidate, BUILT_IN).length === 0,
+    workloads: ["kubernetes", "leases"],
     checksOf: (candidate) => defaultChecks(candidate, BUILT_IN.checks),
     runsMax,
     stopped: () => false,
@@ -52,8 +52,8 @@ async function shrunkOn(chance: (plan: Plan) => number, runsMax = 200): Promise<
   });
 }
 
-test("what a failure needs is left, and nothing else", async () => {
-  // A leader paused for 3 s, with at least 8 leases.
+test("the result keeps what the failure needs, and nothing else", async () => {
+  // The failure needs a leader that is paused for 3 s, and at least 8 leases.
   const shrunk = await shrunkOn((candidate) => {
     const { count = 0 } = (candidate["leases"] ?? {}) as { readonly count?: number };
     const hurts = candidate.faults.some(({ fault, durationMs }) => fault.kind === "pause" && durationMs >= 3000);
@@ -72,46 +72,46 @@ test("what a failure needs is left, and nothing else", async () => {
   assert.deepEqual({ ...parsePlan(text, "small", () => 1, BUILT_IN), seed: 1 }, { ...small, seed: 1 });
 });
 
-test("a fault that must not start at once is started half as late, not a few milliseconds in", async () => {
+test("a fault that must not start at 0 has its start time halved, not reduced to a few milliseconds", async () => {
   const pauseOf = ({ faults }: Plan) => faults.find(({ fault }) => fault.kind === "pause");
   const shrunk = await shrunkOn((candidate) => ((pauseOf(candidate)?.atMs ?? 0) > 0 ? 1 : 0));
   assert.ok(shrunk !== null);
   assert.equal(pauseOf(shrunk.plan)?.atMs, 1250);
 });
 
-test("a failure that needs luck gets more chances in one run", async () => {
+test("the faults of a rare failure are repeated within one run", async () => {
   const shrunk = await shrunkOn((candidate) => (pauses(candidate) > 1 ? 0.95 : 0.3 * pauses(candidate)), 400);
   assert.ok(shrunk !== null && shrunk.after !== null);
   assert.deepEqual([pauses(shrunk.plan), shrunk.plan.faults.length], [2, 2]);
 });
 
-test("what never breaks is not shrunk, and what breaks too seldom stays as it is", async () => {
+test("a plan that never fails gives null, and one that fails too rarely is returned unchanged", async () => {
   assert.equal(await shrunkOn(() => 0), null);
   const seldom = await shrunkOn((candidate) => (pauses(candidate) > 0 ? 0.1 : 0));
-  assert.deepEqual([seldom?.stoppedBy, seldom?.plan], ["it fails too seldom", plan]);
+  assert.deepEqual([seldom?.stoppedBy, seldom?.plan], ["it fails too rarely", plan]);
 });
 
-test("when the runs are used up, the best so far is handed over", async () => {
+test("when the run limit is reached, the best plan so far is returned", async () => {
   const shrunk = await shrunkOn((candidate) => (pauses(candidate) > 0 ? 1 : 0), 30);
   assert.ok(shrunk !== null);
   assert.equal(shrunk.runs, 30);
   assert.ok(shrunk.plan.faults.length < plan.faults.length);
-  assert.equal(shrunk.stoppedBy, "30 runs were made");
+  assert.equal(shrunk.stoppedBy, "the limit of 30 runs was reached");
 });
 
-test("a failure that the first seven runs miss is still looked for", async () => {
+test("a failure that the first seven runs miss is still found", async () => {
   let runs = 0;
   const rare = await shrunkOn(() => (++runs === 12 ? 1 : 0));
-  assert.deepEqual([rare?.stoppedBy, rare?.before], ["it fails too seldom", { failed: 1, runs: 12 }]);
+  assert.deepEqual([rare?.stoppedBy, rare?.before], ["it fails too rarely", { failed: 1, runs: 12 }]);
 });
 
-test("a failure that shows only when the faults come again is shrunk", async () => {
+test("a failure that shows only when the faults are repeated is shrunk", async () => {
   const shrunk = await shrunkOn((candidate) => (pauses(candidate) > 1 ? 1 : 0), 400);
   assert.deepEqual([shrunk?.before, shrunk?.plan.faults.length], [{ failed: 0, runs: 20 }, 2]);
 });
 
-test("a step that was kept by luck is taken back, and the plan still names no checks", async () => {
-  // The last step has fewer leases: it fails three times, and never again.
+test("a step that was accepted by luck is undone, and the plan keeps its default checks", async () => {
+  // The last step reduces the leases. That candidate fails three times by luck, and never again.
   let lucky = 3;
   const shrunk = await shrunkOn((candidate) => {
     const { count = 0 } = (candidate["leases"] ?? {}) as { readonly count?: number };

@@ -1,4 +1,4 @@
-/** A night's runs are programs of their own: whatever becomes of one, the night hears of it and goes on. */
+/** A suite's runs are child processes. However one of them ends, the suite gets a result and can continue. */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -11,12 +11,12 @@ import { evidenceOfChild } from "../../../../src/harness/series/suite/run-once.t
 const folder = mkdtempSync(join(tmpdir(), "faultline-child-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
 
-interface Asked {
+interface Options {
   readonly onLine?: (line: string, stop: (by: StopSignal) => void) => void;
   readonly timeoutMs?: number;
 }
 
-function endOf(program: string, { onLine = () => undefined, timeoutMs = 60_000 }: Asked = {}): Promise<ChildEnd> {
+function endOf(program: string, { onLine = () => undefined, timeoutMs = 60_000 }: Options = {}): Promise<ChildEnd> {
   const file = join(folder, "program.mjs");
   writeFileSync(file, program);
   const controller = new AbortController();
@@ -41,7 +41,7 @@ function endOf(program: string, { onLine = () => undefined, timeoutMs = 60_000 }
   });
 }
 
-test("a report is read, and progress told without its clock", async () => {
+test("the child's JSON is parsed, and its progress is passed on without timestamps", async () => {
   const lines: string[] = [];
   const program = `
     console.error("   0.1s launching");
@@ -54,23 +54,23 @@ test("a report is read, and progress told without its clock", async () => {
   assert.deepEqual(lines, ["launching", "n1: no space left", "see its log"]);
 });
 
-test("one that is ended while it writes its report has none", async () => {
+test("a child that is killed while it prints its JSON has no report", async () => {
   const end = await endOf(`process.stdout.write('{"samples":', () => process.kill(process.pid, "SIGKILL"));`);
-  assert.deepEqual(end, { exitCode: 70, report: null, error: "it was ended by SIGKILL" });
+  assert.deepEqual(end, { exitCode: 70, report: null, error: "killed by SIGKILL" });
 });
 
-test("one that is interrupted before it listens for signals was interrupted, and has not failed", async () => {
+test("a child that is signalled before it installs its handlers counts as interrupted, not failed", async () => {
   const program = `console.error("  0.0s up"); setTimeout(() => {}, 60_000);`;
   const { exitCode } = await endOf(program, { onLine: (_, stop) => stop("SIGINT") });
   assert.equal(exitCode, 130);
 });
 
-test("one that takes too long is told to stop", async () => {
+test("a child that times out gets SIGTERM", async () => {
   const { exitCode, error } = await endOf("setTimeout(() => {}, 60_000);", { timeoutMs: 100 });
-  assert.deepEqual([exitCode, error], [143, "it was ended by SIGTERM"]);
+  assert.deepEqual([exitCode, error], [143, "killed by SIGTERM"]);
 });
 
-test("a program that is not there is an answer, too", async () => {
+test("a missing program gives exit code 69 instead of a rejection", async () => {
   const interruption = { signal: new AbortController().signal, by: null, again: new Promise<never>(() => undefined) };
   const rest = { args: [], environment: process.env, interruption, timeoutMs: 60_000, onLine: () => undefined };
   const end = await runChild({ ...rest, program: [join(folder, "gone")] });

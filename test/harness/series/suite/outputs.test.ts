@@ -1,11 +1,11 @@
-/** What other programs read of a night, with texts from a store that mean harm there. */
+/** A suite run's JUnit, GitHub and Markdown outputs, with text from a store that would be markup in each of them. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { nightResult } from "../../../../src/commands/suite/text.ts";
+import { suiteRunResult } from "../../../../src/commands/suite/text.ts";
 import { annotationsOf } from "../../../../src/harness/report/github.ts";
 import { junitOf } from "../../../../src/harness/report/junit.ts";
 import { markdownOf } from "../../../../src/harness/report/markdown.ts";
-import { type Fate, nights, suiteOf } from "./puppet.ts";
+import { fakeSuiteRunner, type ScriptedResult, suiteOf } from "./fake-runner.ts";
 
 const SUITE = `name: own
 budget: 10m
@@ -14,17 +14,17 @@ targets: [ts, etcd]
 plans: [steady, short]
 known: [{ target: etcd, plan: steady, check: linearizable }]
 `;
-const HARM = "gone: </failure> 50% | <b>\n::error::x";
-const FATES: Readonly<Record<string, Fate>> = {
+const HOSTILE = "gone: </failure> 50% | <b>\n::error::x";
+const RESULTS: Readonly<Record<string, ScriptedResult>> = {
   "steady on etcd": { exitCode: 2, headline: "known harm", broken: ["linearizable"], tookMs: 1500 },
-  "short on ts": { exitCode: 2, headline: HARM, broken: ["watch"] },
+  "short on ts": { exitCode: 2, headline: HOSTILE, broken: ["watch"] },
   "short on etcd": { exitCode: 3, headline: "undecided" },
 };
 
-test("what failed is a failure, what decided nothing an error, and what is known neither", async (t) => {
-  const place = nights(t);
-  const night = await place.night(await suiteOf(SUITE), (run) => FATES[run] ?? {});
-  const { name, outcome, headline, text } = nightResult(night, place.reports);
+test("in JUnit, FAIL is a failure, INCONCLUSIVE an error and a known failure skipped; all outputs escape text", async (t) => {
+  const fake = fakeSuiteRunner(t);
+  const suiteRun = await fake.run(await suiteOf(SUITE), (run) => RESULTS[run] ?? {});
+  const { name, outcome, headline, text } = suiteRunResult(suiteRun, fake.reports);
   assert.match(text, /^FAIL {2}own, [^:]+: short on ts: gone: /);
 
   const xml = junitOf(name, outcome);

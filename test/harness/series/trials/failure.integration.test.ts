@@ -1,24 +1,29 @@
+/** How a run's verdict is reduced to named failures and anomalies. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { WATCH_CHECKS } from "../../../../src/harness/checks/watch/watch.ts";
 import { waitUntilServing } from "../../../../src/harness/faults/members/rolling.ts";
 import type { CheckResult } from "../../../../src/harness/model/verdict.ts";
 import {
+  anomaliesOf,
   checkOf,
   failuresOf,
   idleChecksOf,
   isCrashFailure,
-  odditiesOf,
-  TOO_QUIET,
+  TOO_FEW_RESPONSES,
 } from "../../../../src/harness/series/trials/failure.ts";
 import { begin, fakeCluster } from "../../faults/support.ts";
 
 const result = (check: string, verdict: CheckResult["verdict"], ...texts: readonly string[]): CheckResult => ({
-  ...{ check, verdict, summary: "", findingsTotal: texts.length, tookMs: 0 },
+  check,
+  verdict,
+  summary: "",
+  findingsTotal: texts.length,
+  tookMs: 0,
   findings: texts.map((text) => ({ text, operations: [], atNs: null })),
 });
 
-test("what watchers were promised is told apart by the word that a finding begins with", () => {
+test("watch violations are told apart by the rule name that starts the finding", () => {
   for (const { name } of WATCH_CHECKS) {
     const [failure = ""] = failuresOf({ checks: [result("watch", "invalid", `${name}: watcher 1 on n1 was sent it`)] });
     assert.equal(failure, `watch (${name})`);
@@ -26,17 +31,17 @@ test("what watchers were promised is told apart by the word that a finding begin
   }
 });
 
-test("each broken promise counts once, and what else is odd is no broken promise", () => {
+test("each violation counts once, and an inconclusive check is an anomaly rather than a failure", () => {
   const checks = [
     result("linearizable", "invalid", "client 7's put of k = v: no order allows that", "client 8 read it"),
     result("watch", "unknown"),
     result("lease", "valid"),
   ];
   assert.deepEqual(failuresOf({ checks }), ["linearizable"]);
-  assert.deepEqual(odditiesOf({ checks }), ["watch undecided"]);
+  assert.deepEqual(anomaliesOf({ checks }), ["watch undecided"]);
 });
 
-test("members that crash for the same reason fail alike, whatever numbers, ids and paths it names", () => {
+test("crashes with the same signature are one failure, whatever numbers, ids and paths they contain", () => {
   const crash = (...crashReasons: readonly string[]): readonly string[] =>
     failuresOf({ checks: [result("watch", "invalid")], crashed: ["n1", "n2"], crashReasons });
   const applied = (index: number): string =>
@@ -47,7 +52,7 @@ test("members that crash for the same reason fail alike, whatever numbers, ids a
   assert.ok(isCrashFailure("crash (out of room)") && isCrashFailure("crash") && !isCrashFailure("watch (Ordered)"));
 });
 
-test("checks with nothing to judge are odd when all are so, or when a phase went unanswered", () => {
+test("checks with nothing to check are an anomaly if all of them are, or if a phase was unresponsive", () => {
   const checks = [
     { ...result("linearizable", "unknown"), judged: 0 },
     { ...result("watch", "unknown"), judged: 12 },
@@ -55,27 +60,27 @@ test("checks with nothing to judge are odd when all are so, or when a phase went
   ];
   const silentPhases = [{ phase: "steady", requests: 100, answered: 2, reason: "no leader" }];
   assert.deepEqual(idleChecksOf({ checks }), ["linearizable", "lists"]);
-  assert.deepEqual(odditiesOf({ checks, silentPhases }), ["watch undecided", TOO_QUIET]);
-  assert.deepEqual(odditiesOf({ checks }), ["watch undecided"]);
-  assert.deepEqual(odditiesOf({ checks: checks.filter(({ judged }) => judged === 0) }), [TOO_QUIET]);
+  assert.deepEqual(anomaliesOf({ checks, silentPhases }), ["watch undecided", TOO_FEW_RESPONSES]);
+  assert.deepEqual(anomaliesOf({ checks }), ["watch undecided"]);
+  assert.deepEqual(anomaliesOf({ checks: checks.filter(({ judged }) => judged === 0) }), [TOO_FEW_RESPONSES]);
 });
 
-test("a member that never serves again is odd; faults in each other's way are not", async (t) => {
+test("a member that never serves again is an anomaly; faults that interfere with each other are not", async (t) => {
   const { cluster } = await fakeCluster(t);
   let nowMs = 0;
   t.mock.method(performance, "now", () => (nowMs += 40_000));
   const reason = await waitUntilServing("n2", { cluster, interrupted: t.signal }).then(() => "", String);
-  assert.deepEqual(odditiesOf({ checks: [] }, [reason]), ["a member did not come back"]);
-  assert.deepEqual(odditiesOf({ checks: [] }, ["n2 runs"]), []);
+  assert.deepEqual(anomaliesOf({ checks: [] }, [reason]), ["a member did not come back"]);
+  assert.deepEqual(anomaliesOf({ checks: [] }, ["n2 runs"]), []);
 });
 
-test("a change of members that is asked for in vain for a minute is odd", async (t) => {
+test("a membership change that times out is an anomaly", async (t) => {
   const { cluster } = await fakeCluster(t);
   const { effect, heal } = begin({ kind: "replace-member", member: "leader", learner: false }, cluster);
-  const { sustain: goOn } = await effect;
+  const { sustain } = await effect;
   let nowMs = performance.now();
   t.mock.method(performance, "now", () => (nowMs += 40_000));
-  const reason = await goOn?.(t.signal).then(() => "", String);
+  const reason = await sustain?.(t.signal).then(() => "", String);
   await heal();
-  assert.deepEqual(odditiesOf({ checks: [] }, [reason ?? ""]), ["a change of members did not come about"]);
+  assert.deepEqual(anomaliesOf({ checks: [] }, [reason ?? ""]), ["a change of members did not come about"]);
 });

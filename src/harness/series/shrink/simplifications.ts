@@ -8,7 +8,7 @@ export interface Amount {
   /** Set for a fault's start time and the duration of a phase or fault. Reducing these makes each run shorter. */
   readonly time?: "start" | "phase" | "fault";
   /** The smallest useful value, or the setting's default. */
-  readonly least: number;
+  readonly min: number;
   read(plan: Plan): number;
   write(plan: Plan, value: number): Plan;
 }
@@ -25,7 +25,7 @@ const FAULT_MIN_MS = 500;
  * Removes what does not affect the cluster: other checks, the description, and thresholds (which may name removed
  * faults).
  */
-export function bare(plan: Plan, check: string): Plan {
+export function withOnlyCheck(plan: Plan, check: string): Plan {
   return { ...plan, description: "", thresholds: [], checks: [check] };
 }
 
@@ -33,8 +33,8 @@ export function bare(plan: Plan, check: string): Plan {
  * The simplifications that apply to this plan, with the features that are least likely to matter first. That keeps the
  * necessary ones adjacent, which delta debugging handles best. All can be applied together, in this order.
  */
-export function simplificationsOf(plan: Plan, loads: readonly string[]): readonly Simplify[] {
-  const all = everySimplification(plan, loads);
+export function simplificationsOf(plan: Plan, workloads: readonly string[]): readonly Simplify[] {
+  const all = everySimplification(plan, workloads);
   const simplest = simplified(plan, all);
   // Some simplifications change the plan only before the others are applied, and some only afterwards.
   return all.filter((each) => {
@@ -48,14 +48,14 @@ export function simplified(plan: Plan, simplifications: readonly Simplify[]): Pl
 }
 
 /** Each simplification leaves a plan unchanged that does not use its feature. */
-function everySimplification(plan: Plan, loads: readonly string[]): readonly Simplify[] {
+function everySimplification(plan: Plan, workloads: readonly string[]): readonly Simplify[] {
   return [
     (from) => ({ ...from, logLevel: "info" }),
     (from) => ({ ...from, proxy: "auto" }),
     (from) => ({ ...from, resources: { cpus: null, memoryMegabytes: null, dataMegabytes: null } }),
     (from) => ({ ...from, keys: { ...from.keys, prefix: DEFAULT_KEYS.prefix } }),
     (from) => ({ ...from, keys: { ...from.keys, distribution: DEFAULT_KEYS.distribution } }),
-    ...loads.map(
+    ...workloads.map(
       (name): Simplify =>
         (from) => ({ ...from, [name]: null }),
     ),
@@ -72,13 +72,13 @@ function everySimplification(plan: Plan, loads: readonly string[]): readonly Sim
             withPhase(from, i, simplify(from.phases[i] as Phase)),
       ),
     ),
-    ...amountsOf(plan, loads)
+    ...amountsOf(plan, workloads)
       .filter(({ time }) => time === undefined)
       .toReversed()
       .map(
         ({ name }): Simplify =>
           (from) =>
-            atLeast(from, name, loads),
+            withMinimum(from, name, workloads),
       ),
   ];
 }
@@ -103,48 +103,48 @@ function withoutRamp({ to: _, steps: __, ...loop }: Extract<Phase["loop"], { kin
 }
 
 /** Sets the named amount to its minimum, which is looked up again because it depends on the rest of the plan. */
-function atLeast(plan: Plan, name: string, loads: readonly string[]): Plan {
-  const amount = amountsOf(plan, loads).find((each) => each.name === name);
-  return amount === undefined || amount.read(plan) === amount.least ? plan : amount.write(plan, amount.least);
+function withMinimum(plan: Plan, name: string, workloads: readonly string[]): Plan {
+  const amount = amountsOf(plan, workloads).find((each) => each.name === name);
+  return amount === undefined || amount.read(plan) === amount.min ? plan : amount.write(plan, amount.min);
 }
 
 /** Every number that can be reduced. Faults come first, because a phase's minimum duration depends on them. */
-export function amountsOf(plan: Plan, loads: readonly string[]): readonly Amount[] {
+export function amountsOf(plan: Plan, workloads: readonly string[]): readonly Amount[] {
   const ofPhases = plan.phases.flatMap((phase, i): Amount[] => [
     {
       name: `duration of ${phase.name}`,
       time: "phase",
-      least: Math.max(PHASE_MIN_MS, endOfFaults(plan, phase) + AFTERWARDS_MS),
+      min: Math.max(PHASE_MIN_MS, endOfFaults(plan, phase) + AFTERWARDS_MS),
       read: ({ phases }) => (phases[i] as Phase).durationMs,
       write: (from, value) => withDuration(from, i, value),
     },
     {
       name: `load of ${phase.name}`,
-      least: 1,
+      min: 1,
       read: ({ phases }) => loadOf(phases[i] as Phase),
       write: (from, value) => withPhase(from, i, { loop: withLoad((from.phases[i] as Phase).loop, value) }),
     },
   ]);
   const ofFaults = plan.faults.flatMap(({ name }, i) => [
-    { ...ofFault(`start of ${name}`, i, "atMs"), time: "start" as const, least: 0 },
-    { ...ofFault(`duration of ${name}`, i, "durationMs"), time: "fault" as const, least: FAULT_MIN_MS },
+    { ...ofFault(`start of ${name}`, i, "atMs"), time: "start" as const, min: 0 },
+    { ...ofFault(`duration of ${name}`, i, "durationMs"), time: "fault" as const, min: FAULT_MIN_MS },
   ]);
   return [
     ...ofFaults,
     ...ofPhases,
-    ...loads.flatMap((name) => (countOf(plan, name) === null ? [] : [ofLoad(name)])),
+    ...workloads.flatMap((name) => (countOf(plan, name) === null ? [] : [ofLoad(name)])),
     ofClients("connections", "connectionsPerMember", 1),
     // These stop at their defaults: a smaller value would add a line to the plan file.
     ofClients("watchers", "watchersPerMember", 1),
     {
       name: "keys",
-      least: DEFAULT_KEYS.count,
+      min: DEFAULT_KEYS.count,
       read: ({ keys }) => keys.count,
       write: (from, count) => ({ ...from, keys: { ...from.keys, count } }),
     },
     {
       name: "value size",
-      least: DEFAULT_KEYS.valueBytes,
+      min: DEFAULT_KEYS.valueBytes,
       read: ({ keys: { valueBytes } }) =>
         typeof valueBytes === "number" ? valueBytes : Math.max(...Object.keys(valueBytes).map(Number)),
       write: (from, valueBytes) => ({ ...from, keys: { ...from.keys, valueBytes } }),
@@ -152,7 +152,7 @@ export function amountsOf(plan: Plan, loads: readonly string[]): readonly Amount
   ];
 }
 
-function ofFault(name: string, index: number, setting: "atMs" | "durationMs"): Omit<Amount, "time" | "least"> {
+function ofFault(name: string, index: number, setting: "atMs" | "durationMs"): Omit<Amount, "time" | "min"> {
   return {
     name,
     read: ({ faults }) => (faults[index] as PlannedFault)[setting],
@@ -171,16 +171,16 @@ function countOf(plan: Plan, load: string): number | null {
 function ofLoad(name: string): Amount {
   return {
     name,
-    least: 1,
+    min: 1,
     read: (plan) => countOf(plan, name) ?? 0,
     write: (from, count) => ({ ...from, [name]: { ...(from[name] as object), count } }),
   };
 }
 
-function ofClients(name: string, setting: "connectionsPerMember" | "watchersPerMember", least: number): Amount {
+function ofClients(name: string, setting: "connectionsPerMember" | "watchersPerMember", min: number): Amount {
   return {
     name,
-    least,
+    min,
     read: ({ clients }) => clients[setting],
     write: (from, value) => ({ ...from, clients: { ...from.clients, [setting]: value } }),
   };

@@ -6,14 +6,14 @@ import type { Shard, SuiteEntry } from "../../model/suite-run.ts";
 import { checkSubject, RUN_SUBJECT, thresholdSubject } from "../../model/verdict.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
 import { knownOf, knownText } from "./known.ts";
-import { middleFigures } from "./metrics.ts";
-import { outcomeOfLine } from "./outcome.ts";
-import { commandLine, seedOf, wordsOf } from "./run-arguments.ts";
-import { isFound, MEASURED_AGAIN, type Pair, pairsOf, trialsOf } from "./schedule.ts";
+import { medianMetrics } from "./metrics.ts";
+import { outcomeOfEntry } from "./outcome.ts";
+import { argumentsOf, commandLine, seedOf } from "./run-arguments.ts";
+import { detectedBug, type Job, jobsOf, MEASUREMENTS_MAX, trialsOf } from "./schedule.ts";
 import type { Suite } from "./suite.ts";
 import { trackedMetrics } from "./thresholds.ts";
 
-export interface NightFacts {
+export interface SuiteRunFacts {
   readonly suite: Suite;
   readonly seed: number;
   readonly shard: Shard;
@@ -27,23 +27,25 @@ export interface NightFacts {
 
 /** Worst first, because the dashboard shows the first entry of each plan and target. */
 const WORST_OUTCOMES: readonly SuiteEntry["outcome"][] = ["failed", "known", "inconclusive", "passed"];
-const MAJORITY = Math.ceil(MEASURED_AGAIN / 2);
+const MAJORITY = Math.ceil(MEASUREMENTS_MAX / 2);
 
 /** One entry for each measured plan on each target, and one for each distinct way in which a search's runs ended. */
-export function runsOfNight(facts: NightFacts): readonly SuiteEntry[] {
-  return pairsOf(facts.suite, facts.attempts).flatMap((pair) => {
+export function historyEntries(facts: SuiteRunFacts): readonly SuiteEntry[] {
+  return jobsOf(facts.suite, facts.attempts).flatMap((job) => {
     // The reference runs measure the host, not a target.
-    if (pair.part === "before" || pair.part === "after") return [];
-    if (pair.ended.length === 0) return [skipped(pair, facts)];
-    if (pair.part === "mustFail") return [selfCheckEntry(pair, facts)];
-    if (pair.part !== "search") return [withAbsentKnown(measuredEntry(pair, pair.ended, facts), facts.suite)];
-    const lines = trialsOf(pair).map((trial) => measuredEntry(pair, trial, facts));
-    return joinAlike(lines).toSorted((a, b) => WORST_OUTCOMES.indexOf(a.outcome) - WORST_OUTCOMES.indexOf(b.outcome));
+    if (job.part === "before" || job.part === "after") return [];
+    if (job.ended.length === 0) return [skipped(job, facts)];
+    if (job.part === "mustFail") return [selfCheckEntry(job, facts)];
+    if (job.part !== "search") return [withAbsentKnown(measuredEntry(job, job.ended, facts), facts.suite)];
+    const lines = trialsOf(job).map((trial) => measuredEntry(job, trial, facts));
+    return mergeSimilarEntries(lines).toSorted(
+      (a, b) => WORST_OUTCOMES.indexOf(a.outcome) - WORST_OUTCOMES.indexOf(b.outcome),
+    );
   });
 }
 
 /** Merges entries that ended in the same way. Entries with different kinds of evidence stay apart, so none is lost. */
-export function joinAlike(lines: readonly SuiteEntry[]): readonly SuiteEntry[] {
+export function mergeSimilarEntries(lines: readonly SuiteEntry[]): readonly SuiteEntry[] {
   const alike = new Map<string, [SuiteEntry, ...SuiteEntry[]]>();
   for (const line of lines) {
     const { plan, target, outcome, exitCode, broken, isTolerable, evidence = [] } = line;
@@ -59,24 +61,24 @@ export function joinAlike(lines: readonly SuiteEntry[]): readonly SuiteEntry[] {
     if (same.length === 1 || shown.outcome === "skipped") return shown;
     const sum = (of: (line: SuiteEntry) => number): number => same.reduce((total, line) => total + of(line), 0);
     const [times, tookMs] = [sum(({ times = 1 }) => times), sum(({ tookMs = 0 }) => tookMs)];
-    return { ...shown, figures: middleFigures(same), times, tookMs };
+    return { ...shown, figures: medianMetrics(same), times, tookMs };
   });
 }
 
 /** The entry for one run. `ended` holds that run and the reruns that measured its missed thresholds again. */
-function measuredEntry(pair: Pair, ended: readonly Attempt[], facts: NightFacts): SuiteEntry {
+function measuredEntry(job: Job, ended: readonly Attempt[], facts: SuiteRunFacts): SuiteEntry {
   const lasting = ended.flatMap((one) => [...lastingEvidence(one), ...replacedBuild(one, facts.attempts)]);
   const isNew = (one: Evidence, i: number): boolean =>
     lasting.findIndex(({ subject, kind }) => subject === one.subject && kind === one.kind) === i;
   const evidence = [...lasting.filter(isNew), ...thresholdEvidence(ended)];
-  const [reason] = outcomeOfLine(evidence).reasons;
+  const [reason] = outcomeOfEntry(evidence).reasons;
   const shown = ended.findLast((one) =>
     reason === undefined
       ? one.missed.length === 0
       : one.evidence.some(({ subject, kind }) => subject === reason.subject && kind === reason.kind),
   );
-  const line = entryOf(pair, shown ?? (ended.at(-1) as Attempt), ended, evidence, facts);
-  return pair.part === "search" && isTolerable(ended, evidence) ? { ...line, isTolerable: true } : line;
+  const line = entryOf(job, shown ?? (ended.at(-1) as Attempt), ended, evidence, facts);
+  return job.part === "search" && isTolerable(ended, evidence) ? { ...line, isTolerable: true } : line;
 }
 
 /** A threshold fails if most measurements miss it. Baseline thresholds are decided later, against the history. */
@@ -89,7 +91,7 @@ function thresholdEvidence(ended: readonly Attempt[]): readonly Evidence[] {
     );
     const summary = `${text}: missed in ${misses.length} of ${ended.length} runs`;
     if (misses.length >= MAJORITY) return details.length > 0 ? [{ subject, kind: "threshold", summary, details }] : [];
-    if (ended.length >= MEASURED_AGAIN) return [{ subject, kind: "warning", summary, details }];
+    if (ended.length >= MEASUREMENTS_MAX) return [{ subject, kind: "warning", summary, details }];
     return [{ subject, kind: "inconclusive", summary: `${summary}, and not measured again`, details }];
   });
 }
@@ -104,7 +106,7 @@ function replacedBuild({ target, build }: Attempt, attempts: readonly Attempt[])
 
 /** Whether a run is inconclusive for a harmless reason: a fault had no effect, or a check or threshold lacked data. */
 function isTolerable(ended: readonly Attempt[], evidence: readonly Evidence[]): boolean {
-  const { reasons } = outcomeOfLine(evidence);
+  const { reasons } = outcomeOfEntry(evidence);
   const isHarmless = ({ kind, subject }: Evidence): boolean =>
     kind === "inconclusive" &&
     (subject === RUN_SUBJECT || [checkSubject(""), thresholdSubject("")].some((prefix) => subject.startsWith(prefix)));
@@ -112,17 +114,17 @@ function isTolerable(ended: readonly Attempt[], evidence: readonly Evidence[]): 
 }
 
 function entryOf(
-  { part, entry }: Pair,
+  { part, entry }: Job,
   shown: Attempt,
   ended: readonly Attempt[],
   evidence: readonly Evidence[],
-  { reportOf }: NightFacts,
+  { reportOf }: SuiteRunFacts,
 ): SuiteEntry {
   const { plan, target, version, build, seed, command, broken } = shown;
-  const outcome = outcomeOfLine(evidence);
+  const outcome = outcomeOfEntry(evidence);
   const known = evidence.filter(({ kind }) => kind === "known").map(({ summary }) => summary);
   const passed = known.length > 0 ? "known" : "passed";
-  const figures = middleFigures(ended);
+  const figures = medianMetrics(ended);
   const unmeasured = trackedMetrics(entry).filter((name) => !figures.some((one) => one.name === name));
   return {
     plan,
@@ -145,18 +147,18 @@ function entryOf(
   };
 }
 
-function skipped(pair: Pair, { suite, seed: suiteSeed, shard, program, isInterrupted }: NightFacts): SuiteEntry {
-  const seed = seedOf(suiteSeed, pair, shard);
+function skipped(job: Job, { suite, seed: suiteSeed, shard, program, isInterrupted }: SuiteRunFacts): SuiteEntry {
+  const seed = seedOf(suiteSeed, job, shard);
   return {
-    plan: pair.entry.name,
-    target: pair.target,
-    part: pair.part,
+    plan: job.entry.name,
+    target: job.target,
+    part: job.part,
     version: null,
     seed,
     outcome: "skipped",
     exitCode: EXIT.inconclusive,
     headline: isInterrupted ? "Not run: the suite was interrupted" : "Not run: it did not fit into the time budget",
-    command: commandLine(program, wordsOf(pair, suite, seed)),
+    command: commandLine(program, argumentsOf(job, suite, seed)),
     report: null,
     broken: [],
     figures: [],
@@ -164,12 +166,12 @@ function skipped(pair: Pair, { suite, seed: suiteSeed, shard, program, isInterru
 }
 
 /** The entry for the self-check with a deliberately buggy server. It passes if a run detects the violation. */
-function selfCheckEntry(pair: Pair, facts: NightFacts): SuiteEntry {
-  const { ended } = pair;
-  const found = ended.find(isFound);
+function selfCheckEntry(job: Job, facts: SuiteRunFacts): SuiteEntry {
+  const { ended } = job;
+  const found = ended.find(detectedBug);
   const summary = `The deliberate bug was not detected in ${ended.length} runs, so a pass would prove nothing`;
   const evidence = found === undefined ? [{ subject: RUN_SUBJECT, kind: "inconclusive", summary } as const] : [];
-  const line = entryOf(pair, found ?? (ended.at(-1) as Attempt), ended, evidence, facts);
+  const line = entryOf(job, found ?? (ended.at(-1) as Attempt), ended, evidence, facts);
   return { ...line, broken: [], headline: found ? `The deliberate bug was detected: ${found.headline}` : summary };
 }
 

@@ -1,3 +1,4 @@
+/** Runs suites with scripted results instead of real clusters. */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -9,22 +10,22 @@ import { checkSubject, RUN_SUBJECT, thresholdSubject } from "../../../../src/har
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import type { Attempt } from "../../../../src/harness/series/suite/attempt.ts";
 import type { ProbeTimes } from "../../../../src/harness/series/suite/host-probes.ts";
-import type { DecidedNight } from "../../../../src/harness/series/suite/outcome.ts";
+import type { DecidedSuiteRun } from "../../../../src/harness/series/suite/outcome.ts";
 import { parseSuite } from "../../../../src/harness/series/suite/parse.ts";
-import type { RunWanted } from "../../../../src/harness/series/suite/run-once.ts";
+import type { RunRequest } from "../../../../src/harness/series/suite/run-once.ts";
 import { UNSHARDED } from "../../../../src/harness/series/suite/shard.ts";
 import type { Suite } from "../../../../src/harness/series/suite/suite.ts";
-import { runNight } from "../../../../src/harness/series/suite/suite-run.ts";
+import { runSuite } from "../../../../src/harness/series/suite/suite-run.ts";
 import { findShipped } from "./find.ts";
 
-/** What became of a run, for a test to say; the rest is that of a run that passed. */
-export type Fate = Partial<Attempt>;
+/** The fields in which a scripted run differs from one that passed. */
+export type ScriptedResult = Partial<Attempt>;
 
-/** Asked with "plan on target" and the run's number, from 1; may stop the night. */
-export type FateOf = (run: string, count: number, stop: (by: StopSignal) => void) => Fate;
+/** Called with "PLAN on TARGET" and the run's number, from 1. `stop` interrupts the suite run. */
+export type Script = (run: string, count: number, stop: (by: StopSignal) => void) => ScriptedResult;
 
-interface Asked {
-  readonly anew?: boolean;
+interface RunOptions {
+  readonly startOver?: boolean;
   readonly version?: string;
   readonly seed?: number | null;
   readonly shard?: Shard;
@@ -42,22 +43,22 @@ function evidenceImplied({ broken, crashes, missed, exitCode, headline: summary 
   return exitCode > 2 ? [...evidence, { subject: RUN_SUBJECT, kind: kindOfExitCode(exitCode), summary }] : evidence;
 }
 
-/** Nights whose runs end as a test says, in a folder of its own. */
-export class PuppetNights {
-  readonly reports: string = mkdtempSync(join(tmpdir(), "faultline-nights-"));
-  /** "plan target seed" of each run so far. */
+/** Runs suites in a temporary reports directory of its own. */
+export class FakeSuiteRunner {
+  readonly reports: string = mkdtempSync(join(tmpdir(), "faultline-suite-runs-"));
+  /** "PLAN on TARGET SEED" for each run so far. */
   readonly ran: string[] = [];
   readonly said: string[] = [];
-  /** When the next suite run starts; each is a day after the one before. */
+  /** When the next suite run starts. Each starts a day after the previous one. */
   startMs: number = Date.UTC(2026, 0, 1, 2);
-  /** What its probes say. */
+  /** The times that the host probes report. */
   machine: ProbeTimes = { cpu: 1_000_000 };
 
-  async night(
+  async run(
     suite: Suite,
-    fateOf: FateOf,
-    { anew = false, version = "1", seed = null, shard = UNSHARDED }: Asked = {},
-  ): Promise<DecidedNight> {
+    script: Script,
+    { startOver = false, version = "1", seed = null, shard = UNSHARDED }: RunOptions = {},
+  ): Promise<DecidedSuiteRun> {
     const now = new Date(this.startMs);
     this.startMs += DAY_MS;
     const controller = new AbortController();
@@ -66,14 +67,14 @@ export class PuppetNights {
       by = signal;
       controller.abort();
     };
-    return await runNight({
+    return await runSuite({
       suite,
       reportsDir: this.reports,
       seed,
       shard,
       drawSeed: () => 5,
       now: () => now,
-      anew,
+      startOver,
       version,
       program: "faultline",
       environment: {},
@@ -85,13 +86,13 @@ export class PuppetNights {
         },
         again: new Promise(() => undefined),
       },
-      run: async (wanted) => {
-        const { pair } = wanted;
-        const run = `${pair.entry.name} on ${pair.target}`;
-        this.ran.push(`${run} ${wanted.seed}`);
-        const fate = fateOf(run, this.ran.length, stop);
-        const attempt = { ...this.#passed(wanted), ...fate };
-        return { ...attempt, evidence: fate.evidence ?? evidenceImplied(attempt) };
+      run: async (request) => {
+        const { job } = request;
+        const run = `${job.entry.name} on ${job.target}`;
+        this.ran.push(`${run} ${request.seed}`);
+        const result = script(run, this.ran.length, stop);
+        const attempt = { ...this.#passed(request), ...result };
+        return { ...attempt, evidence: result.evidence ?? evidenceImplied(attempt) };
       },
       probe: () => this.machine,
     });
@@ -101,22 +102,36 @@ export class PuppetNights {
     rmSync(this.reports, { recursive: true, force: true });
   }
 
-  #passed({ pair, seed, command, folder }: RunWanted): Attempt {
+  #passed({ job, seed, command, folder }: RunRequest): Attempt {
     const name = `run-${this.ran.length}`;
     mkdirSync(join(folder, name, "data"), { recursive: true });
     writeFileSync(join(folder, name, "report.html"), "a page");
     writeFileSync(join(folder, name, "data", "wal"), Buffer.alloc(50_000));
     return {
-      ...{ part: pair.part, plan: pair.entry.name, target: pair.target, seed, command, tookMs: 1, exitCode: 0 },
-      ...{ headline: "All checks passed", version: `${pair.target} 1.0`, folder: name },
-      ...{ build: null, evidence: [], broken: [], rules: {}, crashes: [], missed: [], figures: [] },
+      part: job.part,
+      plan: job.entry.name,
+      target: job.target,
+      seed,
+      command,
+      tookMs: 1,
+      exitCode: 0,
+      headline: "All checks passed",
+      version: `${job.target} 1.0`,
+      folder: name,
+      build: null,
+      evidence: [],
+      broken: [],
+      rules: {},
+      crashes: [],
+      missed: [],
+      figures: [],
     };
   }
 }
 
-/** Removed after the test. */
-export function nights(t: TestContext): PuppetNights {
-  const made = new PuppetNights();
+/** A `FakeSuiteRunner` whose directory is removed after the test. */
+export function fakeSuiteRunner(t: TestContext): FakeSuiteRunner {
+  const made = new FakeSuiteRunner();
   t.after(() => made.remove());
   return made;
 }
