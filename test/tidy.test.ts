@@ -311,6 +311,7 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
   ],
   // Everything that runs a plan more than once, such as suites, hunts and shrinking.
   "src/harness/series": [
+    "src/harness/load",
     "src/harness/plugins",
     "src/harness/registry.ts",
     "src/harness/host",

@@ -15,6 +15,15 @@ export function saturationWarnings(
     .filter(({ phase, busy }) => measured.has(phase) && busy >= BUSY_SHARE)
     .map(
       ({ phase, busy }) =>
-        `${phase}: the load generator was the bottleneck (${Math.floor(busy * 100)} % busy); the cluster may be faster than measured`,
+        `${warningPrefix(phase)} (${Math.floor(busy * 100)} % busy); the cluster may be faster than measured`,
     );
+}
+
+/** Whether a run's warnings say that the load generator was saturated in this phase. */
+export function wasSaturated(phase: string, warnings: readonly string[]): boolean {
+  return warnings.some((warning) => warning.startsWith(warningPrefix(phase)));
+}
+
+function warningPrefix(phase: string): string {
+  return `${phase}: the load generator was the bottleneck`;
 }

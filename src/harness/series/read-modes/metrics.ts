@@ -1,4 +1,5 @@
 /** Extracts the metrics of each read mode from a run. They are stored in read-modes.json, so their names are fixed. */
+import { wasSaturated } from "../../load/saturation.ts";
 import type { ClassSummary, NamedIntervalSummary, Samples } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { type ClusterSetup, READ_MODES, type ReadMode, type Scenario, scenariosOf } from "./options.ts";
@@ -39,7 +40,7 @@ export function metricsOfRun(setup: ClusterSetup, samples: Samples, verdict: Ver
         ...scenario,
         mode,
         mostPerSecond: classOf(capacity, mode)?.perSecond ?? null,
-        driverWasLimit: environment.warnings.some((warning) => warning.startsWith(`${phase}: the load driver`)),
+        driverWasLimit: wasSaturated(phase, environment.warnings),
         cpuMicros: capacity?.serverCpuMicrosPerOperation ?? null,
         p50Ns: reads?.latency.p50Ns ?? null,
         p99Ns: reads?.latency.p99Ns ?? null,

@@ -1,9 +1,11 @@
 /** The read-modes benchmark with fake runs: its plans, budget, outcome, table and report. */
+
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { saturationWarnings } from "../../../../src/harness/load/saturation.ts";
 import { EXIT } from "../../../../src/harness/model/exit.ts";
 import { decideOutcome, kindOfExitCode } from "../../../../src/harness/model/outcome.ts";
 import type { ClassSummary, NamedIntervalSummary, Samples } from "../../../../src/harness/model/samples.ts";
@@ -13,7 +15,12 @@ import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { RunError } from "../../../../src/harness/run/error.ts";
 import type { RunResult } from "../../../../src/harness/run/run.ts";
 import { conclusionsOf } from "../../../../src/harness/series/read-modes/conclusions.ts";
-import { type BenchmarkConfig, setupsOf } from "../../../../src/harness/series/read-modes/options.ts";
+import { metricsOfRun } from "../../../../src/harness/series/read-modes/metrics.ts";
+import {
+  type BenchmarkConfig,
+  type ClusterSetup,
+  setupsOf,
+} from "../../../../src/harness/series/read-modes/options.ts";
 import { readModesReport } from "../../../../src/harness/series/read-modes/page.ts";
 import { planOf, type WrittenPlan } from "../../../../src/harness/series/read-modes/plan.ts";
 import { measureReadModes, type ReadModesResult } from "../../../../src/harness/series/read-modes/series.ts";
@@ -158,6 +165,15 @@ test("the table pairs both modes of each scenario, and success rates count only 
     conclusionsOf(figures)[0] ?? "",
     /^ts, 3 members 5 ms apart, through a follower: .* 1\.00 ms instead of 4\.00 ms/,
   );
+});
+
+test("a throughput that the load generator limited is shown as a lower bound", () => {
+  const [setup] = setupsOf(CONFIG) as [ClusterSetup];
+  const { samples, verdict } = runOf(planOf(setup), 0);
+  const { phases } = parsePlan(JSON.stringify(planOf(setup)), "p", () => 1, BUILT_IN);
+  const warnings = saturationWarnings(phases, [{ phase: "0 ms, leader, serializable", busy: 1 }]);
+  const metrics = metricsOfRun(setup, { ...samples, environment: { ...samples.environment, warnings } }, verdict);
+  assert.equal(tableOf(metrics)[0]?.rows[0]?.[4], "≥ 1,000 / 250");
 });
 
 test("the report escapes user text, and renders even if nothing was measured", async () => {
