@@ -6,11 +6,12 @@ import { shellWord } from "../base/shell-word.ts";
 import { TARGET_FORMS } from "../harness/cluster/targets/catalogue.ts";
 import { headlineOf, type Outcome } from "../harness/model/outcome.ts";
 import { readLaunchedTarget } from "../harness/plan/target.ts";
+import { randomSeed } from "../harness/run/plan-file.ts";
 import type { FailureGroup } from "../harness/series/hunt/hunt.ts";
 import { huntTarget, PLAN_NAME_PREFIX } from "../harness/series/hunt/hunt-target.ts";
 import { outcomeOfHunt } from "../harness/series/hunt/outcome.ts";
 import { SHRUNK_FILE } from "../harness/series/shrink/shrink-run.ts";
-import { drawSeed, parseCount, parseSeed, parseTime } from "./shared/option-values.ts";
+import { parseCount, parseSeed, parseTime } from "./shared/option-values.ts";
 import { evidenceLines, statusLine } from "./shared/outcome-text.ts";
 import { addOutputOptions, type OutputOptions, publishResult } from "./shared/outputs.ts";
 import { addPluginOption, type PluginOptions, pluginArguments, registryOf } from "./shared/plugin-options.ts";
@@ -44,7 +45,7 @@ export function addHunt(program: Command, exit: (code: number) => void): void {
 async function huntFor(options: HuntCommandOptions): Promise<number> {
   const registry = await registryOf(options);
   const target = readLaunchedTarget(options.target, registry.targets, "faultline: --target");
-  const seed = options.seed ?? drawSeed();
+  const seed = options.seed ?? randomSeed();
   const request = {
     target,
     targetText: options.target,

@@ -9,6 +9,7 @@ import { decideOutcome, headlineOf, interruptEvidence } from "../../harness/mode
 import { readLaunchedTarget } from "../../harness/plan/target.ts";
 import type { Registry } from "../../harness/registry.ts";
 import { codeBlock } from "../../harness/report/markdown.ts";
+import { randomSeed } from "../../harness/run/plan-file.ts";
 import { calibrate } from "../../harness/series/compare/calibrate.ts";
 import { COMPARISON_FILES, compare } from "../../harness/series/compare/compare.ts";
 import { markdownOfComparison } from "../../harness/series/compare/markdown.ts";
@@ -16,7 +17,7 @@ import type { NamedTarget } from "../../harness/series/compare/options.ts";
 import { loadComparedPlan, prepareComparison } from "../../harness/series/compare/prepare.ts";
 import { BUDGET_MAX_MS, BUDGET_MIN_MS, BUDGET_RANGE } from "../../harness/series/compare/schedule.ts";
 import { CommandError } from "../shared/exit.ts";
-import { addTo, drawSeed, labelOption, parseSeed, parseTime } from "../shared/option-values.ts";
+import { addTo, labelOption, parseSeed, parseTime } from "../shared/option-values.ts";
 import { addOutputOptions, type OutputOptions, publishResult } from "../shared/outputs.ts";
 import { addPluginOptions, type PluginOptions, pluginArguments, registryOf } from "../shared/plugin-options.ts";
 import { commandText } from "../shared/program-text.ts";
@@ -79,7 +80,7 @@ export function addCompare(program: Command, exit: (code: number) => void): void
 }
 
 async function run(a: string, b: string, options: Options): Promise<number> {
-  const seed = options.seed ?? drawSeed();
+  const seed = options.seed ?? randomSeed();
   const registry = await registryOf(options);
   const request = {
     a: namedTarget(a, registry),
@@ -107,7 +108,7 @@ async function run(a: string, b: string, options: Options): Promise<number> {
 
 /** `faultline compare --calibrate`: measures how small a regression this host can detect. */
 async function runCalibration(options: Options): Promise<number> {
-  const seed = options.seed ?? drawSeed();
+  const seed = options.seed ?? randomSeed();
   const compared = await loadComparedPlan(options.plan, {
     seed,
     registry: await registryOf(options),

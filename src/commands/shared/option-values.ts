@@ -1,5 +1,4 @@
 /** Parsers for option values that several commands share. Each throws `InvalidArgumentError` for an invalid value. */
-import { randomInt } from "node:crypto";
 import { InvalidArgumentError, Option } from "commander";
 import { durationError, parseDurationMs } from "../../base/duration.ts";
 
@@ -19,11 +18,6 @@ export function labelOption(): Option {
     if (text.trim() !== "" && text.length <= LABEL_MAX_CHARACTERS && !/\p{Cc}/u.test(text)) return text;
     throw new InvalidArgumentError(`a label must be one line of 1 to ${LABEL_MAX_CHARACTERS} characters.`);
   });
-}
-
-/** Returns a random seed for a command that was given none. It has at most six digits, so that it is easy to copy. */
-export function drawSeed(): number {
-  return randomInt(1_000_000);
 }
 
 /** Parses a duration into milliseconds. `rangeError` is the message for a value outside `minMs` to `maxMs`. */

@@ -3,7 +3,7 @@ import type { Shard } from "../../harness/model/suite-run.ts";
 import { UNSHARDED } from "../../harness/series/suite/shard.ts";
 import { CommandError } from "./exit.ts";
 
-/** The variables in which CI runners publish a parallel job's index and count. `first` is the index of the first job. */
+/** The variables in which CI runners publish a parallel job's index and count. `first` is the first job's index. */
 const RUNNERS: readonly { readonly index: string; readonly total: string; readonly first: number }[] = [
   // GitLab.
   { index: "CI_NODE_INDEX", total: "CI_NODE_TOTAL", first: 1 },

@@ -4,12 +4,13 @@ import { type Command, InvalidArgumentError } from "commander";
 import { TARGET_FORMS } from "../../harness/cluster/targets/catalogue.ts";
 import { faultlineVersion } from "../../harness/host/package.ts";
 import type { Shard } from "../../harness/model/suite-run.ts";
+import { randomSeed } from "../../harness/run/plan-file.ts";
 import { probeHost } from "../../harness/series/suite/host-probes.ts";
 import { runOnce } from "../../harness/series/suite/run-once.ts";
 import { shareOf, UNSHARDED } from "../../harness/series/suite/shard.ts";
 import { runSuite } from "../../harness/series/suite/suite-run.ts";
 import { CommandError } from "../shared/exit.ts";
-import { addTo, drawSeed, labelOption, parseSeed, parseTime } from "../shared/option-values.ts";
+import { addTo, labelOption, parseSeed, parseTime } from "../shared/option-values.ts";
 import { addOutputOptions, type OutputOptions, publishResult } from "../shared/outputs.ts";
 import { addPluginOptions, type PluginOptions, pluginArguments, registryOf } from "../shared/plugin-options.ts";
 import { programText } from "../shared/program-text.ts";
@@ -71,7 +72,7 @@ async function run(argument: string, options: SuiteOptions): Promise<number> {
       reportsDir: options.out,
       seed: options.seed ?? null,
       shard,
-      drawSeed,
+      randomSeed,
       now: () => new Date(),
       startOver: options.new === true,
       version: faultlineVersion(),

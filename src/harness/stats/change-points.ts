@@ -24,7 +24,7 @@ export interface ChangePoint {
   readonly before: number;
   readonly after: number;
   /** The p-value of the difference between those segments. */
-  readonly chance: number;
+  readonly pValue: number;
 }
 
 /** How two groups of values differ, on the logarithmic scale. */
@@ -32,7 +32,7 @@ interface Difference {
   /** The means of the logarithms in each group. */
   readonly before: number;
   readonly after: number;
-  readonly chance: number;
+  readonly pValue: number;
 }
 
 /**
@@ -70,7 +70,7 @@ function withoutOutliers(logs: readonly number[]): Float64Array {
 /** Adds the best split of [from, to) to the candidates if it is significant, and recurses into both halves. */
 function split(logs: Float64Array, from: number, to: number, positions: Set<number>): void {
   const position = bestCut(logs, from, to);
-  if (position === null || compare(logs, from, position, to).chance > CANDIDATE_P_VALUE_MAX) return;
+  if (position === null || compare(logs, from, position, to).pValue > CANDIDATE_P_VALUE_MAX) return;
   positions.add(position);
   split(logs, from, position, positions);
   split(logs, position, to, positions);
@@ -109,11 +109,11 @@ function merge(logs: Float64Array, candidates: readonly number[]): readonly Chan
       ...compare(logs, positions[i - 1] ?? 0, index, positions[i + 1] ?? logs.length),
     }));
     const doubtful = changes.filter(
-      ({ chance, before, after }) => chance > P_VALUE_MAX || Math.abs(after - before) < SIZE_MIN,
+      ({ pValue, before, after }) => pValue > P_VALUE_MAX || Math.abs(after - before) < SIZE_MIN,
     );
     if (doubtful.length === 0)
       return changes.map((one) => ({ ...one, before: Math.exp(one.before), after: Math.exp(one.after) }));
-    const worst = doubtful.reduce((a, b) => (b.chance > a.chance ? b : a));
+    const worst = doubtful.reduce((a, b) => (b.pValue > a.pValue ? b : a));
     positions.splice(positions.indexOf(worst.index), 1);
   }
 }
@@ -128,7 +128,7 @@ export function differenceOf(before: Float64Array, after: Float64Array): Differe
   const degrees = before.length + after.length - 2;
   const variance = (squaresFrom(before, a) + squaresFrom(after, b)) / degrees;
   const error = Math.sqrt(variance * (1 / before.length + 1 / after.length));
-  return { before: a, after: b, chance: a === b ? 1 : studentPValue((b - a) / error, degrees) };
+  return { before: a, after: b, pValue: a === b ? 1 : studentPValue((b - a) / error, degrees) };
 }
 
 function meanOf(values: Float64Array): number {

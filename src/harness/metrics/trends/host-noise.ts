@@ -33,7 +33,7 @@ export function hostChange(
     if (a.length === 0 || b.length === 0 || a.length + b.length < 3) return [];
     const difference = differenceOf(a, b);
     const change = difference.after - difference.before;
-    const isClear = difference.chance <= P_VALUE_MAX && Math.abs(change) >= SIZE_MIN;
+    const isClear = difference.pValue <= P_VALUE_MAX && Math.abs(change) >= SIZE_MIN;
     return isClear && Math.sign(change) === Math.sign(metricChange) ? [{ probe, change }] : [];
   });
   if (changes.length === 0) return null;

@@ -103,7 +103,7 @@ export function hostKind({ cpu, cores, node, filesystem }: SuiteHost): string {
 
 function stepsOnHost(points: readonly TrendPoint[], { unit, better }: Trend["metric"]): readonly Step[] {
   const found = changePoints(points.map(({ value }) => Math.max(value, FLOORS[unit])));
-  return found.map(({ index, before, after, chance }, i) => {
+  return found.map(({ index, before, after, pValue }, i) => {
     const from = found[i - 1]?.index ?? 0;
     const to = found[i + 1]?.index ?? points.length;
     const hostsOf = (some: readonly TrendPoint[]): SuiteHost[] => some.map(({ suiteRun }) => suiteRun.machine);
@@ -113,7 +113,7 @@ function stepsOnHost(points: readonly TrendPoint[], { unit, better }: Trend["met
       first: points[index] as TrendPoint,
       before,
       after,
-      chance,
+      pValue,
       versions: versionChange(points, index),
       host: hostChange(hostsOf(points.slice(from, index)), hostsOf(points.slice(index, to)), slower),
     };

@@ -90,8 +90,8 @@ export function evaluateChange(change: Change, limit: Limit): LimitResult {
   const [middle, bound] = [worse(change.median), worse(limit.share)];
   const decision: Decision = low > 0 && middle > bound ? "fail" : high < bound ? "pass" : "inconclusive";
   // The interval narrows with the square root of the number of pairs. Assume that its centre stays where it is.
-  const [reach, room] = middle > bound ? [middle - low, middle] : [high - middle, bound - middle];
-  const all = change.pairs * (reach / room) ** 2;
+  const [halfWidth, margin] = middle > bound ? [middle - low, middle] : [high - middle, bound - middle];
+  const all = change.pairs * (halfWidth / margin) ** 2;
   const isOpen = decision === "inconclusive" && Number.isFinite(all);
   return {
     ...change,

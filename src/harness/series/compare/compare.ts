@@ -78,7 +78,7 @@ class ComparisonRunner {
       this.#benches = [bench, duet];
       const qualify = async (found: ResolvedBuild, name: string, label?: string): Promise<Build> => {
         const { build, evidence } = await qualifyBuild(
-          { ...found, name, label, seed: this.#drawSeed() },
+          { ...found, name, label, seed: this.#nextSeed() },
           bench,
           options,
         );
@@ -146,7 +146,7 @@ class ComparisonRunner {
   ): Promise<"measured" | "discarded" | "failed"> {
     const { limits, thresholds } = this.#options;
     // Both builds get the same seed, and so the same keys, values and arrival times.
-    const seed = this.#drawSeed();
+    const seed = this.#nextSeed();
     const first = this.#prng.pick(["a", "b"] as const);
     const { a, b } = await duet.run(builds, { ...load, seed }, first, show, percentilesIn([...limits, ...thresholds]));
     const failures = [a, b].flatMap((run, i) => failuresIn(run, `${subject}, run of ${this.#names[i]}`));
@@ -219,7 +219,7 @@ class ComparisonRunner {
     return comparison;
   }
 
-  #drawSeed(): number {
+  #nextSeed(): number {
     return this.#prng.below(1_000_000);
   }
 }

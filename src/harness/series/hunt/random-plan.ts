@@ -57,7 +57,7 @@ export interface RandomKinds {
   readonly notes: readonly string[];
 }
 
-/** The workloads for which `drawPlan` has settings of its own. */
+/** The workloads for which `generatePlan` has settings of its own. */
 const TUNED_WORKLOADS = ["kubernetes", "leases", "compactions", "locks"];
 
 /** Selects the kinds for random plans. Faults that need other builds, which may be missing, are left out silently. */
@@ -110,21 +110,21 @@ const LEASE_SECONDS = 6;
  * applicable check runs.
  */
 export function generatePlan(prng: Prng, name: string, known: Avoided, kinds: RandomKinds): object {
-  const chance = (percent: number): boolean => prng.below(100) < percent;
+  const withPercent = (percent: number): boolean => prng.below(100) < percent;
   const members = prng.pick([1, 1, 3, 3, 3, 5]);
   const watchersPerMember = prng.below(3);
-  const kubernetes = chance(35);
+  const kubernetes = withPercent(35);
   // A rewrite would delete the key through which the API servers coordinate compaction.
   const avoided: Avoided = kubernetes ? { ...known, operations: [...known.operations, "rewrite"] } : known;
-  const leases = chance(25);
-  const progress = !avoided.progress && watchersPerMember > 0 && chance(50);
-  const starts = !avoided.starts && watchersPerMember > 0 && chance(40);
-  const compactions = !avoided.starts && chance(25);
-  const faults = chance(60) ? randomFaults(prng, kinds.faults, members, avoided) : [];
+  const leases = withPercent(25);
+  const progress = !avoided.progress && watchersPerMember > 0 && withPercent(50);
+  const starts = !avoided.starts && watchersPerMember > 0 && withPercent(40);
+  const compactions = !avoided.starts && withPercent(25);
+  const faults = withPercent(60) ? randomFaults(prng, kinds.faults, members, avoided) : [];
   const phases = [
-    ...(chance(50) ? [rush(prng, "rush", avoided)] : []),
+    ...(withPercent(50) ? [rush(prng, "rush", avoided)] : []),
     steady(prng, members, 1000 + (faults.length > 0 ? FAULT_MS.latestStart + FAULT_MS.max : 0), avoided),
-    ...(chance(30) ? [rush(prng, "late rush", avoided)] : []),
+    ...(withPercent(30) ? [rush(prng, "late rush", avoided)] : []),
   ];
   const plan = {
     name,
@@ -150,8 +150,8 @@ export function generatePlan(prng: Prng, name: string, known: Avoided, kinds: Ra
     faults,
   };
   // Later additions are chosen last, so that a seed keeps the rest of its plan. A rewrite would delete the locks' keys.
-  const locks = !avoided.locks && chance(15) && !hasOperation(phases, "rewrite");
-  const users = chance(15) ? 1 + prng.below(3) : 0;
+  const locks = !avoided.locks && withPercent(15) && !hasOperation(phases, "rewrite");
+  const users = withPercent(15) ? 1 + prng.below(3) : 0;
   // These settings are meant to provoke timeouts, so any error rate is allowed. Members must still recover afterwards.
   const mayOverload = plan.clients.deadline === "200ms" || typeof plan.keys.valueBytes === "object";
   return {
@@ -160,7 +160,7 @@ export function generatePlan(prng: Prng, name: string, known: Avoided, kinds: Ra
     ...(mayOverload ? { thresholds: ["request.run.errors <= 100%"] } : {}),
     ...(locks ? { locks: randomLocks(prng) } : {}),
     ...Object.fromEntries(
-      kinds.workloads.flatMap((kind) => (chance(50) ? [[kind.name, randomSettings(prng, kind)]] : [])),
+      kinds.workloads.flatMap((kind) => (withPercent(50) ? [[kind.name, randomSettings(prng, kind)]] : [])),
     ),
   };
 }

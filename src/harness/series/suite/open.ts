@@ -24,7 +24,7 @@ export interface SuiteRunOptions extends SeriesContext {
   /** If null, a resumed suite run keeps its seed and a new one gets a random seed. */
   readonly seed: number | null;
   readonly shard: Shard;
-  readonly drawSeed: () => number;
+  readonly randomSeed: () => number;
   readonly now: () => Date;
   /** Starts over even if the last suite run was interrupted. */
   readonly startOver: boolean;
@@ -42,7 +42,7 @@ export type OpenSuiteRun = Pick<SuiteJournal, "name" | "header" | "attempts" | "
 
 /** Resumes the suite's last run if it was interrupted, and otherwise starts a new one. Throws `RunError`. */
 export function openSuiteRun(options: SuiteRunOptions): OpenSuiteRun {
-  const { suite, reportsDir, seed, shard, drawSeed, now, startOver, version, progress } = options;
+  const { suite, reportsDir, seed, shard, randomSeed, now, startOver, version, progress } = options;
   checkReportsDir(reportsDir);
   const asks = JSON.stringify([digestOf(suite), suite.label, shard]);
   const last = readJournals(reportsDir, suite.name).at(-1);
@@ -69,7 +69,7 @@ export function openSuiteRun(options: SuiteRunOptions): OpenSuiteRun {
   const header: JournalHeader = {
     format: 1,
     suite: suite.name,
-    seed: seed ?? drawSeed(),
+    seed: seed ?? randomSeed(),
     startedAt: startedAt.toISOString(),
     asks,
     faultlineVersion: version,

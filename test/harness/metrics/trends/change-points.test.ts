@@ -61,9 +61,9 @@ test("a change that was reverted after 10 runs is found among 300, with its leve
     found.map(({ index }) => index),
     [140, 150],
   );
-  for (const { before, after, chance } of found) {
+  for (const { before, after, pValue } of found) {
     assert.ok(Math.abs(Math.abs(Math.log(after / before)) - Math.log(1.2)) < 0.03);
-    assert.ok(chance < 1e-4);
+    assert.ok(pValue < 1e-4);
   }
 });
 

@@ -72,7 +72,7 @@ export class FakeSuiteRunner {
       reportsDir: this.reports,
       seed,
       shard,
-      drawSeed: () => 5,
+      randomSeed: () => 5,
       now: () => now,
       startOver,
       version,
