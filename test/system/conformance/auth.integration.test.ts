@@ -1,4 +1,4 @@
-/** Users as their clients see them: our client and etcdctl-ts, on our server and on Go etcd where it is installed. */
+/** Authentication and authorization through our client and etcdctl-ts, against etcd-ts and (if installed) Go etcd. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { type TestContext, test } from "node:test";
@@ -14,7 +14,7 @@ const bytes = (text: string): Uint8Array => Buffer.from(text);
 const text = (value: Uint8Array | undefined): string => Buffer.from(value ?? []).toString();
 
 const KINDS: readonly ServerKind[] = ["etcd-ts", "etcd"];
-/** What a session of etcdctl asks, and what it says. */
+/** etcdctl commands in order, each with its expected output. */
 const SESSION: readonly (readonly [command: string, printed: string | RegExp])[] = [
   ["auth enable", "Error: etcdserver: root user does not exist\n"],
   ["user add root:rootpw", "User root created\n"],
@@ -51,7 +51,7 @@ const SESSION: readonly (readonly [command: string, printed: string | RegExp])[]
 
 async function start(context: TestContext, kind: ServerKind, flags: readonly string[] = []): Promise<ServerProcess> {
   const [clientPort] = (await freePorts(context, 1)) as [number];
-  // The least there is: hashing is not what is tested here.
+  // Use the lowest bcrypt cost, because hashing is not under test.
   const server = new ServerProcess(context, { kind, clientPort, flags: ["--bcrypt-cost=4", ...flags] });
   server.start();
   await server.ready();
@@ -59,7 +59,7 @@ async function start(context: TestContext, kind: ServerKind, flags: readonly str
 }
 
 for (const kind of KINDS)
-  test(`${kind}: a session of etcdctl-ts as root and as a user`, {
+  test(`${kind}: etcdctl-ts manages users and roles, and permissions are enforced`, {
     skip: whyUnavailable(kind) ?? false,
   }, async (context) => {
     const { endpoint } = await start(context, kind);
@@ -70,42 +70,42 @@ for (const kind of KINDS)
     }
   });
 
-test("passwords are asked for, or read from standard input", async (context) => {
+test("passwords are prompted for or read from stdin", async (context) => {
   const { endpoint } = await start(context, "etcd-ts");
-  const ask = async (command: string, stdin = "", password = ""): Promise<string> => {
+  const run = async (command: string, stdin = "", password = ""): Promise<string> => {
     const { stdout, stderr } = await etcdctl(endpoint, command.split(" "), stdin, { PASSWORD: password });
     return stdout + stderr;
   };
-  const asked = "Password of root: Type password of root again for confirmation: ";
-  assert.equal(await ask("user add root", "", "first"), `User root created\n${asked}`);
-  assert.equal(await ask("user add u --interactive=false", "first line\n"), "User u created\n");
-  assert.equal(await ask("user passwd u --interactive=false", "second\n"), "Password updated\n");
-  await ask("auth enable");
-  assert.match(await ask("--user root user list", "", "first"), /^root\nu\nPassword: $/);
-  assert.match(await ask("--user u:second get k"), /permission denied/);
-  assert.match(await ask("--user u:first get k"), /authentication failed/);
+  const prompts = "Password of root: Type password of root again for confirmation: ";
+  assert.equal(await run("user add root", "", "first"), `User root created\n${prompts}`);
+  assert.equal(await run("user add u --interactive=false", "first line\n"), "User u created\n");
+  assert.equal(await run("user passwd u --interactive=false", "second\n"), "Password updated\n");
+  await run("auth enable");
+  assert.match(await run("--user root user list", "", "first"), /^root\nu\nPassword: $/);
+  assert.match(await run("--user u:second get k"), /permission denied/);
+  assert.match(await run("--user u:first get k"), /authentication failed/);
 });
 
-test("who has a signed token needs no password", async (context) => {
+test("a client with a signed JWT needs no password", async (context) => {
   const key = import.meta.filename;
   const { endpoint } = await start(context, "etcd-ts", [`--auth-token=jwt,sign-method=HS256,priv-key=${key}`]);
   const user = { username: "u", password: "p" };
   const open = clientOf([endpoint], { user });
   context.after(() => open.close());
-  await secure(open, user);
+  await createUsers(open, user);
   await open.auth.enable();
   const options = { method: "HS256", privateKey: readFileSync(key), publicKey: null } as const;
   const tokens = new JwtTokens({ ...options, ttlMs: 60_000, wallMs: Date.now });
   const token = (await tokens.issue({ username: "u", authRevision: 100 })) ?? "";
-  const ask = async (...command: string[]): Promise<string> => {
+  const run = async (...command: string[]): Promise<string> => {
     const { stdout, stderr } = await etcdctl(endpoint, command);
     return stdout + stderr;
   };
-  assert.equal(await ask("--auth-jwt-token", token, "put", "k", "v"), "OK\n");
-  assert.equal(await ask("--auth-jwt-token", `${token}x`, "get", "k"), "Error: etcdserver: invalid auth token\n");
+  assert.equal(await run("--auth-jwt-token", token, "put", "k", "v"), "OK\n");
+  assert.equal(await run("--auth-jwt-token", `${token}x`, "get", "k"), "Error: etcdserver: invalid auth token\n");
 });
 
-async function secure(client: EtcdClient, user: Password): Promise<void> {
+async function createUsers(client: EtcdClient, user: Password): Promise<void> {
   const { auth } = client;
   await auth.addUser({ name: "root", password: "r" });
   await auth.grantRole("root", "root");
@@ -115,13 +115,13 @@ async function secure(client: EtcdClient, user: Password): Promise<void> {
   await auth.grantPermission({ name: "all", perm: { permType: 2, key: bytes("\0"), rangeEnd: bytes("\0") } });
 }
 
-test("a client goes on when its login is no longer known: calls, watches and leases notice nothing", async (context) => {
+test("a client re-authenticates when its token becomes invalid, without disturbing calls, watches or leases", async (context) => {
   const server = await start(context, "etcd-ts");
   const user = { username: "u", password: "p" };
   const open = clientOf([server.endpoint], { user });
   context.after(() => open.close());
-  await secure(open, user);
-  await open.kv.put({ key: bytes("k"), value: bytes("before anybody is asked") });
+  await createUsers(open, user);
+  await open.kv.put({ key: bytes("k"), value: bytes("before auth is enabled") });
   const seen: string[] = [];
   const ended: (WatchError | null)[] = [];
   const arrived = new Promise<void>((resolve) => {

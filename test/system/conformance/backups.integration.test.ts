@@ -1,4 +1,4 @@
-/** What backups leave on the disk of a member that is a process of its own: nothing, however they end. */
+/** A backup must leave no files on the member's disk, however it ends. Uses a real process on a small tmpfs. */
 import assert from "node:assert/strict";
 import { closeSync, fstatSync, ftruncateSync, openSync, readdirSync, rmSync, writeFileSync, writeSync } from "node:fs";
 import { statfs } from "node:fs/promises";
@@ -13,25 +13,25 @@ import { type SmallDisk, smallDisk, whyNoSmallDisk } from "../../support/small-d
 
 const MEBIBYTE = 1024 ** 2;
 const PAGE_BYTES = 4096;
-const QUICK = ["--heartbeat-interval=20", "--election-timeout=200"];
+const FAST_TIMING = ["--heartbeat-interval=20", "--election-timeout=200"];
 const needsSmallDisk = { skip: whyNoSmallDisk };
 
-interface Bench {
+interface Fixture {
   readonly disk: SmallDisk;
   readonly server: ServerProcess;
-  /** What the server keeps beside the log. */
+  /** Lists the files in the member's `snap` directory. */
   readonly snapshotFiles: () => readonly string[];
   readonly freeBytes: () => Promise<number>;
-  /** A file beside the server's data takes the rest of the disk. */
+  /** Fills the disk with a filler file until only `bytes` are free. */
   readonly leaveFree: (bytes: number) => void;
   readonly client: () => EtcdClient;
 }
 
-/** A member with a store of some 8 MiB. */
-async function begin(context: TestContext): Promise<Bench> {
+/** Starts a member with a store of about 8 MiB. */
+async function setUp(context: TestContext): Promise<Fixture> {
   const [clientPort = 0] = await freePorts(context, 1);
   const disk = smallDisk(64);
-  const server = new ServerProcess(context, { clientPort, folder: disk.folder, flags: QUICK });
+  const server = new ServerProcess(context, { clientPort, folder: disk.folder, flags: FAST_TIMING });
   context.after(() => disk.end());
   const client = (): EtcdClient => {
     const options = { network: nodeStreams, clock: nodeClock, prng: new Prng(1), timeoutMs: 60_000 };
@@ -57,7 +57,7 @@ async function begin(context: TestContext): Promise<Bench> {
   };
 }
 
-function fill(path: string, butBytes: number): void {
+function fill(path: string, freeBytes: number): void {
   rmSync(path, { force: true });
   const file = openSync(path, "w");
   try {
@@ -65,54 +65,57 @@ function fill(path: string, butBytes: number): void {
   } catch (error) {
     assert.equal((error as NodeJS.ErrnoException).code, "ENOSPC");
   }
-  ftruncateSync(file, fstatSync(file).size - butBytes);
+  ftruncateSync(file, fstatSync(file).size - freeBytes);
   closeSync(file);
 }
 
 test(
-  "a backup takes nothing of the disk, however it ends: one that is full will do",
+  "a backup uses no disk space however it ends, and works on a nearly full disk",
   needsSmallDisk,
   async (context) => {
-    const { server, snapshotFiles, freeBytes, leaveFree, client } = await begin(context);
-    // Everything written is in the store after that, and the log needs little.
+    const { server, snapshotFiles, freeBytes, leaveFree, client } = await setUp(context);
+    // Restart, so that all writes are in the store and the WAL needs little space.
     await server.kill("SIGTERM");
     server.start();
     await server.ready();
     leaveFree(4 * MEBIBYTE);
     const free = await freeBytes();
-    /** One that takes a piece and no other. */
-    const hold = async (): Promise<{ readonly leave: () => void; readonly over: Promise<unknown> }> => {
-      let leave = (): void => {};
+    /** Starts a backup that stalls after its first chunk. */
+    const startStalledBackup = async (): Promise<{
+      readonly abort: () => void;
+      readonly finished: Promise<unknown>;
+    }> => {
+      let abort = (): void => {};
       const held = new Promise<void>((_, reject) => {
-        leave = () => reject(new Error("enough"));
+        abort = () => reject(new Error("enough"));
       });
-      let over: Promise<unknown> = Promise.resolve();
+      let finished: Promise<unknown> = Promise.resolve();
       await new Promise<void>((resolve) => {
         const take = (): Promise<void> => {
           resolve();
           return held;
         };
-        over = client()
+        finished = client()
           .maintenance.snapshot(take)
           .catch((error: Error) => error);
       });
       assert.deepEqual(snapshotFiles(), ["db", "db-lock"]);
-      // The log may grow beside it.
+      // Allow for WAL growth in the meantime.
       assert.ok((await freeBytes()) > free - 2 * MEBIBYTE);
-      return { leave, over };
+      return { abort, finished };
     };
     let bytes = 0;
-    await client().maintenance.snapshot(async (piece) => {
-      bytes += piece.length;
+    await client().maintenance.snapshot(async (chunk) => {
+      bytes += chunk.length;
     });
     assert.ok(bytes > 8 * MEBIBYTE);
-    const first = await hold();
-    first.leave();
-    await first.over;
+    const first = await startStalledBackup();
+    first.abort();
+    await first.finished;
     for (const signal of ["SIGKILL", "SIGTERM"] as const) {
-      const { over } = await hold();
+      const { finished } = await startStalledBackup();
       await server.kill(signal);
-      await over;
+      await finished;
       server.start();
       await server.ready();
     }
@@ -120,10 +123,10 @@ test(
 );
 
 test(
-  "copies that fill the disk do not keep their member from starting; what else fills it is to be removed first",
+  "leftover snapshot files on a full disk are removed at startup; a disk full of other files is a clear error",
   needsSmallDisk,
   async (context) => {
-    const { server, snapshotFiles, leaveFree, client } = await begin(context);
+    const { server, snapshotFiles, leaveFree, client } = await setUp(context);
     const copies = ["0000000000000007-0000000000000002.snap", "making.tmp", "receiving.tmp"];
     const folder = join(server.dataDirectory, "member", "snap");
     const leaveCopies = (): void => {
@@ -131,19 +134,19 @@ test(
       leaveFree(0);
     };
     leaveCopies();
-    // Its next entries find no room either.
+    // The disk has no space for new WAL entries either.
     await assert.rejects(async () => {
       for (;;) await client().kv.put({ key: Buffer.from("k"), value: new Uint8Array(MEBIBYTE) });
     });
     assert.equal(await server.exited(), 69);
-    assert.deepEqual(snapshotFiles(), ["db", "db-lock"], "it makes room before it gives up");
+    assert.deepEqual(snapshotFiles(), ["db", "db-lock"], "the member removes leftover files before it exits");
     leaveCopies();
     server.start();
     await server.ready();
     assert.deepEqual(snapshotFiles(), ["db", "db-lock"]);
     await server.kill("SIGTERM");
     for (const left of [0, PAGE_BYTES]) {
-      // LMDB makes it anew, and needs more than the page that our lock takes.
+      // LMDB recreates its lock file, and needs more than the one page that our own lock file takes.
       rmSync(join(folder, "db-lock"), { force: true });
       leaveFree(left);
       const { length } = server.log;
@@ -151,7 +154,7 @@ test(
       assert.equal(await server.exited(), 69);
       const lines = server.log.slice(length).split("\n");
       assert.match(lines.at(-2) ?? "", /^etcd-ts: no space left on the disk of \S*\/data: free some space and restart/);
-      assert.equal(lines.filter((line) => !line.startsWith("{")).length, 2, "one line, and nothing behind it");
+      assert.equal(lines.filter((line) => !line.startsWith("{")).length, 2, "the error is a single line");
     }
     leaveFree(8 * MEBIBYTE);
     server.start();

@@ -1,4 +1,7 @@
-/** Three real processes: what was acknowledged outlives kill -9, and a cut leader knows what it must not answer. */
+/**
+ * Tests of real member processes: acknowledged writes survive kill -9, and a partitioned leader serves no stale
+ * linearizable reads.
+ */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
@@ -31,7 +34,10 @@ async function read(
   return kv === undefined ? null : new TextDecoder().decode(kv.value);
 }
 
-/** A write that a dead leader may have taken is given up soon and tried again. */
+/**
+ * Returns whether the put was acknowledged. The timeout is short so that the caller can retry a write that went to a
+ * dead leader.
+ */
 async function write(client: EtcdClient, key: string, value: string): Promise<boolean> {
   try {
     await client.kv.put({ key: bytes(key), value: bytes(value) }, { timeoutMs: 1000 });
@@ -45,7 +51,7 @@ async function write(client: EtcdClient, key: string, value: string): Promise<bo
 interface TestCluster {
   readonly servers: readonly ServerProcess[];
   readonly clients: readonly EtcdClient[];
-  /** By "from>to": what members dial. */
+  /** The proxies through which members dial each other, keyed by "from>to". */
   readonly links: ReadonlyMap<string, TcpLink>;
 }
 
@@ -80,7 +86,7 @@ async function leaderOf({ clients }: TestCluster): Promise<number> {
   assert.fail("a healthy cluster has a leader");
 }
 
-test("everything acknowledged is there after kill -9", async (context) => {
+test("all acknowledged writes survive kill -9", async (context) => {
   const [clientPort] = (await freePorts(context, 1)) as [number];
   const server = new ServerProcess(context, { clientPort });
   server.start();
@@ -110,7 +116,7 @@ test("everything acknowledged is there after kill -9", async (context) => {
   );
 });
 
-test("writes go on after the leader was killed, and it catches up when it is back", async (context) => {
+test("writes continue after the leader is killed, and it catches up after a restart", async (context) => {
   const cluster = await clusterOf(context);
   const dead = await leaderOf(cluster);
   const others = cluster.clients.filter((_, i) => i !== dead);
@@ -123,11 +129,11 @@ test("writes go on after the leader was killed, and it catches up when it is bac
   assert.equal(
     await read(cluster.clients[dead] as EtcdClient, "k", true),
     "after",
-    "it does not serve before it has caught up",
+    "the member does not serve before it has caught up",
   );
 });
 
-test("a leader cut off from its peers answers serializable reads and no linearizable ones", async (context) => {
+test("a partitioned leader serves serializable reads but not linearizable ones", async (context) => {
   const cluster = await clusterOf(context);
   const cut = await leaderOf(cluster);
   const client = cluster.clients[cut] as EtcdClient;
@@ -140,21 +146,21 @@ test("a leader cut off from its peers answers serializable reads and no lineariz
   await assert.rejects(read(client, "k", false, 1000), GrpcError);
   assert.equal(await cluster.servers[cut]?.health("/health?serializable=true"), 200);
   for (const link of cluster.links.values()) link.heal();
-  await eventually(async () => (await read(client, "k", true)) === "new", "the cut member catches up");
+  await eventually(async () => (await read(client, "k", true)) === "new", "the partitioned member catches up");
   assert.equal(await read(client, "k", false), "new");
 });
 
-test("one direction cut: a leader that is not heard is replaced, though it hears the others", async (context) => {
+test("asymmetric partition: a leader that can receive but not send is replaced", async (context) => {
   const cluster = await clusterOf(context);
-  const deaf = await leaderOf(cluster);
-  const name = NAMES[deaf] as string;
+  const muted = await leaderOf(cluster);
+  const name = NAMES[muted] as string;
   for (const [path, link] of cluster.links) if (path.startsWith(`${name}>`)) link.cut();
-  const other = cluster.clients[(deaf + 1) % 3] as EtcdClient;
+  const other = cluster.clients[(muted + 1) % 3] as EtcdClient;
   await eventually(() => write(other, "k", "new"), "another leader");
-  assert.notEqual(await leaderOf(cluster), deaf);
+  assert.notEqual(await leaderOf(cluster), muted);
 });
 
-test("SIGTERM is an orderly end, and the port and the directory are free again", async (context) => {
+test("SIGTERM shuts down gracefully and releases the port and the data directory", async (context) => {
   const [clientPort] = (await freePorts(context, 1)) as [number];
   const server = new ServerProcess(context, { clientPort });
   server.start();
@@ -166,7 +172,7 @@ test("SIGTERM is an orderly end, and the port and the directory are free again",
   assert.equal(await read(clientOf(context, server), "k", false), "1");
 });
 
-test("what cannot work is one line and an exit code", async (context) => {
+test("a port in use or an unknown flag gives a one-line error and an exit code", async (context) => {
   const [clientPort, peerPort] = (await freePorts(context, 2)) as [number, number];
   const first = new ServerProcess(context, { clientPort, peerPort });
   first.start();

@@ -1,4 +1,4 @@
-/** Locks and elections by etcdctl-ts, on our server and on Go etcd where it is installed. */
+/** Locks and elections through etcdctl-ts, against etcd-ts and (if installed) Go etcd. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -22,20 +22,20 @@ async function start(context: TestContext, kind: ServerKind): Promise<{ client: 
   return { client, endpoint: server.endpoint };
 }
 
-/** How many keys there are under a name. */
-async function inLine(client: EtcdClient, name: string): Promise<number> {
+/** Returns the length of the wait queue of a lock or election, including the holder. */
+async function queueLength(client: EtcdClient, name: string): Promise<number> {
   return (await client.kv.range({ key: bytes(`${name}/`), rangeEnd: bytes(`${name}0`), countOnly: true })).count;
 }
 
 for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[]) {
-  test(`${kind}: a lock is one program's at a time, and nothing of it is left`, {
+  test(`${kind}: a lock has one holder at a time and leaves no keys behind`, {
     skip: whyUnavailable(kind) ?? false,
   }, async (context) => {
     const { client, endpoint } = await start(context, kind);
     const ran = await etcdctl(endpoint, ["lock", "l", "--", "sh", "-c", 'echo "$ETCD_LOCK_KEY" "$ETCD_LOCK_REV"']);
     assert.match(ran.stdout, /^l\/[0-9a-f]+ \d+\n$/);
     assert.equal((await etcdctl(endpoint, ["lock", "l", "false"])).exit, 1);
-    assert.equal(await inLine(client, "l"), 0);
+    assert.equal(await queueLength(client, "l"), 0);
     const { id } = await client.lease.grant({ ttl: 600 });
     const { key } = await client.locks.lock(bytes("l"), id);
     let interrupt = (): void => {};
@@ -44,15 +44,15 @@ for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[])
     });
     const waiting = etcdctl(endpoint, ["lock", "l"], "", {}, undefined, interrupted);
     const next = etcdctl(endpoint, ["lock", "l", "echo", "mine"]);
-    await eventually(async () => (await inLine(client, "l")) === 3, "both stand in line");
+    await eventually(async () => (await queueLength(client, "l")) === 3, "both waiters are queued");
     interrupt();
     assert.deepEqual(await waiting, { exit: 1, stdout: "", stderr: "Error: context canceled\n" });
-    assert.equal(await inLine(client, "l"), 2);
+    assert.equal(await queueLength(client, "l"), 2);
     await client.locks.unlock(key);
     assert.equal((await next).stdout, "mine\n");
   });
 
-  test(`${kind}: who is elected leads until he goes, and observers hear of it`, {
+  test(`${kind}: an elected candidate leads until it resigns, and observers see each change`, {
     skip: whyUnavailable(kind) ?? false,
   }, async (context) => {
     const { client, endpoint } = await start(context, kind);
@@ -66,16 +66,16 @@ for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[])
       interrupt = resolve;
     });
     const first = etcdctl(endpoint, ["elect", "e", "one"], "", {}, undefined, interrupted);
-    await eventually(async () => seen.includes("one"), "the first leads");
+    await eventually(async () => seen.includes("one"), "the first candidate leads");
     const { id: lease } = await client.lease.grant({ ttl: 600 });
     const second = client.elections.campaign(bytes("e"), lease, bytes("two"));
-    await eventually(async () => (await inLine(client, "e")) === 2, "the second stands in line");
+    await eventually(async () => (await queueLength(client, "e")) === 2, "the second candidate is queued");
     interrupt();
     assert.match((await first).stdout, /^e\/[0-9a-f]+\none\n$/);
     const { leader } = await second;
     assert.ok(leader !== null);
     await client.elections.proclaim(leader, bytes("three"));
-    await eventually(async () => seen.includes("three"), "what it says now is heard");
+    await eventually(async () => seen.includes("three"), "the proclaimed value is observed");
     assert.deepEqual(
       seen.filter((value, i) => value !== seen[i - 1]),
       ["one", "two", "three"],
@@ -86,13 +86,13 @@ for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[])
   });
 }
 
-test("who gives up waiting for a lock leaves the line", async (context) => {
+test("a waiter that times out leaves the lock's queue", async (context) => {
   const { client } = await start(context, "etcd-ts");
   const { id } = await client.lease.grant({ ttl: 600 });
   await client.locks.lock(bytes("l"), id);
   const { id: other } = await client.lease.grant({ ttl: 600 });
   await assert.rejects(client.locks.lock(bytes("l"), other, { timeoutMs: 300 }), /deadline/);
-  await eventually(async () => (await inLine(client, "l")) === 1, "its key is gone");
+  await eventually(async () => (await queueLength(client, "l")) === 1, "the waiter's key is deleted");
 });
 
 test("lock warns when its lease is lost under a running command", async (context) => {

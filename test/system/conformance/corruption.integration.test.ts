@@ -1,4 +1,7 @@
-/** A member whose data were changed on its disk is found out, by itself or by the leader: processes of their own. */
+/**
+ * Corruption of a member's database is detected, by the member at startup or by the leader's periodic check. Uses real
+ * processes.
+ */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
@@ -11,8 +14,8 @@ import { startThree } from "../../support/three-members.ts";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
-/** Changes the last byte of the newest value that the member has stored. */
-async function spoil(server: ServerProcess): Promise<void> {
+/** Flips one bit in the last byte of the newest value in the member's database. */
+async function corrupt(server: ServerProcess): Promise<void> {
   const backend = await openLmdbBackend(join(server.dataDirectory, "member", "snap", "db"));
   const { key, value } = backend.range("key", {}).at(-1) ?? assert.fail("nothing is stored");
   const changed = Uint8Array.from(value);
@@ -22,34 +25,37 @@ async function spoil(server: ServerProcess): Promise<void> {
   await backend.close();
 }
 
-async function spoilLast(context: TestContext, flags: readonly string[]): Promise<readonly ServerProcess[]> {
+async function startWithCorruptMember(
+  context: TestContext,
+  flags: readonly string[],
+): Promise<readonly ServerProcess[]> {
   const servers = await startThree(context, "etcd-ts", flags);
   const client = clientOf([servers[0]?.endpoint ?? ""]);
   context.after(() => client.close());
   for (let i = 0; i < 20; i++) await client.kv.put({ key: bytes(`k${i}`), value: bytes("value") });
   const last = servers[2] as ServerProcess;
   await last.kill("SIGTERM");
-  await spoil(last);
+  await corrupt(last);
   last.start();
   return servers;
 }
 
-test("a member that starts with other data than the others serves nobody, and says why", async (context) => {
-  const servers = await spoilLast(context, ["--feature-gates=InitialCorruptCheck=true"]);
+test("the initial corruption check stops a member whose data differs from its peers', with a clear error", async (context) => {
+  const servers = await startWithCorruptMember(context, ["--feature-gates=InitialCorruptCheck=true"]);
   const last = servers[2] as ServerProcess;
   assert.equal(await last.exited(), 69, last.log);
   assert.match(last.log, /^etcd-ts: the data in .* is inconsistent with the other members' data$/m);
 });
 
-test("the leader finds a member with other data, and nothing more is written until somebody has looked", async (context) => {
-  const servers = await spoilLast(context, ["--corrupt-check-time=200ms"]);
+test("the leader's periodic check raises a CORRUPT alarm, which blocks writes", async (context) => {
+  const servers = await startWithCorruptMember(context, ["--corrupt-check-time=200ms"]);
   const client = clientOf([servers[0]?.endpoint ?? ""]);
   context.after(() => client.close());
   await eventually(async () => (await client.maintenance.alarm({})).alarms.length > 0, "an alarm");
   const { alarms } = await client.maintenance.alarm({});
   const { members } = await client.cluster.memberList();
-  const spoiled = members.find(({ name }) => name === "c")?.id;
-  assert.deepEqual(alarms, [{ memberId: spoiled, alarm: AlarmType.CORRUPT }]);
+  const corruptId = members.find(({ name }) => name === "c")?.id;
+  assert.deepEqual(alarms, [{ memberId: corruptId, alarm: AlarmType.CORRUPT }]);
   await assert.rejects(
     client.kv.put({ key: bytes("k") }),
     (error: GrpcError) => error.message === "etcdserver: corrupt cluster",

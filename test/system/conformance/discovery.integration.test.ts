@@ -1,4 +1,4 @@
-/** Founders that find each other: through another etcd, and by DNS. */
+/** Cluster bootstrap by discovery: through another etcd (v3 discovery) and through DNS SRV records. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SILENT } from "../../../src/env/trace.ts";
@@ -9,7 +9,7 @@ import { eventually, freePorts, ServerProcess } from "../../support/etcd-server.
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
-test("as many as another etcd was told found a cluster; one more is refused", async (context) => {
+test("v3 discovery forms a cluster of the registered size and rejects an extra member", async (context) => {
   const ports = await freePorts(context, 7);
   const registry = new ServerProcess(context, { clientPort: ports[6] as number });
   registry.start();
@@ -17,11 +17,11 @@ test("as many as another etcd was told found a cluster; one more is refused", as
   const client = clientOf([registry.endpoint]);
   context.after(() => client.close());
   const flags = ["--discovery-token=t", `--discovery-endpoints=${registry.clientUrl}`];
-  const founders = [0, 1, 2].map((i) => {
+  const servers = [0, 1, 2].map((i) => {
     const [clientPort = 0, peerPort = 0] = [ports[i], ports[3 + i]];
     return new ServerProcess(context, { name: `n${i}`, clientPort, peerPort, cluster: null, flags });
   });
-  const [first, second, late] = founders as [ServerProcess, ServerProcess, ServerProcess];
+  const [first, second, late] = servers as [ServerProcess, ServerProcess, ServerProcess];
   await client.kv.put({ key: bytes("/_etcd/registry/t/_config/size"), value: bytes("2") });
   first.start();
   await eventually(
@@ -43,7 +43,7 @@ test("as many as another etcd was told found a cluster; one more is refused", as
   await second.ready();
 });
 
-test("a domain's records name the founders; whoever has an address of this member's is this member", async () => {
+test("SRV records list the initial members, and a member recognizes its own record by address", async () => {
   const parsed = parseConfig(
     ["--name=me", "--discovery-srv=example.test", "--initial-advertise-peer-urls=http://b.example.test:2380"],
     {},
@@ -75,7 +75,7 @@ test("a domain's records name the founders; whoever has an address of this membe
   );
 });
 
-test("at a first start the advertised URL may be another spelling of this member's entry, if it resolves alike", async () => {
+test("on first start, the advertised URL may differ from the --initial-cluster entry if both resolve to the same address", async () => {
   const names = { resolveSrv: async () => [], lookup: async () => ({ address: "127.0.0.7" }) };
   const start = async (advertised: string): Promise<readonly string[]> => {
     const flags = ["--name=me", "--initial-cluster=me=http://me.test:1", `--initial-advertise-peer-urls=${advertised}`];

@@ -1,32 +1,32 @@
-/** etcdctl downgrade, as it goes before a cluster's data move to etcd 3.6. */
+/** `etcdctl downgrade`, as it is used before moving a cluster's data to etcd 3.6. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { etcdctl } from "../../etcdctl/world.ts";
 import { eventually } from "../../support/etcd-server.ts";
 import { startThree } from "../../support/three-members.ts";
 
-test("a cluster goes back by one version on every member, also after a restart, until that is taken back", async (context) => {
+test("a downgrade lowers the cluster version on every member, survives a restart and can be cancelled", async (context) => {
   const servers = await startThree(context, "etcd-ts");
   const [first] = servers;
   assert.ok(first !== undefined);
-  const run = async (...words: string[]): Promise<string> => {
-    const { stdout, stderr } = await etcdctl(first.endpoint, ["downgrade", ...words]);
+  const run = async (...args: string[]): Promise<string> => {
+    const { stdout, stderr } = await etcdctl(first.endpoint, ["downgrade", ...args]);
     return (stdout + stderr).trim();
   };
   const versions = (): Promise<readonly string[]> =>
     Promise.all(servers.map(async ({ clientUrl }) => (await fetch(`${clientUrl}/version`)).text()));
-  const all = async (cluster: string): Promise<void> => {
+  const waitForVersion = async (cluster: string): Promise<void> => {
     const expected = `{"etcdserver":"3.7.1","etcdcluster":"${cluster}","storage":"${cluster}"}`;
     await eventually(async () => (await versions()).every((text) => text === expected), `every member has ${cluster}`);
   };
-  await all("3.7.0");
+  await waitForVersion("3.7.0");
   assert.equal(await run("validate", "3.6"), "Downgrade validate success, cluster version 3.7");
   assert.match(await run("enable", "3.5.0"), /invalid downgrade target version/);
   assert.match(await run("enable", "nonsense"), /wrong downgrade target version format/);
   assert.match(await run("cancel"), /no inflight downgrade job/);
   assert.match(await run("enable"), /TARGET_VERSION not provided/);
   assert.equal(await run("enable", "3.6.0"), "Downgrade enable success, cluster version 3.7");
-  await all("3.6.0");
+  await waitForVersion("3.6.0");
   assert.match(await run("validate", "3.6"), /downgrade job in progress/);
   for (const { log } of servers)
     assert.match(log, /"cluster-version":"3.6.0","msg":"The server is ready to downgrade"/);
@@ -35,7 +35,7 @@ test("a cluster goes back by one version on every member, also after a restart, 
   await first.kill("SIGKILL");
   first.start();
   await first.ready();
-  await all("3.6.0");
+  await waitForVersion("3.6.0");
   assert.equal(await run("cancel"), "Downgrade cancel success, cluster version 3.6");
-  await all("3.7.0");
+  await waitForVersion("3.7.0");
 });

@@ -1,5 +1,6 @@
 /**
- * The real etcdctl against our server, and the same claims against Go etcd where it is installed: that proves the tests themselves right.
+ * Runs Go's etcdctl against etcd-ts. Each test also runs against Go etcd, if installed, which validates the test
+ * itself.
  */
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
@@ -19,7 +20,7 @@ import {
 const missing = isInstalled("etcdctl") ? null : "etcdctl is not installed (Debian package etcd-client)";
 const ENVIRONMENT = { ...process.env, ETCDCTL_API: "3" };
 
-interface Ran {
+interface CommandResult {
   readonly exit: number | null;
   readonly stdout: string;
   readonly stderr: string;
@@ -32,7 +33,7 @@ class Etcdctl {
     this.endpoint = endpoint;
   }
 
-  try(args: readonly string[], stdin = ""): Ran {
+  try(args: readonly string[], stdin = ""): CommandResult {
     const all = [`--endpoints=${this.endpoint}`, "--command-timeout=10s", ...args];
     const ran = spawnSync("etcdctl", all, { input: stdin, env: ENVIRONMENT, encoding: "utf8", timeout: 20_000 });
     return { exit: ran.status, stdout: ran.stdout, stderr: ran.stderr };
@@ -54,7 +55,7 @@ async function serverOf(context: TestContext, kind: ServerKind): Promise<Etcdctl
   return new Etcdctl(server.endpoint);
 }
 
-/** Runs a test for our server and for Go etcd; skipped with the reason where a program is not installed. */
+/** Defines a test for both etcd-ts and Go etcd. It is skipped, with the reason, if a program is not installed. */
 function conformance(title: string, run: (etcdctl: Etcdctl, context: TestContext) => Promise<void> | void): void {
   for (const kind of ["etcd-ts", "etcd"] as const) {
     test(`${kind}: ${title}`, { skip: missing ?? whyUnavailable(kind) ?? false }, async (context) => {
@@ -83,7 +84,7 @@ conformance("a transaction takes the branch its compares choose", (etcdctl) => {
   assert.equal(etcdctl.run(["get", "k"]), "k\nother\n");
 });
 
-conformance("a large value comes back whole, and one too large is refused", (etcdctl) => {
+conformance("a large value round-trips, and an oversized one is rejected", (etcdctl) => {
   const value = "x".repeat(1_000_000);
   etcdctl.run(["put", "large"], value);
   assert.equal(etcdctl.run(["get", "large", "--print-value-only"]), `${value}\n`);
@@ -92,7 +93,7 @@ conformance("a large value comes back whole, and one too large is refused", (etc
   assert.match(refused.stderr, /etcdserver: request is too large/);
 });
 
-conformance("refusals have etcd's texts", (etcdctl) => {
+conformance("errors have etcd's messages", (etcdctl) => {
   assert.match(etcdctl.try(["put", "", "v"]).stderr, /etcdserver: key is not provided/);
   assert.match(etcdctl.try(["get", "k", "--rev=1000"]).stderr, /required revision is a future revision/);
   assert.match(etcdctl.try(["put", "k", "v", "--lease=1234"]).stderr, /requested lease not found/);
@@ -100,7 +101,7 @@ conformance("refusals have etcd's texts", (etcdctl) => {
   assert.match(etcdctl.try(["txn"], '\nput k "1"\nput k "2"\n\n\n').stderr, /duplicate key given in txn request/);
 });
 
-conformance("a watch delivers history and what comes after it, in order", async (etcdctl, context) => {
+conformance("a watch delivers past and then new events, in order", async (etcdctl, context) => {
   etcdctl.run(["put", "w/a", "1"]);
   etcdctl.run(["put", "other", "1"]);
   const args = [`--endpoints=${etcdctl.endpoint}`, "watch", "--prefix", "w/", "--rev=2"];
@@ -118,7 +119,7 @@ conformance("a watch delivers history and what comes after it, in order", async 
   assert.equal(seen, "PUT\nw/a\n1\nPUT\nw/b\n2\nDELETE\nw/a\n\n");
 });
 
-conformance("the member lists itself, with etcd's id, and says how it is", (etcdctl) => {
+conformance("member list shows the id that etcd would compute, and status and health work", (etcdctl) => {
   const listed = "80961833613b81b4, started, n1, http://127.0.0.1:33800, http://127.0.0.1:33790, false\n";
   assert.equal(etcdctl.run(["member", "list"]), listed);
   const [status] = JSON.parse(etcdctl.run(["endpoint", "status", "-w", "json"])) as [
@@ -129,7 +130,7 @@ conformance("the member lists itself, with etcd's id, and says how it is", (etcd
   assert.match(etcdctl.try(["endpoint", "health"]).stderr, /is healthy: successfully committed proposal/);
 });
 
-// ---------------------------------------------------------------------------------------------- recorded transcripts
+// Recorded transcripts
 
 interface Transcript {
   readonly name: string;
@@ -157,7 +158,10 @@ function readTranscript(folder: string, file: string): Transcript {
   };
 }
 
-/** Terms and ids differ (the recorded cluster had a token of its own), and so do addresses and the client's own log lines. */
+/**
+ * Masks what differs from the recording: terms, ids (the recorded cluster had a different token), addresses and
+ * etcdctl's own log lines.
+ */
 function masked(text: string): string {
   return text
     .replace(/"(cluster_id|member_id|ID)":\d+/g, '"$1":ID')
@@ -169,9 +173,9 @@ function masked(text: string): string {
     .replace(/127\.0\.0\.1:\d+/g, "ADDRESS");
 }
 
-/** Recorded of etcd 3.4.23: everything up to the first compaction, then the member list. */
+/** The transcripts to replay, recorded against etcd 3.4.23: all before the first compaction, then the member list. */
 const REPLAYED = /^A-(0[0-5]\d|06[01]|10[2-5])-/;
-/** Writes that were made while recording, but not recorded, before this transcript. */
+/** Writes that were made during the recording but have no transcript, keyed by the transcript that they precede. */
 const UNRECORDED: Readonly<Record<string, readonly (readonly string[])[]>> = {
   "A-054": [
     ["put", "k1", "a"],
@@ -179,12 +183,15 @@ const UNRECORDED: Readonly<Record<string, readonly (readonly string[])[]>> = {
     ["put", "k3", "c"],
   ],
 };
-/** Not text, or about the client alone (which panics at a lease compare). */
-const LEFT_OUT = /protobuf|A-001-version|interactive|lease-compare/;
+/**
+ * Transcripts that are run but not compared: their output is binary or depends only on the client (which panics on a
+ * lease compare).
+ */
+const NOT_COMPARED = /protobuf|A-001-version|interactive|lease-compare/;
 
-conformance("answers etcdctl as the recorded etcd did, byte for byte", (etcdctl, context) => {
+conformance("etcdctl's output matches the transcripts recorded against etcd, byte for byte", (etcdctl, context) => {
   const folder = sharedFolder("data/etcdctl-golden");
-  if (folder === null) return context.skip("the recorded transcripts are not here");
+  if (folder === null) return context.skip("the recorded transcripts are not available");
   const files = readdirSync(folder)
     .filter((file) => REPLAYED.test(file))
     .sort();
@@ -199,7 +206,7 @@ conformance("answers etcdctl as the recorded etcd did, byte for byte", (etcdctl,
       encoding: "utf8",
       timeout: 20_000,
     });
-    if (LEFT_OUT.test(name)) continue;
+    if (NOT_COMPARED.test(name)) continue;
     assert.equal(masked(ran.stdout), masked(stdout), `${name}: ${command}`);
     assert.equal(masked(ran.stderr), masked(stderr), `${name}: ${command}`);
     assert.equal(ran.status, exit, `${name}: ${command}`);

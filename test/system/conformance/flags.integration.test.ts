@@ -1,4 +1,4 @@
-/** What flags of etcd's do in a server that runs, ours and Go etcd's alike. */
+/** The effect of etcd's flags on a running server, for both etcd-ts and Go etcd. */
 import assert from "node:assert/strict";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import http from "node:http";
@@ -37,14 +37,14 @@ function folderOf(context: TestContext): string {
   return folder;
 }
 
-/** The status of a page that is asked for under another name. */
-function askAs(host: string, port: number): Promise<number> {
+/** Returns the HTTP status of GET /version with the given Host header. */
+function statusWithHost(host: string, port: number): Promise<number> {
   return new Promise((resolve, reject) => {
     const request = http.get(
       { port, host: "127.0.0.1", path: "/version", headers: { host }, agent: false },
-      (answer) => {
-        answer.resume();
-        resolve(answer.statusCode ?? 0);
+      (response) => {
+        response.resume();
+        resolve(response.statusCode ?? 0);
       },
     );
     request.on("error", reject);
@@ -53,15 +53,15 @@ function askAs(host: string, port: number): Promise<number> {
 
 for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[]) {
   describe(kind, { skip: whyUnavailable(kind) ?? false }, () => {
-    test("a retention has the history compacted as time passes", async (context) => {
+    test("--auto-compaction-retention compacts the history periodically", async (context) => {
       const { client } = await start(context, kind, () => ["--auto-compaction-retention=1s"]);
       await eventually(async () => {
         await client.kv.put({ key: KEY });
         return (await client.maintenance.hashKv({})).compactRevision > 10;
-      }, "what is older than a second is compacted");
+      }, "revisions older than a second are compacted");
     });
 
-    test("a file stands for all flags", async (context) => {
+    test("--config-file overrides all other flags", async (context) => {
       const folder = folderOf(context);
       const path = join(folder, "etcd.yaml");
       const { client } = await start(context, kind, (clientPort, peerPort) => {
@@ -77,7 +77,7 @@ for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[])
       assert.equal((await client.cluster.memberList()).members[0]?.name, "from-file");
     });
 
-    test("the log may lie on another disk", async (context) => {
+    test("--wal-dir puts the WAL outside the data directory", async (context) => {
       const folder = folderOf(context);
       const { server, client } = await start(context, kind, () => [`--wal-dir=${folder}/wal`]);
       await client.kv.put({ key: KEY, value: KEY });
@@ -88,20 +88,20 @@ for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[])
       assert.deepEqual((await client.kv.range({ key: KEY })).kvs[0]?.value, KEY);
     });
 
-    test("HTTP is answered only under the names that are listed", async (context) => {
+    test("--host-whitelist rejects HTTP requests for other host names", async (context) => {
       const { clientPort } = await start(context, kind, () => ["--host-whitelist=127.0.0.1,good.example"]);
-      assert.equal(await askAs("good.example", clientPort), 200);
-      assert.equal(await askAs("evil.example", clientPort), 421);
+      assert.equal(await statusWithHost("good.example", clientPort), 200);
+      assert.equal(await statusWithHost("evil.example", clientPort), 421);
     });
   });
 }
 
-test("etcd-ts: log lines go to a file, and a start defragments a store that has much free", async (context) => {
+test("etcd-ts: --log-outputs logs to a file, and a store with enough free space is defragmented at startup", async (context) => {
   const log = join(folderOf(context), "log");
   const flags = [`--log-outputs=${log}`, "--bootstrap-defrag-threshold-megabytes=1"];
   const { server, client } = await start(context, "etcd-ts", () => flags);
   for (let i = 0; i < 20; i++) await client.kv.put({ key: KEY, value: new Uint8Array(100_000) });
-  // What is deleted and compacted before it is written leaves no gap.
+  // Wait for the commit: values that are deleted and compacted before they reach the file leave no free pages.
   await eventually(async () => (await client.maintenance.status()).dbSize > 2_000_000, "all values are written");
   const { header } = await client.kv.deleteRange({ key: KEY });
   await client.kv.compact({ revision: header?.revision ?? 0, physical: true });

@@ -1,4 +1,4 @@
-/** --force-new-cluster: what is left of a cluster that has lost its quorum for good, ours and Go etcd's alike. */
+/** --force-new-cluster recovers a cluster that has permanently lost its quorum, in both etcd-ts and Go etcd. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { clientOf } from "../../client/member.ts";
@@ -7,15 +7,19 @@ import { freePorts, type ServerKind, ServerProcess, whyUnavailable } from "../..
 const KEY = new TextEncoder().encode("k");
 
 for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[]) {
-  test(`${kind}: one member goes on alone with all that was written, and takes new ones`, {
+  test(`${kind}: the surviving member keeps its data, serves alone and accepts new members`, {
     skip: whyUnavailable(kind) ?? false,
   }, async (context) => {
     const ports = await freePorts(context, 4);
     const cluster = [0, 1].map((i) => `n${i}=http://127.0.0.1:${ports[2 + i]}`).join(",");
     const memberAt = (i: number, flags: readonly string[] = []): ServerProcess =>
       new ServerProcess(context, {
-        ...{ kind, name: `n${i}`, cluster, flags },
-        ...{ clientPort: ports[i] as number, peerPort: ports[2 + i] as number },
+        kind,
+        name: `n${i}`,
+        cluster,
+        flags,
+        clientPort: ports[i] as number,
+        peerPort: ports[2 + i] as number,
       });
     const [kept, lost] = [memberAt(0), memberAt(1)];
     for (const server of [kept, lost]) server.start();
@@ -23,7 +27,7 @@ for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[])
     const client = clientOf([kept.endpoint]);
     context.after(() => client.close());
     await client.kv.put({ key: KEY, value: KEY });
-    // Go etcd drops what it does not know to be committed: its last writes, acknowledged or not.
+    // Add padding writes, because Go etcd drops the entries after its persisted commit index, even acknowledged ones.
     for (let i = 0; i < 3; i++) await client.kv.put({ key: new Uint8Array(1) });
     const before = await client.cluster.memberList();
     await Promise.all([kept.kill("SIGKILL"), lost.kill("SIGKILL")]);

@@ -1,4 +1,7 @@
-/** The JSON gateway as curl sees it, on our server and on Go etcd where it is installed: that proves the claims themselves right. */
+/**
+ * The JSON gateway over plain HTTP. Most tests also run against Go etcd, if installed, which validates the tests
+ * themselves.
+ */
 import assert from "node:assert/strict";
 import http2 from "node:http2";
 import { type TestContext, test } from "node:test";
@@ -7,7 +10,7 @@ import { RangeRequest, RangeResponse } from "../../../src/proto/gen/etcdserverpb
 import { KV } from "../../../src/proto/gen/rpc.ts";
 import { eventually, freePorts, type ServerKind, ServerProcess, whyUnavailable } from "../../support/etcd-server.ts";
 
-interface Answer {
+interface HttpResponse {
   readonly status: number;
   readonly text: string;
 }
@@ -23,21 +26,21 @@ async function start(context: TestContext, kind: ServerKind, flags: readonly str
   return server;
 }
 
-async function post({ clientUrl }: ServerProcess, path: string, body: string, token?: string): Promise<Answer> {
+async function post({ clientUrl }: ServerProcess, path: string, body: string, token?: string): Promise<HttpResponse> {
   const headers = token === undefined ? {} : { authorization: token };
   const response = await fetch(`${clientUrl}${path}`, { method: "POST", body, headers });
   return { status: response.status, text: await response.text() };
 }
 
-/** Go adds a blank here and there, as chance has it. */
-function plain(text: string): string {
+/** Masks the header's numbers and removes the spaces that Go's JSON encoder inserts at random. */
+function normalize(text: string): string {
   return text
     .replace(/"(cluster_id|member_id|revision|raft_term)": ?"\d+"/g, '"$1":"N"')
     .replace(/([,:]) (?=["{[\d])/g, "$1");
 }
 
-/** What is asked, and the answer, or the message of the refusal. */
-const CALLS: readonly (readonly [path: string, body: string, answer: string])[] = [
+/** Requests, each with its expected response body or error message. */
+const CALLS: readonly (readonly [path: string, body: string, expected: string])[] = [
   ["/v3/kv/put", `{"key":"${base64("foo")}","value":"${base64("bar")}"}`, `{"header":${HEADER}}`],
   [
     "/v3/kv/range",
@@ -58,7 +61,7 @@ const CALLS: readonly (readonly [path: string, body: string, answer: string])[] 
   ["/v3/kv/txn", `{"success":[{"Request":{"RequestPut":{"key":"Zm9v"}}}]}`, "etcdserver: key not found"],
   ["/v3/kv/compaction", `{"revision":10000}`, "etcdserver: mvcc: required revision is a future revision"],
   ["/v3/kv/deleterange", `{"key":"Zm9v"}`, `{"header":${HEADER},"deleted":"1"}`],
-  // More than a double holds.
+  // An id that a double cannot represent exactly.
   [
     "/v3/lease/grant",
     `{"ID":8000000000000000001,"TTL":600}`,
@@ -78,11 +81,11 @@ const CALLS: readonly (readonly [path: string, body: string, answer: string])[] 
 ];
 
 for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[]) {
-  test(`${kind}: calls in JSON`, { skip: whyUnavailable(kind) ?? false }, async (context) => {
+  test(`${kind}: unary calls in JSON`, { skip: whyUnavailable(kind) ?? false }, async (context) => {
     const server = await start(context, kind);
     for (const [path, body, expected] of CALLS) {
       const { status, text } = await post(server, path, body);
-      if (expected.startsWith("{")) assert.deepEqual([status, plain(text)], [200, expected], `${path} ${body}`);
+      if (expected.startsWith("{")) assert.deepEqual([status, normalize(text)], [200, expected], `${path} ${body}`);
       else assert.deepEqual([status >= 400, JSON.parse(text).message], [true, expected], `${path} ${body}`);
     }
     for (const bad of ["{", "[]", `{"key":"?"}`, `{"key":7}`, `{"limit":"many"}`, `{"sort_order":4294967296}`])
@@ -90,7 +93,7 @@ for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[])
     assert.equal((await post(server, "/v3/kv/nothing", "{}")).status, 404);
   });
 
-  test(`${kind}: a watch in JSON is a line for each response, until its client goes`, {
+  test(`${kind}: a JSON watch streams one line per response`, {
     skip: whyUnavailable(kind) ?? false,
   }, async (context) => {
     const server = await start(context, kind);
@@ -108,7 +111,7 @@ for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[])
       rest += decoder.decode(chunk, { stream: true });
       const whole = rest.split("\n");
       rest = whole.pop() as string;
-      lines.push(...whole.map(plain));
+      lines.push(...whole.map(normalize));
       if (lines.length === 1) await post(server, "/v3/kv/put", `{"key":"${base64("k")}","value":"${base64("v")}"}`);
       if (lines.length > 1) break;
     }
@@ -120,7 +123,7 @@ for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[])
     ]);
   });
 
-  test(`${kind}: a lock and a leader in JSON`, { skip: whyUnavailable(kind) ?? false }, async (context) => {
+  test(`${kind}: locks and elections in JSON`, { skip: whyUnavailable(kind) ?? false }, async (context) => {
     const server = await start(context, kind);
     const call = async (path: string, request: object): Promise<Record<string, unknown>> =>
       JSON.parse((await post(server, path, JSON.stringify(request))).text);
@@ -131,18 +134,19 @@ for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[])
     await call("/v3/lock/unlock", { key });
     const { key: next } = await second;
     assert.notEqual(next, key);
-    // Who goes while he waits does not stay in line.
+    // A waiter that disconnects leaves the queue.
     const leaving = new AbortController();
     const left = fetch(`${server.clientUrl}/v3/lock/lock`, {
-      ...{ method: "POST", body: `{"name":"${name}"}` },
+      method: "POST",
+      body: `{"name":"${name}"}`,
       signal: leaving.signal,
     });
-    const inLine = async (): Promise<unknown> =>
+    const queueLength = async (): Promise<unknown> =>
       (await call("/v3/kv/range", { key: base64("n/"), range_end: base64("n0"), count_only: true }))["count"];
-    await eventually(async () => (await inLine()) === "2", "he stands in line");
+    await eventually(async () => (await queueLength()) === "2", "the waiter is queued");
     leaving.abort();
     await assert.rejects(left);
-    await eventually(async () => (await inLine()) === "1", "his place is gone");
+    await eventually(async () => (await queueLength()) === "1", "the waiter has left the queue");
     const { leader } = await call("/v3/election/campaign", { name: base64("e"), value: base64("v1") });
     const { kv } = await call("/v3/election/leader", { name: base64("e") });
     assert.deepEqual(
@@ -155,9 +159,9 @@ for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[])
   });
 }
 
-test("a member's limits and gzip: the gateway follows --max-request-bytes", async (context) => {
+test("the gateway enforces --max-request-bytes, and gRPC accepts gzip", async (context) => {
   const server = await start(context, "etcd-ts", ["--max-request-bytes=2000000"]);
-  // Every character of the value is an escaped "/": the most that JSON encoders make of base64.
+  // Every character of the value is an escaped "/", the worst case for base64 in JSON.
   const put = async (bytes: number): Promise<number> =>
     (await post(server, "/v3/kv/put", `{"key":"aw==","value":"${"\\/".repeat((4 * bytes) / 3)}"}`)).status;
   assert.deepEqual([await put(1_999_800), await put(2_000_100), await put(2_550_000)], [200, 400, 429]);
@@ -168,12 +172,12 @@ test("a member's limits and gzip: the gateway follows --max-request-bytes", asyn
   const head = { ":method": "POST", ":path": KV.Range.path, "content-type": "application/grpc" };
   const call = session.request({ ...head, "grpc-encoding": "gzip" });
   call.end(Buffer.concat([Buffer.of(1, 0, 0, 0, zipped.length), zipped]));
-  // Not in `after`, where the member would be killed first and reset the session.
+  // Destroy the session here: in an `after` hook the member would be killed first and reset it.
   const parts = await call.toArray().finally(() => session.destroy());
   assert.equal(RangeResponse.decode(Buffer.concat(parts).subarray(5)).header?.revision, 2);
 });
 
-test("users log in over JSON, and --enable-grpc-gateway=false leaves all that away", async (context) => {
+test("users authenticate over JSON, and --enable-grpc-gateway=false disables the gateway", async (context) => {
   const server = await start(context, "etcd-ts", ["--bcrypt-cost=4"]);
   for (const [path, body] of [
     ["user/add", { name: "root", password: "pw" }],

@@ -1,9 +1,9 @@
-/** Go etcd and etcd-ts in one cluster by mistake: both have the other in --initial-cluster. */
+/** A misconfigured cluster that mixes Go etcd and etcd-ts: each lists the other in --initial-cluster. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { eventually, freePorts, ServerProcess, whyUnavailable } from "../../support/etcd-server.ts";
 
-test("a member that meets the other kind says so, whoever dials", {
+test("etcd-ts logs that a peer is Go etcd, for both outgoing and incoming connections", {
   skip: whyUnavailable("etcd") ?? false,
 }, async (context) => {
   const ports = await freePorts(context, 4);
@@ -11,19 +11,22 @@ test("a member that meets the other kind says so, whoever dials", {
   const [ours, other] = (["etcd-ts", "etcd"] as const).map(
     (kind, i) =>
       new ServerProcess(context, {
-        ...{ kind, name: `n${i}`, cluster },
-        ...{ clientPort: ports[i] as number, peerPort: ports[2 + i] as number },
+        kind,
+        name: `n${i}`,
+        cluster,
+        clientPort: ports[i] as number,
+        peerPort: ports[2 + i] as number,
       }),
   ) as [ServerProcess, ServerProcess];
   other.start();
   ours.start();
-  for (const sign of [
+  for (const pattern of [
     /"remote-peer-id":"[0-9a-f]+".*all etcd or all etcd-ts/,
     /"asked-for":"\/.*all etcd or all etcd-ts/,
   ])
     await eventually(
-      () => sign.test(ours.log),
-      () => `${sign} in ${ours.log}`,
+      () => pattern.test(ours.log),
+      () => `${pattern} in ${ours.log}`,
     );
   assert.equal(ours.unexpectedExit, null);
 });

@@ -1,27 +1,27 @@
-/** Which alarms are raised, as the servers that were asked have said, and which kind of them etcd 3.4 heeds. */
+/** Tracks the active alarms from the servers' replies, and which alarm type etcd 3.4 enforces. */
 import { AlarmAction, type AlarmRequest, AlarmType } from "../../../src/proto/gen/etcdserverpb.ts";
 
 export class RaisedAlarms {
   readonly #members = new Map<AlarmType, Set<bigint>>();
-  #heededByOld: AlarmType = AlarmType.NONE;
+  #enforcedByOld: AlarmType = AlarmType.NONE;
 
   isRaised(kind: AlarmType): boolean {
     return this.#of(kind).size > 0;
   }
 
-  /** One at most, see `differences.ts`. */
-  get heededByOld(): AlarmType {
-    return this.#heededByOld;
+  /** The alarm type that etcd 3.4 enforces. It enforces at most one: see `differences.ts`. */
+  get enforcedByOld(): AlarmType {
+    return this.#enforcedByOld;
   }
 
-  /** A request that was carried out. */
-  learn({ action, alarm, memberId }: AlarmRequest): void {
+  /** Records an Alarm request that succeeded. */
+  record({ action, alarm, memberId }: AlarmRequest): void {
     const members = this.#of(alarm);
     if (action === AlarmAction.ACTIVATE) {
-      if (members.size === 0) this.#heededByOld = alarm;
+      if (members.size === 0) this.#enforcedByOld = alarm;
       members.add(memberId);
     } else if (action === AlarmAction.DEACTIVATE && members.delete(memberId) && members.size === 0) {
-      this.#heededByOld = AlarmType.NONE;
+      this.#enforcedByOld = AlarmType.NONE;
     }
   }
 

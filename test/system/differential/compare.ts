@@ -1,6 +1,7 @@
 /**
- * The comparison: sequences go step by step to every server; each answer of etcd-ts must be that of each other. Between two
- * sequences the stores are emptied and compacted, so that each begins alike and can be shown alone.
+ * The differential test's core. It sends each step of a random sequence to every server and requires etcd-ts to reply
+ * as the others do. Between sequences it empties and compacts the stores, so that a failing sequence can be replayed on
+ * its own.
  */
 import { isDeepStrictEqual } from "node:util";
 import { Prng } from "../../../src/base/prng.ts";
@@ -14,49 +15,49 @@ import {
 } from "../../../src/proto/gen/etcdserverpb.ts";
 import { Cleanups } from "../../support/owner.ts";
 import { RaisedAlarms } from "./alarms.ts";
-import { type Answer, answerText, revisionOf } from "./answer.ts";
 import { DIFFERENCES_TO_3_4 } from "./differences.ts";
 import { Generator, type Kind, LEASES } from "./generate.ts";
+import { type Reply, replyText, revisionOf } from "./reply.ts";
 import { shrink } from "./shrink.ts";
-import { mayReplace, near, resolve, type Step, textOf } from "./step.ts";
+import { formatStep, mayReplace, near, resolve, type Step } from "./step.ts";
 import { type ServerVersion, Target } from "./target.ts";
 
 export interface ComparisonOptions {
   readonly seed: number;
-  /** At least so many, whole sequences. */
+  /** The minimum number of requests, rounded up to whole sequences. */
   readonly requests: number;
   readonly kinds: readonly Kind[];
-  /** etcd-ts first. */
+  /** The servers to compare. The first one must be etcd-ts. */
   readonly versions: readonly ServerVersion[];
-  readonly say: (text: string) => void;
+  readonly log: (text: string) => void;
 }
 
 export interface ComparisonResult {
   readonly requests: number;
-  /** What differed, told with the shortest sequence that shows it; null: nothing did. */
+  /** A report of the first difference, with the shortest sequence that reproduces it, or null if there was none. */
   readonly difference: string | null;
 }
 
 interface Difference {
   readonly step: Step;
-  readonly answers: readonly { readonly name: string; readonly answer: Answer }[];
+  readonly replies: readonly { readonly name: string; readonly reply: Reply }[];
 }
 
 const SEQUENCE_LENGTH = 150;
 const SHRINK_ATTEMPTS_MAX = 150;
-const USED_REVISIONS = 150;
+const WARM_UP_REVISIONS = 150;
 const UNEXPLAINED_STEPS = 20;
 
-/** Starts the servers, ends them. Throws when a server does not start or answer at all. */
+/** Starts the servers, compares them and stops them. Throws if a server fails to start or to respond. */
 export async function compareServers(options: ComparisonOptions): Promise<ComparisonResult> {
   const servers = new Servers(options.versions);
   try {
-    await servers.renew();
+    await servers.recreate();
     const prng = new Prng(options.seed);
     let requests = 0;
     while (requests < options.requests) {
       const steps = new Generator(prng.fork(), options.kinds).sequence(SEQUENCE_LENGTH);
-      // The first of them begins with stores that were never compacted.
+      // Skip the reset before the first sequence, so that it covers stores that were never compacted.
       if (requests > 0) await servers.play(resetSteps(options.kinds));
       const difference = await servers.play(steps);
       requests += steps.length;
@@ -68,7 +69,7 @@ export async function compareServers(options: ComparisonOptions): Promise<Compar
   }
 }
 
-/** Leaves an empty store without leases and alarms, compacted up to its newest revision. */
+/** Returns steps that delete all keys, leases and alarms, and then compact to the current revision. */
 function resetSteps(kinds: readonly Kind[]): readonly Step[] {
   const everything = Uint8Array.of(0);
   const alarms = [1n, 77n].flatMap((memberId) => [1, 2].map((alarm) => ({ memberId, alarm })));
@@ -86,11 +87,11 @@ function resetSteps(kinds: readonly Kind[]): readonly Step[] {
 class Servers {
   readonly #versions: readonly ServerVersion[];
   #targets: readonly Target[] = [];
-  readonly #endings = new Cleanups();
+  readonly #cleanups = new Cleanups();
   #newest = 1;
-  /** Revisions that were compacted at, as long as these servers live. */
+  /** Every revision for which a compaction was requested since the servers started. */
   #compacted = new Set<number>();
-  /** Of these the last that was carried out; -1: none. */
+  /** The revision of the last successful compaction, or -1 if there was none. */
   #compactedAt = -1;
   /** Revisions in which a key may have been deleted and put again. */
   #replaced = new Set<number>();
@@ -100,10 +101,10 @@ class Servers {
     this.#versions = versions;
   }
 
-  /** New servers with empty stores in place of those there are. */
-  async renew(): Promise<void> {
+  /** Replaces the servers with new ones that have empty stores. */
+  async recreate(): Promise<void> {
     await this.end();
-    this.#targets = await Promise.all(this.#versions.map((version) => Target.start(version, this.#endings)));
+    this.#targets = await Promise.all(this.#versions.map((version) => Target.start(version, this.#cleanups)));
     this.#newest = 1;
     this.#compacted = new Set();
     this.#replaced = new Set();
@@ -113,162 +114,156 @@ class Servers {
 
   async end(): Promise<void> {
     await Promise.all(this.#targets.map((target) => target.stop()));
-    await this.#endings.run();
+    await this.#cleanups.run();
     this.#targets = [];
   }
 
-  /** The same contents at the same revision: what a reset makes of them is alike. */
-  async areAlike(): Promise<boolean> {
+  /** Whether all servers have the same keys at the same revision, so that a reset leaves them in the same state. */
+  async haveSameState(): Promise<boolean> {
     const everything = Uint8Array.of(0);
     const request = RangeRequest.create({ key: everything, rangeEnd: everything });
-    const answers = await this.#ask({ kind: "range", request });
-    return answers.every(({ answer }) => isDeepStrictEqual(answer, answers[0]?.answer));
+    const replies = await this.#sendToAll({ kind: "range", request });
+    return replies.every(({ reply }) => isDeepStrictEqual(reply, replies[0]?.reply));
   }
 
-  /** Stops at the first difference. */
+  /** Sends the steps to all servers. Returns the first difference, or null. */
   async play(steps: readonly Step[]): Promise<Difference | null> {
     for (const step of steps) {
-      if (this.#isUnsteady(step) || this.#isMistaken(step)) continue;
-      const answers = await this.#ask(step);
-      const [ours, ...others] = answers;
+      if (this.#isNondeterministic(step) || this.#hitsEtcdBug(step)) continue;
+      const replies = await this.#sendToAll(step);
+      const [ours, ...others] = replies;
       if (ours === undefined) throw new Error("no server");
-      this.#learn(step, ours.answer);
+      this.#track(step, ours.reply);
       for (const other of others) {
-        if (!isSame(step, ours.answer, other) && !(await this.#isSameAgain(step, ours.answer, other)))
-          return { step, answers };
+        if (!isSame(step, ours.reply, other) && !(await this.#matchesOnRetry(step, ours.reply, other)))
+          return { step, replies };
       }
     }
     return null;
   }
 
   /**
-   * Go etcd remembers the hash that it made when it compacted, and answers with that, as of before the compaction, from when it has
-   * finished in the background: which of two answers comes is chance.
+   * Go etcd caches the hash that it computes during a compaction, which covers the state before it, and returns that
+   * hash once the background compaction has finished. HashKV at a compacted revision therefore depends on timing.
    */
-  #isUnsteady(step: Step): boolean {
+  #isNondeterministic(step: Step): boolean {
     return step.kind === "hashKv" && this.#compacted.has(resolve(step.request.revision, this.#newest));
   }
 
   /**
-   * A key that one transaction has deleted and put again Go etcd since 3.4.34 and 3.5.16 takes for deleted at just that revision (etcd
-   * 22376): compacting there it loses the key, and ends itself when that is read; a hash there may count what was compacted.
+   * Since 3.4.34 and 3.5.16, Go etcd treats a key that one transaction deleted and put again as deleted at that
+   * revision (etcd issue 22376). Compacting there loses the key and a later read crashes the server; a hash there may
+   * include compacted changes.
    */
-  #isMistaken(step: Step): boolean {
+  #hitsEtcdBug(step: Step): boolean {
     if (step.kind !== "compact" && step.kind !== "hashKv") return false;
     return this.#replaced.has(resolve(step.request.revision, this.#newest) || this.#newest);
   }
 
   /**
-   * Go etcd notes that a watcher wants previous values when it is registered already: what is sent of the history in between, rarely,
-   * comes without them. So who differs in that is asked a second time; etcd-ts never is.
+   * Go etcd records a watcher's `prev_kv` flag only after registering the watcher, so historical events occasionally
+   * arrive without previous values. A Go etcd that differs on such a watch gets one retry; etcd-ts never does.
    */
-  async #isSameAgain(step: Step, ours: Answer, other: Answered): Promise<boolean> {
+  async #matchesOnRetry(step: Step, ours: Reply, other: ServerReply): Promise<boolean> {
     if (step.kind !== "watch" || !step.request.creates.some(({ prevKv }) => prevKv)) return false;
     const target = this.#targets.find(({ version }) => version.name === other.name);
-    return target !== undefined && isSame(step, ours, { ...other, answer: await target.run(step, this.#newest, ours) });
+    return target !== undefined && isSame(step, ours, { ...other, reply: await target.run(step, this.#newest, ours) });
   }
 
-  #learn(step: Step, answer: Answer): void {
-    if (step.kind === "txn" && mayReplace(step.request)) this.#replaced.add(revisionOf(answer));
+  #track(step: Step, reply: Reply): void {
+    if (step.kind === "txn" && mayReplace(step.request)) this.#replaced.add(revisionOf(reply));
     if (step.kind === "compact") {
       const revision = resolve(step.request.revision, this.#newest);
       this.#compacted.add(revision);
-      if (answer.error === null) this.#compactedAt = revision;
+      if (reply.error === null) this.#compactedAt = revision;
     }
-    this.#newest = Math.max(this.#newest, revisionOf(answer));
-    if (step.kind === "alarm" && answer.error === null) this.#alarms.learn(step.request);
+    this.#newest = Math.max(this.#newest, revisionOf(reply));
+    if (step.kind === "alarm" && reply.error === null) this.#alarms.record(step.request);
   }
 
-  async #ask(step: Step): Promise<readonly Answered[]> {
-    const world = { alarms: this.#alarms, newest: this.#newest, compacted: this.#compactedAt };
-    const skipsOld = DIFFERENCES_TO_3_4.some(({ skips }) => skips?.(step, world) === true);
+  async #sendToAll(step: Step): Promise<readonly ServerReply[]> {
+    const state = { alarms: this.#alarms, newest: this.#newest, compacted: this.#compactedAt };
+    const skipsOld = DIFFERENCES_TO_3_4.some(({ skips }) => skips?.(step, state) === true);
     const first = step.kind === "watch" ? await this.#targets[0]?.run(step, this.#newest, null) : undefined;
-    const asked = this.#targets.map(async (target, at): Promise<Answered | null> => {
+    const pending = this.#targets.map(async (target, at): Promise<ServerReply | null> => {
       const { name, release } = target.version;
       if (release === "3.4" && skipsOld) return null;
       const known = at === 0 ? first : undefined;
-      const answer = known ?? (await target.run(step, this.#newest, first ?? null));
-      return { name, answer, isOld: release === "3.4" };
+      const reply = known ?? (await target.run(step, this.#newest, first ?? null));
+      return { name, reply, isOld: release === "3.4" };
     });
-    return (await Promise.all(asked)).filter((answered) => answered !== null);
+    return (await Promise.all(pending)).filter((reply) => reply !== null);
   }
 }
 
-interface Answered {
+interface ServerReply {
   readonly name: string;
-  readonly answer: Answer;
+  readonly reply: Reply;
   readonly isOld: boolean;
 }
 
-function isSame(step: Step, ours: Answer, other: Answered): boolean {
-  if (!other.isOld) return isDeepStrictEqual(ours, other.answer);
-  const blind = (answer: Answer): Answer =>
-    DIFFERENCES_TO_3_4.reduce((seen, { blind }) => blind?.(step, seen) ?? seen, answer);
-  return isDeepStrictEqual(blind(ours), blind(other.answer));
+function isSame(step: Step, ours: Reply, other: ServerReply): boolean {
+  if (!other.isOld) return isDeepStrictEqual(ours, other.reply);
+  const mask = (reply: Reply): Reply =>
+    DIFFERENCES_TO_3_4.reduce((seen, { mask }) => mask?.(step, seen) ?? seen, reply);
+  return isDeepStrictEqual(mask(ours), mask(other.reply));
 }
 
 async function explain(
   servers: Servers,
   steps: readonly Step[],
   found: Difference,
-  { seed, kinds, say, versions }: ComparisonOptions,
+  { seed, kinds, log, versions }: ComparisonOptions,
 ): Promise<string> {
-  say(
-    [
-      "answers differ in",
-      textOf(found.step),
-      ...answersText(found),
-      "looking for the shortest sequence that shows it",
-    ].join("\n"),
-  );
-  let shown = found;
-  const isShown = async (candidate: readonly Step[]): Promise<boolean> => {
+  log(["replies differ for", formatStep(found.step), ...repliesText(found), "shrinking the sequence"].join("\n"));
+  let latest = found;
+  const reproduces = async (candidate: readonly Step[]): Promise<boolean> => {
     const difference = await servers.play(candidate);
-    // Only a difference in the last step: whatever else is shown is another one.
-    const isIt =
+    // Only a difference in the last step counts. Any other is a different bug.
+    const isSameBug =
       difference !== null && difference.step === candidate.at(-1) && difference.step.kind === found.step.kind;
-    if (isIt) shown = difference;
-    return isIt;
+    if (isSameBug) latest = difference;
+    return isSameBug;
   };
-  const showsWhenUsed = async (candidate: readonly Step[]): Promise<boolean> => {
-    if (!(await servers.areAlike())) {
-      await servers.renew();
-      await servers.play(usedBefore());
+  const reproducesAfterReset = async (candidate: readonly Step[]): Promise<boolean> => {
+    if (!(await servers.haveSameState())) {
+      await servers.recreate();
+      await servers.play(warmUpSteps());
     }
     await servers.play(resetSteps(kinds));
-    return isShown(candidate);
+    return reproduces(candidate);
   };
-  const showsFromEmpty = async (candidate: readonly Step[]): Promise<boolean> => {
-    await servers.renew();
-    return isShown(candidate);
+  const reproducesFromEmpty = async (candidate: readonly Step[]): Promise<boolean> => {
+    await servers.recreate();
+    return reproduces(candidate);
   };
   const whole = steps.slice(0, steps.indexOf(found.step) + 1);
   let shortest: readonly Step[] = whole.slice(-UNEXPLAINED_STEPS);
-  let from = `It rests on sequences before; the last ${shortest.length} steps:`;
-  if (await showsWhenUsed(whole)) {
-    shortest = await shrink(whole, showsWhenUsed, SHRINK_ATTEMPTS_MAX);
-    const isPlain = await showsFromEmpty(shortest);
-    from = isPlain ? "From empty stores:" : "From stores that were written, emptied and compacted:";
-  } else if (await showsFromEmpty(whole)) {
-    shortest = await shrink(whole, showsFromEmpty, SHRINK_ATTEMPTS_MAX);
+  let from = `The difference depends on earlier sequences. The last ${shortest.length} steps:`;
+  if (await reproducesAfterReset(whole)) {
+    shortest = await shrink(whole, reproducesAfterReset, SHRINK_ATTEMPTS_MAX);
+    const needsNoHistory = await reproducesFromEmpty(shortest);
+    from = needsNoHistory ? "From empty stores:" : "From stores that were written, emptied and compacted:";
+  } else if (await reproducesFromEmpty(whole)) {
+    shortest = await shrink(whole, reproducesFromEmpty, SHRINK_ATTEMPTS_MAX);
     from = "From empty stores that were never compacted:";
   }
   return [
-    `etcd-ts answers differently from ${namesOf(versions.slice(1))} (seed ${seed})`,
+    `etcd-ts differs from ${namesOf(versions.slice(1))} (seed ${seed})`,
     from,
-    ...shortest.map((step) => `  ${textOf(step)}`),
-    "The last of them is answered",
-    ...answersText(shown),
+    ...shortest.map((step) => `  ${formatStep(step)}`),
+    "Replies to the last step:",
+    ...repliesText(latest),
   ].join("\n");
 }
 
-function answersText({ answers }: Difference): readonly string[] {
-  return answers.map(({ name, answer }) => `  by ${name}: ${answerText(answer)}`);
+function repliesText({ replies }: Difference): readonly string[] {
+  return replies.map(({ name, reply }) => `  ${name}: ${replyText(reply)}`);
 }
 
-function usedBefore(): readonly Step[] {
+function warmUpSteps(): readonly Step[] {
   const request = PutRequest.create({ key: Uint8Array.of(97) });
-  return Array.from({ length: USED_REVISIONS }, () => ({ kind: "put", request }));
+  return Array.from({ length: WARM_UP_REVISIONS }, () => ({ kind: "put", request }));
 }
 
 function namesOf(versions: readonly ServerVersion[]): string {

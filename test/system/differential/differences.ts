@@ -1,113 +1,114 @@
 /**
- * Where etcd 3.4.23 differs from the newest release, which etcd-ts follows: all of it, each with its reason. Such answers are made
- * alike by `blind`, which is put to both; a request whose effect differs is not sent to 3.4.23 at all.
+ * Every known difference between etcd 3.4.23 and the newest release, which etcd-ts follows, each with its reason. If
+ * only the reply differs, `mask` removes the difference from both replies. If the effect differs, the request is not
+ * sent to 3.4.23.
  */
 import type { RangeRequest, TxnRequest } from "../../../src/proto/gen/etcdserverpb.ts";
 import { AlarmType, SortOrder, SortTarget } from "../../../src/proto/gen/etcdserverpb.ts";
 import type { RaisedAlarms } from "./alarms.ts";
-import type { Answer } from "./answer.ts";
+import type { Reply } from "./reply.ts";
 import { resolve, type Step } from "./step.ts";
 
-/** What the comparison knows of the servers' state. */
-export interface World {
+/** What the comparison knows about the servers' state. */
+export interface ServerState {
   readonly alarms: RaisedAlarms;
-  /** Revision. */
+  /** The current revision. */
   readonly newest: number;
-  /** Revision; -1: none. */
+  /** The compacted revision, or -1 if there was no compaction. */
   readonly compacted: number;
 }
 
 export interface KnownDifference {
   readonly title: string;
   readonly reason: string;
-  /** Nothing is sent to 3.4.23 then. */
-  readonly skips?: (step: Step, world: World) => boolean;
-  /** The answer without what differs. */
-  readonly blind?: (step: Step, answer: Answer) => Answer;
+  /** Returns true if the step must not be sent to 3.4.23. */
+  readonly skips?: (step: Step, state: ServerState) => boolean;
+  /** Returns the reply without the part that differs. */
+  readonly mask?: (step: Step, reply: Reply) => Reply;
 }
 
 export const DIFFERENCES_TO_3_4: readonly KnownDifference[] = [
   {
-    title: "unknown sort orders and targets are carried out",
-    reason: "they are refused since 3.5; the effect of a transaction around such a range would differ",
+    title: "unknown sort orders and targets are accepted",
+    reason: "rejected since 3.5, so a transaction that contains such a range would have a different effect",
     skips: (step) => rangesOf(step).some(hasUnknownSort),
   },
   {
-    title: "of two operations of a transaction that cannot run, another is named",
-    reason: "the puts of the chosen path were checked before its ranges; since 3.5 all are checked in their order",
-    blind: (step, answer) => (step.kind === "txn" && isPathRefusal(answer) ? PATH_REFUSED : answer),
+    title: "a transaction with two invalid operations reports the other one",
+    reason: "3.4 checks the chosen branch's puts before its ranges; since 3.5 operations are checked in order",
+    mask: (step, reply) => (step.kind === "txn" && isBranchError(reply) ? BRANCH_REJECTED : reply),
   },
   {
-    title: "puts of nested transactions are carried out while the store is full",
-    reason: "their cost was not counted; it is since 3.5",
+    title: "puts in nested transactions succeed while the NOSPACE alarm is active",
+    reason: "they count against the quota only since 3.5",
     skips: (step, { alarms }) =>
       alarms.isRaised(AlarmType.NOSPACE) && step.kind === "txn" && !hasPut(step.request) && hasNestedPut(step.request),
   },
   {
-    title:
-      "of two kinds of alarm only the one raised last refuses anything, and when one is lifted the other does not either",
-    reason: "each replaced what the one before had set up; since 3.6 all that are raised are set up together",
+    title: "with two alarm types, only the last one raised is enforced, and disarming either lifts both",
+    reason: "each alarm replaced the previous one's applier; since 3.6 all active alarms are enforced together",
     skips: (step, { alarms }) =>
-      refusalOf(step, (kind) => alarms.isRaised(kind)) !== refusalOf(step, (kind) => alarms.heededByOld === kind),
+      rejectingAlarm(step, (kind) => alarms.isRaised(kind)) !==
+      rejectingAlarm(step, (kind) => alarms.enforcedByOld === kind),
   },
   {
-    title: "keys without values keep their lease",
-    reason: "since 3.7 they are answered by the index of keys, which knows no leases",
-    blind: (step, answer) => withoutLeases(step, answer),
+    title: "keys-only ranges include leases",
+    reason: "since 3.7 they are served from the key index, which does not store leases",
+    mask: (step, reply) => withoutLeases(step, reply),
   },
   {
-    title: "Status tells no quota and no downgrade",
+    title: "Status has no quota and no downgrade information",
     reason: "new in 3.6",
-    blind: (step, answer) => without(step.kind === "status", answer, ["dbSizeQuota", "downgradeInfo"]),
+    mask: (step, reply) => without(step.kind === "status", reply, ["dbSizeQuota", "downgradeInfo"]),
   },
   {
-    title: "HashKV does not say of which revision it is",
+    title: "HashKV does not report the revision that it hashed",
     reason: "new in 3.6",
-    blind: (step, answer) => without(step.kind === "hashKv", answer, ["hashRevision"]),
+    mask: (step, reply) => without(step.kind === "hashKv", reply, ["hashRevision"]),
   },
   {
-    title: "Alarm answers without header",
-    reason: "filled since 3.5",
-    blind: (step, answer) => without(step.kind === "alarm", answer, ["header"]),
+    title: "Alarm responses have no header",
+    reason: "set since 3.5",
+    mask: (step, reply) => without(step.kind === "alarm", reply, ["header"]),
   },
   {
-    title: "a watch from a negative revision is created, and cancelled as compacted at another moment",
-    reason: "since 3.5 it is refused at once",
+    title: "a watch from a negative revision is created, and later cancelled as compacted",
+    reason: "since 3.5 it is rejected immediately",
     skips: (step, { newest }) =>
       step.kind === "watch" && step.request.creates.some((create) => resolve(create.startRevision, newest) < 0),
   },
   {
-    title: "who watches from the compacted revision on is not told what was deleted in it",
-    reason: "etcd 18089: a compaction took the tombstones of that revision too; it leaves them since 3.4.34 and 3.5.16",
+    title: "a watch from the compacted revision misses the deletions of that revision",
+    reason: "etcd issue 18089: compaction removed that revision's tombstones; fixed in 3.4.34 and 3.5.16",
     skips: (step, { newest, compacted }) =>
       step.kind === "watch" &&
       step.request.creates.some((create) => resolve(create.startRevision, newest) === compacted),
   },
   {
-    title: "RangeStream is not there",
+    title: "RangeStream does not exist",
     reason: "new in 3.7",
     skips: ({ kind }) => kind === "rangeStream",
   },
 ];
 
-const PATH_REFUSED: Answer = { error: { code: 0, message: "the chosen path cannot run" }, response: null };
-const PATH_REFUSALS: ReadonlySet<string> = new Set([
+const BRANCH_REJECTED: Reply = { error: { code: 0, message: "the chosen branch is invalid" }, response: null };
+const BRANCH_ERRORS: ReadonlySet<string> = new Set([
   "etcdserver: requested lease not found",
   "etcdserver: key not found",
   "etcdserver: mvcc: required revision has been compacted",
   "etcdserver: mvcc: required revision is a future revision",
 ]);
 
-function without(applies: boolean, answer: Answer, fields: readonly string[]): Answer {
-  if (!applies || answer.error !== null) return answer;
-  const kept = Object.entries(answer.response).filter(([name]) => !fields.includes(name));
+function without(applies: boolean, reply: Reply, fields: readonly string[]): Reply {
+  if (!applies || reply.error !== null) return reply;
+  const kept = Object.entries(reply.response).filter(([name]) => !fields.includes(name));
   return { error: null, response: Object.fromEntries(kept) };
 }
 
-/** Of key-values without a value only: the others' leases count. */
-function withoutLeases({ kind }: Step, answer: Answer): Answer {
-  if ((kind !== "range" && kind !== "txn") || answer.error !== null) return answer;
-  return { error: null, response: withoutLease(answer.response) as object };
+/** Removes the lease from key-values that have an empty value. The leases of all others are still compared. */
+function withoutLeases({ kind }: Step, reply: Reply): Reply {
+  if ((kind !== "range" && kind !== "txn") || reply.error !== null) return reply;
+  return { error: null, response: withoutLease(reply.response) as object };
 }
 
 function withoutLease(value: unknown): unknown {
@@ -118,18 +119,18 @@ function withoutLease(value: unknown): unknown {
   return Object.fromEntries(hasNoValue ? fields.filter(([name]) => name !== "lease") : fields);
 }
 
-function isPathRefusal({ error }: Answer): boolean {
-  return error !== null && PATH_REFUSALS.has(error.message);
+function isBranchError({ error }: Reply): boolean {
+  return error !== null && BRANCH_ERRORS.has(error.message);
 }
 
-/** The kind of alarm that refuses the step, of those that count. */
-function refusalOf(step: Step, counts: (kind: AlarmType) => boolean): AlarmType | null {
-  if (changes(step) && counts(AlarmType.CORRUPT)) return AlarmType.CORRUPT;
-  return grows(step) && counts(AlarmType.NOSPACE) ? AlarmType.NOSPACE : null;
+/** Returns the alarm type that rejects the step, among those that `isEnforced` accepts, or null. */
+function rejectingAlarm(step: Step, isEnforced: (kind: AlarmType) => boolean): AlarmType | null {
+  if (isProposed(step) && isEnforced(AlarmType.CORRUPT)) return AlarmType.CORRUPT;
+  return grows(step) && isEnforced(AlarmType.NOSPACE) ? AlarmType.NOSPACE : null;
 }
 
-/** Goes through the log. */
-function changes(step: Step): boolean {
+/** Whether the step goes through the Raft log. */
+function isProposed(step: Step): boolean {
   if (step.kind === "txn") {
     const { success, failure } = step.request;
     return [...success, ...failure].some(({ request }) => request?.kind !== "requestRange");
@@ -142,7 +143,7 @@ function grows(step: Step): boolean {
   return ["put", "leaseGrant", "briefLease"].includes(step.kind);
 }
 
-/** In one of its own branches. */
+/** Whether either branch has a put, not counting nested transactions. */
 function hasPut({ success, failure }: TxnRequest): boolean {
   return [...success, ...failure].some(({ request }) => request?.kind === "requestPut");
 }
@@ -159,7 +160,7 @@ function hasUnknownSort({ sortOrder, sortTarget }: RangeRequest): boolean {
   return !orders.includes(sortOrder) || !targets.includes(sortTarget);
 }
 
-/** Every range of a step, those inside of transactions too. */
+/** Returns all range requests of a step, including those inside transactions. */
 function rangesOf(step: Step): readonly RangeRequest[] {
   if (step.kind === "range") return [step.request];
   return step.kind === "txn" ? rangesIn(step.request) : [];

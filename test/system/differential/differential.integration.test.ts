@@ -1,6 +1,6 @@
 /**
- * A short comparison with the Go etcd that is here; `npm run test:differential` makes the long one. Always the same sequences: what
- * new ones would show is not this commit's.
+ * A short differential test against the installed Go etcd; `npm run test:differential` runs the long one. The seed is
+ * fixed, because a difference that a new seed finds would be unrelated to the commit under test.
  */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -12,7 +12,7 @@ import { cacheFolder } from "../../../src/harness/cluster/targets/go-etcd-build.
 import { compareServers } from "./compare.ts";
 import { Generator, type Kind, WEIGHTS } from "./generate.ts";
 import { shrink } from "./shrink.ts";
-import { near, resolve, type Step, textOf } from "./step.ts";
+import { formatStep, near, resolve, type Step } from "./step.ts";
 import type { ServerVersion } from "./target.ts";
 
 const SEED = 20_261_123;
@@ -20,7 +20,7 @@ const REQUESTS = 1_500;
 const NEWEST = "3.7.3";
 const KINDS = Object.keys(WEIGHTS) as readonly Kind[];
 
-/** Those on this machine; nothing is built for this. */
+/** Returns the Go etcd releases that are already on this machine. The test builds none. */
 function servers(): readonly ServerVersion[] {
   const found: ServerVersion[] = [];
   const installed = spawnSync("etcd", ["--version"], { encoding: "utf8" });
@@ -32,25 +32,25 @@ function servers(): readonly ServerVersion[] {
 }
 
 const others = servers();
-const skip = others.length === 0 ? "no Go etcd is here (Debian package etcd-server)" : false;
+const skip = others.length === 0 ? "Go etcd is not installed (Debian package etcd-server)" : false;
 
-test("etcd-ts answers random requests as Go etcd does", { skip }, async () => {
+test("etcd-ts responds to random requests as Go etcd does", { skip }, async () => {
   const versions = [{ name: "etcd-ts", binary: null, release: "newest" } as const, ...others];
-  const said: string[] = [];
-  const say = (text: string): void => void said.push(text);
-  const result = await compareServers({ seed: SEED, requests: REQUESTS, kinds: KINDS, versions, say });
+  const lines: string[] = [];
+  const log = (text: string): void => void lines.push(text);
+  const result = await compareServers({ seed: SEED, requests: REQUESTS, kinds: KINDS, versions, log });
   assert.equal(result.difference, null, result.difference ?? "");
   assert.ok(result.requests >= REQUESTS);
 });
 
-test("the same seed makes the same sequence, with requests of every kind", () => {
+test("the same seed generates the same sequence, with requests of every kind", () => {
   const make = (): readonly Step[] => new Generator(new Prng(SEED), KINDS).sequence(20_000);
   const steps = make();
-  assert.deepEqual(make().map(textOf), steps.map(textOf));
+  assert.deepEqual(make().map(formatStep), steps.map(formatStep));
   assert.deepEqual(new Set(steps.map(({ kind }) => kind)), new Set(KINDS));
 });
 
-test("revisions near the newest become numbers when their turn comes, wherever they stand", () => {
+test("relative revisions resolve to absolute ones at any depth of a request", () => {
   const request = { revision: near(-3), compare: [{ targetUnion: { kind: "modRevision", value: near(1) } }], limit: 7 };
   const resolved = { revision: 7, compare: [{ targetUnion: { kind: "modRevision", value: 11 } }], limit: 7 };
   assert.deepEqual(resolve(request, 10), resolved);
@@ -60,8 +60,8 @@ test("a sequence shrinks to the steps and fields that matter", async () => {
   const steps = new Generator(new Prng(SEED), KINDS).sequence(200);
   const isPut = (step: Step): boolean => step.kind === "put" && step.request.prevKv;
   const end = steps.findLastIndex(({ kind }) => kind === "txn") + 1;
-  const shows = async (candidate: readonly Step[]): Promise<boolean> =>
+  const reproduces = async (candidate: readonly Step[]): Promise<boolean> =>
     candidate.at(-1)?.kind === "txn" && candidate.filter(isPut).length >= 2;
-  const shortest = await shrink(steps.slice(0, end), shows, 2_000);
-  assert.deepEqual(shortest.map(textOf), ["put {prevKv: true}", "put {prevKv: true}", "txn {}"]);
+  const shortest = await shrink(steps.slice(0, end), reproduces, 2_000);
+  assert.deepEqual(shortest.map(formatStep), ["put {prevKv: true}", "put {prevKv: true}", "txn {}"]);
 });

@@ -1,9 +1,9 @@
 /**
- * Compares etcd-ts with Go etcd, answer by answer:
+ * Compares etcd-ts with Go etcd, response by response:
  *
  *   npm run test:differential -- [--requests N] [--seed S] [--lanes N] [--against etcd,3.7.3]
  *
- * `etcd` is the one on the PATH; a version is taken from the cache, or built. Exit code 1 when answers differ.
+ * `etcd` is the binary on the PATH; a version is taken from the cache, or built. Exits with 1 if any responses differ.
  */
 
 import { randomInt } from "node:crypto";
@@ -15,7 +15,7 @@ import { type Kind, WEIGHTS } from "./generate.ts";
 import type { ServerVersion } from "./target.ts";
 import { compareUsers } from "./users.ts";
 
-/** Of all requests, by people whose rights change. */
+/** The number of calls in the auth comparison, as a fraction of --requests. */
 const USERS_SHARE = 0.02;
 
 const { values } = parseArgs({
@@ -52,16 +52,16 @@ const results = await Promise.all(
       requests: Math.ceil(Number(values.requests) / lanes),
       kinds,
       versions,
-      say: (text) => console.error(text),
+      log: (text) => console.error(text),
     }),
   ),
 );
 const requests = results.reduce((sum, result) => sum + result.requests, 0);
 const seconds = (nodeClock.monotonicMs() - startedMs) / 1000;
-const equals = others.filter(({ release }) => release === "newest");
+const newest = others.filter(({ release }) => release === "newest");
 const calls = Math.ceil(Number(values.requests) * USERS_SHARE);
 const differences = results.flatMap(({ difference }) => difference ?? []);
-for (const { binary } of equals) {
+for (const { binary } of newest) {
   const difference = binary === null ? null : await compareUsers({ seed, calls, binary });
   if (difference !== null) differences.push(difference);
 }

@@ -1,21 +1,24 @@
-/** Makes a sequence that shows something shorter and plainer for as long as it still shows it. */
-import { type Step, short } from "./step.ts";
+/** Shrinks a failing sequence: removes steps and simplifies requests for as long as it still fails. */
+import { formatValue, type Step } from "./step.ts";
 
-/** `shows` runs a sequence from an empty store. At most `attemptsMax` runs; the result always shows it. */
+/**
+ * `reproduces` replays a sequence from an empty store and is called at most `attemptsMax` times. The result always
+ * reproduces the failure.
+ */
 export async function shrink(
   steps: readonly Step[],
-  shows: (steps: readonly Step[]) => Promise<boolean>,
+  reproduces: (steps: readonly Step[]) => Promise<boolean>,
   attemptsMax: number,
 ): Promise<readonly Step[]> {
   let left = attemptsMax;
-  const attempt = async (candidate: readonly Step[]): Promise<boolean> => left-- > 0 && (await shows(candidate));
+  const attempt = async (candidate: readonly Step[]): Promise<boolean> => left-- > 0 && (await reproduces(candidate));
   const shorter = await withoutSteps(steps, attempt);
-  return withPlainSteps(shorter, attempt, () => left > 0);
+  return withSimplerSteps(shorter, attempt, () => left > 0);
 }
 
 type Attempt = (candidate: readonly Step[]) => Promise<boolean>;
 
-/** Leaves out ever smaller parts (delta debugging); the last step is the one that shows it. */
+/** Removes ever smaller runs of steps (delta debugging). The last step is the failing one and is always kept. */
 async function withoutSteps(steps: readonly Step[], attempt: Attempt): Promise<readonly Step[]> {
   let current = steps;
   for (let size = current.length >> 1; size >= 1; size >>= 1) {
@@ -27,13 +30,17 @@ async function withoutSteps(steps: readonly Step[], attempt: Attempt): Promise<r
   return current;
 }
 
-async function withPlainSteps(steps: readonly Step[], attempt: Attempt, goOn: () => boolean): Promise<readonly Step[]> {
+async function withSimplerSteps(
+  steps: readonly Step[],
+  attempt: Attempt,
+  hasAttemptsLeft: () => boolean,
+): Promise<readonly Step[]> {
   let current = steps;
   for (let at = 0; at < current.length; at++) {
-    for (let changed = true; changed && goOn(); ) {
+    for (let changed = true; changed && hasAttemptsLeft(); ) {
       changed = false;
       const step = current[at] as Step;
-      for (const request of plainer(step.request)) {
+      for (const request of simplifications(step.request)) {
         const candidate = current.with(at, { ...step, request } as Step);
         if (!(await attempt(candidate))) continue;
         current = candidate;
@@ -45,20 +52,20 @@ async function withPlainSteps(steps: readonly Step[], attempt: Attempt, goOn: ()
   return current;
 }
 
-/** The same message with one thing less, in turn. */
-function* plainer<Message>(message: Message): Generator<Message> {
+/** Yields each variant of the message with one element removed or one field cleared. */
+function* simplifications<Message>(message: Message): Generator<Message> {
   if (Array.isArray(message)) {
     for (const at of message.keys()) yield message.filter((_, i) => i !== at) as Message;
     for (const [at, item] of message.entries())
-      for (const less of plainer(item)) yield message.with(at, less) as Message;
+      for (const simpler of simplifications(item)) yield message.with(at, simpler) as Message;
     return;
   }
   if (typeof message !== "object" || message === null || message instanceof Uint8Array) return;
   for (const [name, value] of Object.entries(message)) {
     if (name === "kind") continue;
     const none = emptyOf(value);
-    if (none !== undefined && short(none) !== short(value)) yield { ...message, [name]: none };
-    for (const less of plainer(value)) yield { ...message, [name]: less };
+    if (none !== undefined && formatValue(none) !== formatValue(value)) yield { ...message, [name]: none };
+    for (const simpler of simplifications(value)) yield { ...message, [name]: simpler };
   }
 }
 

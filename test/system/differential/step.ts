@@ -1,8 +1,9 @@
 /**
- * One request of a sequence that every server gets in the same order. Sequences are data: they can be cut, printed and sent again.
+ * A step is one request of a sequence that all servers receive in the same order. Sequences are plain data, so they can
+ * be shrunk, printed and replayed.
  *
- * Revisions are written as distances from the newest one (`near(-3)`: three before it), because what the newest will be is only
- * known when the step's turn comes.
+ * Revisions are relative to the current one (`near(-3)` is three before it), because that is not known until the step
+ * runs.
  */
 import type { Method } from "../../../src/base/codec.ts";
 import type {
@@ -62,7 +63,10 @@ export type UnaryStep = {
   readonly [Kind in UnaryKind]: {
     readonly kind: Kind;
     readonly request: UnaryRequests[Kind];
-    /** Fields behind the request's own, in wire format: what our encoder would not write. The last of a field counts. */
+    /**
+     * Wire-format fields appended to the request, for values that our encoder cannot write. In protobuf, the last
+     * occurrence of a field wins.
+     */
     readonly extra?: Uint8Array;
   };
 }[UnaryKind];
@@ -70,22 +74,22 @@ export type UnaryStep = {
 export type Step =
   | UnaryStep
   | { readonly kind: "rangeStream"; readonly request: RangeRequest }
-  /** A stream of one request. */
+  /** A LeaseKeepAlive stream with a single request. */
   | { readonly kind: "keepAlive"; readonly request: LeaseKeepAliveRequest }
-  /** A lease that is revoked as soon as it is granted, by the id that was answered: for ids and times the server chooses. */
+  /** Grants a lease and immediately revokes it by the returned id. This covers ids and TTLs that the server chooses. */
   | { readonly kind: "briefLease"; readonly request: LeaseGrantRequest }
-  /** All of these on one stream, until each has got what the history holds for it. */
+  /** Creates all these watchers on one stream and reads until each has received its historical events. */
   | { readonly kind: "watch"; readonly request: { readonly creates: readonly WatchCreateRequest[] } };
 
 const NEAR = 2 ** 50;
 const NEAR_MAX = 2 ** 20;
 
-/** A revision so far from the newest: negative ones are past. */
+/** Returns a placeholder for the revision at `distance` from the current one. Negative distances are in the past. */
 export function near(distance: number): number {
   return NEAR + distance;
 }
 
-/** The step with its revisions as they are when `newest` is the last one. */
+/** Replaces every `near` placeholder in the message with an absolute revision, given the current revision `newest`. */
 export function resolve<Message>(message: Message, newest: number): Message {
   if (typeof message === "number")
     return (Math.abs(message - NEAR) < NEAR_MAX ? newest + (message - NEAR) : message) as Message;
@@ -94,7 +98,10 @@ export function resolve<Message>(message: Message, newest: number): Message {
   return Object.fromEntries(Object.entries(message).map(([name, value]) => [name, resolve(value, newest)])) as Message;
 }
 
-/** Whether a transaction may delete a key and put it: only a deletion of everything from a key on is not held against puts. */
+/**
+ * Whether a transaction may both delete and put a key. Only an open-ended deletion allows that, because etcd's
+ * duplicate-key check misses it.
+ */
 export function mayReplace(request: TxnRequest): boolean {
   const operations = [...operationsOf(request)];
   const isFromKey = ({ rangeEnd }: DeleteRangeRequest): boolean => rangeEnd.length === 1 && rangeEnd[0] === 0;
@@ -104,7 +111,7 @@ export function mayReplace(request: TxnRequest): boolean {
   );
 }
 
-/** Those of every path, of nested transactions too. */
+/** Yields the operations of both branches, including those of nested transactions. */
 function* operationsOf({ success, failure }: TxnRequest): Generator<RequestOp["request"]> {
   for (const { request } of [...success, ...failure]) {
     yield request;
@@ -112,7 +119,7 @@ function* operationsOf({ success, failure }: TxnRequest): Generator<RequestOp["r
   }
 }
 
-/** A varint field on the wire: numbers that are no safe integers are sent with it. */
+/** Encodes a varint field in wire format, for numbers outside the safe integer range. */
 export function rawField(number: number, value: bigint): Uint8Array {
   return Uint8Array.from([...varint(BigInt(number << 3)), ...varint(BigInt.asUintN(64, value))]);
 }
@@ -122,23 +129,23 @@ function varint(value: bigint): readonly number[] {
   return value < 0x80n ? [byte] : [byte | 0x80, ...varint(value >> 7n)];
 }
 
-/** One line a step: what is not at its default. */
-export function textOf(step: Step): string {
+/** Formats a step as one line, omitting fields that have their default value. */
+export function formatStep(step: Step): string {
   const extra = "extra" in step && step.extra !== undefined ? ` + ${Buffer.from(step.extra).toString("hex")}` : "";
-  return `${step.kind} ${short(step.request)}${extra}`;
+  return `${step.kind} ${formatValue(step.request)}${extra}`;
 }
 
-export function short(value: unknown): string {
+export function formatValue(value: unknown): string {
   if (value instanceof Uint8Array) {
     const text = JSON.stringify(Buffer.from(value).toString("latin1"));
     return text.length > 60 ? `${text.slice(0, 40)}..." (${value.length} bytes)` : text;
   }
   if (typeof value === "bigint") return `${value}n`;
   if (typeof value === "number" && Math.abs(value - NEAR) < NEAR_MAX) return `newest${value - NEAR || ""}`;
-  if (Array.isArray(value)) return `[${value.map(short).join(", ")}]`;
+  if (Array.isArray(value)) return `[${value.map(formatValue).join(", ")}]`;
   if (typeof value !== "object" || value === null) return JSON.stringify(value);
   const fields = Object.entries(value).filter(([, field]) => !isDefault(field));
-  return `{${fields.map(([name, field]) => `${name}: ${short(field)}`).join(", ")}}`;
+  return `{${fields.map(([name, field]) => `${name}: ${formatValue(field)}`).join(", ")}}`;
 }
 
 function isDefault(value: unknown): boolean {

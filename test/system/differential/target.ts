@@ -1,4 +1,4 @@
-/** A server under comparison: a process with an empty store on a disk in memory, and one connection to it. */
+/** A server under comparison: a process with an empty store (on tmpfs where available), and one connection to it. */
 import { existsSync } from "node:fs";
 import { Prng } from "../../../src/base/prng.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
@@ -19,23 +19,26 @@ import {
 import { KV, Lease, Maintenance } from "../../../src/proto/gen/rpc.ts";
 import { freePorts, ServerProcess } from "../../support/etcd-server.ts";
 import type { Owner } from "../../support/owner.ts";
-import { type Answer, normalised } from "./answer.ts";
+import { normalised, type Reply } from "./reply.ts";
 import { resolve, type Step, UNARY, type UnaryStep } from "./step.ts";
 import { readHistory } from "./watch-history.ts";
 
 export interface ServerVersion {
   readonly name: string;
-  /** Null: etcd-ts. */
+  /** Path of the Go etcd binary, or null for etcd-ts. */
   readonly binary: string | null;
-  /** Of the releases that `differences.ts` knows. */
+  /** Selects the known differences that apply (see `differences.ts`). */
   readonly release: "newest" | "3.4";
 }
 
-/** Member 1 of a request stands for the server itself. */
-const ITSELF = 1n;
+/** In a request, member id 1 is a placeholder for the server's own id. */
+const OWN_ID_PLACEHOLDER = 1n;
 const CALL_TIMEOUT_MS = 20_000;
-/** Short, so that a server is there soon. Alike, because the least TTL of a lease follows from it. */
-const TIMES = ["--heartbeat-interval=20", "--election-timeout=200"];
+/**
+ * Short timeouts, so that servers start quickly. All servers use the same ones, because they determine the minimum
+ * lease TTL.
+ */
+const TIMING_FLAGS = ["--heartbeat-interval=20", "--election-timeout=200"];
 const MEMORY_FOLDER = "/dev/shm";
 
 export class Target {
@@ -55,7 +58,7 @@ export class Target {
     });
   }
 
-  /** A new one, that serves. `owner` ends it. */
+  /** Starts a server and waits until it is healthy. `owner` kills it. */
   static async start(version: ServerVersion, owner: Owner): Promise<Target> {
     const [clientPort, peerPort] = (await freePorts(owner, 2)) as [number, number];
     const server = new ServerProcess(owner, {
@@ -64,7 +67,7 @@ export class Target {
       ...(existsSync(MEMORY_FOLDER) ? { folder: MEMORY_FOLDER } : {}),
       clientPort,
       peerPort,
-      flags: [...TIMES, "--log-level=error", ...(version.release === "3.4" ? ["--logger=zap"] : [])],
+      flags: [...TIMING_FLAGS, "--log-level=error", ...(version.release === "3.4" ? ["--logger=zap"] : [])],
     });
     server.start();
     await server.ready();
@@ -74,7 +77,7 @@ export class Target {
     return target;
   }
 
-  /** What it said last, for failures. */
+  /** The end of the server's log, for failure messages. */
   get log(): string {
     return this.#server.log;
   }
@@ -84,9 +87,12 @@ export class Target {
     await this.#server.kill("SIGKILL");
   }
 
-  /** Sends the step as it is when `newest` is the newest revision. `expected`: another server's answer, for what only counting can end. */
-  async run(step: Step, newest: number, expected: Answer | null): Promise<Answer> {
-    const request = this.#named(resolve(step.request, newest));
+  /**
+   * Sends the step, with its revisions resolved against `newest`. `expected` is another server's reply; a watch uses it
+   * to know how many events to wait for.
+   */
+  async run(step: Step, newest: number, expected: Reply | null): Promise<Reply> {
+    const request = this.#withOwnId(resolve(step.request, newest));
     try {
       const response = await this.#response({ ...step, request } as Step, expected);
       return { error: null, response: normalised(step.kind, response, this.#memberId) };
@@ -96,7 +102,7 @@ export class Target {
     }
   }
 
-  #response(step: Step, expected: Answer | null): Promise<object> {
+  #response(step: Step, expected: Reply | null): Promise<object> {
     switch (step.kind) {
       case "rangeStream":
         return this.#rangeStream(step.request);
@@ -115,13 +121,14 @@ export class Target {
   }
 
   /**
-   * What a compaction leaves to remove counts for etcd's hash when no key is alive: as long as it is there, and before 3.4.30 up to
-   * 100 ms longer, because what is deleted was read until the next commit. A compaction that is refused and physical is answered after
-   * both; the alarm CORRUPT refuses it before, so it goes before alarms, too.
+   * Waits for any running compaction. When no key is live, etcd's hash includes revisions that a compaction has yet to
+   * remove; before 3.4.30 it does so for up to 100 ms longer, because deleted rows stay readable until the next commit.
+   * A physical compaction that is rejected returns only after both. A CORRUPT alarm would reject it earlier, so this
+   * also runs before alarm requests.
    */
   #afterCompaction(): Promise<unknown> {
-    const refused = CompactionRequest.create({ revision: -1, physical: true });
-    return this.#channel.callUnary(KV.Compact, refused, { timeoutMs: CALL_TIMEOUT_MS }).catch((error: unknown) => {
+    const invalid = CompactionRequest.create({ revision: -1, physical: true });
+    return this.#channel.callUnary(KV.Compact, invalid, { timeoutMs: CALL_TIMEOUT_MS }).catch((error: unknown) => {
       if (!(error instanceof GrpcError)) throw error;
     });
   }
@@ -134,7 +141,7 @@ export class Target {
     return this.#channel.callUnary<Uint8Array, object>(method as never, whole, { timeoutMs: CALL_TIMEOUT_MS });
   }
 
-  /** The chunks as one response, and how many key-values each had. */
+  /** Merges the chunks into one response, and adds the number of key-values in each chunk. */
   #rangeStream(request: RangeRequest): Promise<object> {
     const chunks: RangeResponse[] = [];
     return new Promise((done, failed) => {
@@ -171,7 +178,7 @@ export class Target {
             done(response);
             stream.end();
           },
-          closed: (error) => failed(error ?? new GrpcError(0, "ended without an answer")),
+          closed: (error) => failed(error ?? new GrpcError(0, "the stream ended without a response")),
         },
       );
       stream.send(request);
@@ -184,9 +191,10 @@ export class Target {
     return LeaseGrantResponse.create({ ...granted, id: request.id === 0n ? 0n : granted.id });
   }
 
-  #named<Request extends object>(request: Request): Request {
+  #withOwnId<Request extends object>(request: Request): Request {
     const named = { ...request } as Record<string, unknown>;
-    for (const field of ["memberId", "targetId"]) if (named[field] === ITSELF) named[field] = this.#memberId;
+    for (const field of ["memberId", "targetId"])
+      if (named[field] === OWN_ID_PLACEHOLDER) named[field] = this.#memberId;
     return named as Request & Record<string, unknown>;
   }
 }

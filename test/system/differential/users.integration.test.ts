@@ -1,4 +1,7 @@
-/** A short comparison with the newest Go etcd, if that is here; always the same calls. `npm run test:differential` makes new ones. */
+/**
+ * A short auth comparison with the newest Go etcd, if it is cached. The seed is fixed; `npm run test:differential` uses
+ * new ones.
+ */
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -9,7 +12,7 @@ import { compareUsers } from "./users.ts";
 const binary = join(cacheFolder(process.env), "3.7.3", "etcd");
 const skip = existsSync(binary) ? false : `no etcd 3.7.3 in ${binary}`;
 
-test("etcd-ts permits and refuses what Go etcd does", { skip }, async () => {
+test("etcd-ts allows and denies the same calls as Go etcd", { skip }, async () => {
   const difference = await compareUsers({ seed: 20_261_223, calls: 600, binary });
   assert.equal(difference, null, difference ?? "");
 });

@@ -1,6 +1,6 @@
 /**
- * Users on etcd-ts and on Go etcd: the same calls in the same order by the same people, whose rights change all the time. Each answer
- * must be alike, above all who is refused, and why.
+ * Compares the auth of etcd-ts and Go etcd. Both get the same calls from the same users, whose permissions keep
+ * changing. Every reply must match, in particular which calls are denied and with which error.
  */
 import { isDeepStrictEqual } from "node:util";
 import { Prng } from "../../../src/base/prng.ts";
@@ -11,17 +11,17 @@ import { GrpcError } from "../../../src/grpc/status.ts";
 import { CompareTarget, type RequestOp } from "../../../src/proto/gen/etcdserverpb.ts";
 import { freePorts, ServerProcess } from "../../support/etcd-server.ts";
 import { Cleanups } from "../../support/owner.ts";
-import { short } from "./step.ts";
+import { formatValue } from "./step.ts";
 
 export interface UsersOptions {
   readonly seed: number;
   readonly calls: number;
-  /** Of a Go etcd that is as new as etcd-ts. */
+  /** Path of a Go etcd of the release that etcd-ts follows. */
   readonly binary: string;
 }
 
 interface Call {
-  readonly who: string | null;
+  readonly caller: string | null;
   readonly method: string;
   readonly args: readonly unknown[];
 }
@@ -33,10 +33,10 @@ const bytes = (text: string): Uint8Array => Buffer.from(text);
 const KEYS = ["k", "k1", "l", "m"].map(bytes);
 const ENDS = ["", "\0", "z", "zz"].map(bytes);
 /**
- * Of each key one: of several permissions for a key Go etcd looks at the first alone when one is granted again, and has the others
- * twice from then on.
+ * One range per start key. When a permission is granted again, Go etcd only checks the first permission with that key,
+ * and so stores duplicates of the others.
  */
-const RIGHTS = [
+const PERMISSION_RANGES = [
   ["k", "l"],
   ["k1", ""],
   ["l", "\0"],
@@ -44,28 +44,30 @@ const RIGHTS = [
 ].map(([key = "", rangeEnd = ""]) => ({ key: bytes(key), rangeEnd: bytes(rangeEnd) }));
 const LEASES = [5n, 6n] as const;
 
-/** What differs, with all that came before; null: nothing does. */
+/** Returns a report of the first difference with all calls up to it, or null if there is none. */
 export async function compareUsers({ seed, calls, binary }: UsersOptions): Promise<string | null> {
-  const endings = new Cleanups();
+  const cleanups = new Cleanups();
   try {
-    const sides = [await Side.start(endings, null), await Side.start(endings, binary)] as const;
+    const sides = [await Side.start(cleanups, null), await Side.start(cleanups, binary)] as const;
     const prng = new Prng(seed);
     const made: string[] = [];
     for (let i = 0; i < calls; i++) {
-      const call = i < FIRST.length ? (FIRST[i] as Call) : draw(prng);
-      made.push(`${call.who ?? "nobody"}: ${call.method}(${call.args.map(short).join(", ")})`);
+      const call = i < SETUP_CALLS.length ? (SETUP_CALLS[i] as Call) : randomCall(prng);
+      made.push(`${call.caller ?? "anonymous"}: ${call.method}(${call.args.map(formatValue).join(", ")})`);
       const [ours, theirs] = await Promise.all(sides.map((side) => side.make(call)));
       if (!isDeepStrictEqual(ours, theirs))
-        return [`seed ${seed}:`, ...made, `  by etcd-ts: ${short(ours)}`, `  by Go etcd: ${short(theirs)}`].join("\n");
+        return [`seed ${seed}:`, ...made, `  etcd-ts: ${formatValue(ours)}`, `  Go etcd: ${formatValue(theirs)}`].join(
+          "\n",
+        );
     }
     return null;
   } finally {
-    await endings.run();
+    await cleanups.run();
   }
 }
 
-const asRoot = (method: string, ...args: readonly unknown[]): Call => ({ who: "root", method, args });
-const FIRST: readonly Call[] = [
+const asRoot = (method: string, ...args: readonly unknown[]): Call => ({ caller: "root", method, args });
+const SETUP_CALLS: readonly Call[] = [
   ...USERS.map((name) => asRoot("auth.addUser", { name, password: PASSWORD })),
   asRoot("auth.grantRole", "root", "root"),
   asRoot("auth.addRole", "r"),
@@ -74,15 +76,15 @@ const FIRST: readonly Call[] = [
   asRoot("auth.enable"),
 ];
 
-function draw(prng: Prng): Call {
-  const who = prng.pick([null, "root", "root", "a", "a", "a", "b", "b"]);
+function randomCall(prng: Prng): Call {
+  const caller = prng.pick([null, "root", "root", "a", "a", "a", "b", "b"]);
   const [user, role, key] = [prng.pick(USERS), prng.pick(ROLES), prng.pick(KEYS)];
   const rangeEnd = prng.pick(ENDS);
   const lease = prng.below(3) === 0 ? prng.pick(LEASES) : 0n;
   const put = { key, value: bytes("v"), lease, prevKv: prng.below(4) === 0 };
   const deletion = { key, rangeEnd, prevKv: prng.below(4) === 0 };
-  const right = prng.pick(RIGHTS);
-  const perm = { permType: prng.below(3), ...right };
+  const range = prng.pick(PERMISSION_RANGES);
+  const perm = { permType: prng.below(3), ...range };
   const operations: readonly RequestOp[] = [
     { request: { kind: "requestPut", value: { ...put, ignoreValue: false, ignoreLease: false } } },
     { request: { kind: "requestDeleteRange", value: deletion } },
@@ -93,7 +95,7 @@ function draw(prng: Prng): Call {
     success: [prng.pick(operations)],
     failure: [prng.pick(operations)],
   };
-  // Of root nobody takes the password.
+  // The root user always keeps a password.
   const password = user === "root" || prng.below(4) > 0 ? PASSWORD : "";
   const calls: readonly (readonly [weight: number, method: string, ...args: readonly unknown[]])[] = [
     [8, "kv.put", put],
@@ -124,13 +126,13 @@ function draw(prng: Prng): Call {
     [2, "auth.role", role],
     [1, "auth.roles"],
     [6, "auth.grantPermission", { name: role, perm }],
-    [3, "auth.revokePermission", { role, ...right }],
+    [3, "auth.revokePermission", { role, ...range }],
   ];
   const [, method, ...args] = prng.pick(calls.flatMap((call) => new Array<(typeof calls)[number]>(call[0]).fill(call)));
-  return { who, method, args };
+  return { caller, method, args };
 }
 
-/** One server, and everybody's client of it. */
+/** One server, with a client for each user and an anonymous one. */
 class Side {
   readonly #clients: ReadonlyMap<string | null, EtcdClient>;
 
@@ -138,29 +140,32 @@ class Side {
     this.#clients = clients;
   }
 
-  static async start(endings: Cleanups, binary: string | null): Promise<Side> {
-    const [clientPort, peerPort] = (await freePorts(endings, 2)) as [number, number];
+  static async start(cleanups: Cleanups, binary: string | null): Promise<Side> {
+    const [clientPort, peerPort] = (await freePorts(cleanups, 2)) as [number, number];
     const program = binary === null ? {} : ({ kind: "etcd", binary } as const);
-    const server = new ServerProcess(endings, { ...program, clientPort, peerPort, flags: ["--bcrypt-cost=4"] });
+    const server = new ServerProcess(cleanups, { ...program, clientPort, peerPort, flags: ["--bcrypt-cost=4"] });
     server.start();
     await server.ready();
     const clients = [null, ...USERS].map((username) => {
       const user = username === null ? {} : { user: { username, password: PASSWORD } };
       const options = { network: nodeStreams, clock: nodeClock, prng: new Prng(1), timeoutMs: 30_000 };
       const client = new EtcdClient({ ...options, endpoints: [server.endpoint], pinned: true, ...user });
-      endings.after(async () => client.close());
+      cleanups.after(async () => client.close());
       return [username, client] as const;
     });
     return new Side(new Map(clients));
   }
 
-  /** The answer without what is the server's own. */
-  async make({ who, method, args }: Call): Promise<object> {
-    const [room, name] = method.split(".") as [string, string];
-    const client = this.#clients.get(who) as unknown as Record<string, Record<string, (...args: unknown[]) => unknown>>;
+  /** Makes the call and returns its result without server-specific fields. */
+  async make({ caller, method, args }: Call): Promise<object> {
+    const [service, name] = method.split(".") as [string, string];
+    const client = this.#clients.get(caller) as unknown as Record<
+      string,
+      Record<string, (...args: unknown[]) => unknown>
+    >;
     try {
-      const answer = (await client[room]?.[name]?.(...args)) as Record<string, unknown>;
-      const { header, ttl: _, ...rest } = answer;
+      const reply = (await client[service]?.[name]?.(...args)) as Record<string, unknown>;
+      const { header, ttl: _, ...rest } = reply;
       const revision = (header as { revision: number } | null)?.revision ?? null;
       return method === "maintenance.hashKv" ? { revision } : { revision, ...sorted(rest) };
     } catch (error) {
@@ -170,11 +175,11 @@ class Side {
   }
 }
 
-/** Leases and what hangs on them come in no order. */
-function sorted(answer: Record<string, unknown>): Record<string, unknown> {
+/** Sorts lists of leases and of attached keys, whose order is unspecified. */
+function sorted(reply: Record<string, unknown>): Record<string, unknown> {
   const order = (list: unknown): unknown =>
-    Array.isArray(list) ? [...list].sort((a, b) => (short(a) < short(b) ? -1 : 1)) : list;
-  return "leases" in answer || "grantedTtl" in answer
-    ? Object.fromEntries(Object.entries(answer).map(([name, value]) => [name, order(value)]))
-    : answer;
+    Array.isArray(list) ? [...list].sort((a, b) => (formatValue(a) < formatValue(b) ? -1 : 1)) : list;
+  return "leases" in reply || "grantedTtl" in reply
+    ? Object.fromEntries(Object.entries(reply).map(([name, value]) => [name, order(value)]))
+    : reply;
 }

@@ -1,4 +1,4 @@
-/** Hosts of a network of their own, on one machine: network namespaces on a bridge that nothing else is connected to. */
+/** Simulates several hosts on one machine, as network namespaces on an isolated bridge. */
 import { type ChildProcess, execFile, execFileSync, type SpawnOptions, spawn } from "node:child_process";
 import { promisify } from "node:util";
 import { killOnExit } from "../../support/resources.ts";
@@ -9,44 +9,47 @@ const OUTPUT_MAX_BYTES = 64 * 1024 ** 2;
 export interface Host {
   readonly name: string;
   readonly address: string;
-  /** Ends with this process, if not before. */
+  /** Starts a command on the host. It is killed when this process exits. */
   start(command: readonly string[], options: SpawnOptions): ChildProcess;
-  /** What it prints; rejects when it fails. */
+  /** Runs a command on the host and returns its stdout. Rejects if the command fails. */
   run(command: readonly string[]): Promise<string>;
-  /** The status of a page; 0 when there is no answer. */
+  /** Returns the HTTP status of a GET from this host, or 0 if the request fails. */
   statusOf(url: string): Promise<number>;
 }
 
-/** infra0, infra1 ...: they, their network and what runs there are gone when this process ends. Needs root, and Linux' `ip`. */
+/**
+ * Creates the hosts infra0, infra1 and so on. They, their network and their processes are removed when this process
+ * exits. Needs root and Linux's `ip`.
+ */
 export function makeHosts(count: number): readonly Host[] {
   const prefix = `faultline-${process.pid}`;
   const made: string[] = [];
   process.once("exit", () => {
-    for (const space of made.reverse()) execFileSync("ip", ["netns", "del", space]);
+    for (const namespace of made.reverse()) execFileSync("ip", ["netns", "del", namespace]);
   });
-  const addSpace = (name: string): string => {
-    const space = `${prefix}-${name}`;
-    ip("netns", "add", space);
-    made.push(space);
-    return space;
+  const addNamespace = (name: string): string => {
+    const namespace = `${prefix}-${name}`;
+    ip("netns", "add", namespace);
+    made.push(namespace);
+    return namespace;
   };
-  const bridge = addSpace("bridge");
+  const bridge = addNamespace("bridge");
   ip("-n", bridge, "link", "add", "bridge", "type", "bridge");
   ip("-n", bridge, "link", "set", "bridge", "up");
   return Array.from({ length: count }, (_, i) => {
     const name = `infra${i}`;
-    const space = addSpace(name);
-    ip("-n", bridge, "link", "add", name, "type", "veth", "peer", "name", "eth0", "netns", space);
+    const namespace = addNamespace(name);
+    ip("-n", bridge, "link", "add", name, "type", "veth", "peer", "name", "eth0", "netns", namespace);
     ip("-n", bridge, "link", "set", name, "master", "bridge", "up");
     const address = `10.77.0.${i + 1}`;
-    ip("-n", space, "addr", "add", `${address}/24`, "dev", "eth0");
-    for (const device of ["lo", "eth0"]) ip("-n", space, "link", "set", device, "up");
-    return hostIn(space, name, address);
+    ip("-n", namespace, "addr", "add", `${address}/24`, "dev", "eth0");
+    for (const device of ["lo", "eth0"]) ip("-n", namespace, "link", "set", device, "up");
+    return hostIn(namespace, name, address);
   });
 }
 
-function hostIn(space: string, name: string, address: string): Host {
-  const inside = (command: readonly string[]): string[] => ["netns", "exec", space, ...command];
+function hostIn(namespace: string, name: string, address: string): Host {
+  const inside = (command: readonly string[]): string[] => ["netns", "exec", namespace, ...command];
   const execute = async (command: readonly string[]): Promise<string> =>
     (await run("ip", inside(command), { maxBuffer: OUTPUT_MAX_BYTES })).stdout;
   return {
@@ -65,6 +68,6 @@ function hostIn(space: string, name: string, address: string): Host {
   };
 }
 
-function ip(...words: string[]): void {
-  execFileSync("ip", words);
+function ip(...args: string[]): void {
+  execFileSync("ip", args);
 }

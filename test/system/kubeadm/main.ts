@@ -1,12 +1,13 @@
 /**
- * Runs kubeadm's etcd manifests for three hosts, their command lines as they stand, with etcd-ts in the image's place, and Kubernetes' API
- * server on these members; then ends the leader in the middle of the work:
+ * Runs the unmodified command lines of kubeadm's etcd manifests on three simulated hosts, with etcd-ts in place of
+ * etcd. It then starts kube-apiserver on these members and kills the leader between two batches of writes:
  *
  *   npm run test:kubeadm
  *
- * Needs Linux, root for the hosts' networks, and kubeadm, kube-apiserver and kubectl on the PATH, such as from
+ * Needs Linux, root (for network namespaces), and kubeadm, kube-apiserver and kubectl on the PATH, for example from:
  *   micromamba create -y -p kubernetes -c conda-forge kubernetes-server kubernetes-client
- * Exit code 1 when something was not as expected, 3 when something is missing.
+ *
+ * Exits with 1 if a check fails, and with 3 if a prerequisite is missing.
  */
 import assert from "node:assert/strict";
 import { type ChildProcess, spawnSync } from "node:child_process";
@@ -21,11 +22,11 @@ import { type Host, makeHosts } from "./hosts.ts";
 import { Kubeadm, type Manifest } from "./manifests.ts";
 
 const MAIN = fileURLToPath(new URL("../../../src/etcd/main.js", import.meta.url));
-const LIMIT_MS = 180_000;
+const TIMEOUT_MS = 180_000;
 const OBJECTS = 200;
 const startedMs = nodeClock.monotonicMs();
 
-function say(text: string): void {
+function report(text: string): void {
   console.log(`${Math.round((nodeClock.monotonicMs() - startedMs) / 1000)} s: ${text}`);
 }
 
@@ -34,7 +35,9 @@ function checkPrograms(): void {
     (program) => spawnSync(program, ["--help"], { stdio: "ignore" }).error !== undefined,
   );
   if (missing.length === 0 && process.getuid?.() === 0) return;
-  console.error(missing.length > 0 ? `not on the PATH: ${missing.join(", ")}` : "only root makes networks");
+  console.error(
+    missing.length > 0 ? `not on the PATH: ${missing.join(", ")}` : "must run as root to create network namespaces",
+  );
   process.exit(3);
 }
 
@@ -45,7 +48,7 @@ interface Running {
   child: ChildProcess;
 }
 
-/** The manifest's command line, of which only the program differs, as with another image. */
+/** Runs the manifest's command line with only the program replaced, as swapping the image would. */
 function startMember({ host, manifest, log }: Omit<Running, "child">): ChildProcess {
   const [program, ...flags] = manifest.command;
   assert.equal(program, "etcd");
@@ -55,53 +58,58 @@ function startMember({ host, manifest, log }: Omit<Running, "child">): ChildProc
 
 async function ready({ host, manifest, log }: Running): Promise<void> {
   for (const [kind, url] of manifest.probes)
-    await eventually(async () => (await host.statusOf(url)) === 200, `${kind} of ${host.name}, see ${log}`, LIMIT_MS);
+    await eventually(async () => (await host.statusOf(url)) === 200, `${kind} of ${host.name}, see ${log}`, TIMEOUT_MS);
 }
 
-/** One that leads, by its own metrics. */
+/** Returns a member whose metrics show that it is the leader. */
 async function leaderOf(members: readonly Running[]): Promise<Running> {
   for (const member of members) {
     const script = `fetch("http://127.0.0.1:2381/metrics").then((r) => r.text()).then(console.log)`;
     if (/^etcd_server_is_leader 1$/m.test(await member.host.run([process.execPath, "-e", script]))) return member;
   }
-  return assert.fail("somebody leads");
+  return assert.fail("no member is the leader");
 }
 
 function configMaps(first: number): string {
   const items = Array.from({ length: OBJECTS }, (_, i) => ({
-    ...{ apiVersion: "v1", kind: "ConfigMap", metadata: { name: `c${first + i}`, namespace: "default" } },
+    apiVersion: "v1",
+    kind: "ConfigMap",
+    metadata: { name: `c${first + i}`, namespace: "default" },
     data: { number: String(first + i) },
   }));
   return JSON.stringify({ apiVersion: "v1", kind: "List", items });
 }
 
-/** `folder`: for data, certificates and logs. */
+/** Runs the test, keeping data, certificates and logs in `folder`. */
 async function run(folder: string): Promise<void> {
   const hosts = makeHosts(3);
   const kubeadm = new Kubeadm(folder);
-  say(`kubeadm ${kubeadm.version} makes the manifests of ${hosts.length} members`);
+  report(`kubeadm ${kubeadm.version} generates the manifests for ${hosts.length} members`);
   const members = hosts.map((host): Running => {
     const member = { host, manifest: kubeadm.etcdOn(host, hosts), log: join(folder, `${host.name}.log`) };
     return { ...member, child: startMember(member) };
   });
-  say(members[0]?.manifest.command.join(" ") ?? "");
+  report(members[0]?.manifest.command.join(" ") ?? "");
   await Promise.all(members.map(ready));
-  say("every probe of every member is answered with 200");
+  report("all probes of all members return 200");
 
   const [host] = hosts as [Host];
   const { command, conf } = kubeadm.apiServerOn(host, hosts);
   const log = join(folder, "kube-apiserver.log");
   const output = openSync(log, "a");
   host.start(command, { stdio: ["ignore", output, output] });
-  const kubectl = (...words: string[]): Promise<string> => host.run(["kubectl", `--kubeconfig=${conf}`, ...words]);
+  const kubectl = (...args: string[]): Promise<string> => host.run(["kubectl", `--kubeconfig=${conf}`, ...args]);
   const isReady = (): Promise<boolean> =>
     kubectl("get", "--raw=/readyz").then(
       (text) => text === "ok",
       () => false,
     );
-  await eventually(isReady, `the API server is ready, see ${log}`, LIMIT_MS);
-  say("kube-apiserver is ready");
-  /** What a member was just asked when it was ended nobody can tell: as with etcd, it is asked again. */
+  await eventually(isReady, `the API server is ready, see ${log}`, TIMEOUT_MS);
+  report("kube-apiserver is ready");
+  /**
+   * Creates a batch of objects. Retries, because a request to a member that was just killed has an unknown outcome, as
+   * with etcd.
+   */
   const make = async (first: number): Promise<void> => {
     const file = join(folder, `objects-${first}.json`);
     writeFileSync(file, configMaps(first));
@@ -110,15 +118,15 @@ async function run(folder: string): Promise<void> {
         () => true,
         () => false,
       );
-    await eventually(apply, `the API server takes ${file}`, LIMIT_MS);
+    await eventually(apply, `the API server accepts ${file}`, TIMEOUT_MS);
   };
   await make(0);
-  say(`made ${OBJECTS} objects`);
+  report(`created ${OBJECTS} objects`);
 
   const leader = await leaderOf(members);
   leader.child.kill("SIGKILL");
   await make(OBJECTS);
-  say(`made ${OBJECTS} more while the leader, ${leader.host.name}, was ended`);
+  report(`created ${OBJECTS} more after killing the leader, ${leader.host.name}`);
   leader.child = startMember(leader);
   await ready(leader);
   const names = (await kubectl("get", "configmaps", "--output=name"))
@@ -126,7 +134,7 @@ async function run(folder: string): Promise<void> {
     .filter((name) => /\/c\d+$/.test(name));
   assert.equal(names.length, 2 * OBJECTS);
   assert.match(await kubectl("get", "--raw=/readyz?verbose"), /\[\+\]etcd ok/);
-  say(`all ${names.length} are there, and the member is back`);
+  report(`all ${names.length} objects exist, and the killed member has rejoined`);
 }
 
 checkPrograms();
@@ -137,7 +145,7 @@ run(folder).then(
     process.exit(0);
   },
   (error: unknown) => {
-    console.error(error, `\nlogs and data are left in ${folder}`);
+    console.error(error, `\nlogs and data are kept in ${folder}`);
     process.exit(1);
   },
 );

@@ -1,14 +1,17 @@
-/** What kubeadm makes for a cluster whose etcd has three members, as its guide to highly available etcd clusters describes it. */
+/**
+ * Uses kubeadm to generate the certificates and manifests for a three-member etcd cluster, following its guide to
+ * highly available etcd.
+ */
 import { execFileSync } from "node:child_process";
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse, stringify } from "yaml";
 import type { Host } from "./hosts.ts";
 
-/** Of a static pod's only container. */
+/** The command and probes of a static pod's only container. */
 export interface Manifest {
   readonly command: readonly string[];
-  /** By its kind: livenessProbe, readinessProbe, startupProbe. */
+  /** Probe URLs by kind: livenessProbe, readinessProbe, startupProbe. */
   readonly probes: ReadonlyMap<string, string>;
 }
 
@@ -18,7 +21,7 @@ export class Kubeadm {
   readonly #folder: string;
   readonly #version: string;
 
-  /** `folder`: for all that it makes. */
+  /** All generated files go into `folder`. */
   constructor(folder: string) {
     this.#folder = folder;
     this.#version = execFileSync("kubeadm", ["version", "-o", "short"], { encoding: "utf8" }).trim();
@@ -32,7 +35,9 @@ export class Kubeadm {
     return join(this.#folder, host.name);
   }
 
-  /** With certificates of one authority, made on the first host. */
+  /**
+   * Generates the host's etcd manifest and certificates. The CA is created on the first host and copied to the others.
+   */
   etcdOn(host: Host, hosts: readonly Host[]): Manifest {
     const [first] = hosts as [Host];
     const folder = this.folderOf(host);
@@ -57,7 +62,7 @@ export class Kubeadm {
     else
       cpSync(join(this.folderOf(first), "pki", "etcd"), join(folder, "pki", "etcd"), {
         recursive: true,
-        filter: isAuthoritys,
+        filter: isCaPath,
       });
     for (const name of ["etcd-server", "etcd-peer", "etcd-healthcheck-client", "apiserver-etcd-client"])
       this.#phase(host, "certs", name);
@@ -65,7 +70,7 @@ export class Kubeadm {
     return this.#manifest(host, "etcd");
   }
 
-  /** On the first host; `conf` is for kubectl. */
+  /** Generates the kube-apiserver manifest for `host`. `conf` is the path of a kubeconfig for kubectl. */
   apiServerOn(host: Host, hosts: readonly Host[]): Manifest & { readonly conf: string } {
     const folder = this.folderOf(host);
     const pki = join(folder, "pki");
@@ -87,22 +92,27 @@ export class Kubeadm {
     mkdirSync(folder, { recursive: true });
     const parts = [
       {
-        ...{ apiVersion: API_VERSION, kind: "InitConfiguration", nodeRegistration: { name: host.name } },
+        apiVersion: API_VERSION,
+        kind: "InitConfiguration",
+        nodeRegistration: { name: host.name },
         localAPIEndpoint: { advertiseAddress: host.address },
       },
       {
-        ...{ apiVersion: API_VERSION, kind: "ClusterConfiguration", kubernetesVersion: this.#version, etcd },
+        apiVersion: API_VERSION,
+        kind: "ClusterConfiguration",
+        kubernetesVersion: this.#version,
+        etcd,
         certificatesDir: join(folder, "pki"),
       },
     ];
     writeFileSync(join(folder, "kubeadm.yaml"), parts.map((part) => stringify(part)).join("---\n"));
   }
 
-  #phase(host: Host, ...words: string[]): void {
+  #phase(host: Host, ...args: string[]): void {
     const folder = this.folderOf(host);
-    // A dry run writes the manifests there, and not where a kubelet of this machine would find them.
+    // A dry run writes the manifests to this folder, where a kubelet on this machine will not pick them up.
     const env = { ...process.env, KUBEADM_INIT_DRYRUN_DIR: folder };
-    execFileSync("kubeadm", ["init", "phase", ...words, `--config=${folder}/kubeadm.yaml`], { env, stdio: "pipe" });
+    execFileSync("kubeadm", ["init", "phase", ...args, `--config=${folder}/kubeadm.yaml`], { env, stdio: "pipe" });
   }
 
   #manifest(host: Host, name: string): Manifest {
@@ -119,6 +129,6 @@ export class Kubeadm {
   }
 }
 
-function isAuthoritys(path: string): boolean {
+function isCaPath(path: string): boolean {
   return /etcd$|ca\.(crt|key)$/.test(path);
 }

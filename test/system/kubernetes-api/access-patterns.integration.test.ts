@@ -1,6 +1,6 @@
 /**
- * What Kubernetes' API server needs of a store, end to end: one test a way of use, against our server and against Go etcd where it is
- * installed, so that what is asked of ours is what etcd does.
+ * One end-to-end test for each way in which Kubernetes' API server uses its store. Each also runs against Go etcd, if
+ * installed, which confirms that the expectations are etcd's behaviour.
  */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
@@ -21,9 +21,9 @@ const COMPACTED = { code: StatusCode.OUT_OF_RANGE, message: "etcdserver: mvcc: r
 const FUTURE = { code: StatusCode.OUT_OF_RANGE, message: "etcdserver: mvcc: required revision is a future revision" };
 const TOO_LARGE = { code: StatusCode.INVALID_ARGUMENT, message: "etcdserver: request is too large" };
 
-interface Way {
+interface AccessPattern {
   readonly title: string;
-  /** `prefix` is this way's own. */
+  /** `prefix` is a key prefix that no other pattern uses. */
   readonly run: (api: ApiServer, prefix: string, kind: ServerKind, context: TestContext) => Promise<void>;
 }
 
@@ -35,23 +35,23 @@ async function createMany(api: ApiServer, prefix: string, count: number): Promis
   return revision;
 }
 
-const WAYS: readonly Way[] = [
+const PATTERNS: readonly AccessPattern[] = [
   {
-    title: "create: a txn that compares MOD_REVISION with 0 writes once, and shows afterwards what is there",
+    title: "create: a txn that compares MOD_REVISION with 0 succeeds once, and then returns the existing object",
     async run(api, prefix) {
       const key = `${prefix}pod`;
       const first = await api.put(key, "one", 0);
       assert.ok(first.written);
       const second = await api.put(key, "two", 0);
       assert.equal(second.written, false);
-      assert.equal(second.revision, first.revision, "a refused create makes no revision");
+      assert.equal(second.revision, first.revision, "a failed create adds no revision");
       assert.equal(text(second.current?.value), "one");
       assert.equal(second.current?.modRevision, first.revision);
       assert.equal(second.current?.version, 1);
     },
   },
   {
-    title: "update: only who names the newest MOD_REVISION writes; of two that name the same one, one",
+    title: "update: of two concurrent writers with the same MOD_REVISION, exactly one succeeds",
     async run(api, prefix) {
       const key = `${prefix}pod`;
       const created = await api.put(key, "0", 0);
@@ -65,7 +65,7 @@ const WAYS: readonly Way[] = [
     },
   },
   {
-    title: "delete: under the same condition; a create after it begins a new object",
+    title: "delete: requires the current MOD_REVISION, and a later create starts a new object",
     async run(api, prefix) {
       const key = `${prefix}pod`;
       const created = await api.put(key, "0", 0);
@@ -84,7 +84,7 @@ const WAYS: readonly Way[] = [
     },
   },
   {
-    title: "pages of one revision stay what they were while writers create, change and delete",
+    title: "list: pages at one revision are unaffected by concurrent creates, updates and deletes",
     async run(api, prefix) {
       const revision = await createMany(api, prefix, 25);
       const seen: string[] = [];
@@ -94,7 +94,7 @@ const WAYS: readonly Way[] = [
       for (let pages = 1; ; pages++) {
         seen.push(...page.keys);
         if (!page.more) break;
-        // Between two pages: one before, one behind the place, one new.
+        // Between pages, change a key that was already listed and one that is still to come, create one and delete one.
         await api.overwrite(name(prefix, 0), `changed ${pages}`);
         await api.overwrite(name(prefix, 24), `changed ${pages}`);
         await api.put(`${name(prefix, 12)}-new-${pages}`, "new", 0);
@@ -102,8 +102,8 @@ const WAYS: readonly Way[] = [
         await api.delete(name(prefix, 20 + pages), doomed.kvs[0]?.modRevision ?? 0);
         const left = 25 - seen.length;
         page = await api.page(prefix, `${seen.at(-1)}\0`, 10, revision);
-        assert.ok(page.revision > revision, "the answer's header shows the newest revision");
-        assert.equal(page.count, left, "what is left, as of the first page");
+        assert.ok(page.revision > revision, "the response header has the current revision");
+        assert.equal(page.count, left, "the remaining count is as of the first page");
       }
       assert.deepEqual(
         seen,
@@ -112,7 +112,7 @@ const WAYS: readonly Way[] = [
     },
   },
   {
-    title: "a list as a stream is the same list; a store that knows no stream says Unimplemented",
+    title: "list: RangeStream returns the same keys as Range, or Unimplemented on a store without it",
     async run(api, prefix, kind) {
       const revision = await createMany(api, prefix, 40);
       const request = { key: bytes(prefix), rangeEnd: endOf(prefix) };
@@ -126,7 +126,11 @@ const WAYS: readonly Way[] = [
       const parts = await api.rangeStream(request);
       assert.ok(parts.length > 1, "forty keys come in several parts");
       for (const part of parts.slice(0, -1))
-        assert.deepEqual([part.header, part.count, part.more], [null, 0, false], "only the last part has these");
+        assert.deepEqual(
+          [part.header, part.count, part.more],
+          [null, 0, false],
+          "only the last part has header, count and more",
+        );
       await api.overwrite(name(prefix, 3), "later");
       const old = await api.rangeStream({ ...request, revision });
       assert.deepEqual(
@@ -140,7 +144,7 @@ const WAYS: readonly Way[] = [
     },
   },
   {
-    title: "counts: of a prefix, now and at an earlier revision, without a single key",
+    title: "count: counts a prefix at the current and an earlier revision without returning keys",
     async run(api, prefix) {
       const revision = await createMany(api, prefix, 7);
       await api.put(`${prefix}later`, "x", 0);
@@ -154,7 +158,7 @@ const WAYS: readonly Way[] = [
     },
   },
   {
-    title: "watch: from the revision behind a list every change comes once, in order, with what it replaced",
+    title: "watch: starting after a list's revision, every change arrives once, in order, with its previous value",
     async run(api, prefix) {
       const key = `${prefix}pod`;
       const created = await api.put(key, "0", 0);
@@ -188,13 +192,13 @@ const WAYS: readonly Way[] = [
   },
   {
     title:
-      "progress on request: after a linearizable read at a revision a notice says that nothing up to it is still to come",
+      "progress request: the notification reaches the revision of a linearizable read and follows all events up to it",
     async run(api, prefix) {
       const watching = api.watch({ key: bytes(prefix), rangeEnd: endOf(prefix), prevKv: true, progressNotify: true });
       await watching.until(({ created }) => created, "the watch");
       for (let round = 0; round < 3; round++) {
         await api.put(`${prefix}in-${round}`, "x", 0);
-        // What the watch does not see moves the revision, too.
+        // Writes outside the watched range also advance the revision.
         await api.put(`/elsewhere${prefix}${round}`, "x", 0);
         const read = await api.range({ key: bytes(`${prefix}none`) });
         const revision = read.header?.revision ?? 0;
@@ -203,17 +207,17 @@ const WAYS: readonly Way[] = [
           ({ events, created, header }) => events.length === 0 && !created && (header?.revision ?? 0) >= revision,
           `progress to revision ${revision}`,
         );
-        assert.equal(notice.watchId, -1n, "a notice on request is for all watches of the stream");
-        const told = watching.responses.indexOf(notice);
-        const events = watching.responses.slice(0, told).flatMap((response) => response.events);
-        assert.equal(events.length, round + 1, "every event up to there came before the notice");
+        assert.equal(notice.watchId, -1n, "a requested notification applies to all watchers on the stream");
+        const noticeIndex = watching.responses.indexOf(notice);
+        const events = watching.responses.slice(0, noticeIndex).flatMap((response) => response.events);
+        assert.equal(events.length, round + 1, "all earlier events arrived before the notification");
       }
       watching.close();
     },
   },
   {
     title:
-      "leases: many keys on one; what is written again keeps it or moves; all are gone at one revision when it ends",
+      "leases: many keys share a lease, an update moves a key to another, and revoke deletes the rest in one revision",
     async run(api, prefix) {
       const { id, ttl } = await api.call(Lease.LeaseGrant, LeaseGrantRequest.create({ ttl: 3600 }));
       assert.equal(ttl, 3600);
@@ -245,23 +249,23 @@ const WAYS: readonly Way[] = [
     },
   },
   {
-    title: "leases: events that nobody renews go by themselves",
+    title: "leases: Event objects are deleted when their lease expires",
     async run(api, prefix) {
       const { id } = await api.call(Lease.LeaseGrant, LeaseGrantRequest.create({ ttl: 1 }));
       for (let i = 0; i < 10; i++) await api.put(name(prefix, i), "event", 0, id);
       const request = { key: bytes(prefix), rangeEnd: endOf(prefix), countOnly: true };
-      await eventually(async () => (await api.range(request)).count === 0, "the lease runs out");
+      await eventually(async () => (await api.range(request)).count === 0, "the lease expires");
     },
   },
   {
-    title: "an object that is too large is refused with the text the API server looks for",
+    title: "an oversized object is rejected with the message that the API server matches",
     async run(api, prefix) {
       await assert.rejects(api.put(`${prefix}big`, "x".repeat(1.6 * 1024 * 1024), 0), TOO_LARGE);
       assert.equal((await api.range({ key: bytes(`${prefix}big`) })).count, 0);
     },
   },
   {
-    title: "status names a version that makes the API server ask for progress",
+    title: "Status reports a version for which the API server enables progress requests",
     async run(api, _prefix, kind) {
       const { version } = await api.call(Maintenance.Status, StatusRequest.create({}));
       const [major = 0, minor = 0, patch = 0] = version.split(".").map(Number);
@@ -271,7 +275,7 @@ const WAYS: readonly Way[] = [
     },
   },
   {
-    title: "compaction through compact_rev_key: of two API servers one compacts, the other learns of it and waits",
+    title: "compaction through compact_rev_key: of two API servers, one compacts and the other sees the new version",
     async run(api, prefix) {
       const created = await api.put(`${prefix}pod`, "0", 0);
       const updated = await api.put(`${prefix}pod`, "1", created.revision);
@@ -289,7 +293,7 @@ const WAYS: readonly Way[] = [
     },
   },
   {
-    title: "a continued list, a stream and a watch that come too late are told so in etcd's words",
+    title: "a continued list, a stream and a watch at a compacted revision fail with etcd's errors",
     async run(api, prefix, kind) {
       const first = await createMany(api, prefix, 5);
       await api.overwrite(name(prefix, 0), "again");
@@ -305,7 +309,7 @@ const WAYS: readonly Way[] = [
       const end = await watching.until(({ canceled }) => canceled, "the watch is cancelled");
       watching.close();
       assert.equal(end.compactRevision, compacted);
-      assert.deepEqual(watching.events, [], "a watch that missed something shows nothing at all");
+      assert.deepEqual(watching.events, [], "a watch from a compacted revision delivers no events");
       const kept = await api.range({ key: bytes(name(prefix, 0)) });
       assert.equal(text(kept.kvs[0]?.value), "again");
     },
@@ -313,14 +317,16 @@ const WAYS: readonly Way[] = [
 ];
 
 for (const kind of ["etcd-ts", "etcd"] as const) {
-  test(`what Kubernetes' API server does, against ${kind}`, {
+  test(`Kubernetes API server access patterns, against ${kind}`, {
     skip: whyUnavailable(kind) ?? false,
   }, async (context) => {
     const [clientPort = 0] = await freePorts(context, 1);
     const server = new ServerProcess(context, { kind, clientPort });
     server.start();
     await server.ready();
-    for (const [i, { title, run }] of WAYS.entries())
-      await context.test(title, async (way) => run(new ApiServer(way, clientPort), `/registry/way-${i}/`, kind, way));
+    for (const [i, { title, run }] of PATTERNS.entries())
+      await context.test(title, async (each) =>
+        run(new ApiServer(each, clientPort), `/registry/pattern-${i}/`, kind, each),
+      );
   });
 }

@@ -1,6 +1,7 @@
 /**
- * What Kubernetes' API server asks of its store, request for request: every write is a transaction that compares MOD_REVISION, lists
- * come in pages at one revision, watches have prev_kv and progress notices, and one of several API servers compacts.
+ * Sends the requests that Kubernetes' API server sends to its store. Every write is a transaction that compares
+ * MOD_REVISION, lists are paginated at one revision, watches use prev_kv and progress notifications, and only one of
+ * several API servers compacts.
  */
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
@@ -35,16 +36,19 @@ export const COMPACT_REV_KEY = "compact_rev_key";
 export const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 export const text = (value: Uint8Array | undefined): string => new TextDecoder().decode(value);
 
-/** What a range answered, as the tests compare it. */
-export interface Listed {
+/** One page of a list, reduced to the fields that the tests compare. */
+export interface ListPage {
   readonly keys: readonly string[];
   readonly revision: number;
   readonly count: number;
   readonly more: boolean;
 }
 
-/** An object as it was after a conditional write: `written`, or what was there instead; null: nothing. */
-export interface Conditional {
+/**
+ * The result of a conditional write. If it failed, `current` is the existing key-value, or null if the key does not
+ * exist.
+ */
+export interface WriteResult {
   readonly written: boolean;
   readonly revision: number;
   readonly current: KeyValue | null;
@@ -66,22 +70,25 @@ export class ApiServer {
     });
   }
 
-  /** Revision 0: the key must not exist. */
-  async put(key: string, value: string, expectedRevision: number, lease: bigint = 0n): Promise<Conditional> {
+  /** Writes the key if its mod revision is `expectedRevision`. 0 means that the key must not exist. */
+  async put(key: string, value: string, expectedRevision: number, lease: bigint = 0n): Promise<WriteResult> {
     const put = PutRequest.create({ key: bytes(key), value: bytes(value), lease });
     return await this.#write(key, expectedRevision, { kind: "requestPut", value: put });
   }
 
-  async delete(key: string, expectedRevision: number): Promise<Conditional> {
+  async delete(key: string, expectedRevision: number): Promise<WriteResult> {
     const request = DeleteRangeRequest.create({ key: bytes(key) });
     return await this.#write(key, expectedRevision, { kind: "requestDeleteRange", value: request });
   }
 
-  /** Put, whatever is there: reads first, as an update does. */
+  /**
+   * Writes the key regardless of its value by reading its mod revision first, as an update does. Returns the new
+   * revision.
+   */
   async overwrite(key: string, value: string): Promise<number> {
     const seen = await this.range({ key: bytes(key) });
     const { written, revision } = await this.put(key, value, seen.kvs[0]?.modRevision ?? 0);
-    assert.ok(written, `nobody else writes ${key}`);
+    assert.ok(written, `no concurrent write to ${key}`);
     return revision;
   }
 
@@ -89,8 +96,8 @@ export class ApiServer {
     return this.call(KV.Range, RangeRequest.create(request));
   }
 
-  /** One page: the first has no revision and says at which the next must be read. */
-  async page(prefix: string, from: string, limit: number, revision: number): Promise<Listed> {
+  /** Reads one page. Pass revision 0 for the first page, and that page's revision for the following ones. */
+  async page(prefix: string, from: string, limit: number, revision: number): Promise<ListPage> {
     const request = { key: bytes(from), rangeEnd: endOf(prefix), limit, revision };
     const response = await this.range(request);
     return {
@@ -101,7 +108,7 @@ export class ApiServer {
     };
   }
 
-  /** Every answer of a stream, in order. Rejects with GrpcError. */
+  /** Returns all responses of a RangeStream call, in order. Rejects with GrpcError. */
   rangeStream(request: Partial<RangeRequest>): Promise<readonly RangeResponse[]> {
     return new Promise((resolve, reject) => {
       const parts: RangeResponse[] = [];
@@ -120,7 +127,9 @@ export class ApiServer {
     });
   }
 
-  /** A list as the API server makes it: by a stream, and by a range where the store knows no stream. */
+  /**
+   * Lists a prefix as the API server does: with RangeStream, falling back to Range if the store does not implement it.
+   */
   async list(
     prefix: string,
   ): Promise<{ readonly kvs: readonly KeyValue[]; readonly count: number; readonly revision: number }> {
@@ -145,8 +154,9 @@ export class ApiServer {
   }
 
   /**
-   * What each API server does every few minutes: who still finds the version of `compact_rev_key` that it saw last compacts to the
-   * revision it remembered then. Answers what to remember for the next time.
+   * One round of the compactor that each API server runs every few minutes. If `compact_rev_key` still has
+   * `seenVersion`, this server wins and compacts to `revision`, which it remembered from the last round. Returns the
+   * state for the next round.
    */
   async compactOnce(seenVersion: number, revision: number): Promise<CompactState> {
     const key = bytes(COMPACT_REV_KEY);
@@ -172,7 +182,7 @@ export class ApiServer {
     key: string,
     expectedRevision: number,
     request: NonNullable<RequestOp["request"]>,
-  ): Promise<Conditional> {
+  ): Promise<WriteResult> {
     const response = await this.call(
       KV.Txn,
       TxnRequest.create({
@@ -192,7 +202,7 @@ export interface CompactState {
   readonly current: number;
 }
 
-/** One watch on a stream of its own. */
+/** One watcher on a dedicated stream. */
 export class Watching {
   readonly responses: WatchResponse[] = [];
   readonly #stream: ClientStream<WatchRequest>;
@@ -222,10 +232,10 @@ export class Watching {
     this.#stream.send(WatchRequest.create({ requestUnion: { kind: "progressRequest", value: {} } }));
   }
 
-  /** Waits until a response satisfies `wanted`, and answers the first that does. */
+  /** Waits for the first response that satisfies `wanted`, and returns it. */
   async until(wanted: (response: WatchResponse) => boolean, what: string): Promise<WatchResponse> {
     await eventually(() => {
-      assert.equal(this.#error, null, `the watch lives while it waits for ${what}`);
+      assert.equal(this.#error, null, `the watch stream failed while waiting for ${what}`);
       return this.responses.some(wanted);
     }, what);
     return this.responses.find(wanted) as WatchResponse;

@@ -1,7 +1,11 @@
-/** docker/kubernetes without a cluster: against Kubernetes' schemas, against each other, and against the programs they start. */
+/**
+ * Checks docker/kubernetes without a cluster: against Kubernetes' schemas, against each other, and against the programs
+ * that they start.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { freePorts, ServerProcess } from "../../support/etcd-server.ts";
+import { consistencyProblems, probedPaths } from "./consistency.ts";
 import {
   at,
   type Fields,
@@ -12,16 +16,15 @@ import {
   schemaProblems,
   split,
 } from "./manifests.ts";
-import { probedPaths, togetherProblems } from "./together.ts";
 
-/** A copy, with what `change` does to it. */
+/** Returns a copy of the manifest with `change` applied. */
 function changed(manifest: Manifest, change: (copy: Manifest) => void): Manifest {
   const copy = structuredClone(manifest);
   change(copy);
   return copy;
 }
 
-test("every manifest is what the schema of its kind says", () => {
+test("every manifest matches the schema of its kind", () => {
   const manifests = readManifests();
   assert.deepEqual(manifests.map(({ kind }) => kind).sort(), [
     "Job",
@@ -35,18 +38,18 @@ test("every manifest is what the schema of its kind says", () => {
   for (const manifest of manifests) assert.deepEqual(schemaProblems(manifest), [], manifest.kind);
 });
 
-/** Maps with keys of one's own choice. */
+/** Matches the entries of maps whose keys are arbitrary. */
 const FREE_KEYS = /\/(labels|matchLabels|selector|requests|limits)\/[^/]+$/;
 
-test("a field that is misspelt is found, whichever it is", () => {
+test("misspelling any field is detected", () => {
   let misspelt = 0;
   for (const manifest of readManifests()) {
     for (const path of pathsOf(manifest)) {
-      const [folder, key] = split(path);
-      const isChoice = FREE_KEYS.test(path) && typeof at(manifest, path) === "string";
-      if (isChoice || Array.isArray(at(manifest, folder))) continue;
+      const [parentPath, key] = split(path);
+      const isFreeKey = FREE_KEYS.test(path) && typeof at(manifest, path) === "string";
+      if (isFreeKey || Array.isArray(at(manifest, parentPath))) continue;
       const wrong = changed(manifest, (copy) => {
-        const parent = at(copy, folder) as Fields;
+        const parent = at(copy, parentPath) as Fields;
         parent[`${key}s`] = parent[key] as Json;
         delete parent[key];
       });
@@ -57,24 +60,24 @@ test("a field that is misspelt is found, whichever it is", () => {
   assert.ok(misspelt > 150, `${misspelt} fields`);
 });
 
-test("a value of the wrong type is found, whichever it is", () => {
+test("giving any value the wrong type is detected", () => {
   for (const manifest of readManifests()) {
     for (const path of pathsOf(manifest)) {
       if (typeof at(manifest, path) === "object") continue;
-      const [folder, key] = split(path);
+      const [parentPath, key] = split(path);
       const wrong = changed(manifest, (copy) => {
-        (at(copy, folder) as Fields)[key] = [];
+        (at(copy, parentPath) as Fields)[key] = [];
       });
       assert.notDeepEqual(schemaProblems(wrong), [], `${manifest.kind}: ${path}`);
     }
   }
 });
 
-test("the manifests fit each other, etcd-ts' flags and faultline's command line", () => {
-  assert.deepEqual(togetherProblems(readManifests()), []);
+test("the manifests are consistent with each other, with etcd-ts' flags and with faultline's command line", () => {
+  assert.deepEqual(consistencyProblems(readManifests()), []);
 });
 
-/** Values that fit whatever they are: how much, how long, which image, and what only people read. */
+/** Values that no consistency check constrains: quantities, durations, images and purely descriptive fields. */
 const FREE_VALUES = [
   /\/(image|imagePullPolicy|cpu|memory|storage|accessModes\/0|fsGroupChangePolicy|failureThreshold) /,
   /(Seconds|AfterFinished|\/interval|\/scrapeTimeout) /,
@@ -85,7 +88,7 @@ const FREE_VALUES = [
   /\/httpGet\/path /,
 ];
 
-test("a value that no longer fits is found, wherever one is not free to choose", () => {
+test("changing any constrained value is detected", () => {
   const manifests = readManifests();
   let checked = 0;
   for (const [i, manifest] of manifests.entries()) {
@@ -93,38 +96,38 @@ test("a value that no longer fits is found, wherever one is not free to choose",
       const value = at(manifest, path) as Json;
       const free = FREE_VALUES.some((pattern) => pattern.test(`${manifest.kind}${path} ${value}`));
       if (typeof value === "object" || free) continue;
-      const [folder, key] = split(path);
+      const [parentPath, key] = split(path);
       const wrong = changed(manifest, (copy) => {
         const other = typeof value === "number" ? value + 1 : typeof value === "boolean" ? !value : `${value}x`;
-        (at(copy, folder) as Fields)[key] = other;
+        (at(copy, parentPath) as Fields)[key] = other;
       });
-      assert.notDeepEqual(togetherProblems(manifests.with(i, wrong)), [], `${manifest.kind}: ${path}`);
+      assert.notDeepEqual(consistencyProblems(manifests.with(i, wrong)), [], `${manifest.kind}: ${path}`);
       checked++;
     }
   }
   assert.ok(checked > 80, `${checked} values`);
 });
 
-test("names and labels that others go by cannot be changed in one place", () => {
+test("changing a referenced name or label in only one place is detected", () => {
   const manifests = readManifests();
   const named = ["StatefulSet", "PersistentVolumeClaim", "Service"];
   for (const [i, manifest] of manifests.entries()) {
-    // The Service for clients is only people's.
+    // No other manifest refers to the client Service by name.
     if (!named.includes(manifest.kind) || (manifest.metadata["name"] === "etcd" && manifest.kind === "Service"))
       continue;
     const renamed = changed(manifest, (copy) => {
       copy.metadata["name"] = "other";
     });
-    assert.notDeepEqual(togetherProblems(manifests.with(i, renamed)), [], `${manifest.kind}: name`);
+    assert.notDeepEqual(consistencyProblems(manifests.with(i, renamed)), [], `${manifest.kind}: name`);
   }
   const set = manifests.findIndex(({ kind }) => kind === "StatefulSet");
   const relabelled = changed(manifests[set] as Manifest, (copy) => {
     (at(copy, "/spec/template/metadata/labels") as Fields)["app.kubernetes.io/instance"] = "other";
   });
-  assert.equal(togetherProblems(manifests.with(set, relabelled)).length, 5);
+  assert.equal(consistencyProblems(manifests.with(set, relabelled)).length, 5);
 });
 
-test("etcd-ts answers what its probes and Prometheus ask", async (t) => {
+test("etcd-ts serves the paths that the probes and Prometheus request", async (t) => {
   const manifests = readManifests();
   const members = manifests.find(({ kind }) => kind === "StatefulSet") as Manifest;
   const [clientPort] = (await freePorts(t, 1)) as [number];

@@ -1,4 +1,4 @@
-/** The manifests as data, and what there is to say against them. */
+/** Loads the Kubernetes manifests, validates them against their schemas, and addresses their fields by JSON pointer. */
 import { readdirSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
@@ -6,7 +6,6 @@ import { parseAllDocuments } from "yaml";
 
 const FOLDER = join("docker", "kubernetes");
 
-/** JSON as Kubernetes reads it. */
 export type Json = string | number | boolean | null | Json[] | { [key: string]: Json };
 export type Fields = { [key: string]: Json };
 
@@ -16,7 +15,9 @@ export interface Manifest extends Fields {
   metadata: Fields;
 }
 
-/** Every document of every file, in a fixed order. Throws at what is not YAML, keys given twice among it. */
+/**
+ * Returns every document of every manifest file, in a fixed order. Throws on invalid YAML, including duplicate keys.
+ */
 export function readManifests(): Manifest[] {
   const files = readdirSync(FOLDER).filter((name) => name.endsWith(".yaml"));
   return files.sort().flatMap((name) =>
@@ -28,7 +29,7 @@ export function readManifests(): Manifest[] {
   );
 }
 
-/** Validators made of Kubernetes' own OpenAPI schemas, and of the operator's custom resource. */
+/** Validator packages by apiVersion, generated from Kubernetes' OpenAPI schemas and the Prometheus operator's CRD. */
 const PACKAGES: Readonly<Record<string, string>> = {
   v1: "kubernetes-models/v1",
   "apps/v1": "kubernetes-models/apps/v1",
@@ -44,39 +45,39 @@ interface Validator {
 const require = createRequire(import.meta.url);
 
 /**
- * What the schema of its kind has against a manifest. The API server refuses fields that it does not know, the schemas do not: but a
- * validator reads each field that it knows, so what it has not looked at is unknown.
+ * Returns the manifest's schema violations. The API server rejects unknown fields but the schemas do not. A validator
+ * reads every field that it knows, so any field that it did not read is reported as unknown.
  */
 export function schemaProblems(manifest: Manifest): string[] {
   const name = PACKAGES[manifest.apiVersion];
   const validator = name === undefined ? undefined : (require(name) as Record<string, Validator>)[manifest.kind];
   if (validator === undefined) return [`no schema for ${manifest.apiVersion} ${manifest.kind}`];
-  const looked = new Set<string>();
+  const readPaths = new Set<string>();
   try {
-    validator.prototype.validate.call(watched(manifest, "", looked));
+    validator.prototype.validate.call(recordingReads(manifest, "", readPaths));
   } catch (error) {
     return [(error as Error).message];
   }
   return pathsOf(manifest)
-    .filter((path) => !looked.has(path))
+    .filter((path) => !readPaths.has(path))
     .map((path) => `unknown field ${path}`);
 }
 
-/** Takes down which fields are read. */
-function watched(value: Json, path: string, looked: Set<string>): unknown {
+/** Wraps a value in a proxy that records the paths of all fields that are read. */
+function recordingReads(value: Json, path: string, readPaths: Set<string>): unknown {
   if (typeof value !== "object" || value === null) return value;
   return new Proxy(value, {
     get(target, key) {
       const field = (target as Record<PropertyKey, Json>)[key];
       if (typeof key !== "string" || !Object.hasOwn(target, key)) return field;
       const inner = `${path}/${escaped(key)}`;
-      looked.add(inner);
-      return watched(field as Json, inner, looked);
+      readPaths.add(inner);
+      return recordingReads(field as Json, inner, readPaths);
     },
   });
 }
 
-/** Labels have slashes in their names: as in RFC 6901. */
+/** Escapes a key for a JSON pointer (RFC 6901), because label names contain slashes. */
 function escaped(key: string): string {
   return key.replaceAll("~", "~0").replaceAll("/", "~1");
 }
@@ -85,13 +86,13 @@ function unescaped(key: string): string {
   return key.replaceAll("~1", "/").replaceAll("~0", "~");
 }
 
-/** Where a field lies, and its name there. */
-export function split(path: string): readonly [folder: string, key: string] {
+/** Splits a JSON pointer into its parent's pointer and the unescaped key. */
+export function split(path: string): readonly [parentPath: string, key: string] {
   const slash = path.lastIndexOf("/");
   return [path.slice(0, slash), unescaped(path.slice(slash + 1))];
 }
 
-/** All fields and list items as JSON pointers, "/spec/replicas". */
+/** Returns the JSON pointers of all fields and list items, such as "/spec/replicas". */
 export function pathsOf(value: Json, path = ""): string[] {
   if (typeof value !== "object" || value === null) return [];
   return Object.entries(value).flatMap(([key, inner]) => {
@@ -100,7 +101,7 @@ export function pathsOf(value: Json, path = ""): string[] {
   });
 }
 
-/** The value at a path; undefined when there is none. */
+/** Returns the value at a JSON pointer, or undefined if there is none. */
 export function at(value: Json, path: string): Json | undefined {
   let found: Json | undefined = value;
   for (const key of path.split("/").slice(1))

@@ -1,4 +1,4 @@
-/** Clients that send what a story says, and tell the model what became of it. */
+/** Sends a scenario's requests and reports their outcomes to the model. */
 
 import type { EtcdClient } from "../../../src/client/client.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
@@ -13,20 +13,20 @@ import {
   type RequestOp,
   type ResponseHeader,
 } from "../../../src/proto/gen/etcdserverpb.ts";
-import { bytesOf, Loss, type Model, textOf } from "./model.ts";
+import { bytesOf, describeRequest, type Model, Violation } from "./model.ts";
 import type { Deletion, Grant, Operation, Put, Renewal, Request, Revocation, Write } from "./steps.ts";
 
-export type Outcome = "acknowledged" | "refused" | "no space" | "unknown";
+export type Outcome = "acknowledged" | "rejected" | "no space" | "unknown";
 
-/** At work together. */
+/** The number of concurrent clients. */
 const CLIENTS = 6;
 const NO_LEASE = "requested lease not found";
 const NO_SPACE = "database space exceeded";
-/** Those that a request which is in order may meet. */
-const REFUSALS = [NO_LEASE, NO_SPACE, "no leader", "too many requests"];
+/** The errors that a valid request may get. */
+const EXPECTED_ERRORS = [NO_LEASE, NO_SPACE, "no leader", "too many requests"];
 
 export class Clients {
-  readonly outcomes: Record<Outcome, number> = { acknowledged: 0, refused: 0, "no space": 0, unknown: 0 };
+  readonly outcomes: Record<Outcome, number> = { acknowledged: 0, rejected: 0, "no space": 0, unknown: 0 };
   readonly #client: EtcdClient;
   readonly #model: Model;
 
@@ -51,30 +51,30 @@ export class Clients {
 
   async #send(request: Request): Promise<Outcome> {
     const atMs = nodeClock.monotonicMs();
-    this.#model.asked(request);
+    this.#model.sent(request);
     try {
       if (request.kind === "write" || request.kind === "revoke") {
         const { header } = await this.#change(request);
         this.#model.acknowledged(request, header?.revision ?? 0);
       } else {
-        const { ttl } = await this.#prolong(request);
-        if (ttl > 0) this.#model.promised(request.lease, atMs + ttl * 1000);
-        else this.#model.refused(request, "no lease", nodeClock.monotonicMs());
+        const { ttl } = await this.#grantOrRenew(request);
+        if (ttl > 0) this.#model.leaseExtended(request.lease, atMs + ttl * 1000);
+        else this.#model.rejected(request, "no lease", nodeClock.monotonicMs());
       }
       return "acknowledged";
     } catch (error) {
       if (!(error instanceof GrpcError)) throw error;
-      // Go etcd carries out the writes that fill its store, and refuses them; etcd-ts does not.
+      // "No space" is a definite failure in etcd-ts. Go etcd applies the write that fills its store and still fails it.
       if (outcomeOf(error) === "unknown" && !lacksSpace(error)) return "unknown";
-      if (error.reached && !REFUSALS.some((text) => error.message.includes(text)))
-        throw new Loss(`${textOf(request)} was refused: ${error.message}`);
+      if (error.reached && !EXPECTED_ERRORS.some((text) => error.message.includes(text)))
+        throw new Violation(`${describeRequest(request)} was rejected: ${error.message}`);
       const because = error.message.includes(NO_LEASE) ? "no lease" : "another reason";
-      this.#model.refused(request, because, nodeClock.monotonicMs());
-      return error.message.includes(NO_SPACE) ? "no space" : "refused";
+      this.#model.rejected(request, because, nodeClock.monotonicMs());
+      return error.message.includes(NO_SPACE) ? "no space" : "rejected";
     }
   }
 
-  #prolong(request: Grant | Renewal): Promise<{ readonly ttl: number }> {
+  #grantOrRenew(request: Grant | Renewal): Promise<{ readonly ttl: number }> {
     const { lease } = this.#client;
     const id = BigInt(request.lease);
     return request.kind === "renew" ? lease.keepAliveOnce(id) : lease.grant({ id, ttl: request.ttlSeconds });
@@ -105,9 +105,9 @@ function requestOf(operation: Operation): RequestOp {
   return { request: { kind: "requestDeleteRange", value: deletionOf(operation) } };
 }
 
-/** A key that is not there has version 0. */
-function comparisonOf({ key, isThere }: NonNullable<Write["when"]>): Compare {
-  const result = isThere ? CompareResult.GREATER : CompareResult.EQUAL;
+/** A key that does not exist has version 0. */
+function comparisonOf({ key, exists }: NonNullable<Write["when"]>): Compare {
+  const result = exists ? CompareResult.GREATER : CompareResult.EQUAL;
   const targetUnion = { kind: "version", value: 0 } as const;
   return Compare.create({ key: Buffer.from(key), result, target: CompareTarget.VERSION, targetUnion });
 }

@@ -1,4 +1,4 @@
-/** What a member holds, through all its ways to be read, and what a saved snapshot holds: against the model. */
+/** Checks a member's state (watch history, ranges, hash, leases) and saved snapshots against the model. */
 import { writeFile } from "node:fs/promises";
 import type { EtcdClient } from "../../../src/client/client.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
@@ -6,25 +6,25 @@ import { readBackup } from "../../../src/etcd/backup/file.ts";
 import { KEY_BUCKET, readChange } from "../../../src/etcd/mvcc/storage.ts";
 import type { KeyValue } from "../../../src/proto/gen/mvccpb.ts";
 import { eventually } from "../../support/etcd-server.ts";
-import { Loss, type Model } from "./model.ts";
+import { type Model, Violation } from "./model.ts";
 
 const EVERYTHING = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) } as const;
 
-/** Lets the model learn what one member tells of the history from where it is to a revision. */
-export async function learn(model: Model, client: EtcdClient, revision: number): Promise<void> {
+/** Reads one member's history from the model's revision up to `revision`, and feeds it to the model. */
+export async function observeHistory(model: Model, client: EtcdClient, revision: number): Promise<void> {
   const from = model.revision + 1;
-  if (revision < model.revision) throw new Loss(`the cluster is at revision ${revision}, and was at ${model.revision}`);
-  if (revision < from) return model.learned();
+  if (revision < model.revision) throw new Violation(`the revision went back from ${model.revision} to ${revision}`);
+  if (revision < from) return model.caughtUp();
   const changes = await historyOf(client, from, revision);
-  for (let at = from; at <= revision; at++) model.learn(at, changes.get(at) ?? [], nodeClock.monotonicMs());
-  model.learned();
+  for (let at = from; at <= revision; at++) model.observe(at, changes.get(at) ?? [], nodeClock.monotonicMs());
+  model.caughtUp();
 }
 
-/** By revision; of a deletion the version is 0. */
+/** Returns the changes in [from, to] by revision. Deletions have version 0. */
 async function historyOf(client: EtcdClient, from: number, to: number): Promise<ReadonlyMap<number, KeyValue[]>> {
   const changes = new Map<number, KeyValue[]>();
   let last = 0;
-  let why: string | null = null;
+  let closeReason: string | null = null;
   const watching = client.watch.watch(
     { ...EVERYTHING, startRevision: from },
     {
@@ -36,35 +36,43 @@ async function historyOf(client: EtcdClient, from: number, to: number): Promise<
         }
       },
       closed: (error) => {
-        why = error?.message ?? null;
+        closeReason = error?.message ?? null;
       },
     },
   );
   await eventually(
-    () => last >= to || why !== null,
-    () => `the history from ${from} to ${to}: it came up to ${last}`,
+    () => last >= to || closeReason !== null,
+    () => `watch events of revisions ${from} to ${to} (received up to ${last})`,
   );
   watching.cancel();
-  if (why !== null) throw new Loss(`the history from ${from} is refused: ${why}`);
+  if (closeReason !== null) throw new Violation(`the watch from revision ${from} failed: ${closeReason}`);
   return changes;
 }
 
 /**
- * Keys now and at one older revision, the hash of all that is kept, leases. `look`: see Moment; `expected`: the model's
- * hash, which is the same for everybody and takes its time. Throws Loss.
+ * Checks a member's keys at the current and at one older revision, its hash and its leases. `position` selects the
+ * older revision (see `Step.readPositions`). `expected` is the model's hash, passed in because it is slow to compute
+ * and the same for all members. Throws Violation.
  */
-export async function compareMember(model: Model, client: EtcdClient, look: number, expected: number): Promise<void> {
+export async function compareMember(
+  model: Model,
+  client: EtcdClient,
+  position: number,
+  expected: number,
+): Promise<void> {
   const { revision, compacted } = model;
   const serializable = true;
-  await reached(client, revision);
+  await waitForRevision(client, revision);
   const first = Math.max(1, compacted);
-  for (const at of [revision, first + Math.floor(look * (revision - first))]) {
+  for (const at of [revision, first + Math.floor(position * (revision - first))]) {
     const { kvs } = await client.kv.range({ ...EVERYTHING, revision: at, serializable });
     model.expectKeys(at, kvs);
   }
   const { hash, compactRevision } = await client.maintenance.hashKv({ revision });
   if (hash !== expected || compactRevision !== compacted)
-    throw new Loss(`HashKV is ${hash} compacted at ${compactRevision} and not ${expected} compacted at ${compacted}`);
+    throw new Violation(
+      `HashKV is ${hash} compacted at ${compactRevision}, expected ${expected} compacted at ${compacted}`,
+    );
   const { leases } = await client.lease.list();
   model.expectLeases(
     leases.map(({ id }) => Number(id)),
@@ -72,12 +80,12 @@ export async function compareMember(model: Model, client: EtcdClient, look: numb
   );
 }
 
-/** Resolves when the member itself has applied it. */
-export async function reached(client: EtcdClient, revision: number): Promise<void> {
+/** Waits until the member has applied `revision`. */
+export async function waitForRevision(client: EtcdClient, revision: number): Promise<void> {
   await eventually(async () => {
     const { header } = await client.kv.range({ ...EVERYTHING, countOnly: true, serializable: true });
     return (header?.revision ?? 0) >= revision;
-  }, `it is at revision ${revision}`);
+  }, `the member reaches revision ${revision}`);
 }
 
 export async function saveSnapshot(client: EtcdClient, path: string): Promise<void> {
@@ -86,7 +94,9 @@ export async function saveSnapshot(client: EtcdClient, path: string): Promise<vo
   await writeFile(path, Buffer.concat(pieces));
 }
 
-/** It must hold all keys as of a revision from the one on that its member was at. Throws Loss. */
+/**
+ * Checks that a snapshot is at revision `from` or later and holds exactly the keys of its revision. Throws Violation.
+ */
 export async function compareSnapshot(model: Model, path: string, from: number): Promise<void> {
   const keys = new Map<string, KeyValue>();
   let revision = 0;
@@ -101,6 +111,6 @@ export async function compareSnapshot(model: Model, path: string, from: number):
       }
     }
   });
-  if (revision < from) throw new Loss(`it ends at revision ${revision}, and ${from} was there before`);
+  if (revision < from) throw new Violation(`it ends at revision ${revision}, but revision ${from} preceded it`);
   model.expectKeys(revision, [...keys.values()]);
 }

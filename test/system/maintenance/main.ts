@@ -1,53 +1,54 @@
 /**
- * Writes to real members, maintains, kills and replaces them, and compares what they hold with all that was acknowledged:
+ * Writes to real members while maintaining, killing and replacing them, and checks their state against all acknowledged
+ * writes:
  *
- *   npm run test:maintenance -- --minutes 60     rounds of fresh seeds, until the time is up
- *   npm run test:maintenance -- --seed N         the round of one seed; --moments N: only its beginning
+ *   npm run test:maintenance -- --minutes 60 (rounds with random seeds until the time is up)
+ *   npm run test:maintenance -- --seed N (one round; --moments N runs only its first N steps)
  *
- * Exit code 1 when something was lost.
+ * Exits with 1 if any round fails.
  */
 import { randomInt } from "node:crypto";
 import { parseArgs } from "node:util";
 import { nodeClock } from "../../../src/env/node/clock.ts";
-import { playRound, type RoundResult } from "./round.ts";
-import { CHAPTERS } from "./steps.ts";
+import { type RoundResult, runRound } from "./round.ts";
+import { STEP_KIND_COUNT } from "./steps.ts";
 
 const { values } = parseArgs({
   options: { minutes: { type: "string" }, seed: { type: "string" }, moments: { type: "string" } },
 });
-const moments = countOf("moments", values.moments ?? String(3 * CHAPTERS));
+const steps = countOf("moments", values.moments ?? String(3 * STEP_KIND_COUNT));
 const minutes = countOf("minutes", values.minutes ?? "10");
 const seed = values.seed === undefined ? null : countOf("seed", values.seed);
 
-/** Each leaves its members' data behind. */
+/** Stop after this many failed rounds, because each leaves its data directories on disk. */
 const FAILURES_MAX = 5;
 const startedMs = nodeClock.monotonicMs();
-const secondsGone = (): number => Math.round((nodeClock.monotonicMs() - startedMs) / 1000);
-const isTimeLeft = (): boolean => seed !== null || secondsGone() < minutes * 60;
-const say = (text: string): void => console.log(`${secondsGone()} s: ${text}`);
+const elapsedSeconds = (): number => Math.round((nodeClock.monotonicMs() - startedMs) / 1000);
+const isTimeLeft = (): boolean => seed !== null || elapsedSeconds() < minutes * 60;
+const log = (text: string): void => console.log(`${elapsedSeconds()} s: ${text}`);
 
 const results: RoundResult[] = [];
 const failures: string[] = [];
 do {
-  const result = await playRound({ seed: seed ?? randomInt(2 ** 32), moments, goesOn: isTimeLeft, say });
+  const result = await runRound({ seed: seed ?? randomInt(2 ** 32), steps, shouldContinue: isTimeLeft, log });
   results.push(result);
   if (result.failure === null) continue;
   failures.push(result.failure);
-  say(`LOST: ${result.failure}`);
+  log(`FAIL: ${result.failure}`);
 } while (seed === null && isTimeLeft() && failures.length < FAILURES_MAX);
 
-console.log(`\n${results.length} rounds in ${secondsGone()} s`);
-console.log(`done: ${sumOf(results.map(({ deeds }) => deeds))}`);
+console.log(`\n${results.length} rounds in ${elapsedSeconds()} s`);
+console.log(`actions: ${sumOf(results.map(({ actions }) => actions))}`);
 console.log(`requests: ${sumOf(results.map(({ outcomes }) => outcomes))}`);
 console.log(
-  failures.length === 0 ? "nothing was lost" : `LOST in ${failures.length} rounds:\n\n${failures.join("\n\n")}`,
+  failures.length === 0 ? "PASS: no data was lost" : `FAIL in ${failures.length} rounds:\n\n${failures.join("\n\n")}`,
 );
 process.exitCode = failures.length === 0 ? 0 : 1;
 
 function countOf(name: string, text: string): number {
   const count = Number(text);
   if (Number.isSafeInteger(count) && count > 0) return count;
-  console.error(`--${name}: "${text}" is no whole number above 0`);
+  console.error(`--${name}: must be a positive integer, got "${text}"`);
   process.exit(64);
 }
 

@@ -1,14 +1,18 @@
-/** A short run of the rounds that `npm run test:maintenance` plays for as long as one likes; always the same. */
+/** One short round of `npm run test:maintenance`, with a fixed seed. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { playRound } from "./round.ts";
-import { CHAPTERS } from "./steps.ts";
+import { runRound } from "./round.ts";
+import { STEP_KIND_COUNT } from "./steps.ts";
 
 const SEED = 1;
 
-test("members that are maintained, killed and replaced hold all that was acknowledged", async () => {
-  const said: string[] = [];
-  const { deeds, failure } = await playRound({ seed: SEED, moments: CHAPTERS, say: (text) => void said.push(text) });
-  assert.ok(failure === null, [...said, failure].join("\n"));
-  for (const [deed, count] of Object.entries(deeds)) assert.ok(count > 0, `${deed}: never`);
+test("no acknowledged write is lost while members are maintained, killed and replaced", async () => {
+  const lines: string[] = [];
+  const { actions, failure } = await runRound({
+    seed: SEED,
+    steps: STEP_KIND_COUNT,
+    log: (text) => void lines.push(text),
+  });
+  assert.ok(failure === null, [...lines, failure].join("\n"));
+  for (const [action, count] of Object.entries(actions)) assert.ok(count > 0, `${action} never ran`);
 });

@@ -1,4 +1,7 @@
-/** Three members as processes with data that last: killed, started again, replaced; and their data kept when something was lost. */
+/**
+ * A cluster of three member processes with persistent data, which can be killed, restarted, replaced and restored. The
+ * data directories can be kept after a failure.
+ */
 import { execFile } from "node:child_process";
 import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -13,33 +16,33 @@ import { GrpcError } from "../../../src/grpc/status.ts";
 import { eventually, freePorts, ServerProcess } from "../../support/etcd-server.ts";
 import { Cleanups } from "../../support/owner.ts";
 import { removeOnExit } from "../../support/resources.ts";
-import { MEMBERS, type Story } from "./steps.ts";
+import { MEMBERS, type Scenario } from "./steps.ts";
 
 const ETCDCTL = fileURLToPath(new URL("../../../src/etcdctl/main.js", import.meta.url));
 export const QUOTA_BYTES: number = 32 * 1024 * 1024;
-/** Of what a member said last. */
-const LINES = 5;
-/** Of a client's request, all its attempts included: longer than everybody needs to start. */
+/** The number of log lines shown for a crashed member. */
+const LOG_LINES = 5;
+/** Timeout for a client request including its retries. It is longer than a restart of the whole cluster. */
 const TIMEOUT_MS = 10_000;
 
 export class Members {
-  /** Asks any of them. */
+  /** A client that may use any member. */
   readonly client: EtcdClient;
   readonly folder: string;
-  readonly #endings: Cleanups;
+  readonly #cleanups: Cleanups;
   readonly #removeFolder: () => void;
   readonly #ports: readonly number[];
   readonly #flags: readonly string[];
   readonly #servers: ServerProcess[];
-  /** Each asks its member only. */
+  /** One pinned client per member. */
   readonly #clients: readonly EtcdClient[];
 
-  private constructor(ports: readonly number[], folder: string, endings: Cleanups, story: Story) {
+  private constructor(ports: readonly number[], folder: string, cleanups: Cleanups, scenario: Scenario) {
     this.#ports = ports;
     this.folder = folder;
-    this.#endings = endings;
+    this.#cleanups = cleanups;
     this.#removeFolder = removeOnExit(folder);
-    const { snapshotCount, catchUpEntries } = story;
+    const { snapshotCount, catchUpEntries } = scenario;
     const log = [`--snapshot-count=${snapshotCount}`, `--snapshot-catchup-entries=${catchUpEntries}`];
     this.#flags = [...log, `--quota-backend-bytes=${QUOTA_BYTES}`];
     this.#servers = this.names.map((_, member) => this.#serverOf(member, "new"));
@@ -48,11 +51,11 @@ export class Members {
     this.#clients = endpoints.map((endpoint) => clientOf([endpoint], true));
   }
 
-  /** `end` or `keep` ends them. */
-  static async start(story: Story): Promise<Members> {
-    const endings = new Cleanups();
-    const ports = await freePorts(endings, 2 * MEMBERS);
-    const members = new Members(ports, mkdtempSync(join(tmpdir(), "faultline-maintenance-")), endings, story);
+  /** Starts the cluster. The caller must stop it with `end` or `keep`. */
+  static async start(scenario: Scenario): Promise<Members> {
+    const cleanups = new Cleanups();
+    const ports = await freePorts(cleanups, 2 * MEMBERS);
+    const members = new Members(ports, mkdtempSync(join(tmpdir(), "faultline-maintenance-")), cleanups, scenario);
     for (const server of members.#servers) server.start();
     return members;
   }
@@ -61,17 +64,22 @@ export class Members {
     return Array.from({ length: MEMBERS }, (_, member) => `n${member + 1}`);
   }
 
-  /** Asks one member only. */
+  /** Returns the client that is pinned to the member. */
   at(member: number): EtcdClient {
     return this.#clients[member] as EtcdClient;
   }
 
-  /** Those that ended by themselves, how, and what each said last; null: none did. */
+  /** Describes the members that exited unexpectedly, with their last log lines. Null if none did. */
   get crashed(): string | null {
-    const ended = this.#servers.flatMap(({ unexpectedExit: ending, log }, member) =>
-      ending === null
+    const ended = this.#servers.flatMap(({ unexpectedExit, log }, member) =>
+      unexpectedExit === null
         ? []
-        : [[`${this.names[member]} ended by ${ending}:`, ...log.trimEnd().split("\n").slice(-LINES)].join("\n  ")],
+        : [
+            [
+              `${this.names[member]} exited with ${unexpectedExit}:`,
+              ...log.trimEnd().split("\n").slice(-LOG_LINES),
+            ].join("\n  "),
+          ],
     );
     return ended.length === 0 ? null : ended.join("\n");
   }
@@ -84,27 +92,30 @@ export class Members {
     this.#server(member).start();
   }
 
-  /** Resolves when each serves linearizable reads, with room in its store or without. */
+  /** Waits until every member serves linearizable reads, which it does even under a NOSPACE alarm. */
   async ready(): Promise<void> {
     const serves = async (member: number): Promise<void> => {
       if (this.crashed !== null) throw new Error(this.crashed);
       await this.at(member).kv.range({ key: Buffer.from("any") });
     };
-    await Promise.all(this.names.map((name, member) => insist(`${name} serves`, () => serves(member))));
+    await Promise.all(this.names.map((name, member) => retry(`${name} serves`, () => serves(member))));
   }
 
-  /** Its data are lost: it leaves the cluster, and another of its name joins with nothing. */
+  /**
+   * Simulates a lost disk: deletes the member's data, removes it from the cluster and adds an empty member of the same
+   * name.
+   */
   async replace(member: number): Promise<void> {
     await this.kill(member);
     rmSync(this.#folderOf(member), { recursive: true });
     const { cluster } = this.client;
     const url = this.#peerUrl(member);
-    await insist(`${this.names[member]} is removed`, async () => {
+    await retry(`${this.names[member]} is removed`, async () => {
       const { members } = await cluster.memberList();
       const lost = members.find(({ peerUrls }) => peerUrls.includes(url));
       if (lost !== undefined) await cluster.memberRemove(lost.id);
     });
-    await insist(`${this.names[member]} is added`, async () => {
+    await retry(`${this.names[member]} is added`, async () => {
       const { members } = await cluster.memberList();
       if (!members.some(({ peerUrls }) => peerUrls.includes(url))) await cluster.memberAdd({ peerUrls: [url] });
     });
@@ -112,15 +123,15 @@ export class Members {
     this.start(member);
   }
 
-  /** The data of all are lost: they begin anew with what a backup holds. */
+  /** Deletes the data of all members and restores the cluster from a backup. */
   async restore(backup: string): Promise<void> {
     await Promise.all(this.#servers.map((server) => server.kill("SIGKILL")));
     const one = async (name: string, member: number): Promise<void> => {
       rmSync(this.#folderOf(member), { recursive: true });
       const server = this.#serverOf(member, "new");
-      const whose = [`--name=${name}`, `--initial-advertise-peer-urls=${this.#peerUrl(member)}`];
-      const where = [`--data-dir=${server.dataDirectory}`, `--initial-cluster=${this.#cluster}`];
-      await promisify(execFile)(process.execPath, [ETCDCTL, "snapshot", "restore", backup, ...whose, ...where]);
+      const identity = [`--name=${name}`, `--initial-advertise-peer-urls=${this.#peerUrl(member)}`];
+      const location = [`--data-dir=${server.dataDirectory}`, `--initial-cluster=${this.#cluster}`];
+      await promisify(execFile)(process.execPath, [ETCDCTL, "snapshot", "restore", backup, ...identity, ...location]);
       this.#servers[member] = server;
       server.start();
     };
@@ -132,10 +143,10 @@ export class Members {
     this.#removeFolder();
   }
 
-  /** Ends them and leaves their data, with what they said last, in the folder that is returned. */
+  /** Stops the members and keeps their data and logs. Returns the folder that holds them. */
   async keep(): Promise<string> {
     for (const [member, server] of this.#servers.entries()) {
-      // Of one that was being replaced it is gone.
+      // The folder is missing if the member was being replaced.
       mkdirSync(this.#folderOf(member), { recursive: true });
       writeFileSync(join(this.#folderOf(member), "log.txt"), server.log);
     }
@@ -148,7 +159,7 @@ export class Members {
 
   async #stop(): Promise<void> {
     for (const client of [this.client, ...this.#clients]) client.close();
-    await this.#endings.run();
+    await this.#cleanups.run();
   }
 
   #server(member: number): ServerProcess {
@@ -158,7 +169,7 @@ export class Members {
   #serverOf(member: number, state: "new" | "existing"): ServerProcess {
     const folder = this.#folderOf(member);
     mkdirSync(folder);
-    return new ServerProcess(this.#endings, {
+    return new ServerProcess(this.#cleanups, {
       name: this.names[member] as string,
       cluster: this.#cluster,
       clientPort: this.#ports[member] as number,
@@ -182,25 +193,25 @@ export class Members {
 }
 
 /**
- * An operator's request, made again when it was refused or not answered, as while a leader is elected. It must be one that may happen
- * twice.
+ * Retries an operator's request until it succeeds, for example across a leader election. The request must be
+ * idempotent.
  */
-export async function insist<Answer>(what: string, ask: () => Promise<Answer>): Promise<Answer> {
-  let answer: { readonly value: Answer } | null = null;
-  let refusal = "";
+export async function retry<Response>(what: string, request: () => Promise<Response>): Promise<Response> {
+  let response: { readonly value: Response } | null = null;
+  let lastError = "";
   await eventually(
     async () => {
       try {
-        answer = { value: await ask() };
+        response = { value: await request() };
       } catch (error) {
         if (!(error instanceof GrpcError)) throw error;
-        refusal = error.message;
+        lastError = error.message;
       }
-      return answer !== null;
+      return response !== null;
     },
-    () => `${what}; the last answer: ${refusal}`,
+    () => `${what}; last error: ${lastError}`,
   );
-  return (answer as unknown as { readonly value: Answer }).value;
+  return (response as unknown as { readonly value: Response }).value;
 }
 
 function clientOf(endpoints: readonly string[], pinned: boolean): EtcdClient {

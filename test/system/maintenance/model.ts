@@ -1,18 +1,18 @@
 /**
- * What the store must hold, from what clients asked for and were told. A write that was acknowledged stands at the revision of its
- * answer; one of unknown outcome stands at most once, wherever a revision shows just what it does; a lease may end when its time is up.
- * Nothing else changes the store.
+ * The reference model: what the store must hold, given the clients' requests and their outcomes. An acknowledged write
+ * takes effect at the revision in its response. A write with an unknown outcome takes effect at most once, at any
+ * revision whose changes match it. A lease may expire once its TTL has elapsed. Nothing else may change the store.
  */
 import { crc32c } from "../../../src/base/crc32c.ts";
 import { revisionKey } from "../../../src/etcd/mvcc/revision-key.ts";
 import { KeyValue } from "../../../src/proto/gen/mvccpb.ts";
 import type { Request, Revocation, Value, Write } from "./steps.ts";
 
-/** A key as a revision left it; `version` 0: deleted. */
+/** A key's state after a revision. Version 0 marks a deletion. */
 interface Change {
   readonly key: string;
   readonly revision: number;
-  /** Its place in the revision. */
+  /** The sub-revision: the change's position within its revision. */
   readonly sub: number;
   readonly created: number;
   readonly version: number;
@@ -24,111 +24,122 @@ type Effect = Omit<Change, "revision" | "sub">;
 
 interface Lease {
   readonly ttlSeconds: number;
-  /** As far as anybody was promised; 0: nobody was. */
+  /** The time until which acknowledged grants and renewals guarantee the lease, or 0 if there were none. */
   untilMs: number;
-  revocation: "none" | "asked" | "acknowledged";
+  revocation: "none" | "sent" | "acknowledged";
   hasEnded: boolean;
 }
 
-/** The store is not what it must be: says what is wrong with it. */
-export class Loss extends Error {
-  override readonly name = "Loss";
+/** Thrown when the store contradicts the model. */
+export class Violation extends Error {
+  override readonly name = "Violation";
 }
 
 const NOTHING: Value = { text: "", bytes: 0 };
-const SHOWN = 8;
+const SHOWN_KEYS_MAX = 8;
 
 export class Model {
-  /** What a finished compaction leaves, in order. */
+  /** The changes that survive compaction, in revision order. */
   #changes: Change[] = [];
   #newest = new Map<string, Change>();
   #revision = 1;
   #compacted = -1;
-  readonly #open = new Set<Request>();
+  readonly #pending = new Set<Request>();
   #acknowledged: { readonly request: Request; readonly revision: number }[] = [];
   readonly #leases = new Map<number, Lease>();
 
-  /** Up to here all is known. */
+  /** The last revision that the model has observed. */
   get revision(): number {
     return this.#revision;
   }
 
-  /** -1: never, as etcd has it. */
+  /** The compacted revision, or -1 (as in etcd) if there was no compaction. */
   get compacted(): number {
     return this.#compacted;
   }
 
-  // ------------------------------------------------------------------------------------------------------------ clients
+  // Requests and their outcomes
 
-  /** It is sent now; what becomes of it is said once, or never. */
-  asked(request: Request): void {
+  /** Records a request as sent. Its outcome is reported at most once; until then it is unknown. */
+  sent(request: Request): void {
     if (request.kind === "grant") {
       const { lease, ttlSeconds } = request;
       this.#leases.set(lease, { ttlSeconds, untilMs: 0, revocation: "none", hasEnded: false });
     }
-    if (request.kind === "revoke") this.#leaseOf(request.lease).revocation = "asked";
-    if (changes(request)) this.#open.add(request);
+    if (request.kind === "revoke") this.#leaseOf(request.lease).revocation = "sent";
+    if (changes(request)) this.#pending.add(request);
   }
 
-  /** The store's revision was in the answer. */
+  /** Records a successful request with the revision from its response header. */
   acknowledged(request: Write | Revocation, revision: number): void {
-    this.#open.delete(request);
+    this.#pending.delete(request);
     if (request.kind === "revoke") this.#leaseOf(request.lease).revocation = "acknowledged";
     this.#acknowledged.push({ request, revision });
   }
 
-  /** A grant or a renewal was acknowledged. */
-  promised(number: number, untilMs: number): void {
+  /** Records an acknowledged grant or renewal, which guarantees the lease until `untilMs`. */
+  leaseExtended(number: number, untilMs: number): void {
     const lease = this.#leaseOf(number);
     lease.untilMs = Math.max(lease.untilMs, untilMs);
   }
 
-  /** It certainly had no effect. Throws Loss when that can only be because a lease was lost. */
-  refused(request: Request, because: "no lease" | "another reason", nowMs: number): void {
-    this.#open.delete(request);
+  /**
+   * Records a request that definitely had no effect. Throws Violation if it failed for a missing lease that must still
+   * exist.
+   */
+  rejected(request: Request, because: "no lease" | "another reason", nowMs: number): void {
+    this.#pending.delete(request);
     if (request.kind === "revoke") this.#leaseOf(request.lease).revocation = "none";
     const leases = leasesIn(request);
     if (because === "no lease" && leases.every((lease) => this.#mustLive(this.#leaseOf(lease), nowMs)))
-      throw new Loss(`lease ${leases} is gone before its time: ${textOf(request)} was refused`);
+      throw new Violation(`lease ${leases} expired early: ${describeRequest(request)} was rejected`);
   }
 
-  // ------------------------------------------------------------------------------------------------------- what was found
+  // Observed history
 
-  /** The next revision, as a member tells of it: deletions have version 0. Throws Loss when nobody has asked for that. */
-  learn(revision: number, found: readonly KeyValue[], nowMs: number): void {
-    if (revision !== this.#revision + 1) throw new Loss(`revision ${revision} comes after ${this.#revision}`);
+  /**
+   * Applies the next revision, as a member reported it (deletions have version 0). Throws Violation if no request or
+   * lease expiry explains it.
+   */
+  observe(revision: number, found: readonly KeyValue[], nowMs: number): void {
+    if (revision !== this.#revision + 1) throw new Violation(`revision ${revision} comes after ${this.#revision}`);
     this.#expectNoEffect();
-    const isIt = (request: Request): boolean => isSame(this.#effectsOf(request), found);
-    const answered = this.#acknowledged.filter((each) => each.revision === revision);
-    const maker = answered.find(({ request }) => isIt(request));
-    if (maker !== undefined) {
-      this.#acknowledged.splice(this.#acknowledged.indexOf(maker), 1);
-      this.#apply(this.#effectsOf(maker.request));
+    const matches = (request: Request): boolean => isSame(this.#effectsOf(request), found);
+    const candidates = this.#acknowledged.filter((each) => each.revision === revision);
+    const author = candidates.find(({ request }) => matches(request));
+    if (author !== undefined) {
+      this.#acknowledged.splice(this.#acknowledged.indexOf(author), 1);
+      this.#apply(this.#effectsOf(author.request));
       return;
     }
-    const unknown = [...this.#open].find(isIt);
+    const unknown = [...this.#pending].find(matches);
     const expired = unknown === undefined ? this.#expiredBy(found, nowMs) : undefined;
     if (unknown === undefined && expired === undefined) {
-      const owed = answered.map(({ request }) => `, where ${textOf(request)} was acknowledged`).join("");
-      throw new Loss(`revision ${revision} has ${found.map(textOfFound).join(", ")}${owed}: nobody asked for that`);
+      const expected = candidates.map(({ request }) => `, where ${describeRequest(request)} was acknowledged`).join("");
+      throw new Violation(
+        `revision ${revision} has ${found.map(textOfFound).join(", ")}${expected}: no request explains this`,
+      );
     }
     if (unknown !== undefined) {
       this.#apply(this.#effectsOf(unknown));
-      // Of several that only delete it may have been another: they stay.
-      if (found.some(({ version }) => version > 0)) this.#open.delete(unknown);
+      // A request that only deletes stays pending, because another pending request could have made the same deletions.
+      if (found.some(({ version }) => version > 0)) this.#pending.delete(unknown);
     } else if (expired !== undefined) {
       this.#apply(this.#effectsOf({ kind: "revoke", lease: expired }));
       this.#leaseOf(expired).hasEnded = true;
     }
   }
 
-  /** The store's revision is the one that was learned last. Throws Loss when more was acknowledged. */
-  learned(): void {
+  /**
+   * Declares that the last observed revision is the store's current one. Throws Violation if a later one was
+   * acknowledged.
+   */
+  caughtUp(): void {
     this.#expectNoEffect();
     const [lost] = this.#acknowledged;
     if (lost === undefined) return;
-    const text = `${textOf(lost.request)} was acknowledged at revision ${lost.revision}`;
-    throw new Loss(`${text}, and the cluster is at ${this.#revision}`);
+    const text = `${describeRequest(lost.request)} was acknowledged at revision ${lost.revision}`;
+    throw new Violation(`${text}, but the cluster is at ${this.#revision}`);
   }
 
   compact(revision: number): void {
@@ -138,9 +149,9 @@ export class Model {
     this.#compacted = revision;
   }
 
-  // ---------------------------------------------------------------------------------------------------------- what must be
+  // Expectations
 
-  /** Throws Loss when these are not all keys of that revision, in order. */
+  /** Throws Violation unless `found` is exactly the set of keys at `revision`. */
   expectKeys(revision: number, found: readonly KeyValue[]): void {
     const wrong: string[] = [];
     const keys = new Map(found.map((kv) => [nameIn(kv), kv]));
@@ -150,13 +161,16 @@ export class Model {
       if (kv === undefined) wrong.push(`${textOfChange(change)} is missing`);
       else if (!isChange(change, kv)) wrong.push(`${textOfChange(change)} is ${textOfFound(kv)}`);
     }
-    for (const kv of keys.values()) wrong.push(`${textOfFound(kv)} is there and should not be`);
+    for (const kv of keys.values()) wrong.push(`${textOfFound(kv)} should not exist`);
     if (wrong.length === 0) return;
-    const more = wrong.length > SHOWN ? [`and ${wrong.length - SHOWN} more`] : [];
-    throw new Loss([`at revision ${revision}:`, ...wrong.slice(0, SHOWN), ...more].join("\n  "));
+    const more = wrong.length > SHOWN_KEYS_MAX ? [`and ${wrong.length - SHOWN_KEYS_MAX} more`] : [];
+    throw new Violation([`at revision ${revision}:`, ...wrong.slice(0, SHOWN_KEYS_MAX), ...more].join("\n  "));
   }
 
-  /** etcd's HashKV, which counts of what is compacted only what is as it was. Some key must be there at that revision. */
+  /**
+   * Computes etcd's HashKV. Of the compacted changes, it includes only those that are still current at `revision`. At
+   * least one key must exist at that revision.
+   */
   hashAt(revision: number): number {
     const alive = this.#at(revision);
     let hash = crc32c(Buffer.from("key"));
@@ -169,24 +183,24 @@ export class Model {
     return hash;
   }
 
-  /** Throws Loss when a lease is missing that must live, or one is there that cannot. */
+  /** Throws Violation if a lease that must exist is missing, or if a revoked or unknown lease is present. */
   expectLeases(found: readonly number[], nowMs: number): void {
     for (const [number, lease] of this.#leases) {
-      const isThere = found.includes(number);
-      if (!isThere && this.#mustLive(lease, nowMs)) throw new Loss(`lease ${number} is gone before its time`);
-      if (isThere && lease.revocation === "acknowledged")
-        throw new Loss(`lease ${number} is there though it was revoked`);
+      const exists = found.includes(number);
+      if (!exists && this.#mustLive(lease, nowMs)) throw new Violation(`lease ${number} expired early`);
+      if (exists && lease.revocation === "acknowledged")
+        throw new Violation(`lease ${number} exists although it was revoked`);
     }
     const unknown = found.filter((number) => !this.#leases.has(number));
-    if (unknown.length > 0) throw new Loss(`nobody asked for lease ${unknown}`);
+    if (unknown.length > 0) throw new Violation(`lease ${unknown} was never requested`);
   }
 
-  /** Those that were asked for with so little time, or less. */
+  /** Returns the leases that were requested with a TTL of at most `ttlSeconds`. */
   leasesOf(ttlSeconds: number): readonly number[] {
     return [...this.#leases].filter(([, lease]) => lease.ttlSeconds <= ttlSeconds).map(([number]) => number);
   }
 
-  // --------------------------------------------------------------------------------------------------------------- inside
+  // Internals
 
   #at(revision: number): ReadonlyMap<string, Change> {
     if (revision === this.#revision) return this.#newest;
@@ -199,13 +213,15 @@ export class Model {
     return state;
   }
 
-  /** What was acknowledged at the newest revision and did not make it must have changed nothing. */
+  /** A write that was acknowledged at the current revision but did not create it must have been a no-op. */
   #expectNoEffect(): void {
     const reached = this.#acknowledged.filter(({ revision }) => revision <= this.#revision);
     this.#acknowledged = this.#acknowledged.filter((each) => !reached.includes(each));
     const lost = reached.find(({ request }) => this.#effectsOf(request).length > 0);
     if (lost === undefined) return;
-    throw new Loss(`revision ${lost.revision} is not ${textOf(lost.request)}, which was acknowledged there`);
+    throw new Violation(
+      `revision ${lost.revision} is not ${describeRequest(lost.request)}, which was acknowledged there`,
+    );
   }
 
   #apply(effects: readonly Change[]): void {
@@ -217,20 +233,20 @@ export class Model {
     }
   }
 
-  /** What a request would change now. */
+  /** Returns the changes that the request would make in the current state. */
   #effectsOf(request: Request): readonly Change[] {
-    const changes = request.kind === "revoke" ? this.#end(request.lease) : this.#write(request);
+    const changes = request.kind === "revoke" ? this.#revoke(request.lease) : this.#write(request);
     return changes.map((change, sub) => ({ ...change, revision: this.#revision + 1, sub }));
   }
 
-  #end(lease: number): readonly Effect[] {
+  #revoke(lease: number): readonly Effect[] {
     return this.#living((change) => change.lease === lease).map(deletionOf);
   }
 
   #write(request: Request): readonly Effect[] {
     if (request.kind !== "write") return [];
     const { when, operations, otherwise } = request;
-    const holds = when === null || this.#newest.has(when.key) === when.isThere;
+    const holds = when === null || this.#newest.has(when.key) === when.exists;
     return (holds ? operations : otherwise).flatMap((operation) => {
       if (operation.kind === "delete")
         return this.#living(({ key }) => key >= operation.key && key < operation.end).map(deletionOf);
@@ -240,11 +256,11 @@ export class Model {
     });
   }
 
-  #living(isMeant: (change: Change) => boolean): readonly Change[] {
-    return [...this.#newest.values()].filter(isMeant).sort((a, b) => (a.key < b.key ? -1 : 1));
+  #living(matches: (change: Change) => boolean): readonly Change[] {
+    return [...this.#newest.values()].filter(matches).sort((a, b) => (a.key < b.key ? -1 : 1));
   }
 
-  /** The lease whose end deletes just that, if its time may be up. */
+  /** Returns the lease whose expiry would delete exactly the keys in `found`, provided that it may have expired. */
   #expiredBy(found: readonly KeyValue[], nowMs: number): number | undefined {
     const number = this.#newest.get(found[0] === undefined ? "" : nameIn(found[0]))?.lease ?? 0;
     if (number === 0 || this.#mustLive(this.#leaseOf(number), nowMs)) return undefined;
@@ -257,17 +273,17 @@ export class Model {
 
   #leaseOf(number: number): Lease {
     const lease = this.#leases.get(number);
-    if (lease === undefined) throw new Error(`nobody asked for lease ${number}`);
+    if (lease === undefined) throw new Error(`lease ${number} was never requested`);
     return lease;
   }
 }
 
-/** The bytes of a value: its text over and over. */
+/** Expands a value to its bytes by repeating its text. */
 export function bytesOf({ text, bytes }: Value): Uint8Array {
   return Buffer.alloc(bytes, text);
 }
 
-/** Whether they are, without making them: what repeats is as it was a text's length before. */
+/** Compares bytes with a value without expanding it: they must start with its text and repeat with that period. */
 function isValue(found: Uint8Array, { text, bytes }: Value): boolean {
   const [length, content] = [text.length, Buffer.from(found.buffer, found.byteOffset, found.length)];
   if (content.length !== bytes || content.toString("latin1", 0, length) !== text) return false;
@@ -299,7 +315,7 @@ function isChange(change: Change, kv: KeyValue): boolean {
   return isValue(kv.value, change.value);
 }
 
-/** As the store's file has it: of a deletion the key alone. */
+/** Returns the change as the backend stores it. A deletion has only the key. */
 function stored({ key, revision, created, version, value, lease }: Change): KeyValue {
   const name = Buffer.from(key);
   if (version === 0) return KeyValue.create({ key: name });
@@ -307,7 +323,7 @@ function stored({ key, revision, created, version, value, lease }: Change): KeyV
   return { key: name, createRevision, modRevision, version, value: bytesOf(value), lease: BigInt(lease) };
 }
 
-// ----------------------------------------------------------------------------------------------------------------- texts
+// Formatting
 
 function nameIn({ key }: KeyValue): string {
   return Buffer.from(key).toString();
@@ -322,13 +338,13 @@ function textOfFound(kv: KeyValue): string {
   const text = Buffer.from(kv.value.subarray(0, 20))
     .toString()
     .replace(/(\w+ \d+ ).*/s, "$1");
-  const stand = `revision ${kv.modRevision}, version ${kv.version}, created ${kv.createRevision}, lease ${kv.lease}`;
-  return `${nameIn(kv)} (${text}of ${kv.value.length} bytes, ${stand})`;
+  const details = `revision ${kv.modRevision}, version ${kv.version}, created ${kv.createRevision}, lease ${kv.lease}`;
+  return `${nameIn(kv)} (${text}of ${kv.value.length} bytes, ${details})`;
 }
 
-/** Of one request, for people. */
-export function textOf(request: Request): string {
-  if (request.kind !== "write") return `to ${request.kind} lease ${request.lease}`;
+/** Describes a request for error messages. */
+export function describeRequest(request: Request): string {
+  if (request.kind !== "write") return `${request.kind} of lease ${request.lease}`;
   const operations = [...request.operations, ...request.otherwise];
   const [first] = operations.map((each) =>
     each.kind === "put" ? `${each.value.text}to ${each.key}` : `a deletion from ${each.key}`,

@@ -1,74 +1,82 @@
-/** Carries a story out on a cluster of its own; after each moment every member must hold what the model says. */
+/** Runs a scenario on a new cluster. After each step, every member must match the model. */
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { GrpcError } from "../../../src/grpc/status.ts";
 import { AlarmAction } from "../../../src/proto/gen/etcdserverpb.ts";
 import { eventually } from "../../support/etcd-server.ts";
 import { Clients, type Outcome } from "./clients.ts";
-import { compareMember, compareSnapshot, learn, reached, saveSnapshot } from "./compare.ts";
-import { insist, Members, QUOTA_BYTES } from "./members.ts";
-import { Loss, Model } from "./model.ts";
-import { BRIEF_SECONDS, type Kill, type Moment, storyOf, type Task, type Write } from "./steps.ts";
+import { compareMember, compareSnapshot, observeHistory, saveSnapshot, waitForRevision } from "./compare.ts";
+import { Members, QUOTA_BYTES, retry } from "./members.ts";
+import { Model, Violation } from "./model.ts";
+import { BRIEF_SECONDS, generateScenario, type Kill, type Step, type Task, type Write } from "./steps.ts";
 
 export interface RoundOptions {
   readonly seed: number;
-  /** At most so many. */
-  readonly moments: number;
-  /** Asked before each moment. */
-  readonly goesOn?: () => boolean;
-  readonly say: (text: string) => void;
+  /** The maximum number of steps. */
+  readonly steps: number;
+  /** Called before each step. The round ends early if it returns false. */
+  readonly shouldContinue?: () => boolean;
+  readonly log: (text: string) => void;
 }
 
-export type Deed = Task["kind"] | "kill" | "recover";
+export type Action = Task["kind"] | "kill" | "recover";
 
 export interface RoundResult {
-  /** How often each thing was done. */
-  readonly deeds: Readonly<Record<Deed, number>>;
+  /** How often each action was performed. */
+  readonly actions: Readonly<Record<Action, number>>;
   readonly outcomes: Readonly<Record<Outcome, number>>;
-  /** What was lost on which member, and where the data are; null: nothing was. */
+  /** What failed on which member and where the data was kept, or null if the round passed. */
   readonly failure: string | null;
 }
 
 interface Snapshot {
   readonly path: string;
   readonly member: number;
-  /** The member was at least there when it was taken. */
+  /** A lower bound for the snapshot's revision. */
   readonly revision: number;
 }
 
 const MEGABYTE = 1024 * 1024;
-const PATIENT = { timeoutMs: 60_000 } as const;
+const LONG_TIMEOUT = { timeoutMs: 60_000 } as const;
 
-/** Starts a cluster, ends it. The first loss ends the round. */
-export async function playRound({ seed, moments, goesOn = () => true, say }: RoundOptions): Promise<RoundResult> {
-  const story = storyOf(seed, moments);
-  const members = await Members.start(story);
+/** Starts a cluster, runs the scenario of `seed` and stops the cluster. The first violation ends the round. */
+export async function runRound({ seed, steps, shouldContinue = () => true, log }: RoundOptions): Promise<RoundResult> {
+  const scenario = generateScenario(seed, steps);
+  const members = await Members.start(scenario);
   const round = new Round(members);
-  const { deeds, outcomes } = round;
+  const { actions, outcomes } = round;
   let at = "the start";
   try {
     await members.ready();
-    for (const [number, moment] of story.moments.entries()) {
-      if (!goesOn()) break;
-      at = `moment ${number + 1} of seed ${seed}: ${textOf(moment)}`;
-      await round.play(moment);
-      say(`${at}: ${round.state}`);
+    for (const [number, step] of scenario.steps.entries()) {
+      if (!shouldContinue()) break;
+      at = `step ${number + 1} of seed ${seed}: ${describeStep(step)}`;
+      await round.play(step);
+      log(`${at}: ${round.state}`);
     }
     await members.end();
-    return { deeds, outcomes, failure: null };
+    return { actions, outcomes, failure: null };
   } catch (error) {
-    // A process that fails is heard of before it has said why and ended.
+    // Clients see a crash before the process has logged its cause and exited, so give it time.
     await new Promise((resolve) => setTimeout(resolve, 1000));
-    // Whatever else went wrong went wrong because of that.
-    const what = members.crashed ?? (error instanceof Loss ? error.message : (error as Error).stack);
-    const afterwards = `Data and logs: ${await members.keep()}\nAgain: npm run test:maintenance -- --seed ${seed}`;
-    return { deeds, outcomes, failure: `${at}:\n${what}\n${afterwards}` };
+    // Report a crash in preference to the error, which is then only a consequence.
+    const what = members.crashed ?? (error instanceof Violation ? error.message : (error as Error).stack);
+    const hints = `Data and logs: ${await members.keep()}\nRun again: npm run test:maintenance -- --seed ${seed}`;
+    return { actions, outcomes, failure: `${at}:\n${what}\n${hints}` };
   }
 }
 
 class Round {
-  readonly deeds: Record<Deed, number> = {
-    ...{ compact: 0, defragment: 0, snapshot: 0, fill: 0, expire: 0, replace: 0, restore: 0, kill: 0, recover: 0 },
+  readonly actions: Record<Action, number> = {
+    compact: 0,
+    defragment: 0,
+    snapshot: 0,
+    fill: 0,
+    expire: 0,
+    replace: 0,
+    restore: 0,
+    kill: 0,
+    recover: 0,
   };
   readonly #members: Members;
   readonly #model = new Model();
@@ -89,56 +97,56 @@ class Round {
     return `revision ${this.#model.revision}, compacted at ${this.#model.compacted}`;
   }
 
-  async play({ requests, tasks, isQuiet, kill, looks }: Moment): Promise<void> {
+  async play({ requests, tasks, isQuiet, kill, readPositions }: Step): Promise<void> {
     const clients = this.#clients.sendAll(requests);
     if (isQuiet) await clients;
     const ends = await Promise.allSettled([clients, this.#operate(tasks, kill), this.#kill(kill)]);
     for (const end of ends) if (end.status === "rejected") throw end.reason;
-    if (kill?.areAway) for (const member of kill.members) this.#members.start(member);
+    if (kill?.delaysRestart) for (const member of kill.members) this.#members.start(member);
     await this.#members.ready();
-    await this.#learn();
+    await this.#syncModel();
     for (const { path, member, revision } of this.#snapshots.splice(0)) {
-      await this.#about(member, "a snapshot of", () => compareSnapshot(this.#model, path, revision));
+      await this.#checkMember(member, "a snapshot of", () => compareSnapshot(this.#model, path, revision));
       await rm(path);
     }
     await this.#recover();
     await this.#mark();
-    await this.#learn();
+    await this.#syncModel();
     const hash = this.#model.hashAt(this.#model.revision);
-    for (const [member, look] of looks.entries())
-      await this.#about(member, "", () => compareMember(this.#model, this.#members.at(member), look, hash));
+    for (const [member, position] of readPositions.entries())
+      await this.#checkMember(member, "", () => compareMember(this.#model, this.#members.at(member), position, hash));
   }
 
-  async #about(member: number, part: string, compare: () => Promise<void>): Promise<void> {
+  async #checkMember(member: number, part: string, compare: () => Promise<void>): Promise<void> {
     try {
       await compare();
     } catch (error) {
       const { message } = error as Error;
-      throw new Loss(`${part} ${this.#members.names[member]}: ${message}`.trim(), { cause: error });
+      throw new Violation(`${part} ${this.#members.names[member]}: ${message}`.trim(), { cause: error });
     }
   }
 
-  // ------------------------------------------------------------------------------------------------------------ the killer
+  // Kills
 
   async #kill(kill: Kill | null): Promise<void> {
     if (kill === null) return;
     await new Promise((resolve) => setTimeout(resolve, kill.afterMs));
     await Promise.all(kill.members.map((member) => this.#members.kill(member)));
-    this.deeds.kill += kill.members.length;
-    if (!kill.areAway) for (const member of kill.members) this.#members.start(member);
+    this.actions.kill += kill.members.length;
+    if (!kill.delaysRestart) for (const member of kill.members) this.#members.start(member);
   }
 
-  // ---------------------------------------------------------------------------------------------------------- the operator
+  // Maintenance tasks
 
   async #operate(tasks: readonly Task[], kill: Kill | null): Promise<void> {
     for (const task of tasks) {
-      await this.#carryOut(task, kill?.members ?? []);
-      this.deeds[task.kind]++;
+      await this.#runTask(task, kill?.members ?? []);
+      this.actions[task.kind]++;
     }
   }
 
-  /** Who is killed meanwhile need not finish. */
-  async #carryOut(task: Task, killed: readonly number[]): Promise<void> {
+  /** Runs one task. A defragmentation may fail on the members in `killed`. */
+  async #runTask(task: Task, killed: readonly number[]): Promise<void> {
     const { revision, compacted } = this.#model;
     switch (task.kind) {
       case "compact":
@@ -166,11 +174,11 @@ class Round {
     return path;
   }
 
-  /** The backup has all that was acknowledged, since nobody writes. */
+  /** Restores the cluster from a member's backup. Clients are idle, so the backup holds every acknowledged write. */
   async #restore(member: number): Promise<void> {
     await this.#mark();
-    await this.#learn();
-    await reached(this.#members.at(member), this.#model.revision);
+    await this.#syncModel();
+    await waitForRevision(this.#members.at(member), this.#model.revision);
     const path = await this.#save(member);
     await this.#members.restore(path);
     await rm(path);
@@ -179,9 +187,9 @@ class Round {
   async #compact(revision: number, physical: boolean): Promise<void> {
     if (revision > this.#model.revision) return;
     const { kv } = this.#members.client;
-    await insist(`compact at ${revision}`, async () => {
+    await retry(`compact at ${revision}`, async () => {
       try {
-        await kv.compact({ revision, physical }, PATIENT);
+        await kv.compact({ revision, physical }, LONG_TIMEOUT);
       } catch (error) {
         if (!(error instanceof GrpcError && error.message.includes("has been compacted"))) throw error;
       }
@@ -191,44 +199,47 @@ class Round {
 
   async #defragment(member: number, isKilled: boolean): Promise<void> {
     try {
-      await this.#members.at(member).maintenance.defragment(PATIENT);
+      await this.#members.at(member).maintenance.defragment(LONG_TIMEOUT);
     } catch (error) {
       if (isKilled && error instanceof GrpcError) return;
-      throw new Loss(`${this.#members.names[member]} was not defragmented: ${(error as Error).message}`);
+      throw new Violation(`${this.#members.names[member]} failed to defragment: ${(error as Error).message}`);
     }
   }
 
-  /** New versions of one key, as large as can be, until there is no room for more. */
+  /** Overwrites one key with 1 MiB values until the quota is exceeded. */
   async #fill(key: string): Promise<void> {
     for (let bytes = 0; bytes < 2 * QUOTA_BYTES; bytes += MEGABYTE)
       if ((await this.#put(key, MEGABYTE)) === "no space") return;
-    throw new Loss(`${2 * QUOTA_BYTES} bytes were taken, and the quota is ${QUOTA_BYTES}`);
+    throw new Violation(`${2 * QUOTA_BYTES} bytes were accepted, but the quota is ${QUOTA_BYTES}`);
   }
 
   async #expire(): Promise<void> {
     const { lease } = this.#members.client;
     const due = this.#model.leasesOf(BRIEF_SECONDS);
     await eventually(async () => {
-      const { leases } = await insist("list the leases", () => lease.list());
+      const { leases } = await retry("list the leases", () => lease.list());
       return !leases.some(({ id }) => due.includes(Number(id)));
-    }, `the leases ${due} end`);
+    }, `leases ${due} expire`);
   }
 
-  /** What etcd's documentation says to do when the space is exceeded: read the revision, compact there, defragment, disarm, write. */
+  /**
+   * Recovers from a NOSPACE alarm as etcd's documentation describes: compact to the current revision, defragment,
+   * disarm, and check with a write.
+   */
   async #recover(): Promise<void> {
     const { maintenance } = this.#members.client;
-    const { alarms } = await insist("list the alarms", () => maintenance.alarm({}));
+    const { alarms } = await retry("list the alarms", () => maintenance.alarm({}));
     if (alarms.length === 0) return;
     await this.#compact(this.#model.revision, true);
     for (const member of this.#members.names.keys()) await this.#defragment(member, false);
     for (const { memberId, alarm } of alarms)
-      await insist("disarm", () => maintenance.alarm({ action: AlarmAction.DEACTIVATE, memberId, alarm }));
+      await retry("disarm", () => maintenance.alarm({ action: AlarmAction.DEACTIVATE, memberId, alarm }));
     const outcome = await this.#put("large/after", MEGABYTE);
-    if (outcome === "no space") throw new Loss("there is no room after a compaction, defragmentation and disarming");
-    this.deeds.recover++;
+    if (outcome === "no space") throw new Violation("still out of space after compacting, defragmenting and disarming");
+    this.actions.recover++;
   }
 
-  /** A last write: a member that has it has all that was asked for before. */
+  /** Writes a marker key as a barrier: a member that has applied it has applied all earlier requests. */
   async #mark(): Promise<void> {
     await eventually(async () => (await this.#put("mark", 20)) === "acknowledged", "a write is acknowledged");
   }
@@ -244,26 +255,26 @@ class Round {
     return this.#clients.send(put);
   }
 
-  async #learn(): Promise<void> {
+  async #syncModel(): Promise<void> {
     const { kv } = this.#members.client;
-    const { header } = await insist("read the revision", () => kv.range({ key: Buffer.from("mark"), countOnly: true }));
-    // Another one each time.
-    const teacher = this.#written % this.#members.names.length;
+    const { header } = await retry("read the revision", () => kv.range({ key: Buffer.from("mark"), countOnly: true }));
+    // Vary the member whose history is read.
+    const source = this.#written % this.#members.names.length;
     const revision = header?.revision ?? 0;
-    await this.#about(teacher, "", () => learn(this.#model, this.#members.at(teacher), revision));
+    await this.#checkMember(source, "", () => observeHistory(this.#model, this.#members.at(source), revision));
   }
 }
 
-function textOf({ tasks, isQuiet, kill }: Moment): string {
+function describeStep({ tasks, isQuiet, kill }: Step): string {
   const names = (members: readonly number[]): string => members.map((member) => `n${member + 1}`).join(" ");
   const parts = tasks.map((task) => {
-    if (task.kind === "compact") return `compact ${task.back} back${task.physical ? " and wait" : ""}`;
+    if (task.kind === "compact") return `compact ${task.back} revisions back${task.physical ? " (physical)" : ""}`;
     if (task.kind === "defragment") return `defragment ${names(task.members)}`;
     if (task.kind === "expire") return "let leases expire";
     return task.kind === "fill" ? "fill to the quota" : `${task.kind} ${names([task.member])}`;
   });
-  if (isQuiet) parts.unshift("when clients are quiet");
+  if (isQuiet) parts.unshift("with idle clients");
   if (kill !== null) parts.push(`kill ${names(kill.members)} after ${kill.afterMs} ms`);
-  if (kill?.areAway) parts.push("start it when all is done");
+  if (kill?.delaysRestart) parts.push("restart after the tasks");
   return parts.join(", ");
 }

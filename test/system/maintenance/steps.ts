@@ -1,12 +1,12 @@
 /**
- * What happens to a cluster of three whose store is maintained while it is written: all of it from one seed, and nothing of it by
- * looking at the cluster. A shorter story is the beginning of a longer one of the same seed.
+ * Generates scenarios in which a three-member cluster is maintained while clients write to it. A scenario depends only
+ * on its seed, never on the cluster's state, and a shorter scenario is a prefix of a longer one with the same seed.
  */
 import { Prng } from "../../../src/base/prng.ts";
 
 export const MEMBERS = 3;
 
-/** A text that no other write has, over and over. */
+/** A value of `bytes` bytes that repeats `text`, which is unique to its write. */
 export interface Value {
   readonly text: string;
   readonly bytes: number;
@@ -16,14 +16,14 @@ export interface Put {
   readonly kind: "put";
   readonly key: string;
   readonly value: Value;
-  /** 0: none. */
+  /** The lease id, or 0 for no lease. */
   readonly lease: number;
 }
 
 export interface Deletion {
   readonly kind: "delete";
   readonly key: string;
-  /** Exclusive. */
+  /** The exclusive end of the range. */
   readonly end: string;
 }
 
@@ -31,13 +31,13 @@ export type Operation = Put | Deletion;
 
 export interface Write {
   readonly kind: "write";
-  /** Unless this key is there, or is not, the others are carried out. */
-  readonly when: { readonly key: string; readonly isThere: boolean } | null;
+  /** The transaction's condition, if any. `operations` run if it holds, and `otherwise` if it does not. */
+  readonly when: { readonly key: string; readonly exists: boolean } | null;
   readonly operations: readonly Operation[];
   readonly otherwise: readonly Operation[];
 }
 
-/** Leases are called by their numbers. */
+/** A lease grant. `lease` is the id that the client chooses. */
 export interface Grant {
   readonly kind: "grant";
   readonly lease: number;
@@ -54,52 +54,62 @@ export interface Revocation {
   readonly lease: number;
 }
 
-/** What a client asks for. Each is sent once. */
+/** A client request. Each is sent only once. */
 export type Request = Write | Grant | Renewal | Revocation;
 
-/** What an operator does. Members are called by their numbers, from 0. */
+/** A maintenance task. Members are identified by their index, from 0. */
 export type Task =
-  /** So many revisions before the newest. */
+  /** Compacts to `back` revisions before the current one. */
   | { readonly kind: "compact"; readonly back: number; readonly physical: boolean }
-  /** At the same time. */
+  /** Defragments the members concurrently. */
   | { readonly kind: "defragment"; readonly members: readonly number[] }
   | { readonly kind: "snapshot"; readonly member: number }
   /** Writes until the quota is reached. */
   | { readonly kind: "fill"; readonly key: string }
-  /** Waits until the brief leases have ended. */
+  /** Waits until the short-lived leases have expired. */
   | { readonly kind: "expire" }
-  /** Its disk is lost: it is removed, and another with an empty one takes its place. */
+  /** Simulates a lost disk: removes the member and adds an empty one in its place. */
   | { readonly kind: "replace"; readonly member: number }
-  /** All disks are lost: everybody begins anew with a backup of this member's. */
+  /** Simulates the loss of all disks: restores the cluster from this member's backup. */
   | { readonly kind: "restore"; readonly member: number };
 
-/** SIGKILL, whatever they are doing, and a new start. */
+/** Kills members with SIGKILL after `afterMs`, and restarts them. */
 export interface Kill {
   readonly members: readonly number[];
   readonly afterMs: number;
-  /** They start when everything else of the moment is done; otherwise at once. */
-  readonly areAway: boolean;
+  /** If true, the members restart only after the step's requests and tasks have finished; otherwise immediately. */
+  readonly delaysRestart: boolean;
 }
 
-/** Clients, operator and killer are at work together, unless the operator waits for a quiet time. */
-export interface Moment {
+/**
+ * One step of a scenario. Requests, tasks and the kill run concurrently, unless `isQuiet` makes the tasks and the kill
+ * wait for the requests.
+ */
+export interface Step {
   readonly requests: readonly Request[];
   readonly tasks: readonly Task[];
   readonly isQuiet: boolean;
   readonly kill: Kill | null;
-  /** Where to read each member's history afterwards: between the compaction, 0, and the newest revision, 1. */
-  readonly looks: readonly number[];
+  /**
+   * For each member, the older revision to read after the step: from 0 (the compacted revision) to 1 (the current one).
+   */
+  readonly readPositions: readonly number[];
 }
 
-export interface Story {
-  /** After so many entries the log is cut, and so many stay for followers: with few of them snapshots are sent. */
+export interface Scenario {
+  /**
+   * The log is compacted every `snapshotCount` entries, keeping `catchUpEntries` for followers. Small values force
+   * snapshot transfers.
+   */
   readonly snapshotCount: number;
   readonly catchUpEntries: number;
-  readonly moments: readonly Moment[];
+  readonly steps: readonly Step[];
 }
 
 const KEYS = 300;
-/** Most of their versions are soon there to be removed: more pages of a file than small ones ever are. */
+/**
+ * Each step overwrites a few keys with 1 MiB values, so that a compaction frees far more pages than small values would.
+ */
 const LARGE = { keys: 2, puts: 4 } as const;
 const REQUESTS = 50;
 const BULK = { puts: 100, bytes: 1000 } as const;
@@ -110,45 +120,45 @@ const LOG_SHAPES = [
   { snapshotCount: 10_000, catchUpEntries: 5_000 },
 ] as const;
 const LEASES_USED = 12;
-/** Of leases that nobody renews. */
+/** The TTL of the leases that are never renewed. */
 export const BRIEF_SECONDS = 2;
 const SECONDS = { brief: BRIEF_SECONDS, kept: 30, lasting: 36_000 } as const;
 
-type Chapter = Pick<Moment, "tasks" | "kill"> & Partial<Pick<Moment, "isQuiet">>;
+type StepKind = Pick<Step, "tasks" | "kill"> & Partial<Pick<Step, "isQuiet">>;
 
-/** Each of them comes before one comes again. */
-const CHAPTER_KINDS: readonly ((prng: Prng) => Chapter)[] = [
-  (prng) => ({ tasks: [compaction(prng), { kind: "defragment", members: everybody }], kill: null }),
-  (prng) => ({ tasks: [compaction(prng), { kind: "defragment", members: [anyone(prng)] }], kill: null }),
-  (prng) => ({ tasks: [{ kind: "defragment", members: [anyone(prng)] }, compaction(prng)], kill: null }),
-  // What the compaction takes away is the first that changes the new files.
-  () => ({ tasks: [{ kind: "defragment", members: everybody }, COMPACT_ALL], kill: null, isQuiet: true }),
-  (prng) => ({ tasks: [{ kind: "snapshot", member: anyone(prng) }, compaction(prng)], kill: null }),
-  (prng) => ({ tasks: [compaction(prng), { kind: "snapshot", member: anyone(prng) }], kill: null }),
+/** The kinds of step. A scenario uses each kind once before it repeats any. */
+const STEP_KINDS: readonly ((prng: Prng) => StepKind)[] = [
+  (prng) => ({ tasks: [compaction(prng), { kind: "defragment", members: allMembers }], kill: null }),
+  (prng) => ({ tasks: [compaction(prng), { kind: "defragment", members: [anyMember(prng)] }], kill: null }),
+  (prng) => ({ tasks: [{ kind: "defragment", members: [anyMember(prng)] }, compaction(prng)], kill: null }),
+  // The compaction's deletions are the first changes to the defragmented files.
+  () => ({ tasks: [{ kind: "defragment", members: allMembers }, COMPACT_ALL], kill: null, isQuiet: true }),
+  (prng) => ({ tasks: [{ kind: "snapshot", member: anyMember(prng) }, compaction(prng)], kill: null }),
+  (prng) => ({ tasks: [compaction(prng), { kind: "snapshot", member: anyMember(prng) }], kill: null }),
   (prng) => ({
-    tasks: [compaction(prng), { kind: "defragment", members: everybody }],
-    kill: { members: [anyone(prng)], afterMs: prng.below(200), areAway: false },
+    tasks: [compaction(prng), { kind: "defragment", members: allMembers }],
+    kill: { members: [anyMember(prng)], afterMs: prng.below(200), delaysRestart: false },
   }),
   (prng) => ({
     tasks: [compaction(prng)],
-    kill: { members: [anyone(prng)], afterMs: prng.below(50), areAway: true },
+    kill: { members: [anyMember(prng)], afterMs: prng.below(50), delaysRestart: true },
   }),
   (prng) => ({
-    tasks: [compaction(prng), { kind: "defragment", members: [anyone(prng)] }],
-    kill: { members: everybody, afterMs: prng.below(400), areAway: false },
+    tasks: [compaction(prng), { kind: "defragment", members: [anyMember(prng)] }],
+    kill: { members: allMembers, afterMs: prng.below(400), delaysRestart: false },
   }),
   (prng) => ({ tasks: [{ kind: "fill", key: largeKey(prng) }], kill: null }),
-  (prng) => ({ tasks: [{ kind: "replace", member: anyone(prng) }], kill: null }),
-  // What is written after a backup would be lost with reason.
-  (prng) => ({ tasks: [{ kind: "restore", member: anyone(prng) }], kill: null, isQuiet: true }),
+  (prng) => ({ tasks: [{ kind: "replace", member: anyMember(prng) }], kill: null }),
+  // Clients must be idle, because writes after the backup would legitimately be lost.
+  (prng) => ({ tasks: [{ kind: "restore", member: anyMember(prng) }], kill: null, isQuiet: true }),
   () => ({ tasks: [{ kind: "expire" }], kill: null }),
 ];
 
-/** In so many moments everything has happened once. */
-export const CHAPTERS: number = CHAPTER_KINDS.length;
+/** A scenario of this many steps contains every kind of step once. */
+export const STEP_KIND_COUNT: number = STEP_KINDS.length;
 
-const everybody: readonly number[] = Array.from({ length: MEMBERS }, (_, member) => member);
-const anyone = (prng: Prng): number => prng.below(MEMBERS);
+const allMembers: readonly number[] = Array.from({ length: MEMBERS }, (_, member) => member);
+const anyMember = (prng: Prng): number => prng.below(MEMBERS);
 const COMPACT_ALL = { kind: "compact", back: 0, physical: true } as const;
 const compaction = (prng: Prng): Task => ({
   kind: "compact",
@@ -156,28 +166,30 @@ const compaction = (prng: Prng): Task => ({
   physical: prng.below(2) === 0,
 });
 
-export function storyOf(seed: number, length: number): Story {
+export function generateScenario(seed: number, length: number): Scenario {
   const prng = new Prng(seed);
   const shape = prng.pick(LOG_SHAPES);
-  const clients = new Clients(prng.fork());
-  const moments: Moment[] = [];
-  let left: ((prng: Prng) => Chapter)[] = [];
-  while (moments.length < length) {
-    if (left.length === 0) left = [...CHAPTER_KINDS];
-    const [chapter] = left.splice(prng.below(left.length), 1) as [(prng: Prng) => Chapter];
+  const clients = new RequestGenerator(prng.fork());
+  const steps: Step[] = [];
+  let left: ((prng: Prng) => StepKind)[] = [];
+  while (steps.length < length) {
+    if (left.length === 0) left = [...STEP_KINDS];
+    const [stepKind] = left.splice(prng.below(left.length), 1) as [(prng: Prng) => StepKind];
     const requests = clients.requests();
-    const looks = everybody.map(() => (prng.below(2) === 0 ? 0 : prng.float()));
-    moments.push({ isQuiet: prng.below(3) === 0, ...chapter(prng), requests, looks });
+    const readPositions = allMembers.map(() => (prng.below(2) === 0 ? 0 : prng.float()));
+    steps.push({ isQuiet: prng.below(3) === 0, ...stepKind(prng), requests, readPositions });
   }
-  return { ...shape, moments };
+  return { ...shape, steps };
 }
 
-/** Some put often what others read: few keys, so that versions pile up and deletions hit. */
-class Clients {
+/**
+ * Generates the client requests. They use few keys, so that versions accumulate and deletions find something to delete.
+ */
+class RequestGenerator {
   readonly #prng: Prng;
   #written = 0;
   #granted = 0;
-  /** Those that the moments before were to grant, and nobody was to revoke. */
+  /** The most recent leases that earlier steps grant and that no step revokes. */
   #leases: { readonly lease: number; readonly ttlSeconds: number }[] = [];
 
   constructor(prng: Prng) {
@@ -193,7 +205,8 @@ class Clients {
     for (let i = 0; i < LARGE.puts; i++) insert(plain(this.#put(largeKey(this.#prng), MEGABYTE)));
     for (const { lease } of renewed) insert({ kind: "renew", lease });
     if (this.#leases.length > 4) insert(this.#revoke());
-    // Whoever puts a key on one finds it: it was granted a moment before. Those that nobody renews any more end.
+    // New leases are used only from the next step on, when their grants have completed. Leases that drop off this list
+    // are no longer renewed.
     this.#leases = [...this.#leases, ...granted].slice(-LEASES_USED);
     return [...granted.map((lease): Request => ({ kind: "grant", ...lease })), ...requests];
   }
@@ -211,17 +224,17 @@ class Clients {
   #write(): Request {
     const prng = this.#prng;
     const put = (): Operation => this.#put(keyOf(prng.below(KEYS)), this.#size());
-    const chance = prng.below(100);
-    if (chance < 60) return plain(put());
-    if (chance < 72) return plain(this.#delete(1));
-    if (chance < 80) return plain(this.#delete(30));
-    const when = { key: keyOf(prng.below(KEYS)), isThere: prng.below(2) === 0 };
+    const roll = prng.below(100);
+    if (roll < 60) return plain(put());
+    if (roll < 72) return plain(this.#delete(1));
+    if (roll < 80) return plain(this.#delete(30));
+    const when = { key: keyOf(prng.below(KEYS)), exists: prng.below(2) === 0 };
     const [first, second] = [prng.below(KEYS), prng.below(KEYS - 1)];
     const operations = [this.#put(keyOf(first), this.#size()), this.#put(keyOf((first + 1 + second) % KEYS), 20)];
     return { kind: "write", when, operations, otherwise: prng.below(2) === 0 ? [] : [this.#delete(10)] };
   }
 
-  /** Many at once: they make trees grow, and a compaction leaves holes in them. */
+  /** A transaction with many puts, which grows the B+tree so that a later compaction leaves holes in it. */
   #bulk(): { readonly operations: readonly Operation[]; readonly otherwise: readonly Operation[] } {
     const from = this.#prng.below(KEYS - BULK.puts);
     const put = (_: unknown, i: number): Operation => this.#put(keyOf(from + i), BULK.bytes);
@@ -238,7 +251,7 @@ class Clients {
     return { kind: "delete", key: keyOf(from), end: keyOf(from + 1 + this.#prng.below(keysMax)) };
   }
 
-  /** Some within a page of the store's file, some over several. */
+  /** Returns a value size. Most values fit in one page of the database file, and some span several. */
   #size(): number {
     return this.#prng.below(4) === 0 ? 2_000 + this.#prng.below(12_000) : 20 + this.#prng.below(400);
   }

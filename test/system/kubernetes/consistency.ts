@@ -1,4 +1,4 @@
-/** What no schema sees: whether the manifests fit each other, etcd-ts and faultline. */
+/** Checks what schemas cannot: that the manifests are consistent with each other, with etcd-ts and with faultline. */
 
 import { readFileSync } from "node:fs";
 import { Command } from "commander";
@@ -16,133 +16,143 @@ const POD = "/spec/template/spec";
 const CONTAINER = `${POD}/containers/0`;
 const PROBES = ["startupProbe", "livenessProbe", "readinessProbe"] as const;
 
-type Say = (text: string) => void;
+type Report = (text: string) => void;
 
-/** Every problem in a sentence; none for manifests that fit. */
-export function togetherProblems(manifests: readonly Manifest[]): string[] {
+/** Returns one message per inconsistency. */
+export function consistencyProblems(manifests: readonly Manifest[]): string[] {
   const problems: string[] = [];
-  const say: Say = (text) => problems.push(text);
+  const report: Report = (text) => problems.push(text);
   const one = (kind: string): Manifest => {
     const found = manifests.filter((manifest) => manifest.kind === kind);
-    if (found.length !== 1) say(`there is one ${kind}, not ${found.length}`);
+    if (found.length !== 1) report(`expected one ${kind}, found ${found.length}`);
     return found[0] ?? ({ apiVersion: "", kind, metadata: {} } as Manifest);
   };
   const members = one("StatefulSet");
   const services = manifests.filter(({ kind }) => kind === "Service");
   const job = one("Job");
-  checkMembers(members, services, say);
-  for (const service of services) checkService(service, members, say);
-  checkSelector(members, "the budget", at(one("PodDisruptionBudget"), "/spec/selector/matchLabels"), say);
-  if ((at(one("PodDisruptionBudget"), "/spec/maxUnavailable") ?? 0) !== 1) say("a drain takes one member at a time");
-  checkMonitor(one("ServiceMonitor"), services, say);
-  for (const pod of [members, job]) checkSafety(pod, say);
-  checkJob(job, members, one("PersistentVolumeClaim"), say);
+  checkMembers(members, services, report);
+  for (const service of services) checkService(service, members, report);
+  checkSelector(
+    members,
+    "the PodDisruptionBudget",
+    at(one("PodDisruptionBudget"), "/spec/selector/matchLabels"),
+    report,
+  );
+  if ((at(one("PodDisruptionBudget"), "/spec/maxUnavailable") ?? 0) !== 1)
+    report("a drain must evict one member at a time");
+  checkMonitor(one("ServiceMonitor"), services, report);
+  for (const pod of [members, job]) checkSecurity(pod, report);
+  checkJob(job, members, one("PersistentVolumeClaim"), report);
   return problems;
 }
 
-/** Of the members' probes. */
+/** Returns the HTTP paths of the members' probes. */
 export function probedPaths(members: Manifest): string[] {
   return PROBES.map((probe) => String(at(members, `${CONTAINER}/${probe}/httpGet/path`)));
 }
 
-function checkMembers(members: Manifest, services: readonly Manifest[], say: Say): void {
-  checkSelector(members, "the set", at(members, "/spec/selector/matchLabels"), say);
+function checkMembers(members: Manifest, services: readonly Manifest[], report: Report): void {
+  checkSelector(members, "the StatefulSet", at(members, "/spec/selector/matchLabels"), report);
   const apart = `${POD}/affinity/podAntiAffinity/requiredDuringSchedulingIgnoredDuringExecution/0`;
-  checkSelector(members, "anti-affinity", at(members, `${apart}/labelSelector/matchLabels`), say);
-  if (at(members, `${apart}/topologyKey`) !== "kubernetes.io/hostname") say("members keep to different nodes");
-  if (at(members, "/spec/podManagementPolicy") !== "Parallel") say("members start together: none is ready alone");
+  checkSelector(members, "anti-affinity", at(members, `${apart}/labelSelector/matchLabels`), report);
+  if (at(members, `${apart}/topologyKey`) !== "kubernetes.io/hostname") report("members must run on different nodes");
+  if (at(members, "/spec/podManagementPolicy") !== "Parallel")
+    report("members must start in parallel, because none becomes ready alone");
   const governing = services.find((service) => service.metadata["name"] === at(members, "/spec/serviceName"));
   if (governing === undefined || at(governing, "/spec/clusterIP") !== "None")
-    say("serviceName names a headless Service");
+    report("serviceName must name a headless Service");
   else if (at(governing, "/spec/publishNotReadyAddresses") !== true)
-    say("members find each other before they are ready");
+    report("members must resolve each other before they are ready");
   for (const probe of PROBES)
     if (portOf(members, at(members, `${CONTAINER}/${probe}/httpGet/port`)) === undefined)
-      say(`${probe} asks a named port`);
+      report(`${probe} must use a named port`);
   checkMounts(
     members,
     list(at(members, "/spec/volumeClaimTemplates")).map((claim) => at(claim, "/metadata/name")),
-    say,
+    report,
   );
-  for (const pod of podNames(members)) checkArguments(members, pod, say);
+  for (const pod of podNames(members)) checkArguments(members, pod, report);
 }
 
-/** The arguments as one pod gets them are a configuration of etcd-ts in which all pods are founders. */
-function checkArguments(members: Manifest, pod: string, say: Say): void {
+/** Checks that one pod's arguments are a valid etcd-ts configuration that lists all pods as initial members. */
+function checkArguments(members: Manifest, pod: string, report: Report): void {
   const variable = at(members, `${CONTAINER}/env/0/name`);
   if (at(members, `${CONTAINER}/env/0/valueFrom/fieldRef/fieldPath`) !== "metadata.name")
-    say("a member has its pod's name");
+    report("a member must be named after its pod");
   const argv = texts(at(members, `${CONTAINER}/args`)).map((text) => text.replaceAll(`$(${variable})`, pod));
   const parsed = parseConfig(argv, {});
   if (parsed.kind !== "config") {
-    say(`${pod}: ${parsed.kind === "error" ? parsed.message : parsed.kind}`);
+    report(`${pod}: ${parsed.kind === "error" ? parsed.message : parsed.kind}`);
     return;
   }
   const { config } = parsed;
   const peers = podNames(members).map((name) => [name, hostOf(members, name), portOf(members, "peer")]);
-  const founders = [...config.initialCluster].map(([name, [url]]) => [name, url?.host, url?.port]);
-  if (JSON.stringify(founders) !== JSON.stringify(peers))
-    say(`${pod}: --initial-cluster names ${founders}, not ${peers}`);
-  if (config.name !== pod) say(`${pod}: --name is ${config.name}`);
+  const initialMembers = [...config.initialCluster].map(([name, [url]]) => [name, url?.host, url?.port]);
+  if (JSON.stringify(initialMembers) !== JSON.stringify(peers))
+    report(`${pod}: --initial-cluster names ${initialMembers}, not ${peers}`);
+  if (config.name !== pod) report(`${pod}: --name is ${config.name}`);
   const client = `http://${hostOf(members, pod)}:${portOf(members, "client")}`;
-  if (config.advertiseClientUrls.join() !== client) say(`${pod}: clients reach it at ${client}`);
+  if (config.advertiseClientUrls.join() !== client) report(`${pod}: must advertise ${client}`);
   const listening = [config.listenClientUrls, config.listenPeerUrls].map((urls) =>
     urls.map(({ port, host }) => `${host}:${port}`),
   );
   const wanted = ["client", "peer"].map((name) => [`0.0.0.0:${portOf(members, name)}`]);
-  if (JSON.stringify(listening) !== JSON.stringify(wanted)) say(`${pod}: it listens on ${listening}, not on ${wanted}`);
-  if (!isMounted(members, config.dataDir)) say(`${pod}: ${config.dataDir} is on no volume`);
-  if (config.initialClusterState !== "new") say(`${pod}: the pods found the cluster`);
+  if (JSON.stringify(listening) !== JSON.stringify(wanted)) report(`${pod}: listens on ${listening}, not on ${wanted}`);
+  if (!isMounted(members, config.dataDir)) report(`${pod}: ${config.dataDir} is not on a volume`);
+  if (config.initialClusterState !== "new") report(`${pod}: --initial-cluster-state must be new`);
 }
 
-function checkService(service: Manifest, members: Manifest, say: Say): void {
+function checkService(service: Manifest, members: Manifest, report: Report): void {
   const name = String(service.metadata["name"]);
-  checkSelector(members, `Service ${name}`, at(service, "/spec/selector"), say);
+  checkSelector(members, `Service ${name}`, at(service, "/spec/selector"), report);
   for (const port of list(at(service, "/spec/ports"))) {
     const target = portOf(members, at(port, "/targetPort"));
     if (target === undefined || target !== at(port, "/port"))
-      say(`Service ${name}: port ${at(port, "/port")} leads to ${target}`);
-    if (at(port, "/name") !== at(port, "/targetPort")) say(`Service ${name}: a port has one name everywhere`);
+      report(`Service ${name}: port ${at(port, "/port")} targets ${target}`);
+    if (at(port, "/name") !== at(port, "/targetPort"))
+      report(`Service ${name}: a port must have the name of its target port`);
   }
 }
 
-function checkMonitor(monitor: Manifest, services: readonly Manifest[], say: Say): void {
+function checkMonitor(monitor: Manifest, services: readonly Manifest[], report: Report): void {
   const wanted = at(monitor, "/spec/selector/matchLabels");
   const watched = services.filter((service) => covers(service.metadata["labels"], wanted));
   const [service, ...more] = watched;
   if (service === undefined || more.length > 0) {
-    say(`the monitor selects one Service, not ${watched.length}`);
+    report(`the monitor must select one Service, not ${watched.length}`);
     return;
   }
-  if (at(service, "/spec/publishNotReadyAddresses") !== true) say("members that are not ready are watched, too");
+  if (at(service, "/spec/publishNotReadyAddresses") !== true) report("members that are not ready must be scraped too");
   const names = list(at(service, "/spec/ports")).map((port) => at(port, "/name"));
   for (const endpoint of list(at(monitor, "/spec/endpoints"))) {
-    if (!names.includes(at(endpoint, "/port") as Json)) say(`the monitor asks port ${at(endpoint, "/port")}`);
-    if (at(endpoint, "/path") !== "/metrics") say(`the monitor asks for ${at(endpoint, "/path")}`);
+    if (!names.includes(at(endpoint, "/port") as Json))
+      report(`the monitor scrapes the unknown port ${at(endpoint, "/port")}`);
+    if (at(endpoint, "/path") !== "/metrics") report(`the monitor scrapes the wrong path ${at(endpoint, "/path")}`);
   }
 }
 
-function checkJob(job: Manifest, members: Manifest, claim: Manifest, say: Say): void {
+function checkJob(job: Manifest, members: Manifest, claim: Manifest, report: Report): void {
   const addresses = podNames(members).map((pod) => `http://${hostOf(members, pod)}:${portOf(members, "client")}`);
-  checkCommand(texts(at(job, `${CONTAINER}/args`)), addresses, job, say);
+  checkCommand(texts(at(job, `${CONTAINER}/args`)), addresses, job, report);
   const volumes = list(at(job, `${POD}/volumes`));
   checkMounts(
     job,
     volumes.map((volume) => at(volume, "/name")),
-    say,
+    report,
   );
   if (at(job, `${POD}/volumes/0/persistentVolumeClaim/claimName`) !== claim.metadata["name"])
-    say("the Job's claim is another");
+    report("the Job refers to the wrong PersistentVolumeClaim");
   if (at(job, "/spec/backoffLimit") !== 0 || at(job, `${POD}/restartPolicy`) !== "Never")
-    say("a verdict is not asked for twice");
+    report("a failed run must not be retried");
   const [drained, failed] = list(at(job, "/spec/podFailurePolicy/rules")) as [Json, Json];
   if (at(drained, "/action") !== "Ignore" || at(drained, "/onPodConditions/0/type") !== "DisruptionTarget")
-    say("a pod that was moved is tried again");
-  if (at(drained, "/onPodConditions/0/status") !== "True") say("a pod that was moved says so");
+    report("an evicted pod must be retried");
+  if (at(drained, "/onPodConditions/0/status") !== "True") report("the DisruptionTarget condition must be True");
   const codes = at(failed, "/onExitCodes") ?? null;
-  if (at(codes, "/containerName") !== at(job, `${CONTAINER}/name`)) say("the exit code is faultline's");
+  if (at(codes, "/containerName") !== at(job, `${CONTAINER}/name`))
+    report("the exit code rule must name faultline's container");
   const passes = at(codes, "/operator") === "NotIn" && at(codes, "/values/0") === 0;
-  if (at(failed, "/action") !== "FailJob" || !passes) say("only exit code 0 completes the Job");
+  if (at(failed, "/action") !== "FailJob" || !passes) report("any exit code but 0 must fail the Job");
 }
 
 function shippedPlan(name: string): Plan {
@@ -150,8 +160,8 @@ function shippedPlan(name: string): Plan {
   return parsePlan(readFileSync(file, "utf8"), file, () => 1, BUILT_IN);
 }
 
-/** As faultline reads it, up to where it would begin. */
-function checkCommand(argv: readonly string[], addresses: readonly string[], job: Manifest, say: Say): void {
+/** Parses and validates the Job's command line as faultline would, without running it. */
+function checkCommand(argv: readonly string[], addresses: readonly string[], job: Manifest, report: Report): void {
   const program = new Command("faultline").exitOverride();
   addRun(program, () => undefined);
   const quiet = { writeErr: () => undefined, writeOut: () => undefined };
@@ -166,18 +176,18 @@ function checkCommand(argv: readonly string[], addresses: readonly string[], job
           options,
         );
         const endpoints = target !== null && isExternal(target) ? target.endpoints : [];
-        if (endpoints.join() !== addresses.join()) say(`the Job asks ${endpoints}, not ${addresses}`);
-        if (!isMounted(job, options.out)) say(`${options.out} is on no volume`);
+        if (endpoints.join() !== addresses.join()) report(`the Job targets ${endpoints}, not ${addresses}`);
+        if (!isMounted(job, options.out)) report(`${options.out} is not on a volume`);
       });
   try {
     program.configureOutput(quiet).parse(argv, { from: "user" });
   } catch (error) {
-    say(`the Job's command: ${(error as Error).message}`);
+    report(`the Job's command: ${(error as Error).message}`);
   }
 }
 
-/** Nobody is root, and nothing is written but to volumes. */
-function checkSafety(pod: Manifest, say: Say): void {
+/** Checks that the pod runs unprivileged and can write only to its volumes. */
+function checkSecurity(pod: Manifest, report: Report): void {
   const rules: readonly (readonly [string, Json])[] = [
     [`${POD}/automountServiceAccountToken`, false],
     [`${POD}/enableServiceLinks`, false],
@@ -190,17 +200,18 @@ function checkSafety(pod: Manifest, say: Say): void {
     [`${CONTAINER}/securityContext/readOnlyRootFilesystem`, true],
     [`${CONTAINER}/securityContext/capabilities/drop/0`, "ALL"],
   ];
-  for (const [path, wanted] of rules) if (at(pod, path) !== wanted) say(`${pod.kind}: ${path} is ${wanted}`);
+  for (const [path, wanted] of rules) if (at(pod, path) !== wanted) report(`${pod.kind}: ${path} must be ${wanted}`);
 }
 
-function checkSelector(members: Manifest, who: string, selector: Json | undefined, say: Say): void {
+function checkSelector(members: Manifest, owner: string, selector: Json | undefined, report: Report): void {
   const size = Object.keys((selector ?? {}) as Fields).length;
-  if (size !== 2 || !covers(at(members, "/spec/template/metadata/labels"), selector)) say(`${who} selects the members`);
+  if (size !== 2 || !covers(at(members, "/spec/template/metadata/labels"), selector))
+    report(`${owner} must select the members`);
 }
 
-function checkMounts(pod: Manifest, volumes: readonly (Json | undefined)[], say: Say): void {
+function checkMounts(pod: Manifest, volumes: readonly (Json | undefined)[], report: Report): void {
   for (const mount of list(at(pod, `${CONTAINER}/volumeMounts`)))
-    if (!volumes.includes(at(mount, "/name"))) say(`${pod.kind}: no volume is named ${at(mount, "/name")}`);
+    if (!volumes.includes(at(mount, "/name"))) report(`${pod.kind}: no volume is named ${at(mount, "/name")}`);
 }
 
 function isMounted(pod: Manifest, folder: string): boolean {

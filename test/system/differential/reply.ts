@@ -1,17 +1,19 @@
-/** What a server answered, without what two servers may answer differently: whose it is, how far a clock is, and order where there is none. */
+/**
+ * A server's reply, normalised for comparison: member ids, elapsed time and the order of unordered lists are removed.
+ */
 import type {
   AlarmResponse,
   LeaseLeasesResponse,
   LeaseTimeToLiveResponse,
   StatusResponse,
 } from "../../../src/proto/gen/etcdserverpb.ts";
-import { type Step, short } from "./step.ts";
+import { formatValue, type Step } from "./step.ts";
 
-export type Answer =
+export type Reply =
   | { readonly error: null; readonly response: object }
   | { readonly error: { readonly code: number; readonly message: string }; readonly response: null };
 
-/** A lease's time to live may have run so far since it was granted or renewed. */
+/** A lease counts as fresh if at most this much of its TTL has elapsed since the grant or last renewal. */
 const ELAPSED_MAX_SECONDS = 120;
 
 export function normalised(kind: Step["kind"], response: object, memberId: bigint): object {
@@ -38,10 +40,13 @@ export function normalised(kind: Step["kind"], response: object, memberId: bigin
 function timeToLive({ ttl, grantedTtl, keys }: LeaseTimeToLiveResponse): object {
   const isFresh = ttl >= 0 && ttl <= grantedTtl && grantedTtl - ttl <= ELAPSED_MAX_SECONDS;
   const sorted = keys.map((key) => Buffer.from(key).toString("latin1")).sort();
-  return { ttl: isFresh ? "about what was granted" : ttl, keys: sorted };
+  return { ttl: isFresh ? "close to the granted TTL" : ttl, keys: sorted };
 }
 
-/** The store's sizes and raft's places are the implementation's own; its storage version etcd finds some seconds after its start. */
+/**
+ * Keeps the comparable fields of a Status response. Database sizes and Raft indexes depend on the implementation, and
+ * etcd only determines its storage version a few seconds after it starts.
+ */
 function statusOf(status: StatusResponse, memberId: bigint): object {
   const { header, leader, dbSizeQuota, isLearner, downgradeInfo, errors } = status;
   const named = errors.map((error) => error.replaceAll(memberId.toString(), "1"));
@@ -52,12 +57,12 @@ function statusOf(status: StatusResponse, memberId: bigint): object {
     dbSizeQuota,
     isLearner,
     downgradeInfo,
-    errors: named.map(spacesAlike).sort(),
+    errors: named.map(collapseSpaces).sort(),
   };
 }
 
-/** Go's protobuf prints one space or two, by chance, so that nobody relies on it. */
-function spacesAlike(text: string): string {
+/** Go's protobuf library randomly prints one or two spaces, to stop callers from relying on its text format. */
+function collapseSpaces(text: string): string {
   return text.trim().replaceAll(/ +/g, " ");
 }
 
@@ -65,12 +70,12 @@ function ascending(a: bigint, b: bigint): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
-/** The newest revision an answer tells of; 0 when it tells none. */
-export function revisionOf({ response }: Answer): number {
+/** Returns the revision in the reply's header, or 0 if there is none. */
+export function revisionOf({ response }: Reply): number {
   const header = response === null ? null : (response as { header?: { revision: number } | null }).header;
   return header?.revision ?? 0;
 }
 
-export function answerText({ error, response }: Answer): string {
-  return error === null ? short(response) : `error ${error.code} "${error.message}"`;
+export function replyText({ error, response }: Reply): string {
+  return error === null ? formatValue(response) : `error ${error.code} "${error.message}"`;
 }
