@@ -1,8 +1,9 @@
+/** Embeds rendered charts in a report: their `<figure>` elements and the scripts that make them interactive. */
 import { embeddedJson, type Html, html, raw } from "./html.ts";
 import type { RenderedChart } from "./render.ts";
 import type { PageScripts } from "./scripts.ts";
 
-export const CHARTS_HINT: Html = html`<p class="hint">Point at a chart for its figures; drag to pan, shift and wheel to zoom, double click to reset.</p>`;
+export const CHARTS_HINT: Html = html`<p class="hint">Hover over a chart for its values. Drag to pan, Shift+scroll to zoom, double-click to reset.</p>`;
 
 export function chartFigure({ chart, svg }: RenderedChart): Html {
   return html`<figure id="${chart.id}"><h3>${chart.title}</h3><figcaption>${chart.caption}</figcaption>
@@ -10,7 +11,7 @@ export function chartFigure({ chart, svg }: RenderedChart): Html {
 `;
 }
 
-/** At the end of a page's body: what brings its charts to life. */
+/** The chart specifications and the loader script, for the end of the page's body. */
 export function chartScripts(charts: readonly RenderedChart[], scripts: PageScripts): Html {
   return html`${charts.map(
     ({ chart, spec }) => html`<script type="application/json" id="spec-${chart.id}">${embeddedJson(spec)}</script>

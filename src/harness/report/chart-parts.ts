@@ -1,3 +1,4 @@
+/** Vega-Lite fragments and data helpers that the charts of the run report and the pair report share. */
 import type { TopLevelSpec } from "vega-lite";
 import type { RunEvent } from "../model/events.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
@@ -8,7 +9,7 @@ const COLOUR = {
   range: OPERATION_CLASSES.map((name) => `var(--${name})`),
 };
 
-/** One picture of a page: what it shows in a sentence, and its Vega-Lite specification. */
+/** One chart of a report: its title, caption and Vega-Lite specification. */
 export interface Chart {
   readonly id: string;
   readonly title: string;
@@ -16,22 +17,22 @@ export interface Chart {
   readonly spec: TopLevelSpec;
 }
 
-/** In seconds since the run began. */
+/** The period in which a fault was active, in seconds since the start of the run. */
 export interface FaultSpan {
   readonly fault: string;
   readonly start: number;
   readonly end: number;
 }
 
-/** Pan by drag and zoom by shift and wheel (the bare wheel scrolls the page); without scripts it does nothing. */
+/** Pan by dragging and zoom by Shift+scroll; plain scrolling is left to the page. Needs scripts. */
 export const ZOOM: readonly object[] = [
   { name: "zoom", select: { type: "interval", encodings: ["x"], zoom: "wheel![event.shiftKey]" }, bind: "scales" },
 ];
 
-/** Marks too faint to see, there to be pointed at. */
+/** Invisible points that serve as hover targets for tooltips. */
 export const POINTED_AT: object = { type: "point", filled: true, size: 40, opacity: 0, clip: true };
 
-/** Of points with a `quantile`: the p99 is drawn through, the p50 in dashes. */
+/** Dash encoding for points with a `quantile` field: p99 is solid, p50 dashed. */
 export const QUANTILE: object = {
   field: "quantile",
   type: "nominal",
@@ -44,7 +45,7 @@ export const QUANTILE: object = {
   },
 };
 
-/** Of points with `ms`, on a logarithmic scale: where there are none, the milliseconds that a store may take. */
+/** A logarithmic axis for the `ms` field, with a default domain if there are no points. */
 export function latencyAxis(points: readonly object[]): object {
   return {
     field: "ms",
@@ -55,7 +56,7 @@ export function latencyAxis(points: readonly object[]): object {
   };
 }
 
-/** Injected until healed; a fault that was never healed lasts to the end. */
+/** Each fault from injection to heal, or to `endNs` if it never healed. */
 export function faultSpans(events: readonly RunEvent[], endNs: number): readonly FaultSpan[] {
   return events.flatMap((event) => {
     if (event.kind !== "fault-injected") return [];
@@ -66,13 +67,16 @@ export function faultSpans(events: readonly RunEvent[], endNs: number): readonly
   });
 }
 
-/** The columns of time that lie in the measured open-loop phases as a whole: half of one at the end would look like a drop. */
+/**
+ * The series points whose bucket lies entirely within the measured open-loop phases. A partial bucket would look like a
+ * dip.
+ */
 export function wholeColumns({ series, windows, bucketNs }: Samples): readonly SeriesPoint[] {
   const [from, to] = [windows[0]?.startNs ?? 0, windows.at(-1)?.endNs ?? 0];
   return series.filter(({ atNs }) => atNs >= from && atNs + 0.99 * bucketNs <= to);
 }
 
-/** The complementary distribution: at each edge, the share of operations at or above it. */
+/** The complementary CDF: for each bucket edge, the fraction of operations at or above it. */
 export function slowerThan(one: Distribution): { class: string; ms: number; share: number }[] {
   const total = one.counts.reduce((sum, count) => sum + count, 0);
   let left = total;
@@ -84,13 +88,13 @@ export function slowerThan(one: Distribution): { class: string; ms: number; shar
   });
 }
 
-/** Of the classes that the run has. */
+/** The labels of the operation classes that occur in the run. */
 export function labelsOf(samples: Samples): readonly string[] {
   const present = new Set(samples.series.map((point) => point.class));
   return OPERATION_CLASSES.filter((name) => present.has(name)).map((name) => OPERATIONS[name].label);
 }
 
-/** One colour a class in every chart and run; the legend names those of `values`. */
+/** Colour encoding that gives each class the same colour in every chart and run. The legend lists only `values`. */
 export function colour(
   symbolType: "stroke" | "square",
   values: readonly string[],

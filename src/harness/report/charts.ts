@@ -1,3 +1,4 @@
+/** The charts of the run report: throughput, latency and errors over time, with faults and leader changes. */
 import type { TopLevelSpec } from "vega-lite";
 import type { RunEvent } from "../model/events.ts";
 import { OPERATIONS } from "../model/operations.ts";
@@ -18,10 +19,10 @@ import { distributions } from "./distributions.ts";
 
 const TIME_WIDTH = 860;
 const TIME_HEIGHT = 190;
-/** About so many pixels a letter of a leader's label takes. */
+/** Approximate width in pixels of one character of a leader's label. */
 const LETTER_WIDTH = 6;
 
-/** Every chart of a run, in reading order; empty where the run measured nothing in an open loop. */
+/** All charts of a run in display order; none if the run has no measured open-loop phase. */
 export function charts(samples: Samples, events: readonly RunEvent[]): readonly Chart[] {
   const first = samples.windows[0];
   const last = samples.windows.at(-1);
@@ -42,10 +43,10 @@ export function charts(samples: Samples, events: readonly RunEvent[]): readonly 
 }
 
 interface LeaderChange {
-  /** In seconds since the run began. */
+  /** In seconds since the start of the run. */
   readonly at: number;
   readonly label: string;
-  /** As much of the label as fits before the next change: all, the member's name, or nothing. */
+  /** As much of the label as fits before the next change: all of it, the member's name, or nothing. */
   readonly shown: string;
 }
 
@@ -54,16 +55,16 @@ function leaderChanges(events: readonly RunEvent[], startNs: number, endNs: numb
     .filter((event) => event.kind === "leader")
     .filter(({ atNs }) => atNs >= startNs && atNs <= endNs);
   return changes.map(({ atNs, member, term }, i) => {
-    const label = `${member} leads term ${term}`;
-    const room = (((changes[i + 1]?.atNs ?? Number.POSITIVE_INFINITY) - atNs) / (endNs - startNs)) * TIME_WIDTH;
-    const shown = [label, member].find((text) => (text.length + 1) * LETTER_WIDTH <= room) ?? "";
+    const label = `${member} leader, term ${term}`;
+    const space = (((changes[i + 1]?.atNs ?? Number.POSITIVE_INFINITY) - atNs) / (endNs - startNs)) * TIME_WIDTH;
+    const shown = [label, member].find((text) => (text.length + 1) * LETTER_WIDTH <= space) ?? "";
     return { at: atNs / 1e9, label, shown };
   });
 }
 
 interface Overlay {
   readonly span: readonly [number, number];
-  /** Of the run's classes. */
+  /** Labels of the operation classes in the run. */
   readonly labels: readonly string[];
   readonly faults: readonly FaultSpan[];
   readonly leaders: readonly LeaderChange[];
@@ -79,7 +80,7 @@ function timeChart(
   const time = (field: string): object => ({
     field,
     type: "quantitative",
-    title: "seconds since the run began",
+    title: "time since start (s)",
     scale: { domain: overlay.span, nice: false, zero: false },
     axis: { tickCount: 12 },
   });
@@ -122,13 +123,13 @@ function timeChart(
       { data: { values: data }, encoding: { x: time("at"), y, color: colour(symbol, overlay.labels) }, layer: layers },
     ],
   };
-  // Built from plain objects: Vega-Lite's own types do not follow a spec that is put together in parts.
+  // Vega-Lite's types cannot check a specification that is assembled from parts.
   return spec as unknown as TopLevelSpec;
 }
 
 const TIME_TOOLTIP = [
   { field: "class", title: "request" },
-  { field: "at", title: "second", format: ".2f" },
+  { field: "at", title: "time (s)", format: ".2f" },
 ];
 
 function throughput(samples: Samples, overlay: Overlay): Chart {
@@ -138,20 +139,20 @@ function throughput(samples: Samples, overlay: Overlay): Chart {
     class: OPERATIONS[point.class].label,
     rate: point.ok * perSecond,
   }));
-  const asked = wholeColumns(samples).map(({ ok, failed, unknown }) => (ok + failed + unknown) * perSecond);
-  // Where nothing was answered the line lies at nothing, on a scale of what was asked: Vega gives no numbers to an axis from 0 to 0.
+  const sent = wholeColumns(samples).map(({ ok, failed, unknown }) => (ok + failed + unknown) * perSecond);
+  // If nothing succeeded, scale the axis to the request rate: Vega draws no labels on an axis from 0 to 0.
   const scale = data.some(({ rate }) => rate > 0)
     ? {}
-    : { scale: { domain: [0, asked.reduce((a, b) => Math.max(a, b), 1)] } };
-  const tooltip = [...TIME_TOOLTIP, { field: "rate", title: "ok a second", format: ",.0f" }];
+    : { scale: { domain: [0, sent.reduce((a, b) => Math.max(a, b), 1)] } };
+  const tooltip = [...TIME_TOOLTIP, { field: "rate", title: "ok/s", format: ",.0f" }];
   return {
     id: "throughput",
     title: "Throughput",
     caption:
-      "Answered operations a second, by request type and read mode. The load is open: it does not wait for the store.",
+      "Successful requests per second, by request type and read mode. The load is open-loop: it does not slow down with the store.",
     spec: timeChart(
       overlay,
-      { field: "rate", type: "quantitative", title: "ok operations/s", axis: { format: ",.0f" }, ...scale },
+      { field: "rate", type: "quantitative", title: "successful requests/s", axis: { format: ",.0f" }, ...scale },
       [
         { params: ZOOM, mark: { type: "line", strokeWidth: 1.6, clip: true }, encoding: { tooltip } },
         { mark: POINTED_AT, encoding: { tooltip } },
@@ -178,7 +179,7 @@ function latency(samples: Samples, overlay: Overlay): Chart {
     id: "latency",
     title: "Latency",
     caption:
-      "From the moment an operation was due to its answer, its error or its deadline, on a logarithmic scale. " +
+      "Latency of successful requests from their scheduled start, on a log scale. " +
       "A linearizable read needs a quorum; a serializable one does not.",
     spec: timeChart(
       overlay,
@@ -206,17 +207,17 @@ function errors(samples: Samples, overlay: Overlay): readonly Chart[] {
         ],
   );
   if (data.length === 0) return [];
-  const tooltip = [...TIME_TOOLTIP, { field: "rate", title: "not ok a second", format: ",.0f" }];
+  const tooltip = [...TIME_TOOLTIP, { field: "rate", title: "errors/s", format: ",.0f" }];
   const width = Math.max(1, ((TIME_WIDTH * samples.bucketNs) / 1e9 / (overlay.span[1] - overlay.span[0])) * 0.9);
   return [
     {
       id: "errors",
-      title: "Failed or unknown",
+      title: "Errors",
       caption:
-        "Operations that certainly had no effect and operations whose effect nobody was told, drawn when they were due.",
+        "Requests that failed or have an unknown outcome (such as timeouts), plotted at their scheduled start.",
       spec: timeChart(
         overlay,
-        { field: "rate", type: "quantitative", title: "not ok/s", stack: "zero" },
+        { field: "rate", type: "quantitative", title: "errors/s", stack: "zero" },
         [{ params: ZOOM, mark: { type: "bar", width, clip: true }, encoding: { tooltip } }],
         data,
         "square",

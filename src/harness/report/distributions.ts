@@ -1,3 +1,4 @@
+/** Latency distribution charts (complementary CDFs). */
 import type { TopLevelSpec } from "vega-lite";
 import type { Samples, WindowSummary } from "../model/samples.ts";
 import { type Chart, colour, labelsOf, POINTED_AT, slowerThan, ZOOM } from "./chart-parts.ts";
@@ -8,7 +9,7 @@ const WINDOW_TITLES: Readonly<Record<WindowSummary["name"], string>> = {
   after: "after the fault",
 };
 
-/** How latencies were distributed before, during and after the faults. */
+/** One chart each for before, during and after the faults. */
 export function distributions(samples: Samples): readonly Chart[] {
   const edges = samples.distributions.flatMap((one) => one.edgesNs.filter((_, i) => (one.counts[i] ?? 0) > 0));
   if (edges.length === 0) return [];
@@ -20,9 +21,9 @@ export function distributions(samples: Samples): readonly Chart[] {
       distributionChart({
         id: `distribution-${window.name}`,
         title: `Latency distribution, ${samples.windows.length === 1 ? "whole phase" : WINDOW_TITLES[window.name]}`,
-        ...{ width: 330, height: 230, values, domain },
+        width: 330, height: 230, values, domain,
         colour: colour("stroke", labelsOf(samples), 2),
-        whose: { field: "class", title: "request" },
+        seriesTooltip: { field: "class", title: "request" },
       }),
     ];
   });
@@ -31,18 +32,18 @@ export function distributions(samples: Samples): readonly Chart[] {
 interface DistributionChart extends Pick<Chart, "id" | "title"> {
   readonly width: number;
   readonly height: number;
-  /** Of `slowerThan`, with what tells the lines apart. */
+  /** Points from `slowerThan`, each with the field that identifies its line. */
   readonly values: readonly object[];
-  /** Milliseconds, for charts that stand side by side. */
+  /** A fixed latency axis in milliseconds, so that adjacent charts are comparable. */
   readonly domain?: readonly number[];
   readonly colour: object;
-  /** What the pointer tells of a line. */
-  readonly whose: object;
+  /** The tooltip field that names a line. */
+  readonly seriesTooltip: object;
 }
 
-/** Of each latency, the share of operations that took longer. */
-export function distributionChart({ id, title, ...drawn }: DistributionChart): Chart {
-  const { width, height, values, domain, colour: color, whose } = drawn;
+/** Plots, for each latency, the fraction of operations that were slower. */
+export function distributionChart({ id, title, ...options }: DistributionChart): Chart {
+  const { width, height, values, domain, colour: color, seriesTooltip } = options;
   const spec = {
     width,
     height,
@@ -58,15 +59,15 @@ export function distributionChart({ id, title, ...drawn }: DistributionChart): C
       y: {
         field: "share",
         type: "quantitative",
-        title: "share of operations slower",
+        title: "requests slower than this",
         scale: { type: "log", domain: [0.0001, 1] },
         axis: { format: "~%", values: [0.0001, 0.001, 0.01, 0.1, 0.5, 1] },
       },
       color,
       tooltip: [
-        whose,
+        seriesTooltip,
         { field: "ms", title: "slower than (ms)", format: ",.3g" },
-        { field: "share", title: "share", format: ".3%" },
+        { field: "share", title: "requests", format: ".3%" },
       ],
     },
     layer: [
@@ -74,6 +75,6 @@ export function distributionChart({ id, title, ...drawn }: DistributionChart): C
       { mark: POINTED_AT },
     ],
   };
-  const caption = "How many operations took longer: 1 % on the left-hand scale is the p99.";
+  const caption = "Percentage of requests slower than each latency. A line crosses 1 % at its p99.";
   return { id, title, caption, spec: spec as unknown as TopLevelSpec };
 }

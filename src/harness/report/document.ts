@@ -1,14 +1,15 @@
+/** The HTML skeleton that all reports share. */
 import { type Html, html } from "./html.ts";
 
 export interface WholePage {
   readonly title: string;
-  /** Of its scripts, from scripts.ts. */
+  /** The Content Security Policy, from `policyFor`. */
   readonly policy: string;
   readonly style: string;
   readonly body: Html;
 }
 
-/** A page as one file that needs no network. */
+/** A complete, self-contained HTML document. */
 export function wholePage({ title, policy, style, body }: WholePage): string {
   return `<!doctype html>
 <html lang="en">

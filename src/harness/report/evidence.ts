@@ -1,24 +1,28 @@
+/**
+ * Summarizes a run folder as plain text for `faultline pack`, so that a failure can be understood without the folder.
+ */
 import { join } from "node:path";
 import { openHistory } from "../history/reader.ts";
 import { historyOf, RUN_FILES, readEvents, readSamples, readVerdict } from "../history/run-files.ts";
 import type { OperationRecord } from "../model/history.ts";
 import { eventText } from "./event-text.ts";
+import { formatMoment } from "./format.ts";
 import { readMemberLog } from "./member-log.ts";
 
-/** What somebody who did not see a run needs to know of it, in lines; the plan comes beside it. */
+/** The evidence section of a pack, which also holds the plan. The field names are part of the pack format. */
 export interface Evidence {
   readonly run: string;
   readonly startedAt: string;
-  /** What was tested, by its own word. */
+  /** The target and version that were tested. */
   readonly system: string;
   readonly faultline: string;
   readonly headline: string;
-  /** What each check found; of those that found nothing wrong one sentence. */
+  /** Each check's first findings, or its summary if it has none. */
   readonly checks: Readonly<Record<string, readonly string[]>>;
   readonly events: readonly string[];
-  /** Those that the findings are about, as they were called. */
+  /** The operations that the findings refer to, in order of start time. */
   readonly operations: readonly string[];
-  /** Of each member, around the first finding or crash. */
+  /** Each member's log lines around the first finding or crash. */
   readonly logs: Readonly<Record<string, readonly string[]>>;
 }
 
@@ -26,25 +30,25 @@ const FINDINGS_MAX = 5;
 const EVENTS_MAX = 60;
 const OPERATIONS_MAX = 60;
 const LINES_MAX = 20;
-/** Before and after that. */
+/** Log lines are taken from this long before and after the first finding or crash. */
 const AROUND_NS = 3e9;
 
-/** Of a run's folder. Throws the readers' and the system's errors. */
+/** Reads the evidence from a run folder. Throws if a file is missing or invalid. */
 export async function readEvidence(folder: string): Promise<Evidence> {
   const verdict = readVerdict(folder);
   const samples = readSamples(folder);
   const findings = verdict.checks.flatMap((check) => check.findings.slice(0, FINDINGS_MAX));
-  const meant = new Set(findings.flatMap(({ operations }) => operations));
+  const involved = new Set(findings.flatMap(({ operations }) => operations));
   const { header, records } = await openHistory(historyOf(folder));
   const operations: string[] = [];
   for await (const record of records)
-    if (record.type === "operation" && meant.has(record.id) && operations.length < OPERATIONS_MAX)
+    if (record.type === "operation" && involved.has(record.id) && operations.length < OPERATIONS_MAX)
       operations.push(operationText(record));
   const events = readEvents(folder);
   const crashes = events.filter((event) => event.kind === "member-exited" && event.crashed);
   const atNs = Math.min(...[...findings, ...crashes].map((one) => one.atNs ?? Number.POSITIVE_INFINITY));
   const logs: Record<string, readonly string[]> = {};
-  // Spares are not in the history's header.
+  // Members that joined during the run are not in the history's header.
   const started = events.flatMap((event) => (event.kind === "member-started" ? [event.member] : []));
   for (const member of new Set([...header.members, ...started])) {
     const file = join(folder, RUN_FILES.logs, `${member}.log`);
@@ -64,30 +68,30 @@ export async function readEvidence(folder: string): Promise<Evidence> {
         findings.length === 0 ? [summary] : findings.slice(0, FINDINGS_MAX).map(({ text }) => text),
       ]),
     ),
-    events: nearest(events, atNs, EVENTS_MAX).map((event) => `${seconds(event.atNs)}  ${eventText(event)}`),
+    events: nearest(events, atNs, EVENTS_MAX).map((event) => `${formatMoment(event.atNs)}  ${eventText(event)}`),
     operations,
     logs,
   };
 }
 
-/** Those that happened next to a moment, before and after it, in their order; the first ones where there is no such moment. */
+/** The `max` items closest to `atNs`, in their original order; the first ones if `atNs` is infinite. */
 function nearest<Item extends { readonly atNs: number }>(
   items: readonly Item[],
   atNs: number,
-  most: number,
+  max: number,
 ): readonly Item[] {
-  if (atNs === Number.POSITIVE_INFINITY) return items.slice(0, most);
-  const far = ({ atNs: itsNs }: Item): number => Math.abs(itsNs - atNs);
-  const kept = new Set([...items].sort((a, b) => far(a) - far(b)).slice(0, most));
+  if (atNs === Number.POSITIVE_INFINITY) return items.slice(0, max);
+  const distance = ({ atNs: itsNs }: Item): number => Math.abs(itsNs - atNs);
+  const kept = new Set([...items].sort((a, b) => distance(a) - distance(b)).slice(0, max));
   return items.filter((item) => kept.has(item));
 }
 
-/** "14.203 s to 14.209 s  client 7 at n1: put k12 = v9: rev 812". */
+/** For example: "14.203 s to 14.209 s  client 7 at n1: put k12 = v9: rev 812". */
 function operationText({ client, member, request, startNs, endNs, outcome }: OperationRecord): string {
   const value = request.kind === "put" ? ` = ${request.value}` : "";
   const mode = request.kind === "get" && request.serializable ? " (serializable)" : "";
-  const asked = `${request.kind} ${request.key}${value}${mode}`;
-  return `${seconds(startNs)} to ${seconds(endNs)}  client ${client} at ${member}: ${asked}: ${outcomeText(outcome)}`;
+  const requestText = `${request.kind} ${request.key}${value}${mode}`;
+  return `${formatMoment(startNs)} to ${formatMoment(endNs)}  client ${client} at ${member}: ${requestText}: ${outcomeText(outcome)}`;
 }
 
 function outcomeText(outcome: OperationRecord["outcome"]): string {
@@ -95,9 +99,7 @@ function outcomeText(outcome: OperationRecord["outcome"]): string {
   const { response } = outcome;
   if (response.kind !== "get") return `rev ${response.revision}`;
   const { kv } = response;
-  return `${kv === null ? "nothing" : `${kv.value} of rev ${kv.modRevision}`}, at rev ${response.revision}`;
+  return `${kv === null ? "not found" : `${kv.value} (mod rev ${kv.modRevision})`}, at rev ${response.revision}`;
 }
 
-function seconds(ns: number): string {
-  return `${(ns / 1e9).toFixed(3)} s`;
-}
+

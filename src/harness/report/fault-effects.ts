@@ -1,15 +1,16 @@
+/** The report's table of faults and their measured effects. */
 import type { FaultMetric, RunEvent } from "../model/events.ts";
 import { faultSpans } from "./chart-parts.ts";
 import { faultMetricLabel } from "./fault-metric-labels.ts";
 import { formatDuration, formatFaultFigure, formatMoment } from "./format.ts";
 import { type Html, html } from "./html.ts";
 
-/** What each fault was, when, and what it did as far as it was measured; null where there was none. */
+/** Returns null if the run had no fault. */
 export function faultEffects(events: readonly RunEvent[], endNs: number): Html | null {
   const spans = faultSpans(events, endNs);
   if (spans.length === 0) return null;
-  return html`<h2 id="faults">What each fault did</h2>
-<div class="scroll"><table><thead><tr><th>fault</th><th>from</th><th>lasted</th><th class="text">what it did</th></tr></thead><tbody>
+  return html`<h2 id="faults">Faults</h2>
+<div class="scroll"><table><thead><tr><th>fault</th><th>start</th><th>duration</th><th class="text">effect</th></tr></thead><tbody>
 ${spans.map(
   ({
     fault,
@@ -22,13 +23,13 @@ ${spans.map(
 
 function effect(fault: string, events: readonly RunEvent[]): Html {
   const own = events.filter((event) => "fault" in event && event.fault === fault);
-  const figures = own.flatMap((event) => (event.kind === "fault-measured" ? event.figures : []));
+  const metrics = own.flatMap((event) => (event.kind === "fault-measured" ? event.figures : []));
   return html`${own.map((event) => {
     if (event.kind === "fault-injected") return html`${event.description}`;
-    return event.kind === "fault-unproven" ? html`<br><b class="worse">not proven: ${event.reason}</b>` : html``;
-  })}${figures.length === 0 ? null : html`<br>${figures.map(figureText)}`}`;
+    return event.kind === "fault-unproven" ? html`<br><b class="worse">could not be verified: ${event.reason}</b>` : html``;
+  })}${metrics.length === 0 ? null : html`<br>${metrics.map(metricText)}`}`;
 }
 
-function figureText(figure: FaultMetric, i: number): Html {
-  return html`${i === 0 ? "" : " · "}${faultMetricLabel(figure.name)} <b>${formatFaultFigure(figure)}</b>`;
+function metricText(metric: FaultMetric, i: number): Html {
+  return html`${i === 0 ? "" : " · "}${faultMetricLabel(metric.name)} <b>${formatFaultFigure(metric)}</b>`;
 }

@@ -1,11 +1,14 @@
 import type { FaultMetric } from "../model/events.ts";
 import type { Metric } from "../model/metric.ts";
 
-/** Figures as people read them, on the page and in the terminal. Nothing is imported but types: a page's script carries this file. */
+/**
+ * Formats numbers for reports and the terminal. This file may import only types, because the dashboard's script embeds
+ * it.
+ */
 
 export const WITHHELD = "–";
 
-/** "312 µs", "4.2 ms", "1.25 s"; a dash for null. */
+/** A duration: "312 µs", "4.21 ms", "1.25 s"; a dash for null. */
 export function formatDuration(ns: number | null): string {
   if (ns === null) return WITHHELD;
   const units: readonly (readonly [number, string])[] = [
@@ -17,12 +20,12 @@ export function formatDuration(ns: number | null): string {
   return `${Math.round(ns)} ns`;
 }
 
-/** "14.203 s": a moment of the run. */
+/** A time since the start of the run: "14.203 s". */
 export function formatMoment(ns: number): string {
   return `${(ns / 1e9).toFixed(3)} s`;
 }
 
-/** "12,345/s". */
+/** A rate: "12,345/s". */
 export function formatRate(perSecond: number): string {
   return `${formatCount(perSecond < 100 ? Number(perSecond.toFixed(1)) : Math.round(perSecond))}/s`;
 }
@@ -31,15 +34,15 @@ export function formatCount(value: number): string {
   return value.toLocaleString("en-US");
 }
 
-/** A count for each member, "n1 64, n2 0"; one below zero is of a member that does not say. */
+/** A count for each member: "n1 64, n2 0". A negative count means that the member reported none. */
 export function formatCounts(counts: Readonly<Record<string, number>>): string {
   const all = Object.entries(counts).map(
-    ([name, value]) => `${name} ${value < 0 ? "does not say" : formatCount(value)}`,
+    ([name, value]) => `${name} ${value < 0 ? "not reported" : formatCount(value)}`,
   );
   return all.join(", ");
 }
 
-/** "312 bytes", "48.0 KB", "1.25 MB", of 1,000 each. */
+/** A size in decimal units: "312 bytes", "48.0 KB", "1.25 MB". */
 export function formatBytes(bytes: number): string {
   if (bytes < 1e3) return `${bytes} bytes`;
   return bytes < 1e6 ? `${significant(bytes / 1e3)} KB` : `${significant(bytes / 1e6)} MB`;
@@ -61,7 +64,7 @@ export function formatShare(part: number, whole: number): string {
   return percent < 0.01 ? "<0.01 %" : `${significant(percent)} %`;
 }
 
-/** A number of a run in its own unit. */
+/** A metric's value in its unit. */
 export function formatFigure({ value, unit }: Pick<Metric, "value" | "unit">): string {
   switch (unit) {
     case "ns":
@@ -75,7 +78,7 @@ export function formatFigure({ value, unit }: Pick<Metric, "value" | "unit">): s
   }
 }
 
-/** By how much a figure changed: "+12 %", "-3 %", "3.4 times"; a dash where nothing became something, or the other way round. */
+/** A ratio as a change: "+12 %", "-3.0 %", "3.40 times". A dash if either value was zero. */
 export function formatChange(ratio: number): string {
   if (!Number.isFinite(ratio) || ratio <= 0) return WITHHELD;
   if (ratio >= 2 || ratio <= 0.5) return `${significant(ratio)} times`;
@@ -84,12 +87,12 @@ export function formatChange(ratio: number): string {
   return size === "0.0" ? "0 %" : `${percent < 0 ? "-" : "+"}${size} %`;
 }
 
-/** More than a tenth, either way: less is what single runs and nights differ by anyway. */
+/** Whether a ratio exceeds 10% in either direction. Smaller changes are within the noise of single runs. */
 export function isLarge(ratio: number): boolean {
   return Math.abs(Math.log(ratio)) > Math.log(1.1);
 }
 
-/** Whether a large change is for the worse; empty: it is not large. */
+/** Whether a large change is better or worse; empty for a small one. */
 export function changeKind(ratio: number, better: Metric["better"]): "worse" | "better" | "" {
   if (!isLarge(ratio)) return "";
   return ratio > 1 === (better === "lower") ? "worse" : "better";

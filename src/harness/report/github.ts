@@ -1,17 +1,15 @@
 /** An outcome as GitHub Actions annotations: workflow commands that the runner reads from a step's output. */
 import type { Evidence, Outcome } from "../model/outcome.ts";
+import { trimDetails } from "./details.ts";
 
-/** GitHub shows this many annotations of each level per step. */
+/** Maximum number of annotations per level that GitHub shows for a step. */
 const ANNOTATIONS_MAX = 10;
-/** The runner cuts a message off at 4,096 characters, and the command to reproduce comes last. */
-const DETAILS_MAX = 4;
 
 /** An error for every reason that the exit code is not 0, then a warning for every warning and known failure. */
 export function annotationsOf({ reasons, notes }: Outcome): readonly string[] {
   const lines = (level: "error" | "warning", evidence: readonly Evidence[]): readonly string[] =>
     evidence.slice(0, ANNOTATIONS_MAX).map(({ subject, summary, details = [] }) => {
-      const shown = details.filter((_, i) => i < DETAILS_MAX - 1 || i === details.length - 1);
-      return annotation(level, `faultline ${subject}`, [summary, ...shown].join("\n"));
+            return annotation(level, `faultline ${subject}`, [summary, ...trimDetails(details)].join("\n"));
     });
   const warnings = notes.filter(({ kind }) => kind !== "pass");
   return [...lines("error", reasons), ...lines("warning", warnings)];

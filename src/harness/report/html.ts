@@ -1,11 +1,13 @@
-/** Text that is safe to stand in a page: made by `html` or `raw` only, so that nothing a store says reaches the page unescaped. */
+/** HTML templating that escapes by default, so that text from a store or a plan cannot inject markup. */
+
+/** Markup that is safe to embed. Only `html` and `raw` create it. */
 export interface Html {
   readonly markup: string;
 }
 
 type Part = Html | string | number | null | readonly Html[];
 
-/** A template whose every value is escaped unless it is Html already. */
+/** A template tag that escapes every value that is not already `Html`. */
 export function html(strings: TemplateStringsArray, ...values: readonly Part[]): Html {
   let markup = strings[0] as string;
   values.forEach((value, i) => {
@@ -14,12 +16,12 @@ export function html(strings: TemplateStringsArray, ...values: readonly Part[]):
   return { markup };
 }
 
-/** Markup of our own making, taken as it is. */
+/** Wraps trusted markup without escaping it. */
 export function raw(markup: string): Html {
   return { markup };
 }
 
-/** JSON that can stand inside a script element: no "<" is left in it, so neither "</script" nor "<!--". */
+/** JSON that is safe inside a script element: every "<" is escaped, so it contains neither "</script" nor "<!--". */
 export function embeddedJson(value: unknown): Html {
   const text = JSON.stringify(value) ?? "null";
   return raw(text.replaceAll("<", "\\u003c").replaceAll("\u2028", "\\u2028").replaceAll("\u2029", "\\u2029"));

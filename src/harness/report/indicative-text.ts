@@ -1,9 +1,10 @@
+/** The warning for a run on a noisy host. */
 import { isIndicativeOnly } from "../metrics/indicative.ts";
 import type { Samples } from "../model/samples.ts";
 import { formatDuration } from "./format.ts";
 
-/** Null: the figures are exact, as far as the load can tell. */
+/** Returns null if the scheduling delay was low enough for exact latencies. */
 export function indicativeText(samples: Samples): string | null {
   if (!isIndicativeOnly(samples)) return null;
-  return `indicative only (start lag p99 ${formatDuration(samples.startLag.p99Ns)}): the machine was too busy for exact latencies`;
+  return `indicative only (scheduling delay p99 ${formatDuration(samples.startLag.p99Ns)}): the host was too busy for exact latencies`;
 }

@@ -1,20 +1,24 @@
+/** The report's tables of metrics per interval. */
 import { OPERATIONS, type OperationClass } from "../model/operations.ts";
 import type { ClassSummary, LatencySummary, NamedIntervalSummary, Samples } from "../model/samples.ts";
 import { formatCount, formatDuration, formatMicros, formatRate, formatShare } from "./format.ts";
 import { type Html, html, raw } from "./html.ts";
 
-/** What page and terminal show of one stretch of a run's time. */
+/** One interval as the report and the terminal display it. */
 export type StretchRow = Omit<NamedIntervalSummary, "startNs">;
 
-/** Of runs that an earlier version wrote: its closed phases, and its open ones before, during and after the faults. */
+/**
+ * The run's intervals. For runs of earlier versions, which have none: the closed-loop phases, then before, during and
+ * after the faults.
+ */
 export function stretchRows({ stretches, capacity, windows }: Samples): readonly StretchRow[] {
   if (stretches !== undefined) return stretches;
   const unmeasured = { faults: [], outagesNs: {}, clientCpuMicrosPerOperation: null };
-  const nothing: LatencySummary = { count: 0, p50Ns: null, p99Ns: null, p999Ns: null, maxNs: null };
+  const noLatency: LatencySummary = { count: 0, p50Ns: null, p99Ns: null, p999Ns: null, maxNs: null };
   return [
     ...capacity.map(({ phase, classes, serverCpuMicrosPerOperation }) => {
       const one = { name: phase, phase, loop: "closed", durationNs: 0, classes, serverCpuMicrosPerOperation } as const;
-      return { ...unmeasured, ...one, watchDelivery: nothing };
+      return { ...unmeasured, ...one, watchDelivery: noLatency };
     }),
     ...windows.map(({ name, startNs, endNs, classes, watchDelivery }) => {
       const one = { name, phase: "", loop: "open", durationNs: endNs - startNs, classes, watchDelivery } as const;
@@ -23,10 +27,10 @@ export function stretchRows({ stretches, capacity, windows }: Samples): readonly
   ];
 }
 
-/** "closed loop, 2.00 s" */
+/** The loop type and duration: "closed loop, 2.00 s". */
 export function stretchDetails({ loop, durationNs }: StretchRow): string {
-  const lasted = durationNs > 0 ? [formatDuration(durationNs)] : [];
-  return [...(loop === "closed" ? ["closed loop"] : []), ...lasted].join(", ");
+  const duration = durationNs > 0 ? [formatDuration(durationNs)] : [];
+  return [...(loop === "closed" ? ["closed loop"] : []), ...duration].join(", ");
 }
 
 function label(row: StretchRow): Html {
@@ -37,21 +41,21 @@ export function classIn({ classes }: StretchRow, name: OperationClass): ClassSum
   return classes.find((summary) => summary.class === name);
 }
 
-/** One row a stretch in which anything was read. */
+/** Compares linearizable and serializable reads, with a row for each interval that has either. */
 export function readModes(samples: Samples): Html {
   const rows = stretchRows(samples).filter(
     (row) => classIn(row, "get-linearizable") !== undefined || classIn(row, "get-serializable") !== undefined,
   );
-  if (rows.length === 0) return html`<p>Nothing was read in a measured phase.</p>`;
+  if (rows.length === 0) return html`<p>No reads in any measured phase.</p>`;
   const mode = (summary: ClassSummary | undefined): Html =>
     summary === undefined
       ? html`<td></td><td></td><td></td>`
-      : html`<td>${formatRate(summary.perSecond)}</td><td>${answered(summary)}</td><td>${quantiles(summary.latency)}</td>`;
-  return html`<p>A closed loop shows the most that the cluster does. The rest is open loop at a fixed rate, timed from the moment an operation
-was due. CPU is that of all members. A figure is withheld (–) where too few samples stand behind it.</p>
+      : html`<td>${formatRate(summary.perSecond)}</td><td>${successRate(summary)}</td><td>${quantiles(summary.latency)}</td>`;
+  return html`<p>Closed-loop rows show maximum throughput. The others are open-loop, with latency measured from each request's scheduled start.
+CPU is summed over all members. A dash (–) means too few samples.</p>
 <div class="scroll"><table><thead>
 <tr><th></th><th colspan="3">${dot("get-linearizable")}linearizable</th><th colspan="3">${dot("get-serializable")}serializable</th><th></th></tr>
-<tr><th class="name">time</th><th>ok/s</th><th>answered</th><th>p50 / p99</th><th>ok/s</th><th>answered</th><th>p50 / p99</th><th>CPU a request</th></tr>
+<tr><th class="name">interval</th><th>ok/s</th><th>success rate</th><th>p50 / p99</th><th>ok/s</th><th>success rate</th><th>p50 / p99</th><th>CPU per request</th></tr>
 </thead><tbody>
 ${rows.map(
   (
@@ -65,7 +69,7 @@ function quantiles({ p50Ns, p99Ns }: LatencySummary): string {
   return `${formatDuration(p50Ns)} / ${formatDuration(p99Ns)}`;
 }
 
-function answered({ ok, failed, unknown }: ClassSummary): string {
+function successRate({ ok, failed, unknown }: ClassSummary): string {
   return formatShare(ok, ok + failed + unknown);
 }
 
@@ -73,12 +77,12 @@ function dot(one: OperationClass): Html {
   return raw(`<span class="dot" style="background:var(--${one})"></span>`);
 }
 
-/** Every stretch with each of its classes, and how long events took to watchers. */
+/** Every interval, with a row for each operation class and one for watch delivery. */
 export function everyStretch(samples: Samples): Html {
   const rows = stretchRows(samples);
   if (rows.length === 0) return html`<p>No phase was measured.</p>`;
-  return html`<p>An outage is the longest time without an answer that the stretch has a part in.</p>
-<div class="scroll"><table><thead><tr><th>time</th><th class="name">request</th><th>ok/s</th><th>ok</th><th>failed</th><th>unknown</th><th>p50</th><th>p99</th><th>p99.9</th><th>max</th><th>outage</th></tr></thead><tbody>
+  return html`<p>The outage is the longest gap between successful requests that overlaps the interval.</p>
+<div class="scroll"><table><thead><tr><th>interval</th><th class="name">request</th><th>ok/s</th><th>ok</th><th>failed</th><th>unknown</th><th>p50</th><th>p99</th><th>p99.9</th><th>max</th><th>outage</th></tr></thead><tbody>
 ${rows.flatMap((row) => [...row.classes.map((summary, i) => classRow(row, summary, i)), watchRow(row)])}</tbody></table></div>`;
 }
 
@@ -91,7 +95,7 @@ function classRow(row: StretchRow, summary: ClassSummary, i: number): Html {
 
 function watchRow({ watchDelivery }: StretchRow): Html {
   if (watchDelivery.count === 0) return html``;
-  return html`<tr><td></td><td class="name">put to its watchers</td><td></td><td>${formatCount(watchDelivery.count)}</td><td></td><td></td>${times(watchDelivery)}<td></td></tr>
+  return html`<tr><td></td><td class="name">watch delivery</td><td></td><td>${formatCount(watchDelivery.count)}</td><td></td><td></td>${times(watchDelivery)}<td></td></tr>
 `;
 }
 

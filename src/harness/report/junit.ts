@@ -2,21 +2,26 @@
 import { type Evidence, evidenceOf, type Outcome, statusOf } from "../model/outcome.ts";
 import { type Html, html, raw } from "./html.ts";
 
-/** One test. */
 interface JunitCase {
   readonly className: string;
   readonly name: string;
   readonly seconds: number;
-  /** Empty: it passed. `error`: inconclusive, which no CI takes for a pass. `skipped`: a known failure or a warning. */
-  readonly trouble: "" | "failure" | "error" | "skipped";
+  /**
+   * The element inside the test case; empty for a pass. `error` marks an inconclusive result, so that no CI takes it
+   * for a pass. `skipped` marks a known failure or a warning.
+   */
+  readonly result: "" | "failure" | "error" | "skipped";
   readonly message: string;
   readonly details: readonly string[];
 }
 
-/** A run's checks and thresholds each have a class of their own, and go by their bare names. */
+/**
+ * Matches the subjects of checks and thresholds, which get their own class name and drop the prefix from their test
+ * name.
+ */
 const GROUPED = /^(check|threshold) (.+)$/s;
 
-/** The XML has a failure or an error exactly when the outcome is not a pass. `name` is the test suite's. */
+/** The XML has a failure or an error exactly when the outcome is not a pass. `name` names the test suite. */
 export function junitOf(name: string, outcome: Outcome): string {
   const bySubject = new Map<string, Evidence[]>();
   for (const one of evidenceOf(outcome)) {
@@ -27,7 +32,7 @@ export function junitOf(name: string, outcome: Outcome): string {
   return `<?xml version="1.0" encoding="UTF-8"?>\n<testsuites>\n${tests.markup}</testsuites>\n`;
 }
 
-/** `evidence` is of one subject, most severe first. */
+/** `evidence` must have one subject, and be sorted most severe first. */
 function caseOf(evidence: readonly Evidence[]): JunitCase {
   const [{ subject, summary }] = evidence as [Evidence];
   const [, group, name = subject] = GROUPED.exec(subject) ?? [];
@@ -36,31 +41,31 @@ function caseOf(evidence: readonly Evidence[]): JunitCase {
     className: group === undefined ? "faultline" : `faultline.${group}s`,
     name,
     seconds: evidence.reduce((sum, { durationMs = 0 }) => sum + durationMs, 0) / 1000,
-    trouble: troubleOf(evidence),
+    result: resultOf(evidence),
     message: summary,
     details: [...new Set(lines)],
   };
 }
 
-function troubleOf(evidence: readonly Evidence[]): JunitCase["trouble"] {
+function resultOf(evidence: readonly Evidence[]): JunitCase["result"] {
   const [{ kind }] = evidence as [Evidence];
   if (statusOf(kind) !== "PASS") return statusOf(kind) === "FAIL" ? "failure" : "error";
   return kind === "known" || evidence.every((one) => one.kind === "warning") ? "skipped" : "";
 }
 
 function suite(name: string, cases: readonly JunitCase[]): Html {
-  const count = (trouble: JunitCase["trouble"]): number => cases.filter((one) => one.trouble === trouble).length;
+  const count = (result: JunitCase["result"]): number => cases.filter((one) => one.result === result).length;
   const seconds = cases.reduce((sum, one) => sum + one.seconds, 0);
   return html`<testsuite name="${legal(name)}" tests="${cases.length}" failures="${count("failure")}" errors="${count("error")}" skipped="${count("skipped")}" time="${seconds.toFixed(3)}">
 ${cases.map(testCase)}</testsuite>
 `;
 }
 
-function testCase({ className, name, seconds, trouble, message, details }: JunitCase): Html {
+function testCase({ className, name, seconds, result, message, details }: JunitCase): Html {
   const body =
-    trouble === ""
+    result === ""
       ? null
-      : html`<${raw(trouble)} message="${legal(message)}">${legal(details.join("\n"))}</${raw(trouble)}>`;
+      : html`<${raw(result)} message="${legal(message)}">${legal(details.join("\n"))}</${raw(result)}>`;
   return html`<testcase classname="${legal(className)}" name="${legal(name)}" time="${seconds.toFixed(3)}">${body}</testcase>
 `;
 }

@@ -1,3 +1,6 @@
+/**
+ * Gathers the evidence for leases that expired early: which ones, under which fault and leader, and who revoked them.
+ */
 import { join } from "node:path";
 import { type EarlyExpiry, earlyExpiries, untilNs } from "../checks/lease.ts";
 import { openHistory } from "../history/reader.ts";
@@ -9,25 +12,34 @@ import { type LogLine, type MemberLog, readMemberLog } from "./member-log.ts";
 const LOST_MAX = 1000;
 const EPISODES_MAX = 10;
 const EXCERPT_LINES_MAX = 30;
-/** Of lines that differ only in numbers. */
+/** Maximum number of log lines to show that differ only in numbers. */
 const ALIKE_MAX = 3;
-/** Around the first and the last loss. A fault's end counts as its beginning: a paused member writes nothing. */
+/**
+ * Margins of a log excerpt. It starts before the first loss or the fault's heal, whichever is earlier (a paused member
+ * logs nothing until then), and ends after the last loss.
+ */
 const BEFORE_NS = 3e8;
 const AFTER_NS = 1e9;
 
-/** What Go etcd says about who leads and who revokes; the revocations themselves it names from 3.6 on, at its debug level. */
-const INTEREST =
+/**
+ * Go etcd's log lines about leadership and lease revocation. Individual revocations are logged from 3.6 on, at debug
+ * level.
+ */
+const RELEVANT_LINE =
   /"Apply".*lease_revoke|failed to revoke|lease revoking|checking leadership|check current member's leadership|isn't a leader|became (?:leader|follower)|(?:elected|lost|changed) leader|stepped down/;
 
 export interface LostLease {
   readonly lease: string;
-  /** The member that acknowledged it last, when that request was called, and until when it promised. */
+  /**
+   * The member that last acknowledged the lease. The next four fields describe that request and the expiry time that it
+   * guaranteed.
+   */
   readonly keptBy: string;
   readonly action: LeaseRecord["action"];
   readonly calledNs: number;
   readonly answeredNs: number;
   readonly untilNs: number;
-  /** The first answer that did not know it, and whose. */
+  /** When the lease was first reported as not found, and below by which member. */
   readonly goneNs: number;
   readonly toldBy: string;
 }
@@ -35,19 +47,25 @@ export interface LostLease {
 export interface Excerpt {
   readonly member: string;
   readonly lines: readonly LogLine[];
-  /** Left out: lines like others, and what is past the limit. */
+  /** Number of lines omitted as repetitive or over the limit. */
   readonly hidden: number;
 }
 
-/** The losses from the beginning of one fault to that of the next; `fault` null: those before any. */
+/** The losses from the start of one fault to the start of the next. `fault` is null for those before any fault. */
 export interface LossEpisode {
   readonly fault: FaultSpan | null;
   readonly lost: number;
   readonly firstNs: number;
   readonly lastNs: number;
-  /** By member: how many of these leases it had revoked, as the log lines of the revocations say; empty when none says so. */
+  /**
+   * Number of these leases whose revocation each member proposed, according to the logs; empty if the logs do not show
+   * it.
+   */
   readonly proposed: Readonly<Record<string, number>>;
-  /** Of the member that the fault hit, and of those that proposed; of those whose counters moved, when no log line says who. */
+  /**
+   * Logs of the faulted members and the proposers or, if the proposers are unknown, of members whose revocation counter
+   * rose.
+   */
   readonly excerpts: readonly Excerpt[];
 }
 
@@ -55,7 +73,7 @@ export interface FaultSpan {
   readonly name: string;
   readonly members: readonly string[];
   readonly fromNs: number;
-  /** Null: never healed. */
+  /** When the fault healed; null if it never did. */
   readonly toNs: number | null;
 }
 
@@ -65,31 +83,34 @@ export interface Leadership {
   readonly term: number;
 }
 
-/** What a maintainer would ask for when leases were lost: all from the files of the run. */
+/** The details that a bug report about lost leases needs, all taken from the run's files. */
 export interface LeaseEvidence {
   readonly members: readonly string[];
   readonly granted: number;
   readonly lostTotal: number;
-  /** The earliest, by time. */
+  /** The earliest losses, in order. */
   readonly lost: readonly LostLease[];
   readonly faults: readonly FaultSpan[];
   readonly leaders: readonly Leadership[];
-  /** By the members' own counters: leases each had revoked as expired; null when nobody was asked. -1: it did not say. */
+  /**
+   * Each member's counter of expired leases that it revoked, or -1 if it reported none. Null if the counters were not
+   * collected.
+   */
   readonly revoked: Readonly<Record<string, number>> | null;
-  /** Hex, as the log lines name them. */
+  /** Each member's id in hex, as the logs show it. */
   readonly ids: Readonly<Record<string, string>>;
   readonly episodes: readonly LossEpisode[];
 }
 
-/** What of a history the evidence is taken from. */
+/** The part of a history that the evidence needs. */
 export interface LeaseHistory {
   readonly members: readonly string[];
   readonly leases: readonly LeaseRecord[];
 }
 
 /**
- * Of a run's folder; null when its verdict does not speak of lost leases. `history`: of one that has just ended; absent: it is read from the
- * folder. Throws the reader's and the system's errors.
+ * Reads the evidence from a run folder; null unless the lease check failed. Pass `history` if it is still in memory, to
+ * avoid reading it again. Throws if a file is missing or invalid.
  */
 export async function readLeaseEvidence(folder: string, history?: LeaseHistory): Promise<LeaseEvidence | null> {
   const { checks } = readVerdict(folder);
@@ -98,7 +119,7 @@ export async function readLeaseEvidence(folder: string, history?: LeaseHistory):
   const startedMs = Date.parse(readSamples(folder).startedAt);
   const logs = new Map<string, MemberLog>();
   for (const member of members)
-    logs.set(member, await readMemberLog(join(folder, RUN_FILES.logs, `${member}.log`), startedMs, INTEREST));
+    logs.set(member, await readMemberLog(join(folder, RUN_FILES.logs, `${member}.log`), startedMs, RELEVANT_LINE));
   return leaseEvidence(leases, readEvents(folder), logs);
 }
 
@@ -109,35 +130,35 @@ async function readLeases(folder: string): Promise<LeaseHistory> {
   return { members: header.members, leases };
 }
 
-/** The logs' keys are the members, in their order. */
+/** Builds the evidence. The keys of `logs` give the members and their order. */
 export function leaseEvidence(
   leases: readonly LeaseRecord[],
   events: readonly RunEvent[],
   logs: ReadonlyMap<string, MemberLog>,
 ): LeaseEvidence {
-  const broken = earlyExpiries(leases);
+  const expiries = earlyExpiries(leases);
   const faults = faultSpans(events);
   const counters = events.find((event) => event.kind === "leases-revoked");
   return {
     members: [...logs.keys()],
     granted: leases.filter(({ action, outcome }) => action === "grant" && outcome.kind === "ok").length,
-    lostTotal: broken.length,
-    lost: broken.slice(0, LOST_MAX).map(lostLease),
+    lostTotal: expiries.length,
+    lost: expiries.slice(0, LOST_MAX).map(lostLease),
     faults,
     leaders: events.flatMap((event) =>
       event.kind === "leader" ? [{ atNs: event.atNs, member: event.member, term: event.term }] : [],
     ),
     revoked: counters?.counts ?? null,
     ids: Object.fromEntries([...logs].flatMap(([member, { id }]) => (id === null ? [] : [[member, id]]))),
-    episodes: episodesOf(broken, faults, logs, counters?.counts ?? {}),
+    episodes: episodesOf(expiries, faults, logs, counters?.counts ?? {}),
   };
 }
 
-/** "after pause-leader on n1", as an end of "48 lost ...". */
+/** When an episode's losses occurred, to follow "48 lost": "after pause-leader on n1". */
 export function whenLost({ fault, firstNs }: LossEpisode): string {
   if (fault === null) return "before any fault";
   const which = `${fault.name} on ${fault.members.join(", ")}`;
-  return fault.toNs !== null && firstNs >= fault.toNs ? `after ${which}` : `while ${which} lasted`;
+  return fault.toNs !== null && firstNs >= fault.toNs ? `after ${which}` : `during ${which}`;
 }
 
 function lostLease({ lease, acknowledged, gone }: EarlyExpiry): LostLease {
@@ -162,13 +183,13 @@ function faultSpans(events: readonly RunEvent[]): readonly FaultSpan[] {
 }
 
 function episodesOf(
-  broken: readonly EarlyExpiry[],
+  expiries: readonly EarlyExpiry[],
   faults: readonly FaultSpan[],
   logs: ReadonlyMap<string, MemberLog>,
   counted: Readonly<Record<string, number>>,
 ): readonly LossEpisode[] {
   const byFault = new Map<FaultSpan | null, EarlyExpiry[]>();
-  for (const each of broken) {
+  for (const each of expiries) {
     const fault = faults.findLast(({ fromNs }) => fromNs <= each.gone.endNs) ?? null;
     byFault.set(fault, [...(byFault.get(fault) ?? []), each]);
   }
@@ -186,7 +207,8 @@ function episode(
   const lastNs = Math.max(...times);
   const fromNs = Math.min(fault?.toNs ?? firstNs, firstNs) - BEFORE_NS;
   const proposed = proposersOf(new Set(losses.map(({ lease }) => lease)), logs);
-  // A resumed leader's proposals may come so late that another member is hit meanwhile: who revoked is shown, whoever was hit last.
+  // A resumed leader's proposals can arrive after the next fault has hit another member, so always include the
+  // proposers.
   const revoked = Object.keys(proposed).length > 0 ? proposed : counted;
   const shown = [...logs.keys()].filter((member) => fault?.members.includes(member) || (revoked[member] ?? 0) > 0);
   const excerpts = shown.map((member) => {
@@ -201,7 +223,7 @@ function episode(
   return { fault, lost: losses.length, firstNs, lastNs, proposed, excerpts };
 }
 
-/** By member: how many of these leases it asked to have revoked. Every member logs what it applies, so any log may tell. */
+/** Counts the revocations of these leases by proposer. Every member logs what it applies, so all logs are searched. */
 function proposersOf(leases: ReadonlySet<string>, logs: ReadonlyMap<string, MemberLog>): Record<string, number> {
   const names = new Map([...logs].flatMap(([member, { id }]) => (id === null ? [] : [[tagOf(id), member] as const])));
   const proposed: Record<string, number> = {};
@@ -218,7 +240,7 @@ function proposersOf(leases: ReadonlySet<string>, logs: ReadonlyMap<string, Memb
   return proposed;
 }
 
-/** Requests are numbered by their proposers, and a number begins with the last 16 bits of its proposer's id. */
+/** The low 16 bits of a member id, which etcd uses as the prefix of that member's request ids. */
 function tagOf(id: string): bigint {
   return BigInt(`0x${id}`) & 0xffffn;
 }
@@ -232,7 +254,7 @@ function revocationOf(text: string): { readonly proposer: bigint; readonly lease
   return { proposer: BigInt(match[1] as string) >> 48n, lease };
 }
 
-/** Of lines that differ only in numbers the first few. */
+/** Limits a log excerpt, keeping only the first few of lines that differ only in numbers. */
 function excerpt(member: string, lines: readonly LogLine[]): Excerpt {
   const alike = new Map<string, number>();
   const shown = lines.filter(({ text }) => {

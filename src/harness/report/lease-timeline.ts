@@ -1,3 +1,4 @@
+/** An SVG timeline of leaders, faults and lost leases. */
 import { type Html, html, raw } from "./html.ts";
 import type { LeaseEvidence } from "./lease-evidence.ts";
 
@@ -8,12 +9,12 @@ const LANE = 30;
 const BAR = 14;
 const LOSSES = 46;
 const AXIS = 24;
-/** Losses are counted over this much of the width. */
+/** Width in pixels of the buckets in which losses are counted. */
 const MARK = 4;
 const STEPS_SECONDS: readonly number[] = [1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1800, 3600];
 const TICKS_MAX = 14;
 
-/** A picture of lanes: one for each member with the time it led and the faults on it, and one with the losses. */
+/** One lane per member, with its leadership and faults, and one lane for the losses. */
 export function leaseTimeline({ members, leaders, faults, lost }: LeaseEvidence): Html {
   const times = [
     ...leaders.map(({ atNs }) => atNs),
@@ -29,7 +30,7 @@ export function leaseTimeline({ members, leaders, faults, lost }: LeaseEvidence)
   const bars = leaders.map(({ member, atNs, term }, i) => {
     const y = members.indexOf(member) * LANE + (LANE - BAR) / 2;
     const box = raw(span(atNs, leaders[i + 1]?.atNs ?? endNs));
-    return html`<rect ${box} y="${y}" height="${BAR}" rx="3" class="led"><title>${member} leads term ${term}</title></rect>
+    return html`<rect ${box} y="${y}" height="${BAR}" rx="3" class="led"><title>${member} leader, term ${term}</title></rect>
 `;
   });
   const bands = faults.flatMap(({ name, members: hit, fromNs, toNs }) =>
@@ -56,16 +57,16 @@ ${bands}${bars}${marks(
 )}</svg>`;
 }
 
-/** One mark for each stretch of the width in which leases were lost, its height by their number, which stands above it. */
-function marks(places: readonly number[], bottom: number): readonly Html[] {
+/** A histogram of the losses' x coordinates: one bar per non-empty bucket. */
+function marks(xs: readonly number[], bottom: number): readonly Html[] {
   const counts = new Map<number, number>();
-  for (const place of places) {
-    const at = Math.floor(place / MARK) * MARK;
+  for (const x of xs) {
+    const at = Math.floor(x / MARK) * MARK;
     counts.set(at, (counts.get(at) ?? 0) + 1);
   }
-  const most = Math.max(1, ...counts.values());
+  const max = Math.max(1, ...counts.values());
   return [...counts].map(([at, count]) => {
-    const height = Math.round(4 + ((LOSSES - 22) * count) / most);
+    const height = Math.round(4 + ((LOSSES - 22) * count) / max);
     return html`<rect x="${at}" y="${bottom - height}" width="${MARK - 1}" height="${height}" class="loss"><title>${count} lost</title></rect>
 `;
   });

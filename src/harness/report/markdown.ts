@@ -1,11 +1,11 @@
 /** An outcome as Markdown, for a pull request or a job summary. */
 import { type Evidence, evidenceOf, type Outcome, statusOf } from "../model/outcome.ts";
+import { trimDetails } from "./details.ts";
 
 const MARKS = { PASS: "✅", FAIL: "❌", INCONCLUSIVE: "❔" } as const;
-/** A comment on a pull request is read at a glance, and GitHub refuses one of more than 65,536 characters. */
+/** Maximum table rows: a pull request comment should be short, and GitHub rejects one over 65,536 characters. */
 const ROWS_MAX = 60;
 const EXPLAINED_MAX = 3;
-const DETAILS_MAX = 4;
 
 /** Status and headline, a row for each piece of evidence (worst first), and the details of the first reasons. */
 export function markdownOf(headline: string, outcome: Outcome): string {
@@ -16,10 +16,7 @@ export function markdownOf(headline: string, outcome: Outcome): string {
     `### ${MARKS[outcome.status]} ${outcome.status}: ${plain(headline)}`,
     table(["", "subject", "result"], rows),
     ...(evidence.length > ROWS_MAX ? [`and ${evidence.length - ROWS_MAX} more`] : []),
-    ...explained.map(({ subject, details = [] }) => {
-      const shown = details.filter((_, i) => i < DETAILS_MAX - 1 || i === details.length - 1);
-      return `${plain(subject)}:\n\n${codeBlock(shown.join("\n"))}`;
-    }),
+    ...explained.map(({ subject, details = [] }) => `${plain(subject)}:\n\n${codeBlock(trimDetails(details).join("\n"))}`),
   ].join("\n\n");
 }
 
@@ -36,14 +33,14 @@ export function table(head: readonly string[], rows: readonly (readonly string[]
 
 /** A fenced block that no backticks in `text` can close. */
 export function codeBlock(text: string): string {
-  const longest = (text.match(/`+/g) ?? []).reduce((most, run) => Math.max(most, run.length), 2);
+  const longest = (text.match(/`+/g) ?? []).reduce((max, run) => Math.max(max, run.length), 2);
   const fence = "`".repeat(longest + 1);
   return `${fence}\n${text}\n${fence}`;
 }
 
 /**
- * Text from a store or a plan, on one line and without markup. A backslash does not disarm a mention, so a zero-width
- * space follows each `@` that could start one; `etcd@3.7.3` cannot.
+ * Escapes untrusted text as one line without markup. A backslash does not prevent a mention, so a zero-width space
+ * follows each `@` that could start one (the one in `etcd@3.7.3` cannot).
  */
 export function plain(text: string): string {
   return text

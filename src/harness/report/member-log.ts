@@ -1,33 +1,34 @@
+/** Reads selected, timestamped lines from a member's log. */
 import { createReadStream, existsSync } from "node:fs";
 import { createInterface } from "node:readline";
 
-/** A member that writes more than this has the rest left unread. */
+/** Only this many bytes of a log are read. */
 const READ_MAX_BYTES: number = 256 * 1024 * 1024;
 const LINES_MAX = 20_000;
 const LINE_MAX_CHARACTERS = 400;
 const CONTROL = /\p{Cc}/gu;
 
 export interface LogLine {
-  /** Of the run: how much earlier or later depends on the two clocks. */
+  /** Time since the start of the run. Derived from the wall clock, so it may be slightly off. */
   readonly atNs: number;
-  /** As it was written, long ones cut, and nothing in it that a terminal would obey. */
+  /** The line, truncated if long, with control characters replaced. */
   readonly text: string;
 }
 
 export interface MemberLog {
-  /** Hex, by which members call each other; null where the log does not say. */
+  /** The member's id in hex; null if the log does not contain it. */
   readonly id: string | null;
   readonly lines: readonly LogLine[];
 }
 
 /**
- * The lines of a member's log that are of interest, as far as they say when they were written. `startedMs` is the wall clock at the
- * run's beginning; of a moment of the run, `isNear` says whether its lines are wanted. A log that is not there has no lines.
+ * Reads the timestamped lines that match `pattern` and whose time satisfies `isNear`. `startedMs` is the wall-clock
+ * time at the start of the run. A missing log has no lines.
  */
 export async function readMemberLog(
   file: string,
   startedMs: number,
-  interest: RegExp,
+  pattern: RegExp,
   isNear: (atNs: number) => boolean = () => true,
 ): Promise<MemberLog> {
   if (!existsSync(file)) return { id: null, lines: [] };
@@ -37,7 +38,7 @@ export async function readMemberLog(
   try {
     for await (const line of createInterface({ input: stream, crlfDelay: Number.POSITIVE_INFINITY })) {
       id ??= memberIdOf(line);
-      if (lines.length >= LINES_MAX || !interest.test(line)) continue;
+      if (lines.length >= LINES_MAX || !pattern.test(line)) continue;
       const wallMs = timeOf(line);
       if (wallMs === null) continue;
       const atNs = Math.round((wallMs - startedMs) * 1e6);
@@ -49,14 +50,17 @@ export async function readMemberLog(
   return { id, lines };
 }
 
-/** Of the member that writes: what Go etcd's two loggers call it when it starts. */
+/** Extracts the logging member's id from a line, in the format of either of Go etcd's loggers. */
 function memberIdOf(line: string): string | null {
   return (
     /"local-member-id":"([0-9a-f]+)"|starting member ([0-9a-f]+) in cluster/.exec(line)?.slice(1).find(Boolean) ?? null
   );
 }
 
-/** Milliseconds since 1970: zap's and pino's JSON, and the two plain forms of etcd 3.4, which are in local time. */
+/**
+ * A line's time in Unix milliseconds. Understands zap's and pino's JSON, and etcd 3.4's two text formats, which use
+ * local time.
+ */
 function timeOf(line: string): number | null {
   const iso = /^\{.*?"ts":"([^"]+)"/.exec(line)?.[1];
   const epoch = /^\{.*?"time":(\d{13})\b/.exec(line)?.[1];

@@ -1,3 +1,4 @@
+/** Assembles the HTML report of one run. */
 import type { RunEvent } from "../model/events.ts";
 import type { Plan } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";
@@ -15,17 +16,20 @@ import type { PageScripts } from "./scripts.ts";
 import { checks, environment, events, headline, staleness, thresholds, tiles } from "./sections.ts";
 import { STYLE } from "./style.ts";
 
-/** What a run left behind, as far as the page shows it. */
+/** The contents of a run folder that the report displays. */
 export interface RunFiles {
   readonly plan: Plan;
   readonly events: readonly RunEvent[];
   readonly samples: Samples;
   readonly verdict: Verdict;
-  /** Null: no lease was lost. */
+  /** Null unless the lease check failed. */
   readonly leases: LeaseEvidence | null;
 }
 
-/** The whole report as one file that needs no network: thresholds and verdict first, then pictures, what faults did, figures and how to repeat it. */
+/**
+ * The report as one self-contained page: thresholds and checks first, then charts, faults, metrics, events and
+ * environment.
+ */
 export function page(run: RunFiles, charts: readonly RenderedChart[], scripts: PageScripts): string {
   const wide = charts.filter(({ chart }) => !chart.id.startsWith("distribution-"));
   const pairs = charts.filter(({ chart }) => chart.id.startsWith("distribution-"));
@@ -33,13 +37,13 @@ export function page(run: RunFiles, charts: readonly RenderedChart[], scripts: P
 ${headline(run)}
 <main>
 ${thresholds(run.verdict)}
-<h2 id="checks">Verdict</h2>
+<h2 id="checks">Checks</h2>
 ${tiles(run)}
 ${checks(run.verdict)}
 ${
   run.leases === null
     ? null
-    : html`<h2 id="leases">Leases that were lost</h2>
+    : html`<h2 id="leases">Lost leases</h2>
 ${leaseSection(run.leases)}`
 }
 <h2 id="time">Over time</h2>
@@ -48,16 +52,16 @@ ${wide.map(chartFigure)}
 <div class="pair">${pairs.map(chartFigure)}</div>
 ${faultEffects(run.events, run.samples.durationNs)}
 ${roundTrips(run.events)}
-<h2 id="reads">The two read modes side by side</h2>
+<h2 id="reads">Linearizable and serializable reads</h2>
 ${readModes(run.samples)}
-<h2 id="stretches">Stretch by stretch</h2>
-<p>Time is cut where a phase begins, and where a fault begins and ends. Thresholds name a figure by its time: <code>put.steady.p99</code>.</p>
+<h2 id="intervals">Metrics by interval</h2>
+<p>A new interval starts with each phase, fault injection and heal. Metric names include the interval, as in <code>put.steady.p99</code>.</p>
 ${everyStretch(run.samples)}
-<h2 id="staleness">What a serializable read costs: freshness</h2>
+<h2 id="staleness">Staleness of serializable reads</h2>
 ${staleness(run.verdict)}
-<h2 id="events">What happened when</h2>
+<h2 id="events">Timeline</h2>
 ${events(run.events)}
-<h2 id="environment">Where and how</h2>
+<h2 id="environment">Environment</h2>
 ${environment(run)}
 </main>
 ${chartScripts(charts, scripts)}`;

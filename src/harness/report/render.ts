@@ -1,15 +1,16 @@
+/** Renders Vega-Lite charts to SVG without a browser. */
 import { Error as ErrorLevel, parse, type Spec, View } from "vega";
 import { type Config, compile } from "vega-lite";
 import type { Chart } from "./chart-parts.ts";
 
-/** A chart ready for the page: a picture that needs no script, and the specification that a script can bring to life. */
+/** A chart as static SVG, plus the Vega specification from which the page's script makes it interactive. */
 export interface RenderedChart {
   readonly chart: Chart;
   readonly svg: string;
   readonly spec: Spec;
 }
 
-/** No colour of its own: text and lines take the page's, so that one picture serves the light and the dark page. */
+/** Text and axes inherit the page's colour, so that one SVG works in both the light and the dark theme. */
 const CONFIG: Config = {
   background: "transparent",
   font: "system-ui, -apple-system, 'Segoe UI', sans-serif",
@@ -31,10 +32,10 @@ const CONFIG: Config = {
   text: { color: "currentColor" },
 };
 
-/** Marks that are only there to be pointed at: half of a picture's bytes, and nothing to see without scripts. */
+/** Matches the invisible hover targets. They are half of an SVG's size and useless without scripts. */
 const UNSEEN = /<path[^>]* opacity="0"\/>/g;
 
-/** Compiles Vega-Lite to Vega (the page carries no vega-lite) and draws it without a browser. */
+/** Compiles Vega-Lite to Vega, so that the page need not embed the compiler, and renders it to SVG. */
 export async function renderChart(chart: Chart): Promise<RenderedChart> {
   const { spec } = compile(chart.spec, { config: CONFIG });
   const view = new View(parse(spec), { renderer: "none", logLevel: ErrorLevel });

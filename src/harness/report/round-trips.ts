@@ -1,10 +1,11 @@
+/** The report's table of round-trip times around latency and bandwidth faults. */
 import type { RunEvent } from "../model/events.ts";
 import { formatDuration } from "./format.ts";
 import { type Html, html } from "./html.ts";
 
 const WHEN = ["before", "during", "after"] as const;
 
-/** What a latency did, as it was measured; null where there was none. */
+/** Returns null if no fault measured round trips. */
 export function roundTrips(events: readonly RunEvent[]): Html | null {
   const trips = events.filter((event) => event.kind === "round-trips");
   const faults = events.flatMap((event) => {
@@ -14,9 +15,9 @@ export function roundTrips(events: readonly RunEvent[]): Html | null {
     return members.size === 0 ? [] : [{ ...event, measured, members: [...members] }];
   });
   if (faults.length === 0) return null;
-  return html`<h2 id="round-trips">Round trips</h2>
-<p>What a latency did, as it was measured: the shortest of several answers from each member, or their mean where a bandwidth is limited. Between members it is a read that a quorum
-confirms; between clients and members the member answers alone. An answer sooner than the delay allows would have disproved the fault.</p>
+  return html`<h2 id="round-trips">Round-trip times</h2>
+<p>The measured effect of each latency or bandwidth fault: the fastest of several reads from each member, or their mean under a bandwidth limit.
+Peer links are probed with linearizable reads, client links with serializable ones. A response faster than the injected delay would mean that the fault had no effect.</p>
 <div class="scroll"><table><thead><tr><th>member</th>${WHEN.map((when) => html`<th>${when}</th>`)}</tr></thead><tbody>
 ${faults.map(
   ({ fault, description, measured, members }) => html`<tr class="group"><td class="text" colspan="4">${fault}

@@ -1,4 +1,4 @@
-/** What JUnit, Markdown and annotations show of a single run beyond the outcome that verdict.json holds. */
+/** Adds the details of a single run that JUnit, Markdown and annotations show beyond the outcome in verdict.json. */
 import { labelledBuildText } from "../model/build.ts";
 import { OPERATIONS } from "../model/operations.ts";
 import { type Evidence, mapEvidence, type Outcome } from "../model/outcome.ts";

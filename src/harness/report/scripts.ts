@@ -1,17 +1,21 @@
+/** The browser scripts that make charts interactive, and the Content Security Policy that allows only them. */
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
 
-/** What the page may run, and nothing else: one script in the page, two that it unpacks. `policy` is the meta CSP with their hashes. */
+/**
+ * The scripts of a report: an inline `loader`, the two that it unpacks, and a CSP `policy` with the hashes of all
+ * three.
+ */
 export interface PageScripts {
   readonly loader: string;
-  /** gzip and base64, in the order they run. */
+  /** Gzipped and base64-encoded, in execution order. */
   readonly packed: readonly string[];
   readonly policy: string;
 }
 
-/** What every page's script begins with: `json` reads a data element, `unpack` what `packed` made. */
+/** The prelude of every page's script: `json` parses a data element, and `unpack` reverses `packed`. */
 export const UNPACKING = `  const json = (id) => JSON.parse(document.getElementById(id).textContent);
   const unpack = async (base64) => {
     const bytes = Uint8Array.from(atob(base64), (c) => c.charCodeAt(0));
@@ -21,8 +25,8 @@ export const UNPACKING = `  const json = (id) => JSON.parse(document.getElementB
 `;
 
 /**
- * Unpacks Vega when the pointer first meets a chart and puts a live view in the picture's place. Vega's expressions run in its
- * interpreter: the page allows no eval. Anything that fails leaves the picture as it was.
+ * On the first hover over a chart, unpacks Vega and replaces the static SVG with a live view. Vega's expressions run in
+ * its interpreter, because the CSP forbids eval. On any error the static SVG stays.
  */
 const LOADER = `"use strict";
 (() => {
@@ -42,7 +46,7 @@ ${UNPACKING}  let loading = null;
     tip.style.left = Math.min(event.clientX + 14, innerWidth - tip.offsetWidth - 8) + "px";
     tip.style.top = Math.min(event.clientY + 14, innerHeight - tip.offsetHeight - 8) + "px";
   };
-  const enliven = async (holder) => {
+  const activate = async (holder) => {
     await load();
     const picture = holder.innerHTML;
     try {
@@ -59,7 +63,7 @@ ${UNPACKING}  let loading = null;
   };
   document.documentElement.classList.add("scripted");
   for (const holder of document.querySelectorAll("[data-chart]"))
-    holder.addEventListener("pointerenter", () => enliven(holder), { once: true });
+    holder.addEventListener("pointerenter", () => activate(holder), { once: true });
 })();
 `;
 
@@ -78,19 +82,19 @@ export function packed(text: string): string {
   return gzipSync(text, { level: 9 }).toString("base64");
 }
 
-/** A page's meta CSP: these scripts run, nothing else does, and nothing is loaded. */
+/** A Content Security Policy that allows exactly these inline scripts and no network access. */
 export function policyFor(scripts: readonly string[]): string {
   const hashes = scripts.map((text) => `'sha256-${createHash("sha256").update(text).digest("base64")}'`);
   return `default-src 'none'; script-src ${hashes.join(" ") || "'none'"}; style-src 'unsafe-inline'; base-uri 'none'; form-action 'none'`;
 }
 
-/** The interpreter ships as a module that imports from vega-util, which Vega's browser build carries under the global `vega`. */
+/** Converts the interpreter's ES module to a classic script. Its vega-util imports come from the global `vega`. */
 function asClassicScript(module: string): string {
   const script = module
     .replace(/^import (\{[^}]*\}) from 'vega-util';$/m, "const $1 = vega;")
     .replace(/^export \{ (\w+) as expressionInterpreter \};$/m, "globalThis.vegaExpressions = $1;")
     .replace(/^\/\/# sourceMappingURL=.*$/m, "");
   if (!script.includes("vegaExpressions") || /^(import|export)\b/m.test(script))
-    throw new Error("the installed vega-interpreter is built in a way the report does not know");
+    throw new Error("cannot embed vega-interpreter: the installed version has an unexpected module format");
   return `(() => {\n${script}\n})();\n`;
 }

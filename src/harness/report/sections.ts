@@ -1,3 +1,4 @@
+/** The text and table sections of the run report. */
 import { CHECK_KINDS } from "../checks/catalogue.ts";
 import { isIndicativeOnly } from "../metrics/indicative.ts";
 import { labelledBuildText } from "../model/build.ts";
@@ -31,18 +32,18 @@ ${statusBadge(verdict.outcome.status)} ${indicativeBadge(samples)}<span class="s
 <h1>${verdict.headline}</h1>
 ${reasons(verdict)}
 ${(verdict.silentPhases ?? []).map((phase) => html`<p class="warning">${silenceText(phase)}</p>`)}
-${verdict.interrupted ? html`<p class="warning">This run was interrupted; what follows is what it had.</p>` : null}
-${indicative === null ? null : html`<p class="warning">These figures are ${indicative}.</p>`}
+${verdict.interrupted ? html`<p class="warning">This run was interrupted, so its results are partial.</p>` : null}
+${indicative === null ? null : html`<p class="warning">These metrics are ${indicative}.</p>`}
 ${warnings.map((text) => html`<p class="warning">${text}</p>`)}
 </header>`;
 }
 
-/** Null where the figures are exact. */
+/** A badge for a run on a noisy host; otherwise null. */
 export function indicativeBadge(samples: Samples): Html | null {
   return isIndicativeOnly(samples) ? html`<span class="badge unknown">indicative only</span> ` : null;
 }
 
-/** Every reason for the outcome, unless the headline already is the only one. */
+/** Every reason for the outcome, unless the headline is the only one. */
 function reasons({ outcome, headline: title }: Verdict): Html | null {
   if (outcome.reasons.every(({ summary }) => summary === title)) return null;
   return html`${outcome.reasons.map(({ kind, summary }) => html`<p>${statusBadge(statusOf(kind))} ${summary}</p>`)}`;
@@ -63,29 +64,29 @@ function tile(value: string, label: string): Html {
   return html`<div class="tile"><b>${value}</b><span>${label}</span></div>`;
 }
 
-/** Who saw no write acknowledged cannot tell when that stopped. */
+/** The longest write outage. Omitted if no write was ever acknowledged, since there is then nothing to measure. */
 function outageTile({ outage, windows }: Samples, faults: number): Html | null {
   if (outage !== null)
     return tile(
       formatDuration(outage.endNs - outage.startNs),
-      "longest time without an acknowledged write, from the fault on",
+      "longest write outage during or after the faults",
     );
   const wrote = windows.some(({ classes }) => classes.some((one) => !one.class.startsWith("get") && one.ok > 0));
-  return wrote ? tile("none", `outage seen by writes, ${faults} faults`) : null;
+  return wrote ? tile("none", `write outage (faults injected: ${faults})`) : null;
 }
 
 export function tiles({ samples, verdict, events: log }: RunFiles): Html {
-  const judged = verdict.checks.filter((check) => check.verdict === "valid").length;
+  const passed = verdict.checks.filter((check) => check.verdict === "valid").length;
   const worst = verdict.staleness.reduce<StalenessSummary | null>(
     (a, b) => (a === null || b.worstNs > a.worstNs ? b : a),
     null,
   );
   const faults = log.filter((event) => event.kind === "fault-injected").length;
   return html`<div class="tiles">
-${tile(`${judged} of ${verdict.checks.length}`, "consistency checks passed")}
+${tile(`${passed} of ${verdict.checks.length}`, "consistency checks passed")}
 ${outageTile(samples, faults)}
 ${worst === null ? null : tile(formatDuration(worst.worstNs), `worst staleness of a serializable read (${formatCount(worst.worstRevisions)} revisions)`)}
-${tile(formatDuration(samples.startLag.p99Ns), "start lag p99: how late the load generator itself was")}
+${tile(formatDuration(samples.startLag.p99Ns), "scheduling delay of the load generator (p99)")}
 </div>`;
 }
 
@@ -93,7 +94,7 @@ export function thresholdBadge({ verdict }: Pick<ThresholdResult, "verdict">): H
   return statusBadge(THRESHOLD_STATUS[verdict]);
 }
 
-/** Nothing where the plan has none. */
+/** The table of thresholds; null if the plan has none. */
 export function thresholds({ thresholds: results = [] }: Verdict): Html | null {
   if (results.length === 0) return null;
   const rows = results.map(
@@ -102,27 +103,29 @@ export function thresholds({ thresholds: results = [] }: Verdict): Html | null {
 `,
   );
   return html`<h2 id="thresholds">Thresholds</h2>
-<div class="scroll"><table class="wrap"><thead><tr><th></th><th class="name">wanted</th><th>measured</th></tr></thead><tbody>
+<div class="scroll"><table class="wrap"><thead><tr><th></th><th class="name">threshold</th><th>measured</th></tr></thead><tbody>
 ${rows}</tbody></table></div>`;
 }
 
-/** What the checker said of serializable reads as if they had been linearizable: no verdict on the run. */
+/**
+ * Explains the linearizability checker's verdict on the serializable reads, which does not affect the run's outcome.
+ */
 const AS_LINEARIZABLE: Readonly<Record<VerdictKind, string>> = {
-  valid: "Here every one of them was as fresh as a linearizable read.",
-  invalid: "Here some of them were older than a linearizable read may be.",
-  unknown: "Whether these were as fresh as linearizable reads was not settled.",
+  valid: "In this run they were all linearizable.",
+  invalid: "In this run some of them were not linearizable.",
+  unknown: "Whether they were linearizable in this run is inconclusive.",
 };
 
 export function staleness(verdict: Verdict): Html {
-  if (verdict.staleness.length === 0) return html`<p>No serializable reads were made.</p>`;
+  if (verdict.staleness.length === 0) return html`<p>The run had no serializable reads.</p>`;
   const rows = verdict.staleness.map(
     (one) =>
       html`<tr><td>${one.window}</td><td>${one.member}</td><td>${formatCount(one.reads)}</td><td>${formatCount(one.stale)}</td><td>${formatShare(one.stale, one.reads)}</td><td>${formatDuration(one.stale === 0 ? null : one.worstNs)}</td><td>${formatCount(one.worstRevisions)}</td></tr>
 `,
   );
-  return html`<p>A read is stale when somebody had already been told of a newer revision before it was asked. Nothing is wrong with that:
-it is what a serializable read promises, and what it trades for not needing a quorum. ${AS_LINEARIZABLE[verdict.serializableAsLinearizable]}</p>
-<div class="scroll"><table><thead><tr><th>window</th><th>member</th><th>reads</th><th>stale</th><th>share</th><th>worst age</th><th>worst revisions</th></tr></thead><tbody>
+  return html`<p>A read is stale if any client had seen a newer revision before the read started. That is not a violation:
+serializable reads trade freshness for not needing a quorum. ${AS_LINEARIZABLE[verdict.serializableAsLinearizable]}</p>
+<div class="scroll"><table><thead><tr><th>window</th><th>member</th><th>reads</th><th>stale</th><th>% stale</th><th>max staleness</th><th>max revisions behind</th></tr></thead><tbody>
 ${rows}</tbody></table></div>`;
 }
 
@@ -142,7 +145,7 @@ function findings(check: CheckResult): Html | null {
   return html`<ul>${check.findings.map(
     (
       finding,
-    ) => html`<li>${finding.text}${finding.operations.length > 0 ? html` <span class="soft">operations ${finding.operations.join(", ")} of history.jsonl.gz</span>` : null}</li>
+    ) => html`<li>${finding.text}${finding.operations.length > 0 ? html` <span class="soft">operations ${finding.operations.join(", ")} in history.jsonl.gz</span>` : null}</li>
 `,
   )}${hidden > 0 ? html`<li class="soft">and ${formatCount(hidden)} more</li>` : null}</ul>`;
 }
@@ -152,7 +155,7 @@ export function events(log: readonly RunEvent[]): Html {
     (event) => html`<tr><td>${formatMoment(event.atNs)}</td><td class="text">${eventText(event)}</td></tr>
 `,
   );
-  return html`<div class="scroll"><table><thead><tr><th>at</th><th class="text">what</th></tr></thead><tbody>
+  return html`<div class="scroll"><table><thead><tr><th>time</th><th class="text">event</th></tr></thead><tbody>
 ${rows}</tbody></table></div>`;
 }
 
@@ -165,14 +168,14 @@ export function environment({ plan, samples }: RunFiles): Html {
     ["proxy", where.proxy],
     ["faultline", where.faultlineVersion],
     ["Node", where.node],
-    ["system", where.platform],
-    ["processor", `${where.cpu}, ${where.cores} cores`],
+    ["platform", where.platform],
+    ["CPU", `${where.cpu}, ${where.cores} cores`],
     ["data directory", `${where.filesystem}, fsync p99 ${formatDuration(where.fsyncP99Ns)}`],
     [
-      "start lag p50 / p99 / max",
+      "scheduling delay p50 / p99 / max",
       [samples.startLag.p50Ns, samples.startLag.p99Ns, samples.startLag.maxNs].map(formatDuration).join(" / "),
     ],
-    ["due but not sent", formatCount(samples.unsent)],
+    ["dropped requests", formatCount(samples.unsent)],
     ["seed", String(plan.seed)],
   ];
   return html`<div class="scroll"><table><tbody>
@@ -180,6 +183,6 @@ ${rows.map(
   ([name, value]) => html`<tr><td>${name}</td><td class="text">${value}</td></tr>
 `,
 )}</tbody></table></div>
-<p>To repeat this run:</p><pre>${samples.command}</pre>
-<details><summary>The plan</summary><pre>${JSON.stringify(plan, null, 2)}</pre></details>`;
+<p>To reproduce this run:</p><pre>${samples.command}</pre>
+<details><summary>Plan</summary><pre>${JSON.stringify(plan, null, 2)}</pre></details>`;
 }

@@ -1,6 +1,7 @@
+/** The style sheet of the run report, which the other reports extend. */
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
 
-/** The page's only style sheet: two palettes, everything else in terms of them. */
+/** Defines a light and a dark palette as CSS variables; all other rules refer to them. */
 export const STYLE: string = `
 :root {
   color-scheme: light dark;

@@ -1,11 +1,12 @@
+/** The warning for a phase in which almost no request succeeded. */
 import type { UnresponsivePhase } from "../model/verdict.ts";
 import { formatCount } from "./format.ts";
 
-/** 'Nearly nothing was answered in phase "steady": 3 of 900 requests; most others: deadline exceeded'. */
+/** For example: 'Only 3 of 900 requests succeeded in phase "steady"; most frequent error: deadline exceeded'. */
 export function silenceText({ phase, requests, answered, reason }: UnresponsivePhase): string {
-  // A history that others wrote may know no phases.
+  // A history from another tool may have no phases.
   const where = phase === "" ? "" : ` in phase "${phase}"`;
-  if (requests === 0) return `Nothing was asked${where}`;
-  const [what, others] = answered === 0 ? ["Nothing", "most"] : ["Nearly nothing", "most others"];
-  return `${what} was answered${where}: ${formatCount(answered)} of ${formatCount(requests)} requests; ${others}: ${reason}`;
+  if (requests === 0) return `No requests were sent${where}`;
+  const succeeded = answered === 0 ? "None" : `Only ${formatCount(answered)}`;
+  return `${succeeded} of ${formatCount(requests)} requests succeeded${where}; most frequent error: ${reason}`;
 }

@@ -1,3 +1,4 @@
+/** Writes the HTML report of a run folder. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { RUN_FILES, readEvents, readPlan, readSamples, readVerdict } from "../history/run-files.ts";
@@ -8,8 +9,8 @@ import { renderChart } from "./render.ts";
 import { pageScripts } from "./scripts.ts";
 
 /**
- * Writes report.html into a run's folder from the files that lie there, and returns its path. `leases`: what `readLeaseEvidence` says of it,
- * where that is known.
+ * Writes report.html from the files in `folder`, and returns its path. Pass `leases` if `readLeaseEvidence` has already
+ * run.
  */
 export async function writeReport(folder: string, leases?: LeaseEvidence | null): Promise<string> {
   const run = {
@@ -19,8 +20,8 @@ export async function writeReport(folder: string, leases?: LeaseEvidence | null)
     verdict: readVerdict(folder),
     leases: leases === undefined ? await readLeaseEvidence(folder) : leases,
   };
-  const pictures = await Promise.all(charts(run.samples, run.events).map(renderChart));
+  const rendered = await Promise.all(charts(run.samples, run.events).map(renderChart));
   const path = join(folder, RUN_FILES.report);
-  writeFileSync(path, page(run, pictures, pageScripts()));
+  writeFileSync(path, page(run, rendered, pageScripts()));
   return path;
 }

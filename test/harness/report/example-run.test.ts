@@ -1,4 +1,4 @@
-/** The example that the README shows is what the program makes of its files today. */
+/** The example run that the README shows is up to date with the current checks and report. */
 import assert from "node:assert/strict";
 import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -11,25 +11,25 @@ import { EXAMPLE, renew } from "./renew-example.ts";
 const folder = mkdtempSync(join(tmpdir(), "faultline-example-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
 
-const ADVICE = "if that was meant, `npm run generate:example` writes it anew";
+const ADVICE = "if this is intended, run `npm run generate:example`";
 
-test("judged and drawn again, the example run has the verdict and the page that lie there", async () => {
+test("re-checking and re-rendering the example run reproduces its stored verdict and report", async () => {
   cpSync(EXAMPLE, folder, { recursive: true });
   await renew(folder);
-  assert.deepEqual(readVerdict(folder), readVerdict(EXAMPLE), `another verdict: ${ADVICE}`);
+  assert.deepEqual(readVerdict(folder), readVerdict(EXAMPLE), `the verdict differs: ${ADVICE}`);
   const [now, then] = [folder, EXAMPLE].map(linesOfPage) as [string[], string[]];
   const first = now.findIndex((line, i) => line !== then[i]);
   const difference =
     first < 0 ? "" : `line ${first + 1} is\n${now[first]?.slice(0, 500)}\nand was\n${then[first]?.slice(0, 500)}`;
-  assert.ok(first < 0 && now.length === then.length, `another page: ${ADVICE}\n${difference}`);
+  assert.ok(first < 0 && now.length === then.length, `the report differs: ${ADVICE}\n${difference}`);
 });
 
-/** The scripts unpacked, for not every Node packs them alike. */
+/** The report's lines with its scripts decompressed, since gzip output differs between Node versions. */
 function linesOfPage(run: string): string[] {
   const page = readFileSync(join(run, RUN_FILES.report), "utf8");
   const unpacked = page.replace(/(?<=id="packed-scripts">)\[.*?\](?=<)/, (list) =>
     (JSON.parse(list) as string[]).map((script) => gunzipSync(Buffer.from(script, "base64")).toString()).join("\n"),
   );
-  assert.notEqual(unpacked, page, "the page carries its scripts");
+  assert.notEqual(unpacked, page, "the report embeds its scripts");
   return unpacked.split("\n");
 }

@@ -1,3 +1,4 @@
+/** The files of a synthetic run, for the report's tests. */
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import { OPERATION_CLASSES, type OperationClass } from "../../../src/harness/model/operations.ts";
 import { decideOutcome } from "../../../src/harness/model/outcome.ts";
@@ -5,7 +6,7 @@ import type { Plan } from "../../../src/harness/model/plan.ts";
 import type { Samples } from "../../../src/harness/model/samples.ts";
 import type { Verdict } from "../../../src/harness/model/verdict.ts";
 
-/** What a hostile store could make us print. */
+/** Text with which a hostile store could try to inject markup. */
 export const HOSTILE = `</script><script>alert(1)</script><!-- "quoted' & <b>bold</b>`;
 
 const S = 1e9;
@@ -22,7 +23,7 @@ const SCALE: Readonly<Record<OperationClass, number>> = {
   rewrite: 8,
 };
 
-/** The files of a made-up run with a fault from second 16 to 21, every text of it hostile when asked. */
+/** A run with a fault from second 16 to 21. `text` fills its free-text fields, so that tests can pass hostile input. */
 export function exampleRun(text = "cuts n2, the leader, off from its peers"): {
   plan: Plan;
   events: readonly RunEvent[];
@@ -181,7 +182,7 @@ function verdict(text: string): Verdict {
         findingsTotal: 25,
         tookMs: 412,
       },
-      { check: "watch", verdict: "unknown", summary: "nothing to judge", findings: [], findingsTotal: 0, tookMs: 1 },
+      { check: "watch", verdict: "unknown", summary: "nothing to check", findings: [], findingsTotal: 0, tookMs: 1 },
     ],
     staleness: [{ window: "during", member: text, reads: 1700, stale: 1650, worstNs: 4.9e9, worstRevisions: 512 }],
     serializableAsLinearizable: "invalid",

@@ -1,10 +1,11 @@
+/** Opens reports in headless Chromium. */
 import assert from "node:assert/strict";
 import { pathToFileURL } from "node:url";
 import { chromiumPath, Page } from "../../support/chromium.ts";
 
 const browser = chromiumPath();
 
-/** For tests that open a page: why they are left out here, or that they are not. */
+/** The `skip` option for browser tests: a reason if Chromium is missing, otherwise false. */
 export const NO_BROWSER: string | false =
   browser === null ? "no Chromium on this machine (Debian package chromium)" : false;
 
@@ -13,7 +14,7 @@ export interface Window {
   readonly dark: boolean;
 }
 
-/** Opens a page from disk and lets `use` work with it; whatever the page complained about fails the test. */
+/** Opens a page from disk and passes it to `use`. Any error that the page reports fails the test. */
 export async function inBrowser(file: string, window: Window, use: (page: Page) => Promise<void>): Promise<void> {
   const page = new Page(browser as string);
   try {
@@ -25,7 +26,7 @@ export async function inBrowser(file: string, window: Window, use: (page: Page) 
   }
 }
 
-/** Only tables and charts may scroll sideways. */
+/** Asserts that the page itself does not scroll sideways; only tables and charts may. */
 export async function fitsItsWindow(page: Page): Promise<void> {
   const isFitting = "document.documentElement.scrollWidth <= document.documentElement.clientWidth";
   assert.equal(await page.evaluate(isFitting), true);

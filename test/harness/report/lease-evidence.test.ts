@@ -1,3 +1,4 @@
+/** The evidence for lost leases: gathering it from a run folder, and showing it in the report and the terminal. */
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -17,7 +18,7 @@ import { exampleRun, HOSTILE } from "./example.ts";
 
 const S = 1e9;
 const STARTED = "2026-11-22T21:00:00.000Z";
-/** Of n1 and n2; the last four digits stand at the front of the numbers of their requests. */
+/** The member ids of n1 and n2. Their last four hex digits are the prefix of their request ids. */
 const IDS = ["d50c43734e1d2ac1", "7b02231cf32f807a"] as const;
 const LEASES = 20;
 
@@ -46,7 +47,10 @@ function lease(one: number, action: LeaseRecord["action"], startS: number, ttlSe
   };
 }
 
-/** Every lease is kept at 9 s for 4 s; the first `lost` are gone at 11 s, after n1, paused from 3 s to 10 s, woke up. */
+/**
+ * Every lease is renewed at 9 s with a TTL of 4 s. The first `lost` are gone at 11 s, after n1's pause from 3 s to 10
+ * s.
+ */
 function records(lost: number): readonly LeaseRecord[] {
   const all = Array.from({ length: LEASES }, (_, i) => i);
   return [
@@ -67,7 +71,7 @@ const EVENTS: readonly RunEvent[] = [
 const zap = (second: string, message: string): string =>
   `{"level":"debug","ts":"2026-11-22T21:00:${second}Z","caller":"x.go:1","local-member-id":"${IDS[0]}",${message}}`;
 
-/** As 3.7 logs that it applies a revocation that the member of this id asked for. */
+/** The line that etcd 3.7 logs when it applies a revocation proposed by the member with this id. */
 function revocation(id: string, one: number): string {
   const request = ((BigInt(`0x${id}`) & 0xffffn) << 48n) | BigInt(one);
   return zap(
@@ -76,7 +80,7 @@ function revocation(id: string, one: number): string {
   );
 }
 
-/** The folder of a run that lost so many leases. */
+/** Creates the folder of a run that lost `lost` leases. */
 async function run(lost: number): Promise<string> {
   const folder = temporary();
   const { plan, samples, verdict } = exampleRun();
@@ -101,7 +105,7 @@ async function run(lost: number): Promise<string> {
   return folder;
 }
 
-test("a run's files tell which leases went, who led, what was hit, who asked for it and what that member wrote", async () => {
+test("the evidence lists the lost leases, the leaders, the faults and who proposed the revocations", async () => {
   const evidence = await readLeaseEvidence(await run(LEASES));
   assert.ok(evidence !== null);
   assert.deepEqual([evidence.granted, evidence.lostTotal, evidence.lost.length], [LEASES, LEASES, LEASES]);
@@ -127,7 +131,7 @@ test("a run's files tell which leases went, who led, what was hit, who asked for
   assert.deepEqual(episode?.proposed, { n1: 18, n2: 2 });
 });
 
-test("a log excerpt has the time around the loss, lines of interest, of like lines the first, and no one else's requests", async () => {
+test("a log excerpt has only relevant lines near the loss, without repeats or other members' proposals", async () => {
   const evidence = await readLeaseEvidence(await run(LEASES));
   const [n1, n2] = evidence?.episodes[0]?.excerpts ?? [];
   assert.deepEqual([n1?.member, n2?.member], ["n1", "n2"]);
@@ -138,7 +142,7 @@ test("a log excerpt has the time around the loss, lines of interest, of like lin
   );
   assert.equal(n1?.hidden, 15);
   assert.deepEqual(n1?.lines.map(({ atNs }) => atNs).slice(0, 2), [10 * S, 10.1 * S]);
-  assert.ok(!texts.join("").includes("\u001b"), "nothing a terminal would obey");
+  assert.ok(!texts.join("").includes("\u001b"), "no terminal control characters");
 });
 
 test("a run that lost no lease has nothing to show", async () => {
@@ -147,9 +151,9 @@ test("a run that lost no lease has nothing to show", async () => {
   assert.equal(readFileSync(await writeReport(folder), "utf8").includes('id="leases"'), false);
 });
 
-test("the page has the evidence, and whatever a log says stays text", async () => {
+test("the report shows the evidence and escapes log lines", async () => {
   const page = readFileSync(await writeReport(await run(LEASES)), "utf8");
-  assert.ok(page.includes('<h2 id="leases">Leases that were lost</h2>'));
+  assert.ok(page.includes('<h2 id="leases">Lost leases</h2>'));
   assert.ok(page.includes("pause-leader on n1"));
   assert.equal(/<script>alert|<b>bold/.test(page), false);
   assert.ok(page.includes("&lt;script&gt;alert(1)"));
@@ -176,7 +180,7 @@ test("losses without a fault, a leader or a log are shown as well", async () => 
   assert.match(leaseLines(evidence).join("\n"), /lost {5}1 before any fault/);
 });
 
-test("log lines of every form say when they were written", async () => {
+test("timestamps are parsed in every log format", async () => {
   const file = join(temporary(), "n1.log");
   const local = new Date(Date.parse(STARTED) + 5250);
   const two = (value: number): string => String(value).padStart(2, "0");
@@ -200,7 +204,7 @@ test("log lines of every form say when they were written", async () => {
   assert.equal((await readMemberLog(file, 0, /it/)).id, "7b02");
 });
 
-test("what a member wrote near a moment is found behind any number of earlier lines", async () => {
+test("log lines near a given time are found after any number of earlier lines", async () => {
   const file = join(temporary(), "n1.log");
   const line = (ms: number): string => `{"level":30,"time":${Date.parse(STARTED) + ms},"msg":"it"}\n`;
   writeFileSync(file, line(1000).repeat(25_000) + line(60_000));

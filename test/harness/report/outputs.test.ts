@@ -1,4 +1,4 @@
-/** What other programs read of an outcome: JUnit XML, Markdown and GitHub annotations, with hostile text in them. */
+/** The machine-readable outputs of an outcome (JUnit XML, Markdown, GitHub annotations), including hostile text. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { combine, type VerdictInput } from "../../../src/harness/checks/verdict.ts";
@@ -42,9 +42,9 @@ test("thresholds fail a consistent run, and never hide a violation, a crash or a
       verdict,
       results.map((one) => threshold(one)),
     ).exitCode;
-  const [passed, undecided] = [verdictOf("valid"), verdictOf("unknown")];
+  const [passed, inconclusive] = [verdictOf("valid"), verdictOf("unknown")];
   assert.deepEqual([after(passed), after(passed, "met"), after(passed, "met", "missed", "inconclusive")], [0, 0, 1]);
-  assert.deepEqual([after(passed, "inconclusive"), after(undecided, "missed"), after(undecided, "met")], [3, 1, 3]);
+  assert.deepEqual([after(passed, "inconclusive"), after(inconclusive, "missed"), after(inconclusive, "met")], [3, 1, 3]);
   assert.equal(after(verdictOf("invalid"), "missed"), 2);
   assert.equal(after(verdictOf("valid", { interruptedBy: "SIGINT" }), "missed"), 130);
   assert.equal(after(verdictOf("valid", { crashed: ["n1"] }), "met"), 1);
@@ -56,7 +56,7 @@ test("thresholds fail a consistent run, and never hide a violation, a crash or a
   );
 });
 
-test("JUnit has a test for the run and for each check and threshold; what is undecided is an error", () => {
+test("JUnit has a test for the run and for each check and threshold; an inconclusive one is an error", () => {
   const xml = junitOf("x", broken);
   assert.match(xml, /^<\?xml [^\n]+\n<testsuites>\n<testsuite name="faultline x" tests="4" failures="2" errors="1" /);
   assert.match(
@@ -69,11 +69,11 @@ test("JUnit has a test for the run and for each check and threshold; what is und
 });
 
 test("a crash and a fault without effect reach JUnit and the annotations, although every check passed", () => {
-  const crashed = verdictOf("valid", { crashed: ["n2"], crashReasons: ["no room"] }).outcome;
+  const crashed = verdictOf("valid", { crashed: ["n2"], crashReasons: ["disk full"] }).outcome;
   const doubtful = verdictOf("valid", { doubts: ["fault kill could not be verified"] }).outcome;
-  assert.match(junitOf("x", crashed), /name="run" time="0.000"><failure message="n2 crashed \(no room\)">/);
+  assert.match(junitOf("x", crashed), /name="run" time="0.000"><failure message="n2 crashed \(disk full\)">/);
   assert.match(junitOf("x", doubtful), /name="run" time="0.000"><error message="Inconclusive: fault kill/);
-  assert.deepEqual(annotationsOf(crashed), ["::error title=faultline run::n2 crashed (no room)"]);
+  assert.deepEqual(annotationsOf(crashed), ["::error title=faultline run::n2 crashed (disk full)"]);
   assert.match(annotationsOf(doubtful).join(), /^::error title=faultline run::Inconclusive/);
   assert.deepEqual(annotationsOf(verdictOf("valid").outcome), []);
 });
@@ -106,7 +106,7 @@ test("every output agrees with the exit code, whatever the evidence", () => {
   );
 });
 
-test("Markdown keeps a store's text as text", () => {
+test("Markdown escapes a store's text", () => {
   const markdown = markdownOf("<b>x</b>", broken);
   assert.match(markdown, /^### ❌ FAIL: \\<b\\>x/);
   assert.match(markdown, /\| ❌ \| threshold put\.steady\.p99 \\< 50ms \| .*61\.2 ms/);

@@ -1,4 +1,7 @@
-/** A run's folder that release 0.1.0 wrote (commit f09421d), with every kind of record that it knew, opens whole. */
+/**
+ * Compatibility: a run folder from release 0.1.0 (commit f09421d), with every record type it had, can be reported and
+ * re-checked.
+ */
 
 import assert from "node:assert/strict";
 import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
@@ -14,17 +17,17 @@ const RELEASED = "test/harness/report/released-run";
 const folder = mkdtempSync(join(tmpdir(), "faultline-released-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
 
-test("a released run's page is drawn from its files as they are", async () => {
+test("a released run's report is rendered from its unmodified files", async () => {
   cpSync(RELEASED, folder, { recursive: true });
   const page = readFileSync(await writeReport(folder), "utf8");
   const verdict = readVerdict(RELEASED);
   assert.equal(verdict.checks.length, 6);
   for (const text of [verdict.headline, ...verdict.checks.map((check) => check.summary)])
-    assert.ok(page.includes(text), `the page says: ${text}`);
+    assert.ok(page.includes(text), `the report contains: ${text}`);
   for (const id of ["throughput", "latency", "errors"]) assert.ok(page.includes(`data-chart="${id}"><svg`), id);
 });
 
-test("a released run, judged again, keeps its verdict, check by check", async () => {
+test("re-checking a released run gives the same verdict for every check", async () => {
   cpSync(RELEASED, folder, { recursive: true });
   const [now, then] = [await checkRunFolder(folder, BUILT_IN), readVerdict(RELEASED)];
   const kinds = ({ checks }: typeof now) => checks.map(({ check, verdict }) => `${check} ${verdict}`);

@@ -1,6 +1,7 @@
 /**
- * `npm run generate:example` judges reports/example again and writes its verdict, its page and the page's picture anew, after a change that
- * was meant. What the run itself left (plan, events, history, samples, logs) stays as it is; `-- --run` runs it again first.
+ * `npm run generate:example` re-checks reports/example and rewrites its verdict, report and screenshot after an
+ * intended change. The run's own files (plan, events, history, samples, logs) are kept, unless `-- --run` repeats the
+ * run first.
  */
 
 import { spawnSync } from "node:child_process";
@@ -15,7 +16,10 @@ import { chromiumPath, Page } from "../../support/chromium.ts";
 
 export const EXAMPLE = "reports/example";
 
-/** Each check keeps the time that it took before: so files differ only where the product does. */
+/**
+ * Rewrites the verdict and the report. Each check keeps its stored duration, so that the files change only if the
+ * product does.
+ */
 export async function renew(folder: string): Promise<void> {
   const before = new Map(readVerdict(folder).checks.map((check) => [check.check, check.tookMs]));
   const verdict = await checkRunFolder(folder, BUILT_IN);
@@ -24,7 +28,7 @@ export async function renew(folder: string): Promise<void> {
   await writeReport(folder);
 }
 
-/** Replaces what lies there by a run of today. */
+/** Replaces the example with a new run. */
 function runAgain(folder: string): void {
   const reports = join(folder, "..");
   const before = new Set(readdirSync(reports));
@@ -33,15 +37,15 @@ function runAgain(folder: string): void {
   });
   const [run] = readdirSync(reports).filter((name) => !before.has(name));
   if (status !== 0 || run === undefined)
-    throw new Error(`the run ended with exit code ${status}: the example stays as it is`);
+    throw new Error(`the run ended with exit code ${status}: the example is unchanged`);
   rmSync(folder, { recursive: true });
   renameSync(join(reports, run), folder);
 }
 
-/** What the README shows of the page: its beginning. */
-async function drawPicture(folder: string): Promise<void> {
+/** Takes the screenshot of the top of the report that the README shows. */
+async function takeScreenshot(folder: string): Promise<void> {
   const browser = chromiumPath();
-  if (browser === null) return console.error("no Chromium on this machine: report.webp stays as it is");
+  if (browser === null) return console.error("no Chromium on this machine: report.webp is unchanged");
   const page = new Page(browser);
   try {
     const url = pathToFileURL(join(folder, "report.html")).href;
@@ -56,5 +60,5 @@ async function drawPicture(folder: string): Promise<void> {
 if (process.argv[1] === import.meta.filename) {
   if (process.argv.includes("--run")) runAgain(EXAMPLE);
   await renew(EXAMPLE);
-  await drawPicture(EXAMPLE);
+  await takeScreenshot(EXAMPLE);
 }

@@ -1,3 +1,4 @@
+/** The HTML report of a run: escaping, content, order of sections, and interactive charts in Chromium. */
 import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -20,10 +21,10 @@ after(() => {
 });
 
 async function report(text = exampleRun().verdict.headline): Promise<string> {
-  return await draw(exampleRun(text));
+  return await render(exampleRun(text));
 }
 
-async function draw(run: ReturnType<typeof exampleRun>): Promise<string> {
+async function render(run: ReturnType<typeof exampleRun>): Promise<string> {
   const folder = mkdtempSync(join(tmpdir(), "faultline-report-"));
   folders.push(folder);
   writePlan(folder, run.plan);
@@ -40,7 +41,7 @@ test("a template escapes every value that is not Html", () => {
   assert.deepEqual(JSON.parse(embeddedJson({ a: `${HOSTILE}\u2028` }).markup), { a: `${HOSTILE}\u2028` });
 });
 
-test("hostile keys, values and log lines stay text: the page's script elements are ours and end where we ended them", async () => {
+test("hostile keys, values and log lines are escaped, and cannot add or close a script element", async () => {
   const page = readFileSync(await report(HOSTILE), "utf8");
   onlyOwnScripts(page);
   assert.equal(/<script>alert|<b>bold/.test(page), false);
@@ -49,11 +50,11 @@ test("hostile keys, values and log lines stay text: the page's script elements a
 test("a warning of the outcome is in the page's header", async () => {
   const run = exampleRun();
   const verdict = amendVerdict(run.verdict, [{ subject: "error rate of put", kind: "warning", summary: "unchecked" }]);
-  const [header = ""] = readFileSync(await draw({ ...run, verdict }), "utf8").split("</header>");
+  const [header = ""] = readFileSync(await render({ ...run, verdict }), "utf8").split("</header>");
   assert.ok(header.includes('<p class="warning">unchecked</p>'));
 });
 
-test("every chart stands in the page as a picture in the page's own colours", async () => {
+test("every chart is embedded as static SVG that uses the page's colours", async () => {
   const page = readFileSync(await report(), "utf8");
   const run = exampleRun();
   const all = charts(run.samples, run.events);
@@ -62,30 +63,30 @@ test("every chart stands in the page as a picture in the page's own colours", as
     ["throughput", "latency", "errors", "distribution-before", "distribution-during", "distribution-after"],
   );
   for (const { id } of all) {
-    const picture = new RegExp(`data-chart="${id}"><svg[\\s\\S]*?</svg>`).exec(page)?.[0] ?? "";
-    assert.ok(picture.includes("var(--get-serializable)"), `${id} draws its classes`);
-    assert.ok(picture.includes("currentColor"), `${id} takes the page's ink`);
-    assert.equal(/="(black|#000|#000000)"/.test(picture), false, `${id} has no colour of its own`);
+    const svg = new RegExp(`data-chart="${id}"><svg[\\s\\S]*?</svg>`).exec(page)?.[0] ?? "";
+    assert.ok(svg.includes("var(--get-serializable)"), `${id} plots its classes`);
+    assert.ok(svg.includes("currentColor"), `${id} inherits the page's text colour`);
+    assert.equal(/="(black|#000|#000000)"/.test(svg), false, `${id} has no hard-coded black`);
     assert.ok(page.includes(`id="spec-${id}"`));
   }
   assert.ok(page.length < 900_000, `the page stays small (${page.length})`);
 });
 
-test("where nothing was answered the page says so first, and its charts have numbers on their axes", async () => {
+test("if no request succeeded the report warns at the top, and its charts still have axis labels", async () => {
   const run = exampleRun();
   const refused = { ok: 0, failed: 50, p50Ns: null, p99Ns: null };
   const samples = { ...run.samples, series: run.samples.series.map((point) => ({ ...point, ...refused })) };
   const silentPhases = [{ phase: "steady", requests: 900, answered: 0, reason: "no space" }];
-  const page = readFileSync(await draw({ ...run, samples, verdict: { ...run.verdict, silentPhases } }), "utf8");
-  const said = page.indexOf("Nothing was answered in phase &quot;steady&quot;: 0 of 900 requests; most: no space");
-  assert.ok(said > 0 && said < page.indexOf('class="tiles"'), "before any figure");
+  const page = readFileSync(await render({ ...run, samples, verdict: { ...run.verdict, silentPhases } }), "utf8");
+  const warning = page.indexOf("None of 900 requests succeeded in phase &quot;steady&quot;; most frequent error: no space");
+  assert.ok(warning > 0 && warning < page.indexOf('class="tiles"'), "before any metric");
   const axes = [...page.matchAll(/aria-label="Y-axis titled '([^']*)'[^"]* from (\S+) to (\S+)"/g)];
   assert.equal(axes.length, 6);
   const number = (text = ""): number => Number.parseFloat(text.replaceAll(",", ""));
   for (const [, title, from, to] of axes) assert.ok(number(to) > number(from), `${title}: ${from} to ${to}`);
 });
 
-test("thresholds come first, then the verdict, then charts, and what each fault did", async () => {
+test("thresholds come first, then checks, charts, fault effects and intervals", async () => {
   const run = exampleRun();
   const threshold = { text: "put.steady.p99 < 50ms", figure: "put.steady.p99", comparison: "<", limit: 5e7 } as const;
   const thresholds = [{ ...threshold, verdict: "met", value: 4e7, unit: "ns", samples: 2000 } as const];
@@ -99,10 +100,10 @@ test("thresholds come first, then the verdict, then charts, and what each fault 
     ],
   };
   const page = readFileSync(
-    await draw({ ...run, events: [...run.events, measured], verdict: { ...run.verdict, thresholds } }),
+    await render({ ...run, events: [...run.events, measured], verdict: { ...run.verdict, thresholds } }),
     "utf8",
   );
-  const places = ["thresholds", "checks", "throughput", "faults", "stretches"].map((id) => page.indexOf(`id="${id}"`));
+  const places = ["thresholds", "checks", "throughput", "faults", "intervals"].map((id) => page.indexOf(`id="${id}"`));
   assert.ok(
     places.every((place, i) => place > (places[i - 1] ?? 0)),
     `${places}`,
@@ -111,26 +112,26 @@ test("thresholds come first, then the verdict, then charts, and what each fault 
   assert.match(page, /blocked <b>1\.25 MB<\/b> · new leader after <b>1\.40 s<\/b>/);
 });
 
-test("figures of a busy machine are called indicative only, and stale serializable reads no failure", async () => {
+test("metrics from a noisy host are marked indicative only, and stale serializable reads are not a failure", async () => {
   const run = exampleRun();
   const pageWith = async (p99Ns: number): Promise<string> => {
     const samples = { ...run.samples, startLag: { ...run.samples.startLag, p99Ns } };
     return readFileSync(
-      await draw({ ...run, samples, verdict: { ...run.verdict, verdict: "valid", checks: [] } }),
+      await render({ ...run, samples, verdict: { ...run.verdict, verdict: "valid", checks: [] } }),
       "utf8",
     );
   };
   const busy = await pageWith(13e6);
   assert.match(busy, /indicative only<\/span>/);
-  assert.match(busy, /These figures are indicative only \(start lag p99 13\.0 ms\)/);
+  assert.match(busy, /These metrics are indicative only \(scheduling delay p99 13\.0 ms\)/);
   const quiet = await pageWith(1e6);
   assert.equal(quiet.includes("indicative only"), false);
   assert.equal(run.verdict.serializableAsLinearizable, "invalid");
   assert.equal(quiet.includes('class="badge invalid"'), false);
-  assert.match(quiet, /some of them were older than a linearizable read may be/);
+  assert.match(quiet, /some of them were not linearizable/);
 });
 
-test("figures are rounded for people and withheld when absent", () => {
+test("numbers are rounded for display, and absent ones shown as a dash", () => {
   assert.equal(formatDuration(null), "–");
   assert.equal(formatDuration(312_400), "312 µs");
   assert.equal(formatDuration(4_210_000), "4.21 ms");
@@ -140,7 +141,7 @@ test("figures are rounded for people and withheld when absent", () => {
   assert.equal(formatShare(0, 0), "–");
 });
 
-test("Chromium opens the report from disk without a complaint, and a chart comes alive under the pointer", {
+test("Chromium opens the report from disk without errors, and a chart becomes interactive on hover", {
   skip: NO_BROWSER,
 }, async () => {
   await inBrowser(await report(HOSTILE), { width: 1280, dark: false }, async (page) => {
@@ -158,14 +159,14 @@ test("Chromium opens the report from disk without a complaint, and a chart comes
   });
 });
 
-test("of leaders that follow each other quickly only as much is written as fits", async () => {
+test("labels of leader changes in quick succession are shortened to fit", async () => {
   const run = exampleRun();
   const [startNs, endNs] = [run.samples.windows[0]?.startNs ?? 0, run.samples.windows.at(-1)?.endNs ?? 0];
   const leaders = [0.1, 0.3, 0.35, 0.351].map((share, i): RunEvent => {
     return { atNs: Math.round(startNs + share * (endNs - startNs)), kind: "leader", member: `m${i}`, term: i };
   });
   const events = [...run.events.filter(({ kind }) => kind !== "leader"), ...leaders];
-  const page = readFileSync(await draw({ ...run, events }), "utf8");
-  const picture = /data-chart="throughput"><svg[\s\S]*?<\/svg>/.exec(page)?.[0] ?? "";
-  assert.deepEqual(picture.match(/(?<=>)m\d[^<]*(?=<\/text>)/g), ["m0 leads term 0", "m1", "m3 leads term 3"]);
+  const page = readFileSync(await render({ ...run, events }), "utf8");
+  const svg = /data-chart="throughput"><svg[\s\S]*?<\/svg>/.exec(page)?.[0] ?? "";
+  assert.deepEqual(svg.match(/(?<=>)m\d[^<]*(?=<\/text>)/g), ["m0 leader, term 0", "m1", "m3 leader, term 3"]);
 });

@@ -1,9 +1,10 @@
+/** The report's table of round-trip times. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import { roundTrips } from "../../../src/harness/report/round-trips.ts";
 
-test("the page has what answers took before, during and after a latency, and nothing where there was none", () => {
+test("round-trip times are shown before, during and after a latency fault, and omitted without one", () => {
   const trips = (atNs: number, when: "before" | "during", n1: number, n2: number | null): RunEvent => {
     return { atNs, kind: "round-trips", fault: "far", when, membersNs: { n1, n2 } };
   };

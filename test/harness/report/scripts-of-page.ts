@@ -1,13 +1,17 @@
+/** An assertion that no script was injected into a report. */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 
-/** Every script element of a page ends where we ended it; those that run are named by the page's policy, which allows no other. */
+/**
+ * Asserts that every script element is well-formed, and that the CSP allows the executable ones by hash and nothing
+ * else.
+ */
 export function onlyOwnScripts(page: string): void {
   const policy = /<meta http-equiv="Content-Security-Policy" content="([^"]*)">/.exec(page)?.[1] ?? "";
   assert.ok(policy.startsWith("default-src 'none'; script-src 'sha256-"), policy);
   assert.equal(/unsafe-eval|script-src[^;]*unsafe-inline/.test(policy), false);
   const scripts = [...page.matchAll(/<script([^>]*)>([\s\S]*?)<\/script>/g)];
-  assert.equal(scripts.length, page.split("<script").length - 1, "each element has its own end");
+  assert.equal(scripts.length, page.split("<script").length - 1, "every script element is closed");
   for (const [, attributes, text = ""] of scripts) {
     if (attributes?.includes("application/json")) {
       JSON.parse(text);

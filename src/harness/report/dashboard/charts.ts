@@ -1,3 +1,4 @@
+/** The dashboard's trend charts, as hand-written SVG that stays small for a year of suite runs. */
 import { hostKind, type Trend, type TrendLine, type TrendPoint } from "../../metrics/trends/trends.ts";
 import { formatChange, formatFigure } from "../format.ts";
 import { type Html, html, raw } from "../html.ts";
@@ -6,7 +7,7 @@ import { drawnTrends } from "./plotted.ts";
 import { dayOf, MONTHS } from "./text.ts";
 
 const CHARTS_MAX = 30;
-/** Of the style sheet; further targets share them. */
+/** Number of line colours in the style sheet. Further targets reuse them. */
 const COLOURS = 6;
 const WIDTH = 720;
 const HEIGHT = 270;
@@ -14,82 +15,82 @@ const LEFT = 104;
 const RIGHT = 12;
 const TOP = 14;
 const BOTTOM = 36;
-/** Of each side of a step that its levels are drawn over, at most. */
+/** Maximum width in pixels of the level line on each side of a change point. */
 const LEVEL_WIDTH = 60;
 const LABEL_WIDTH = 50;
 const TICKS = 4;
 const TIME_TICKS = 4;
 
-/** One chart a figure, with a line for each target. */
+/** One chart per metric and plan, with a line for each target. */
 export function chartsOf(trends: readonly Trend[]): Html {
-  const drawn = drawnTrends(trends, CHARTS_MAX);
-  const hidden = trends.length - drawn.size;
+  const plotted = drawnTrends(trends, CHARTS_MAX);
+  const hidden = trends.length - plotted.size;
   const targets = new Set(trends.flatMap(({ lines }) => lines.map(({ target }) => target)));
   const colours: Colours = new Map([...targets].map((target, i) => [target, `var(--line-${i % COLOURS})`]));
-  return html`<div class="charts">${trends.filter((trend) => drawn.has(trend)).map((trend) => chart(trend, colours))}</div>
-${hidden === 0 ? null : html`<p class="soft">${hidden} more are not drawn: the same figures of other plans, and old ones. Choose two runs to see all of theirs.</p>`}`;
+  return html`<div class="charts">${trends.filter((trend) => plotted.has(trend)).map((trend) => chart(trend, colours))}</div>
+${hidden === 0 ? null : html`<p class="soft">${hidden} more charts are omitted: the same metrics for other plans, and metrics no longer tracked. Select two runs to compare all their metrics.</p>`}`;
 }
 
-/** A target has the same colour in every chart. */
+/** The colour of each target, the same in every chart. */
 type Colours = ReadonlyMap<string, string>;
 
 function chart(trend: Trend, colours: Colours): Html {
-  const { metric: figure, plan, lines } = trend;
-  return html`<figure><h3><code>${figure.name}</code> <span class="soft">${plan}</span></h3>
+  const { metric, plan, lines } = trend;
+  return html`<figure><h3><code>${metric.name}</code> <span class="soft">${plan}</span></h3>
 <figcaption>${lines.map(({ target, points }) => {
     const last = points.at(-1) as TrendPoint;
-    return html`<span><i style="background:${colours.get(target) as string}"></i>${target} <b>${formatFigure({ ...figure, value: last.value })}</b></span> `;
-  })}</figcaption>${picture(trend, colours)}</figure>
+    return html`<span><i style="background:${colours.get(target) as string}"></i>${target} <b>${formatFigure({ ...metric, value: last.value })}</b></span> `;
+  })}</figcaption>${svgOf(trend, colours)}</figure>
 `;
 }
 
-/** Where a moment and a value lie in the picture. */
+/** Maps times and values to SVG coordinates. */
 interface Scale {
   x(point: TrendPoint): number;
   y(value: number): number;
 }
 
-function picture(trend: Trend, colours: Colours): Html {
-  const { metric: figure, lines } = trend;
+function svgOf(trend: Trend, colours: Colours): Html {
+  const { metric, lines } = trend;
   const points = lines.flatMap((line) => line.points);
   const values = points.map(({ value }) => value).filter((value) => value > 0);
-  if (values.length === 0) return html`<p class="soft">Nothing in every night.</p>`;
+  if (values.length === 0) return html`<p class="soft">Zero in every suite run.</p>`;
   const [low, high] = [values.reduce((a, b) => Math.min(a, b)) / 1.04, values.reduce((a, b) => Math.max(a, b)) * 1.04];
   const times = points.map(timeOf);
   const [from, to] = [times.reduce((a, b) => Math.min(a, b)), times.reduce((a, b) => Math.max(a, b))];
   const scale: Scale = {
-    x: (point) => place(to === from ? 1 : (timeOf(point) - from) / (to - from), LEFT, WIDTH - RIGHT),
-    y: (value) => place(Math.log(Math.max(value, low) / low) / Math.log(high / low), HEIGHT - BOTTOM, TOP),
+    x: (point) => interpolate(to === from ? 1 : (timeOf(point) - from) / (to - from), LEFT, WIDTH - RIGHT),
+    y: (value) => interpolate(Math.log(Math.max(value, low) / low) / Math.log(high / low), HEIGHT - BOTTOM, TOP),
   };
-  return html`<svg viewBox="0 0 ${WIDTH} ${HEIGHT}" role="img" aria-label="${figure.name} over the nights, on a logarithmic scale">
+  return html`<svg viewBox="0 0 ${WIDTH} ${HEIGHT}" role="img" aria-label="${metric.name} over time, on a log scale">
 ${valueTicks(low, high).map(
   (value) =>
-    html`<path class="rule" d="M${LEFT} ${scale.y(value)}H${WIDTH - RIGHT}"/><text x="${LEFT - 10}" y="${scale.y(value) + 7}" text-anchor="end">${formatFigure({ ...figure, value })}</text>`,
+    html`<path class="rule" d="M${LEFT} ${scale.y(value)}H${WIDTH - RIGHT}"/><text x="${LEFT - 10}" y="${scale.y(value) + 7}" text-anchor="end">${formatFigure({ ...metric, value })}</text>`,
 )}${timeTicks(from, to).map(
   ({ share, name }) =>
-    html`<text x="${place(share, LEFT, WIDTH - RIGHT)}" y="${HEIGHT - 8}" text-anchor="${share === 0 ? "start" : share === 1 ? "end" : "middle"}">${name}</text>`,
+    html`<text x="${interpolate(share, LEFT, WIDTH - RIGHT)}" y="${HEIGHT - 8}" text-anchor="${share === 0 ? "start" : share === 1 ? "end" : "middle"}">${name}</text>`,
 )}
 ${lines.map((line) => html`<path class="line" style="stroke:${colours.get(line.target) as string}" d="${path(line, scale)}"/>`)}
 ${lines.flatMap((line) => stepMarks(trend, line, scale))}</svg>`;
 }
 
-/** Broken where the machine changed, whose values are not to be compared. */
+/** The SVG path of a line, broken wherever the kind of host changed, since those values are not comparable. */
 function path({ points }: TrendLine, { x, y }: Scale): string {
-  let machine = "";
+  let host = "";
   let [lastX, lastY] = [0, 0];
   return points
     .map((point) => {
       const name = hostKind(point.suiteRun.machine);
       const [toX, toY] = [x(point), y(point.value)];
-      const step = name === machine ? `l${toX - lastX} ${toY - lastY}` : `M${toX} ${toY}l0 0`;
-      [machine, lastX, lastY] = [name, toX, toY];
+      const step = name === host ? `l${toX - lastX} ${toY - lastY}` : `M${toX} ${toY}l0 0`;
+      [host, lastX, lastY] = [name, toX, toY];
       return step;
     })
     .join("")
     .replaceAll(" -", "-");
 }
 
-/** The levels before and after each step; how much it was is written to those that are not the machine's. */
+/** Marks the levels before and after each change point, labelled with the change unless the host caused it. */
 function stepMarks(trend: Trend, { steps }: TrendLine, { x, y }: Scale): readonly Html[] {
   return steps.map((step, i) => {
     const at = Math.round((x(step.last) + x(step.first)) / 2);
@@ -102,20 +103,20 @@ function stepMarks(trend: Trend, { steps }: TrendLine, { x, y }: Scale): readonl
       at > WIDTH - RIGHT - LABEL_WIDTH ? `x="${WIDTH - RIGHT}" text-anchor="end"` : `x="${at}" text-anchor="middle"`;
     const top = Math.max(TOP + 8, Math.min(y(step.before), y(step.after)) - 12);
     return html`<g class="step ${kind}"><title>${dayOf(step.first.suiteRun)}: ${change}, ${causeOf(step)}</title><path d="M${from} ${y(step.before)}H${at}V${y(step.after)}H${to}"/>${
-      kind === "machine" ? null : html`<text ${raw(anchor)} y="${top}">${change}</text>`
+      kind === "host" ? null : html`<text ${raw(anchor)} y="${top}">${change}</text>`
     }</g>`;
   });
 }
 
-function timeOf({ suiteRun: night }: TrendPoint): number {
-  return Date.parse(night.startedAt);
+function timeOf({ suiteRun }: TrendPoint): number {
+  return Date.parse(suiteRun.startedAt);
 }
 
-function place(share: number, from: number, to: number): number {
+function interpolate(share: number, from: number, to: number): number {
   return Math.round(from + share * (to - from));
 }
 
-/** Round values: a few equal steps where they fit, else powers of ten. */
+/** Round tick values: powers of ten for a wide range, otherwise a few equal steps. */
 function valueTicks(low: number, high: number): readonly number[] {
   if (high / low > 8) {
     const powers = Array.from({ length: 40 }, (_, i) => 10 ** (i - 10)).filter(
@@ -131,7 +132,7 @@ function valueTicks(low: number, high: number): readonly number[] {
   return Array.from({ length: Math.floor(high / step) - first + 1 }, (_, i) => (first + i) * step);
 }
 
-/** The first and the last night, and days evenly between them. */
+/** Evenly spaced date labels from the first suite run to the last. */
 function timeTicks(from: number, to: number): readonly { readonly share: number; readonly name: string }[] {
   const days = Math.max(1, Math.min(TIME_TICKS, Math.round((to - from) / 86_400_000)));
   return Array.from({ length: days + 1 }, (_, i) => {

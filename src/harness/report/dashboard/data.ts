@@ -1,16 +1,20 @@
+/** The data that the dashboard embeds for its script. */
 import { type SuiteEntry, type SuiteMetric, type SuiteRun, testedBuild } from "../../model/suite-run.ts";
 import type { PageLinks } from "./links.ts";
 import type { RunRow, SuiteTable } from "./table.ts";
 import { momentOf } from "./text.ts";
 
-/** Of a figure's value: as many as people see, and one more. */
+/** Significant digits kept of a metric's value: one more than is displayed. */
 const DIGITS = 4;
 
-/** What the page's script knows of all runs, to lay any two side by side. Each list is in the order of the nights: so it packs well. */
+/**
+ * All runs, so that the script can compare any two. Stored as one list per field, in suite-run order, which compresses
+ * well.
+ */
 export interface IndexData {
-  /** Where the runs' folders lie, as the index was asked for. */
+  /** The reports folder, as it was given on the command line. */
   readonly folder: string;
-  readonly suites: readonly { readonly nights: readonly string[]; readonly rows: readonly RowData[] }[];
+  readonly suites: readonly { readonly suiteRuns: readonly string[]; readonly rows: readonly RowData[] }[];
 }
 
 interface RowData {
@@ -18,30 +22,30 @@ interface RowData {
   readonly versions: readonly (string | null)[];
   readonly headlines: readonly (string | null)[];
   readonly commands: readonly (string | null)[];
-  /** Of pages that are still there. */
+  /** Report paths; null if the report no longer exists. */
   readonly reports: readonly (string | null)[];
-  readonly figures: readonly (Omit<SuiteMetric, "value"> & { readonly values: readonly (number | null)[] })[];
+  readonly metrics: readonly (Omit<SuiteMetric, "value"> & { readonly values: readonly (number | null)[] })[];
 }
 
 export function indexData(folder: string, tables: readonly SuiteTable[], links: PageLinks): IndexData {
   return {
     folder,
-    suites: tables.map(({ nights, rows }) => ({
-      nights: nights.map(momentOf),
-      rows: rows.map((row) => rowData(row, nights, links)),
+    suites: tables.map(({ suiteRuns, rows }) => ({
+      suiteRuns: suiteRuns.map(momentOf),
+      rows: rows.map((row) => rowData(row, suiteRuns, links)),
     })),
   };
 }
 
-function rowData({ label, runs }: RunRow, nights: readonly SuiteRun[], links: PageLinks): RowData {
-  const all = <Value>(of: (run: SuiteEntry, night: SuiteRun) => Value): (Value | null)[] =>
-    runs.map((run, column) => (run === null ? null : of(run, nights[column] as SuiteRun)));
-  const figures = new Map<string, { readonly figure: SuiteMetric; readonly values: (number | null)[] }>();
+function rowData({ label, runs }: RunRow, suiteRuns: readonly SuiteRun[], links: PageLinks): RowData {
+  const all = <Value>(of: (run: SuiteEntry, suiteRun: SuiteRun) => Value): (Value | null)[] =>
+    runs.map((run, column) => (run === null ? null : of(run, suiteRuns[column] as SuiteRun)));
+  const metrics = new Map<string, { readonly metric: SuiteMetric; readonly values: (number | null)[] }>();
   runs.forEach((run, column) => {
-    for (const figure of run?.figures ?? []) {
-      const known = figures.get(figure.name) ?? { figure, values: new Array<number | null>(runs.length).fill(null) };
-      figures.set(figure.name, known);
-      known.values[column] = Number(figure.value.toPrecision(DIGITS));
+    for (const metric of run?.figures ?? []) {
+      const known = metrics.get(metric.name) ?? { metric, values: new Array<number | null>(runs.length).fill(null) };
+      metrics.set(metric.name, known);
+      known.values[column] = Number(metric.value.toPrecision(DIGITS));
     }
   });
   return {
@@ -50,7 +54,7 @@ function rowData({ label, runs }: RunRow, nights: readonly SuiteRun[], links: Pa
     headlines: all(({ headline }) => headline),
     commands: all(({ command }) => command),
     reports: all(({ report }) => (report !== null && links.has(report) ? report : null)),
-    figures: [...figures.values()].map(({ figure: { name, unit, better }, values }) => ({
+    metrics: [...metrics.values()].map(({ metric: { name, unit, better }, values }) => ({
       name,
       unit,
       better,

@@ -1,9 +1,10 @@
+/** The dashboard's pass/fail grid of all runs. */
 import type { SuiteEntry, SuiteRun } from "../../model/suite-run.ts";
 import { type Html, html, raw } from "../html.ts";
 import type { SuiteTable } from "./table.ts";
 import { MONTHS, machineTrouble } from "./text.ts";
 
-/** A cell's class and sign. Thousands of them stand in the page: both are short, and no end tag is written where HTML needs none. */
+/** The cell for each outcome. A page has thousands, so they use short class names and omit the optional end tag. */
 const CELLS: Readonly<Record<SuiteEntry["outcome"], string>> = {
   passed: "<td class=p>✓",
   failed: "<td class=f>✗",
@@ -12,11 +13,14 @@ const CELLS: Readonly<Record<SuiteEntry["outcome"], string>> = {
   skipped: "<td class=s>–",
 };
 
-/** Every run of every night: a row for each plan on each target, the newest night first. */
-export function runsGrid({ nights, rows }: SuiteTable, place: number): Html {
-  return html`<div class="scroll"><table class="grid" data-suite="${place}"><thead>
-<tr><td></td>${months(nights)}</tr>
-<tr><th scope="col">run</th>${nights.map(dayHeading)}</tr></thead><tbody>
+/**
+ * A row for each plan and target, and a column for each suite run, newest first. `index` identifies the suite for the
+ * script.
+ */
+export function runsGrid({ suiteRuns, rows }: SuiteTable, index: number): Html {
+  return html`<div class="scroll"><table class="grid" data-suite="${index}"><thead>
+<tr><td></td>${months(suiteRuns)}</tr>
+<tr><th scope="col">run</th>${suiteRuns.map(dayHeading)}</tr></thead><tbody>
 ${rows.map(
   ({ label, runs }) => html`<tr><th scope="row">${label}</th>${raw(
     runs.map((run) => (run === null ? "<td>" : CELLS[run.outcome])).join(""),
@@ -26,25 +30,25 @@ ${rows.map(
 `;
 }
 
-/** One heading over all neighbouring nights of a month. */
-function months(nights: readonly SuiteRun[]): readonly Html[] {
-  const spans: { month: string; nights: number }[] = [];
-  for (const { startedAt } of nights) {
+/** Month headings, each spanning the columns of that month. */
+function months(suiteRuns: readonly SuiteRun[]): readonly Html[] {
+  const spans: { month: string; suiteRuns: number }[] = [];
+  for (const { startedAt } of suiteRuns) {
     const month = startedAt.slice(0, 7);
     const last = spans.at(-1);
-    if (last?.month === month) last.nights++;
-    else spans.push({ month, nights: 1 });
+    if (last?.month === month) last.suiteRuns++;
+    else spans.push({ month, suiteRuns: 1 });
   }
-  return spans.map(({ month, nights: length }) => {
+  return spans.map(({ month, suiteRuns: length }) => {
     const name = MONTHS[Number(month.slice(5)) - 1];
     return html`<th scope="colgroup" colspan="${length}">${length < 3 ? (name ?? "") : `${name} ${month.slice(0, 4)}`}</th>`;
   });
 }
 
-function dayHeading(night: SuiteRun): Html {
-  const day = Number(night.startedAt.slice(8, 10));
-  const trouble = machineTrouble(night);
-  return trouble === ""
+function dayHeading(suiteRun: SuiteRun): Html {
+  const day = Number(suiteRun.startedAt.slice(8, 10));
+  const noise = machineTrouble(suiteRun);
+  return noise === ""
     ? html`<th scope="col">${day}</th>`
-    : html`<th scope="col" class="off" title="machine: ${trouble}">${day}</th>`;
+    : html`<th scope="col" class="off" title="noisy host: ${noise}">${day}</th>`;
 }

@@ -1,14 +1,15 @@
+/** Links from the dashboard to run reports. */
 import type { SuiteEntry } from "../../model/suite-run.ts";
 import { type Html, html } from "../html.ts";
 
-/** Pages of runs that are still there, as paths from the index. */
+/** The run reports that still exist, as paths relative to the dashboard. */
 export type PageLinks = ReadonlySet<string>;
 
 export function pageLink({ report }: SuiteEntry, links: PageLinks): Html | null {
-  return report === null || !links.has(report) ? null : html`<a href="${hrefOf(report)}">its page</a>`;
+  return report === null || !links.has(report) ? null : html`<a href="${hrefOf(report)}">report</a>`;
 }
 
-/** A path is text: what a URL would take for a question or a fragment is escaped. */
+/** Percent-encodes a path, so that "?" or "#" in it does not start a query or a fragment. */
 function hrefOf(path: string): string {
   return path.split("/").map(encodeURIComponent).join("/");
 }

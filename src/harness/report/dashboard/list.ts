@@ -1,34 +1,35 @@
+/** The dashboard's list of all suite runs. */
 import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
 import { type Html, html } from "../html.ts";
 import { type PageLinks, pageLink } from "./links.ts";
 import { countsOf, lengthOf, machineTrouble, momentOf, nightBadge } from "./text.ts";
 
-/** So many nights are seen at once; the others unfold. */
-const OPEN = 14;
-/** Failed runs that are written out: of one night, and of all. The table of runs has every one. */
-const FAILED_OF_NIGHT = 5;
-const FAILED_OF_ALL = 600;
+/** Number of suite runs that are shown expanded; older ones are collapsed. */
+const EXPANDED = 14;
+/** Maximum number of failed runs listed per suite run, and below in total. The grid shows all of them. */
+const FAILED_PER_SUITE_RUN_MAX = 5;
+const FAILED_TOTAL_MAX = 600;
 
-/** Every night, newest first, and of the red ones what failed with the command that repeats it. `nights` are newest first. */
-export function nightsList(nights: readonly SuiteRun[], links: PageLinks): Html {
-  let left = FAILED_OF_ALL;
-  const items = nights.map((night) => {
-    const failed = night.runs.filter(({ outcome }) => outcome === "failed");
-    const shown = failed.slice(0, Math.min(FAILED_OF_NIGHT, left));
+/** Every suite run, with its failed runs and the commands that reproduce them. `suiteRuns` must be newest first. */
+export function nightsList(suiteRuns: readonly SuiteRun[], links: PageLinks): Html {
+  let left = FAILED_TOTAL_MAX;
+  const items = suiteRuns.map((suiteRun) => {
+    const failed = suiteRun.runs.filter(({ outcome }) => outcome === "failed");
+    const shown = failed.slice(0, Math.min(FAILED_PER_SUITE_RUN_MAX, left));
     left -= shown.length;
-    return nightItem(night, shown, failed.length - shown.length, links);
+    return suiteRunItem(suiteRun, shown, failed.length - shown.length, links);
   });
-  const older = items.slice(OPEN);
-  return html`<ol class="nights">${items.slice(0, OPEN)}</ol>
-${older.length === 0 ? null : html`<details><summary>${older.length} earlier nights</summary><ol class="nights">${older}</ol></details>`}`;
+  const older = items.slice(EXPANDED);
+  return html`<ol class="suite-runs">${items.slice(0, EXPANDED)}</ol>
+${older.length === 0 ? null : html`<details><summary>${older.length} earlier suite runs</summary><ol class="suite-runs">${older}</ol></details>`}`;
 }
 
-function nightItem(night: SuiteRun, failed: readonly SuiteEntry[], hidden: number, links: PageLinks): Html {
-  const trouble = machineTrouble(night);
-  return html`<li>${nightBadge(night)} <b>${momentOf(night)}</b> <span class="soft">${night.suite}, ${lengthOf(night)}: ${countsOf(night)}${trouble === "" ? "" : `; machine: ${trouble}`}</span>
-${night.exitCode === 0 ? null : html`<p>${night.headline}</p>`}${failed.map(
+function suiteRunItem(suiteRun: SuiteRun, failed: readonly SuiteEntry[], hidden: number, links: PageLinks): Html {
+  const noise = machineTrouble(suiteRun);
+  return html`<li>${nightBadge(suiteRun)} <b>${momentOf(suiteRun)}</b> <span class="soft">${suiteRun.suite}, ${lengthOf(suiteRun)}: ${countsOf(suiteRun)}${noise === "" ? "" : `; noisy host: ${noise}`}</span>
+${suiteRun.exitCode === 0 ? null : html`<p>${suiteRun.headline}</p>`}${failed.map(
   (run) => html`<p>${runSubject(run)}: ${run.headline} ${pageLink(run, links)}</p><pre>${run.command}</pre>
 `,
-)}${hidden === 0 ? null : html`<p class="soft">${hidden} more in the table of runs</p>`}</li>
+)}${hidden === 0 ? null : html`<p class="soft">${hidden} more in the grid above</p>`}</li>
 `;
 }

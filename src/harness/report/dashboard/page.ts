@@ -1,3 +1,4 @@
+/** Assembles the trend dashboard (index.html) from the suite history. */
 import { trendsOf } from "../../metrics/trends/trends.ts";
 import type { SuiteRun } from "../../model/suite-run.ts";
 import { wholePage } from "../document.ts";
@@ -15,37 +16,37 @@ import { INDEX_STYLE } from "./style.ts";
 import { suiteTables } from "./table.ts";
 
 export interface IndexedNights {
-  /** Where the folders of their runs lie, for commands. */
+  /** The reports folder, for use in displayed commands. */
   readonly folder: string;
   /** Oldest first. */
-  readonly nights: readonly SuiteRun[];
-  /** What of the history is not on the page, a sentence each. */
+  readonly suiteRuns: readonly SuiteRun[];
+  /** Warnings about parts of the history that the dashboard omits. */
   readonly missing: readonly string[];
 }
 
-/** All nights on one page that needs no network. */
-export function indexPage({ folder, nights, missing }: IndexedNights, links: PageLinks): string {
-  const tables = suiteTables(nights);
-  const trends = trendsOf(nights);
+/** The dashboard as one self-contained HTML page. */
+export function indexPage({ folder, suiteRuns, missing }: IndexedNights, links: PageLinks): string {
+  const tables = suiteTables(suiteRuns);
+  const trends = trendsOf(suiteRuns);
   const script = indexScript();
-  const body = html`${tables.length === 0 ? html`<h1>No night yet</h1>` : tables.map((table) => newestNight(table, links))}
+  const body = html`${tables.length === 0 ? html`<h1>No suite runs yet</h1>` : tables.map((table) => newestNight(table, links))}
 <main>
 ${missing.map((text) => html`<p class="warning">${text}</p>`)}
-<h2 id="changes">What got slower or faster</h2>
+<h2 id="changes">Regressions and improvements</h2>
 ${stepsTable(trends)}
-<h2 id="runs">Every run</h2>
+<h2 id="runs">All runs</h2>
 <p class="legend soft"><b class="p">✓</b>passed <b class="f">✗</b>failed <b class="k">k</b>known failure <b class="i">?</b>inconclusive <b class="s">–</b>skipped <b class="off">18</b>noisy host</p>
-<p class="hint">Choose a run to see what became of it, and a second one to lay both side by side.</p>
+<p class="hint">Select a run to see its result, and a second one to compare them.</p>
 ${tables.map((table, i) => html`${suiteHeading(tables.length, table.suite)}${runsGrid(table, i)}`)}
-<h2 id="figures">Figures over time</h2>
+<h2 id="metrics">Metrics over time</h2>
 ${chartsOf(trends)}
-<h2 id="nights">Every night</h2>
-${nightsList([...nights].reverse(), links)}
+<h2 id="suite-runs">All suite runs</h2>
+${nightsList([...suiteRuns].reverse(), links)}
 </main>
-<aside id="chosen" hidden aria-label="chosen runs"><button type="button">Close</button><h2 role="status"></h2><div></div></aside>
+<aside id="chosen" hidden aria-label="selected runs"><button type="button">Close</button><h2 role="status"></h2><div></div></aside>
 <script type="application/json" id="packed-runs">${embeddedJson(packed(JSON.stringify(indexData(folder, tables, links))))}</script>
 <script>${raw(script)}</script>`;
-  return wholePage({ title: "faultline: nights", policy: policyFor([script]), style: INDEX_STYLE, body });
+  return wholePage({ title: "faultline: trend dashboard", policy: policyFor([script]), style: INDEX_STYLE, body });
 }
 
 function suiteHeading(suites: number, suite: string): Html | null {

@@ -1,30 +1,31 @@
+/** Chooses which trends the dashboard plots when there are too many. */
 import type { Trend } from "../../metrics/trends/trends.ts";
 
 /**
- * The trends that get a chart: each figure of a suite's newest nights has one before any has two, then those of other plans follow; where
- * there is a choice, the one that changed its level most often.
+ * Picks up to `max` trends. Every metric of a suite's latest run gets a chart before any gets a second one for another
+ * plan; metrics that are no longer tracked come last. Ties go to the trend with the most change points.
  */
-export function drawnTrends(trends: readonly Trend[], most: number): ReadonlySet<Trend> {
+export function drawnTrends(trends: readonly Trend[], max: number): ReadonlySet<Trend> {
   const newest = new Map<string, string>();
   for (const trend of trends) {
-    const last = lastNight(trend);
+    const last = lastSeen(trend);
     if (last > (newest.get(trend.suite) ?? "")) newest.set(trend.suite, last);
   }
-  const plansOfFigure = new Map<string, number>();
-  const places = [...trends]
+  const plansOfMetric = new Map<string, number>();
+  const ranked = [...trends]
     .sort((a, b) => stepsIn(b) - stepsIn(a))
     .map((trend) => {
       const key = JSON.stringify([trend.suite, trend.metric.name]);
-      const place = plansOfFigure.get(key) ?? 0;
-      plansOfFigure.set(key, place + 1);
-      return { trend, place: lastNight(trend) === newest.get(trend.suite) ? place : Number.POSITIVE_INFINITY };
+      const rank = plansOfMetric.get(key) ?? 0;
+      plansOfMetric.set(key, rank + 1);
+      return { trend, rank: lastSeen(trend) === newest.get(trend.suite) ? rank : Number.POSITIVE_INFINITY };
     });
-  const chosen = places.sort((a, b) => (a.place === b.place ? 0 : a.place - b.place)).slice(0, most);
+  const chosen = ranked.sort((a, b) => (a.rank === b.rank ? 0 : a.rank - b.rank)).slice(0, max);
   return new Set(chosen.map(({ trend }) => trend));
 }
 
-/** When the newest night with this figure began. */
-function lastNight({ lines }: Trend): string {
+/** The start time of the latest suite run that has this metric. */
+function lastSeen({ lines }: Trend): string {
   return lines.map(({ points }) => points.at(-1)?.suiteRun.startedAt ?? "").reduce((a, b) => (b > a ? b : a), "");
 }
 

@@ -1,11 +1,12 @@
+/** The dashboard's browser script, as source text. */
 import { readFileSync } from "node:fs";
 import { UNPACKING } from "../scripts.ts";
 
 /**
- * Lets people choose runs in the tables: the first shows what is known of it, the second stands beside it. Arrows move, Enter chooses,
- * Escape puts them away. Without it the page lacks nothing but that.
+ * Lets the user select one run in the grid to see its details, and a second one to compare them. Arrow keys move, Enter
+ * selects, Escape clears. The rest of the dashboard works without scripts.
  */
-const CHOOSING = `
+const SELECTION_SCRIPT = `
   const element = (name, content, attributes = {}) => {
     const made = Object.assign(document.createElement(name), attributes);
     made.append(...[content].flat().filter((part) => part !== null && part !== undefined));
@@ -20,9 +21,9 @@ const CHOOSING = `
     const suite = data.suites[Number(cell.closest("table").dataset.suite)];
     const row = suite.rows[cell.parentElement.sectionRowIndex];
     const at = cell.cellIndex - 1;
-    const figures = new Map(row.figures.flatMap((one) => (one.values[at] === null ? [] : [[one.name, { ...one, value: one.values[at] }]])));
-    return { label: row.label, night: suite.nights[at], outcome: outcomes[cell.textContent], version: row.versions[at] ?? "unknown",
-      headline: row.headlines[at], command: row.commands[at], report: row.reports[at], figures };
+    const metrics = new Map(row.metrics.flatMap((one) => (one.values[at] === null ? [] : [[one.name, { ...one, value: one.values[at] }]])));
+    return { label: row.label, suiteRun: suite.suiteRuns[at], outcome: outcomes[cell.textContent], version: row.versions[at] ?? "unknown",
+      headline: row.headlines[at], command: row.commands[at], report: row.reports[at], metrics };
   };
   const change = (a, b) => {
     const ratio = b.value / a.value;
@@ -36,10 +37,10 @@ const CHOOSING = `
     const runs = chosen.map(runOf);
     const [a, b] = runs;
     const line = (name, of) => element("tr", [element("th", name, { scope: "row" }), ...runs.map((run) => element("td", of(run), { className: "text" })), b ? element("td") : null]);
-    const names = [...new Set(runs.flatMap((run) => [...run.figures.keys()]))];
-    const figure = (name) => {
-      const values = runs.map((run) => run.figures.get(name));
-      const cells = values.map((one) => element("td", one ? formatFigure(one) : WITHHELD));
+    const names = [...new Set(runs.flatMap((run) => [...run.metrics.keys()]))];
+    const metric = (name) => {
+      const values = runs.map((run) => run.metrics.get(name));
+      const cells = values.map((one) => element("td", one ? formatMetric(one) : NO_VALUE));
       const breakable = name.split(/(?<=\\.)/).flatMap((part) => [part, document.createElement("wbr")]);
       return element("tr", [element("th", breakable, { scope: "row" }), ...cells, b ? (values[0] && values[1] ? change(...values) : element("td")) : null]);
     };
@@ -47,15 +48,15 @@ const CHOOSING = `
     const folders = both ? runs.map((run) => shellWord(data.folder + "/" + run.report.replace(/\\/[^/]*$/, ""))) : [];
     panel.querySelector("h2").textContent = b ? "Two runs side by side" : a.label;
     panel.querySelector("div").replaceChildren(
-      element("p", b ? (both ? ["With their charts: ", element("code", "faultline report " + folders.join(" "))] : "Their charts cannot be laid side by side: not both folders are kept.") : "Choose a second run to lay it beside this one.", { className: "soft" }),
+      element("p", b ? (both ? ["To compare their charts: ", element("code", "faultline report " + folders.join(" "))] : "Their charts cannot be compared: a run folder is no longer kept.") : "Select a second run to compare it with this one.", { className: "soft" }),
       element("div", element("table", element("tbody", [
         line("run", (run) => element("b", run.label)),
-        line("night", (run) => run.night),
+        line("suite run", (run) => run.suiteRun),
         line("outcome", (run) => run.outcome + ": " + run.headline),
         line("build", (run) => run.version),
-        line("repeat", (run) => element("code", run.command)),
-        line("page", (run) => (run.report ? element("a", "report", { href: href(run.report) }) : "not kept")),
-        ...names.map(figure),
+        line("reproduce", (run) => element("code", run.command)),
+        line("report", (run) => (run.report ? element("a", "open", { href: href(run.report) }) : "not kept")),
+        ...names.map(metric),
       ])), { className: "scroll" }),
     );
   };
@@ -91,15 +92,18 @@ const CHOOSING = `
   document.documentElement.classList.add("scripted");
 `;
 
-/** The index's script: how figures and commands are written is the same code here and there. */
+/**
+ * The dashboard's script. It embeds the compiled modules that format metrics and quote shell words, so that they are
+ * written once.
+ */
 export function indexScript(): string {
   return `"use strict";
 (() => {
-${codeOf("../format.js")}${codeOf("../../../base/shell-word.js")}${UNPACKING}${CHOOSING}})();
+${codeOf("../format.js")}${codeOf("../../../base/shell-word.js")}${UNPACKING}${SELECTION_SCRIPT}})();
 `;
 }
 
-/** Of a module that imports types alone. */
+/** The compiled source of a module, as a classic script. The module may import only types. */
 function codeOf(file: string): string {
   return readFileSync(new URL(file, import.meta.url), "utf8")
     .replaceAll(/^export /gm, "")

@@ -1,6 +1,7 @@
+/** The dashboard's style sheet. */
 import { STYLE } from "../style.ts";
 
-/** What the index needs beside the run's page: its own colours and the table of runs. */
+/** The run report's styles, plus line colours, the grid of runs and the comparison panel. */
 export const INDEX_STYLE: string = `${STYLE}
 :root { --line-0: #1f6fd1; --line-1: #c2610a; --line-2: #22845a; --line-3: #8a4fb8; --line-4: #0b7a83; --line-5: #a8438f; --pass: #e3f2e9; --fail-ink: #ffffff; }
 @media (prefers-color-scheme: dark) {
@@ -28,9 +29,9 @@ pre { white-space: pre-wrap; overflow-wrap: anywhere; }
 .charts i { display: inline-block; width: 10px; height: 10px; border-radius: 50%; margin-right: 5px; }
 .changes tbody th { text-align: left; color: var(--ink); white-space: normal; background: var(--page); } .charts .soft { font-size: 13px; font-weight: 400; margin-left: 6px; }
 .rule { stroke: currentColor; opacity: .14; } .line { fill: none; stroke-width: 2; stroke-linejoin: round; stroke-linecap: round; opacity: .75; }
-.step path { fill: none; stroke: currentColor; stroke-width: 4; } .step.machine path { stroke-width: 2; } .charts .step text { font-weight: 600; paint-order: stroke; stroke: var(--card); stroke-width: 6px; }
-.machine { color: var(--soft); }
-.nights { list-style: none; padding: 0; } .nights li { border-top: 1px solid var(--line); padding: 8px 0; } .nights p { margin: 6px 0 2px; } .nights pre { margin: 2px 0 8px; }
+.step path { fill: none; stroke: currentColor; stroke-width: 4; } .step.host path { stroke-width: 2; } .charts .step text { font-weight: 600; paint-order: stroke; stroke: var(--card); stroke-width: 6px; }
+.host { color: var(--soft); }
+.suite-runs { list-style: none; padding: 0; } .suite-runs li { border-top: 1px solid var(--line); padding: 8px 0; } .suite-runs p { margin: 6px 0 2px; } .suite-runs pre { margin: 2px 0 8px; }
 #chosen { position: sticky; bottom: 0; z-index: 2; max-height: 70vh; overflow: auto; background: var(--card); border: 1px solid var(--line);
   border-top: 4px solid var(--line-0); border-radius: 8px 8px 0 0; padding: 8px 16px 16px; box-shadow: 0 -6px 24px rgb(0 0 0 / 18%); }
 #chosen[hidden] { display: none; } #chosen h2 { margin: 4px 0; } #chosen button { float: right; font: inherit; padding: 4px 12px; }

@@ -1,47 +1,50 @@
+/** Arranges the suite history as one table per suite, and finds failure streaks. */
 import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
 
-/** A suite's nights, newest first, with a row for each plan on each target. */
+/** A suite's runs as columns, newest first, with a row for each plan and target. */
 export interface SuiteTable {
   readonly suite: string;
-  readonly nights: readonly [SuiteRun, ...SuiteRun[]];
+  readonly suiteRuns: readonly [SuiteRun, ...SuiteRun[]];
   readonly rows: readonly RunRow[];
 }
 
 export interface RunRow {
-  /** "steady on etcd@3.7.3" */
+  /** For example "steady on etcd@3.7.3". */
   readonly label: string;
-  /** One for each night; null where there was no such run. */
+  /** One entry per suite run; null if it did not include this plan and target. */
   readonly runs: readonly (SuiteEntry | null)[];
 }
 
-/** Since when a run fails, in nights counted back from the newest. */
+/** The current run of failures in a row. Columns count back from the newest suite run. */
 export interface Streak {
-  /** In how many nights it failed since it last passed. */
+  /** Number of failures since the last pass. */
   readonly failures: number;
   readonly firstFailed: number;
-  /** Null: it never did, as far as the history goes. */
+  /** The column of the last pass; null if the history has none. */
   readonly lastPassed: number | null;
 }
 
-/** Rows in the order of the newest night, then those that are not run any more. `nights` are oldest first. */
-export function suiteTables(nights: readonly SuiteRun[]): readonly SuiteTable[] {
+/**
+ * Rows follow the order of the newest suite run, then those that are no longer run. `suiteRuns` must be oldest first.
+ */
+export function suiteTables(suiteRuns: readonly SuiteRun[]): readonly SuiteTable[] {
   const suites = new Map<string, [SuiteRun, ...SuiteRun[]]>();
-  for (const night of [...nights].reverse()) {
-    const same = suites.get(night.suite);
-    if (same === undefined) suites.set(night.suite, [night]);
-    else same.push(night);
+  for (const suiteRun of [...suiteRuns].reverse()) {
+    const same = suites.get(suiteRun.suite);
+    if (same === undefined) suites.set(suiteRun.suite, [suiteRun]);
+    else same.push(suiteRun);
   }
-  return [...suites].map(([suite, same]) => ({ suite, nights: same, rows: rowsOf(same) }));
+  return [...suites].map(([suite, same]) => ({ suite, suiteRuns: same, rows: rowsOf(same) }));
 }
 
-function rowsOf(nights: readonly SuiteRun[]): readonly RunRow[] {
+function rowsOf(suiteRuns: readonly SuiteRun[]): readonly RunRow[] {
   const rows = new Map<string, (SuiteEntry | null)[]>();
-  nights.forEach((night, column) => {
-    for (const run of night.runs) {
-      // A plan that ran twice has two rows.
+  suiteRuns.forEach((suiteRun, column) => {
+    for (const run of suiteRun.runs) {
+      // A plan that ran twice in one suite run gets two rows.
       let label = runSubject(run);
       for (let i = 2; rows.get(label)?.[column] != null; i++) label = `${runSubject(run)} (${i})`;
-      const runs = rows.get(label) ?? new Array<SuiteEntry | null>(nights.length).fill(null);
+      const runs = rows.get(label) ?? new Array<SuiteEntry | null>(suiteRuns.length).fill(null);
       rows.set(label, runs);
       runs[column] = run;
     }
@@ -49,7 +52,7 @@ function rowsOf(nights: readonly SuiteRun[]): readonly RunRow[] {
   return [...rows].map(([label, runs]) => ({ label, runs }));
 }
 
-/** Null where the newest run that said anything did not fail. What was skipped or inconclusive says nothing. */
+/** Returns null unless the latest conclusive run failed. Skipped and inconclusive runs are ignored. */
 export function streakOf({ runs }: RunRow): Streak | null {
   let failures = 0;
   let firstFailed = 0;

@@ -1,8 +1,9 @@
-import { kindOfExitCode, type Status, statusOf } from "../../model/outcome.ts";
+/** Formats the dates, durations and results of suite runs for the dashboard. */
+import { kindOfExitCode, statusOf } from "../../model/outcome.ts";
 import type { SuiteEntry, SuiteRun } from "../../model/suite-run.ts";
-import type { VerdictKind } from "../../model/verdict.ts";
 import { formatChange, isLarge } from "../format.ts";
-import { type Html, html } from "../html.ts";
+import type { Html } from "../html.ts";
+import { statusBadge } from "../sections.ts";
 
 const DAYS = ["Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"];
 export const MONTHS: readonly string[] = [
@@ -20,38 +21,36 @@ export const MONTHS: readonly string[] = [
   "Dec",
 ];
 
-/** "Fri 18 Dec", in UTC. */
+/** The start date in UTC: "Fri 18 Dec". */
 export function dayOf({ startedAt }: SuiteRun): string {
   const date = new Date(startedAt);
   return `${DAYS[date.getUTCDay()]} ${date.getUTCDate()} ${MONTHS[date.getUTCMonth()]}`;
 }
 
-/** "Fri 18 Dec 2026, 02:00 UTC" */
-export function momentOf(night: SuiteRun): string {
-  return `${dayOf(night)} ${night.startedAt.slice(0, 4)}, ${night.startedAt.slice(11, 16)} UTC`;
+/** The start time: "Fri 18 Dec 2026, 02:00 UTC". */
+export function momentOf(suiteRun: SuiteRun): string {
+  return `${dayOf(suiteRun)} ${suiteRun.startedAt.slice(0, 4)}, ${suiteRun.startedAt.slice(11, 16)} UTC`;
 }
 
-/** "28 min", "40 s" */
+/** The duration: "28 min", "40 s". */
 export function lengthOf({ tookMs }: SuiteRun): string {
   return tookMs < 120_000 ? `${Math.round(tookMs / 1e3)} s` : `${Math.round(tookMs / 60_000)} min`;
 }
 
-const BADGES: Readonly<Record<Status, VerdictKind>> = { PASS: "valid", FAIL: "invalid", INCONCLUSIVE: "unknown" };
 
-/** The status of a suite run. Lines of earlier releases have only its exit code. */
+/** The status badge of a suite run. Earlier releases stored only its exit code. */
 export function nightBadge({ outcome, exitCode }: SuiteRun): Html {
-  const status = outcome?.status ?? statusOf(kindOfExitCode(exitCode));
-  return html`<span class="badge ${BADGES[status]}">${status}</span>`;
+return statusBadge(outcome?.status ?? statusOf(kindOfExitCode(exitCode)));
 }
 
-/** "24 passed, 2 failed, 3 known" */
+/** The number of runs per outcome: "24 passed, 2 failed, 3 known". */
 export function countsOf({ runs }: SuiteRun): string {
   const counts = new Map<SuiteEntry["outcome"], number>();
   for (const { outcome } of runs) counts.set(outcome, (counts.get(outcome) ?? 0) + 1);
   return [...counts].map(([outcome, count]) => `${count} ${outcome}`).join(", ");
 }
 
-/** By how much the machine's own probes took longer or shorter than on other nights, "sync +12 %"; empty when it was itself. */
+/** The host probes that differ by over 10% from earlier suite runs, such as "sync +12 %"; empty if there are none. */
 export function machineTrouble({ machine }: SuiteRun): string {
   return machine.probes
     .flatMap(({ name, ratio }) => (ratio !== null && isLarge(ratio) ? [`${name} ${formatChange(ratio)}`] : []))

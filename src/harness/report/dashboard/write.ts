@@ -1,3 +1,4 @@
+/** Writes the trend dashboard of a reports folder. */
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { readSuiteHistory, SUITE_HISTORY_FILE } from "../../history/suite-history.ts";
@@ -6,35 +7,38 @@ import type { SuiteRun } from "../../model/suite-run.ts";
 import { indexPage } from "./page.ts";
 
 export const INDEX_FILE = "index.html";
-/** More than two years of nightly runs; what is older stays in the history. */
-const NIGHTS_MAX = 800;
+/** Maximum number of suite runs on the dashboard: over two years of nightly runs. Older ones stay in the history. */
+const SUITE_RUNS_MAX = 800;
 
-/** Writes index.html beside the history of nights, from that history alone, and returns its path. Throws the system's errors. */
+/** Writes index.html from the suite history in `reportsDir`, and returns its path. Throws system errors. */
 export function writeIndex(reportsDir: string): string {
   const history = readSuiteHistory(reportsDir);
-  const nights = history.suiteRuns.slice(-NIGHTS_MAX).map(withStandardNames);
-  const reports = nights.flatMap(({ runs }) => runs.flatMap(({ report }) => (report === null ? [] : [report])));
+  const suiteRuns = history.suiteRuns.slice(-SUITE_RUNS_MAX).map(withStandardNames);
+  const reports = suiteRuns.flatMap(({ runs }) => runs.flatMap(({ report }) => (report === null ? [] : [report])));
   const links = new Set(reports.filter((report) => existsSync(join(reportsDir, report))));
   const missing = [
     ...(history.unreadableLines.length === 0
       ? []
       : [
-          `Lines of ${SUITE_HISTORY_FILE} that are no night, or of a newer faultline: ${history.unreadableLines.join(", ")}.`,
+          `Skipped lines of ${SUITE_HISTORY_FILE} (corrupt, or written by a newer faultline): ${history.unreadableLines.join(", ")}.`,
         ]),
-    ...(history.suiteRuns.length === nights.length
+    ...(history.suiteRuns.length === suiteRuns.length
       ? []
-      : [`${history.suiteRuns.length - nights.length} older nights stand in ${SUITE_HISTORY_FILE} only.`]),
+      : [`${history.suiteRuns.length - suiteRuns.length} older suite runs are not shown; they remain in ${SUITE_HISTORY_FILE}.`]),
   ];
   const path = join(reportsDir, INDEX_FILE);
-  writeFileSync(path, indexPage({ folder: reportsDir, nights, missing }, links));
+  writeFileSync(path, indexPage({ folder: reportsDir, suiteRuns, missing }, links));
   return path;
 }
 
-/** The history has each metric as its suite spelt it, so one that was renamed from an alias would get two charts. */
-function withStandardNames(night: SuiteRun): SuiteRun {
-  const runs = night.runs.map((run) => {
-    const figures = run.figures.map((figure) => ({ ...figure, name: standardName(figure.name) }));
-    return { ...run, figures: [...new Map(figures.map((figure) => [figure.name, figure])).values()] };
+/**
+ * Normalizes metric names. The history keeps the suite file's spelling, so a switch from an alias would give a metric
+ * two charts.
+ */
+function withStandardNames(suiteRun: SuiteRun): SuiteRun {
+  const runs = suiteRun.runs.map((run) => {
+    const metrics = run.figures.map((metric) => ({ ...metric, name: standardName(metric.name) }));
+    return { ...run, figures: [...new Map(metrics.map((metric) => [metric.name, metric])).values()] };
   });
-  return { ...night, runs };
+  return { ...suiteRun, runs };
 }

@@ -1,3 +1,4 @@
+/** The charts of the pair report, each with both runs on shared axes. */
 import type { TopLevelSpec } from "vega-lite";
 import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../../model/operations.ts";
 import type { SeriesPoint } from "../../model/samples.ts";
@@ -17,7 +18,7 @@ import type { Pair, PairedRun } from "./runs.ts";
 const WIDTH = 400;
 const HEIGHT = 180;
 
-/** Of each class the latency and the throughput over time, and how latencies were distributed: both runs in one picture, on its axes. */
+/** For each operation class: latency and throughput over time, and the latency distribution. */
 export function pairCharts(pair: Pair): readonly Chart[] {
   const runs = pair.filter(({ samples }) => samples.windows.length > 0).map(aligned);
   return OPERATION_CLASSES.filter((name) =>
@@ -25,7 +26,7 @@ export function pairCharts(pair: Pair): readonly Chart[] {
   ).flatMap((name) => [latency(name, runs), throughput(name, runs), ...distribution(name, runs)]);
 }
 
-/** A run on a clock that begins with its measured load, so that the same phase of both lies at the same place. */
+/** A run with times relative to the start of its measured load, so that the phases of both runs line up. */
 interface AlignedRun {
   readonly run: string;
   readonly points: readonly (SeriesPoint & { readonly at: number })[];
@@ -54,7 +55,7 @@ function aligned({ letter, samples, events }: PairedRun): AlignedRun {
 
 const RUN = { field: "run", type: "nominal", scale: { domain: ["A", "B"], range: ["var(--run-a)", "var(--run-b)"] } };
 const LEGEND = { title: null, orient: "top", symbolType: "stroke", symbolOpacity: 1 };
-const TOOLTIP = [{ field: "run" }, { field: "at", title: "second", format: ".2f" }];
+const TOOLTIP = [{ field: "run" }, { field: "at", title: "time (s)", format: ".2f" }];
 const LINE = { type: "line", strokeWidth: 1.6, clip: true };
 
 function overTime(
@@ -95,7 +96,7 @@ function overTime(
       },
     ],
   };
-  // Built from plain objects: Vega-Lite's own types do not follow a spec that is put together in parts.
+  // Vega-Lite's types cannot check a specification that is assembled from parts.
   return spec as unknown as TopLevelSpec;
 }
 
@@ -114,7 +115,7 @@ function latency(name: OperationClass, runs: readonly AlignedRun[]): Chart {
   return {
     id: `latency-${name}`,
     title: `${OPERATIONS[name].label}: latency`,
-    caption: "From the moment an operation was due to its end. Bands are faults.",
+    caption: "Successful requests, from their scheduled start. Shaded bands are faults.",
     spec: overTime(runs, latencyAxis(values), values, { strokeDash: { ...QUANTILE, legend: LEGEND } }, [
       ...TOOLTIP,
       { field: "quantile" },
@@ -127,24 +128,24 @@ function throughput(name: OperationClass, runs: readonly AlignedRun[]): Chart {
   const values = runs.flatMap((run) =>
     pointsOf(name, run).map(({ at, ok }) => ({ run: run.run, at, rate: ok * run.perSecond })),
   );
-  // Vega gives no numbers to an axis from 0 to 0.
+  // Vega draws no labels on an axis from 0 to 0.
   const scale = values.some(({ rate }) => rate > 0) ? {} : { scale: { domain: [0, 1] } };
   const y = {
     field: "rate",
     type: "quantitative",
-    title: "ok operations/s",
+    title: "successful requests/s",
     axis: { format: ",.0f", tickCount: 5 },
     ...scale,
   };
   return {
     id: `throughput-${name}`,
     title: `${OPERATIONS[name].label}: throughput`,
-    caption: "Answered operations a second.",
-    spec: overTime(runs, y, values, {}, [...TOOLTIP, { field: "rate", title: "ok a second", format: ",.0f" }]),
+    caption: "Successful requests per second.",
+    spec: overTime(runs, y, values, {}, [...TOOLTIP, { field: "rate", title: "ok/s", format: ",.0f" }]),
   };
 }
 
-/** Before the faults: what comes later differs by when they hit. */
+/** Covers only the time before the faults, since later latencies depend on when the faults hit. */
 function distribution(name: OperationClass, runs: readonly AlignedRun[]): readonly Chart[] {
   const values = runs.flatMap(({ run, samples }) =>
     samples.distributions
@@ -156,9 +157,9 @@ function distribution(name: OperationClass, runs: readonly AlignedRun[]): readon
     distributionChart({
       id: `distribution-${name}`,
       title: `${OPERATIONS[name].label}: latency distribution before the faults`,
-      ...{ width: WIDTH, height: HEIGHT, values },
+      width: WIDTH, height: HEIGHT, values,
       colour: { ...RUN, legend: LEGEND },
-      whose: { field: "run" },
+      seriesTooltip: { field: "run" },
     }),
   ];
 }

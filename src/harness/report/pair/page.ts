@@ -1,3 +1,4 @@
+/** Assembles the pair report, which compares two runs. */
 import { CHARTS_HINT, chartFigure, chartScripts } from "../chart-figures.ts";
 import { wholePage } from "../document.ts";
 import { type Html, html } from "../html.ts";
@@ -9,7 +10,7 @@ import type { Pair, PairedRun } from "./runs.ts";
 import { PAIR_STYLE } from "./style.ts";
 import { checksTable, environmentTable, machineOf, thresholdsTable } from "./tables.ts";
 
-/** Two runs side by side as one file that needs no network. */
+/** The pair report as one self-contained page. */
 export function pairPage(pair: Pair, charts: readonly RenderedChart[], scripts: PageScripts): string {
   const [a, b] = pair;
   const body = html`<header>
@@ -19,14 +20,14 @@ ${differences(pair).map((text) => html`<p class="warning">${text}</p>`)}
 </header>
 <main>
 ${thresholdsTable(pair)}
-<h2 id="figures">Figures</h2>
+<h2 id="metrics">Metrics</h2>
 ${figuresTable(pair)}
 <h2 id="charts">Over time</h2>
-${charts.length === 0 ? html`<p>Neither run has a measured phase at a fixed rate.</p>` : CHARTS_HINT}
+${charts.length === 0 ? html`<p>Neither run has a measured open-loop phase.</p>` : CHARTS_HINT}
 <div class="pair">${charts.map(chartFigure)}</div>
 <h2 id="checks">Checks</h2>
 ${checksTable(pair)}
-<h2 id="environment">Versions, machine and commands</h2>
+<h2 id="environment">Environment</h2>
 ${environmentTable(pair)}
 </main>
 ${chartScripts(charts, scripts)}`;
@@ -40,22 +41,22 @@ function runCard({ letter, verdict, samples }: PairedRun): Html {
 `;
 }
 
-/** Why figures may differ that has nothing to do with the stores, a sentence each. */
+/** Warnings about differences in host or plan, which can change the metrics regardless of the target. */
 function differences([a, b]: Pair): readonly string[] {
-  const asked = (plan: PairedRun["plan"], name: string): string => JSON.stringify(plan[name] ?? null);
+  const setting = (plan: PairedRun["plan"], name: string): string => JSON.stringify(plan[name] ?? null);
   const parts = [...new Set([...Object.keys(a.plan), ...Object.keys(b.plan)])].filter(
-    (name) => !NOT_ASKED.has(name) && asked(a.plan, name) !== asked(b.plan, name),
+    (name) => !IGNORED_KEYS.has(name) && setting(a.plan, name) !== setting(b.plan, name),
   );
   return [
     ...(machineOf(a) === machineOf(b)
       ? []
-      : ["The runs were made on different machines: their figures cannot be compared."]),
+      : ["The runs were made on different hosts, so their metrics are not comparable."]),
     ...(parts.length === 0 ? [] : [`The plans differ in: ${parts.join(", ")}.`]),
   ];
 }
 
-/** Of a plan: what figures do not follow from, and what is compared. */
-const NOT_ASKED: ReadonlySet<string> = new Set([
+/** Plan keys that do not affect the metrics, and `target`, which is what is being compared. */
+const IGNORED_KEYS: ReadonlySet<string> = new Set([
   "name",
   "description",
   "target",

@@ -1,12 +1,13 @@
+/** Reads the two run folders of a pair report. */
 import { readEvents, readPlan, readSamples, readVerdict } from "../../history/run-files.ts";
 import type { RunEvent } from "../../model/events.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
 
-/** One of two runs that are laid side by side. */
+/** One of the two runs being compared. */
 export interface PairedRun {
-  /** What the page calls it, in every table and chart. */
+  /** The run's label in every table and chart. */
   readonly letter: "A" | "B";
   readonly plan: Plan;
   readonly events: readonly RunEvent[];

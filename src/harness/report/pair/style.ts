@@ -1,6 +1,7 @@
+/** The pair report's style sheet. */
 import { STYLE } from "../style.ts";
 
-/** What two runs need beside the run's page: a colour for each. */
+/** The run report's styles, plus a colour for each of the two runs. */
 export const PAIR_STYLE: string = `${STYLE}
 :root { --run-a: #1f6fd1; --run-b: #c2610a; }
 @media (prefers-color-scheme: dark) { :root { --run-a: #6aa9f7; --run-b: #f2a154; } }

@@ -1,3 +1,4 @@
+/** The pair report's tables of thresholds, checks and environment. */
 import { CHECK_KINDS } from "../../checks/catalogue.ts";
 import { labelledBuildText } from "../../model/build.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
@@ -7,7 +8,7 @@ import { badge, thresholdBadge } from "../sections.ts";
 import { measuredText } from "../threshold-text.ts";
 import type { Pair, PairedRun } from "./runs.ts";
 
-/** Every threshold that either run was given; null where neither had one. */
+/** Every threshold of either run; null if neither has one. */
 export function thresholdsTable(pair: Pair): Html | null {
   const results = pair.map(({ verdict }) => verdict.thresholds ?? []);
   const texts = new Set(results.flatMap((some) => some.map(({ text }) => text)));
@@ -17,7 +18,7 @@ export function thresholdsTable(pair: Pair): Html | null {
       ? html`<td class="name soft">not set</td>`
       : html`<td class="name">${thresholdBadge(result)} ${measuredText(result)}</td>`;
   return html`<h2 id="thresholds">Thresholds</h2>
-<div class="scroll"><table><thead><tr><th>wanted</th><th class="name">A</th><th class="name">B</th></tr></thead><tbody>
+<div class="scroll"><table><thead><tr><th>threshold</th><th class="name">A</th><th class="name">B</th></tr></thead><tbody>
 ${[...texts].map(
   (
     text,
@@ -33,7 +34,7 @@ export function checksTable(pair: Pair): Html {
   const cell = ({ verdict }: PairedRun, name: string): Html => {
     const result = verdict.checks.find(({ check }) => check === name);
     return result === undefined
-      ? html`<td class="text soft">not asked</td>`
+      ? html`<td class="text soft">not run</td>`
       : html`<td class="text">${badge(result.verdict)} ${result.summary}</td>`;
   };
   return html`<div class="scroll"><table><thead><tr><th>check</th><th class="text">A</th><th class="text">B</th></tr></thead><tbody>
@@ -45,7 +46,7 @@ ${[...names].map(
 )}</tbody></table></div>`;
 }
 
-/** Versions, machine and commands; what differs is marked. */
+/** Versions, host and command of both runs. Equal values are dimmed. */
 export function environmentTable(pair: Pair): Html {
   const rows: readonly (readonly [string, (run: PairedRun) => string])[] = [
     ["target", ({ samples }) => samples.environment.target],
@@ -54,10 +55,10 @@ export function environmentTable(pair: Pair): Html {
     ["started", ({ samples }) => samples.startedAt],
     ["seed", ({ plan }) => String(plan.seed)],
     ["proxy", ({ samples }) => samples.environment.proxy],
-    ["machine", machineOf],
+    ["host", machineOf],
     ["fsync p99 before the run", ({ samples }) => formatDuration(samples.environment.fsyncP99Ns)],
-    ["start lag p99", ({ samples }) => formatDuration(samples.startLag.p99Ns)],
-    ["repeat", ({ samples }) => samples.command],
+    ["scheduling delay p99", ({ samples }) => formatDuration(samples.startLag.p99Ns)],
+    ["command", ({ samples }) => samples.command],
   ];
   return html`<div class="scroll"><table class="facts"><thead><tr><th></th><th class="text">A</th><th class="text">B</th></tr></thead><tbody>
 ${rows.map(([name, textOf]) => {
@@ -67,7 +68,7 @@ ${rows.map(([name, textOf]) => {
 })}</tbody></table></div>`;
 }
 
-/** What must be the same before figures are compared. */
+/** Describes the host. Metrics are comparable only if this is equal for both runs. */
 export function machineOf({ samples: { environment } }: PairedRun): string {
   const { cpu, cores, node, platform, filesystem } = environment;
   return `${cpu}, ${cores} cores, ${platform}, Node ${node}, ${filesystem}`;

@@ -1,3 +1,4 @@
+/** Writes the pair report of two run folders. */
 import { writeFileSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { renderChart } from "../render.ts";
@@ -6,7 +7,7 @@ import { pairCharts } from "./charts.ts";
 import { pairPage } from "./page.ts";
 import { type Pair, readPaired } from "./runs.ts";
 
-/** Writes a page of two runs into the second one's folder, under the first one's name, and returns its path. */
+/** Writes `beside-<name of A>.html` into B's folder, and returns its path. */
 export async function writePair(folderA: string, folderB: string): Promise<string> {
   const pair: Pair = [readPaired("A", folderA), readPaired("B", folderB)];
   const charts = await Promise.all(pairCharts(pair).map(renderChart));

@@ -1,4 +1,4 @@
-/** The page of all nights as people use it, in headless Chromium. */
+/** Selecting and comparing runs on the trend dashboard, in headless Chromium. */
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -11,14 +11,14 @@ import { fitsItsWindow, inBrowser, NO_BROWSER, type Window } from "../in-browser
 import { generatedNights } from "./generated.ts";
 
 const skip = NO_BROWSER;
-const folder = mkdtempSync(join(tmpdir(), "faultline nights-"));
+const folder = mkdtempSync(join(tmpdir(), "faultline dashboard-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
 
-async function withIndex(window: Window, use: (page: Page) => Promise<void>): Promise<void> {
-  const nights = generatedNights({ nights: 40, plans: 4, figures: 6, seed: 7, failures: 0.01 });
-  writeFileSync(join(folder, SUITE_HISTORY_FILE), nights.map((night) => `${JSON.stringify(night)}\n`).join(""));
-  // Of the first row every page is still there.
-  for (const { runs } of nights) {
+async function withDashboard(window: Window, use: (page: Page) => Promise<void>): Promise<void> {
+  const suiteRuns = generatedNights({ length: 40, plans: 4, metrics: 6, seed: 7, failures: 0.01 });
+  writeFileSync(join(folder, SUITE_HISTORY_FILE), suiteRuns.map((suiteRun) => `${JSON.stringify(suiteRun)}\n`).join(""));
+  // Only the reports of the first row exist.
+  for (const { runs } of suiteRuns) {
     const page = join(folder, runs[0]?.report ?? "");
     mkdirSync(dirname(page), { recursive: true });
     writeFileSync(page, "");
@@ -30,8 +30,8 @@ const CELL = (row: number, column: number): string =>
   `document.querySelector(".grid").tBodies[0].rows[${row}].cells[${column}]`;
 const PANEL = `document.getElementById("chosen")`;
 
-test("two clicks lay two runs side by side, with how much each figure changed", { skip }, async () => {
-  await withIndex({ width: 1280, dark: false }, async (page) => {
+test("clicking two runs compares them, with the change of each metric", { skip }, async () => {
+  await withDashboard({ width: 1280, dark: false }, async (page) => {
     await page.evaluate(`${CELL(0, 30)}.click()`);
     await page.until(`${PANEL}.querySelector("h2")?.textContent === "steady on ts"`);
     await page.evaluate(`${CELL(0, 1)}.click()`);
@@ -40,18 +40,18 @@ test("two clicks lay two runs side by side, with how much each figure changed", 
       `[...${PANEL}.querySelectorAll("tr")].map((row) => [...row.cells].map((cell) => cell.textContent))`,
     )) as string[][];
     const row = (name: string): string[] => rows.find(([first]) => first === name) ?? [];
-    assert.deepEqual(row("night").slice(1, 3), ["Thu 19 Nov 2026, 02:00 UTC", "Fri 18 Dec 2026, 02:00 UTC"]);
+    assert.deepEqual(row("suite run").slice(1, 3), ["Thu 19 Nov 2026, 02:00 UTC", "Fri 18 Dec 2026, 02:00 UTC"]);
     assert.match(row("put.steady.p50").join(" "), /^put.steady.p50 1\.\d+ ms 1\.\d+ ms [+-][\d.]+ %$/);
     const command = (await page.evaluate(`${PANEL}.querySelector("p code").textContent`)) as string;
     const [first, second] = command.split(folder).slice(1);
-    assert.match(command, /^faultline report '\//, "a folder with a space is one word");
+    assert.match(command, /^faultline report '\//, "a folder with a space is quoted");
     assert.match(first ?? "", /^\/20261119-\S+-steady-\d+' '$/);
     assert.match(second ?? "", /^\/20261218-\S+-steady-\d+'$/);
   });
 });
 
-test("the table of runs is walked and chosen from with the keyboard", { skip }, async () => {
-  await withIndex({ width: 1280, dark: true }, async (page) => {
+test("the grid of runs supports keyboard navigation and selection", { skip }, async () => {
+  await withDashboard({ width: 1280, dark: true }, async (page) => {
     const press = (key: string): Promise<unknown> =>
       page.evaluate(
         `document.activeElement.dispatchEvent(new KeyboardEvent("keydown", { key: "${key}", bubbles: true }))`,
@@ -66,6 +66,6 @@ test("the table of runs is walked and chosen from with the keyboard", { skip }, 
   });
 });
 
-test("400 pixels are enough: only tables scroll sideways", { skip }, async () => {
-  await withIndex({ width: 400, dark: false }, fitsItsWindow);
+test("the dashboard fits a 400-pixel window; only tables scroll sideways", { skip }, async () => {
+  await withDashboard({ width: 400, dark: false }, fitsItsWindow);
 });

@@ -1,4 +1,4 @@
-/** The page of all nights, drawn from generated histories. */
+/** The trend dashboard, written from generated histories. */
 import assert from "node:assert/strict";
 import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -16,21 +16,21 @@ after(() => {
   for (const folder of folders) rmSync(folder, { recursive: true, force: true });
 });
 
-function reportsWith(nights: readonly SuiteRun[]): string {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-nights-"));
+function reportsWith(suiteRuns: readonly SuiteRun[]): string {
+  const folder = mkdtempSync(join(tmpdir(), "faultline-dashboard-"));
   folders.push(folder);
-  writeFileSync(join(folder, SUITE_HISTORY_FILE), nights.map((night) => `${JSON.stringify(night)}\n`).join(""));
+  writeFileSync(join(folder, SUITE_HISTORY_FILE), suiteRuns.map((suiteRun) => `${JSON.stringify(suiteRun)}\n`).join(""));
   return folder;
 }
 
-function indexOf(nights: readonly SuiteRun[]): string {
-  return readFileSync(writeIndex(reportsWith(nights)), "utf8");
+function indexOf(suiteRuns: readonly SuiteRun[]): string {
+  return readFileSync(writeIndex(reportsWith(suiteRuns)), "utf8");
 }
 
-const MONTH = generatedNights({ nights: 60, plans: 7, figures: 12, seed: 7, failures: 0.01 });
+const MONTH = generatedNights({ length: 60, plans: 7, metrics: 12, seed: 7, failures: 0.01 });
 
-test("after a year of 30 runs a night, with 30 figures each, the page has every night and is under 2 MB", () => {
-  const year = generatedNights({ nights: 365, plans: 10, figures: 30, seed: 7, failures: 0.01 });
+test("a year of 30 runs per day with 30 metrics each is shown in full, in under 2 MB", () => {
+  const year = generatedNights({ length: 365, plans: 10, metrics: 30, seed: 7, failures: 0.01 });
   const page = indexOf(year);
   assert.ok(page.length < 2_000_000, `${page.length} bytes`);
   assert.equal(page.split("<li>").length - 1, 365);
@@ -39,13 +39,13 @@ test("after a year of 30 runs a night, with 30 figures each, the page has every 
   onlyOwnScripts(page);
 });
 
-function failedRuns(nights: readonly SuiteRun[]): SuiteRun["runs"] {
-  return nights.flatMap(({ runs }) => runs.filter(({ outcome }) => outcome === "failed"));
+function failedRuns(suiteRuns: readonly SuiteRun[]): SuiteRun["runs"] {
+  return suiteRuns.flatMap(({ runs }) => runs.filter(({ outcome }) => outcome === "failed"));
 }
 
-test("nights stand newest first, and red ones with the command that repeats what failed", () => {
+test("suite runs are listed newest first, with the commands that reproduce their failures", () => {
   const page = indexOf(MONTH);
-  const list = page.slice(page.indexOf('id="nights"'), page.indexOf('id="chosen"'));
+  const list = page.slice(page.indexOf('id="suite-runs"'), page.indexOf('id="chosen"'));
   const dates = [...list.matchAll(/<b>\w+ (\d+ \w+ \d+), 02:00 UTC<\/b>/g)].map(([, date]) =>
     Date.parse(`${date} UTC`),
   );
@@ -58,36 +58,36 @@ test("nights stand newest first, and red ones with the command that repeats what
   assert.ok(failed.length > 5);
   for (const { command } of failed) assert.ok(list.includes(`<pre>${command}</pre>`), command);
   const known = MONTH.flatMap(({ runs }) => runs.filter(({ outcome }) => outcome === "known"));
-  for (const { command } of known) assert.equal(list.includes(command), false, "a known failure is no red night's");
+  for (const { command } of known) assert.equal(list.includes(command), false, "known failures are not listed");
 });
 
-test("the newest night says what is new, since when, and what is known", () => {
+test("the header shows the latest failures, since when they fail, and the known ones", () => {
   const head = indexOf(MONTH).split("<main>")[0] as string;
-  assert.match(head, /<h2>writes on ts<\/h2>[\s\S]*?Failed in 3 nights, since Wed 16 Dec; last passed Tue 15 Dec/);
+  assert.match(head, /<h2>writes on ts<\/h2>[\s\S]*?Failed in 3 suite runs, since Wed 16 Dec; last passed Tue 15 Dec/);
   assert.match(
     head,
     /<details><summary>Known failures: 1<\/summary><article class="run known"><h2>bugs\/etcd-15247 on etcd@3.7.3/,
   );
 });
 
-test("a change names the versions between, or the machine where its own probes show it, too", () => {
+test("a change point names the versions around it, or the host if its probes changed too", () => {
   const page = indexOf(MONTH);
   const changes = page.slice(page.indexOf('id="changes"'), page.indexOf('id="runs"'));
   assert.match(changes, /: ts, between etcd-ts 3\.7\.\d+ \(node v20\.19\.0\) and etcd-ts 3\.7\.\d+ /);
-  assert.match(changes, /the machine&#39;s own: its cpu probe changed, too/);
+  assert.match(changes, /noisy host: its cpu probe changed too/);
 });
 
-test("a night whose machine was 10 % off is marked, slower or faster", () => {
-  const [night] = MONTH;
-  assert.ok(night !== undefined);
+test("a suite run is marked noisy if a host probe was over 10% slower or faster", () => {
+  const [suiteRun] = MONTH;
+  assert.ok(suiteRun !== undefined);
   const marked = (ratio: number | null): boolean => {
     const probes = [{ name: "sync", beforeNs: 1e6, afterNs: 1e6, ratio }];
-    return /Noisy host[^.]*sync [+-]1\d %/.test(indexOf([{ ...night, machine: { ...night.machine, probes } }]));
+    return /Noisy host[^.]*sync [+-]1\d %/.test(indexOf([{ ...suiteRun, machine: { ...suiteRun.machine, probes } }]));
   };
   assert.deepEqual([1.12, 0.88, 1.08, 0.93, null].map(marked), [true, true, false, false, false]);
 });
 
-test("pages of runs are linked while they are there", () => {
+test("run reports are linked only if they still exist", () => {
   const folder = reportsWith(MONTH);
   const [kept, gone] = failedRuns(MONTH).slice(-2) as [SuiteRun["runs"][0], SuiteRun["runs"][0]];
   const path = join(folder, kept.report as string);
@@ -98,26 +98,26 @@ test("pages of runs are linked while they are there", () => {
   assert.equal(page.includes(`href="${gone.report}"`), false);
 });
 
-test("what stores and suites say stays text", () => {
-  const [night] = MONTH;
-  assert.ok(night !== undefined);
-  const runs = night.runs.map((run) => ({
+test("text from stores and suites is escaped", () => {
+  const [suiteRun] = MONTH;
+  assert.ok(suiteRun !== undefined);
+  const runs = suiteRun.runs.map((run) => ({
     ...run,
     outcome: "failed" as const,
-    ...{ plan: HOSTILE, target: HOSTILE, version: HOSTILE, headline: HOSTILE, command: HOSTILE, report: HOSTILE },
-    figures: run.figures.map((figure) => ({ ...figure, name: HOSTILE })),
+    plan: HOSTILE, target: HOSTILE, version: HOSTILE, headline: HOSTILE, command: HOSTILE, report: HOSTILE,
+    figures: run.figures.map((metric) => ({ ...metric, name: HOSTILE })),
   }));
-  const page = indexOf([{ ...night, suite: HOSTILE, headline: HOSTILE, faultlineVersion: HOSTILE, exitCode: 2, runs }]);
+  const page = indexOf([{ ...suiteRun, suite: HOSTILE, headline: HOSTILE, faultlineVersion: HOSTILE, exitCode: 2, runs }]);
   onlyOwnScripts(page);
   assert.equal(/<script>alert|<b>bold/.test(page), false);
 });
 
-test("no history, a torn line and a single night make a page, too", () => {
+test("the dashboard handles an empty history, a torn line and a single suite run", () => {
   const folder = reportsWith([]);
-  assert.match(readFileSync(writeIndex(folder), "utf8"), /No night yet/);
+  assert.match(readFileSync(writeIndex(folder), "utf8"), /No suite runs yet/);
   appendFileSync(join(folder, SUITE_HISTORY_FILE), '{"format":1,"nig');
   appendSuiteRun(folder, MONTH[0] as SuiteRun);
   const page = readFileSync(writeIndex(folder), "utf8");
-  assert.match(page, /Lines of history.jsonl that are no night, or of a newer faultline: 1\./);
+  assert.match(page, /Skipped lines of history.jsonl \(corrupt, or written by a newer faultline\): 1\./);
   assert.equal(page.split("<li>").length - 1, 1);
 });

@@ -1,4 +1,4 @@
-/** Two runs on one page: the example that ships, and copies of it that differ in one thing. */
+/** The pair report, on the shipped example run and on copies that differ in one respect. */
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -45,10 +45,10 @@ async function beside(a: typeof example, b: typeof example): Promise<string> {
   return path;
 }
 
-test("a figure stands in the row of its time and request, with both values and by how much they differ", async () => {
-  const slower = example.samples.stretches?.map((stretch) => ({
-    ...stretch,
-    classes: stretch.classes.map((one) =>
+test("a metric appears in the row of its interval and request type, with both values and the change", async () => {
+  const slower = example.samples.stretches?.map((interval) => ({
+    ...interval,
+    classes: interval.classes.map((one) =>
       one.class === "put" ? { ...one, latency: { ...one.latency, p50Ns: (one.latency.p50Ns ?? 0) * 1.5 } } : one,
     ),
   }));
@@ -57,7 +57,7 @@ test("a figure stands in the row of its time and request, with both values and b
     await beside(example, { ...example, samples: { ...example.samples, stretches: slower } }),
     "utf8",
   );
-  const table = page.slice(page.indexOf('id="figures"'), page.indexOf('id="charts"'));
+  const table = page.slice(page.indexOf('id="metrics"'), page.indexOf('id="charts"'));
   const changes = [
     ...table.matchAll(
       /<td class="name">([^<]*)<\/td>(?:(?!<\/tr>).)*<b class="worse">([^<]*)<\/b><br><span class="soft">([^<]*)</g,
@@ -73,15 +73,15 @@ test("a figure stands in the row of its time and request, with both values and b
   assert.equal(/class="warning"/.test(page), false, "the same plan on the same machine");
 });
 
-test("what else may have made the difference is said: another machine, another plan", async () => {
+test("the report warns if the hosts or the plans differ", async () => {
   const environment = { ...example.samples.environment, cores: 64 };
   const other = { ...example, plan: { ...example.plan, members: 5 }, samples: { ...example.samples, environment } };
   const page = readFileSync(await beside(example, other), "utf8");
-  assert.match(page, /The runs were made on different machines/);
+  assert.match(page, /The runs were made on different hosts/);
   assert.match(page, /The plans differ in: members\./);
 });
 
-test("thresholds come first, and one that only one run was given is no other's", async () => {
+test("thresholds come first, and one that a run lacks is shown as not set", async () => {
   const threshold = { text: "put.steady.p99 < 50ms", figure: "put.steady.p99", comparison: "<", limit: 5e7 } as const;
   const missed = { ...threshold, verdict: "missed", value: 6e7, unit: "ns", samples: 2000 } as const;
   const page = readFileSync(
@@ -91,11 +91,11 @@ test("thresholds come first, and one that only one run was given is no other's",
     ),
     "utf8",
   );
-  assert.ok(page.indexOf('id="thresholds"') < page.indexOf('id="figures"'));
+  assert.ok(page.indexOf('id="thresholds"') < page.indexOf('id="metrics"'));
   assert.match(page, /not set<\/td><td class="name"><span class="badge invalid">FAIL<\/span> 60\.0 ms \(n = 2,000\)/);
 });
 
-test("Chromium opens two hostile runs without a complaint, each class in charts of both", {
+test("Chromium opens two hostile runs without errors, with charts for each class", {
   skip: NO_BROWSER,
 }, async () => {
   const hostile = exampleRun(HOSTILE);
