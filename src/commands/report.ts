@@ -17,7 +17,7 @@ export function addReport(program: Command): void {
     .argument("[run]", "a second run folder, to compare the two runs side by side")
     .action(async (folder: string, second?: string) => {
       if (second === undefined && isSuiteFolder(folder)) {
-        const { writeIndex } = await import("../harness/report/dashboard/write.ts");
+        const { writeDashboard: writeIndex } = await import("../harness/report/dashboard/write.ts");
         await print(writeIndex(folder));
         return;
       }

@@ -11,7 +11,7 @@ import { readPlan, readSamples, readVerdict, writeVerdict } from "../../src/harn
 import type { OperationRecord } from "../../src/harness/model/history.ts";
 import { parsePlan } from "../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../src/harness/registry.ts";
-import type { Evidence } from "../../src/harness/report/evidence.ts";
+import type { PackEvidence } from "../../src/harness/report/evidence.ts";
 import { Faultline } from "../support/faultline.ts";
 
 const EXAMPLE = "reports/example";
@@ -47,7 +47,7 @@ test("a pack parses as the same plan and contains each finding with its operatio
       parsePlan(text, out, () => assert.fail("the seed is kept"), BUILT_IN),
       parsePlan(JSON.stringify(readPlan(folder)), "plan.json", () => 0, BUILT_IN),
     );
-    const evidence = (parse(text) as { readonly "x-evidence": Evidence })["x-evidence"];
+    const evidence = (parse(text) as { readonly "x-evidence": PackEvidence })["x-evidence"];
     assert.deepEqual(evidence.checks[first.check], [finding.text]);
     assert.equal(evidence.operations.length, 1);
     assert.match(

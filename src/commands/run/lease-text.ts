@@ -1,5 +1,5 @@
 /** Formats the evidence of prematurely expired leases for the terminal. */
-import { formatCount, formatCounts, formatDuration, formatMoment } from "../../harness/report/format.ts";
+import { formatCount, formatCounts, formatDuration, formatTimestamp } from "../../harness/report/format.ts";
 import { type FaultSpan, type LeaseEvidence, type LossEpisode, whenLost } from "../../harness/report/lease-evidence.ts";
 import { formatTable } from "../shared/table.ts";
 
@@ -14,9 +14,9 @@ export function leaseLines(evidence: LeaseEvidence): string[] {
     .slice(0, LOST_SHOWN)
     .map((one) => [
       one.lease,
-      `${one.keptBy} at ${formatMoment(one.calledNs)}`,
-      formatMoment(one.untilNs),
-      `${formatMoment(one.goneNs)} (${one.toldBy})`,
+      `${one.keptBy} at ${formatTimestamp(one.calledNs)}`,
+      formatTimestamp(one.untilNs),
+      `${formatTimestamp(one.goneNs)} (${one.toldBy})`,
       formatDuration(one.untilNs - one.goneNs),
     ]);
   const hidden = lostTotal - rows.length;
@@ -25,14 +25,14 @@ export function leaseLines(evidence: LeaseEvidence): string[] {
     formatTable([["lease", "last acknowledged by", "valid until", "lost at", "early by"], ...rows]),
     ...(hidden > 0 ? [`         and ${formatCount(hidden)} more`] : []),
     `faults   ${faults.map(faultText).join("; ") || "none"}`,
-    `leaders  ${leaders.map(({ member, term, atNs }) => `${member} from ${formatMoment(atNs)} (term ${term})`).join("; ")}`,
+    `leaders  ${leaders.map(({ member, term, atNs }) => `${member} from ${formatTimestamp(atNs)} (term ${term})`).join("; ")}`,
     ...(revoked === null ? [] : [`revoked  as expired, according to the members' metrics: ${formatCounts(revoked)}`]),
     ...episodes.flatMap(episodeLines),
   ];
 }
 
 function faultText({ name, members, fromNs, toNs }: FaultSpan): string {
-  return `${name} (${members.join(", ")}) ${formatMoment(fromNs)} to ${toNs === null ? "the end" : formatMoment(toNs)}`;
+  return `${name} (${members.join(", ")}) ${formatTimestamp(fromNs)} to ${toNs === null ? "the end" : formatTimestamp(toNs)}`;
 }
 
 function episodeLines(episode: LossEpisode): string[] {
@@ -40,14 +40,14 @@ function episodeLines(episode: LossEpisode): string[] {
   const proposers =
     Object.keys(proposed).length === 0 ? "" : `; revocations proposed by (from request IDs): ${formatCounts(proposed)}`;
   return [
-    `lost     ${formatCount(lost)} ${whenLost(episode)}, from ${formatMoment(firstNs)} to ${formatMoment(lastNs)}${proposers}`,
+    `lost     ${formatCount(lost)} ${whenLost(episode)}, from ${formatTimestamp(firstNs)} to ${formatTimestamp(lastNs)}${proposers}`,
     ...excerpts.flatMap(({ member, lines, hidden }) => {
       const left = hidden + Math.max(0, lines.length - LINES_SHOWN);
       return [
         `  ${member}'s log${lines.length === 0 ? " has no related lines" : ""}`,
         ...lines
           .slice(0, LINES_SHOWN)
-          .map(({ atNs, text }) => `    ${formatMoment(atNs)}  ${text.slice(0, LINE_CHARACTERS)}`),
+          .map(({ atNs, text }) => `    ${formatTimestamp(atNs)}  ${text.slice(0, LINE_CHARACTERS)}`),
         ...(left > 0 ? [`    and ${formatCount(left)} more, mostly similar`] : []),
       ];
     }),

@@ -10,19 +10,19 @@ import {
   formatMicros,
   formatRate,
   formatShare,
-  WITHHELD,
+  NO_VALUE,
 } from "../../harness/report/format.ts";
 import { indicativeText } from "../../harness/report/indicative-text.ts";
-import { classIn, type StretchRow, stretchDetails, stretchRows } from "../../harness/report/intervals.ts";
+import { classIn, type IntervalRow, intervalDetails, intervalRows } from "../../harness/report/intervals.ts";
 import type { LeaseEvidence } from "../../harness/report/lease-evidence.ts";
-import { silenceText } from "../../harness/report/unresponsive-text.ts";
+import { unresponsiveText } from "../../harness/report/unresponsive-text.ts";
 import { evidenceLines, statusLine } from "../shared/outcome-text.ts";
 import { formatTable, paint } from "../shared/table.ts";
 import { leaseLines } from "./lease-text.ts";
 
 /** Returns the verdict line, a warning for each phase that got few responses, and a line for each piece of evidence. */
 export function verdictLines({ outcome, headline, silentPhases = [] }: Verdict): string[] {
-  const silences = silentPhases.map((phase) => paint(`  ${silenceText(phase)}`, "yellow"));
+  const silences = silentPhases.map((phase) => paint(`  ${unresponsiveText(phase)}`, "yellow"));
   return [`VERDICT ${statusLine(outcome, headline)}`, ...silences, ...evidenceLines(evidenceOf(outcome))];
 }
 
@@ -33,7 +33,7 @@ export function summaryText(
   leases: LeaseEvidence | null,
   reportPath: string,
 ): string {
-  const intervals = stretchRows(samples);
+  const intervals = intervalRows(samples);
   const classes = classesOf(intervals);
   const isWatched = intervals.some(({ watchDelivery }) => watchDelivery.count > 0);
   const build = labelledBuildText(samples.environment);
@@ -58,13 +58,13 @@ export function summaryText(
  * The operation classes that get a column. Writes are represented by puts, or by update transactions if there are no
  * puts.
  */
-function classesOf(rows: readonly StretchRow[]): readonly OperationClass[] {
+function classesOf(rows: readonly IntervalRow[]): readonly OperationClass[] {
   const has = (one: OperationClass): boolean => rows.some((row) => classIn(row, one) !== undefined);
   const write = !has("put") && has("update") ? "update" : "put";
   return (["get-linearizable", "get-serializable", "range", "connect", write] as const).filter(has);
 }
 
-function rowsOf(row: StretchRow, classes: readonly OperationClass[]): string[][] {
+function rowsOf(row: IntervalRow, classes: readonly OperationClass[]): string[][] {
   const { watchDelivery: delivery, loop, serverCpuMicrosPerOperation: cpu } = row;
   const line = (label: string, cell: (summary: ClassSummary) => string, watch = ""): string[] => [
     label,
@@ -79,12 +79,12 @@ function rowsOf(row: StretchRow, classes: readonly OperationClass[]): string[][]
     line("  p50", (one) => formatDuration(one.latency.p50Ns), watched(delivery.p50Ns)),
     line("  p99", (one) => formatDuration(one.latency.p99Ns), watched(delivery.p99Ns)),
     line("  p99.9", (one) => formatDuration(one.latency.p999Ns), watched(delivery.p999Ns)),
-  ].filter(([, ...cells]) => cells.some((cell) => cell !== "" && cell !== WITHHELD));
+  ].filter(([, ...cells]) => cells.some((cell) => cell !== "" && cell !== NO_VALUE));
   const errorRate = ({ ok, failed, unknown }: ClassSummary): string =>
     formatShare(failed + unknown, ok + failed + unknown);
   return [
     line(
-      `${row.name} (${stretchDetails(row)})`,
+      `${row.name} (${intervalDetails(row)})`,
       (one) => formatRate(one.perSecond),
       delivery.count === 0 ? "" : formatCount(delivery.count),
     ),

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { SUITE_HISTORY_FILE } from "../../harness/history/suite-history.ts";
 import { type Evidence, evidenceOf } from "../../harness/model/outcome.ts";
-import { INDEX_FILE } from "../../harness/report/dashboard/write.ts";
+import { DASHBOARD_FILE } from "../../harness/report/dashboard/write.ts";
 import { formatDuration } from "../../harness/report/format.ts";
 import { hostNoiseText } from "../../harness/series/suite/host-probes.ts";
 import type { DecidedSuiteRun } from "../../harness/series/suite/outcome.ts";
@@ -37,7 +37,7 @@ function terminalText(suiteRun: DecidedSuiteRun, reportsDir: string): string {
     ...(builds === "" ? [] : [`builds     ${builds}`]),
     `runs       ${join(reportsDir, suiteRun.night)}`,
     `history    ${join(reportsDir, SUITE_HISTORY_FILE)}`,
-    `dashboard  ${join(reportsDir, INDEX_FILE)}`,
+    `dashboard  ${join(reportsDir, DASHBOARD_FILE)}`,
   ].join("\n");
 }
 

@@ -30,7 +30,7 @@ export const ZOOM: readonly object[] = [
 ];
 
 /** Invisible points that serve as hover targets for tooltips. */
-export const POINTED_AT: object = { type: "point", filled: true, size: 40, opacity: 0, clip: true };
+export const HOVER_TARGETS: object = { type: "point", filled: true, size: 40, opacity: 0, clip: true };
 
 /** Dash encoding for points with a `quantile` field: p99 is solid, p50 dashed. */
 export const QUANTILE: object = {
@@ -71,7 +71,7 @@ export function faultSpans(events: readonly RunEvent[], endNs: number): readonly
  * The series points whose bucket lies entirely within the measured open-loop phases. A partial bucket would look like a
  * dip.
  */
-export function wholeColumns({ series, windows, bucketNs }: Samples): readonly SeriesPoint[] {
+export function completeBuckets({ series, windows, bucketNs }: Samples): readonly SeriesPoint[] {
   const [from, to] = [windows[0]?.startNs ?? 0, windows.at(-1)?.endNs ?? 0];
   return series.filter(({ atNs }) => atNs >= from && atNs + 0.99 * bucketNs <= to);
 }

@@ -6,13 +6,13 @@ import type { Samples } from "../model/samples.ts";
 import {
   type Chart,
   colour,
+  completeBuckets,
   type FaultSpan,
   faultSpans,
+  HOVER_TARGETS,
   labelsOf,
   latencyAxis,
-  POINTED_AT,
   QUANTILE,
-  wholeColumns,
   ZOOM,
 } from "./chart-parts.ts";
 import { distributions } from "./distributions.ts";
@@ -55,7 +55,7 @@ function leaderChanges(events: readonly RunEvent[], startNs: number, endNs: numb
     .filter((event) => event.kind === "leader")
     .filter(({ atNs }) => atNs >= startNs && atNs <= endNs);
   return changes.map(({ atNs, member, term }, i) => {
-    const label = `${member} leader, term ${term}`;
+    const label = `${member} leads term ${term}`;
     const space = (((changes[i + 1]?.atNs ?? Number.POSITIVE_INFINITY) - atNs) / (endNs - startNs)) * TIME_WIDTH;
     const shown = [label, member].find((text) => (text.length + 1) * LETTER_WIDTH <= space) ?? "";
     return { at: atNs / 1e9, label, shown };
@@ -134,12 +134,12 @@ const TIME_TOOLTIP = [
 
 function throughput(samples: Samples, overlay: Overlay): Chart {
   const perSecond = 1e9 / samples.bucketNs;
-  const data = wholeColumns(samples).map((point) => ({
+  const data = completeBuckets(samples).map((point) => ({
     at: point.atNs / 1e9,
     class: OPERATIONS[point.class].label,
     rate: point.ok * perSecond,
   }));
-  const sent = wholeColumns(samples).map(({ ok, failed, unknown }) => (ok + failed + unknown) * perSecond);
+  const sent = completeBuckets(samples).map(({ ok, failed, unknown }) => (ok + failed + unknown) * perSecond);
   // If nothing succeeded, scale the axis to the request rate: Vega draws no labels on an axis from 0 to 0.
   const scale = data.some(({ rate }) => rate > 0)
     ? {}
@@ -155,7 +155,7 @@ function throughput(samples: Samples, overlay: Overlay): Chart {
       { field: "rate", type: "quantitative", title: "successful requests/s", axis: { format: ",.0f" }, ...scale },
       [
         { params: ZOOM, mark: { type: "line", strokeWidth: 1.6, clip: true }, encoding: { tooltip } },
-        { mark: POINTED_AT, encoding: { tooltip } },
+        { mark: HOVER_TARGETS, encoding: { tooltip } },
       ],
       data,
     ),
@@ -163,7 +163,7 @@ function throughput(samples: Samples, overlay: Overlay): Chart {
 }
 
 function latency(samples: Samples, overlay: Overlay): Chart {
-  const data = wholeColumns(samples).flatMap((point) =>
+  const data = completeBuckets(samples).flatMap((point) =>
     (
       [
         ["p50", point.p50Ns],
@@ -186,7 +186,7 @@ function latency(samples: Samples, overlay: Overlay): Chart {
       latencyAxis(data),
       [
         { params: ZOOM, mark: { type: "line", strokeWidth: 1.6, clip: true }, encoding: { strokeDash: dash, tooltip } },
-        { mark: POINTED_AT, encoding: { tooltip } },
+        { mark: HOVER_TARGETS, encoding: { tooltip } },
       ],
       data,
     ),
@@ -195,7 +195,7 @@ function latency(samples: Samples, overlay: Overlay): Chart {
 
 function errors(samples: Samples, overlay: Overlay): readonly Chart[] {
   const perSecond = 1e9 / samples.bucketNs;
-  const data = wholeColumns(samples).flatMap((point) =>
+  const data = completeBuckets(samples).flatMap((point) =>
     point.failed + point.unknown === 0
       ? []
       : [
@@ -213,8 +213,7 @@ function errors(samples: Samples, overlay: Overlay): readonly Chart[] {
     {
       id: "errors",
       title: "Errors",
-      caption:
-        "Requests that failed or have an unknown outcome (such as timeouts), plotted at their scheduled start.",
+      caption: "Requests that failed or have an unknown outcome (such as timeouts), plotted at their scheduled start.",
       spec: timeChart(
         overlay,
         { field: "rate", type: "quantitative", title: "errors/s", stack: "zero" },

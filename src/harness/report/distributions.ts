@@ -1,7 +1,7 @@
 /** Latency distribution charts (complementary CDFs). */
 import type { TopLevelSpec } from "vega-lite";
 import type { Samples, WindowSummary } from "../model/samples.ts";
-import { type Chart, colour, labelsOf, POINTED_AT, slowerThan, ZOOM } from "./chart-parts.ts";
+import { type Chart, colour, HOVER_TARGETS, labelsOf, slowerThan, ZOOM } from "./chart-parts.ts";
 
 const WINDOW_TITLES: Readonly<Record<WindowSummary["name"], string>> = {
   before: "before the fault",
@@ -21,7 +21,10 @@ export function distributions(samples: Samples): readonly Chart[] {
       distributionChart({
         id: `distribution-${window.name}`,
         title: `Latency distribution, ${samples.windows.length === 1 ? "whole phase" : WINDOW_TITLES[window.name]}`,
-        width: 330, height: 230, values, domain,
+        width: 330,
+        height: 230,
+        values,
+        domain,
         colour: colour("stroke", labelsOf(samples), 2),
         seriesTooltip: { field: "class", title: "request" },
       }),
@@ -72,7 +75,7 @@ export function distributionChart({ id, title, ...options }: DistributionChart):
     },
     layer: [
       { params: ZOOM, mark: { type: "line", interpolate: "step-after", strokeWidth: 1.6, clip: true } },
-      { mark: POINTED_AT },
+      { mark: HOVER_TARGETS },
     ],
   };
   const caption = "Percentage of requests slower than each latency. A line crosses 1 % at its p99.";

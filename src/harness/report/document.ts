@@ -1,7 +1,7 @@
 /** The HTML skeleton that all reports share. */
 import { type Html, html } from "./html.ts";
 
-export interface WholePage {
+export interface HtmlDocument {
   readonly title: string;
   /** The Content Security Policy, from `policyFor`. */
   readonly policy: string;
@@ -10,7 +10,7 @@ export interface WholePage {
 }
 
 /** A complete, self-contained HTML document. */
-export function wholePage({ title, policy, style, body }: WholePage): string {
+export function htmlDocument({ title, policy, style, body }: HtmlDocument): string {
   return `<!doctype html>
 <html lang="en">
 <head>

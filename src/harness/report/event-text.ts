@@ -1,15 +1,15 @@
 /** Describes run events for the report's timeline and the terminal. */
 import type { RunEvent } from "../model/events.ts";
 import { faultMetricLabel } from "./fault-metric-labels.ts";
-import { formatCounts, formatDuration, formatFaultFigure } from "./format.ts";
+import { formatCounts, formatDuration, formatFaultMetric } from "./format.ts";
 
 /** A one-line description of an event. */
 export function eventText(event: RunEvent): string {
   switch (event.kind) {
     case "phase-started":
-      return `phase "${event.phase}" started`;
+      return `phase "${event.phase}" begins`;
     case "phase-ended":
-      return `phase "${event.phase}" ended`;
+      return `phase "${event.phase}" ends`;
     case "member-started":
       return `${event.member} started (pid ${event.pid})`;
     case "member-exited": {
@@ -20,7 +20,7 @@ export function eventText(event: RunEvent): string {
     case "member-refused":
       return `${event.member} refused to start${event.reason === undefined ? "" : `: ${event.reason}`}`;
     case "leader":
-      return `${event.member} is leader in term ${event.term}`;
+      return `${event.member} leads term ${event.term}`;
     case "snapshot-sent":
       return `${event.member} is sending a snapshot to a peer`;
     case "fault-injected":
@@ -30,7 +30,7 @@ export function eventText(event: RunEvent): string {
     case "fault-healed":
       return `fault ${event.fault} healed`;
     case "fault-measured":
-      return `fault ${event.fault}: ${event.figures.map((each) => `${faultMetricLabel(each.name)} ${formatFaultFigure(each)}`).join(", ")}`;
+      return `fault ${event.fault}: ${event.figures.map((each) => `${faultMetricLabel(each.name)} ${formatFaultMetric(each)}`).join(", ")}`;
     case "round-trips": {
       const trips = Object.entries(event.membersNs).map(
         ([name, ns]) => `${name} ${ns === null ? "no response" : formatDuration(ns)}`,

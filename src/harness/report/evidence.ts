@@ -6,11 +6,11 @@ import { openHistory } from "../history/reader.ts";
 import { historyOf, RUN_FILES, readEvents, readSamples, readVerdict } from "../history/run-files.ts";
 import type { OperationRecord } from "../model/history.ts";
 import { eventText } from "./event-text.ts";
-import { formatMoment } from "./format.ts";
+import { formatTimestamp } from "./format.ts";
 import { readMemberLog } from "./member-log.ts";
 
 /** The evidence section of a pack, which also holds the plan. The field names are part of the pack format. */
-export interface Evidence {
+export interface PackEvidence {
   readonly run: string;
   readonly startedAt: string;
   /** The target and version that were tested. */
@@ -34,7 +34,7 @@ const LINES_MAX = 20;
 const AROUND_NS = 3e9;
 
 /** Reads the evidence from a run folder. Throws if a file is missing or invalid. */
-export async function readEvidence(folder: string): Promise<Evidence> {
+export async function readEvidence(folder: string): Promise<PackEvidence> {
   const verdict = readVerdict(folder);
   const samples = readSamples(folder);
   const findings = verdict.checks.flatMap((check) => check.findings.slice(0, FINDINGS_MAX));
@@ -68,7 +68,7 @@ export async function readEvidence(folder: string): Promise<Evidence> {
         findings.length === 0 ? [summary] : findings.slice(0, FINDINGS_MAX).map(({ text }) => text),
       ]),
     ),
-    events: nearest(events, atNs, EVENTS_MAX).map((event) => `${formatMoment(event.atNs)}  ${eventText(event)}`),
+    events: nearest(events, atNs, EVENTS_MAX).map((event) => `${formatTimestamp(event.atNs)}  ${eventText(event)}`),
     operations,
     logs,
   };
@@ -91,7 +91,7 @@ function operationText({ client, member, request, startNs, endNs, outcome }: Ope
   const value = request.kind === "put" ? ` = ${request.value}` : "";
   const mode = request.kind === "get" && request.serializable ? " (serializable)" : "";
   const requestText = `${request.kind} ${request.key}${value}${mode}`;
-  return `${formatMoment(startNs)} to ${formatMoment(endNs)}  client ${client} at ${member}: ${requestText}: ${outcomeText(outcome)}`;
+  return `${formatTimestamp(startNs)} to ${formatTimestamp(endNs)}  client ${client} at ${member}: ${requestText}: ${outcomeText(outcome)}`;
 }
 
 function outcomeText(outcome: OperationRecord["outcome"]): string {
@@ -101,5 +101,3 @@ function outcomeText(outcome: OperationRecord["outcome"]): string {
   const { kv } = response;
   return `${kv === null ? "not found" : `${kv.value} (mod rev ${kv.modRevision})`}, at rev ${response.revision}`;
 }
-
-

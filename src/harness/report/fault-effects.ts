@@ -2,7 +2,7 @@
 import type { FaultMetric, RunEvent } from "../model/events.ts";
 import { faultSpans } from "./chart-parts.ts";
 import { faultMetricLabel } from "./fault-metric-labels.ts";
-import { formatDuration, formatFaultFigure, formatMoment } from "./format.ts";
+import { formatDuration, formatFaultMetric, formatTimestamp } from "./format.ts";
 import { type Html, html } from "./html.ts";
 
 /** Returns null if the run had no fault. */
@@ -16,7 +16,7 @@ ${spans.map(
     fault,
     start,
     end,
-  }) => html`<tr><td>${fault}</td><td>${formatMoment(start * 1e9)}</td><td>${formatDuration((end - start) * 1e9)}</td><td class="text">${effect(fault, events)}</td></tr>
+  }) => html`<tr><td>${fault}</td><td>${formatTimestamp(start * 1e9)}</td><td>${formatDuration((end - start) * 1e9)}</td><td class="text">${effect(fault, events)}</td></tr>
 `,
 )}</tbody></table></div>`;
 }
@@ -26,10 +26,12 @@ function effect(fault: string, events: readonly RunEvent[]): Html {
   const metrics = own.flatMap((event) => (event.kind === "fault-measured" ? event.figures : []));
   return html`${own.map((event) => {
     if (event.kind === "fault-injected") return html`${event.description}`;
-    return event.kind === "fault-unproven" ? html`<br><b class="worse">could not be verified: ${event.reason}</b>` : html``;
+    return event.kind === "fault-unproven"
+      ? html`<br><b class="worse">could not be verified: ${event.reason}</b>`
+      : html``;
   })}${metrics.length === 0 ? null : html`<br>${metrics.map(metricText)}`}`;
 }
 
 function metricText(metric: FaultMetric, i: number): Html {
-  return html`${i === 0 ? "" : " · "}${faultMetricLabel(metric.name)} <b>${formatFaultFigure(metric)}</b>`;
+  return html`${i === 0 ? "" : " · "}${faultMetricLabel(metric.name)} <b>${formatFaultMetric(metric)}</b>`;
 }

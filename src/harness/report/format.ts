@@ -6,11 +6,11 @@ import type { Metric } from "../model/metric.ts";
  * it.
  */
 
-export const WITHHELD = "–";
+export const NO_VALUE = "–";
 
 /** A duration: "312 µs", "4.21 ms", "1.25 s"; a dash for null. */
 export function formatDuration(ns: number | null): string {
-  if (ns === null) return WITHHELD;
+  if (ns === null) return NO_VALUE;
   const units: readonly (readonly [number, string])[] = [
     [1e9, "s"],
     [1e6, "ms"],
@@ -21,7 +21,7 @@ export function formatDuration(ns: number | null): string {
 }
 
 /** A time since the start of the run: "14.203 s". */
-export function formatMoment(ns: number): string {
+export function formatTimestamp(ns: number): string {
   return `${(ns / 1e9).toFixed(3)} s`;
 }
 
@@ -48,24 +48,24 @@ export function formatBytes(bytes: number): string {
   return bytes < 1e6 ? `${significant(bytes / 1e3)} KB` : `${significant(bytes / 1e6)} MB`;
 }
 
-export function formatFaultFigure({ value, unit }: FaultMetric): string {
+export function formatFaultMetric({ value, unit }: FaultMetric): string {
   if (unit === "ns") return formatDuration(value);
   return unit === "bytes" ? formatBytes(value) : formatCount(value);
 }
 
 export function formatMicros(micros: number | null): string {
-  return micros === null ? WITHHELD : `${significant(micros)} µs`;
+  return micros === null ? NO_VALUE : `${significant(micros)} µs`;
 }
 
 export function formatShare(part: number, whole: number): string {
-  if (whole === 0) return WITHHELD;
+  if (whole === 0) return NO_VALUE;
   const percent = (100 * part) / whole;
   if (percent === 0 || percent === 100) return `${percent} %`;
   return percent < 0.01 ? "<0.01 %" : `${significant(percent)} %`;
 }
 
 /** A metric's value in its unit. */
-export function formatFigure({ value, unit }: Pick<Metric, "value" | "unit">): string {
+export function formatMetric({ value, unit }: Pick<Metric, "value" | "unit">): string {
   switch (unit) {
     case "ns":
       return formatDuration(value);
@@ -80,7 +80,7 @@ export function formatFigure({ value, unit }: Pick<Metric, "value" | "unit">): s
 
 /** A ratio as a change: "+12 %", "-3.0 %", "3.40 times". A dash if either value was zero. */
 export function formatChange(ratio: number): string {
-  if (!Number.isFinite(ratio) || ratio <= 0) return WITHHELD;
+  if (!Number.isFinite(ratio) || ratio <= 0) return NO_VALUE;
   if (ratio >= 2 || ratio <= 0.5) return `${significant(ratio)} times`;
   const percent = 100 * (ratio - 1);
   const size = Math.abs(percent).toFixed(Math.abs(percent) < 9.95 ? 1 : 0);

@@ -5,13 +5,13 @@ import { formatCount, formatDuration, formatMicros, formatRate, formatShare } fr
 import { type Html, html, raw } from "./html.ts";
 
 /** One interval as the report and the terminal display it. */
-export type StretchRow = Omit<NamedIntervalSummary, "startNs">;
+export type IntervalRow = Omit<NamedIntervalSummary, "startNs">;
 
 /**
  * The run's intervals. For runs of earlier versions, which have none: the closed-loop phases, then before, during and
  * after the faults.
  */
-export function stretchRows({ stretches, capacity, windows }: Samples): readonly StretchRow[] {
+export function intervalRows({ stretches, capacity, windows }: Samples): readonly IntervalRow[] {
   if (stretches !== undefined) return stretches;
   const unmeasured = { faults: [], outagesNs: {}, clientCpuMicrosPerOperation: null };
   const noLatency: LatencySummary = { count: 0, p50Ns: null, p99Ns: null, p999Ns: null, maxNs: null };
@@ -28,22 +28,22 @@ export function stretchRows({ stretches, capacity, windows }: Samples): readonly
 }
 
 /** The loop type and duration: "closed loop, 2.00 s". */
-export function stretchDetails({ loop, durationNs }: StretchRow): string {
+export function intervalDetails({ loop, durationNs }: IntervalRow): string {
   const duration = durationNs > 0 ? [formatDuration(durationNs)] : [];
   return [...(loop === "closed" ? ["closed loop"] : []), ...duration].join(", ");
 }
 
-function label(row: StretchRow): Html {
-  return html`${row.name}<br><span class="soft">${stretchDetails(row)}</span>`;
+function label(row: IntervalRow): Html {
+  return html`${row.name}<br><span class="soft">${intervalDetails(row)}</span>`;
 }
 
-export function classIn({ classes }: StretchRow, name: OperationClass): ClassSummary | undefined {
+export function classIn({ classes }: IntervalRow, name: OperationClass): ClassSummary | undefined {
   return classes.find((summary) => summary.class === name);
 }
 
 /** Compares linearizable and serializable reads, with a row for each interval that has either. */
 export function readModes(samples: Samples): Html {
-  const rows = stretchRows(samples).filter(
+  const rows = intervalRows(samples).filter(
     (row) => classIn(row, "get-linearizable") !== undefined || classIn(row, "get-serializable") !== undefined,
   );
   if (rows.length === 0) return html`<p>No reads in any measured phase.</p>`;
@@ -78,22 +78,22 @@ function dot(one: OperationClass): Html {
 }
 
 /** Every interval, with a row for each operation class and one for watch delivery. */
-export function everyStretch(samples: Samples): Html {
-  const rows = stretchRows(samples);
+export function intervalsTable(samples: Samples): Html {
+  const rows = intervalRows(samples);
   if (rows.length === 0) return html`<p>No phase was measured.</p>`;
   return html`<p>The outage is the longest gap between successful requests that overlaps the interval.</p>
 <div class="scroll"><table><thead><tr><th>interval</th><th class="name">request</th><th>ok/s</th><th>ok</th><th>failed</th><th>unknown</th><th>p50</th><th>p99</th><th>p99.9</th><th>max</th><th>outage</th></tr></thead><tbody>
 ${rows.flatMap((row) => [...row.classes.map((summary, i) => classRow(row, summary, i)), watchRow(row)])}</tbody></table></div>`;
 }
 
-function classRow(row: StretchRow, summary: ClassSummary, i: number): Html {
+function classRow(row: IntervalRow, summary: ClassSummary, i: number): Html {
   const first = i === 0;
   const { class: name, perSecond, ok, failed, unknown, latency } = summary;
-  return html`<tr class="${first ? "group" : ""}"><td>${first ? row.name : i === 1 ? html`<span class="soft">${stretchDetails(row)}</span>` : null}</td><td class="name">${dot(name)}${OPERATIONS[name].label}</td><td>${formatRate(perSecond)}</td><td>${formatCount(ok)}</td><td>${formatCount(failed)}</td><td>${formatCount(unknown)}</td>${times(latency)}<td>${formatDuration(row.outagesNs[name] ?? null)}</td></tr>
+  return html`<tr class="${first ? "group" : ""}"><td>${first ? row.name : i === 1 ? html`<span class="soft">${intervalDetails(row)}</span>` : null}</td><td class="name">${dot(name)}${OPERATIONS[name].label}</td><td>${formatRate(perSecond)}</td><td>${formatCount(ok)}</td><td>${formatCount(failed)}</td><td>${formatCount(unknown)}</td>${times(latency)}<td>${formatDuration(row.outagesNs[name] ?? null)}</td></tr>
 `;
 }
 
-function watchRow({ watchDelivery }: StretchRow): Html {
+function watchRow({ watchDelivery }: IntervalRow): Html {
   if (watchDelivery.count === 0) return html``;
   return html`<tr><td></td><td class="name">watch delivery</td><td></td><td>${formatCount(watchDelivery.count)}</td><td></td><td></td>${times(watchDelivery)}<td></td></tr>
 `;

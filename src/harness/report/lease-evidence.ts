@@ -83,7 +83,7 @@ export interface Leadership {
   readonly term: number;
 }
 
-/** The details that a bug report about lost leases needs, all taken from the run's files. */
+/** The details that a bug report about lost leases needs, from the run's files. Part of `faultline run --json`. */
 export interface LeaseEvidence {
   readonly members: readonly string[];
   readonly granted: number;

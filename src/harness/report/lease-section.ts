@@ -1,5 +1,5 @@
 /** The report's section on leases that expired early. */
-import { formatCount, formatCounts, formatDuration, formatMoment } from "./format.ts";
+import { formatCount, formatCounts, formatDuration, formatTimestamp } from "./format.ts";
 import { type Html, html } from "./html.ts";
 import { type LeaseEvidence, type LossEpisode, type LostLease, whenLost } from "./lease-evidence.ts";
 import { leaseTimeline } from "./lease-timeline.ts";
@@ -22,7 +22,7 @@ export function leaseSection(evidence: LeaseEvidence): Html {
     ...(revoked === null ? [] : [["expired leases revoked (members' counters)", formatCounts(revoked)] as const]),
     [
       "leaders",
-      leaders.map(({ member, term, atNs }) => `${member} from ${formatMoment(atNs)} (term ${term})`).join(", "),
+      leaders.map(({ member, term, atNs }) => `${member} from ${formatTimestamp(atNs)} (term ${term})`).join(", "),
     ],
     ...Object.entries(ids).map(([member, id]) => [`member id of ${member}`, id] as const),
   ];
@@ -60,18 +60,18 @@ function leaseTable(lost: readonly LostLease[]): Html {
   return html`<div class="scroll"><table><thead><tr><th>lease</th><th class="name">last acknowledged</th><th>called at</th><th>valid until</th><th>not found at</th><th>reported by</th><th>early by</th></tr></thead><tbody>
 ${lost.map(
   (one) =>
-    html`<tr><td><code>${one.lease}</code></td><td class="name">${one.action} by ${one.keptBy}</td><td>${formatMoment(one.calledNs)}</td><td>${formatMoment(one.untilNs)}</td><td>${formatMoment(one.goneNs)}</td><td>${one.toldBy}</td><td>${formatDuration(one.untilNs - one.goneNs)}</td></tr>
+    html`<tr><td><code>${one.lease}</code></td><td class="name">${one.action} by ${one.keptBy}</td><td>${formatTimestamp(one.calledNs)}</td><td>${formatTimestamp(one.untilNs)}</td><td>${formatTimestamp(one.goneNs)}</td><td>${one.toldBy}</td><td>${formatDuration(one.untilNs - one.goneNs)}</td></tr>
 `,
 )}</tbody></table></div>`;
 }
 
 function episodeHtml(episode: LossEpisode): Html {
   const { fault, lost, firstNs, lastNs, proposed, excerpts } = episode;
-  const end = fault?.toNs == null ? "" : `, which healed at ${formatMoment(fault.toNs)}`;
+  const end = fault?.toNs == null ? "" : `, which healed at ${formatTimestamp(fault.toNs)}`;
   const who =
     Object.keys(proposed).length === 0 ? "" : ` Revocations proposed by (from request ids): ${formatCounts(proposed)}.`;
   return html`<h3>${formatCount(lost)} lost ${whenLost(episode)}${end}</h3>
-<p>Lost between ${formatMoment(firstNs)} and ${formatMoment(lastNs)}.${who}</p>
+<p>Lost between ${formatTimestamp(firstNs)} and ${formatTimestamp(lastNs)}.${who}</p>
 ${excerpts.map(
   ({
     member,
@@ -82,7 +82,7 @@ ${
   lines.length === 0
     ? null
     : html`<pre class="log">${lines.map(
-        ({ atNs, text }) => html`<b>${formatMoment(atNs)}</b> ${text}
+        ({ atNs, text }) => html`<b>${formatTimestamp(atNs)}</b> ${text}
 `,
       )}${hidden > 0 ? html`<span class="soft">${formatCount(hidden)} more lines, mostly similar, in logs/${member}.log</span>` : null}</pre>`
 }`,

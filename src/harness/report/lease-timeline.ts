@@ -30,7 +30,7 @@ export function leaseTimeline({ members, leaders, faults, lost }: LeaseEvidence)
   const bars = leaders.map(({ member, atNs, term }, i) => {
     const y = members.indexOf(member) * LANE + (LANE - BAR) / 2;
     const box = raw(span(atNs, leaders[i + 1]?.atNs ?? endNs));
-    return html`<rect ${box} y="${y}" height="${BAR}" rx="3" class="led"><title>${member} leader, term ${term}</title></rect>
+    return html`<rect ${box} y="${y}" height="${BAR}" rx="3" class="led"><title>${member} leads term ${term}</title></rect>
 `;
   });
   const bands = faults.flatMap(({ name, members: hit, fromNs, toNs }) =>

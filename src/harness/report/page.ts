@@ -4,10 +4,10 @@ import type { Plan } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";
 import type { Verdict } from "../model/verdict.ts";
 import { CHARTS_HINT, chartFigure, chartScripts } from "./chart-figures.ts";
-import { wholePage } from "./document.ts";
+import { htmlDocument } from "./document.ts";
 import { faultEffects } from "./fault-effects.ts";
 import { html } from "./html.ts";
-import { everyStretch, readModes } from "./intervals.ts";
+import { intervalsTable, readModes } from "./intervals.ts";
 import type { LeaseEvidence } from "./lease-evidence.ts";
 import { leaseSection } from "./lease-section.ts";
 import type { RenderedChart } from "./render.ts";
@@ -56,7 +56,7 @@ ${roundTrips(run.events)}
 ${readModes(run.samples)}
 <h2 id="intervals">Metrics by interval</h2>
 <p>A new interval starts with each phase, fault injection and heal. Metric names include the interval, as in <code>put.steady.p99</code>.</p>
-${everyStretch(run.samples)}
+${intervalsTable(run.samples)}
 <h2 id="staleness">Staleness of serializable reads</h2>
 ${staleness(run.verdict)}
 <h2 id="events">Timeline</h2>
@@ -66,5 +66,5 @@ ${environment(run)}
 </main>
 ${chartScripts(charts, scripts)}`;
   const title = `${run.verdict.outcome.status}: ${run.samples.run}`;
-  return wholePage({ title, policy: scripts.policy, style: STYLE, body });
+  return htmlDocument({ title, policy: scripts.policy, style: STYLE, body });
 }

@@ -5,7 +5,7 @@ import { type Evidence, mapEvidence, type Outcome } from "../model/outcome.ts";
 import type { Samples } from "../model/samples.ts";
 import { checkSubject, RUN_SUBJECT, type Verdict } from "../model/verdict.ts";
 import { formatDuration, formatRate, formatShare } from "./format.ts";
-import { stretchRows } from "./intervals.ts";
+import { intervalRows } from "./intervals.ts";
 import { plain, table } from "./markdown.ts";
 
 /** The run's outcome with each check's findings and duration, and the duration of the load. */
@@ -21,7 +21,7 @@ export function detailedOutcome({ outcome, checks }: Verdict, { durationNs }: Sa
 
 /** The target and a collapsed table of metrics, as Markdown. */
 export function metricsMarkdown(samples: Samples): string {
-  const rows = stretchRows(samples).flatMap(({ name, classes }) =>
+  const rows = intervalRows(samples).flatMap(({ name, classes }) =>
     classes.map((one) => [
       name,
       OPERATIONS[one.class].label,

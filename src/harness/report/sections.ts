@@ -14,12 +14,12 @@ import {
   type VerdictKind,
 } from "../model/verdict.ts";
 import { eventText } from "./event-text.ts";
-import { formatCount, formatDuration, formatMoment, formatShare } from "./format.ts";
+import { formatCount, formatDuration, formatShare, formatTimestamp } from "./format.ts";
 import { type Html, html } from "./html.ts";
 import { indicativeText } from "./indicative-text.ts";
 import type { RunFiles } from "./page.ts";
 import { measuredText } from "./threshold-text.ts";
-import { silenceText } from "./unresponsive-text.ts";
+import { unresponsiveText } from "./unresponsive-text.ts";
 
 export function headline({ samples, verdict }: RunFiles): Html {
   const indicative = indicativeText(samples);
@@ -31,7 +31,7 @@ export function headline({ samples, verdict }: RunFiles): Html {
 ${statusBadge(verdict.outcome.status)} ${indicativeBadge(samples)}<span class="soft">${samples.run} · ${samples.environment.target} · ${samples.startedAt}</span>
 <h1>${verdict.headline}</h1>
 ${reasons(verdict)}
-${(verdict.silentPhases ?? []).map((phase) => html`<p class="warning">${silenceText(phase)}</p>`)}
+${(verdict.silentPhases ?? []).map((phase) => html`<p class="warning">${unresponsiveText(phase)}</p>`)}
 ${verdict.interrupted ? html`<p class="warning">This run was interrupted, so its results are partial.</p>` : null}
 ${indicative === null ? null : html`<p class="warning">These metrics are ${indicative}.</p>`}
 ${warnings.map((text) => html`<p class="warning">${text}</p>`)}
@@ -67,10 +67,7 @@ function tile(value: string, label: string): Html {
 /** The longest write outage. Omitted if no write was ever acknowledged, since there is then nothing to measure. */
 function outageTile({ outage, windows }: Samples, faults: number): Html | null {
   if (outage !== null)
-    return tile(
-      formatDuration(outage.endNs - outage.startNs),
-      "longest write outage during or after the faults",
-    );
+    return tile(formatDuration(outage.endNs - outage.startNs), "longest write outage during or after the faults");
   const wrote = windows.some(({ classes }) => classes.some((one) => !one.class.startsWith("get") && one.ok > 0));
   return wrote ? tile("none", `write outage (faults injected: ${faults})`) : null;
 }
@@ -152,7 +149,7 @@ function findings(check: CheckResult): Html | null {
 
 export function events(log: readonly RunEvent[]): Html {
   const rows = log.map(
-    (event) => html`<tr><td>${formatMoment(event.atNs)}</td><td class="text">${eventText(event)}</td></tr>
+    (event) => html`<tr><td>${formatTimestamp(event.atNs)}</td><td class="text">${eventText(event)}</td></tr>
 `,
   );
   return html`<div class="scroll"><table><thead><tr><th>time</th><th class="text">event</th></tr></thead><tbody>

@@ -3,7 +3,7 @@ import type { UnresponsivePhase } from "../model/verdict.ts";
 import { formatCount } from "./format.ts";
 
 /** For example: 'Only 3 of 900 requests succeeded in phase "steady"; most frequent error: deadline exceeded'. */
-export function silenceText({ phase, requests, answered, reason }: UnresponsivePhase): string {
+export function unresponsiveText({ phase, requests, answered, reason }: UnresponsivePhase): string {
   // A history from another tool may have no phases.
   const where = phase === "" ? "" : ` in phase "${phase}"`;
   if (requests === 0) return `No requests were sent${where}`;

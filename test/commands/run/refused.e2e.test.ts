@@ -28,7 +28,7 @@ test("a full store fails liveness, with the reason before any metric", async (t)
   assert.match(title, /^VERDICT FAIL {2}Liveness failure: 100 % of put requests failed .*database space exceeded$/);
   assert.match(
     reason,
-    /^ {2}Nothing was answered in phase "only": 0 of \d+ requests; most: .*database space exceeded$/,
+    /^ {2}None of \d+ requests succeeded in phase "only"; most frequent error: .*database space exceeded$/,
   );
   assert.match(
     check,

@@ -138,7 +138,7 @@ test("a member killed from outside is restarted and reported, and the run still 
   const exit = events.find((event) => event.kind === "member-exited");
   assert.ok(exit?.member === victim.name && exit.signal === "SIGKILL" && !exit.planned, JSON.stringify(exit));
   assert.equal(events.filter((event) => event.kind === "member-started" && event.member === victim.name).length, 2);
-  assert.match(stderr, /n\d was ended by SIGKILL, which the plan did not ask for/);
+  assert.match(stderr, /n\d was terminated by SIGKILL \(not planned\)/);
   const verdict = readVerdict(run);
   assert.deepEqual(
     verdict.checks.map((check) => [check.check, check.verdict]),

@@ -78,7 +78,9 @@ test("if no request succeeded the report warns at the top, and its charts still 
   const samples = { ...run.samples, series: run.samples.series.map((point) => ({ ...point, ...refused })) };
   const silentPhases = [{ phase: "steady", requests: 900, answered: 0, reason: "no space" }];
   const page = readFileSync(await render({ ...run, samples, verdict: { ...run.verdict, silentPhases } }), "utf8");
-  const warning = page.indexOf("None of 900 requests succeeded in phase &quot;steady&quot;; most frequent error: no space");
+  const warning = page.indexOf(
+    "None of 900 requests succeeded in phase &quot;steady&quot;; most frequent error: no space",
+  );
   assert.ok(warning > 0 && warning < page.indexOf('class="tiles"'), "before any metric");
   const axes = [...page.matchAll(/aria-label="Y-axis titled '([^']*)'[^"]* from (\S+) to (\S+)"/g)];
   assert.equal(axes.length, 6);
@@ -168,5 +170,5 @@ test("labels of leader changes in quick succession are shortened to fit", async 
   const events = [...run.events.filter(({ kind }) => kind !== "leader"), ...leaders];
   const page = readFileSync(await render({ ...run, events }), "utf8");
   const svg = /data-chart="throughput"><svg[\s\S]*?<\/svg>/.exec(page)?.[0] ?? "";
-  assert.deepEqual(svg.match(/(?<=>)m\d[^<]*(?=<\/text>)/g), ["m0 leader, term 0", "m1", "m3 leader, term 3"]);
+  assert.deepEqual(svg.match(/(?<=>)m\d[^<]*(?=<\/text>)/g), ["m0 leads term 0", "m1", "m3 leads term 3"]);
 });

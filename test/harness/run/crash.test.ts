@@ -37,5 +37,5 @@ test("a crashed member is recorded with its crash signature, and a killed member
     exits.map(({ reason }) => reason),
     ["out of room", undefined],
   );
-  assert.equal(logged[0], "n1 exited with code 2: it crashed (out of room)");
+  assert.equal(logged[0], "n1 exited with code 2: crashed (out of room)");
 });

@@ -1,6 +1,6 @@
 /** The dashboard's table of regressions and improvements. */
 import type { Step, Trend } from "../../metrics/trends/trends.ts";
-import { formatChange, formatFigure } from "../format.ts";
+import { formatChange, formatMetric } from "../format.ts";
 import { type Html, html } from "../html.ts";
 import { dayOf } from "./text.ts";
 
@@ -82,16 +82,13 @@ function sizeOf({ step }: Located): number {
 
 function row({ trend, target, step }: Located): Html {
   const { unit, name } = trend.metric;
-  const level = (value: number): string => formatFigure({ value, unit });
+  const level = (value: number): string => formatMetric({ value, unit });
   return html`<tr><td><code>${name}</code></td><td class="name">${trend.plan} on ${target}</td><td>${level(step.before)}</td><td>${level(step.after)}</td><td><b class="${stepKind(trend, step)}">${formatChange(step.after / step.before)}</b>${hostNote(step)}</td></tr>
 `;
 }
 
 /** Classifies a change point as caused by the host, or else as a regression or an improvement. */
-export function stepKind(
-  { metric }: Trend,
-  { before, after, host }: Step,
-): "host" | "worse" | "better" {
+export function stepKind({ metric }: Trend, { before, after, host }: Step): "host" | "worse" | "better" {
   if (host?.isCause === true) return "host";
   return after > before === (metric.better === "lower") ? "worse" : "better";
 }

@@ -1,9 +1,9 @@
 /** The dashboard's trend charts, as hand-written SVG that stays small for a year of suite runs. */
 import { hostKind, type Trend, type TrendLine, type TrendPoint } from "../../metrics/trends/trends.ts";
-import { formatChange, formatFigure } from "../format.ts";
+import { formatChange, formatMetric } from "../format.ts";
 import { type Html, html, raw } from "../html.ts";
 import { causeOf, stepKind } from "./change-points.ts";
-import { drawnTrends } from "./plotted.ts";
+import { plottedTrends } from "./plotted.ts";
 import { dayOf, MONTHS } from "./text.ts";
 
 const CHARTS_MAX = 30;
@@ -23,7 +23,7 @@ const TIME_TICKS = 4;
 
 /** One chart per metric and plan, with a line for each target. */
 export function chartsOf(trends: readonly Trend[]): Html {
-  const plotted = drawnTrends(trends, CHARTS_MAX);
+  const plotted = plottedTrends(trends, CHARTS_MAX);
   const hidden = trends.length - plotted.size;
   const targets = new Set(trends.flatMap(({ lines }) => lines.map(({ target }) => target)));
   const colours: Colours = new Map([...targets].map((target, i) => [target, `var(--line-${i % COLOURS})`]));
@@ -39,7 +39,7 @@ function chart(trend: Trend, colours: Colours): Html {
   return html`<figure><h3><code>${metric.name}</code> <span class="soft">${plan}</span></h3>
 <figcaption>${lines.map(({ target, points }) => {
     const last = points.at(-1) as TrendPoint;
-    return html`<span><i style="background:${colours.get(target) as string}"></i>${target} <b>${formatFigure({ ...metric, value: last.value })}</b></span> `;
+    return html`<span><i style="background:${colours.get(target) as string}"></i>${target} <b>${formatMetric({ ...metric, value: last.value })}</b></span> `;
   })}</figcaption>${svgOf(trend, colours)}</figure>
 `;
 }
@@ -65,7 +65,7 @@ function svgOf(trend: Trend, colours: Colours): Html {
   return html`<svg viewBox="0 0 ${WIDTH} ${HEIGHT}" role="img" aria-label="${metric.name} over time, on a log scale">
 ${valueTicks(low, high).map(
   (value) =>
-    html`<path class="rule" d="M${LEFT} ${scale.y(value)}H${WIDTH - RIGHT}"/><text x="${LEFT - 10}" y="${scale.y(value) + 7}" text-anchor="end">${formatFigure({ ...metric, value })}</text>`,
+    html`<path class="rule" d="M${LEFT} ${scale.y(value)}H${WIDTH - RIGHT}"/><text x="${LEFT - 10}" y="${scale.y(value) + 7}" text-anchor="end">${formatMetric({ ...metric, value })}</text>`,
 )}${timeTicks(from, to).map(
   ({ share, name }) =>
     html`<text x="${interpolate(share, LEFT, WIDTH - RIGHT)}" y="${HEIGHT - 8}" text-anchor="${share === 0 ? "start" : share === 1 ? "end" : "middle"}">${name}</text>`,

@@ -1,8 +1,8 @@
 /** The data that the dashboard embeds for its script. */
 import { type SuiteEntry, type SuiteMetric, type SuiteRun, testedBuild } from "../../model/suite-run.ts";
-import type { PageLinks } from "./links.ts";
+import type { ReportLinks } from "./links.ts";
 import type { RunRow, SuiteTable } from "./table.ts";
-import { momentOf } from "./text.ts";
+import { startTimeOf } from "./text.ts";
 
 /** Significant digits kept of a metric's value: one more than is displayed. */
 const DIGITS = 4;
@@ -11,7 +11,7 @@ const DIGITS = 4;
  * All runs, so that the script can compare any two. Stored as one list per field, in suite-run order, which compresses
  * well.
  */
-export interface IndexData {
+export interface DashboardData {
   /** The reports folder, as it was given on the command line. */
   readonly folder: string;
   readonly suites: readonly { readonly suiteRuns: readonly string[]; readonly rows: readonly RowData[] }[];
@@ -27,17 +27,17 @@ interface RowData {
   readonly metrics: readonly (Omit<SuiteMetric, "value"> & { readonly values: readonly (number | null)[] })[];
 }
 
-export function indexData(folder: string, tables: readonly SuiteTable[], links: PageLinks): IndexData {
+export function dashboardData(folder: string, tables: readonly SuiteTable[], links: ReportLinks): DashboardData {
   return {
     folder,
     suites: tables.map(({ suiteRuns, rows }) => ({
-      suiteRuns: suiteRuns.map(momentOf),
+      suiteRuns: suiteRuns.map(startTimeOf),
       rows: rows.map((row) => rowData(row, suiteRuns, links)),
     })),
   };
 }
 
-function rowData({ label, runs }: RunRow, suiteRuns: readonly SuiteRun[], links: PageLinks): RowData {
+function rowData({ label, runs }: RunRow, suiteRuns: readonly SuiteRun[], links: ReportLinks): RowData {
   const all = <Value>(of: (run: SuiteEntry, suiteRun: SuiteRun) => Value): (Value | null)[] =>
     runs.map((run, column) => (run === null ? null : of(run, suiteRuns[column] as SuiteRun)));
   const metrics = new Map<string, { readonly metric: SuiteMetric; readonly values: (number | null)[] }>();

@@ -2,21 +2,21 @@
 import { type Evidence, evidenceOf, statusOf } from "../../model/outcome.ts";
 import { runSubject, type SuiteEntry, type SuiteRun, testedBuild } from "../../model/suite-run.ts";
 import { type Html, html } from "../html.ts";
-import { type PageLinks, pageLink } from "./links.ts";
+import { type ReportLinks, reportLink } from "./links.ts";
 import { type RunRow, type SuiteTable, streakOf } from "./table.ts";
-import { countsOf, dayOf, lengthOf, machineTrouble, momentOf, nightBadge } from "./text.ts";
+import { countsOf, dayOf, durationOf, hostNoise, startTimeOf, suiteRunBadge } from "./text.ts";
 
 /** What failed in the latest suite run, since when, and the commands that reproduce it. */
-export function newestNight({ suite, suiteRuns, rows }: SuiteTable, links: PageLinks): Html {
+export function latestSuiteRun({ suite, suiteRuns, rows }: SuiteTable, links: ReportLinks): Html {
   const [suiteRun] = suiteRuns;
-  const noise = machineTrouble(suiteRun);
+  const noise = hostNoise(suiteRun);
   const rowsWith = (outcome: SuiteEntry["outcome"]): readonly RunRow[] =>
     rows.filter(({ runs }) => runs[0]?.outcome === outcome);
   const known = rowsWith("known");
   return html`<header>
-${nightBadge(suiteRun)} <span class="soft">${suite} · <time datetime="${suiteRun.startedAt}">${momentOf(suiteRun)}</time></span>
+${suiteRunBadge(suiteRun)} <span class="soft">${suite} · <time datetime="${suiteRun.startedAt}">${startTimeOf(suiteRun)}</time></span>
 <h1>${suiteRun.headline}</h1>
-<p class="soft">${countsOf(suiteRun)} · took ${lengthOf(suiteRun)} · faultline ${suiteRun.faultlineVersion}</p>
+<p class="soft">${countsOf(suiteRun)} · took ${durationOf(suiteRun)} · faultline ${suiteRun.faultlineVersion}</p>
 ${noise === "" ? null : html`<p class="warning">Noisy host, compared with earlier suite runs: ${noise}. The metrics of this run are less reliable.</p>`}
 ${findingsOf(suiteRun).map(findingCard)}${[...rowsWith("failed"), ...rowsWith("inconclusive")].map((row) => runCard(row, suiteRuns, links))}
 ${
@@ -43,10 +43,10 @@ function findingCard({ subject, kind, summary, details = [] }: Evidence): Html {
 `;
 }
 
-function runCard(row: RunRow, suiteRuns: readonly SuiteRun[], links: PageLinks): Html {
+function runCard(row: RunRow, suiteRuns: readonly SuiteRun[], links: ReportLinks): Html {
   const run = row.runs[0] as SuiteEntry;
   return html`<article class="run ${run.outcome}"><h2>${row.label}</h2>
-<p>${run.headline} ${pageLink(run, links)}</p>
+<p>${run.headline} ${reportLink(run, links)}</p>
 ${since(row, suiteRuns)}<pre>${run.command}</pre></article>
 `;
 }

@@ -3,9 +3,9 @@ import type { SuiteEntry } from "../../model/suite-run.ts";
 import { type Html, html } from "../html.ts";
 
 /** The run reports that still exist, as paths relative to the dashboard. */
-export type PageLinks = ReadonlySet<string>;
+export type ReportLinks = ReadonlySet<string>;
 
-export function pageLink({ report }: SuiteEntry, links: PageLinks): Html | null {
+export function reportLink({ report }: SuiteEntry, links: ReportLinks): Html | null {
   return report === null || !links.has(report) ? null : html`<a href="${hrefOf(report)}">report</a>`;
 }
 

@@ -1,8 +1,8 @@
 /** The dashboard's list of all suite runs. */
 import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
 import { type Html, html } from "../html.ts";
-import { type PageLinks, pageLink } from "./links.ts";
-import { countsOf, lengthOf, machineTrouble, momentOf, nightBadge } from "./text.ts";
+import { type ReportLinks, reportLink } from "./links.ts";
+import { countsOf, durationOf, hostNoise, startTimeOf, suiteRunBadge } from "./text.ts";
 
 /** Number of suite runs that are shown expanded; older ones are collapsed. */
 const EXPANDED = 14;
@@ -11,7 +11,7 @@ const FAILED_PER_SUITE_RUN_MAX = 5;
 const FAILED_TOTAL_MAX = 600;
 
 /** Every suite run, with its failed runs and the commands that reproduce them. `suiteRuns` must be newest first. */
-export function nightsList(suiteRuns: readonly SuiteRun[], links: PageLinks): Html {
+export function suiteRunList(suiteRuns: readonly SuiteRun[], links: ReportLinks): Html {
   let left = FAILED_TOTAL_MAX;
   const items = suiteRuns.map((suiteRun) => {
     const failed = suiteRun.runs.filter(({ outcome }) => outcome === "failed");
@@ -24,11 +24,11 @@ export function nightsList(suiteRuns: readonly SuiteRun[], links: PageLinks): Ht
 ${older.length === 0 ? null : html`<details><summary>${older.length} earlier suite runs</summary><ol class="suite-runs">${older}</ol></details>`}`;
 }
 
-function suiteRunItem(suiteRun: SuiteRun, failed: readonly SuiteEntry[], hidden: number, links: PageLinks): Html {
-  const noise = machineTrouble(suiteRun);
-  return html`<li>${nightBadge(suiteRun)} <b>${momentOf(suiteRun)}</b> <span class="soft">${suiteRun.suite}, ${lengthOf(suiteRun)}: ${countsOf(suiteRun)}${noise === "" ? "" : `; noisy host: ${noise}`}</span>
+function suiteRunItem(suiteRun: SuiteRun, failed: readonly SuiteEntry[], hidden: number, links: ReportLinks): Html {
+  const noise = hostNoise(suiteRun);
+  return html`<li>${suiteRunBadge(suiteRun)} <b>${startTimeOf(suiteRun)}</b> <span class="soft">${suiteRun.suite}, ${durationOf(suiteRun)}: ${countsOf(suiteRun)}${noise === "" ? "" : `; noisy host: ${noise}`}</span>
 ${suiteRun.exitCode === 0 ? null : html`<p>${suiteRun.headline}</p>`}${failed.map(
-  (run) => html`<p>${runSubject(run)}: ${run.headline} ${pageLink(run, links)}</p><pre>${run.command}</pre>
+  (run) => html`<p>${runSubject(run)}: ${run.headline} ${reportLink(run, links)}</p><pre>${run.command}</pre>
 `,
 )}${hidden === 0 ? null : html`<p class="soft">${hidden} more in the grid above</p>`}</li>
 `;

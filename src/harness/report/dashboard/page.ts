@@ -1,21 +1,21 @@
 /** Assembles the trend dashboard (index.html) from the suite history. */
 import { trendsOf } from "../../metrics/trends/trends.ts";
 import type { SuiteRun } from "../../model/suite-run.ts";
-import { wholePage } from "../document.ts";
+import { htmlDocument } from "../document.ts";
 import { embeddedJson, type Html, html, raw } from "../html.ts";
 import { packed, policyFor } from "../scripts.ts";
 import { stepsTable } from "./change-points.ts";
 import { chartsOf } from "./charts.ts";
-import { indexData } from "./data.ts";
+import { dashboardData } from "./data.ts";
 import { runsGrid } from "./grid.ts";
-import { newestNight } from "./latest.ts";
-import type { PageLinks } from "./links.ts";
-import { nightsList } from "./list.ts";
-import { indexScript } from "./script.ts";
-import { INDEX_STYLE } from "./style.ts";
+import { latestSuiteRun } from "./latest.ts";
+import type { ReportLinks } from "./links.ts";
+import { suiteRunList } from "./list.ts";
+import { dashboardScript } from "./script.ts";
+import { DASHBOARD_STYLE } from "./style.ts";
 import { suiteTables } from "./table.ts";
 
-export interface IndexedNights {
+export interface DashboardInput {
   /** The reports folder, for use in displayed commands. */
   readonly folder: string;
   /** Oldest first. */
@@ -25,11 +25,11 @@ export interface IndexedNights {
 }
 
 /** The dashboard as one self-contained HTML page. */
-export function indexPage({ folder, suiteRuns, missing }: IndexedNights, links: PageLinks): string {
+export function dashboardPage({ folder, suiteRuns, missing }: DashboardInput, links: ReportLinks): string {
   const tables = suiteTables(suiteRuns);
   const trends = trendsOf(suiteRuns);
-  const script = indexScript();
-  const body = html`${tables.length === 0 ? html`<h1>No suite runs yet</h1>` : tables.map((table) => newestNight(table, links))}
+  const script = dashboardScript();
+  const body = html`${tables.length === 0 ? html`<h1>No suite runs yet</h1>` : tables.map((table) => latestSuiteRun(table, links))}
 <main>
 ${missing.map((text) => html`<p class="warning">${text}</p>`)}
 <h2 id="changes">Regressions and improvements</h2>
@@ -41,12 +41,17 @@ ${tables.map((table, i) => html`${suiteHeading(tables.length, table.suite)}${run
 <h2 id="metrics">Metrics over time</h2>
 ${chartsOf(trends)}
 <h2 id="suite-runs">All suite runs</h2>
-${nightsList([...suiteRuns].reverse(), links)}
+${suiteRunList([...suiteRuns].reverse(), links)}
 </main>
 <aside id="chosen" hidden aria-label="selected runs"><button type="button">Close</button><h2 role="status"></h2><div></div></aside>
-<script type="application/json" id="packed-runs">${embeddedJson(packed(JSON.stringify(indexData(folder, tables, links))))}</script>
+<script type="application/json" id="packed-runs">${embeddedJson(packed(JSON.stringify(dashboardData(folder, tables, links))))}</script>
 <script>${raw(script)}</script>`;
-  return wholePage({ title: "faultline: trend dashboard", policy: policyFor([script]), style: INDEX_STYLE, body });
+  return htmlDocument({
+    title: "faultline: trend dashboard",
+    policy: policyFor([script]),
+    style: DASHBOARD_STYLE,
+    body,
+  });
 }
 
 function suiteHeading(suites: number, suite: string): Html | null {

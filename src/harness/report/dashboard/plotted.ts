@@ -5,7 +5,7 @@ import type { Trend } from "../../metrics/trends/trends.ts";
  * Picks up to `max` trends. Every metric of a suite's latest run gets a chart before any gets a second one for another
  * plan; metrics that are no longer tracked come last. Ties go to the trend with the most change points.
  */
-export function drawnTrends(trends: readonly Trend[], max: number): ReadonlySet<Trend> {
+export function plottedTrends(trends: readonly Trend[], max: number): ReadonlySet<Trend> {
   const newest = new Map<string, string>();
   for (const trend of trends) {
     const last = lastSeen(trend);

@@ -96,7 +96,7 @@ const SELECTION_SCRIPT = `
  * The dashboard's script. It embeds the compiled modules that format metrics and quote shell words, so that they are
  * written once.
  */
-export function indexScript(): string {
+export function dashboardScript(): string {
   return `"use strict";
 (() => {
 ${codeOf("../format.js")}${codeOf("../../../base/shell-word.js")}${UNPACKING}${SELECTION_SCRIPT}})();

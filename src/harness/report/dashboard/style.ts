@@ -2,7 +2,7 @@
 import { STYLE } from "../style.ts";
 
 /** The run report's styles, plus line colours, the grid of runs and the comparison panel. */
-export const INDEX_STYLE: string = `${STYLE}
+export const DASHBOARD_STYLE: string = `${STYLE}
 :root { --line-0: #1f6fd1; --line-1: #c2610a; --line-2: #22845a; --line-3: #8a4fb8; --line-4: #0b7a83; --line-5: #a8438f; --pass: #e3f2e9; --fail-ink: #ffffff; }
 @media (prefers-color-scheme: dark) {
   :root { --line-0: #6aa9f7; --line-1: #f2a154; --line-2: #5ccb96; --line-3: #c79bec; --line-4: #58c6cf; --line-5: #ee97d8; --pass: #1d3428; --fail-ink: #101215; }

@@ -28,19 +28,18 @@ export function dayOf({ startedAt }: SuiteRun): string {
 }
 
 /** The start time: "Fri 18 Dec 2026, 02:00 UTC". */
-export function momentOf(suiteRun: SuiteRun): string {
+export function startTimeOf(suiteRun: SuiteRun): string {
   return `${dayOf(suiteRun)} ${suiteRun.startedAt.slice(0, 4)}, ${suiteRun.startedAt.slice(11, 16)} UTC`;
 }
 
 /** The duration: "28 min", "40 s". */
-export function lengthOf({ tookMs }: SuiteRun): string {
+export function durationOf({ tookMs }: SuiteRun): string {
   return tookMs < 120_000 ? `${Math.round(tookMs / 1e3)} s` : `${Math.round(tookMs / 60_000)} min`;
 }
 
-
 /** The status badge of a suite run. Earlier releases stored only its exit code. */
-export function nightBadge({ outcome, exitCode }: SuiteRun): Html {
-return statusBadge(outcome?.status ?? statusOf(kindOfExitCode(exitCode)));
+export function suiteRunBadge({ outcome, exitCode }: SuiteRun): Html {
+  return statusBadge(outcome?.status ?? statusOf(kindOfExitCode(exitCode)));
 }
 
 /** The number of runs per outcome: "24 passed, 2 failed, 3 known". */
@@ -51,7 +50,7 @@ export function countsOf({ runs }: SuiteRun): string {
 }
 
 /** The host probes that differ by over 10% from earlier suite runs, such as "sync +12 %"; empty if there are none. */
-export function machineTrouble({ machine }: SuiteRun): string {
+export function hostNoise({ machine }: SuiteRun): string {
   return machine.probes
     .flatMap(({ name, ratio }) => (ratio !== null && isLarge(ratio) ? [`${name} ${formatChange(ratio)}`] : []))
     .join(", ");

@@ -4,14 +4,14 @@ import { join } from "node:path";
 import { readSuiteHistory, SUITE_HISTORY_FILE } from "../../history/suite-history.ts";
 import { standardName } from "../../model/metric.ts";
 import type { SuiteRun } from "../../model/suite-run.ts";
-import { indexPage } from "./page.ts";
+import { dashboardPage } from "./page.ts";
 
-export const INDEX_FILE = "index.html";
+export const DASHBOARD_FILE = "index.html";
 /** Maximum number of suite runs on the dashboard: over two years of nightly runs. Older ones stay in the history. */
 const SUITE_RUNS_MAX = 800;
 
 /** Writes index.html from the suite history in `reportsDir`, and returns its path. Throws system errors. */
-export function writeIndex(reportsDir: string): string {
+export function writeDashboard(reportsDir: string): string {
   const history = readSuiteHistory(reportsDir);
   const suiteRuns = history.suiteRuns.slice(-SUITE_RUNS_MAX).map(withStandardNames);
   const reports = suiteRuns.flatMap(({ runs }) => runs.flatMap(({ report }) => (report === null ? [] : [report])));
@@ -24,10 +24,12 @@ export function writeIndex(reportsDir: string): string {
         ]),
     ...(history.suiteRuns.length === suiteRuns.length
       ? []
-      : [`${history.suiteRuns.length - suiteRuns.length} older suite runs are not shown; they remain in ${SUITE_HISTORY_FILE}.`]),
+      : [
+          `${history.suiteRuns.length - suiteRuns.length} older suite runs are not shown; they remain in ${SUITE_HISTORY_FILE}.`,
+        ]),
   ];
-  const path = join(reportsDir, INDEX_FILE);
-  writeFileSync(path, indexPage({ folder: reportsDir, suiteRuns, missing }, links));
+  const path = join(reportsDir, DASHBOARD_FILE);
+  writeFileSync(path, dashboardPage({ folder: reportsDir, suiteRuns, missing }, links));
   return path;
 }
 

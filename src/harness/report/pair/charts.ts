@@ -4,12 +4,12 @@ import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../../model/
 import type { SeriesPoint } from "../../model/samples.ts";
 import {
   type Chart,
+  completeBuckets,
   faultSpans,
+  HOVER_TARGETS,
   latencyAxis,
-  POINTED_AT,
   QUANTILE,
   slowerThan,
-  wholeColumns,
   ZOOM,
 } from "../chart-parts.ts";
 import { distributionChart } from "../distributions.ts";
@@ -41,7 +41,7 @@ function aligned({ letter, samples, events }: PairedRun): AlignedRun {
   const endNs = samples.windows.at(-1)?.endNs ?? 0;
   return {
     run: letter,
-    points: wholeColumns(samples).map((point) => ({ ...point, at: (point.atNs - startNs) / 1e9 })),
+    points: completeBuckets(samples).map((point) => ({ ...point, at: (point.atNs - startNs) / 1e9 })),
     faults: faultSpans(events, endNs).map(({ fault, start, end }) => ({
       fault,
       start: start - startNs / 1e9,
@@ -91,7 +91,7 @@ function overTime(
         encoding: { x: time("at"), y, color: { ...RUN, legend: LEGEND } },
         layer: [
           { params: ZOOM, mark: LINE, encoding: { ...encoding, tooltip } },
-          { mark: POINTED_AT, encoding: { tooltip } },
+          { mark: HOVER_TARGETS, encoding: { tooltip } },
         ],
       },
     ],
@@ -157,7 +157,9 @@ function distribution(name: OperationClass, runs: readonly AlignedRun[]): readon
     distributionChart({
       id: `distribution-${name}`,
       title: `${OPERATIONS[name].label}: latency distribution before the faults`,
-      width: WIDTH, height: HEIGHT, values,
+      width: WIDTH,
+      height: HEIGHT,
+      values,
       colour: { ...RUN, legend: LEGEND },
       seriesTooltip: { field: "run" },
     }),

@@ -2,7 +2,7 @@
 import { metricsOf } from "../../metrics/metrics.ts";
 import { type Metric, type MetricName, splitMetricName } from "../../model/metric.ts";
 import { OPERATIONS } from "../../model/operations.ts";
-import { changeKind, formatChange, formatFigure, WITHHELD } from "../format.ts";
+import { changeKind, formatChange, formatMetric, NO_VALUE } from "../format.ts";
 import { type Html, html } from "../html.ts";
 import type { Pair } from "./runs.ts";
 
@@ -28,7 +28,7 @@ interface Row {
 }
 
 /** Every metric of either run, with a row per interval and request type. Each cell shows the change and both values. */
-export function figuresTable(pair: Pair): Html {
+export function metricsTable(pair: Pair): Html {
   const rows = rowsOf(pair);
   const measures = Object.keys(MEASURES).filter((measure) => rows.some(({ cells }) => cells.has(measure)));
   if (rows.length === 0) return html`<p>Neither run measured anything.</p>`;
@@ -62,7 +62,7 @@ function rowsOf(pair: Pair): readonly Row[] {
 
 function labelOf(what: string): string {
   if (what === "watch") return "watch delivery";
-if (what === "watch-lag") return "watch lag";
+  if (what === "watch-lag") return "watch lag";
   if (what === "member") return "largest member";
   if (what === "request") return "all";
   return what in OPERATIONS ? OPERATIONS[what as keyof typeof OPERATIONS].label : what;
@@ -71,7 +71,7 @@ if (what === "watch-lag") return "watch lag";
 function cell(both: readonly [Metric | null, Metric | null] | undefined): Html {
   if (both === undefined) return html`<td></td>`;
   const [a, b] = both;
-  const values = valuesText(both.map((metric) => (metric === null ? WITHHELD : formatFigure(metric))));
+  const values = valuesText(both.map((metric) => (metric === null ? NO_VALUE : formatMetric(metric))));
   if (a === null || b === null || a.value === b.value) return html`<td class="soft">${values}</td>`;
   const ratio = b.value / a.value;
   return html`<td><b class="${changeKind(ratio, a.better)}">${formatChange(ratio)}</b><br><span class="soft">${values}</span></td>`;

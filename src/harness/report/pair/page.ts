@@ -1,14 +1,14 @@
 /** Assembles the pair report, which compares two runs. */
 import { CHARTS_HINT, chartFigure, chartScripts } from "../chart-figures.ts";
-import { wholePage } from "../document.ts";
+import { htmlDocument } from "../document.ts";
 import { type Html, html } from "../html.ts";
 import type { RenderedChart } from "../render.ts";
 import type { PageScripts } from "../scripts.ts";
 import { indicativeBadge, statusBadge } from "../sections.ts";
-import { figuresTable } from "./metrics.ts";
+import { metricsTable } from "./metrics.ts";
 import type { Pair, PairedRun } from "./runs.ts";
 import { PAIR_STYLE } from "./style.ts";
-import { checksTable, environmentTable, machineOf, thresholdsTable } from "./tables.ts";
+import { checksTable, environmentTable, hostOf, thresholdsTable } from "./tables.ts";
 
 /** The pair report as one self-contained page. */
 export function pairPage(pair: Pair, charts: readonly RenderedChart[], scripts: PageScripts): string {
@@ -21,7 +21,7 @@ ${differences(pair).map((text) => html`<p class="warning">${text}</p>`)}
 <main>
 ${thresholdsTable(pair)}
 <h2 id="metrics">Metrics</h2>
-${figuresTable(pair)}
+${metricsTable(pair)}
 <h2 id="charts">Over time</h2>
 ${charts.length === 0 ? html`<p>Neither run has a measured open-loop phase.</p>` : CHARTS_HINT}
 <div class="pair">${charts.map(chartFigure)}</div>
@@ -32,7 +32,7 @@ ${environmentTable(pair)}
 </main>
 ${chartScripts(charts, scripts)}`;
   const title = `${a.samples.run} and ${b.samples.run}`;
-  return wholePage({ title, policy: scripts.policy, style: PAIR_STYLE, body });
+  return htmlDocument({ title, policy: scripts.policy, style: PAIR_STYLE, body });
 }
 
 function runCard({ letter, verdict, samples }: PairedRun): Html {
@@ -48,9 +48,7 @@ function differences([a, b]: Pair): readonly string[] {
     (name) => !IGNORED_KEYS.has(name) && setting(a.plan, name) !== setting(b.plan, name),
   );
   return [
-    ...(machineOf(a) === machineOf(b)
-      ? []
-      : ["The runs were made on different hosts, so their metrics are not comparable."]),
+    ...(hostOf(a) === hostOf(b) ? [] : ["The runs were made on different hosts, so their metrics are not comparable."]),
     ...(parts.length === 0 ? [] : [`The plans differ in: ${parts.join(", ")}.`]),
   ];
 }

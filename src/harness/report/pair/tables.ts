@@ -55,7 +55,7 @@ export function environmentTable(pair: Pair): Html {
     ["started", ({ samples }) => samples.startedAt],
     ["seed", ({ plan }) => String(plan.seed)],
     ["proxy", ({ samples }) => samples.environment.proxy],
-    ["host", machineOf],
+    ["host", hostOf],
     ["fsync p99 before the run", ({ samples }) => formatDuration(samples.environment.fsyncP99Ns)],
     ["scheduling delay p99", ({ samples }) => formatDuration(samples.startLag.p99Ns)],
     ["command", ({ samples }) => samples.command],
@@ -69,7 +69,7 @@ ${rows.map(([name, textOf]) => {
 }
 
 /** Describes the host. Metrics are comparable only if this is equal for both runs. */
-export function machineOf({ samples: { environment } }: PairedRun): string {
+export function hostOf({ samples: { environment } }: PairedRun): string {
   const { cpu, cores, node, platform, filesystem } = environment;
   return `${cpu}, ${cores} cores, ${platform}, Node ${node}, ${filesystem}`;
 }

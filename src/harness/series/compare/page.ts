@@ -1,7 +1,7 @@
 /** The HTML report of a comparison. */
 import { standardName } from "../../model/metric.ts";
 import { statusOf } from "../../model/outcome.ts";
-import { wholePage } from "../../report/document.ts";
+import { htmlDocument } from "../../report/document.ts";
 import { formatDuration, formatRate } from "../../report/format.ts";
 import { type Html, html } from "../../report/html.ts";
 import { policyFor } from "../../report/scripts.ts";
@@ -55,7 +55,7 @@ ${others.map(otherRow)}</table></div>`
   }</p>
 <pre>${command}</pre>
 </main>`;
-  return wholePage({ title: `${outcome.status}: ${comparison.run}`, policy: policyFor([]), style: STYLE, body });
+  return htmlDocument({ title: `${outcome.status}: ${comparison.run}`, policy: policyFor([]), style: STYLE, body });
 }
 
 function buildRows(comparison: Comparison): readonly Html[] {

@@ -1,7 +1,7 @@
 /** The wording that the terminal, the report and Markdown share. */
 import { buildText } from "../../model/build.ts";
 import { standardName } from "../../model/metric.ts";
-import { formatFigure } from "../../report/format.ts";
+import { formatMetric } from "../../report/format.ts";
 import { LARGE } from "./changes.ts";
 import type { Build, Change, Comparison, LimitResult } from "./comparison.ts";
 
@@ -55,7 +55,7 @@ export function neededText({ decision, pairsNeeded }: LimitResult): string {
 }
 
 export function valuesText({ a, b, unit }: Change): readonly [string, string] {
-  return [formatFigure({ value: a, unit }), formatFigure({ value: b, unit })];
+  return [formatMetric({ value: a, unit }), formatMetric({ value: b, unit })];
 }
 
 export function syncText({ promises: { flushed } }: Build): string {

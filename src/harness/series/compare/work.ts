@@ -2,7 +2,7 @@
 
 import { OPERATION_CLASSES } from "../../model/operations.ts";
 import type { Evidence } from "../../model/outcome.ts";
-import { formatFigure } from "../../report/format.ts";
+import { formatMetric } from "../../report/format.ts";
 import { median } from "../../stats/median.ts";
 import { hodgesLehmann } from "../../stats/signed-rank.ts";
 import type { Pair } from "./comparison.ts";
@@ -32,7 +32,7 @@ export function compareErrorRates(
     const differences = pairs.map((pair) => (pair.b[metric] ?? 0) - (pair.a[metric] ?? 0));
     const gap = median(differences);
     if (Math.abs(gap) <= ERROR_RATE_GAP_MAX) return [];
-    const text = (side: "a" | "b"): string => formatFigure({ value: median(rates(side)), unit: "share" });
+    const text = (side: "a" | "b"): string => formatMetric({ value: median(rates(side)), unit: "share" });
     const isProven = gap > 0 && hodgesLehmann(differences, GAP_TAIL).low > 0;
     const summary = `The builds did not do the same work: ${name} error rate ${text("a")} in ${a}, ${text("b")} in ${b}`;
     return [{ subject: WORK_SUBJECT, kind: isProven ? "regression" : "inconclusive", summary }];

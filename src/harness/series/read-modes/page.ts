@@ -1,7 +1,7 @@
 /** The HTML report of the read-modes benchmark. */
 import { statusOf } from "../../model/outcome.ts";
 import { chartFigure, chartScripts } from "../../report/chart-figures.ts";
-import { wholePage } from "../../report/document.ts";
+import { htmlDocument } from "../../report/document.ts";
 import { formatDuration } from "../../report/format.ts";
 import { type Html, html } from "../../report/html.ts";
 import { renderChart } from "../../report/render.ts";
@@ -45,7 +45,7 @@ ${
 <p>To repeat this benchmark:</p><pre>${command}</pre>
 </main>
 ${chartScripts(charts, scripts)}`;
-  return wholePage({ title: "Read modes", policy: scripts.policy, style: STYLE, body });
+  return htmlDocument({ title: "Read modes", policy: scripts.policy, style: STYLE, body });
 }
 
 function part({ title, columns, rows }: TablePart): Html {

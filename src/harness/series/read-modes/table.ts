@@ -1,6 +1,6 @@
 /** The result table of the read-modes benchmark, for the terminal, Markdown and HTML. */
-import { formatCount, formatDuration, formatMicros, formatShare, WITHHELD } from "../../report/format.ts";
-import type { ModeMetrics } from "./metrics.ts";
+import { formatCount, formatDuration, formatMicros, formatShare, NO_VALUE } from "../../report/format.ts";
+import { type ModeMetrics } from "./metrics.ts";
 import { READ_MODES, type Scenario } from "./options.ts";
 
 /** One section of the table: either the healthy cluster, or the cluster with its leader partitioned. */
@@ -73,11 +73,11 @@ export function readTargetText({ members, asked, cut }: Scenario): string {
 }
 
 function throughput({ mostPerSecond, driverWasLimit }: ModeMetrics): string {
-  return mostPerSecond === null ? WITHHELD : `${driverWasLimit ? "≥ " : ""}${formatCount(Math.round(mostPerSecond))}`;
+  return mostPerSecond === null ? NO_VALUE : `${driverWasLimit ? "≥ " : ""}${formatCount(Math.round(mostPerSecond))}`;
 }
 
 function answered({ answered: share }: ModeMetrics): string {
-  return share === null ? WITHHELD : formatShare(share, 1);
+  return share === null ? NO_VALUE : formatShare(share, 1);
 }
 
 function pair(first: string, second: string): string {

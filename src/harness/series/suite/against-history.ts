@@ -23,7 +23,7 @@ import {
   type SuiteRun,
   testedBuild,
 } from "../../model/suite-run.ts";
-import { formatChange, formatFigure } from "../../report/format.ts";
+import { formatChange, formatMetric } from "../../report/format.ts";
 import type { Attempt } from "./attempt.ts";
 
 /**
@@ -102,7 +102,7 @@ function regressionEvidence(
   const { unit } = first.measured;
   // Values below the floor, such as no errors at all, count as the floor. The margin covers the logarithm's rounding.
   const level = (value: number): string =>
-    `${value < FLOORS[unit] * 1.001 ? "at most " : ""}${formatFigure({ value, unit })}`;
+    `${value < FLOORS[unit] * 1.001 ? "at most " : ""}${formatMetric({ value, unit })}`;
   const size = `${formatChange(after / before)} (${level(before)} to ${level(after)})`;
   const [from, to] = [buildOf(last), buildOf(first)];
   const builds = from === to ? `on the same build, ${to}` : `between ${from} and ${to}`;
@@ -155,7 +155,7 @@ function thresholdEvidence(
     const summary = `${subject}: no baseline yet on this kind of host; this run starts one`;
     return { subject, kind: "inconclusive", summary };
   }
-  const level = (value: number): string => formatFigure({ value, unit: measured.unit });
+  const level = (value: number): string => formatMetric({ value, unit: measured.unit });
   const values = `${level(measured.value)} (baseline ${level(result.baseline)}, limit ${level(result.limit)})`;
   if (result.isMet) return { subject, kind: "pass", summary: `${subject}: met with ${values}` };
   const details = [acceptanceText({ plan: run.plan, target: run.target, metric }, current), repeat];

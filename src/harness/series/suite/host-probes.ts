@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { measureSyncs } from "../../host/environment.ts";
 import { hostKind } from "../../metrics/trends/trends.ts";
 import type { MachineProbe, SuiteHost, SuiteRun } from "../../model/suite-run.ts";
-import { machineTrouble } from "../../report/dashboard/text.ts";
+import { hostNoise } from "../../report/dashboard/text.ts";
 import { formatChange, isLarge } from "../../report/format.ts";
 import { median } from "../../stats/median.ts";
 
@@ -68,7 +68,7 @@ export function probesOf(
 
 /** Describes how the host differed from earlier suite runs, or changed during this one. Returns "" for a quiet host. */
 export function hostNoiseText(suiteRun: SuiteRun): string {
-  const noise = machineTrouble(suiteRun);
+  const noise = hostNoise(suiteRun);
   const changed = suiteRun.machine.probes.flatMap(({ name, beforeNs, afterNs }) => {
     const ratio = afterNs / beforeNs;
     return isLarge(ratio) ? [`${name} ${formatChange(ratio)}`] : [];

@@ -1,7 +1,7 @@
 /** The builds, host noise and metrics of a suite run, as the terminal and the Markdown summary show them. */
 import { buildText } from "../../model/build.ts";
 import type { SuiteEntry, SuiteRun } from "../../model/suite-run.ts";
-import { formatFigure } from "../../report/format.ts";
+import { formatMetric } from "../../report/format.ts";
 import { plain, table } from "../../report/markdown.ts";
 import { hostNoiseText } from "./host-probes.ts";
 
@@ -30,7 +30,7 @@ export function metricRows(runs: readonly SuiteEntry[]): readonly (readonly stri
   for (const { plan, target, figures } of runs)
     for (const metric of figures) {
       const row = rows.get(`${plan}: ${metric.name}`) ?? new Map<string, string>();
-      rows.set(`${plan}: ${metric.name}`, row.set(target, formatFigure(metric)));
+      rows.set(`${plan}: ${metric.name}`, row.set(target, formatMetric(metric)));
     }
   return [
     ["", ...targets],

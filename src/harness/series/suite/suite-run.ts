@@ -7,7 +7,7 @@ import { appendSuiteRun, readSuiteHistory } from "../../history/suite-history.ts
 import { EXIT, SIGNAL_EXITS } from "../../model/exit.ts";
 import { interruptEvidence, statusOf } from "../../model/outcome.ts";
 import type { HistoryGate, SuiteRun } from "../../model/suite-run.ts";
-import { writeIndex } from "../../report/dashboard/write.ts";
+import { writeDashboard } from "../../report/dashboard/write.ts";
 import { resultOf, Series } from "../series.ts";
 import { historyEvidence, missedAgainstBaseline } from "./against-history.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
@@ -37,7 +37,7 @@ export async function runSuite(options: SuiteRunOptions): Promise<DecidedSuiteRu
   if (interruption.by !== null) return suiteRun;
   appendSuiteRun(reportsDir, suiteRun);
   pruneSuiteRuns(reportsDir, suite.name, suite.keep);
-  writeIndex(reportsDir);
+  writeDashboard(reportsDir);
   return suiteRun;
 }
 

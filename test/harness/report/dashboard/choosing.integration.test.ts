@@ -5,25 +5,28 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, test } from "node:test";
 import { SUITE_HISTORY_FILE } from "../../../../src/harness/history/suite-history.ts";
-import { writeIndex } from "../../../../src/harness/report/dashboard/write.ts";
+import { writeDashboard } from "../../../../src/harness/report/dashboard/write.ts";
 import type { Page } from "../../../support/chromium.ts";
 import { fitsItsWindow, inBrowser, NO_BROWSER, type Window } from "../in-browser.ts";
-import { generatedNights } from "./generated.ts";
+import { generatedHistory } from "./generated.ts";
 
 const skip = NO_BROWSER;
 const folder = mkdtempSync(join(tmpdir(), "faultline dashboard-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
 
 async function withDashboard(window: Window, use: (page: Page) => Promise<void>): Promise<void> {
-  const suiteRuns = generatedNights({ length: 40, plans: 4, metrics: 6, seed: 7, failures: 0.01 });
-  writeFileSync(join(folder, SUITE_HISTORY_FILE), suiteRuns.map((suiteRun) => `${JSON.stringify(suiteRun)}\n`).join(""));
+  const suiteRuns = generatedHistory({ length: 40, plans: 4, metrics: 6, seed: 7, failures: 0.01 });
+  writeFileSync(
+    join(folder, SUITE_HISTORY_FILE),
+    suiteRuns.map((suiteRun) => `${JSON.stringify(suiteRun)}\n`).join(""),
+  );
   // Only the reports of the first row exist.
   for (const { runs } of suiteRuns) {
     const page = join(folder, runs[0]?.report ?? "");
     mkdirSync(dirname(page), { recursive: true });
     writeFileSync(page, "");
   }
-  await inBrowser(writeIndex(folder), window, use);
+  await inBrowser(writeDashboard(folder), window, use);
 }
 
 const CELL = (row: number, column: number): string =>

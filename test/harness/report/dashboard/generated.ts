@@ -32,7 +32,7 @@ export interface Shape {
  * 12% slower for a while and is replaced halfway, one target has a known bug, and one plan has failed for the last 3
  * days.
  */
-export function generatedNights({ length, plans, metrics, seed, failures }: Shape): readonly SuiteRun[] {
+export function generatedHistory({ length, plans, metrics, seed, failures }: Shape): readonly SuiteRun[] {
   const rng = new Prng(seed);
   const first = Date.UTC(2026, 11, 18, 2) - (length - 1) * DAY_MS;
   return Array.from({ length }, (_, i): SuiteRun => {
@@ -90,10 +90,7 @@ export function generatedNights({ length, plans, metrics, seed, failures }: Shap
         probes: [{ name: "cpu", beforeNs: probe, afterNs: probe, ratio: slowHost }],
       },
       exitCode: failed > 0 ? 2 : 0,
-      headline:
-        failed > 0
-          ? `${failed} of ${runs.length} runs failed`
-          : `All ${runs.length} runs passed`,
+      headline: failed > 0 ? `${failed} of ${runs.length} runs failed` : `All ${runs.length} runs passed`,
       runs,
     };
   });

@@ -6,10 +6,10 @@ import { dirname, join } from "node:path";
 import { after, test } from "node:test";
 import { appendSuiteRun, SUITE_HISTORY_FILE } from "../../../../src/harness/history/suite-history.ts";
 import type { SuiteRun } from "../../../../src/harness/model/suite-run.ts";
-import { writeIndex } from "../../../../src/harness/report/dashboard/write.ts";
+import { writeDashboard } from "../../../../src/harness/report/dashboard/write.ts";
 import { HOSTILE } from "../example.ts";
 import { onlyOwnScripts } from "../scripts-of-page.ts";
-import { generatedNights } from "./generated.ts";
+import { generatedHistory } from "./generated.ts";
 
 const folders: string[] = [];
 after(() => {
@@ -19,18 +19,21 @@ after(() => {
 function reportsWith(suiteRuns: readonly SuiteRun[]): string {
   const folder = mkdtempSync(join(tmpdir(), "faultline-dashboard-"));
   folders.push(folder);
-  writeFileSync(join(folder, SUITE_HISTORY_FILE), suiteRuns.map((suiteRun) => `${JSON.stringify(suiteRun)}\n`).join(""));
+  writeFileSync(
+    join(folder, SUITE_HISTORY_FILE),
+    suiteRuns.map((suiteRun) => `${JSON.stringify(suiteRun)}\n`).join(""),
+  );
   return folder;
 }
 
 function indexOf(suiteRuns: readonly SuiteRun[]): string {
-  return readFileSync(writeIndex(reportsWith(suiteRuns)), "utf8");
+  return readFileSync(writeDashboard(reportsWith(suiteRuns)), "utf8");
 }
 
-const MONTH = generatedNights({ length: 60, plans: 7, metrics: 12, seed: 7, failures: 0.01 });
+const MONTH = generatedHistory({ length: 60, plans: 7, metrics: 12, seed: 7, failures: 0.01 });
 
 test("a year of 30 runs per day with 30 metrics each is shown in full, in under 2 MB", () => {
-  const year = generatedNights({ length: 365, plans: 10, metrics: 30, seed: 7, failures: 0.01 });
+  const year = generatedHistory({ length: 365, plans: 10, metrics: 30, seed: 7, failures: 0.01 });
   const page = indexOf(year);
   assert.ok(page.length < 2_000_000, `${page.length} bytes`);
   assert.equal(page.split("<li>").length - 1, 365);
@@ -93,7 +96,7 @@ test("run reports are linked only if they still exist", () => {
   const path = join(folder, kept.report as string);
   mkdirSync(dirname(path), { recursive: true });
   writeFileSync(path, "");
-  const page = readFileSync(writeIndex(folder), "utf8");
+  const page = readFileSync(writeDashboard(folder), "utf8");
   assert.ok(page.includes(`href="${kept.report}"`));
   assert.equal(page.includes(`href="${gone.report}"`), false);
 });
@@ -104,20 +107,27 @@ test("text from stores and suites is escaped", () => {
   const runs = suiteRun.runs.map((run) => ({
     ...run,
     outcome: "failed" as const,
-    plan: HOSTILE, target: HOSTILE, version: HOSTILE, headline: HOSTILE, command: HOSTILE, report: HOSTILE,
+    plan: HOSTILE,
+    target: HOSTILE,
+    version: HOSTILE,
+    headline: HOSTILE,
+    command: HOSTILE,
+    report: HOSTILE,
     figures: run.figures.map((metric) => ({ ...metric, name: HOSTILE })),
   }));
-  const page = indexOf([{ ...suiteRun, suite: HOSTILE, headline: HOSTILE, faultlineVersion: HOSTILE, exitCode: 2, runs }]);
+  const page = indexOf([
+    { ...suiteRun, suite: HOSTILE, headline: HOSTILE, faultlineVersion: HOSTILE, exitCode: 2, runs },
+  ]);
   onlyOwnScripts(page);
   assert.equal(/<script>alert|<b>bold/.test(page), false);
 });
 
 test("the dashboard handles an empty history, a torn line and a single suite run", () => {
   const folder = reportsWith([]);
-  assert.match(readFileSync(writeIndex(folder), "utf8"), /No suite runs yet/);
+  assert.match(readFileSync(writeDashboard(folder), "utf8"), /No suite runs yet/);
   appendFileSync(join(folder, SUITE_HISTORY_FILE), '{"format":1,"nig');
   appendSuiteRun(folder, MONTH[0] as SuiteRun);
-  const page = readFileSync(writeIndex(folder), "utf8");
+  const page = readFileSync(writeDashboard(folder), "utf8");
   assert.match(page, /Skipped lines of history.jsonl \(corrupt, or written by a newer faultline\): 1\./);
   assert.equal(page.split("<li>").length - 1, 1);
 });

@@ -6,7 +6,7 @@ import { cpSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import { readSuiteHistory } from "../../../../src/harness/history/suite-history.ts";
 import type { SuiteRun } from "../../../../src/harness/model/suite-run.ts";
-import { writeIndex } from "../../../../src/harness/report/dashboard/write.ts";
+import { writeDashboard } from "../../../../src/harness/report/dashboard/write.ts";
 import { historyEvidence } from "../../../../src/harness/series/suite/against-history.ts";
 import { mergeShards } from "../../../../src/harness/series/suite/merge.ts";
 import { fakeSuiteRunner } from "./fake-runner.ts";
@@ -17,7 +17,7 @@ const [old, newer] = readSuiteHistory(FOLDER).suiteRuns as [SuiteRun, SuiteRun];
 test("the dashboard shows every stored suite run", (t) => {
   const { reports } = fakeSuiteRunner(t);
   cpSync(FOLDER, reports, { recursive: true });
-  assert.equal(readFileSync(writeIndex(reports), "utf8").split('<li><span class="badge valid">PASS').length - 1, 2);
+  assert.equal(readFileSync(writeDashboard(reports), "utf8").split('<li><span class="badge valid">PASS').length - 1, 2);
 });
 
 test("old values are a baseline, also under a metric's older name", () => {
