@@ -149,12 +149,16 @@ test("Chromium opens the report from disk without errors, and a chart becomes in
   await inBrowser(await report(HOSTILE), { width: 1280, dark: false }, async (page) => {
     assert.equal(await page.evaluate("document.querySelectorAll('.chart svg').length"), 6);
     await page.evaluate("document.querySelector('#throughput .chart').scrollIntoView({ block: 'center' })");
-    const box = (await page.evaluate(
-      "(({ x, y, width, height }) => ({ x, y, width, height }))(document.querySelector('#throughput .chart').getBoundingClientRect())",
-    )) as { x: number; y: number; width: number; height: number };
-    await page.movePointer(box.x + box.width * 0.5, box.y + box.height * 0.5);
+    const hover = async (selector: string): Promise<void> => {
+      const [x, y] = (await page.evaluate(
+        `(({ x, y, width, height }) => [x + width / 2, y + height / 2])(document.querySelector("${selector}").getBoundingClientRect())`,
+      )) as [number, number];
+      await page.movePointer(x, y);
+    };
+    await hover("#throughput .chart");
     await page.until("document.querySelector('#throughput [data-live=true] svg') !== null");
-    await page.movePointer(box.x + box.width * 0.51, box.y + box.height * 0.5);
+    // The fault's band, whose position depends on the width of the legend.
+    await hover("#throughput .mark-rect path");
     await page.until("document.querySelector('.tip') !== null");
     const shots = process.env["FAULTLINE_SCREENSHOTS"];
     if (shots !== undefined) writeFileSync(join(shots, "report-live.png"), await page.screenshot());
