@@ -3,6 +3,7 @@ import { CHECK_KINDS } from "../checks/catalogue.ts";
 import { isIndicativeOnly } from "../metrics/indicative.ts";
 import { labelledBuildText } from "../model/build.ts";
 import type { RunEvent } from "../model/events.ts";
+import { OPERATIONS } from "../model/operations.ts";
 import { type Status, statusOf } from "../model/outcome.ts";
 import type { Samples } from "../model/samples.ts";
 import { THRESHOLD_STATUS, type ThresholdResult } from "../model/threshold.ts";
@@ -68,7 +69,9 @@ function tile(value: string, label: string): Html {
 function outageTile({ outage, windows }: Samples, faults: number): Html | null {
   if (outage !== null)
     return tile(formatDuration(outage.endNs - outage.startNs), "longest write outage during or after the faults");
-  const wrote = windows.some(({ classes }) => classes.some((one) => !one.class.startsWith("get") && one.ok > 0));
+  const wrote = windows.some(({ classes }) =>
+    classes.some((one) => OPERATIONS[one.class].request !== "get" && one.ok > 0),
+  );
   return wrote ? tile("none", `write outage (faults injected: ${faults})`) : null;
 }
 

@@ -7,9 +7,11 @@ import { after, test } from "node:test";
 import { amendVerdict } from "../../../src/harness/checks/verdict.ts";
 import { writeEvents, writePlan, writeSamples, writeVerdict } from "../../../src/harness/history/run-files.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
+import type { OperationClass } from "../../../src/harness/model/operations.ts";
 import { charts } from "../../../src/harness/report/charts.ts";
 import { formatDuration, formatRate, formatShare } from "../../../src/harness/report/format.ts";
 import { embeddedJson, html } from "../../../src/harness/report/html.ts";
+import { tiles } from "../../../src/harness/report/sections.ts";
 import { writeReport } from "../../../src/harness/report/write.ts";
 import { exampleRun, HOSTILE } from "./example.ts";
 import { inBrowser, NO_BROWSER } from "./in-browser.ts";
@@ -131,6 +133,19 @@ test("metrics from a noisy host are marked indicative only, and stale serializab
   assert.equal(run.verdict.serializableAsLinearizable, "invalid");
   assert.equal(quiet.includes('class="badge invalid"'), false);
   assert.match(quiet, /some of them were not linearizable/);
+});
+
+test("a run that only reads ranges makes no claim about write outages", () => {
+  const run = { ...exampleRun(), leases: null };
+  const tilesOf = (name: OperationClass): string => {
+    const windows = run.samples.windows.map((window) => ({
+      ...window,
+      classes: window.classes.filter((one) => one.class === name),
+    }));
+    return tiles({ ...run, samples: { ...run.samples, windows, outage: null } }).markup;
+  };
+  assert.match(tilesOf("put"), /write outage/);
+  assert.doesNotMatch(tilesOf("range"), /write outage/);
 });
 
 test("numbers are rounded for display, and absent ones shown as a dash", () => {
