@@ -17,8 +17,8 @@ export function addReport(program: Command): void {
     .argument("[run]", "a second run folder, to compare the two runs side by side")
     .action(async (folder: string, second?: string) => {
       if (second === undefined && isSuiteFolder(folder)) {
-        const { writeDashboard: writeIndex } = await import("../harness/report/dashboard/write.ts");
-        await print(writeIndex(folder));
+        const { writeDashboard } = await import("../harness/report/dashboard/write.ts");
+        await print(writeDashboard(folder));
         return;
       }
       for (const run of [folder, ...(second === undefined ? [] : [second])]) requireFinishedRun(run);

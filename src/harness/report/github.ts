@@ -9,7 +9,7 @@ const ANNOTATIONS_MAX = 10;
 export function annotationsOf({ reasons, notes }: Outcome): readonly string[] {
   const lines = (level: "error" | "warning", evidence: readonly Evidence[]): readonly string[] =>
     evidence.slice(0, ANNOTATIONS_MAX).map(({ subject, summary, details = [] }) => {
-            return annotation(level, `faultline ${subject}`, [summary, ...trimDetails(details)].join("\n"));
+      return annotation(level, `faultline ${subject}`, [summary, ...trimDetails(details)].join("\n"));
     });
   const warnings = notes.filter(({ kind }) => kind !== "pass");
   return [...lines("error", reasons), ...lines("warning", warnings)];

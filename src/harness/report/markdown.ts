@@ -16,7 +16,9 @@ export function markdownOf(headline: string, outcome: Outcome): string {
     `### ${MARKS[outcome.status]} ${outcome.status}: ${plain(headline)}`,
     table(["", "subject", "result"], rows),
     ...(evidence.length > ROWS_MAX ? [`and ${evidence.length - ROWS_MAX} more`] : []),
-    ...explained.map(({ subject, details = [] }) => `${plain(subject)}:\n\n${codeBlock(trimDetails(details).join("\n"))}`),
+    ...explained.map(
+      ({ subject, details = [] }) => `${plain(subject)}:\n\n${codeBlock(trimDetails(details).join("\n"))}`,
+    ),
   ].join("\n\n");
 }
 

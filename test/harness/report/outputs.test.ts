@@ -44,7 +44,10 @@ test("thresholds fail a consistent run, and never hide a violation, a crash or a
     ).exitCode;
   const [passed, inconclusive] = [verdictOf("valid"), verdictOf("unknown")];
   assert.deepEqual([after(passed), after(passed, "met"), after(passed, "met", "missed", "inconclusive")], [0, 0, 1]);
-  assert.deepEqual([after(passed, "inconclusive"), after(inconclusive, "missed"), after(inconclusive, "met")], [3, 1, 3]);
+  assert.deepEqual(
+    [after(passed, "inconclusive"), after(inconclusive, "missed"), after(inconclusive, "met")],
+    [3, 1, 3],
+  );
   assert.equal(after(verdictOf("invalid"), "missed"), 2);
   assert.equal(after(verdictOf("valid", { interruptedBy: "SIGINT" }), "missed"), 130);
   assert.equal(after(verdictOf("valid", { crashed: ["n1"] }), "met"), 1);

@@ -1,6 +1,6 @@
 /** The result table of the read-modes benchmark, for the terminal, Markdown and HTML. */
 import { formatCount, formatDuration, formatMicros, formatShare, NO_VALUE } from "../../report/format.ts";
-import { type ModeMetrics } from "./metrics.ts";
+import type { ModeMetrics } from "./metrics.ts";
 import { READ_MODES, type Scenario } from "./options.ts";
 
 /** One section of the table: either the healthy cluster, or the cluster with its leader partitioned. */

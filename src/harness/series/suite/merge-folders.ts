@@ -4,7 +4,7 @@ import { cpSync, existsSync, realpathSync } from "node:fs";
 import { join } from "node:path";
 import { appendSuiteRun, readSuiteHistory } from "../../history/suite-history.ts";
 import type { SuiteEntry, SuiteRun } from "../../model/suite-run.ts";
-import { writeIndex } from "../../report/dashboard/write.ts";
+import { writeDashboard } from "../../report/dashboard/write.ts";
 import { RunError } from "../../run/error.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
 import { readJournals } from "./journal.ts";
@@ -32,7 +32,7 @@ export function mergeFolders(folders: readonly string[], out: string, maxAgeMs: 
   });
   const merged = mergeShards(shards, { name, now: new Date(), maxAgeMs, history: readSuiteHistory(out).suiteRuns });
   appendSuiteRun(out, merged);
-  writeIndex(out);
+  writeDashboard(out);
   return merged;
 }
 
