@@ -1,4 +1,4 @@
-# etcd issue 18055: a member that receives a second snapshot before opening the first deletes the first file, and panics.
+# etcd issue 18055: a member that receives another snapshot before opening the first deletes that file, and panics.
 #
 # A slow disk keeps the member behind, so each new leader sends it a snapshot, and defragmentation delays the first one.
 # A leader keeps its log for 30 s after sending a snapshot, so several leaders are needed. The slow disk needs root.

@@ -1,4 +1,4 @@
-/** The built-in kinds of fault. Their order is part of what a seed draws, so new kinds go at the end. */
+/** The built-in kinds of fault. Their order determines which faults a seed selects. */
 import type { FaultKind } from "./fault.ts";
 import { BRIDGE } from "./kinds/bridge.ts";
 import { CHANGE_USERS } from "./kinds/change-users.ts";
@@ -51,7 +51,7 @@ const KINDS: readonly FaultKind[] = [
   UPGRADE,
 ];
 
-/** Every built-in fault, including a nemesis that draws from the others. */
+/** Every built-in fault, including a nemesis that chooses among the others. */
 export const FAULT_KINDS: readonly FaultKind[] = [...KINDS, nemesisOf(KINDS, KINDS)];
 
 /** Adds a plugin's faults, which a nemesis then injects only if its `kinds` names them. */

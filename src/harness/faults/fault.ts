@@ -54,7 +54,7 @@ export interface FaultContext {
   readonly record: RecordCustom;
   /** Adds a note to the run's events. */
   log(text: string): void;
-  /** Sends one extra, recorded put with a large value. Returns false if no load is running or too many are in flight. */
+  /** Sends one extra, recorded put with a large value. Returns false without load, or with too many in flight. */
   putLarge(): boolean;
   /** Injects another fault and heals it after its duration, or when `ended` aborts. Resolves once writes resume. */
   injectNested(fault: Pick<PlannedFault, "name" | "fault" | "durationMs">, ended: AbortSignal): Promise<void>;

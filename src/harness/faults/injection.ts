@@ -86,8 +86,8 @@ export class Injection {
       record({ atNs: nowNs(), kind: "fault-healed", fault });
       if (!isInterrupted) await this.#effect.afterHeal?.();
     }
-    const consequences = (await this.#impact?.end(loadOver)) ?? [];
-    const figures = [...this.#metrics.values(), ...consequences];
+    const impact = (await this.#impact?.end(loadOver)) ?? [];
+    const figures = [...this.#metrics.values(), ...impact];
     if (figures.length > 0) record({ atNs: nowNs(), kind: "fault-measured", fault, figures });
     return { fault, members: this.#effect?.members ?? [], unproven, healed };
   }

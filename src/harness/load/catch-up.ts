@@ -3,7 +3,7 @@ import type { Clock } from "../../env/clock.ts";
 import type { Watcher } from "./watch.ts";
 
 const INTERVAL_MS = 10;
-/** A store that drops events may drop a fence's event too. Fences are limited: each adds to a slow watcher's backlog. */
+/** A fence's event may be dropped too, so it is repeated, but each one adds to a slow watcher's backlog. */
 const FENCES_MAX = 3;
 
 export interface CatchUpOptions {
@@ -21,7 +21,7 @@ export interface CatchUp extends CatchUpOptions {
   /** Whether the watcher with this index is on a member that is down. Such a watcher is not waited for. */
   isDown(watcher: number): boolean;
   /**
-   * Writes one key of each of these watchers. Silence cannot tell a late event from a dropped one, but a later event
+   * Writes one key of each of these watchers. Waiting cannot tell a late event from a dropped one, but a later event
    * can: it arrives either after the missing ones, or across a gap that the watch check reports.
    */
   fence(watchers: readonly number[]): Promise<void>;

@@ -38,7 +38,7 @@ export class Values {
       sum += weight;
       return sum / total;
     });
-    assert(total > 0 && Math.min(...this.#sizes) >= HEAD_MAX_BYTES, "a value has room for every id");
+    assert(total > 0 && Math.min(...this.#sizes) >= HEAD_MAX_BYTES, "every id fits in a value");
     this.#template = new Uint8Array(Math.max(...this.#sizes)).fill(PADDING);
     this.#scratch = this.#template.slice();
   }

@@ -13,8 +13,8 @@ export interface FaultSpec<Settings = unknown> {
   /** One sentence for docs, schema and editors. */
   readonly description: string;
   /**
-   * An object schema, without a key `kind`. Its output is stored in plan.json and must parse back, so avoid `.transform`;
-   * the only one that is supported renames a `duration` setting to end in `Ms` or `Seconds`.
+   * An object schema without a key `kind`. Its output is stored in plan.json and must parse back, so avoid
+   * `.transform`, except to rename a `duration` setting to end in `Ms`.
    */
   readonly settings: z.ZodType<Settings>;
   /** The smallest cluster that the fault can be injected into. Default: 1. */

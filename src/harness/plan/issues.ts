@@ -1,4 +1,4 @@
-/** Turns a schema's issues into validation errors for people, with a suggestion for each misspelt key or value. */
+/** Turns a schema's issues into readable validation errors, with a suggestion for each misspelt key or value. */
 
 import type { z } from "zod";
 import { nearest } from "../../base/nearest.ts";

@@ -1,4 +1,4 @@
-/** Converts a parsed plan, as plan.json stores it, back to the syntax of a plan file. The schema directs the conversion. */
+/** Converts a parsed plan, as plan.json stores it, back to the syntax of a plan file, as the schema directs. */
 import { isDeepStrictEqual } from "node:util";
 import type { z } from "zod";
 import type { Target } from "../model/plan.ts";
@@ -7,8 +7,8 @@ import { type Fields, isDuration, isFields, itemsOf, type JsonSchema, propertyOf
 import { formatTarget, type TargetSpecs } from "./target.ts";
 
 /**
- * Returns a stored `Plan` in plan syntax, possibly with aliases. Any other value is returned unchanged; a stored plan is
- * recognized by its `target`, which is a map. It need not be valid: that is for the schema to decide.
+ * Returns a stored `Plan` in plan syntax, possibly with aliases. Any other value is returned unchanged; a stored plan
+ * is recognized by its `target`, which is a map. It need not be valid: that is for the schema to decide.
  */
 export function fromStoredPlan(value: unknown, schema: JsonSchema, targets: TargetSpecs): unknown {
   if (!isFields(value) || !isFields(value["target"])) return value;

@@ -17,7 +17,7 @@ const REWATCH_MIN_MS = 20;
 const REVISIONS_AHEAD_MAX = 1_000_000_000;
 const KEYS_MAX = 10_000_000;
 const VALUE_MAX_BYTES = 1 << 20;
-/** Leaves room for the operation id that makes each value unique. */
+/** Large enough for the operation id that makes each value unique. */
 const VALUE_MIN_BYTES = 16;
 const MEGABYTES_MAX = 1 << 20;
 const FLAG_MAX_LENGTH = 1000;

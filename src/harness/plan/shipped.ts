@@ -46,8 +46,8 @@ export function shippedFile(argument: string): string | null {
 }
 
 /**
- * The released name of a renamed plan, if `argument` is that name or the plan's former path; otherwise null. Such a plan
- * runs under its released name, by which suite histories track it.
+ * The released name of a renamed plan, if `argument` is that name or the plan's former path; otherwise null. Such a
+ * plan runs under its released name, by which suite histories track it.
  */
 export function releasedName(argument: string): string | null {
   return (

@@ -10,8 +10,8 @@ export interface WorkloadSpec<Settings = unknown> {
   /** One sentence for docs, schema and editors. */
   readonly description: string;
   /**
-   * An object schema. Its output is stored in plan.json and must parse back, so avoid `.transform`; the only one that is
-   * supported renames a `duration` setting to end in `Ms` or `Seconds`.
+   * An object schema. Its output is stored in plan.json and must parse back, so avoid `.transform`, except to rename a
+   * `duration` setting to end in `Ms`.
    */
   readonly settings: z.ZodType<Settings>;
   /** Checks the settings against the rest of the plan. Error paths start at the plan's top level. */

@@ -39,7 +39,7 @@ export function specialSpaces(text: string): readonly LocatedError[] {
 }
 
 function plainMessage(code: string, message: string): string {
-  if (code === "MULTIPLE_DOCS") return "expected one YAML document, but a second one starts here";
+  if (code === "MULTIPLE_DOCS") return "expected one YAML document, but another starts here";
   if (code === "MULTILINE_IMPLICIT_KEY") return "expected `key: value`, with a space after the colon";
   return message.startsWith("Maximum call stack") ? "lists and maps are nested too deeply" : message;
 }

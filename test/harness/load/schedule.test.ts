@@ -14,7 +14,7 @@ type OpenLoop = Extract<Phase["loop"], { kind: "open" }>;
 
 const MIX = { "get-linearizable": 1, put: 3 };
 
-function drawn(seed: number, count: number): { kind: number; key: number }[] {
+function generated(seed: number, count: number): { kind: number; key: number }[] {
   const source = new OperationSource(MIX, keyPicker(100, "uniform"), 99, new Prng(seed));
   return Array.from({ length: count }, () => {
     source.next();
@@ -23,12 +23,12 @@ function drawn(seed: number, count: number): { kind: number; key: number }[] {
 }
 
 test("the seed determines the sequence of operations", () => {
-  assert.deepEqual(drawn(7, 500), drawn(7, 500));
-  assert.notDeepEqual(drawn(7, 500), drawn(8, 500));
+  assert.deepEqual(generated(7, 500), generated(7, 500));
+  assert.notDeepEqual(generated(7, 500), generated(8, 500));
 });
 
 test("classes are chosen by weight, and never without one", () => {
-  const counts = OPERATION_CLASSES.map((_, kind) => drawn(1, 10_000).filter((one) => one.kind === kind).length);
+  const counts = OPERATION_CLASSES.map((_, kind) => generated(1, 10_000).filter((one) => one.kind === kind).length);
   const [linearizable, serializable, puts, deletes] = counts as [number, number, number, number];
   assert.equal(serializable + deletes, 0);
   assert.ok(Math.abs(puts / linearizable - 3) < 0.3, String(counts));
@@ -74,9 +74,9 @@ test("sequential keys cycle in order, and the hot 20 % of keys get 80 % of the o
     [0, 1, 2, 0, 1],
   );
   const hot = keyPicker(50, "hot");
-  const drawn = Array.from({ length: 10_000 }, (_, sequence) => hot(prng, sequence));
-  assert.ok(Math.abs(drawn.filter((key) => key < 10).length / 10_000 - 0.8) < 0.02);
-  assert.equal(new Set(drawn).size, 50);
+  const generated = Array.from({ length: 10_000 }, (_, sequence) => hot(prng, sequence));
+  assert.ok(Math.abs(generated.filter((key) => key < 10).length / 10_000 - 0.8) < 0.02);
+  assert.equal(new Set(generated).size, 50);
   assert.equal(keyPicker(1, "hot")(prng, 0), 0);
 });
 
@@ -107,7 +107,7 @@ test("a saturated load generator is reported for measured phases only", () => {
   assert.match(limits[0] ?? "", /^steady: the load generator was the bottleneck \(98 % busy\)/);
 });
 
-test("a Zipfian picker draws key i in proportion to 1 / (i + 1)^0.99", () => {
+test("a Zipfian picker chooses key i in proportion to 1 / (i + 1)^0.99", () => {
   const pick = keyPicker(50, "zipfian");
   const prng = new Prng(3);
   const counts = new Array<number>(50).fill(0);

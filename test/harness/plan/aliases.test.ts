@@ -1,4 +1,4 @@
-/** Tests that released spellings of plan keys and values stay valid, and that everything written uses the standard ones. */
+/** Tests that released spellings of plan keys and values stay valid, and that written plans use the standard ones. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";

@@ -1,4 +1,4 @@
-/** Tests that the settings of a plugin's faults and workloads survive plan.json and plan.yaml, or are refused up front. */
+/** Tests that a plugin's settings survive plan.json and plan.yaml, or are refused up front. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { z } from "zod";

@@ -137,17 +137,17 @@ const words = fc.string({ unit: "grapheme", minLength: 1, maxLength: 20 });
 test("random plans with arbitrary names survive the round trip", () => {
   fc.assert(
     fc.property(fc.nat(), words, words, target, fc.boolean(), (seed, description, name, target, named) => {
-      const drawn = JSON.stringify({
+      const random = JSON.stringify({
         ...generatePlan(
           new Prng(seed),
-          "drawn",
+          "random",
           { progress: false, starts: false, locks: false, operations: [] },
           randomKinds(BUILT_IN),
         ),
         description,
         seed,
       });
-      const plan = readBack(drawn);
+      const plan = readBack(random);
       const renamed: Plan = {
         ...plan,
         target,

@@ -1,3 +1,4 @@
+/** Tests the parsing of targets, on their own and in plans. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";

@@ -140,7 +140,7 @@ test("a stray character is reported itself, without the errors that it causes", 
   );
   assert.equal(read(changed("A small one.", "A\u00a0small one.")).description, "A\u00a0small one.");
   assert.deepEqual(errorLines(`${TEXT}---\n${TEXT}`), [
-    "p.yaml:14:1 expected one YAML document, but a second one starts here",
+    "p.yaml:14:1 expected one YAML document, but another starts here",
   ]);
   assert.deepEqual(errorLines(`${TEXT}name: other\n`), ["p.yaml:14:1 duplicate key name"]);
   assert.deepEqual(errorLines(`${TEXT}? [a, b]\n: 1\n`), ["p.yaml:14:3 a key must not be a list or a map"]);
@@ -194,8 +194,8 @@ test("any YAML either parses or throws PlanError", () => {
     ],
   ];
   fc.assert(
-    fc.property(fc.array(fc.constantFrom(...pieces), { maxLength: 20 }), fc.nat(TEXT.length), (drawn, at) => {
-      for (const text of [drawn.join(""), TEXT.slice(0, at) + drawn.join("") + TEXT.slice(at)])
+    fc.property(fc.array(fc.constantFrom(...pieces), { maxLength: 20 }), fc.nat(TEXT.length), (chosen, at) => {
+      for (const text of [chosen.join(""), TEXT.slice(0, at) + chosen.join("") + TEXT.slice(at)])
         try {
           read(text);
         } catch (error) {

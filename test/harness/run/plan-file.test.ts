@@ -98,7 +98,7 @@ test("a mistyped plan name gets a suggestion and the list of built-in plans", as
   assert.equal((await errorLines(folder))[0], `${folder}: no such plan`);
 });
 
-test("a file that is not UTF-8 or is too large is rejected by name", async () => {
+test("a file that is not valid UTF-8 or is too large is rejected by name", async () => {
   const file = join(folder, "latin.yaml");
   writeFileSync(file, Buffer.from("name: x\nkeys: { prefix: schlüssel/ }\n", "latin1"));
   assert.match(

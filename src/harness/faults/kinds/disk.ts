@@ -177,7 +177,7 @@ const lossy: InjectMode = async (members, diskName, { cluster, undo, metric }) =
   const { disks } = cluster;
   let start = async (): Promise<void> => undefined;
   undo(() => start());
-  undo(await hold(cluster, members, "forgetful", (member) => disks.dropUnsyncedWrites(member, false)));
+  undo(await hold(cluster, members, "lossy", (member) => disks.dropUnsyncedWrites(member, false)));
   for (const member of members) await disks.dropUnsyncedWrites(member, true);
   return {
     description: `${diskName} drops unsynced writes; the member is killed when the fault ends`,

@@ -28,7 +28,7 @@ export const PAUSE: FaultKind<{ readonly member: MemberChoice }> = {
       members: [member],
       description: `${memberText(choice, member)} paused; its connections stay open`,
       verify: () => proveSilent(cluster, member),
-      // Silence is not proof enough: a member that has exited or is still restarting is silent too.
+      // A missing response is not proof enough: a member that has exited or is restarting does not respond either.
       verifyAtEnd: async () => {
         if (pidOf(cluster, member) !== pid) return `${member} exited while it was paused`;
         return (await cluster.isPaused(member)) ? null : `the OS does not report ${member} as stopped`;
