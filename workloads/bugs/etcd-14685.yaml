@@ -1,4 +1,5 @@
-# etcd issue 14685: before 3.5.6, a member killed during defragmentation skips an acknowledged entry or applies it twice.
+# etcd issue 14685: before 3.5.6, a member killed during defragmentation skips an acknowledged entry or applies it
+# twice.
 name: etcd-14685
 description: A member is defragmented continuously and killed repeatedly; it must recover every acknowledged write exactly once.
 target: etcd@3.5.4

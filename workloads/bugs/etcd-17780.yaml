@@ -1,4 +1,5 @@
-# etcd issue 17780: a member killed after compacting up to a deletion restarts at an earlier revision, and reuses revisions.
+# etcd issue 17780: a member killed after compacting up to a deletion restarts at an earlier revision, and reuses
+# revisions.
 name: etcd-17780
 description: A member is killed repeatedly while it is compacted up to the latest change; its revision must never decrease.
 target: etcd

@@ -1,4 +1,5 @@
-# etcd issue 19557: members that were promoted from learner under 3.5 are learners again in 3.6, which then fails to start.
+# etcd issue 19557: members that were promoted from learner under 3.5 are learners again in 3.6, which then fails to
+# start.
 name: etcd-19557
 description: The members are replaced by learners, which are promoted; after an upgrade to the next minor version they must serve.
 target: etcd@3.5.16

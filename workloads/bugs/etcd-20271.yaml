@@ -1,8 +1,9 @@
 # etcd issue 20271: a member that is defragmented while applying a snapshot overwrites it with its old database file.
 #
-# It keeps serving from the open snapshot, and panics at its next start. The values are large, so that both steps take time.
-# With small values and an immediate kill, every second failure is silent: the member serves without the snapshot's writes.
-# A request that was still waiting for the old file may make etcd leave a db.tmp.* in the working directory.
+# It keeps serving from the open snapshot, and panics at its next start. The values are large, so that both steps take
+# time. With small values and an immediate kill, every second failure is silent: the member serves without the
+# snapshot's writes. A request that was still waiting for the old file may make etcd leave a db.tmp.* in the working
+# directory.
 name: etcd-20271
 description: A follower is defragmented while it catches up by snapshot; it must restart afterwards with all its data.
 target: etcd@3.6.4

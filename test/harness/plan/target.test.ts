@@ -12,7 +12,7 @@ const parseTarget = (text: string) => parseWith(text, BUILT_IN.targets);
 const binary = (name: string) => ({ kind: "etcd", source: { kind: "binary", binary: name } });
 const release = (version: string) => ({ kind: "etcd", source: { kind: "version", version } });
 
-test("a target is ours, a program or a release, and nothing else", () => {
+test("each form of target parses, and malformed ones do not", () => {
   assert.deepEqual(parseTarget("ts"), { kind: "ts" });
   assert.deepEqual(parseTarget("ts=../last release"), { kind: "ts", directory: "../last release" });
   assert.deepEqual(parseTarget("mutant:skip-sync"), { kind: "mutant", name: "skip-sync" });
@@ -59,7 +59,7 @@ test("a target is ours, a program or a release, and nothing else", () => {
     assert.equal(parseTarget(text), null, text);
 });
 
-test("a release's version is a plain folder name, whatever is written", () => {
+test("an accepted version is always a safe folder name", () => {
   fc.assert(
     fc.property(fc.string({ unit: "binary", maxLength: 12 }), (text) => {
       const target = parseTarget(`etcd@${text}`);
@@ -72,7 +72,7 @@ test("a release's version is a plain folder name, whatever is written", () => {
     assert.equal(parseTarget(`etcd@${text}`), null, text);
 });
 
-test("a plan names its target, ours when it does not, and a wrong one is named with its line", () => {
+test("a plan's target defaults to etcd-ts, and an invalid one is reported with its line", () => {
   const quickstart = readFileSync("workloads/quickstart.yaml", "utf8");
   const targetOf = (line: string) =>
     parsePlan(quickstart.replace("target: ts\n", line), "w.yaml", () => 7, BUILT_IN).target;
