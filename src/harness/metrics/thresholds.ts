@@ -41,14 +41,14 @@ export function readThresholds(plan: Pick<Plan, "phases" | "faults" | "threshold
 export function parseThreshold(text: string, known: KnownMetrics): Threshold | string {
   const match = FORM.exec(text.trim());
   if (match === null) return `"${text}" is not a threshold; write, for example, put.steady.p99 < 50ms`;
-  const [, figure, comparison, limitText] = match as unknown as readonly [string, string, string, string];
-  const unit = unitOf(figure, known);
-  if (unit === undefined) return `unknown metric "${figure}"${hintFor(figure, known)}`;
+  const [, metric, comparison, limitText] = match as unknown as readonly [string, string, string, string];
+  const unit = unitOf(metric, known);
+  if (unit === undefined) return `unknown metric "${metric}"${hintFor(metric, known)}`;
   if (refersToBaseline(text))
-    return `${figure}: a single run has no history and so no baseline; put this threshold in a suite file`;
+    return `${metric}: a single run has no history and so no baseline; put this threshold in a suite file`;
   const limit = limitOf(limitText, unit);
-  if (typeof limit === "string") return `${figure}: ${limit}`;
-  return { text: text.trim(), figure, comparison: comparison as Threshold["comparison"], limit };
+  if (typeof limit === "string") return `${metric}: ${limit}`;
+  return { text: text.trim(), figure: metric, comparison: comparison as Threshold["comparison"], limit };
 }
 
 /** Whether the limit is relative to the history, as in `put.steady.p99 < baseline + 10%`. Only a suite has one. */

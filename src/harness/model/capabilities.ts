@@ -1,6 +1,9 @@
-/** What a part of a plan may need of the cluster under it, as somebody is told who does not have it. */
+/**
+ * The capabilities that a plan can require of its cluster, each with the description that errors show when it is
+ * missing.
+ */
 export const CAPABILITIES = {
-  /** To be broken, or changed beyond the keys of the plan. */
+  /** Needed to inject faults, or to change anything outside the plan's keys. */
   "own-cluster": "members that faultline launched",
 } as const;
 export type Capability = keyof typeof CAPABILITIES;

@@ -1,5 +1,3 @@
-import type { OperationClass } from "./operations.ts";
-
 /**
  * The plan: what a run does. Start here to understand the harness. A run flows plan -> cluster -> load and faults ->
  * history -> checks -> report -> outcome, and every stage after the load can be repeated from the files in the run
@@ -14,6 +12,7 @@ import type { OperationClass } from "./operations.ts";
  *
  * All times are integer nanoseconds since the start of the run, on one monotonic clock, unless a name says otherwise.
  */
+import type { OperationClass } from "./operations.ts";
 
 export interface Plan {
   readonly name: string;

@@ -175,11 +175,13 @@ function latency(samples: Samples, overlay: Overlay): Chart {
   );
   const tooltip = [...TIME_TOOLTIP, { field: "quantile" }, { field: "ms", title: "ms", format: ",.2f" }];
   const dash = { ...QUANTILE, legend: { title: null, orient: "top", symbolType: "stroke" } };
+  // Releases that stored no total also included requests of unknown outcome in their latencies.
+  const requests = samples.total === undefined ? "requests, including timeouts," : "successful requests";
   return {
     id: "latency",
     title: "Latency",
     caption:
-      "Latency of successful requests from their scheduled start, on a log scale. " +
+      `Latency of ${requests} from their scheduled start, on a log scale. ` +
       "A linearizable read needs a quorum; a serializable one does not.",
     spec: timeChart(
       overlay,

@@ -1,11 +1,11 @@
-import type { FaultMetric } from "../model/events.ts";
-import type { Metric } from "../model/metric.ts";
-
 /**
  * Formats numbers for reports and the terminal. This file may import only types, because the dashboard's script embeds
  * it.
  */
+import type { FaultMetric } from "../model/events.ts";
+import type { Metric } from "../model/metric.ts";
 
+/** Shown in place of a value that is missing or has too few samples. */
 export const NO_VALUE = "–";
 
 /** A duration: "312 µs", "4.21 ms", "1.25 s"; a dash for null. */

@@ -108,10 +108,10 @@ export function checkWatch(
   );
   const checkedEvents = events.length + ahead.length;
   const unexercised: string[] = [];
-  for (const { name, check: judge } of WATCH_CHECKS) {
+  for (const { name, check } of WATCH_CHECKS) {
     let checked = 0;
     for (const session of sessions)
-      checked += judge(session, known, (...finding) => report(name, watcherName(session), ...finding));
+      checked += check(session, known, (...finding) => report(name, watcherName(session), ...finding));
     if (checked === 0) unexercised.push(name);
   }
   const doubt = checkTails(sessions, known, options, (session, ...finding) =>

@@ -71,7 +71,7 @@ ${changes.map((located) => {
   const largest = [...located].sort((a, b) => sizeOf(b) - sizeOf(a)).slice(0, METRICS_MAX);
   const hidden = located.length - largest.length;
   return html`<tbody><tr class="group"><th colspan="5" scope="rowgroup">${dayOf(located[0].step.first.suiteRun)}: ${titleOf(located[0])}</th></tr>
-${largest.map(row)}${hidden === 0 ? null : html`<tr><td colspan="5" class="soft">and ${hidden} more metrics</td></tr>`}</tbody>
+${largest.map(row)}${hidden === 0 ? null : html`<tr><td colspan="5" class="soft">and ${hidden} more</td></tr>`}</tbody>
 `;
 })}</table></div>`;
 }

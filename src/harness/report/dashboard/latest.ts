@@ -61,7 +61,7 @@ function since(row: RunRow, suiteRuns: readonly SuiteRun[]): Html | null {
   const howLong = failures === 1 ? "New failure" : `Failed in ${failures} suite runs, since ${first}`;
   if (lastPassed === null) return html`<p class="soft">${howLong}; it has never passed.</p>`;
   const [before, after] = [versionIn(lastPassed), versionIn(firstFailed)];
-  const builds = before === after ? `same build (${after})` : `build ${before}, first failing build ${after}`;
-  return html`<p class="soft">${howLong}; last passed ${dayOf(suiteRuns[lastPassed] as SuiteRun)}: ${builds}.</p>
+  const builds = before === after ? `with the same build, ${after}` : `with ${before}; first failed with ${after}`;
+  return html`<p class="soft">${howLong}; last passed ${dayOf(suiteRuns[lastPassed] as SuiteRun)} ${builds}.</p>
 `;
 }

@@ -115,7 +115,7 @@ function latency(name: OperationClass, runs: readonly AlignedRun[]): Chart {
   return {
     id: `latency-${name}`,
     title: `${OPERATIONS[name].label}: latency`,
-    caption: "Successful requests, from their scheduled start. Shaded bands are faults.",
+    caption: "Measured from each request's scheduled start. Shaded bands are faults.",
     spec: overTime(runs, latencyAxis(values), values, { strokeDash: { ...QUANTILE, legend: LEGEND } }, [
       ...TOOLTIP,
       { field: "quantile" },

@@ -16,7 +16,7 @@ const MEASURES: Readonly<Record<string, string>> = {
   errors: "error rate",
   outage: "outage",
   staleness: "staleness",
-  cpu: "CPU per request",
+  cpu: "CPU/request",
   memory: "memory",
 };
 

@@ -18,7 +18,10 @@ interface Fixture {
 }
 
 test("stored histories get the verdicts and findings that an earlier implementation gave", () => {
-  const lines = gunzipSync(readFileSync("test/harness/checks/judged-before.jsonl.gz")).toString().trimEnd().split("\n");
+  const lines = gunzipSync(readFileSync("test/harness/checks/earlier-verdicts.jsonl.gz"))
+    .toString()
+    .trimEnd()
+    .split("\n");
   const found = new Set<string>();
   for (const line of lines) {
     const { records, options, verdict: stored }: Fixture = JSON.parse(line);
