@@ -1,4 +1,4 @@
-/** What clients see of leases, on our server and on Go etcd where it is installed: that proves the claims themselves right. */
+/** Leases as clients see them. Each test also runs against Go etcd, if installed, which validates the test itself. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { type TestContext, test } from "node:test";
@@ -36,13 +36,16 @@ async function start(context: TestContext, kind: ServerKind): Promise<Session> {
   return { client, server };
 }
 
-type Claim = (session: Session, context: TestContext) => Promise<void>;
+type Case = (session: Session, context: TestContext) => Promise<void>;
 
-const claims = new Map<string, Claim>();
+const cases = new Map<string, Case>();
 
-/** To be shown of our server and of Go etcd: of one server each, without keys and leases in the beginning. */
-function conformance(title: string, claim: Claim): void {
-  claims.set(title, claim);
+/**
+ * Registers a test for both etcd-ts and Go etcd. The tests share one server of each kind, whose keys and leases are
+ * cleared before each.
+ */
+function conformance(title: string, run: Case): void {
+  cases.set(title, run);
 }
 
 async function clear({ client }: Session): Promise<void> {
@@ -50,12 +53,12 @@ async function clear({ client }: Session): Promise<void> {
   for (const { id } of (await client.lease.list()).leases) await client.lease.revoke(id).catch(() => {});
 }
 
-async function refusal(call: Promise<unknown>): Promise<string> {
+async function errorOf(call: Promise<unknown>): Promise<string> {
   const error = await call.then(
     () => null,
     (reason: unknown) => reason,
   );
-  assert.ok(error instanceof GrpcError, "the call is refused");
+  assert.ok(error instanceof GrpcError, "the call fails");
   return `${error.code} ${error.message}`;
 }
 
@@ -70,24 +73,24 @@ async function keysOf(client: EtcdClient, id: bigint): Promise<readonly string[]
 
 const NOT_FOUND = "5 etcdserver: requested lease not found";
 
-conformance("what is granted, and what is not", async ({ client }) => {
+conformance("grant validates ids and TTLs", async ({ client }) => {
   const first = await client.lease.grant({ ttl: 60 });
   const second = await client.lease.grant({ ttl: 60 });
   assert.ok(first.id > 0n && second.id > 0n && first.id !== second.id);
   assert.deepEqual([first.ttl, first.error], [60, ""]);
-  assert.equal(second.header?.revision, first.header?.revision, "no revision is made");
-  for (const ttl of [1, 0, -1]) assert.equal((await client.lease.grant({ ttl })).ttl, 2, "raised to the least");
+  assert.equal(second.header?.revision, first.header?.revision, "a grant creates no revision");
+  for (const ttl of [1, 0, -1]) assert.equal((await client.lease.grant({ ttl })).ttl, 2, "raised to the minimum TTL");
   assert.equal((await client.lease.grant({ ttl: 60, id: -7n })).id, -7n);
   assert.equal((await client.lease.grant({ ttl: 9_000_000_000, id: 2n ** 63n - 1n })).ttl, 9_000_000_000);
-  assert.equal(await refusal(client.lease.grant({ ttl: 60, id: -7n })), "9 etcdserver: lease already exists");
+  assert.equal(await errorOf(client.lease.grant({ ttl: 60, id: -7n })), "9 etcdserver: lease already exists");
   for (const id of [0n, -7n])
-    assert.equal(await refusal(client.lease.grant({ ttl: 9_000_000_001, id })), "11 etcdserver: too large lease TTL");
+    assert.equal(await errorOf(client.lease.grant({ ttl: 9_000_000_001, id })), "11 etcdserver: too large lease TTL");
   const listed = (await client.lease.list()).leases.map(({ id }) => id);
   for (const id of [first.id, second.id, -7n, 2n ** 63n - 1n]) assert.ok(listed.includes(id), `${id} is listed`);
-  assert.equal(listed.at(-1), 2n ** 63n - 1n, "the last to run out comes last");
+  assert.equal(listed.at(-1), 2n ** 63n - 1n, "leases are listed in order of expiry");
 });
 
-conformance("a key hangs on the lease of its last put, and its deletion frees it", async ({ client }) => {
+conformance("a key is attached to the lease of its last put, and deleting it detaches it", async ({ client }) => {
   const { id: one } = await client.lease.grant({ ttl: 600 });
   const { id: two } = await client.lease.grant({ ttl: 600 });
   for (const key of ["c", "a", "b"]) await put(client, key, one);
@@ -110,82 +113,86 @@ conformance("a key hangs on the lease of its last put, and its deletion frees it
   };
   await client.kv.txn({ success: [{ request: { kind: "requestPut", value: requestPut } }] });
   assert.deepEqual(await keysOf(client, two), ["a", "x"]);
-  assert.deepEqual((await client.lease.timeToLive({ id: two })).keys, [], "only if they are asked for");
+  assert.deepEqual((await client.lease.timeToLive({ id: two })).keys, [], "keys are returned only on request");
 });
 
 conformance(
-  "a put on a lease that does not exist is refused, in a transaction before anything happens",
+  "a put with an unknown lease is rejected, and a transaction with such a put has no effect",
   async ({ client }) => {
     const before = await put(client, "k");
-    assert.equal(await refusal(put(client, "k", 1234n)), NOT_FOUND);
+    assert.equal(await errorOf(put(client, "k", 1234n)), NOT_FOUND);
     const of = (lease: bigint): Parameters<EtcdClient["kv"]["txn"]>[0] => ({
       success: [1n, lease].map((each, i) => ({
         request: {
           kind: "requestPut" as const,
           value: {
-            ...{ key: bytes(`t${i}`), value: bytes("v"), prevKv: false, ignoreValue: false, ignoreLease: false },
+            key: bytes(`t${i}`),
+            value: bytes("v"),
+            prevKv: false,
+            ignoreValue: false,
+            ignoreLease: false,
             lease: i === 0 ? 0n : each,
           },
         },
       })),
     });
-    assert.equal(await refusal(client.kv.txn(of(1234n))), NOT_FOUND);
+    assert.equal(await errorOf(client.kv.txn(of(1234n))), NOT_FOUND);
     const { header, kvs } = await client.kv.range(EVERYTHING);
     assert.deepEqual([header?.revision, kvs.map(({ key }) => text(key))], [before, ["k"]]);
   },
 );
 
-conformance(
-  "a revocation deletes what hangs on the lease in one revision, in the order of keys",
-  async ({ client }, context) => {
-    const { id } = await client.lease.grant({ ttl: 600 });
-    for (const key of ["b", "a", "aa", "c"]) await put(client, key, id);
-    const last = await put(client, "stays");
-    const events: Event[] = [];
-    const watching = client.watch.watch(
-      { ...EVERYTHING, startRevision: last + 1 },
-      { events: (more) => events.push(...more), closed() {} },
-    );
-    context.after(() => watching.cancel());
-    assert.equal((await client.lease.revoke(id)).header?.revision, last + 1);
-    await eventually(() => events.length === 4, "the deletions");
-    assert.deepEqual(
-      events.map(({ type, kv }) => [type, text(kv?.key ?? bytes("")), kv?.modRevision, kv?.lease]),
-      ["a", "aa", "b", "c"].map((key) => [1, key, last + 1, 0n]),
-    );
-    assert.equal(await refusal(client.lease.revoke(id)), NOT_FOUND);
-    const { id: empty } = await client.lease.grant({ ttl: 600 });
-    assert.equal((await client.lease.revoke(empty)).header?.revision, last + 1, "nothing hung on it: no revision");
-    const gone = await client.lease.timeToLive({ id, keys: true });
-    assert.deepEqual([gone.ttl, gone.grantedTtl, gone.keys, gone.id], [-1, 0, [], id]);
-  },
-);
-
-conformance("one stream renews many leases; of one that is gone it says zero, and goes on", async ({ client }) => {
-  const { id } = await client.lease.grant({ ttl: 60 });
-  const { id: other } = await client.lease.grant({ ttl: 90 });
-  assert.equal((await client.lease.keepAliveOnce(id)).ttl, 60);
-  assert.equal((await client.lease.keepAliveOnce(1234n)).ttl, 0);
-  const seen: string[] = [];
-  const watcher = (name: string): Parameters<EtcdClient["lease"]["keepAlive"]>[1] => ({
-    renewed: ({ ttl }) => seen.push(`${name} ${ttl}`),
-    lost: ({ kind }: LeaseLost) => seen.push(`${name} ${kind}`),
-  });
-  const keeping = [
-    client.lease.keepAlive(id, watcher("one")),
-    client.lease.keepAlive(1234n, watcher("none")),
-    client.lease.keepAlive(other, watcher("other")),
-  ];
-  await eventually(() => seen.length === 3, "three answers");
-  assert.deepEqual(seen.sort(), ["none gone", "one 60", "other 90"]);
-  for (const { stop } of keeping) stop();
-  const { ttl, grantedTtl } = await client.lease.timeToLive({ id });
-  assert.ok(ttl > 0 && ttl < 60, `${ttl}`);
-  assert.equal(grantedTtl, 60);
+conformance("revoke deletes the attached keys in one revision, in key order", async ({ client }, context) => {
+  const { id } = await client.lease.grant({ ttl: 600 });
+  for (const key of ["b", "a", "aa", "c"]) await put(client, key, id);
+  const last = await put(client, "stays");
+  const events: Event[] = [];
+  const watching = client.watch.watch(
+    { ...EVERYTHING, startRevision: last + 1 },
+    { events: (more) => events.push(...more), closed() {} },
+  );
+  context.after(() => watching.cancel());
+  assert.equal((await client.lease.revoke(id)).header?.revision, last + 1);
+  await eventually(() => events.length === 4, "the deletions");
+  assert.deepEqual(
+    events.map(({ type, kv }) => [type, text(kv?.key ?? bytes("")), kv?.modRevision, kv?.lease]),
+    ["a", "aa", "b", "c"].map((key) => [1, key, last + 1, 0n]),
+  );
+  assert.equal(await errorOf(client.lease.revoke(id)), NOT_FOUND);
+  const { id: empty } = await client.lease.grant({ ttl: 600 });
+  assert.equal((await client.lease.revoke(empty)).header?.revision, last + 1, "a lease without keys: no new revision");
+  const gone = await client.lease.timeToLive({ id, keys: true });
+  assert.deepEqual([gone.ttl, gone.grantedTtl, gone.keys, gone.id], [-1, 0, [], id]);
 });
 
 conformance(
-  "a lease that nobody renews ends and takes its keys along; others outlive a crash",
+  "one stream renews many leases, and reports TTL 0 for an unknown one without closing",
+  async ({ client }) => {
+    const { id } = await client.lease.grant({ ttl: 60 });
+    const { id: other } = await client.lease.grant({ ttl: 90 });
+    assert.equal((await client.lease.keepAliveOnce(id)).ttl, 60);
+    assert.equal((await client.lease.keepAliveOnce(1234n)).ttl, 0);
+    const seen: string[] = [];
+    const watcher = (name: string): Parameters<EtcdClient["lease"]["keepAlive"]>[1] => ({
+      renewed: ({ ttl }) => seen.push(`${name} ${ttl}`),
+      lost: ({ kind }: LeaseLost) => seen.push(`${name} ${kind}`),
+    });
+    const keeping = [
+      client.lease.keepAlive(id, watcher("one")),
+      client.lease.keepAlive(1234n, watcher("none")),
+      client.lease.keepAlive(other, watcher("other")),
+    ];
+    await eventually(() => seen.length === 3, "three responses");
+    assert.deepEqual(seen.sort(), ["none gone", "one 60", "other 90"]);
+    for (const { stop } of keeping) stop();
+    const { ttl, grantedTtl } = await client.lease.timeToLive({ id });
+    assert.ok(ttl > 0 && ttl < 60, `${ttl}`);
+    assert.equal(grantedTtl, 60);
+  },
+);
+
+conformance(
+  "a lease that is not renewed expires with its keys, and other leases survive a crash",
   async ({ client, server }) => {
     const { id } = await client.lease.grant({ ttl: 5 });
     const { id: long } = await client.lease.grant({ ttl: 600 });
@@ -197,7 +204,7 @@ conformance(
     await server.kill("SIGKILL");
     server.start();
     await server.ready();
-    assert.deepEqual(await keysOf(client, long), ["stays"], "a restart forgets neither lease nor keys");
+    assert.deepEqual(await keysOf(client, long), ["stays"], "the lease and its keys survive a restart");
     await client.lease.revoke(long);
     assert.equal((await client.kv.range(EVERYTHING)).count, 0);
   },
@@ -205,7 +212,7 @@ conformance(
 
 const hasEtcdctl = isInstalled("etcdctl");
 
-conformance("the real etcdctl's lease commands", async ({ server }, context) => {
+conformance("the lease commands of Go's etcdctl work", async ({ server }, context) => {
   if (!hasEtcdctl) return context.skip("etcdctl is not installed (Debian package etcd-client)");
   const env = { ...process.env, ETCDCTL_API: "3" };
   const run = (...args: readonly string[]): string => {
@@ -236,14 +243,14 @@ conformance("the real etcdctl's lease commands", async ({ server }, context) => 
 for (const kind of ["etcd-ts", "etcd"] as const)
   test(`${kind}: leases`, { skip: whyUnavailable(kind) ?? false }, async (context) => {
     const session = await start(context, kind);
-    for (const [title, claim] of claims) {
+    for (const [title, run] of cases) {
       await clear(session);
-      await context.test(title, (each) => claim(session, each));
+      await context.test(title, (each) => run(session, each));
     }
   });
 
 for (const kind of ["etcd-ts", "etcd"] as const)
-  test(`${kind}: every member of a cluster grants, renews, looks at and revokes`, {
+  test(`${kind}: leases can be granted, renewed, inspected and revoked through any member`, {
     skip: whyUnavailable(kind) ?? false,
   }, async (context) => {
     const servers = await startThree(context, kind);
@@ -258,8 +265,8 @@ for (const kind of ["etcd-ts", "etcd"] as const)
       assert.equal((await client.lease.keepAliveOnce(1234n)).ttl, 0);
       assert.equal((await client.lease.timeToLive({ id })).grantedTtl, 60);
       assert.equal((await client.lease.timeToLive({ id: 1234n })).ttl, -1);
-      await eventually(async () => (await client.lease.list()).leases.length === 1, "it is known here");
-      await eventually(async () => (await keysOf(client, id)).length === 1, "with its key");
+      await eventually(async () => (await client.lease.list()).leases.length === 1, "the member lists the lease");
+      await eventually(async () => (await keysOf(client, id)).length === 1, "the lease has its key");
     }
     await (clients[2] as EtcdClient).lease.revoke(id);
     for (const client of clients) assert.equal((await client.kv.range({ key: bytes("k") })).count, 0);

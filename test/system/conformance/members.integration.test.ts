@@ -1,4 +1,4 @@
-/** Membership as operators change it, with the real etcdctl: ours, and Go etcd where it is installed. */
+/** Membership changes with Go's etcdctl, against etcd-ts and (if installed) Go etcd. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { type TestContext, test } from "node:test";
@@ -15,13 +15,13 @@ import { startThree } from "../../support/three-members.ts";
 const missing = isInstalled("etcdctl") ? null : "etcdctl is not installed (Debian package etcd-client)";
 const ENVIRONMENT = { ...process.env, ETCDCTL_API: "3" };
 
-interface Ran {
+interface CommandResult {
   readonly exit: number | null;
   readonly stdout: string;
   readonly stderr: string;
 }
 
-function etcdctl(servers: readonly ServerProcess[], ...args: readonly string[]): Ran {
+function etcdctl(servers: readonly ServerProcess[], ...args: readonly string[]): CommandResult {
   const all = [`--endpoints=${servers.map(({ endpoint }) => endpoint).join(",")}`, "--command-timeout=10s", ...args];
   const ran = spawnSync("etcdctl", all, { env: ENVIRONMENT, encoding: "utf8", timeout: 20_000 });
   return { exit: ran.status, stdout: ran.stdout, stderr: ran.stderr.replace(/^\{"level":"warn".*\n/gm, "") };
@@ -33,18 +33,25 @@ function succeeds(servers: readonly ServerProcess[], ...args: readonly string[])
   return stdout;
 }
 
-function refused(servers: readonly ServerProcess[], text: string, ...args: readonly string[]): void {
+function fails(servers: readonly ServerProcess[], text: string, ...args: readonly string[]): void {
   const { exit, stderr } = etcdctl(servers, ...args);
   assert.deepEqual([exit, stderr], [1, `Error: ${text}\n`], args.join(" "));
 }
 
-/** Changes are refused until the members have been connected for a while, and a learner until it has caught up. */
-async function passes(servers: readonly ServerProcess[], until: RegExp, ...args: readonly string[]): Promise<string> {
+/**
+ * Retries a command while it fails with `transient`. etcd rejects membership changes until the members have been
+ * connected for a while, and a promotion until the learner has caught up.
+ */
+async function eventuallySucceeds(
+  servers: readonly ServerProcess[],
+  transient: RegExp,
+  ...args: readonly string[]
+): Promise<string> {
   let ran = etcdctl(servers, ...args);
   await eventually(
     () => {
       if (ran.exit === 0) return true;
-      assert.match(ran.stderr, until, args.join(" "));
+      assert.match(ran.stderr, transient, args.join(" "));
       ran = etcdctl(servers, ...args);
       return ran.exit === 0;
     },
@@ -91,44 +98,44 @@ async function joiner(context: TestContext, kind: ServerKind, added: string): Pr
 }
 
 for (const kind of ["etcd-ts", "etcd"] as const) {
-  test(`${kind}: a learner joins, catches up, votes, moves; the leader is removed, and everybody comes back`, {
+  test(`${kind}: a learner joins, catches up, is promoted and changes its URL; the leader is removed; the new member restarts`, {
     skip: missing ?? whyUnavailable(kind) ?? false,
   }, async (context) => {
-    const founders = await startThree(context, kind);
+    const initial = await startThree(context, kind);
     const [peerPort, moved] = (await freePorts(context, 2)) as [number, number];
     const url = `http://127.0.0.1:${peerPort}`;
-    for (let i = 0; i < 50; i++) succeeds(founders.slice(i % 3, (i % 3) + 1), "put", `k${i}`, `v${i}`);
+    for (let i = 0; i < 50; i++) succeeds(initial.slice(i % 3, (i % 3) + 1), "put", `k${i}`, `v${i}`);
 
-    const added = await passes(founders, UNHEALTHY, "member", "add", "d", `--peer-urls=${url}`, "--learner");
+    const added = await eventuallySucceeds(initial, UNHEALTHY, "member", "add", "d", `--peer-urls=${url}`, "--learner");
     const tooMany = "etcdserver: too many learner members in cluster";
-    refused(founders, tooMany, "member", "add", "e", `--peer-urls=http://127.0.0.1:${moved}`, "--learner");
-    const taken = members(founders).find(({ isStarted }) => isStarted)?.peerUrls;
-    refused(founders, "etcdserver: Peer URLs already exists", "member", "add", "e", `--peer-urls=${taken}`);
-    const id = members(founders).find(({ isStarted }) => !isStarted)?.id as string;
+    fails(initial, tooMany, "member", "add", "e", `--peer-urls=http://127.0.0.1:${moved}`, "--learner");
+    const taken = members(initial).find(({ isStarted }) => isStarted)?.peerUrls;
+    fails(initial, "etcdserver: Peer URLs already exists", "member", "add", "e", `--peer-urls=${taken}`);
+    const id = members(initial).find(({ isStarted }) => !isStarted)?.id as string;
     assert.match(added, new RegExp(`^Member +${id} added to cluster `));
     const behind = "etcdserver: can only promote a learner member which is in sync with leader";
-    refused(founders, behind, "member", "promote", id);
-    refused(founders, "etcdserver: can only promote a learner member", "member", "promote", leaderOf(founders));
+    fails(initial, behind, "member", "promote", id);
+    fails(initial, "etcdserver: can only promote a learner member", "member", "promote", leaderOf(initial));
 
     const d = (await joiner(context, kind, added))("d");
     d.start();
-    await eventually(() => members(founders).every(({ isStarted }) => isStarted), `the learner starts: ${d.log}`);
+    await eventually(() => members(initial).every(({ isStarted }) => isStarted), `the learner starts: ${d.log}`);
     await eventually(
       () => etcdctl([d], "get", "k49", "--consistency=s").stdout === "k49\nv49\n",
-      "the learner has what was written before it came",
+      "the learner has the writes from before it joined",
     );
     assert.match(
       etcdctl([d], "get", "k49", "--command-timeout=1s").stderr,
       /etcdserver: rpc not supported for learner|context deadline exceeded/,
     );
-    await passes(founders, new RegExp(behind), "member", "promote", id);
-    const four = [...founders, d];
+    await eventuallySucceeds(initial, new RegExp(behind), "member", "promote", id);
+    const four = [...initial, d];
     assert.ok(members(four).every(({ isLearner }) => !isLearner));
     assert.equal(succeeds([d], "get", "k0"), "k0\nv0\n");
 
     const alias = `http://localhost:${peerPort}`;
     succeeds(four, "member", "update", id, `--peer-urls=${alias}`);
-    refused(four, "etcdserver: member not found", "member", "update", "1234", `--peer-urls=${url}`);
+    fails(four, "etcdserver: member not found", "member", "update", "1234", `--peer-urls=${url}`);
     for (const server of four)
       await eventually(() => members([server]).find((row) => row.id === id)?.peerUrls === alias, "the new URL");
 
@@ -140,16 +147,19 @@ for (const kind of ["etcd-ts", "etcd"] as const) {
   });
 }
 
-/** It ends by itself, nobody answers to its id any more, and the others go on; it does not come back. */
+/**
+ * Removes the leader and checks that it exits, that its id is unknown afterwards, that the others elect a new leader,
+ * and that restarting it does not bring it back.
+ */
 async function removeLeader(servers: readonly ServerProcess[]): Promise<void> {
   const leader = leaderOf(servers);
   const name = members(servers).find(({ id }) => id === leader)?.name as string;
   const removed = servers["abcd".indexOf(name)] as ServerProcess;
   const rest = servers.filter((server) => server !== removed);
-  await passes(rest, UNHEALTHY, "member", "remove", leader);
+  await eventuallySucceeds(rest, UNHEALTHY, "member", "remove", leader);
   assert.equal(await removed.exited(), 0, removed.log);
   await eventually(() => etcdctl(rest, "put", "after", "removal").exit === 0, "another leader");
-  refused(rest, "etcdserver: member not found", "member", "remove", leader);
+  fails(rest, "etcdserver: member not found", "member", "remove", leader);
   assert.equal(members(rest).length, 3);
   removed.start();
   await removed.exited();

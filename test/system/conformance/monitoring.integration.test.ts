@@ -1,12 +1,18 @@
-/** What those ask who watch over etcd: its dashboard and alerts, and the probes of Kubernetes. Ours and Go etcd alike. */
+/**
+ * The metrics and endpoints that monitoring relies on: etcd's dashboard and alerts, and Kubernetes' probes. Runs
+ * against etcd-ts and Go etcd.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { clientOf } from "../../client/member.ts";
 import { eventually, freePorts, type ServerKind, ServerProcess, whyUnavailable } from "../../support/etcd-server.ts";
 import { startThree } from "../../support/three-members.ts";
 
-/** Every series that etcd's own dashboard, alerts and mixin (contrib/mixin at 3.7) read, but for `up`, which is Prometheus' own. */
-const READ_BY_ETCDS_OWN = [
+/**
+ * Every series that etcd's dashboard and alerts use (contrib/mixin at 3.7), except `up`, which Prometheus itself
+ * provides.
+ */
+const MIXIN_SERIES = [
   "etcd_disk_backend_commit_duration_seconds_bucket",
   "etcd_disk_wal_fsync_duration_seconds_bucket",
   "etcd_mvcc_db_total_size_in_bytes",
@@ -29,10 +35,10 @@ const READ_BY_ETCDS_OWN = [
   "process_resident_memory_bytes",
 ];
 
-/** What others' dashboards show of keys. */
-const COUNTS = ["etcd_debugging_mvcc_keys_total", "etcd_mvcc_delete_total", "etcd_mvcc_put_total"];
-/** Go etcd has it after the first failure. */
-const WITH_FAILURES = "etcd_network_peer_sent_failures_total";
+/** Key counters that third-party dashboards use. */
+const KEY_SERIES = ["etcd_debugging_mvcc_keys_total", "etcd_mvcc_delete_total", "etcd_mvcc_put_total"];
+/** Go etcd exports this series only after the first failure. */
+const SEND_FAILURES_SERIES = "etcd_network_peer_sent_failures_total";
 
 async function seriesOf(server: ServerProcess): Promise<ReadonlySet<string>> {
   const text = await (await fetch(`${server.clientUrl}/metrics`)).text();
@@ -42,11 +48,11 @@ async function seriesOf(server: ServerProcess): Promise<ReadonlySet<string>> {
 for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[]) {
   const skip = whyUnavailable(kind) ?? false;
 
-  test(`${kind}: /metrics has what etcd's dashboard and alerts read`, { skip }, async (context) => {
+  test(`${kind}: /metrics has every series that etcd's dashboard and alerts use`, { skip }, async (context) => {
     const [server] = await startThree(context, kind, ["--metrics=extensive"]);
     assert.ok(server !== undefined);
-    const common = [...READ_BY_ETCDS_OWN, ...COUNTS];
-    const wanted = kind === "etcd" ? common : [...common, WITH_FAILURES];
+    const common = [...MIXIN_SERIES, ...KEY_SERIES];
+    const wanted = kind === "etcd" ? common : [...common, SEND_FAILURES_SERIES];
     let missing: readonly string[] = [];
     await eventually(
       async () => {
@@ -58,7 +64,9 @@ for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[])
     );
   });
 
-  test(`${kind}: a full member is unhealthy, and goes on living and serving reads`, { skip }, async (context) => {
+  test(`${kind}: a member over its quota fails /health, but etcd-ts stays live and ready`, {
+    skip,
+  }, async (context) => {
     const [clientPort = 0] = await freePorts(context, 1);
     const server = new ServerProcess(context, { kind, clientPort, flags: ["--quota-backend-bytes=1"] });
     server.start();
@@ -75,7 +83,7 @@ for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[])
   });
 }
 
-test("a member without a leader lives and is not ready, as --listen-metrics-urls tells from the start", async (context) => {
+test("a member without a leader is live but not ready, and --listen-metrics-urls serves from startup", async (context) => {
   const [clientPort = 0, peerPort = 0, metricsPort = 0, other = 0] = await freePorts(context, 4);
   const cluster = `n1=http://127.0.0.1:${peerPort},n2=http://127.0.0.1:${other}`;
   const server = new ServerProcess(context, { clientPort, peerPort, metricsPort, cluster });
@@ -88,7 +96,7 @@ test("a member without a leader lives and is not ready, as --listen-metrics-urls
   assert.equal(await server.health("/metrics"), 200);
 });
 
-test("a request that takes longer than it should is logged", async (context) => {
+test("a request slower than --warning-unary-request-duration is logged", async (context) => {
   const [clientPort = 0] = await freePorts(context, 1);
   const server = new ServerProcess(context, { clientPort, flags: ["--warning-unary-request-duration=1us"] });
   server.start();

@@ -1,4 +1,4 @@
-/** A member whose disk is full, and one whose store has reached its quota: processes of their own. */
+/** Real member processes that run out of space: a full disk, and a store that reaches its quota. */
 import assert from "node:assert/strict";
 import { readdirSync, writeFileSync } from "node:fs";
 import { statfs } from "node:fs/promises";
@@ -14,7 +14,7 @@ import { freePorts, type ServerKind, ServerProcess, whyUnavailable } from "../..
 import { smallDisk, whyNoSmallDisk } from "../../support/small-disk.ts";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
-const QUICK = ["--heartbeat-interval=20", "--election-timeout=200"];
+const FAST_TIMING = ["--heartbeat-interval=20", "--election-timeout=200"];
 
 function clientOf(context: TestContext, server: ServerProcess): EtcdClient {
   const options = { network: nodeStreams, clock: nodeClock, prng: new Prng(1), timeoutMs: 60_000 };
@@ -23,17 +23,16 @@ function clientOf(context: TestContext, server: ServerProcess): EtcdClient {
   return client;
 }
 
-// ------------------------------------------------------------------------------------------------------------ full
-// disk
+// Full disk
 
-async function fullDiskStory(
+async function checkFullDisk(
   context: TestContext,
   valueBytes: number,
   fill: (folder: string) => Promise<void>,
 ): Promise<void> {
   const [clientPort = 0] = await freePorts(context, 1);
   const disk = smallDisk(4);
-  const server = new ServerProcess(context, { clientPort, folder: disk.folder, flags: QUICK });
+  const server = new ServerProcess(context, { clientPort, folder: disk.folder, flags: FAST_TIMING });
   context.after(() => disk.end());
   server.start();
   await server.ready();
@@ -64,34 +63,34 @@ async function fullDiskStory(
     assert.equal(
       new TextDecoder().decode(kvs[0]?.value),
       textOf(i),
-      `what was acknowledged is there: ${i} of ${acknowledged}`,
+      `acknowledged write exists: ${i} of ${acknowledged}`,
     );
   }
-  await again.kv.put({ key: bytes("after"), value: bytes("room was made") });
+  await again.kv.put({ key: bytes("after"), value: bytes("space was freed") });
 }
 
 test(
-  "a disk that is full of the log: nothing more is acknowledged, the cause is named, all comes back when there is room",
+  "disk full on a WAL write: the member exits with the cause, and recovers all acknowledged writes once there is space",
   {
     skip: whyNoSmallDisk,
   },
-  (context) => fullDiskStory(context, 64 * 1024, async () => {}),
+  (context) => checkFullDisk(context, 64 * 1024, async () => {}),
 );
 
-test("a disk that is full when the store is to be committed: the same", { skip: whyNoSmallDisk }, (context) =>
-  fullDiskStory(context, 500, async (folder) => {
+test("disk full on a store commit: the member exits and recovers likewise", { skip: whyNoSmallDisk }, (context) =>
+  checkFullDisk(context, 500, async (folder) => {
     const { bavail, bsize } = await statfs(folder);
-    // The log has its next megabyte already; the store finds 16 kB.
+    // The WAL has already preallocated its next megabyte, so only the store runs out: it gets 16 KiB.
     writeFileSync(join(folder, "filler"), new Uint8Array(bavail * bsize - 16 * 1024));
   }),
 );
 
-test("a disk without room for a copy of the store: it is not defragmented, the client is told why, the member goes on", {
+test("defragmentation without space for a copy of the store fails with the reason, and the member keeps serving", {
   skip: whyNoSmallDisk,
 }, async (context) => {
   const [clientPort = 0] = await freePorts(context, 1);
   const disk = smallDisk(4);
-  const server = new ServerProcess(context, { clientPort, folder: disk.folder, flags: QUICK });
+  const server = new ServerProcess(context, { clientPort, folder: disk.folder, flags: FAST_TIMING });
   context.after(() => disk.end());
   server.start();
   await server.ready();
@@ -112,41 +111,40 @@ test("a disk without room for a copy of the store: it is not defragmented, the c
   await maintenance.defragment();
 });
 
-// ----------------------------------------------------------------------------------------------------------------
-// quota
+// Quota
 
 const QUOTA_BYTES = 2 * 1024 * 1024;
 const NO_SPACE = "etcdserver: mvcc: database space exceeded";
 
 for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[]) {
-  test(`${kind}: at the quota puts are refused, what makes room is not, and disarmed all is as before`, {
+  test(`${kind}: at the quota, puts are rejected until the alarm is disarmed, but freeing space is allowed`, {
     skip: whyUnavailable(kind) ?? false,
   }, async (context) => {
     const [clientPort = 0, peerPort = 0] = await freePorts(context, 2);
-    const flags = [...QUICK, `--quota-backend-bytes=${QUOTA_BYTES}`];
+    const flags = [...FAST_TIMING, `--quota-backend-bytes=${QUOTA_BYTES}`];
     const server = new ServerProcess(context, { kind, clientPort, peerPort, flags });
     server.start();
     await server.ready();
     const { kv, lease, maintenance } = clientOf(context, server);
     const value = new Uint8Array(100 * 1024);
     const put = (key: string): Promise<unknown> => kv.put({ key: bytes(key), value });
-    const refused = (call: Promise<unknown>): Promise<void> =>
+    const rejected = (call: Promise<unknown>): Promise<void> =>
       assert.rejects(call, (error: GrpcError) => error.code === 8 && error.message === NO_SPACE);
     let count = 0;
-    await refused(
+    await rejected(
       (async () => {
         for (; count < 100; count++) await put("key");
       })(),
     );
-    assert.ok(count > 5, `${count} puts went before`);
+    assert.ok(count > 5, `${count} puts succeeded first`);
     const { alarms } = await maintenance.alarm({});
     const { header, errors } = await maintenance.status();
     const memberId = header?.memberId as bigint;
     assert.deepEqual(alarms, [{ memberId, alarm: AlarmType.NOSPACE }]);
     assert.ok(errors.some((text) => /NOSPACE/.test(text)));
-    await refused(kv.put({ key: bytes("a"), value: bytes("small") }));
-    await refused(lease.grant({ ttl: 60 }));
-    // What makes room.
+    await rejected(kv.put({ key: bytes("a"), value: bytes("small") }));
+    await rejected(lease.grant({ ttl: 60 }));
+    // The operations that free space are still allowed.
     const { kvs } = await kv.range({ key: bytes("key") });
     await kv.deleteRange({ key: bytes("key") });
     await kv.compact({ revision: (kvs[0]?.modRevision as number) + 1, physical: true });
@@ -154,7 +152,7 @@ for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[])
     await maintenance.defragment();
     const after = await maintenance.status();
     assert.ok(after.dbSize < before.dbSize / 2, `${before.dbSize} bytes before, ${after.dbSize} after`);
-    await refused(put("still refused"));
+    await rejected(put("still rejected"));
     await maintenance.alarm({ action: AlarmAction.DEACTIVATE, memberId, alarm: AlarmType.NOSPACE });
     await put("key");
     await lease.grant({ ttl: 60 });

@@ -1,4 +1,4 @@
-/** Answers of a running server that clients build on, each asked of etcd-ts and of Go etcd alike. */
+/** Server behaviour that clients rely on, checked against both etcd-ts and Go etcd. */
 import assert from "node:assert/strict";
 import { describe, type TestContext, test } from "node:test";
 import { nodeClock } from "../../../src/env/node/clock.ts";
@@ -44,17 +44,17 @@ const watchKey = (): WatchRequest =>
 
 for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[]) {
   describe(kind, { skip: whyUnavailable(kind) ?? false }, () => {
-    test("more watch streams than anybody counts share a connection; one that has sent its last request is told on", async (context) => {
+    test("5,000 watch streams share one connection, and half-closed streams still get events", async (context) => {
       const server = await startOne(context, kind);
       const connection = connect(context, server);
       const streams = 5000;
       let created = 0;
-      let told = 0;
+      let notified = 0;
       let ended = 0;
       const handler = {
         message: (response: WatchResponse) => {
           if (response.created) created++;
-          else told++;
+          else notified++;
         },
         closed: () => {
           ended++;
@@ -65,9 +65,9 @@ for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[])
         stream.send(watchKey());
         stream.end();
       }
-      await eventually(() => created === streams, "all are created");
+      await eventually(() => created === streams, "all watchers are created");
       connection.unary(KV.Put, PutRequest.create({ key: KEY }), {}, () => {});
-      await eventually(() => told === streams, "all are told");
+      await eventually(() => notified === streams, "all watchers get the event");
       assert.equal(ended, 0);
     });
 
@@ -83,7 +83,7 @@ for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[])
       assert.equal(await server.health("/health"), 200);
     });
 
-    test("whoever wants a leader is sent away by a member that has none, whatever is asked", async (context) => {
+    test("a member without a leader rejects every kind of call that requires one", async (context) => {
       const [server, ...others] = await startThree(context, kind);
       assert.ok(server !== undefined);
       for (const other of others) await other.kill("SIGKILL");
@@ -92,7 +92,7 @@ for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[])
         new Promise((resolve) => {
           connection.unary(Maintenance.Status, StatusRequest.create(), {}, (_, found) => resolve(found?.leader ?? 1n));
         });
-      await eventually(async () => (await status()) === 0n, "it knows that it has no leader");
+      await eventually(async () => (await status()) === 0n, "the member reports no leader");
       const options = { metadata: new Map([["hasleader", "true"]]), timeoutMs: 20_000 };
       const serializable = RangeRequest.create({ key: KEY, serializable: true });
       const outcomes = await Promise.all([
@@ -117,10 +117,10 @@ for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[])
         outcomes.map((error) => [error?.code, error?.message]),
         outcomes.map(() => [14, NO_LEADER]),
       );
-      const unasked = await new Promise<GrpcError | null>((resolve) => {
+      const withoutRequireLeader = await new Promise<GrpcError | null>((resolve) => {
         connection.unary(KV.Range, serializable, {}, resolve);
       });
-      assert.equal(unasked, null);
+      assert.equal(withoutRequireLeader, null);
     });
   });
 }

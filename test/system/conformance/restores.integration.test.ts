@@ -1,4 +1,7 @@
-/** Backups in both directions between etcd-ts and Go etcd, by each one's own tools: a new cluster has all that the old one had. */
+/**
+ * Backup and restore between etcd-ts and Go etcd in both directions, each with its own tools. The restored cluster must
+ * have everything that the original had.
+ */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { cpSync, mkdtempSync, readdirSync, renameSync, statSync } from "node:fs";
@@ -17,7 +20,7 @@ import { removeOnExit } from "../../support/resources.ts";
 const EVERYTHING = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) } as const;
 const MAIN = fileURLToPath(new URL("../../../src/etcd/main.js", import.meta.url));
 const AS_ROOT = { timeoutMs: 60_000, user: { username: "root", password: "pw" } };
-/** More than a page's worth in each bucket that grows. */
+/** Enough data to fill more than one page in each bucket that can grow. */
 const LEASES = 100;
 const KEYS = 150;
 const TXNS = 20;
@@ -27,11 +30,11 @@ const LARGE_BYTES = 300_000;
 interface Member {
   readonly server: ServerProcess;
   readonly client: EtcdClient;
-  /** For who restores into its data directory. */
+  /** The flags that make `snapshot restore` write this member's data directory. */
   readonly flags: readonly string[];
 }
 
-/** Not started yet. `release` null: ours. */
+/** Creates a member without starting it: Go etcd of `release`, or etcd-ts if that is null. */
 async function memberOf(context: TestContext, release: EtcdRelease | null): Promise<Member> {
   const [clientPort = 0, peerPort = 0] = await freePorts(context, 2);
   const kind = release === null ? {} : ({ kind: "etcd", binary: release.server } as const);
@@ -43,15 +46,15 @@ async function memberOf(context: TestContext, release: EtcdRelease | null): Prom
   return { server, client, flags: ["--name=n1", `--data-dir=${server.dataDirectory}`, ...flags] };
 }
 
-async function begin({ server }: Member): Promise<void> {
+async function start({ server }: Member): Promise<void> {
   server.start();
   await server.ready();
 }
 
 const bytes = (text: string): Uint8Array => Buffer.from(text);
 
-/** Keys of many sizes, changed, deleted, leased and compacted; and users, who are asked from then on. */
-async function live({ kv, lease, auth }: EtcdClient): Promise<void> {
+/** Writes, overwrites, deletes, leases and compacts keys of many sizes, then creates users and enables auth. */
+async function populate({ kv, lease, auth }: EtcdClient): Promise<void> {
   const ids: bigint[] = [];
   for (let i = 0; i < LEASES; i++) ids.push((await lease.grant({ ttl: 3600 + i })).id);
   const put = (key: string, size: number, lease = 0n): RequestOp => {
@@ -76,13 +79,13 @@ async function live({ kv, lease, auth }: EtcdClient): Promise<void> {
   await auth.enable();
 }
 
-/** All that clients can tell one store from another by. */
-async function look({ kv, lease, maintenance, auth }: EtcdClient) {
+/** Returns all of the store's state that clients can observe. */
+async function observe({ kv, lease, maintenance, auth }: EtcdClient) {
   const { kvs, header } = await kv.range(EVERYTHING);
   const { hash, compactRevision } = await maintenance.hashKv({});
   const { kvs: past } = await kv.range({ ...EVERYTHING, revision: compactRevision });
   const older = kv.range({ ...EVERYTHING, revision: compactRevision - 1 });
-  const refusal = await older.then(() => null).catch((error: Error) => error.message);
+  const compactedError = await older.then(() => null).catch((error: Error) => error.message);
   const { leases } = await lease.list();
   const leased = leases.map(async ({ id }) => {
     const { grantedTtl, keys } = await lease.timeToLive({ id, keys: true });
@@ -91,14 +94,23 @@ async function look({ kv, lease, maintenance, auth }: EtcdClient) {
   const byId = (await Promise.all(leased)).sort(([a], [b]) => (a < b ? -1 : 1));
   const { users } = await auth.users();
   const roles = await Promise.all(users.map(async (name) => (await auth.user(name)).roles));
-  const rights = { users, roles, reader: (await auth.role("reader")).perm };
-  return { revision: header?.revision ?? 0, kvs, hash, compactRevision, past, refusal, leases: byId, rights };
+  const permissions = { users, roles, reader: (await auth.role("reader")).perm };
+  return {
+    revision: header?.revision ?? 0,
+    kvs,
+    hash,
+    compactRevision,
+    past,
+    compactedError,
+    leases: byId,
+    permissions,
+  };
 }
 
 async function save(client: EtcdClient, path: string): Promise<void> {
-  const pieces: Uint8Array[] = [];
-  await client.maintenance.snapshot(async (piece) => void pieces.push(piece.slice()));
-  await writeFile(path, Buffer.concat(pieces));
+  const chunks: Uint8Array[] = [];
+  await client.maintenance.snapshot(async (chunk) => void chunks.push(chunk.slice()));
+  await writeFile(path, Buffer.concat(chunks));
 }
 
 function folderOf(context: TestContext): string {
@@ -107,7 +119,7 @@ function folderOf(context: TestContext): string {
   return folder;
 }
 
-/** Ours prints the same columns. */
+/** Runs `snapshot status` with the given program. etcd-ts prints the same fields as etcd's tools. */
 const statusOf = (command: readonly string[], path: string): object =>
   JSON.parse(runTool(command[0] as string, ...command.slice(1), "snapshot", "status", path, "--write-out=json"));
 const OURS = [process.execPath, MAIN];
@@ -115,28 +127,28 @@ const OURS = [process.execPath, MAIN];
 for (const release of RELEASES) {
   const { title, tool, skip } = release;
 
-  test(`${title} goes on from a backup of etcd-ts, with the same keys, revisions and leases`, {
+  test(`${title} restores a backup of etcd-ts, with the same keys, revisions and leases`, {
     skip,
   }, async (context) => {
     const [before, after] = [await memberOf(context, null), await memberOf(context, release)];
-    await begin(before);
-    await live(before.client);
+    await start(before);
+    await populate(before.client);
     const path = join(folderOf(context), "snap.db");
     await save(before.client, path);
-    const seen = await look(before.client);
+    const seen = await observe(before.client);
     const { hash } = statusOf([tool], path) as { hash: number };
     assert.equal((statusOf(OURS, path) as { hash: number }).hash, hash);
     runTool(tool, "snapshot", "restore", path, ...after.flags);
-    await begin(after);
-    assert.deepEqual(await look(after.client), seen);
+    await start(after);
+    assert.deepEqual(await observe(after.client), seen);
     await after.client.kv.put({ key: bytes("new"), value: bytes("1") });
   });
 
-  test(`etcd-ts goes on from a backup and from the database of ${title}`, { skip }, async (context) => {
+  test(`etcd-ts restores both a backup and the database file of ${title}`, { skip }, async (context) => {
     const before = await memberOf(context, release);
-    await begin(before);
-    await live(before.client);
-    const seen = await look(before.client);
+    await start(before);
+    await populate(before.client);
+    const seen = await observe(before.client);
     const folder = folderOf(context);
     const [saved, copied] = [join(folder, "snap.db"), join(folder, "db")];
     await save(before.client, saved);
@@ -146,17 +158,19 @@ for (const release of RELEASES) {
     for (const [path, ...flags] of [[saved], [copied, "--skip-hash-check"]] as const) {
       const after = await memberOf(context, null);
       runTool(process.execPath, MAIN, "snapshot", "restore", path, ...flags, ...after.flags);
-      await begin(after);
-      assert.deepEqual(await look(after.client), seen, path);
+      await start(after);
+      assert.deepEqual(await observe(after.client), seen, path);
       await after.client.kv.put({ key: bytes("new"), value: bytes("1") });
     }
   });
 
-  test(`etcd-ts leaves the data directory of ${title} as it is, and says how to move it`, { skip }, async (context) => {
+  test(`etcd-ts leaves the data directory of ${title} untouched and prints how to migrate it`, {
+    skip,
+  }, async (context) => {
     const before = await memberOf(context, release);
-    await begin(before);
-    await live(before.client);
-    const seen = await look(before.client);
+    await start(before);
+    await populate(before.client);
+    const seen = await observe(before.client);
     await before.server.kill("SIGTERM");
     const { dataDirectory } = before.server;
     const files = stateOf(dataDirectory);
@@ -167,16 +181,16 @@ for (const release of RELEASES) {
     runTool("sh", "-c", `${OURS.join(" ")} ${command}`);
     const after = await memberOf(context, null);
     renameSync(moved, after.server.dataDirectory);
-    await begin(after);
-    assert.deepEqual(await look(after.client), seen);
+    await start(after);
+    assert.deepEqual(await observe(after.client), seen);
   });
 }
 
-test("members restored from one backup, each by itself, found one cluster", async (context) => {
+test("members restored separately from the same backup form one cluster", async (context) => {
   const before = await memberOf(context, null);
-  await begin(before);
-  await live(before.client);
-  const { revision } = await look(before.client);
+  await start(before);
+  await populate(before.client);
+  const { revision } = await observe(before.client);
   const path = join(folderOf(context), "snap.db");
   await save(before.client, path);
   const names = ["a", "b", "c"];
@@ -187,7 +201,7 @@ test("members restored from one backup, each by itself, found one cluster", asyn
     const [peerPort, clientPort] = [ports[i] as number, ports[3 + i] as number];
     const server = new ServerProcess(context, { name, cluster, clientPort, peerPort });
     const flags = [`--name=${name}`, `--initial-cluster=${cluster}`, `--initial-advertise-peer-urls=${urls[i]}`];
-    const raise = ["--bump-revision=1000000", "--mark-compacted"];
+    const bump = ["--bump-revision=1000000", "--mark-compacted"];
     runTool(
       process.execPath,
       MAIN,
@@ -196,7 +210,7 @@ test("members restored from one backup, each by itself, found one cluster", asyn
       path,
       `--data-dir=${server.dataDirectory}`,
       ...flags,
-      ...raise,
+      ...bump,
     );
     return server;
   });
@@ -206,15 +220,15 @@ test("members restored from one backup, each by itself, found one cluster", asyn
   context.after(() => clients.forEach((client) => void client.close()));
   const put = await clients[0]?.kv.put({ key: bytes("new"), value: bytes("1") });
   assert.equal(put?.header?.revision, revision + 1_000_001);
-  const [first, ...others] = await Promise.all(clients.map(look));
+  const [first, ...others] = await Promise.all(clients.map(observe));
   for (const other of others) assert.deepEqual(other, first);
   assert.deepEqual(
-    [first?.compactRevision, first?.refusal],
+    [first?.compactRevision, first?.compactedError],
     [revision + 1_000_000, "etcdserver: mvcc: required revision has been compacted"],
   );
 });
 
-/** Every file with its size and when it was changed last. */
+/** Lists every file with its size and modification time. */
 function stateOf(folder: string): readonly unknown[] {
   return readdirSync(folder, { recursive: true, encoding: "utf8" }).map((name) => {
     const { size, mtimeMs } = statSync(join(folder, name));

@@ -1,6 +1,7 @@
 /**
- * etcd's recipe against "database space exceeded" (its maintenance guide, "Space quota"), as a script without pauses, by either
- * etcdctl. Against Go etcd, too, where that is installed: that proves the script itself right.
+ * Runs etcd's procedure for recovering from "database space exceeded" (maintenance guide, "Space quota") as a script
+ * without pauses, with both etcdctl and etcdctl-ts. It also runs against Go etcd, if installed, which validates the
+ * script itself.
  */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -13,7 +14,7 @@ import { freePorts, isInstalled, ServerProcess, whyUnavailable } from "../../sup
 import { removeOnExit } from "../../support/resources.ts";
 
 const QUOTA_BYTES = 4 * 1024 * 1024;
-const OURS = fileURLToPath(new URL("../../../src/etcdctl/main.js", import.meta.url));
+const ETCDCTL_TS = fileURLToPath(new URL("../../../src/etcdctl/main.js", import.meta.url));
 
 const FILL = `
 while :; do dd if=/dev/urandom bs=1024 count=1024 2>/dev/null | etcdctl put key || break; done
@@ -38,7 +39,7 @@ const CLIENTS = [
 
 for (const { client, missing } of CLIENTS)
   for (const kind of ["etcd-ts", "etcd"] as const) {
-    test(`${kind}, full: with ${client} the recipe makes room at once`, {
+    test(`${kind}: the space quota recovery procedure works without pauses, using ${client}`, {
       skip: missing ?? whyUnavailable(kind) ?? false,
     }, async (context) => {
       const [clientPort = 0, peerPort = 0] = await freePorts(context, 2);
@@ -52,7 +53,7 @@ for (const { client, missing } of CLIENTS)
       await server.ready();
       const programs = mkdtempSync(join(tmpdir(), "faultline-recipe-"));
       context.after(removeOnExit(programs));
-      if (client === "etcdctl-ts") symlinkSync(OURS, join(programs, "etcdctl"));
+      if (client === "etcdctl-ts") symlinkSync(ETCDCTL_TS, join(programs, "etcdctl"));
       const run = (script: string): { readonly stdout: string; readonly stderr: string } => {
         const env = {
           ...process.env,

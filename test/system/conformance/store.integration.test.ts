@@ -1,4 +1,7 @@
-/** A store with many keys comes back whole, and watches of a follower that catches up by a snapshot miss nothing. Processes of their own. */
+/**
+ * Tests with real processes: a large store survives a crash, and watchers on a follower miss no events when it catches
+ * up from a snapshot.
+ */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
@@ -11,7 +14,7 @@ import { eventually, freePorts, ServerProcess } from "../../support/etcd-server.
 import { TcpLink } from "../../support/tcp-link.ts";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
-const QUICK = ["--heartbeat-interval=50", "--election-timeout=500"];
+const FAST_TIMING = ["--heartbeat-interval=50", "--election-timeout=500"];
 const KEYS = 50_000;
 const TXN_PUTS = 100;
 const TXNS_IN_FLIGHT = 8;
@@ -32,7 +35,7 @@ function put(index: number, value: string, lease = 0n): RequestOp {
   });
 }
 
-/** Every key once, a hundred at a time. */
+/** Writes every key once, in transactions of 100 puts. */
 async function fill(client: EtcdClient, lease: bigint): Promise<void> {
   let next = 0;
   const lane = async (): Promise<void> => {
@@ -48,9 +51,9 @@ async function fill(client: EtcdClient, lease: bigint): Promise<void> {
   await Promise.all(Array.from({ length: TXNS_IN_FLIGHT }, lane));
 }
 
-test("fifty thousand keys, some changed, deleted, leased and compacted, are the same after a kill", async (context) => {
+test("50,000 keys, with updates, deletions, leases and a compaction, are unchanged after kill -9", async (context) => {
   const [clientPort = 0] = await freePorts(context, 1);
-  const server = new ServerProcess(context, { clientPort, flags: QUICK });
+  const server = new ServerProcess(context, { clientPort, flags: FAST_TIMING });
   server.start();
   await server.ready();
   const client = clientOf(context, server);
@@ -59,13 +62,15 @@ test("fifty thousand keys, some changed, deleted, leased and compacted, are the 
   await client.kv.deleteRange({ key: bytes(nameOf(100)), rangeEnd: bytes(nameOf(200)) });
   await client.kv.compact({ revision: 100, physical: true });
   const last = await client.kv.put({ key: bytes(nameOf(150)), value: bytes("again") });
-  const look = async (of: EtcdClient) => {
+  const observe = async (of: EtcdClient) => {
     const all = { key: bytes("key/"), rangeEnd: bytes("key0") };
     const middle = await of.kv.range({ key: bytes(nameOf(20_000)), rangeEnd: bytes(nameOf(20_050)) });
     const { hash, compactRevision, hashRevision } = await of.maintenance.hashKv({});
     const { keys } = await of.lease.timeToLive({ id: lease, keys: true });
     return {
-      ...{ hash, compactRevision, hashRevision },
+      hash,
+      compactRevision,
+      hashRevision,
       revision: middle.header?.revision,
       middle: middle.kvs,
       count: (await of.kv.range({ ...all, countOnly: true })).count,
@@ -73,13 +78,13 @@ test("fifty thousand keys, some changed, deleted, leased and compacted, are the 
       leased: keys.length,
     };
   };
-  const before = await look(client);
+  const before = await observe(client);
   assert.deepEqual([before.count, before.leased], [KEYS - 99, KEYS / 10 - 10]);
   assert.equal(before.revision, last.header?.revision);
   await server.kill("SIGKILL");
   server.start();
   await server.ready();
-  assert.deepEqual(await look(clientOf(context, server)), before);
+  assert.deepEqual(await observe(clientOf(context, server)), before);
 });
 
 interface Seen {
@@ -104,17 +109,20 @@ function watch(client: EtcdClient, key: string, rangeEnd: string, startRevision:
   return seen;
 }
 
-/** Many times what the leader keeps for those that are behind. */
+/** The number of writes that the follower misses: far more than the leader's log keeps for slow followers. */
 const MISSED = 200;
 const CATCH_UP_ENTRIES = 10;
 
-/** Up to where it has cut its log, but for those entries; by its own word. */
-function cutAt(server: ServerProcess): number {
-  const cuts = [...server.log.matchAll(/"snapshot-index":(\d+),"msg":"saved snapshot"/g)];
-  return Number(cuts.at(-1)?.[1] ?? 0);
+/**
+ * Returns the index of the member's latest snapshot, from its log output. It has compacted its Raft log up to
+ * CATCH_UP_ENTRIES before that.
+ */
+function snapshotIndexOf(server: ServerProcess): number {
+  const snapshots = [...server.log.matchAll(/"snapshot-index":(\d+),"msg":"saved snapshot"/g)];
+  return Number(snapshots.at(-1)?.[1] ?? 0);
 }
 
-test("while a follower catches up by a snapshot its watches miss nothing, repeat nothing and begin where they were to", async (context) => {
+test("watchers on a follower that catches up from a snapshot get every event once, from their start revision", async (context) => {
   const ports = await freePorts(context, 6);
   const peerPorts = ports.slice(3);
   const names = ["a", "b", "c"];
@@ -122,7 +130,7 @@ test("while a follower catches up by a snapshot its watches miss nothing, repeat
   const links: { readonly from: number; readonly to: number; readonly link: TcpLink }[] = [];
   const servers: ServerProcess[] = [];
   for (const [from, name] of names.entries()) {
-    const flags = [...QUICK, "--snapshot-count=50", `--snapshot-catchup-entries=${CATCH_UP_ENTRIES}`];
+    const flags = [...FAST_TIMING, "--snapshot-count=50", `--snapshot-catchup-entries=${CATCH_UP_ENTRIES}`];
     for (const [to, peer] of names.entries()) {
       if (from === to) continue;
       const link = await TcpLink.open(peerPorts[to] as number);
@@ -159,8 +167,8 @@ test("while a follower catches up by a snapshot its watches miss nothing, repeat
   const others = servers.filter((_, i) => i !== follower);
   await eventually(async () => {
     await write("busy/1");
-    return others.every((server) => cutAt(server) > seenIndex + CATCH_UP_ENTRIES);
-  }, "nobody has in the log what the follower misses");
+    return others.every((server) => snapshotIndexOf(server) > seenIndex + CATCH_UP_ENTRIES);
+  }, "the other members compact the entries that the follower lacks");
   for (const { link } of around) link.heal();
   const { header } = await writer.kv.deleteRange({ key: bytes("busy/3") });
   const newest = header?.revision ?? 0;
@@ -168,15 +176,15 @@ test("while a follower catches up by a snapshot its watches miss nothing, repeat
   await eventually(() => caughtUp(live) && caughtUp(later), "the follower's watches catch up");
   const after = await write("busy/0");
   await eventually(() => live.revisions.at(-1) === after && later.revisions.at(-1) === after, "one more change");
-  assert.match(servers[follower]?.log ?? "", /applied snapshot/, "it was so far behind that it needed one");
+  assert.match(servers[follower]?.log ?? "", /applied snapshot/, "the follower needed a snapshot");
   const every = Array.from({ length: after - first }, (_, i) => first + 1 + i);
   const signed = every.map((revision) => (revision === newest ? -revision : revision));
   assert.deepEqual(live.revisions, signed, "each change once, in order");
-  assert.deepEqual(idle.revisions, [first], "of what did not change nothing is told again");
+  assert.deepEqual(idle.revisions, [first], "no event is repeated for an unchanged key");
   assert.deepEqual(
     later.revisions,
     signed.filter((revision) => Math.abs(revision) >= future),
-    "nothing from before its start",
+    "no event precedes the start revision",
   );
   assert.deepEqual([live.closed, idle.closed, later.closed], [null, null, null]);
 });

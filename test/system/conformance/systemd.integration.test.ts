@@ -1,10 +1,10 @@
-/** What etcd's own unit file (`Type=notify`) expects of the program that it starts. */
+/** The readiness notification that etcd's systemd unit (`Type=notify`) expects. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { receiveDatagram, WITHOUT_DATAGRAMS } from "../../support/datagrams.ts";
 import { eventually, freePorts, ServerProcess } from "../../support/etcd-server.ts";
 
-test("systemd is told when clients are served, and not before", { skip: WITHOUT_DATAGRAMS }, async (context) => {
+test("systemd is notified only once the member serves clients", { skip: WITHOUT_DATAGRAMS }, async (context) => {
   const socket = `@faultline-${process.pid}`;
   const { received } = await receiveDatagram(context, socket);
   const [clientPort = 0] = await freePorts(context, 1);
@@ -14,7 +14,7 @@ test("systemd is told when clients are served, and not before", { skip: WITHOUT_
   assert.equal(await server.health("/health"), 200);
 });
 
-test("without systemd's socket the log says so, and clients are served", async (context) => {
+test("a missing notification socket is logged, and the member still serves clients", async (context) => {
   const [clientPort = 0] = await freePorts(context, 1);
   const server = new ServerProcess(context, { clientPort, environment: { NOTIFY_SOCKET: "/nowhere/notify" } });
   server.start();

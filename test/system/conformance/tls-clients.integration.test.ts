@@ -37,7 +37,7 @@ function discover(endpoint: string, ...flags: readonly string[]): ReturnType<typ
   const where = [`--data-dir=${folder}/data`, "--discovery-token=t", `--discovery-endpoints=${endpoint}`];
   const parsed = parseConfig([...where, ...flags], {});
   assert.ok(parsed.kind === "config");
-  // Discovery retries for ever, so its first warning ends the test.
+  // Discovery retries forever, so fail the test at its first warning.
   return resolveInitialCluster(parsed.config, { ...SILENT, warn: (_, fields) => assert.fail(JSON.stringify(fields)) });
 }
 
@@ -80,7 +80,7 @@ test("the library, etcdctl-ts, the harness and discovery connect", async (contex
   assert.deepEqual([...initialCluster.keys()], ["default"]);
 });
 
-test("an empty CA file is an error for each of them", async () => {
+test("an empty CA file is an error for the library, etcdctl-ts and discovery", async () => {
   assert.throws(() => new EtcdClient({ endpoints: ["127.0.0.1:1"], tls: { ca: "" } }), /no PEM certificate/);
   const { stderr } = await etcdctl("127.0.0.1:1", [...clientFlags("--", "empty"), "get", "k"]);
   assert.match(stderr, /^Error: .*empty: no PEM data found/);

@@ -1,4 +1,6 @@
-/** Members that speak TLS with their clients and with each other, by etcd's own flags: processes of their own, ours and Go etcd's. */
+/**
+ * Real processes with mutual TLS for clients and peers, configured by etcd's flags. Runs against etcd-ts and Go etcd.
+ */
 import assert from "node:assert/strict";
 import https from "node:https";
 import { type TestContext, test } from "node:test";
@@ -11,12 +13,12 @@ import { CA, CLIENT, pemFile, UNTRUSTED } from "../../support/tls.ts";
 
 const KEY = new TextEncoder().encode("k");
 const NAMES = ["a", "b", "c"];
-const FILES = [
+const TLS_FLAGS = [
   ...[`--cert-file=${pemFile("server")}`, `--key-file=${pemFile("server-key")}`],
   ...[`--trusted-ca-file=${pemFile("ca")}`, "--client-cert-auth"],
   ...[`--peer-cert-file=${pemFile("server")}`, `--peer-key-file=${pemFile("server-key")}`],
   ...[`--peer-trusted-ca-file=${pemFile("ca")}`, "--peer-client-cert-auth"],
-  // As many operators have it.
+  // Many operators restrict the cipher suites like this.
   "--cipher-suites=TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256,TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256",
 ];
 
@@ -27,7 +29,7 @@ function clientWith(context: TestContext, endpoint: string, secrets: Parameters<
   return client;
 }
 
-function page(url: string): Promise<string> {
+function httpsGet(url: string): Promise<string> {
   return new Promise((resolve, reject) => {
     const request = https.get(url, { ca: CA, ...CLIENT, agent: false }, (response) => {
       response.setEncoding("utf8").on("data", resolve);
@@ -37,7 +39,7 @@ function page(url: string): Promise<string> {
 }
 
 for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[]) {
-  test(`${kind}: a cluster serves whom its authority knows, and nobody else`, {
+  test(`${kind}: a cluster serves only clients with a certificate from its CA`, {
     skip: whyUnavailable(kind) ?? false,
   }, async (context) => {
     const ports = await freePorts(context, 9);
@@ -45,7 +47,7 @@ for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[])
     const servers = NAMES.map((name, i) => {
       const [clientPort = 0, peerPort = 0, metricsPort = 0] = [ports[i], ports[3 + i], ports[6 + i]];
       const where = { clientPort, peerPort, metricsPort };
-      return new ServerProcess(context, { ...where, kind, name, cluster, secure: true, flags: FILES });
+      return new ServerProcess(context, { ...where, kind, name, cluster, secure: true, flags: TLS_FLAGS });
     });
     for (const server of servers) server.start();
     await Promise.all(servers.map((server) => server.ready()));
@@ -53,14 +55,14 @@ for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[])
     await clientWith(context, first.clientUrl, CLIENT).kv.put({ key: KEY, value: KEY });
     const { kvs } = await clientWith(context, second.clientUrl, CLIENT).kv.range({ key: KEY });
     assert.deepEqual(kvs[0]?.value, KEY);
-    for (const stranger of [{}, UNTRUSTED])
-      await assert.rejects(clientWith(context, first.clientUrl, stranger).kv.range({ key: KEY }));
-    assert.match(await page(`${first.clientUrl}/version`), /"etcdserver"/);
+    for (const credentials of [{}, UNTRUSTED])
+      await assert.rejects(clientWith(context, first.clientUrl, credentials).kv.range({ key: KEY }));
+    assert.match(await httpsGet(`${first.clientUrl}/version`), /"etcdserver"/);
     const files = [`--cacert=${pemFile("ca")}`, `--cert=${pemFile("client")}`, `--key=${pemFile("client-key")}`];
-    const asked = await etcdctl(first.endpoint, [...files, "get", "k"]);
-    assert.deepEqual([asked.exit, asked.stdout], [0, "k\nk\n"], asked.stderr);
+    const accepted = await etcdctl(first.endpoint, [...files, "get", "k"]);
+    assert.deepEqual([accepted.exit, accepted.stdout], [0, "k\nk\n"], accepted.stderr);
     const refused = await etcdctl(first.endpoint, ["get", "k", "--cacert=/nowhere"]);
     assert.match(refused.stderr, /^Error: ENOENT: .*\/nowhere/);
-    assert.equal(await first.health("/version"), 404, "for metrics and health alone");
+    assert.equal(await first.health("/version"), 404, "the metrics port serves only metrics and health");
   });
 }

@@ -1,4 +1,7 @@
-/** The client's locks and elections when requests are lost, delayed or repeated, on etcd-ts and on Go etcd where it is installed. */
+/**
+ * The client's locks and elections when requests are lost, delayed or repeated, on etcd-ts and on Go etcd where it is
+ * installed.
+ */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { Method } from "../../../src/base/codec.ts";
@@ -53,7 +56,7 @@ class Store {
     return eventually(async () => (await this.length(name)) === length, `${length} keys are queued`);
   }
 
-  /** A client behind a proxy, whose transactions pass through `intercept`. */
+  /** Returns a client that connects through a proxy, which passes its transactions through `intercept`. */
   async proxied(context: TestContext, intercept: Intercept): Promise<EtcdClient> {
     const proxy = await startMember((server) => {
       server.unary(KV.Txn, (request) => {
@@ -167,7 +170,7 @@ const CASES: Readonly<Record<string, (store: Store, context: TestContext) => Pro
     assert.equal(text((await store.client.elections.leader("twice")).kv?.key), text(key));
   },
 
-  async "a waiter that loses its lease is told while the holder still holds"(store) {
+  async "a waiter whose lease ends fails without waiting for the holder"(store) {
     const { locks, elections, lease: leases } = store.client;
     await locks.lock("expired", await store.lease());
     const lease = await store.lease();
@@ -178,7 +181,10 @@ const CASES: Readonly<Record<string, (store: Store, context: TestContext) => Pro
     await assert.rejects(locks.lock("expired", lease), /requested lease not found/);
   },
 
-  async "a waiter and an observer get past a compaction of what they were about to watch"(store, context) {
+  async "a waiter and an observer recover when the revision that they were about to watch is compacted"(
+    store,
+    context,
+  ) {
     const { locks, kv } = store.client;
     const held = await locks.lock("compacted", await store.lease());
     let compacted: Promise<unknown> | null = null;

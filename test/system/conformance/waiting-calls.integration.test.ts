@@ -44,14 +44,17 @@ test("waiting calls end with their token, permission, lease or deadline, and lea
   const { leader } = await root.elections.campaign(name, await lease(), "public");
   assert.ok(leader !== null);
 
-  /** Starts one call of each kind as "user". Each ending is an error's message. */
+  /**
+   * Starts a Lock, a Campaign and an Observe call as "user". `outcomes` and `observed` resolve to the calls' error
+   * messages.
+   */
   const wait = async () => {
     await permit(PermissionType.READWRITE);
     await root.elections.proclaim(leader, "public");
     const { token } = await call(Auth.Authenticate, { name: "user", password: "pw" }, {});
     const options = { metadata: new Map([["token", token]]), timeoutMs: 30_000 };
     const leases = [await lease(), await lease()] as const;
-    const endings = [
+    const outcomes = [
       call(Lock.Lock, { name, lease: leases[0] }, options),
       call(Election.Campaign, { name, lease: leases[1], value: name }, options),
     ].map((waiting) =>
@@ -70,21 +73,21 @@ test("waiting calls end with their token, permission, lease or deadline, and lea
       stream.end();
     });
     await eventually(async () => seen.length === 1 && (await length()) === 3, "all three wait");
-    return { endings, observed, seen, leases, options };
+    return { outcomes, observed, seen, leases, options };
   };
 
   const first = await wait();
   await root.auth.changePassword("user", "pw");
   await root.elections.proclaim(leader, "secret");
   assert.deepEqual(
-    await Promise.all([...first.endings, first.observed]),
+    await Promise.all([...first.outcomes, first.observed]),
     Array(3).fill("etcdserver: invalid auth token"),
   );
   assert.deepEqual([first.seen, await length()], [["public"], 1]);
 
   const second = await wait();
   await permit(PermissionType.READ);
-  assert.deepEqual(await Promise.all(second.endings), Array(2).fill("etcdserver: permission denied"));
+  assert.deepEqual(await Promise.all(second.outcomes), Array(2).fill("etcdserver: permission denied"));
   await root.elections.proclaim(leader, "readable");
   await eventually(() => second.seen.length === 2, "an observer needs no write permission");
   await root.auth.revokeRole("user", "role");
@@ -98,6 +101,6 @@ test("waiting calls end with their token, permission, lease or deadline, and lea
   await assert.rejects(hasty, /deadline/);
   for (const id of third.leases) await root.lease.revoke(id);
   await root.elections.resign(leader);
-  assert.deepEqual(await Promise.all(third.endings), ["mutex: session is expired", "election: not leader"]);
+  assert.deepEqual(await Promise.all(third.outcomes), ["mutex: session is expired", "election: not leader"]);
   await eventually(async () => (await length()) === 0, "the call that timed out has left the queue");
 });

@@ -55,7 +55,7 @@ test("a member left out of a restore exits if it started first, and gets the dat
   );
   assert.doesNotMatch(leftOut.log, /ready to serve/);
 
-  // It is killed before a leader exists, so it restarts with a log but without a state.
+  // Kill the member before a leader exists, so that it restarts with a log but no state.
   rmSync(leftOut.dataDirectory, { recursive: true });
   await a.kill("SIGKILL");
   a.start(["--election-timeout=50000", "--heartbeat-interval=5000"]);
