@@ -66,6 +66,8 @@ const MODULES = [
   "src/mutants",
   "src/mutants/names.ts",
   "src/mutants/main.ts",
+  "src/library",
+  "src/index.ts",
   "src/commands",
   "src/main.ts",
 ] as const;
@@ -291,6 +293,7 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
     "src/harness/registry.ts",
   ],
   "src/harness/run": [
+    "src/client/node.ts",
     "src/harness/plugins",
     "src/harness/registry.ts",
     "src/harness/host",
@@ -359,6 +362,17 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
   "src/mutants/names.ts": [],
   // Starts a real server with a mutant's mutation hooks.
   "src/mutants/main.ts": ["src/mutants", "src/etcd", "src/etcd/server", "src/env/node"],
+  "src/library": [
+    "src/base",
+    "src/harness/model",
+    "src/harness/plan",
+    "src/harness/faults",
+    "src/harness/metrics",
+    "src/harness/plugins",
+    "src/harness/registry.ts",
+    "src/harness/run",
+  ],
+  "src/index.ts": ANY,
   "src/commands": ANY,
   "src/main.ts": ANY,
 };
@@ -485,7 +499,7 @@ const BANS: readonly Ban[] = [
   },
   {
     pattern: /\bprocess\.exit\(/,
-    where: /^src\/(?!main\.ts|etcd\/server\/process\.ts|etcdctl\/main\.ts|toxiproxy\/main\.ts)/,
+    where: /^src\/(?!main\.ts|library\/signals\.ts|etcd\/server\/process\.ts|etcdctl\/main\.ts|toxiproxy\/main\.ts)/,
     instead: "returning an exit code to main",
   },
   { pattern: /\b(?:TODO|FIXME|XXX)\b/, where: /^src\//, instead: "doing it, or an issue" },
@@ -509,7 +523,7 @@ test("no code uses a banned API or marker", () => {
 
 test("no file is dead: each is an entry point or imported by another", () => {
   const entries =
-    /^src\/(main|etcd\/main|mutants\/main|etcdctl\/main|client\/node|toxiproxy\/main|.*\/stamp-main)\.ts$/;
+    /^src\/(main|index|etcd\/main|mutants\/main|etcdctl\/main|client\/node|toxiproxy\/main|.*\/stamp-main)\.ts$/;
   const used = new Set<string>();
   for (const file of [...files, ...sourceFiles("test")])
     for (const s of file.imports) if (s.startsWith(".")) used.add(target(file, s));

@@ -2,7 +2,7 @@
 # it without a retry. The run's keys have their own prefix and are deleted afterwards. Reports stay on the volume.
 #
 #   npm run build
-#   tar -c package.json package-lock.json dist/src workloads docker/kubernetes/Dockerfile | docker build -f docker/kubernetes/Dockerfile -t faultline:0.1.0 -
+#   tar -c package.json package-lock.json dist/src workloads docker/kubernetes/Dockerfile | docker build -f docker/kubernetes/Dockerfile -t faultline:0.2.0 -
 #   kubectl apply -f docker/kubernetes/job.yaml && kubectl logs -f job/faultline
 #
 # --yes confirms that this cluster may be put under load.
@@ -59,7 +59,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: faultline
-          image: faultline:0.1.0
+          image: faultline:0.2.0
           imagePullPolicy: IfNotPresent
           args:
             - run

@@ -59,7 +59,8 @@ function isThirdParty(value: unknown, keys: readonly string[]): boolean {
 async function yamlProblem({ place, text }: Block): Promise<string | null> {
   const value: unknown = parseDocument(text, { merge: true }).toJS();
   const keys = typeof value === "object" && value !== null ? Object.keys(value) : [];
-  if (isThirdParty(value, keys)) return null;
+  // A plan with plugins is run from an installed package, in test/system/package.
+  if (isThirdParty(value, keys) || keys.includes("plugins")) return null;
   if (keys.some((key) => key.includes("-") && !key.startsWith("x-"))) {
     const config = parseConfigFile(text, place);
     return config.kind === "error" ? config.message : null;

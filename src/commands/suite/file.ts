@@ -8,6 +8,7 @@ import { noSuchSuite, shippedFile } from "../../harness/plan/shipped.ts";
 import { readTarget } from "../../harness/plan/target.ts";
 import { PlanError } from "../../harness/plan/text.ts";
 import type { Registry } from "../../harness/registry.ts";
+import { accessOf } from "../../harness/run/access.ts";
 import {
   type LoadedPlan,
   type LoadPlanOptions,
@@ -18,7 +19,6 @@ import {
 import { type PlanFinder, type PlanRequest, parseSuite } from "../../harness/series/suite/parse.ts";
 import type { Suite } from "../../harness/series/suite/suite.ts";
 import { withThresholds } from "../../harness/series/suite/thresholds.ts";
-import { accessOf } from "../run/endpoints.ts";
 import { exitCodeOf } from "../shared/exit.ts";
 
 /** The command-line options that affect how a suite is loaded. */

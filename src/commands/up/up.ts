@@ -1,50 +1,127 @@
+/** `faultline up`: a cluster for the user's own clients, optionally with a plan's faults, until Ctrl-C. */
+
+import { once } from "node:events";
+import { setTimeout as delay } from "node:timers/promises";
 import type { Command } from "commander";
 import { TARGET_FORMS } from "../../harness/cluster/targets/catalogue.ts";
 import { EXIT } from "../../harness/model/exit.ts";
 import type { ProxyChoice, Runtime } from "../../harness/model/plan.ts";
-import { readLaunchedTarget } from "../../harness/plan/target.ts";
-import { BUILT_IN } from "../../harness/registry.ts";
+import { clusterPlanText, ManagedCluster } from "../../harness/run/managed-cluster.ts";
+import { type LoadedPlan, loadPlanFile, loadPlanText } from "../../harness/run/plan-file.ts";
 import { readMembers } from "../run/scale-options.ts";
 import { CommandError } from "../shared/exit.ts";
 import { Interrupt, stoppedBy } from "../shared/interrupt.ts";
+import { parseSeed, parseTime } from "../shared/option-values.ts";
+import { addPluginOptions, type PluginOptions, registryOf } from "../shared/plugin-options.ts";
 import { Progress } from "../shared/progress.ts";
 import { proxyOption, runtimeOption } from "../shared/runtime-options.ts";
-import { UpSession } from "./session.ts";
+import { overview } from "./overview.ts";
 
-interface UpFlags {
-  readonly members: number;
-  readonly target: string;
-  readonly runtime: Runtime;
-  readonly proxy: ProxyChoice;
+interface UpOptions extends PluginOptions {
+  readonly members?: number;
+  readonly target?: string;
+  readonly runtime?: Runtime;
+  readonly proxy?: ProxyChoice;
+  readonly plan?: string;
+  readonly delay?: number;
+  readonly loop?: true;
+  readonly seed?: number;
   readonly out: string;
   readonly keep?: true;
 }
 
-/** `faultline up`: a cluster to play with, until Ctrl-C. */
+const DEFAULT_DELAY_MS = 10_000;
+const DELAY_MAX_MS = 24 * 3_600_000;
+
 export function addUp(program: Command, exit: (code: number) => void): void {
-  program
-    .command("up")
-    .option("--members <n>", "size of the cluster", readMembers, 3)
-    .option("--target <target>", TARGET_FORMS, "ts")
-    .addOption(runtimeOption().default("process"))
-    .addOption(proxyOption().default("auto"))
-    .option("--out <dir>", "where its folder goes", "reports")
-    .option("--keep", "keep the members' data and logs afterwards")
-    .action(async (flags: UpFlags) => exit(await up(flags)));
+  addPluginOptions(program.command("up"))
+    .option("--members <n>", "cluster size (default: the plan's, or 3)", readMembers)
+    .option("--target <target>", `${TARGET_FORMS} (default: the plan's, or ts)`)
+    .addOption(runtimeOption())
+    .addOption(proxyOption())
+    .option("--plan <plan>", "launch this plan's cluster and inject its faults; your application supplies the load")
+    .option(
+      "--delay <time>",
+      "with --plan: time to start your application before the first phase (default: 10s)",
+      (text) => parseTime(text, 0, DELAY_MAX_MS, "the delay must be at most 24h"),
+    )
+    .option("--loop", "with --plan: repeat its phases until Ctrl-C")
+    .option("--seed <n>", "with --plan: overrides the plan's seed", parseSeed)
+    .option("--out <dir>", "parent directory of the cluster's folder", "reports")
+    .option("--keep", "keep the members' data and logs after stopping")
+    .action(async (options: UpOptions) => exit(await up(options)));
 }
 
-/** Being told to stop is how it is meant to end: 0. */
-async function up({ keep, ...flags }: UpFlags): Promise<number> {
-  const target = readLaunchedTarget(flags.target, BUILT_IN.targets, "faultline: --target");
+/** A signal is the normal way to end it, so the exit code is then 0. */
+async function up(options: UpOptions): Promise<number> {
+  const loaded = await planOf(options);
   const progress = new Progress();
-  const interrupt = new Interrupt((signal) => progress.say(`${signal}: healing and stopping`));
-  const session = new UpSession({ ...flags, registry: BUILT_IN, target, keep: keep === true, progress, interrupt });
+  const say = (text: string): void => progress.say(text);
+  const interrupt = new Interrupt((signal) => say(`${signal}: healing and stopping`));
+  const { signal } = interrupt;
+  let managed: ManagedCluster | undefined;
+  const session = async (): Promise<void> => {
+    const keep = options.keep === true;
+    managed = await ManagedCluster.launch({
+      ...loaded,
+      reportsDir: options.out,
+      keep,
+      environment: process.env,
+      say,
+      signal,
+    });
+    try {
+      console.log(overview(managed.cluster, managed.folder, (await managed.cluster.leader())?.member ?? null));
+      say(`${managed.label} is up: Ctrl-C stops it${keep ? "" : " and removes its data"}`);
+      if (options.plan !== undefined) await applyFaults(managed, loaded, options, say, signal);
+      if (!signal.aborted) await once(signal, "abort");
+    } finally {
+      await managed.stop();
+    }
+  };
   try {
-    const insisted = await Promise.race([session.run(), interrupt.again]);
+    const insisted = await Promise.race([session(), interrupt.again]);
     if (insisted === undefined) return EXIT.pass;
-    session.kill();
-    throw new CommandError("stopped at once; the next start removes what it left", stoppedBy(insisted));
+    managed?.cluster.killAll();
+    throw new CommandError("stopped immediately; the next start removes what is left", stoppedBy(insisted));
+  } catch (error) {
+    if (interrupt.by === null || managed !== undefined) throw error;
+    throw new CommandError("interrupted before the cluster was up", stoppedBy(interrupt.by));
   } finally {
     interrupt.close();
   }
+}
+
+async function planOf(options: UpOptions): Promise<LoadedPlan> {
+  const { plan: file, target, members, runtime, proxy, seed, trust } = options;
+  const scale = members === undefined ? undefined : { members };
+  const overrides = { registry: await registryOf(options), trust, target, runtime, proxy, seed, scale };
+  if (file === undefined) {
+    const misplaced = (["delay", "loop", "seed"] as const).find((name) => options[name] !== undefined);
+    if (misplaced !== undefined) throw new CommandError(`--${misplaced} requires --plan`);
+    return await loadPlanText(clusterPlanText({}), "faultline up", ".", overrides);
+  }
+  const loaded = await loadPlanFile(file, overrides);
+  if (loaded.plan.faults.length === 0) throw new CommandError(`${file} has no faults to inject`);
+  return loaded;
+}
+
+async function applyFaults(
+  managed: ManagedCluster,
+  { plan }: LoadedPlan,
+  { delay: delayMs = DEFAULT_DELAY_MS, loop }: UpOptions,
+  say: (text: string) => void,
+  signal: AbortSignal,
+): Promise<void> {
+  say(
+    `plan ${plan.name} (seed ${plan.seed}) starts in ${delayMs / 1000}s: point your application at the endpoints above`,
+  );
+  await delay(delayMs, undefined, { signal }).catch(() => undefined);
+  do {
+    const results = await managed.runFaults(signal);
+    if (signal.aborted) return;
+    const verified = results.filter(({ unproven, healed }) => unproven === null && healed).length;
+    const next = loop ? "repeating it" : "the cluster stays up";
+    say(`plan ${plan.name} finished: ${verified} of ${results.length} faults verified and healed; ${next}`);
+  } while (loop);
 }

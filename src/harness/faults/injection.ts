@@ -8,7 +8,10 @@ import type { ActiveFault, FaultContext, FaultKind } from "./fault.ts";
 import { ImpactMeter, type LoadProgressSource } from "./impact.ts";
 import { UndoList } from "./undo.ts";
 
-export interface InjectionOptions extends Pick<FaultContext, "cluster" | "toxiproxy" | "putLarge">, LoadProgressSource {
+export interface InjectionOptions extends Pick<FaultContext, "cluster" | "toxiproxy" | "putLarge"> {
+  readonly nowNs: LoadProgressSource["nowNs"];
+  /** Absent if faultline does not generate the load; then the fault's effect on writes is not measured. */
+  readonly newestChange?: LoadProgressSource["newestChange"];
   readonly kinds: readonly FaultKind[];
   /** Absent if no history is recorded. */
   readonly recordCustom?: FaultContext["record"];
@@ -69,7 +72,12 @@ export class Injection {
   }
 
   /**
-   * Heals the fault, then waits for writes to resume in order to measure its impact, at most until `loadOver` aborts.
+   * The injected fault, or null if injecting it failed. */
+  get active(): ActiveFault | null {
+    return this.#effect;
+  }
+
+  /** Heals the fault, then waits for writes to resume in order to measure its impact, at most until `loadOver` aborts.
    */
   async end(loadOver: AbortSignal): Promise<FaultResult> {
     const { nowNs, record } = this.#options;
@@ -109,7 +117,7 @@ export class Injection {
   async #inject({ fault, durationMs }: Injected): Promise<void> {
     const kind = this.#options.kinds.find(({ name }) => name === fault.kind);
     assert(kind !== undefined, "a validated plan names only registered faults", { fault });
-    const { cluster, toxiproxy, putLarge, seed, nowNs, record } = this.#options;
+    const { cluster, toxiproxy, putLarge, seed, nowNs, newestChange, record } = this.#options;
     const name = this.#fault;
     let atNs: number | null = null;
     try {
@@ -125,7 +133,7 @@ export class Injection {
         undo: (step) => {
           // The fault starts with its first undoable step: nothing before that changed the cluster.
           atNs ??= nowNs();
-          this.#impact ??= new ImpactMeter(this.#options);
+          if (newestChange !== undefined) this.#impact ??= new ImpactMeter({ nowNs, newestChange });
           this.#undoSteps.add(step);
         },
         metric: (metric) => this.#metrics.set(metric.name, metric),

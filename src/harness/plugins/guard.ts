@@ -2,8 +2,10 @@
  * Wraps a plugin's kinds so that a bug in them (an exception, a wrong return value, a promise that never settles) is
  * attributed to the plugin, and ends in a usage error or an inconclusive run: never in a pass or a hang.
  */
+
 import { z } from "zod";
 import type { CheckKind } from "../checks/kind.ts";
+import { TargetError, type TargetKind } from "../cluster/targets/target.ts";
 import type { ActiveFault, FaultKind } from "../faults/fault.ts";
 import { LoadError, type Workload, type WorkloadKind } from "../load/kind.ts";
 import { messageOf, PluginError } from "./error.ts";
@@ -11,6 +13,7 @@ import { messageOf, PluginError } from "./error.ts";
 /** For each asynchronous method. For those that take an `ended` signal, it counts from the signal. */
 export const PLUGIN_TIMEOUT_MS = 60_000;
 
+const executable = z.object({ command: z.array(z.string()).min(1) });
 const activeFault = z.object({ members: z.array(z.string()), description: z.string() });
 const verification = z.string().nullable();
 const count = z.int().nonnegative();
@@ -29,6 +32,22 @@ const checkResult = z.object({
   judged: count.exactOptional(),
 });
 const observation = z.object({ members: z.record(z.string(), z.string().nullable()), text: z.string() });
+
+export function guardTarget(kind: TargetKind): TargetKind {
+  const what = `target ${kind.name}`;
+  return {
+    ...withHooks(kind, what, ["parse", "whyInvalid", "format", "describe"]),
+    // No timeout: it may build the server, and has the run's signal.
+    async resolve(target, context) {
+      try {
+        const resolved = await kind.resolve(target, context);
+        return { ...resolved, ...returned("resolve", executable, resolved) };
+      } catch (error) {
+        throw new TargetError(`${what}: ${messageOf(error)}`);
+      }
+    },
+  };
+}
 
 export function guardFault(kind: FaultKind): FaultKind {
   const hooks = ["minMembers", "validate", "programs", "memberFlags", "diskNeeds", "spares", "refuse"] as const;

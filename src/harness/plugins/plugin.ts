@@ -2,6 +2,7 @@
 
 import { z } from "zod";
 import type { CheckKind } from "../checks/kind.ts";
+import type { TargetKind } from "../cluster/targets/target.ts";
 import { withFaults } from "../faults/catalogue.ts";
 import type { FaultKind } from "../faults/fault.ts";
 import type { WorkloadKind } from "../load/kind.ts";
@@ -10,10 +11,11 @@ import { jsonSchemaOf, propertyOf } from "../plan/json-schema.ts";
 import { planJsonSchema } from "../plan/plan.ts";
 import type { Registry } from "../registry.ts";
 import { PluginError } from "./error.ts";
-import { guardCheck, guardFault, guardWorkload } from "./guard.ts";
+import { guardCheck, guardFault, guardTarget, guardWorkload } from "./guard.ts";
 
 /** The default export of a plugin module. Its kinds implement the same interfaces as the built-in ones. */
 export interface Plugin {
+  readonly targets?: readonly TargetKind[];
   readonly faults?: readonly FaultKind[];
   readonly workloads?: readonly WorkloadKind[];
   readonly checks?: readonly CheckKind[];
@@ -35,6 +37,7 @@ const faultSettings = settings.refine(
   KIND_IS_RESERVED,
 );
 const pluginSchema = z.strictObject({
+  targets: z.array(z.object({ ...named, resolve: method })).optional(),
   faults: z.array(z.object({ ...named, settings: faultSettings, inject: method })).optional(),
   workloads: z.array(z.object({ ...named, settings, open: method })).optional(),
   checks: z.array(z.object({ ...named, label: z.string().min(1), check: method })).optional(),
@@ -42,13 +45,20 @@ const pluginSchema = z.strictObject({
 
 /** Returns `registry` with the plugin's kinds added. `source` names the plugin in errors. Throws `PluginError`. */
 export function withPlugin(registry: Registry, exported: unknown, source: string): Registry {
-  const { faults = [], workloads = [], checks = [] } = validated(exported, source);
+  const { targets = [], faults = [], workloads = [], checks = [] } = validated(exported, source);
   const keys = planJsonSchema(registry) as PlanKeys;
+  requireFree(
+    source,
+    "target",
+    targets,
+    registry.targets.map(({ name }) => name),
+  );
   requireFree(source, "fault", faults, Object.keys(keys.properties.faults.items.properties));
   requireFree(source, "workload", workloads, Object.keys(keys.properties));
   requireFree(source, "check", checks, ["liveness", ...registry.checks.map(({ name }) => name)]);
   return {
     ...registry,
+    targets: [...registry.targets, ...targets.map(guardTarget)],
     faults: withFaults(registry.faults, faults.map(guardFault)),
     workloads: [...registry.workloads, ...workloads.map(guardWorkload)],
     checks: [...registry.checks, ...checks.map(guardCheck)],

@@ -46,14 +46,24 @@ export function randomSeed(): number {
 export async function loadPlanFile(argument: string, options: LoadPlanOptions = {}): Promise<LoadedPlan> {
   const file = findPlan(argument);
   if (file === null) throw new PlanError(noSuchPlan(argument));
-  const { trust = false, thresholdFile } = options;
-  const name = displayName(file);
   const text = options.text ?? (await readInputFile(file));
-  const named = { paths: pluginsNamedIn(text, name), folder: dirname(file), source: name, trust };
+  const { plan, registry } = await loadPlanText(text, displayName(file), dirname(file), options);
+  const alias = file === shippedFile(argument) ? releasedName(argument) : null;
+  return { plan: { ...plan, name: alias ?? plan.name }, registry };
+}
+
+/** The same for a plan's text. `name` stands for it in errors, and its plugins' paths are relative to `folder`. */
+export async function loadPlanText(
+  text: string,
+  name: string,
+  folder: string,
+  options: LoadPlanOptions,
+): Promise<LoadedPlan> {
+  const { trust = false, thresholdFile } = options;
+  const named = { paths: pluginsNamedIn(text, name), folder, source: name, trust };
   const registry = await loadNamedPlugins(options.registry ?? BUILT_IN, named);
   const parsed = parsePlan(text, name, randomSeed, registry);
-  const alias = file === shippedFile(argument) ? releasedName(argument) : null;
-  const plan = withOverrides({ ...parsed, name: alias ?? parsed.name }, options, registry, name);
+  const plan = withOverrides(parsed, options, registry, name);
   if (thresholdFile === undefined) return { plan, registry };
   return { plan: withThresholds(plan, await readThresholdFile(thresholdFile), displayName(thresholdFile)), registry };
 }

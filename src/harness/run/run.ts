@@ -3,7 +3,6 @@ import { join } from "node:path";
 import { assert } from "../../base/assert.ts";
 import { Prng } from "../../base/prng.ts";
 import type { Cluster } from "../cluster/cluster.ts";
-import { makeLogins } from "../cluster/credentials.ts";
 import { HistoryError } from "../history/reader.ts";
 import { RUN_FILES, writeEvents, writePlan, writePlanText, writeSamples, writeVerdict } from "../history/run-files.ts";
 import { faultlineVersion } from "../host/package.ts";
@@ -18,15 +17,15 @@ import type { Registry } from "../registry.ts";
 import { type LeaseEvidence, readLeaseEvidence } from "../report/lease-evidence.ts";
 import { RunError } from "./error.ts";
 import { checkRecorded } from "./evaluate.ts";
-import { diskNeeds, memberFlags, otherTargets, refuseBuilds, refuseTargets, spareCount } from "./extra-targets.ts";
 import { checkReportsDir, makeRunFolder } from "./folder.ts";
 import { HistoryLog } from "./history-log.ts";
 import type { Interruption, Progress } from "./hooks.ts";
 import { Journal } from "./journal.ts";
 import { type Access, connectMembers, launchMembers, type SystemUnderTest } from "./launch.ts";
 import { type LoadResult, runLoad } from "./load.ts";
+import { runtimeOfPlan } from "./plan-runtime.ts";
 import { partsRequiring } from "./requirements.ts";
-import { findRuntime, isEnvironmentError, type Runtime } from "./runtime.ts";
+import { isEnvironmentError, type Runtime } from "./runtime.ts";
 import { headerOf, samplesOfRun } from "./write.ts";
 
 export interface RunOptions {
@@ -210,32 +209,10 @@ class Run {
 
   /** Before anything is made: a target that cannot be had leaves no run behind. */
   async #findRuntime(target: LaunchedTarget): Promise<Runtime> {
-    const { plan, registry, keep, environment, reportsDir, progress, interruption } = this.#options;
-    const say = (text: string): void => progress.say(text);
-    const others = otherTargets(plan, registry);
+    const { progress, interruption } = this.#options;
     try {
-      refuseTargets(plan, registry, target);
-      // Only the embedded proxy says at once what it held back.
-      const { users = 0 } = plan.clients;
-      const proxy = plan.proxy === "auto" && plan.faults.length > 0 ? "embedded" : plan.proxy;
-      const options = {
-        ...plan,
-        proxy,
-        registry,
-        target,
-        others,
-        flags: memberFlags(plan, registry),
-        disks: diskNeeds(plan, registry),
-        spares: spareCount(plan, registry),
-        logins: users > 0 ? makeLogins(users) : undefined,
-        keep,
-        environment,
-        say,
-        signal: interruption.signal,
-      };
-      const runtime = await findRuntime(options, reportsDir);
-      refuseBuilds(plan, registry, runtime.builds);
-      return runtime;
+      const say = (text: string): void => progress.say(text);
+      return await runtimeOfPlan({ ...this.#options, target, say, signal: interruption.signal });
     } catch (error) {
       throw this.#explained(error);
     }

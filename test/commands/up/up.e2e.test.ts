@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { shellWord } from "../../../src/base/shell-word.ts";
+import { EtcdClient } from "../../../src/client/node.ts";
 import { hints } from "../../../src/commands/up/hints.ts";
 import { isRunning } from "../../../src/harness/host/pid.ts";
 import { type RegisteredProcess, readRegistry } from "../../../src/harness/host/pid-registry.ts";
@@ -175,8 +176,8 @@ test("a killed member is reported and restarted, and --keep preserves its data",
   await up.overview();
   const { pid } = up.member("n2");
   process.kill(pid, "SIGKILL");
-  await up.program.waitForStderr(/n2 was ended by SIGKILL: it is started again/);
-  await up.program.waitForStderr(/n2 started again \(pid \d+\)/);
+  await up.program.waitForStderr(/n2 was terminated by SIGKILL: restarting it/);
+  await up.program.waitForStderr(/n2 restarted \(pid \d+\)/);
   assert.notEqual(up.member("n2").pid, pid);
   const { code, stderr } = await up.signal("SIGTERM");
   assert.equal(code, 0, stderr);
@@ -195,7 +196,7 @@ test("up survives closed output streams, and SIGHUP stops it and cleans up", asy
   const { pid } = up.member("n1");
   process.kill(pid, "SIGKILL");
   const isBack = () => up.processes().some((each) => each.name === "n1" && each.pid !== pid);
-  await eventually(isBack, "the member is started again");
+  await eventually(isBack, "the member is restarted");
   const restarted = up.processes();
   const { code, signal } = await up.signal("SIGHUP");
   assert.deepEqual([code, signal], [0, null]);
@@ -203,15 +204,39 @@ test("up survives closed output streams, and SIGHUP stops it and cleans up", asy
   assert.deepEqual(up.folders(), []);
 });
 
+test("--plan injects the plan's faults into its cluster without any load, and the cluster then stays up", async () => {
+  const plan = join(folder, "faults.yaml");
+  writeFileSync(
+    plan,
+    `name: faults
+members: 5
+phases: [{ name: steady, open: { ratePerSecond: 1000 }, duration: 1s, mix: { put: 1 } }]
+faults: [{ pause: { member: n2 }, phase: steady }]`,
+  );
+  const up = new Up(["--plan", plan, "--members", "3", "--delay", "0s"]);
+  const endpoints = [...(await up.overview()).matchAll(/^n\d +(http:\S+)/gm)].map(([, url]) => url as string);
+  assert.equal(endpoints.length, 3);
+  await up.program.waitForStderr(/n2 paused[\s\S]*1 of 1 faults verified and healed; the cluster stays up/);
+  const client = new EtcdClient({ endpoints });
+  const { header } = await client.kv.range({ key: "k" }).finally(() => client.close());
+  assert.equal(header?.revision, 1);
+  assert.equal((await up.signal("SIGINT")).code, 0);
+
+  const looping = new Up(["--plan", plan, "--members", "3", "--delay", "0s", "--loop"]);
+  await looping.program.waitForStderr(/repeating it[\s\S]*n2 paused/);
+  assert.equal((await looping.signal("SIGINT")).code, 0);
+  assert.deepEqual(looping.folders(), []);
+});
+
 test("a crash is reported, and the logs are kept after the cluster stops", async () => {
   const up = new Up(["--members", "1"]);
   const overview = await up.overview();
   assert.equal(parseExamples(overview).has("heal the partition"), false, "a single member has no partition example");
   process.kill(up.member("n1").pid, "SIGABRT");
-  await up.program.waitForStderr(/n1 was ended by SIGABRT: it crashed and stays down, its log is .*n1\.log/);
+  await up.program.waitForStderr(/n1 was terminated by SIGABRT: it crashed and stays down, its log is .*n1\.log/);
   const { code, stderr } = await up.signal("SIGINT");
   assert.equal(code, 0, stderr);
-  assert.match(stderr, /the logs stay in /);
+  assert.match(stderr, /the logs are kept in /);
   const [left = ""] = up.folders();
   assert.deepEqual(readdirSync(left), ["logs"]);
 });
@@ -242,7 +267,7 @@ test("the next start cleans up after kill -9, and a second Ctrl-C forces exit co
   }
   const { code, stderr } = await next.program.ended;
   assert.equal(code, 130, stderr);
-  assert.match(stderr, /stopped at once; the next start removes what it left\n$/);
+  assert.match(stderr, /stopped immediately; the next start removes what is left\n$/);
   await eventually(() => !running.some(isRunning), "every process is killed");
 });
 
@@ -275,8 +300,10 @@ test("an invalid size, target or folder gives a one-line error", async () => {
     [["--members", "0"], 64, /^faultline: .*--members.*expected 1 to 7 members\.\n$/],
     [["--members", "three"], 64, /^faultline: .*--members.*expected 1 to 7 members\.\n$/],
     [["--target", "zookeeper"], 64, /^faultline: .*--target.*"zookeeper" is not a target; write ts, /],
+    [["--loop"], 64, /^--loop requires --plan\n$/],
+    [["--plan", "steady"], 64, /^steady has no faults to inject\n$/],
     [["--target", "etcd=/nowhere/etcd"], 69, /^\/nowhere\/etcd is not an executable program;.*\n$/],
-    [["--out", "/dev/null/inside"], 69, /^\/dev\/null\/inside: ENOTDIR.*; name another folder with --out\n$/],
+    [["--out", "/dev/null/inside"], 69, /^\/dev\/null\/inside\/\S+: ENOTDIR.*; name another folder with --out\n$/],
   ] as const) {
     const ended = await faultline("up", ...args);
     assert.equal(ended.code, code, ended.stderr);

@@ -2,7 +2,6 @@
 
 import { readFileSync } from "node:fs";
 import { Command } from "commander";
-import { type AccessOptions, accessOf } from "../../../src/commands/run/endpoints.ts";
 import { addRun } from "../../../src/commands/run/run.ts";
 import { parseConfig } from "../../../src/etcd/config/config.ts";
 import type { Plan } from "../../../src/harness/model/plan.ts";
@@ -10,6 +9,7 @@ import { isExternal } from "../../../src/harness/model/plan.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { parseTarget } from "../../../src/harness/plan/target.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
+import { type AccessOptions, accessOf } from "../../../src/harness/run/access.ts";
 import { at, type Fields, type Json, type Manifest } from "./manifests.ts";
 
 const POD = "/spec/template/spec";

@@ -3,39 +3,39 @@ import type { Credentials } from "../../client/credentials.ts";
 import { readCaFile, readPemFile } from "../../env/node/pem.ts";
 import { tlsStreams } from "../../env/node/streams-tls.ts";
 import { parseEndpoints } from "../../harness/cluster/targets/endpoints.ts";
-import { CAPABILITIES } from "../../harness/model/capabilities.ts";
-import type { Target } from "../../harness/model/plan.ts";
 import { isExternal } from "../../harness/model/plan.ts";
-import type { Access } from "../../harness/run/launch.ts";
-import type { LoadedPlan } from "../../harness/run/plan-file.ts";
-import { partsRequiring } from "../../harness/run/requirements.ts";
-import { CommandError } from "../shared/exit.ts";
+import { CAPABILITIES } from "../model/capabilities.ts";
+import type { Target } from "../model/plan.ts";
+import { PlanError } from "../plan/text.ts";
+import type { Access } from "./launch.ts";
+import type { LoadedPlan } from "./plan-file.ts";
+import { partsRequiring } from "./requirements.ts";
 
 const PASSWORD_VARIABLE = "ETCDCTL_PASSWORD";
 
 /** Of `faultline run`: how to reach members that run already, named as etcdctl names it. */
 export interface AccessOptions {
-  readonly cacert?: string;
-  readonly cert?: string;
-  readonly key?: string;
+  readonly cacert?: string | undefined;
+  readonly cert?: string | undefined;
+  readonly key?: string | undefined;
   /** NAME or NAME:PASSWORD. */
-  readonly user?: string;
-  readonly yes?: true;
+  readonly user?: string | undefined;
+  readonly yes?: true | undefined;
   /** Not for endpoints: these say how members are launched. */
-  readonly runtime?: string;
-  readonly proxy?: string;
+  readonly runtime?: string | undefined;
+  readonly proxy?: string | undefined;
 }
 
-/** The target that `--target` names. With a TLS option, an endpoint without a scheme is https. Throws `CommandError`. */
+/** The target that `--target` names. With a TLS option, an endpoint without a scheme is https. Throws `PlanError`. */
 export function targetOf(text: string, { cacert, cert, key }: AccessOptions): Target | string {
   if ((cacert ?? cert ?? key) === undefined || parseEndpoints(text, "http") === null) return text;
   const target = parseEndpoints(text, "https");
   if (target !== null) return target;
-  throw new CommandError("--cacert, --cert and --key are for https endpoints: write https://HOST:PORT");
+  throw new PlanError("--cacert, --cert and --key are for https endpoints: write https://HOST:PORT");
 }
 
 /**
- * Keys, certificates and the user for a plan's endpoints. Throws `CommandError` when the plan, the addresses and the options do not go
+ * Keys, certificates and the user for a plan's endpoints. Throws `PlanError` when the plan, the addresses and the options do not go
  * together, before anything is touched.
  */
 export function accessOf(
@@ -47,25 +47,25 @@ export function accessOf(
   const given = (["cacert", "cert", "key", "user", "yes"] as const).filter((name) => options[name] !== undefined);
   if (!isExternal(target)) {
     if (given.length === 0) return { tls: {} };
-    throw new CommandError(`--${given[0]} is for a target of endpoints: --target endpoints=HOST:PORT,...`);
+    throw new PlanError(`--${given[0]} is for a target of endpoints: --target endpoints=HOST:PORT,...`);
   }
   const launching = (["runtime", "proxy"] as const).find((name) => options[name] !== undefined);
   if (launching !== undefined)
-    throw new CommandError(`--${launching} is for members that faultline launches: these endpoints run already`);
+    throw new PlanError(`--${launching} is for members that faultline launches: these endpoints run already`);
   const beyond = partsRequiring("own-cluster", plan, registry);
   if (beyond.length > 0)
-    throw new CommandError(
+    throw new PlanError(
       `plan ${plan.name} is not for endpoints: it asks for ${beyond.join(" and ")}, and that takes ${CAPABILITIES["own-cluster"]}; name a plan without, for example steady`,
     );
   const secure = target.endpoints.every((endpoint) => endpoint.startsWith("https:"));
   const secret = given.find((name) => name !== "yes" && name !== "user");
   if (!secure && secret !== undefined)
-    throw new CommandError(`--${secret} is for https endpoints: write https://HOST:PORT`);
+    throw new PlanError(`--${secret} is for https endpoints: write https://HOST:PORT`);
   const far = target.endpoints.find((endpoint) => !isLoopback(new URL(endpoint).hostname));
   if (far !== undefined && options.yes !== true)
-    throw new CommandError(`${far} is not this machine: --yes says that it may be put under load`);
+    throw new PlanError(`${far} is not this machine: --yes says that it may be put under load`);
   if ((options.cert === undefined) !== (options.key === undefined))
-    throw new CommandError("--cert and --key belong together");
+    throw new PlanError("--cert and --key belong together");
   const pem = {
     ...(options.cacert === undefined ? {} : { ca: read("cacert", options.cacert) }),
     ...(options.cert === undefined ? {} : { cert: read("cert", options.cert) }),
@@ -76,7 +76,7 @@ export function accessOf(
     if (secure) tlsStreams(pem);
     return { tls: pem, ...(user === null ? {} : { user }) };
   } catch (error) {
-    throw new CommandError(`--cacert, --cert or --key is not what TLS needs: ${(error as Error).message}`);
+    throw new PlanError(`--cacert, --cert or --key is not what TLS needs: ${(error as Error).message}`);
   }
 }
 
@@ -86,7 +86,7 @@ function userOf({ user }: AccessOptions, environment: NodeJS.ProcessEnv): Creden
   const [username, ...rest] = user.split(":") as [string, ...string[]];
   const password = rest.length > 0 ? rest.join(":") : environment[PASSWORD_VARIABLE];
   if (username === "" || password === undefined)
-    throw new CommandError(`--user is NAME:PASSWORD, or NAME with the password in ${PASSWORD_VARIABLE}`);
+    throw new PlanError(`--user is NAME:PASSWORD, or NAME with the password in ${PASSWORD_VARIABLE}`);
   return { username, password };
 }
 
@@ -105,7 +105,7 @@ function read(option: "cacert" | "cert" | "key", file: string): string {
     return option === "cacert" ? readCaFile(file) : readPemFile(file);
   } catch (error) {
     const { message } = error as Error;
-    throw new CommandError(`--${option} ${message.startsWith(`${file}: `) ? "" : `${file}: `}${message}`);
+    throw new PlanError(`--${option} ${message.startsWith(`${file}: `) ? "" : `${file}: `}${message}`);
   }
 }
 

@@ -1,0 +1,30 @@
+/** What `faultline up` prints once the cluster serves: its endpoints, and commands to try. */
+import type { LaunchedCluster } from "../../harness/cluster/cluster.ts";
+import { onPath } from "../doctor/on-path.ts";
+import { formatTable } from "../shared/table.ts";
+import { hints } from "./hints.ts";
+
+export function overview(cluster: LaunchedCluster, folder: string, leader: string | null): string {
+  const { members, proxyUrl, proxyVersion } = cluster;
+  const rows = members.map(({ name, clientEndpoint, directClientEndpoint, pid }) => [
+    name,
+    clientEndpoint,
+    directClientEndpoint,
+    String(pid ?? "down"),
+  ]);
+  const subject = leader ?? (members[0] as (typeof members)[number]).name;
+  const etcdctl = onPath("etcdctl", process.env) !== null;
+  const tries = hints({ members, subject, proxyUrl, etcdctl }).flatMap(({ about, commands }) => [
+    `  # ${about}`,
+    ...commands.map((command) => `  ${command}`),
+  ]);
+  return [
+    formatTable([["member", "through its proxy", "direct", "pid"], ...rows]),
+    "",
+    `proxy    ${proxyUrl} (${proxyVersion})`,
+    `files    ${folder}`,
+    "",
+    "Try in another terminal:",
+    ...tries,
+  ].join("\n");
+}

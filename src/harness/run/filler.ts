@@ -1,0 +1,35 @@
+/** Large writes for faults that fill the store, when faultline generates no load of its own. */
+import { EtcdClient } from "../../client/node.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+
+const KEY = "faultline/filler";
+const VALUE_BYTES = 512 * 1024;
+
+export class Filler {
+  readonly #cluster: Pick<Cluster, "members">;
+  #client: EtcdClient | null = null;
+  #isBusy = false;
+
+  constructor(cluster: Pick<Cluster, "members">) {
+    this.#cluster = cluster;
+  }
+
+  /** Overwrites one key with a large value, past the proxies. Returns false while the previous put is in flight. */
+  readonly putLarge = (): boolean => {
+    if (this.#isBusy) return false;
+    this.#isBusy = true;
+    this.#client ??= new EtcdClient({ endpoints: this.#cluster.members.map((member) => member.directClientEndpoint) });
+    void this.#client.kv
+      .put({ key: KEY, value: new Uint8Array(VALUE_BYTES) })
+      // Errors are the purpose: the store is full.
+      .catch(() => undefined)
+      .then(() => {
+        this.#isBusy = false;
+      });
+    return true;
+  };
+
+  close(): void {
+    this.#client?.close();
+  }
+}

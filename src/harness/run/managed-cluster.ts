@@ -1,0 +1,170 @@
+/** A plan's cluster without faultline's load or checks: for `faultline up` and the library's `launchCluster`. */
+import { rmSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+import { Prng } from "../../base/prng.ts";
+import { ToxiproxyClient } from "../../toxiproxy/client.ts";
+import type { LaunchedCluster, MemberExit } from "../cluster/cluster.ts";
+import { FaultController } from "../faults/controller.ts";
+import { type FaultResult, Injection, type InjectionOptions } from "../faults/injection.ts";
+import { watchLeaders } from "../faults/members/leaders.ts";
+import { watchSnapshots } from "../faults/members/snapshots.ts";
+import { RUN_FILES } from "../history/run-files.ts";
+import type { RunEvent } from "../model/events.ts";
+import { isExternal, type PlannedFault, SNAPSHOT } from "../model/plan.ts";
+import { eventText } from "../report/event-text.ts";
+import { RunError } from "./error.ts";
+import { Filler } from "./filler.ts";
+import { checkReportsDir, makeRunFolder } from "./folder.ts";
+import { type PlanRuntimeOptions, runtimeOfPlan } from "./plan-runtime.ts";
+import { isEnvironmental } from "./runtime.ts";
+
+export type ManagedClusterOptions = Omit<PlanRuntimeOptions, "target">;
+
+/** A fault that stays until it is healed. */
+export interface InjectedFault {
+  readonly members: readonly string[];
+  readonly description: string;
+  /** Undoes the fault. Later calls return the same result. */
+  heal(): Promise<FaultResult>;
+}
+
+/** The plan for a cluster that has no plan file; `settings` and `faults` are written as in one. */
+export function clusterPlanText(settings: object, faults: readonly object[] = []): string {
+  const phase = { name: "up", open: { ratePerSecond: 1 }, duration: "24h", mix: { put: 1 } };
+  const inPhase = faults.map((fault) => ({ duration: "10s", ...fault, phase: phase.name }));
+  return JSON.stringify({ ...settings, name: "up", phases: [phase], faults: inPhase });
+}
+
+/** Owns a cluster and its folder from `launch` to `stop`. */
+export class ManagedCluster {
+  readonly cluster: LaunchedCluster;
+  readonly folder: string;
+  /** Names the target: "etcd-ts". */
+  readonly label: string;
+  readonly #options: ManagedClusterOptions;
+  readonly #originMs = performance.now();
+  readonly #stopping = new AbortController();
+  readonly #filler: Filler;
+  readonly #injecting: InjectionOptions;
+  readonly #controller: FaultController;
+  readonly #active = new Set<Promise<InjectedFault>>();
+  readonly #crashed: string[] = [];
+  readonly #watching: Promise<unknown>;
+  #stopped: Promise<void> | null = null;
+
+  /** Resolves when every member serves. Rejects with `RunError`, or with the signal's reason; nothing is left running. */
+  static async launch(given: ManagedClusterOptions): Promise<ManagedCluster> {
+    const { target, members, seed } = given.plan;
+    if (isExternal(target))
+      throw new RunError("the target is an external cluster; expected one that faultline can launch", "usage");
+    // The plan's users belong to its load. The application has no passwords for them.
+    const options = { ...given, plan: { ...given.plan, clients: { ...given.plan.clients, users: 0 } } };
+    let folder: string | null = null;
+    try {
+      checkReportsDir(options.reportsDir);
+      const runtime = await runtimeOfPlan({ ...options, target });
+      folder = join(options.reportsDir, makeRunFolder(options.reportsDir, `up-${seed}`, new Date()));
+      options.say(`launching ${members} ${members === 1 ? "member" : "members"} of ${runtime.label}`);
+      const { cluster } = await runtime.launch(folder, new Prng(seed).uint32());
+      return new ManagedCluster(options, cluster, folder, runtime.label);
+    } catch (error) {
+      if (folder !== null) clear(folder, !options.signal.aborted, options);
+      throw isEnvironmental(error) ? new RunError(error.message, "environment") : error;
+    }
+  }
+
+  private constructor(options: ManagedClusterOptions, cluster: LaunchedCluster, folder: string, label: string) {
+    const { plan, registry, say } = options;
+    this.cluster = cluster;
+    this.folder = folder;
+    this.label = label;
+    this.#options = options;
+    this.#filler = new Filler(cluster);
+    const nowNs = (): number => Math.round((performance.now() - this.#originMs) * 1e6);
+    const record = (event: RunEvent): void => {
+      this.#controller.onEvent(event);
+      say(eventText(event));
+    };
+    const toxiproxy = new ToxiproxyClient(cluster.proxyUrl);
+    const { putLarge } = this.#filler;
+    this.#injecting = { kinds: registry.faults, cluster, toxiproxy, putLarge, seed: plan.seed, nowNs, record };
+    this.#controller = new FaultController(this.#injecting);
+    cluster.onStart((member, pid) => say(`${member} restarted (pid ${pid})`));
+    cluster.onExit((exit) => {
+      if (exit.planned) return;
+      if (exit.crashed) this.#crashed.push(exit.member);
+      say(exitText(exit, join(folder, RUN_FILES.logs)));
+    });
+    const watch = { cluster, nowNs, record, signal: this.#stopping.signal };
+    const awaitsSnapshot = plan.faults.some(({ after }) => after === SNAPSHOT);
+    this.#watching = Promise.all([watchLeaders(watch), awaitsSnapshot ? watchSnapshots(watch) : null]);
+  }
+
+  /** The members that exited without being asked to. */
+  get crashed(): readonly string[] {
+    return this.#crashed;
+  }
+
+  /** Goes through the plan's phases once and injects their faults on schedule. An abort heals them at once. */
+  async runFaults(signal: AbortSignal): Promise<readonly FaultResult[]> {
+    const { plan, say } = this.#options;
+    const results: FaultResult[] = [];
+    for (const phase of plan.phases) {
+      if (signal.aborted) break;
+      say(`phase ${phase.name}`);
+      const planned = plan.faults.filter((fault) => fault.phase === phase.name);
+      const wait = (): Promise<void> => delay(phase.durationMs, undefined, { signal }).catch(() => undefined);
+      results.push(...(await this.#controller.runPhase(phase, planned, signal, wait)));
+    }
+    return results;
+  }
+
+  /** Injects one fault, which `stop` heals at the latest. Rejects with `RunError` if it cannot be injected. */
+  async inject(planned: PlannedFault): Promise<InjectedFault> {
+    if (this.#stopped !== null) throw new RunError("the cluster has been stopped", "usage");
+    const forget = (): boolean => this.#active.delete(injecting);
+    const injecting: Promise<InjectedFault> = this.#inject(planned, forget);
+    this.#active.add(injecting);
+    return await injecting;
+  }
+
+  /** Heals all faults, stops the cluster and removes its folder, except the logs after a crash. Idempotent. */
+  stop(): Promise<void> {
+    this.#stopped ??= this.#stop();
+    return this.#stopped;
+  }
+
+  async #inject(planned: PlannedFault, forget: () => void): Promise<InjectedFault> {
+    const injection = await Injection.begin(planned, this.#injecting, this.#stopping.signal);
+    let healed: Promise<FaultResult> | null = null;
+    const heal = (): Promise<FaultResult> => {
+      healed ??= injection.end(AbortSignal.abort()).finally(forget);
+      return healed;
+    };
+    const { active } = injection;
+    if (active !== null) return { members: active.members, description: active.description, heal };
+    throw new RunError(`fault ${planned.fault.kind}: ${(await heal()).unproven}`, "environment");
+  }
+
+  async #stop(): Promise<void> {
+    this.#stopping.abort();
+    await Promise.allSettled([...this.#active].map(async (fault) => await (await fault).heal()));
+    await this.#watching;
+    this.#filler.close();
+    await this.cluster.stop();
+    clear(this.folder, this.#crashed.length > 0, this.#options);
+  }
+}
+
+function clear(folder: string, keepsLogs: boolean, { keep, say }: ManagedClusterOptions): void {
+  if (keep) return;
+  rmSync(keepsLogs ? join(folder, RUN_FILES.data) : folder, { recursive: true, force: true });
+  if (keepsLogs) say(`the logs are kept in ${join(folder, RUN_FILES.logs)}`);
+}
+
+function exitText({ member, code, signal, crashed }: MemberExit, logs: string): string {
+  const how = signal === null ? `exited with code ${code}` : `was terminated by ${signal}`;
+  const next = crashed ? `it crashed and stays down; see ${join(logs, `${member}.log`)}` : "restarting it";
+  return `${member} ${how}: ${next}`;
+}

@@ -1,0 +1,40 @@
+/** The package's entry point: the library, and what plugins are written with. See docs/library.md and docs/extending.md. */
+// biome-ignore-all lint/performance/noBarrelFile: this is the public API; no file in src imports it.
+
+export { z } from "zod";
+export type { CheckKind, CheckReport, RunHistory } from "./harness/checks/kind.ts";
+export type { LaunchedCluster } from "./harness/cluster/cluster.ts";
+export { clientProxy, peerProxy } from "./harness/cluster/proxies.ts";
+export { etcdFlags } from "./harness/cluster/targets/command-line.ts";
+export type { MemberSettings, ServerBuild, TargetKind } from "./harness/cluster/targets/target.ts";
+export type { ActiveFault, FaultContext, FaultKind } from "./harness/faults/fault.ts";
+export { chooseMember } from "./harness/faults/members/choose.ts";
+export type { Workload, WorkloadContext, WorkloadKind } from "./harness/load/kind.ts";
+export type { CustomRecord, OperationRecord } from "./harness/model/history.ts";
+export type { Metric } from "./harness/model/metric.ts";
+export type { Outcome, Status } from "./harness/model/outcome.ts";
+export type { Plan } from "./harness/model/plan.ts";
+export type { Samples } from "./harness/model/samples.ts";
+export type { CheckResult, Finding, Verdict } from "./harness/model/verdict.ts";
+export { duration } from "./harness/plan/duration.ts";
+export { PlanError } from "./harness/plan/text.ts";
+export type { Plugin } from "./harness/plugins/plugin.ts";
+export { RunError } from "./harness/run/error.ts";
+export type { LoadedPlan } from "./harness/run/plan-file.ts";
+export {
+  type FaultHandle,
+  type FaultRequest,
+  type LaunchOptions,
+  launchCluster,
+  type TestCluster,
+  type TestMember,
+} from "./library/cluster.ts";
+export {
+  check,
+  type LoadPlanOptions,
+  loadPlan,
+  type PlanSource,
+  type RunOptions,
+  type RunResult,
+  run,
+} from "./library/run.ts";

@@ -1,0 +1,177 @@
+/** The library's `loadPlan`, `run` and `check`: what the commands of the same names do, without a terminal. */
+import { dirname } from "node:path";
+import { z } from "zod";
+import { shellWord } from "../base/shell-word.ts";
+import { metricsOf } from "../harness/metrics/metrics.ts";
+import type { Metric } from "../harness/model/metric.ts";
+import type { Status } from "../harness/model/outcome.ts";
+import { RATE_MAX } from "../harness/model/plan.ts";
+import type { Samples } from "../harness/model/samples.ts";
+import type { Verdict } from "../harness/model/verdict.ts";
+import { PlanError } from "../harness/plan/text.ts";
+import { type AccessOptions, accessOf, targetOf } from "../harness/run/access.ts";
+import { checkPath } from "../harness/run/check-path.ts";
+import type { Interruption } from "../harness/run/hooks.ts";
+import { type LoadedPlan, loadPlanFile, loadPlanText } from "../harness/run/plan-file.ts";
+import { runPlan } from "../harness/run/run.ts";
+import {
+  CLUSTER_FIELDS,
+  type ClusterSettings,
+  OUTPUT_FIELDS,
+  type OutputOptions,
+  registryOf,
+  TRUST_FIELDS,
+  type TrustOptions,
+  validateOptions,
+} from "./options.ts";
+import { guardSignals } from "./signals.ts";
+
+/** A plan file, a run folder, the name of a shipped plan, or an object with the keys of a plan file. */
+export type PlanSource = string | Readonly<Record<string, unknown>>;
+
+export interface LoadPlanOptions extends ClusterSettings, TrustOptions {
+  /** Requests per second in the busiest open-loop phase; the others scale in proportion. */
+  readonly ratePerSecond?: number | undefined;
+  /** The total of all open-loop phases, whose faults scale with them. */
+  readonly durationMs?: number | undefined;
+  /** Added to the plan's own: "put.steady.p99 < 50ms". */
+  readonly thresholds?: readonly string[] | undefined;
+  /** The target that the plan's `upgrade` fault leads to. */
+  readonly upgradeTo?: string | undefined;
+}
+
+export interface RunOptions extends LoadPlanOptions, OutputOptions {
+  /** A name for the build under test, recorded with the run. */
+  readonly label?: string | undefined;
+  /** Ends the load early. The run is still healed, checked and written, and cannot pass. */
+  readonly signal?: AbortSignal | undefined;
+  /** For an `endpoints=` target: the flags of `faultline run` of the same names. */
+  readonly access?: Pick<AccessOptions, "cacert" | "cert" | "key" | "user" | "yes"> | undefined;
+}
+
+export interface RunResult {
+  readonly status: Status;
+  /** One line that gives the reason for `status`. */
+  readonly headline: string;
+  /** The content of verdict.json: each check's findings, each threshold, and the exit code. */
+  readonly verdict: Verdict;
+  /** Every metric that a threshold can name. */
+  readonly metrics: readonly Metric[];
+  /** The content of samples.json. */
+  readonly samples: Samples;
+  readonly folder: string;
+  /** The path of the HTML report. */
+  readonly report: string;
+}
+
+const PLAN_FIELDS: z.ZodRawShape = {
+  ...CLUSTER_FIELDS,
+  ...TRUST_FIELDS,
+  ratePerSecond: z.number().positive().max(RATE_MAX),
+  durationMs: z
+    .int()
+    .min(1000)
+    .max(24 * 3_600_000),
+  thresholds: z.array(z.string()),
+  upgradeTo: z.string(),
+};
+const text = z.string();
+const RUN_FIELDS: z.ZodRawShape = {
+  ...OUTPUT_FIELDS,
+  label: z.string().min(1).max(100),
+  signal: z.instanceof(AbortSignal),
+  access: z.strictObject({ cacert: text, cert: text, key: text, user: text, yes: z.literal(true) }).partial(),
+};
+
+/** The plans that `loadPlan` has returned, and therefore validated. */
+const loadedPlans = new WeakSet<object>();
+
+/** Reads and validates a plan without starting anything. Rejects with `PlanError`, which has a line for each error. */
+export async function loadPlan(source: PlanSource, options: LoadPlanOptions = {}): Promise<LoadedPlan> {
+  validateOptions("loadPlan", options, PLAN_FIELDS);
+  const loaded = await load(source, options);
+  loadedPlans.add(loaded);
+  return loaded;
+}
+
+/**
+ * Runs a plan: launches its cluster, applies load and faults, checks the history and writes a run folder. It resolves
+ * for every outcome, so test `status`. Rejects with `PlanError` for invalid input, and with `RunError` if the run
+ * cannot start or cannot be written.
+ */
+export async function run(source: PlanSource | LoadedPlan, options: RunOptions = {}): Promise<RunResult> {
+  const isLoaded = typeof source === "object" && loadedPlans.has(source);
+  // A loaded plan is final: overrides belong to `loadPlan`.
+  validateOptions("run", options, isLoaded ? RUN_FIELDS : { ...PLAN_FIELDS, ...RUN_FIELDS });
+  const loaded = isLoaded ? (source as LoadedPlan) : await load(source as PlanSource, options);
+  const { log = () => undefined, signal = new AbortController().signal } = options;
+  const access = accessOf(loaded, options.access ?? {});
+  const release = guardSignals();
+  try {
+    const { verdict, samples, reportPath } = await runPlan({
+      ...loaded,
+      access,
+      command: (folder) => ["faultline", "run", folder, ...pluginFlags(loaded)].map(shellWord).join(" "),
+      label: options.label,
+      reportsDir: options.out ?? "reports",
+      keep: options.keep === true,
+      environment: process.env,
+      progress: { say: log, show: () => undefined, end: () => undefined },
+      interruption: interruptionOf(signal),
+    });
+    const { headline, outcome } = verdict;
+    const metrics = metricsOf(samples, verdict);
+    return {
+      status: outcome.status,
+      headline,
+      verdict,
+      metrics,
+      samples,
+      folder: dirname(reportPath),
+      report: reportPath,
+    };
+  } finally {
+    release();
+  }
+}
+
+/**
+ * Checks a run folder, whose verdict.json is rewritten, or a history file. Rejects with `RunError` if it cannot be read,
+ * and with `PlanError` if it needs a plugin that is missing or not allowed.
+ */
+export async function check(path: string, options: TrustOptions = {}): Promise<Verdict> {
+  validateOptions("check", options, TRUST_FIELDS);
+  if (typeof path !== "string") throw new PlanError("check: expected the path of a run folder or a history file");
+  return await checkPath(path, await registryOf(options), options.trust === true);
+}
+
+async function load(source: PlanSource, options: RunOptions): Promise<LoadedPlan> {
+  const { ratePerSecond, durationMs, members } = options;
+  const registry = await registryOf(options);
+  const target = options.target === undefined ? null : targetOf(options.target, options.access ?? {});
+  const isScaled = (ratePerSecond ?? durationMs ?? members) !== undefined;
+  const overrides = {
+    ...options,
+    registry,
+    target,
+    scale: isScaled ? { ratePerSecond, durationMs, members } : undefined,
+  };
+  return typeof source === "string"
+    ? await loadPlanFile(source, overrides)
+    : await loadPlanText(JSON.stringify(source, null, 1) ?? "", "plan", ".", overrides);
+}
+
+function pluginFlags({ registry }: LoadedPlan): readonly string[] {
+  return registry.pluginFiles.flatMap((file) => ["--plugin", file]);
+}
+
+/** An abort is recorded like a first Ctrl-C. */
+function interruptionOf(signal: AbortSignal): Interruption {
+  return {
+    signal,
+    get by() {
+      return signal.aborted ? "SIGINT" : null;
+    },
+    again: new Promise(() => undefined),
+  };
+}

@@ -1,0 +1,97 @@
+/** `launchCluster`, as an application's own test uses it. */
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { existsSync, readdirSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { EtcdClient } from "../../src/client/node.ts";
+import { isRunning } from "../../src/harness/host/pid.ts";
+import { readRegistry } from "../../src/harness/host/pid-registry.ts";
+import { launchCluster, run, z } from "../../src/index.ts";
+import { temporaryDirectory } from "../harness/cluster/support.ts";
+import { eventually } from "../support/etcd-server.ts";
+
+test("a partitioned leader is replaced, serves no linearizable read until healed, and stop leaves nothing", async (t) => {
+  const out = temporaryDirectory(t);
+  const cluster = await launchCluster({ out, seed: 1 });
+  t.after(() => cluster.stop());
+  const processes = readRegistry(cluster.folder)?.processes ?? [];
+  const leader = await cluster.leader();
+  const fault = await cluster.partition("leader");
+  assert.deepEqual(fault.members, [leader]);
+  await eventually(async () => (await cluster.leader().catch(() => leader)) !== leader, "another member leads");
+  const endpoints = cluster.members.filter(({ name }) => name === leader).map(({ endpoint }) => endpoint);
+  const client = new EtcdClient({ endpoints, timeoutMs: 300 });
+  t.after(() => client.close());
+  await assert.rejects(client.kv.range({ key: "k" }));
+  assert.deepEqual(await fault.heal(), { unverified: null });
+  await eventually(() => client.kv.range({ key: "k" }).then(Boolean, () => false), "the old leader serves again");
+
+  await assert.rejects(cluster.inject({ pause: { member: "n4" } }), { name: "PlanError", message: /^inject: .*n3/ });
+  await assert.rejects(cluster.inject({ grow: { by: 1 } }), /grow affects how members are started/);
+  assert.deepEqual((await cluster.inject({ pause: { member: "n2" } })).members, ["n2"]);
+  await cluster.stop();
+  assert.deepEqual([processes.length, processes.filter(isRunning), readdirSync(out)], [4, [], []]);
+  await assert.rejects(cluster.partition("leader"), /has been stopped/);
+});
+
+test("a fault that needs a prepared cluster and load of its own works without the plan's load", async (t) => {
+  const quota = { quota: {} };
+  const lines: string[] = [];
+  const cluster = await launchCluster({
+    out: temporaryDirectory(t),
+    members: 1,
+    prepareFor: [quota],
+    log: (line) => lines.push(line),
+  });
+  t.after(() => cluster.stop());
+  const fault = await cluster.inject(quota);
+  assert.deepEqual(await fault.heal(), { unverified: null }, lines.join("\n"));
+});
+
+test("stop rejects after a crash, and keeps the logs", async (t) => {
+  const lines: string[] = [];
+  const cluster = await launchCluster({ out: temporaryDirectory(t), members: 1, log: (line) => lines.push(line) });
+  const member = readRegistry(cluster.folder)?.processes.find(({ name }) => name === "n1");
+  process.kill(member?.pid as number, "SIGABRT");
+  await eventually(() => lines.some((line) => line.includes("crashed")), "the crash is noticed");
+  await assert.rejects(cluster.stop(), { name: "RunError", message: /^n1 crashed/ });
+  assert.ok(existsSync(join(cluster.folder, "logs", "n1.log")));
+});
+
+test("members do not outlive a program that a signal ends before it calls stop", async (t) => {
+  const index = JSON.stringify(new URL("../../src/index.js", import.meta.url).href);
+  const options = JSON.stringify({ out: temporaryDirectory(t), members: 1 });
+  const program = `console.log((await (await import(${index})).launchCluster(${options})).folder)`;
+  const child = spawn(process.execPath, ["--input-type=module", "-e", program], {
+    stdio: ["ignore", "pipe", "inherit"],
+  });
+  const [folder] = await once(child.stdout, "data");
+  const processes = readRegistry(String(folder).trim())?.processes ?? [];
+  assert.equal(processes.filter(isRunning).length, 2);
+  child.kill("SIGTERM");
+  assert.deepEqual(await once(child, "exit"), [143, null]);
+  await eventually(() => !processes.some(isRunning), "the members are gone");
+});
+
+test("an aborted run is written and does not pass; a workload that throws makes a run inconclusive", async (t) => {
+  const phases = (duration: string) => [{ name: "steady", open: { ratePerSecond: 100 }, duration, mix: { put: 1 } }];
+  const out = temporaryDirectory(t);
+  const abort = new AbortController();
+  const workload = (during: () => Promise<void>) => ({
+    workloads: [{ name: "mine", description: "Mine.", settings: z.strictObject({}), open: async () => ({ during }) }],
+  });
+  const plan = { name: "mine", members: 1, mine: {} };
+  const aborted = await run(
+    { ...plan, phases: phases("1h") },
+    { out, signal: abort.signal, plugins: [workload(async () => abort.abort())] },
+  );
+  assert.deepEqual([aborted.status, aborted.verdict.interrupted], ["INCONCLUSIVE", true]);
+  const broken = await run(
+    { ...plan, phases: phases("500ms") },
+    { out, plugins: [workload(() => Promise.reject(new Error("typo")))] },
+  );
+  assert.equal(broken.status, "INCONCLUSIVE");
+  assert.match(broken.headline, /workload mine failed: typo/);
+});

@@ -1,0 +1,101 @@
+/** A project outside the repository installs the packed tarball, and uses the docs' plugin by command and by import. */
+
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { after, before, test } from "node:test";
+import { writeDocumentedFiles } from "../../docs/files.ts";
+import { isInstalled } from "../../support/etcd-server.ts";
+
+const project = mkdtempSync(join(tmpdir(), "faultline-project-"));
+after(() => rmSync(project, { recursive: true, force: true }));
+
+function exec(expected: number, command: string, cwd = project): string {
+  const [program = "", ...args] = command.split(" ");
+  // Without the variable, a nested `node --test` runs its files instead of reporting to this runner.
+  const { NODE_TEST_CONTEXT: _, ...env } = process.env;
+  const { status, stdout, stderr } = spawnSync(program, args, { cwd, env, encoding: "utf8", timeout: 300_000 });
+  assert.equal(status, expected, `${command}\n${stdout}\n${stderr}`);
+  return stdout + stderr;
+}
+
+const faultline = (expected: number, args: string): string => exec(expected, `node_modules/.bin/faultline ${args}`);
+
+function onlyRun(out: string): string {
+  const [run, ...others] = readdirSync(join(project, out));
+  assert.deepEqual(others, []);
+  return join(out, run as string);
+}
+
+before(() => {
+  // `prepack` would delete dist, which this test runs from.
+  exec(0, `npm pack --ignore-scripts --pack-destination ${project}`, process.cwd());
+  const [tarball] = readdirSync(project);
+  writeFileSync(join(project, "package.json"), '{ "private": true, "type": "module" }');
+  exec(0, `npm install --no-audit --no-fund --prefer-offline ./${tarball}`);
+  writeDocumentedFiles(project);
+});
+
+test("the package has the docs and the licence, and no tests", () => {
+  const has = (path: string): boolean => existsSync(join(project, "node_modules/faultline", path));
+  assert.deepEqual(["docs/extending.md", "LICENSE", "dist/test"].map(has), [true, true, false]);
+});
+
+test("the plugin's fault, workload and check run from the command line, and appear in the report", () => {
+  assert.match(faultline(64, "run counter.yaml"), /names a plugin.*--plugin .*counter\.mjs or --trust\n$/);
+  assert.match(faultline(0, "run counter.yaml --plugin counter.mjs --seed 1 --out passed"), /n\d responds 50 ms late/);
+  const run = onlyRun("passed");
+  const { checks } = JSON.parse(readFileSync(join(project, run, "verdict.json"), "utf8"));
+  assert.equal(checks.find(({ check }: { check: string }) => check === "counter").verdict, "valid");
+  rmSync(join(project, run, "report.html"));
+  faultline(0, `report ${run}`);
+  assert.match(readFileSync(join(project, run, "report.html"), "utf8"), /No increment is lost/);
+  faultline(64, `check ${run}`);
+  assert.match(faultline(0, `check ${run} --trust`), /counter/);
+  assert.match(faultline(0, "kinds --plugin counter.mjs"), /slow-responses +Delays everything/);
+  assert.match(faultline(0, "schema plan --plugin counter.mjs"), /"slow-responses"/);
+});
+
+test("the plugin's check finds lost increments, and the pack of that run needs consent again", () => {
+  const output = faultline(2, "run counter.yaml --trust --seed 1 --target mutant:ignore-compares --out failed");
+  assert.match(output, /FAIL.*counter/);
+  faultline(0, `pack ${onlyRun("failed")} --out pack.yaml`);
+  assert.match(readFileSync(join(project, "pack.yaml"), "utf8"), /The counter is \d+, expected \d+ to \d+/);
+  faultline(64, "validate pack.yaml");
+  faultline(0, "validate pack.yaml --plugin counter.mjs");
+});
+
+test("a plugin's target is launched, and one that cannot be is one line", (t) => {
+  assert.match(
+    faultline(69, "run counter.yaml --trust --plugin nice.mjs --target nice-etcd=/nowhere --out none"),
+    /nowhere/,
+  );
+  if (!isInstalled("etcd")) return t.skip("Go etcd is not on the PATH");
+  assert.match(
+    faultline(0, "run counter.yaml --trust --plugin nice.mjs --target nice-etcd --seed 1 --out nice"),
+    /nice-etcd/,
+  );
+});
+
+test("the library's examples pass as the project's own tests", () => {
+  const output = exec(0, "node --test --test-reporter=tap --test-concurrency=1 app.test.mjs gate.test.mjs");
+  assert.match(output, /^# pass 2$/m);
+});
+
+test("the type declarations check a project's code", () => {
+  const source = `import { type FaultKind, launchCluster, type Plugin, run, z } from "faultline";
+    const fault: FaultKind<{ size: number }> = {
+      name: "mine", description: "Mine.", settings: z.strictObject({ size: z.number() }),
+      inject: async ({ size }, { cluster }) => ({ members: cluster.members.map(({ name }) => name), description: size.toFixed() }),
+    };
+    const plugin: Plugin = { faults: [fault] };
+    await using cluster = await launchCluster({ plugins: [plugin] });
+    export const status: "PASS" | "FAIL" | "INCONCLUSIVE" = (await run("short", { target: await cluster.leader() })).status;
+    // @ts-expect-error
+    await launchCluster({ members: "3" });`;
+  writeFileSync(join(project, "typed.ts"), source);
+  const types = `--typeRoots ${resolve("node_modules/@types")} --types node`;
+  exec(0, `${resolve("node_modules/.bin/tsc")} --noEmit --strict --module nodenext --target es2022 ${types} typed.ts`);
+});
