@@ -109,7 +109,10 @@ test("a suite fails with the error of its plan, and a threshold file is checked 
 });
 
 test("a plan that the target cannot run is rejected, as by run", async () => {
-  await assert.rejects(validate("promises", { target: "endpoints=127.0.0.1:1" }), /is not for endpoints/);
+  await assert.rejects(
+    validate("promises", { target: "endpoints=127.0.0.1:1" }),
+    /cannot run against external endpoints/,
+  );
 });
 
 test("every built-in plan and suite is valid", async () => {

@@ -1,4 +1,4 @@
-/** What `faultline up` prints once the cluster serves: its endpoints, and commands to try. */
+/** Formats the endpoints and example commands that `faultline up` prints once the cluster is ready. */
 import type { LaunchedCluster } from "../../harness/cluster/cluster.ts";
 import { onPath } from "../doctor/on-path.ts";
 import { formatTable } from "../shared/table.ts";
@@ -14,17 +14,17 @@ export function overview(cluster: LaunchedCluster, folder: string, leader: strin
   ]);
   const subject = leader ?? (members[0] as (typeof members)[number]).name;
   const etcdctl = onPath("etcdctl", process.env) !== null;
-  const tries = hints({ members, subject, proxyUrl, etcdctl }).flatMap(({ about, commands }) => [
+  const examples = hints({ members, subject, proxyUrl, etcdctl }).flatMap(({ about, commands }) => [
     `  # ${about}`,
     ...commands.map((command) => `  ${command}`),
   ]);
   return [
-    formatTable([["member", "through its proxy", "direct", "pid"], ...rows]),
+    formatTable([["member", "endpoint (via proxy)", "endpoint (direct)", "pid"], ...rows]),
     "",
     `proxy    ${proxyUrl} (${proxyVersion})`,
     `files    ${folder}`,
     "",
     "Try in another terminal:",
-    ...tries,
+    ...examples,
   ].join("\n");
 }

@@ -36,7 +36,7 @@ const DELAY_MAX_MS = 24 * 3_600_000;
 export function addUp(program: Command, exit: (code: number) => void): void {
   addPluginOptions(program.command("up"))
     .option("--members <n>", "cluster size (default: the plan's, or 3)", readMembers)
-    .option("--target <target>", `${TARGET_FORMS} (default: the plan's, or ts)`)
+    .option("--target <target>", `the store to launch: ${TARGET_FORMS} (default: the plan's, or ts)`)
     .addOption(runtimeOption())
     .addOption(proxyOption())
     .option("--plan <plan>", "launch this plan's cluster and inject its faults; your application supplies the load")
@@ -52,7 +52,7 @@ export function addUp(program: Command, exit: (code: number) => void): void {
     .action(async (options: UpOptions) => exit(await up(options)));
 }
 
-/** A signal is the normal way to end it, so the exit code is then 0. */
+/** Runs the cluster until a signal arrives. That is the normal way to stop it, so the exit code is 0. */
 async function up(options: UpOptions): Promise<number> {
   const loaded = await planOf(options);
   const progress = new Progress();
@@ -80,10 +80,10 @@ async function up(options: UpOptions): Promise<number> {
     }
   };
   try {
-    const insisted = await Promise.race([session(), interrupt.again]);
-    if (insisted === undefined) return EXIT.pass;
+    const forcedBy = await Promise.race([session(), interrupt.again]);
+    if (forcedBy === undefined) return EXIT.pass;
     managed?.cluster.killAll();
-    throw new CommandError("stopped immediately; the next start removes what is left", stoppedBy(insisted));
+    throw new CommandError("stopped immediately; the next start removes what is left", stoppedBy(forcedBy));
   } catch (error) {
     if (interrupt.by === null || managed !== undefined) throw error;
     throw new CommandError("interrupted before the cluster was up", stoppedBy(interrupt.by));

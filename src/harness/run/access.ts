@@ -1,3 +1,4 @@
+/** Validates the options for connecting to an external cluster, and loads its TLS files and credentials. */
 import { isIPv4 } from "node:net";
 import type { Credentials } from "../../client/credentials.ts";
 import { readCaFile, readPemFile } from "../../env/node/pem.ts";
@@ -13,30 +14,30 @@ import { partsRequiring } from "./requirements.ts";
 
 const PASSWORD_VARIABLE = "ETCDCTL_PASSWORD";
 
-/** Of `faultline run`: how to reach members that run already, named as etcdctl names it. */
+/** The options for an external cluster. They have the same names as etcdctl's flags. */
 export interface AccessOptions {
   readonly cacert?: string | undefined;
   readonly cert?: string | undefined;
   readonly key?: string | undefined;
-  /** NAME or NAME:PASSWORD. */
+  /** The user, as NAME or NAME:PASSWORD. */
   readonly user?: string | undefined;
   readonly yes?: true | undefined;
-  /** Not for endpoints: these say how members are launched. */
+  /** `runtime` and `proxy` apply only to launched clusters, and are rejected for an external one. */
   readonly runtime?: string | undefined;
   readonly proxy?: string | undefined;
 }
 
-/** The target that `--target` names. With a TLS option, an endpoint without a scheme is https. Throws `PlanError`. */
+/** Resolves `--target`. If a TLS option is given, endpoints without a scheme default to https. Throws `PlanError`. */
 export function targetOf(text: string, { cacert, cert, key }: AccessOptions): Target | string {
   if ((cacert ?? cert ?? key) === undefined || parseEndpoints(text, "http") === null) return text;
   const target = parseEndpoints(text, "https");
   if (target !== null) return target;
-  throw new PlanError("--cacert, --cert and --key are for https endpoints: write https://HOST:PORT");
+  throw new PlanError("--cacert, --cert and --key require https endpoints: use https://HOST:PORT");
 }
 
 /**
- * Keys, certificates and the user for a plan's endpoints. Throws `PlanError` when the plan, the addresses and the options do not go
- * together, before anything is touched.
+ * Returns the TLS settings and credentials for a plan's endpoints, without contacting them. Throws `PlanError` if the
+ * plan, the endpoints and the options are incompatible.
  */
 export function accessOf(
   { plan, registry }: LoadedPlan,
@@ -47,25 +48,27 @@ export function accessOf(
   const given = (["cacert", "cert", "key", "user", "yes"] as const).filter((name) => options[name] !== undefined);
   if (!isExternal(target)) {
     if (given.length === 0) return { tls: {} };
-    throw new PlanError(`--${given[0]} is for a target of endpoints: --target endpoints=HOST:PORT,...`);
+    throw new PlanError(`--${given[0]} requires an external cluster: --target endpoints=HOST:PORT,...`);
   }
-  const launching = (["runtime", "proxy"] as const).find((name) => options[name] !== undefined);
-  if (launching !== undefined)
-    throw new PlanError(`--${launching} is for members that faultline launches: these endpoints run already`);
-  const beyond = partsRequiring("own-cluster", plan, registry);
-  if (beyond.length > 0)
+  const launchOption = (["runtime", "proxy"] as const).find((name) => options[name] !== undefined);
+  if (launchOption !== undefined)
     throw new PlanError(
-      `plan ${plan.name} is not for endpoints: it asks for ${beyond.join(" and ")}, and that takes ${CAPABILITIES["own-cluster"]}; name a plan without, for example steady`,
+      `--${launchOption} applies only to clusters that faultline launches, not to external endpoints`,
+    );
+  const unsupported = partsRequiring("own-cluster", plan, registry);
+  if (unsupported.length > 0)
+    throw new PlanError(
+      `plan ${plan.name} cannot run against external endpoints: it uses ${unsupported.join(" and ")}, which requires ${CAPABILITIES["own-cluster"]}; try a plan such as steady`,
     );
   const secure = target.endpoints.every((endpoint) => endpoint.startsWith("https:"));
-  const secret = given.find((name) => name !== "yes" && name !== "user");
-  if (!secure && secret !== undefined)
-    throw new PlanError(`--${secret} is for https endpoints: write https://HOST:PORT`);
-  const far = target.endpoints.find((endpoint) => !isLoopback(new URL(endpoint).hostname));
-  if (far !== undefined && options.yes !== true)
-    throw new PlanError(`${far} is not this machine: --yes says that it may be put under load`);
+  const tlsOption = given.find((name) => name !== "yes" && name !== "user");
+  if (!secure && tlsOption !== undefined)
+    throw new PlanError(`--${tlsOption} requires https endpoints: use https://HOST:PORT`);
+  const remote = target.endpoints.find((endpoint) => !isLoopback(new URL(endpoint).hostname));
+  if (remote !== undefined && options.yes !== true)
+    throw new PlanError(`${remote} is not a loopback address; pass --yes to confirm sending load to it`);
   if ((options.cert === undefined) !== (options.key === undefined))
-    throw new PlanError("--cert and --key belong together");
+    throw new PlanError("--cert and --key must be given together");
   const pem = {
     ...(options.cacert === undefined ? {} : { ca: read("cacert", options.cacert) }),
     ...(options.cert === undefined ? {} : { cert: read("cert", options.cert) }),
@@ -76,21 +79,26 @@ export function accessOf(
     if (secure) tlsStreams(pem);
     return { tls: pem, ...(user === null ? {} : { user }) };
   } catch (error) {
-    throw new PlanError(`--cacert, --cert or --key is not what TLS needs: ${(error as Error).message}`);
+    throw new PlanError(`invalid --cacert, --cert or --key: ${(error as Error).message}`);
   }
 }
 
-/** Whom `--user` names, if it is there. The password may also come from etcdctl's variable, which no list of processes shows. */
+/**
+ * Parses `--user`, or returns null if it is absent. The password may come from ETCDCTL_PASSWORD, which keeps it out of
+ * process listings.
+ */
 function userOf({ user }: AccessOptions, environment: NodeJS.ProcessEnv): Credentials | null {
   if (user === undefined) return null;
   const [username, ...rest] = user.split(":") as [string, ...string[]];
   const password = rest.length > 0 ? rest.join(":") : environment[PASSWORD_VARIABLE];
   if (username === "" || password === undefined)
-    throw new PlanError(`--user is NAME:PASSWORD, or NAME with the password in ${PASSWORD_VARIABLE}`);
+    throw new PlanError(`--user: expected NAME:PASSWORD, or NAME with the password in ${PASSWORD_VARIABLE}`);
   return { username, password };
 }
 
-/** The options as they were given, for the command that repeats the run: without a password, since reports are shown. */
+/**
+ * Returns the given options as arguments that reproduce the run. The password is omitted, because reports get shared.
+ */
 export function accessArguments(options: AccessOptions): readonly string[] {
   const files = (["cacert", "cert", "key"] as const).flatMap((name) => {
     const file = options[name];
@@ -109,7 +117,10 @@ function read(option: "cacert" | "cert" | "key", file: string): string {
   }
 }
 
-/** Of a URL's host: IPv6 in brackets and in its shortest form. A name other than localhost may lead anywhere. */
+/**
+ * Expects a URL's normalized hostname, with IPv6 in brackets. Names other than localhost count as remote, since they
+ * may resolve to anything.
+ */
 function isLoopback(host: string): boolean {
   return host === "localhost" || host === "[::1]" || (isIPv4(host) && host.startsWith("127."));
 }

@@ -1,4 +1,4 @@
-/** Large writes for faults that fill the store, when faultline generates no load of its own. */
+/** Generates large writes for the faults that fill the store, when faultline is not generating load. */
 import { EtcdClient } from "../../client/node.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 
@@ -14,14 +14,16 @@ export class Filler {
     this.#cluster = cluster;
   }
 
-  /** Overwrites one key with a large value, past the proxies. Returns false while the previous put is in flight. */
+  /**
+   * Overwrites one key with a large value, bypassing the proxies. Returns false while the previous put is in flight.
+   */
   readonly putLarge = (): boolean => {
     if (this.#isBusy) return false;
     this.#isBusy = true;
     this.#client ??= new EtcdClient({ endpoints: this.#cluster.members.map((member) => member.directClientEndpoint) });
     void this.#client.kv
       .put({ key: KEY, value: new Uint8Array(VALUE_BYTES) })
-      // Errors are the purpose: the store is full.
+      // Errors are expected: the goal is to fill the store.
       .catch(() => undefined)
       .then(() => {
         this.#isBusy = false;

@@ -21,7 +21,7 @@ import { isEnvironmental } from "./runtime.ts";
 
 export type ManagedClusterOptions = Omit<PlanRuntimeOptions, "target">;
 
-/** A fault that stays until it is healed. */
+/** A fault that stays active until it is healed. */
 export interface InjectedFault {
   readonly members: readonly string[];
   readonly description: string;
@@ -29,7 +29,7 @@ export interface InjectedFault {
   heal(): Promise<FaultResult>;
 }
 
-/** The plan for a cluster that has no plan file; `settings` and `faults` are written as in one. */
+/** Builds the plan for a cluster that has no plan file. `settings` and `faults` use the plan file syntax. */
 export function clusterPlanText(settings: object, faults: readonly object[] = []): string {
   const phase = { name: "up", open: { ratePerSecond: 1 }, duration: "24h", mix: { put: 1 } };
   const inPhase = faults.map((fault) => ({ duration: "10s", ...fault, phase: phase.name }));
@@ -40,7 +40,7 @@ export function clusterPlanText(settings: object, faults: readonly object[] = []
 export class ManagedCluster {
   readonly cluster: LaunchedCluster;
   readonly folder: string;
-  /** Names the target: "etcd-ts". */
+  /** The target's display name, such as "etcd-ts". */
   readonly label: string;
   readonly #options: ManagedClusterOptions;
   readonly #originMs = performance.now();
@@ -53,12 +53,15 @@ export class ManagedCluster {
   readonly #watching: Promise<unknown>;
   #stopped: Promise<void> | null = null;
 
-  /** Resolves when every member serves. Rejects with `RunError`, or with the signal's reason; nothing is left running. */
+  /**
+   * Resolves when every member serves requests. Rejects with `RunError` or the signal's reason, leaving nothing
+   * running.
+   */
   static async launch(given: ManagedClusterOptions): Promise<ManagedCluster> {
     const { target, members, seed } = given.plan;
     if (isExternal(target))
       throw new RunError("the target is an external cluster; expected one that faultline can launch", "usage");
-    // The plan's users belong to its load. The application has no passwords for them.
+    // Leave auth disabled: the plan's users exist for its own load, and the application has no passwords for them.
     const options = { ...given, plan: { ...given.plan, clients: { ...given.plan.clients, users: 0 } } };
     let folder: string | null = null;
     try {
@@ -101,7 +104,7 @@ export class ManagedCluster {
     this.#watching = Promise.all([watchLeaders(watch), awaitsSnapshot ? watchSnapshots(watch) : null]);
   }
 
-  /** The members that exited without being asked to. */
+  /** The names of the members that have crashed. */
   get crashed(): readonly string[] {
     return this.#crashed;
   }

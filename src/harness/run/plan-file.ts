@@ -52,7 +52,7 @@ export async function loadPlanFile(argument: string, options: LoadPlanOptions = 
   return { plan: { ...plan, name: alias ?? plan.name }, registry };
 }
 
-/** The same for a plan's text. `name` stands for it in errors, and its plugins' paths are relative to `folder`. */
+/** Like `loadPlanFile`, for a plan's text. `name` identifies it in errors; plugin paths are relative to `folder`. */
 export async function loadPlanText(
   text: string,
   name: string,
@@ -97,6 +97,6 @@ export async function readInputFile(file: string): Promise<string> {
     if (error instanceof TextError) throw new PlanError(error.message);
     const { code, message } = error as NodeJS.ErrnoException;
     if (code === undefined) throw error;
-    throw new PlanError(`${displayName(file)} cannot be read: ${message}`);
+    throw new PlanError(`cannot read ${displayName(file)}: ${message}`);
   }
 }

@@ -1,4 +1,4 @@
-/** Finds everything that is needed to launch a plan's cluster, including what its faults need of the members. */
+/** Resolves everything needed to launch a plan's cluster, including the member settings that its faults require. */
 import { makeLogins } from "../cluster/credentials.ts";
 import { diskNeeds, memberFlags, otherTargets, refuseBuilds, refuseTargets, spareCount } from "./extra-targets.ts";
 import type { LoadedPlan } from "./plan-file.ts";
@@ -7,11 +7,14 @@ import { findRuntime, type Runtime, type RuntimeOptions } from "./runtime.ts";
 export interface PlanRuntimeOptions
   extends LoadedPlan,
     Pick<RuntimeOptions, "target" | "keep" | "environment" | "say" | "signal"> {
-  /** What killed runs have left in this folder is cleaned up first. */
+  /** The parent of the run folders. Leftovers of killed runs in it are cleaned up first. */
   readonly reportsDir: string;
 }
 
-/** Creates nothing yet. Rejects with `RunError` if a fault is impossible on the target, and as `findRuntime` does. */
+/**
+ * Resolves the runtime without launching anything. Rejects with `RunError` if the target does not support one of the
+ * faults, and with the errors of `findRuntime`.
+ */
 export async function runtimeOfPlan(options: PlanRuntimeOptions): Promise<Runtime> {
   const { plan, registry, target, keep, environment, say, signal } = options;
   refuseTargets(plan, registry, target);

@@ -1,3 +1,4 @@
+/** Executes one plan from launch to report, and writes everything into one run folder. */
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { assert } from "../../base/assert.ts";
@@ -32,16 +33,18 @@ export interface RunOptions {
   readonly plan: Plan;
   /** The registry that the plan was parsed with. */
   readonly registry: Registry;
-  /** To endpoints. */
+  /** TLS settings and credentials for an external cluster. */
   readonly access?: Access;
-  /** Repeats the run whose folder this is; for its report. */
+  /** Returns the command line that reproduces the run in `folder`, for its report. */
   readonly command: (folder: string) => string;
   /** The user's name for the build, recorded with it. */
   readonly label?: string | undefined;
   readonly reportsDir: string;
-  /** Keeps the members' data after a pass. */
+  /** Whether to keep the members' data directories after a pass. */
   readonly keep: boolean;
-  /** For runs of which only failures are looked at: writing the page takes as long as all the rest that follows the load. Default: false. */
+  /**
+   * Skip the HTML report if the run passes. Writing it takes as long as everything else after the load. Default: false.
+   */
   readonly noPageOfPass?: boolean;
   readonly environment: NodeJS.ProcessEnv;
   readonly progress: Progress;
@@ -51,28 +54,27 @@ export interface RunOptions {
 export interface RunResult {
   readonly samples: Samples;
   readonly verdict: Verdict;
-  /** Null: no lease was lost. */
+  /** Evidence of prematurely expired leases, or null if there were none. */
   readonly leases: LeaseEvidence | null;
   readonly reportPath: string;
 }
 
 /**
- * One plan in, one folder out: launches, loads and breaks the cluster, heals it, writes down what happened, judges it and writes the
- * report. Rejects with `RunError` when the machine or the cluster does not let it begin, when whoever interrupted it insists, and when
- * the system refuses to write.
+ * Launches the cluster, applies the load and faults, checks the history and writes the report. Rejects with `RunError`
+ * if the run cannot start, if it is stopped by force, or if its files cannot be written.
  */
 export async function runPlan(options: RunOptions): Promise<RunResult> {
   const run = new Run(options);
-  const outcome = await Promise.race([run.go(), options.interruption.again]);
+  const outcome = await Promise.race([run.execute(), options.interruption.again]);
   if (typeof outcome !== "string") return outcome;
   run.kill();
-  throw new RunError("stopped at once; what was left unwritten is lost", outcome);
+  throw new RunError("stopped immediately; unsaved results are lost", outcome);
 }
 
-/** What a disk says that takes no more. */
+/** Error codes of a disk that accepts no more writes. */
 const FULL_DISK = ["ENOSPC", "EDQUOT", "EFBIG", "EROFS", "EIO"];
 
-/** Owns the run's folder and, while it lasts, the cluster. */
+/** One execution of a plan. Owns the run folder and the cluster. */
 class Run {
   readonly #options: RunOptions;
   readonly #journal: Journal;
@@ -85,14 +87,14 @@ class Run {
     this.#journal = new Journal(options.progress);
   }
 
-  async go(): Promise<RunResult> {
+  async execute(): Promise<RunResult> {
     const { plan, registry, progress, reportsDir, interruption } = this.#options;
     const journal = this.#journal;
     checkReportsDir(reportsDir);
     const runtime = isExternal(plan.target) ? await this.#sweepOnly() : await this.#findRuntime(plan.target);
     const run = makeRunFolder(reportsDir, `${plan.name}-${plan.seed}`, journal.startedAt);
     this.#folder = join(reportsDir, run);
-    const members = `${plan.members} members ${runtime === null ? "that run already" : `of ${runtime.label}`}`;
+    const members = `${plan.members} members ${runtime === null ? "of an external cluster" : `of ${runtime.label}`}`;
     progress.say(`${run}: ${runtime === null ? "connecting to" : "launching"} ${members}, seed ${plan.seed}`);
     let subject: SystemUnderTest;
     let load: LoadResult;
@@ -113,26 +115,24 @@ class Run {
         opened: (driver) => {
           const header = headerOf(run, plan, registry, driver, subject);
           this.#history = new HistoryLog(this.#folder, header, driver.recorder, ({ message }) =>
-            journal.note(
-              `the history cannot be written any more (${message}); the run goes on and is judged from memory`,
-            ),
+            journal.note(`cannot write the history (${message}); the run continues and will be checked from memory`),
           );
         },
       });
     } catch (error) {
-      // What stopped the run is what people need to hear of.
+      // Ignore errors from closing the history, so that the original error is reported.
       await this.#history?.end().catch(() => undefined);
-      throw this.#explained(error);
+      throw this.#toRunError(error);
     } finally {
       await this.#cluster?.stop();
     }
     if (interruption.by !== null)
       journal.record({ atNs: journal.nowNs(), kind: "interrupted", signal: interruption.by });
-    progress.say("writing the history, checking it, writing the report");
+    progress.say("checking the history and writing the report");
     return await this.#conclude(run, subject, load);
   }
 
-  /** Ends every process at once, for a person who does not want to wait. */
+  /** Kills every process immediately, for a forced stop. */
   kill(): void {
     this.#cluster?.killAll();
   }
@@ -141,7 +141,7 @@ class Run {
     const { plan, registry, access = { tls: {} } } = this.#options;
     assert(
       runtime !== null || partsRequiring("own-cluster", plan, registry).length === 0,
-      "a run touches nothing but its own keys in an external cluster",
+      "in an external cluster a run touches only its own keys",
     );
     return runtime === null
       ? connectMembers(plan, access, run, this.#folder, prng, this.#journal)
@@ -155,9 +155,9 @@ class Run {
     let verdict: Verdict | null = null;
     try {
       assert(this.#history !== null, "a run's history begins with its load");
-      // What the disk refuses is told with the verdict, for which nothing is needed from there.
-      const refused: unknown[] = [];
-      await this.#history.end().catch((error: unknown) => refused.push(error));
+      // Defer write errors until the verdict, which is computed from memory, can be reported with them.
+      const writeErrors: unknown[] = [];
+      await this.#history.end().catch((error: unknown) => writeErrors.push(error));
       const { events } = this.#journal;
       const command = this.#options.command(folder);
       const samples = samplesOfRun(run, {
@@ -172,22 +172,22 @@ class Run {
         writeEvents(folder, events);
         writeSamples(folder, samples);
       } catch (error) {
-        refused.push(error);
+        writeErrors.push(error);
       }
       verdict = checkRecorded({ plan, registry, events, samples }, this.#history.header, recorder);
-      if (refused.length > 0) throw refused[0];
+      if (writeErrors.length > 0) throw writeErrors[0];
       writeVerdict(folder, verdict);
       const leases = await readLeaseEvidence(folder, { ...this.#history.header, leases: recorder.leases });
-      const isLooked = verdict.exitCode !== EXIT.pass || this.#options.noPageOfPass !== true;
-      const reportPath = isLooked ? await this.#writePage(leases) : join(folder, RUN_FILES.report);
+      const needsReport = verdict.exitCode !== EXIT.pass || this.#options.noPageOfPass !== true;
+      const reportPath = needsReport ? await this.#writeReport(leases) : join(folder, RUN_FILES.report);
       if (verdict.exitCode === EXIT.pass && !this.#options.keep) this.#removeData();
       return { samples, verdict, leases, reportPath };
     } catch (error) {
-      throw this.#unwritten(error, verdict);
+      throw this.#toWriteError(error, verdict);
     }
   }
 
-  async #writePage(leases: LeaseEvidence | null): Promise<string> {
+  async #writeReport(leases: LeaseEvidence | null): Promise<string> {
     const { writeReport } = await import("../report/write.ts");
     return await writeReport(this.#folder, leases);
   }
@@ -196,25 +196,24 @@ class Run {
     rmSync(join(this.#folder, RUN_FILES.data), { recursive: true, force: true });
   }
 
-  /** The system refused to write (a full disk, say): no bug, and a verdict that is there still counts. */
-  #unwritten(error: unknown, verdict: Verdict | null): unknown {
+  /** Converts a file system error, such as a full disk, into a `RunError` that includes the verdict if there is one. */
+  #toWriteError(error: unknown, verdict: Verdict | null): unknown {
     const { syscall, message } = error as NodeJS.ErrnoException;
     if (error instanceof HistoryError) return new RunError(message, "environment");
     if (syscall === undefined) return error;
-    const known =
-      verdict === null ? "there is no verdict" : `the run itself: ${verdict.outcome.status}, ${verdict.headline}`;
-    const text = `${this.#folder} could not be written: ${message}; ${known}`;
+    const known = verdict === null ? "there is no verdict" : `verdict: ${verdict.outcome.status}, ${verdict.headline}`;
+    const text = `cannot write to ${this.#folder}: ${message}; ${known}`;
     return new RunError(text, verdict?.exitCode === EXIT.safety ? "safety" : "environment");
   }
 
-  /** Before anything is made: a target that cannot be had leaves no run behind. */
+  /** Resolves the target before the run folder is created, so that a missing target leaves no folder behind. */
   async #findRuntime(target: LaunchedTarget): Promise<Runtime> {
     const { progress, interruption } = this.#options;
     try {
       const say = (text: string): void => progress.say(text);
       return await runtimeOfPlan({ ...this.#options, target, say, signal: interruption.signal });
     } catch (error) {
-      throw this.#explained(error);
+      throw this.#toRunError(error);
     }
   }
 
@@ -224,14 +223,14 @@ class Run {
     return null;
   }
 
-  #explained(error: unknown): unknown {
+  #toRunError(error: unknown): unknown {
     const { by } = this.#options.interruption;
-    // Until the load has begun, a signal ends every wait early, and the error would blame the cluster for a timeout.
+    // Before the load starts, a signal ends every wait early. Report the interrupt, not the timeout that it caused.
     if (by !== null && this.#history === null) {
       if (this.#folder !== "") this.#removeData();
-      return new RunError("interrupted before there was anything to report", by);
+      return new RunError("interrupted before the load started", by);
     }
     if (isEnvironmentError(error)) return new RunError(error.message, "environment");
-    return FULL_DISK.includes((error as NodeJS.ErrnoException).code ?? "") ? this.#unwritten(error, null) : error;
+    return FULL_DISK.includes((error as NodeJS.ErrnoException).code ?? "") ? this.#toWriteError(error, null) : error;
   }
 }

@@ -40,10 +40,10 @@ async function runWithin(context: TestContext, kilobytes: number): Promise<strin
 test("if the disk fills up during the load, the run continues and reports its verdict", async (t) => {
   // Leave room for the files that are written before the history.
   const stderr = await runWithin(t, 110);
-  assert.match(stderr, /the history cannot be written any more \(EFBIG.*\); the run goes on and is judged from memory/);
-  assert.match(stderr, /could not be written: EFBIG.*; the run itself: PASS, All checks passed: linearizable/);
+  assert.match(stderr, /cannot write the history \(EFBIG.*\); the run continues and will be checked from memory/);
+  assert.match(stderr, /cannot write to \S+: EFBIG.*; verdict: PASS, All checks passed: linearizable/);
 });
 
 test("if the disk is full from the start, the run fails with a one-line error", async (t) => {
-  assert.match(await runWithin(t, 8), /could not be written: EFBIG.*; there is no verdict\n$/);
+  assert.match(await runWithin(t, 8), /cannot write to \S+: EFBIG.*; there is no verdict\n$/);
 });

@@ -303,7 +303,11 @@ test("an invalid size, target or folder gives a one-line error", async () => {
     [["--loop"], 64, /^--loop requires --plan\n$/],
     [["--plan", "steady"], 64, /^steady has no faults to inject\n$/],
     [["--target", "etcd=/nowhere/etcd"], 69, /^\/nowhere\/etcd is not an executable program;.*\n$/],
-    [["--out", "/dev/null/inside"], 69, /^\/dev\/null\/inside\/\S+: ENOTDIR.*; name another folder with --out\n$/],
+    [
+      ["--out", "/dev/null/inside"],
+      69,
+      /^cannot create \/dev\/null\/inside\/\S+: ENOTDIR.*; choose another folder with --out\n$/,
+    ],
   ] as const) {
     const ended = await faultline("up", ...args);
     assert.equal(ended.code, code, ended.stderr);

@@ -89,5 +89,8 @@ test("a run authenticates to an external cluster with --user and never prints th
   assert.match(anonymous.stderr, /^http:\S+ does not respond: .*user name is empty/m);
   const withoutPassword = await place.run(...target, "--user", "root").ended;
   assert.deepEqual([withoutPassword.code, withoutPassword.stdout], [64, ""]);
-  assert.match(withoutPassword.stderr, /^--user is NAME:PASSWORD, or NAME with the password in ETCDCTL_PASSWORD$/m);
+  assert.match(
+    withoutPassword.stderr,
+    /^--user: expected NAME:PASSWORD, or NAME with the password in ETCDCTL_PASSWORD$/m,
+  );
 });
