@@ -19,4 +19,4 @@ jobs:
           name: failed-runs
           path: |
             /tmp/faultline-maintenance-*-kept
-            reports/drawn
+            reports/*-drawn-*

@@ -14,11 +14,11 @@ import { refuseTargets } from "../harness/run/extra-targets.ts";
 import { findPlan, loadPlanFile, readInputFile } from "../harness/run/plan-file.ts";
 import { comparedMetrics, readLimits, withDefaultLimits } from "../harness/series/compare/limits.ts";
 import { comparedPhase } from "../harness/series/compare/load.ts";
+import { loadSuite } from "../harness/series/suite/load.ts";
 import { LISTS } from "../harness/series/suite/schema.ts";
 import { CommandError } from "./shared/exit.ts";
 import { addPluginOptions, type PluginOptions, registryOf } from "./shared/plugin-options.ts";
 import { print } from "./shared/print.ts";
-import { loadSuite } from "./suite/file.ts";
 
 export interface Options extends PluginOptions {
   readonly target?: string;

@@ -1,9 +1,10 @@
 /** The library's `launchCluster`: a cluster for an application's own tests, with faults on demand. */
+
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
 import { waitForLeader } from "../harness/faults/members/leaders.ts";
 import type { PlanFlags, PlannedFault } from "../harness/model/plan.ts";
-import { PlanError } from "../harness/plan/text.ts";
+import { PlanError } from "../harness/plan/error.ts";
 import { RunError } from "../harness/run/error.ts";
 import { diskNeeds, memberFlags, otherTargets, refuseBuilds, spareCount } from "../harness/run/extra-targets.ts";
 import { clusterPlanText, ManagedCluster } from "../harness/run/managed-cluster.ts";

@@ -1,7 +1,8 @@
 /** Validates the library's options, which JavaScript callers pass without a type check. */
+
 import { z } from "zod";
 import { MEMBERS_MAX, type ProxyChoice, type Runtime } from "../harness/model/plan.ts";
-import { PlanError } from "../harness/plan/text.ts";
+import { PlanError } from "../harness/plan/error.ts";
 import { loadPlugins } from "../harness/plugins/load.ts";
 import type { Plugin } from "../harness/plugins/plugin.ts";
 import { BUILT_IN, type Registry } from "../harness/registry.ts";

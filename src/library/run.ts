@@ -1,4 +1,5 @@
 /** The library's `loadPlan`, `run` and `check`: what the commands of the same names do, without a terminal. */
+
 import { dirname } from "node:path";
 import { z } from "zod";
 import { shellWord } from "../base/shell-word.ts";
@@ -8,7 +9,7 @@ import type { Status } from "../harness/model/outcome.ts";
 import { RATE_MAX } from "../harness/model/plan.ts";
 import type { Samples } from "../harness/model/samples.ts";
 import type { Verdict } from "../harness/model/verdict.ts";
-import { PlanError } from "../harness/plan/text.ts";
+import { PlanError } from "../harness/plan/error.ts";
 import { type AccessOptions, accessOf, targetOf } from "../harness/run/access.ts";
 import { checkPath } from "../harness/run/check-path.ts";
 import type { Interruption } from "../harness/run/hooks.ts";

@@ -30,7 +30,7 @@ const SUITE = `name: night
 budget: 1h
 plans: [{ plan: mine.yaml, duration: 18s }]
 compare: [{ plan: steady, limits: [put.steady.p99 +10%] }]
-keep: { nights: 3 }
+keep: { suiteRuns: 3 }
 `;
 
 test("a plan is listed with its checks, thresholds and metrics, and its target is not resolved", async () => {
@@ -81,7 +81,7 @@ test("misspelt keys, values and metrics get a suggestion, at any depth of a plan
     [SUITE, "budget", "budjet"],
     [SUITE, "duration", "duraton"],
     [SUITE, "limits", "limit"],
-    [SUITE, "nights", "night"],
+    [SUITE, "suiteRuns", "suiteRun"],
     [SUITE, "put.steady.p99", "put.stedy.p99"],
     [SUITE, "plan: steady", "plan: stedy", "steady"],
   ];

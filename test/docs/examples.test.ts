@@ -12,7 +12,6 @@ import { isDeepStrictEqual } from "node:util";
 import type { Command } from "commander";
 import { parseDocument } from "yaml";
 import { programFor } from "../../src/commands/program.ts";
-import { loadSuite } from "../../src/commands/suite/file.ts";
 import { parseConfig } from "../../src/etcd/config/config.ts";
 import { parseConfigFile } from "../../src/etcd/config/file.ts";
 import type { World } from "../../src/etcdctl/context.ts";
@@ -21,6 +20,7 @@ import { readRecord } from "../../src/harness/history/records.ts";
 import { parsePlan, planText } from "../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../src/harness/registry.ts";
 import { checkHistory } from "../../src/harness/run/evaluate.ts";
+import { loadSuite } from "../../src/harness/series/suite/load.ts";
 import { type Block, type Example, readPage, readPages, wordsOf } from "./markdown.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "faultline-docs-"));

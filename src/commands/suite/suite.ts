@@ -6,6 +6,7 @@ import { faultlineVersion } from "../../harness/host/package.ts";
 import type { Shard } from "../../harness/model/suite-run.ts";
 import { randomSeed } from "../../harness/run/plan-file.ts";
 import { probeHost } from "../../harness/series/suite/host-probes.ts";
+import { loadSuite } from "../../harness/series/suite/load.ts";
 import { runOnce } from "../../harness/series/suite/run-once.ts";
 import { shareOf, UNSHARDED } from "../../harness/series/suite/shard.ts";
 import { runSuite } from "../../harness/series/suite/suite-run.ts";
@@ -16,7 +17,6 @@ import { addPluginOptions, type PluginOptions, pluginArguments, registryOf } fro
 import { programText } from "../shared/program-text.ts";
 import { withSeriesContext } from "../shared/series-context.ts";
 import { parseShard } from "../shared/shard.ts";
-import { loadSuite } from "./file.ts";
 import { suiteRunResult } from "./text.ts";
 
 interface SuiteOptions extends OutputOptions, PluginOptions {

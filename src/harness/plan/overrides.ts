@@ -3,11 +3,11 @@
 import { readThresholds } from "../metrics/thresholds.ts";
 import type { Plan, ProxyChoice, Runtime, Target } from "../model/plan.ts";
 import { isExternal } from "../model/plan.ts";
+import { PlanError } from "./error.ts";
 import { validatePlan } from "./plan.ts";
 import { type Scale, scaled } from "./scale.ts";
 import type { PlanKinds } from "./schema.ts";
 import { readLaunchedTarget, readTarget } from "./target.ts";
-import { PlanError } from "./text.ts";
 
 /** Settings that override the plan's own. Null or absent keeps the plan's value. */
 export interface PlanOverrides {

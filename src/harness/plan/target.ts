@@ -1,7 +1,8 @@
 /** Parses and formats targets as plans and `--target` write them. The kinds themselves are in cluster/targets. */
+
 import { nearest } from "../../base/nearest.ts";
 import { isExternal, type LaunchedTarget, type PluginTarget, type Target } from "../model/plan.ts";
-import { PlanError } from "./text.ts";
+import { PlanError } from "./error.ts";
 
 /** What the plan parser knows of a kind of target. By default a target is written `NAME` or `NAME=ARGUMENT`. */
 export interface TargetSpec<Stored extends Target = PluginTarget> {

@@ -1,11 +1,8 @@
 /** Reads the YAML of a plan or suite within size limits, and locates validation errors in it. */
-import { type Document, isAlias, isMap, isNode, isScalar, isSeq, LineCounter, parseDocument } from "yaml";
-import { ALIASES_MAX, type LocatedError, specialSpaces, structureErrors, syntaxErrors } from "./yaml-errors.ts";
 
-/** An invalid plan or suite. The message has one line per error, with file:line:column where known. Exit code 64. */
-export class PlanError extends Error {
-  override readonly name = "PlanError";
-}
+import { type Document, isAlias, isMap, isNode, isScalar, isSeq, LineCounter, parseDocument } from "yaml";
+import { PlanError } from "./error.ts";
+import { ALIASES_MAX, type LocatedError, specialSpaces, structureErrors, syntaxErrors } from "./yaml-errors.ts";
 
 export interface ValidationError {
   /** The keys and indexes from the top of the file to the setting. */

@@ -1,5 +1,5 @@
 /** The error for a plugin that cannot be loaded or misbehaves before a run. */
-import { PlanError } from "../plan/text.ts";
+import { PlanError } from "../plan/error.ts";
 
 /** Like an invalid plan, it is the user's to fix: one line, and exit code 64. */
 export class PluginError extends PlanError {}

@@ -1,13 +1,14 @@
 /** Validates the options for connecting to an external cluster, and loads its TLS files and credentials. */
+
 import { isIPv4 } from "node:net";
 import type { Credentials } from "../../client/credentials.ts";
 import { readCaFile, readPemFile } from "../../env/node/pem.ts";
 import { tlsStreams } from "../../env/node/streams-tls.ts";
-import { parseEndpoints } from "../../harness/cluster/targets/endpoints.ts";
-import { isExternal } from "../../harness/model/plan.ts";
+import { parseEndpoints } from "../cluster/targets/endpoints.ts";
 import { CAPABILITIES } from "../model/capabilities.ts";
 import type { Target } from "../model/plan.ts";
-import { PlanError } from "../plan/text.ts";
+import { isExternal } from "../model/plan.ts";
+import { PlanError } from "../plan/error.ts";
 import type { Access } from "./launch.ts";
 import type { LoadedPlan } from "./plan-file.ts";
 import { partsRequiring } from "./requirements.ts";

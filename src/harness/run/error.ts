@@ -1,7 +1,8 @@
 /** The error that ends a run without a result, and its exit code. */
+
 import type { StopSignal } from "../model/events.ts";
 import { EXIT, SIGNAL_EXITS } from "../model/exit.ts";
-import { PlanError } from "../plan/text.ts";
+import { PlanError } from "../plan/error.ts";
 
 /**
  * A one-line reason why a run has no result. `kind` selects the exit code: a consistency violation keeps its code even

@@ -8,10 +8,11 @@ import { TextError } from "../../base/text.ts";
 import { displayName, readTextFile, STANDARD_INPUT } from "../../env/node/text-files.ts";
 import { RUN_FILES } from "../history/run-files.ts";
 import type { Plan } from "../model/plan.ts";
+import { PlanError } from "../plan/error.ts";
 import { type PlanOverrides, withOverrides, withThresholds } from "../plan/overrides.ts";
 import { parsePlan, pluginsNamedIn } from "../plan/plan.ts";
 import { noSuchPlan, releasedName, shippedFile } from "../plan/shipped.ts";
-import { PLAN_MAX_BYTES, PlanError, readPlanText } from "../plan/text.ts";
+import { PLAN_MAX_BYTES, readPlanText } from "../plan/text.ts";
 import { loadNamedPlugins } from "../plugins/load.ts";
 import { BUILT_IN, type Registry } from "../registry.ts";
 

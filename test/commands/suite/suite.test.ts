@@ -1,14 +1,15 @@
 /** Loading and validating suite files. */
+
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { CommandError } from "../../../src/commands/shared/exit.ts";
-import { type LoadSuiteOptions, loadSuite } from "../../../src/commands/suite/file.ts";
+import { PlanError } from "../../../src/harness/plan/error.ts";
 import { shippedSuites } from "../../../src/harness/plan/shipped.ts";
-import { PlanError } from "../../../src/harness/plan/text.ts";
 import { BUILT_IN as registry } from "../../../src/harness/registry.ts";
+import { type LoadSuiteOptions, loadSuite } from "../../../src/harness/series/suite/load.ts";
 import { suiteJsonSchema } from "../../../src/harness/series/suite/schema.ts";
 import type { Suite } from "../../../src/harness/series/suite/suite.ts";
 

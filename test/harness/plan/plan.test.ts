@@ -1,12 +1,13 @@
 /** Tests the parsing and validation of plans. */
+
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { FAULT_KINDS } from "../../../src/harness/faults/catalogue.ts";
 import { WORKLOAD_KINDS } from "../../../src/harness/load/catalogue.ts";
 import type { Plan } from "../../../src/harness/model/plan.ts";
+import { PlanError } from "../../../src/harness/plan/error.ts";
 import { parsePlan, planJsonSchema, planText } from "../../../src/harness/plan/plan.ts";
-import { PlanError } from "../../../src/harness/plan/text.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { memberFlags } from "../../../src/harness/run/extra-targets.ts";
 

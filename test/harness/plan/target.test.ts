@@ -1,10 +1,11 @@
 /** Tests the parsing of targets, on their own and in plans. */
+
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
+import { PlanError } from "../../../src/harness/plan/error.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { parseTarget as parseWith } from "../../../src/harness/plan/target.ts";
-import { PlanError } from "../../../src/harness/plan/text.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import fc from "../../support/fast-check.ts";
 

@@ -3,8 +3,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Plan } from "../../../src/harness/model/plan.ts";
+import { PlanError } from "../../../src/harness/plan/error.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
-import { PLAN_MAX_BYTES, PlanError } from "../../../src/harness/plan/text.ts";
+import { PLAN_MAX_BYTES } from "../../../src/harness/plan/text.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import fc from "../../support/fast-check.ts";
 

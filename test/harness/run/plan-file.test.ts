@@ -1,4 +1,5 @@
 /** Tests finding and loading plan files, and applying command-line overrides to them. */
+
 import assert from "node:assert/strict";
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -6,8 +7,8 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { gzipSync } from "node:zlib";
 import type { Plan } from "../../../src/harness/model/plan.ts";
+import { PlanError } from "../../../src/harness/plan/error.ts";
 import type { Scale } from "../../../src/harness/plan/scale.ts";
-import { PlanError } from "../../../src/harness/plan/text.ts";
 import { loadPlanFile } from "../../../src/harness/run/plan-file.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "faultline-plans-"));

@@ -1,25 +1,26 @@
 /** Finds and reads a suite file, loads its plans, and applies the command line's overrides. */
+
 import { existsSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { displayName, STANDARD_INPUT } from "../../env/node/text-files.ts";
-import { EXIT } from "../../harness/model/exit.ts";
-import { scaleOf } from "../../harness/plan/scale.ts";
-import { noSuchSuite, shippedFile } from "../../harness/plan/shipped.ts";
-import { readTarget } from "../../harness/plan/target.ts";
-import { PlanError } from "../../harness/plan/text.ts";
-import type { Registry } from "../../harness/registry.ts";
-import { accessOf } from "../../harness/run/access.ts";
+import { displayName, STANDARD_INPUT } from "../../../env/node/text-files.ts";
+import { EXIT } from "../../model/exit.ts";
+import { PlanError } from "../../plan/error.ts";
+import { scaleOf } from "../../plan/scale.ts";
+import { noSuchSuite, shippedFile } from "../../plan/shipped.ts";
+import { readTarget } from "../../plan/target.ts";
+import type { Registry } from "../../registry.ts";
+import { accessOf } from "../../run/access.ts";
+import { exitCodeOfError } from "../../run/error.ts";
 import {
   type LoadedPlan,
   type LoadPlanOptions,
   loadPlanFile,
   readInputFile,
   readThresholdFile,
-} from "../../harness/run/plan-file.ts";
-import { type PlanFinder, type PlanRequest, parseSuite } from "../../harness/series/suite/parse.ts";
-import type { Suite } from "../../harness/series/suite/suite.ts";
-import { withThresholds } from "../../harness/series/suite/thresholds.ts";
-import { exitCodeOf } from "../shared/exit.ts";
+} from "../../run/plan-file.ts";
+import { type PlanFinder, type PlanRequest, parseSuite } from "./parse.ts";
+import type { Suite } from "./suite.ts";
+import { withThresholds } from "./thresholds.ts";
 
 /** The command-line options that affect how a suite is loaded. */
 export interface LoadSuiteOptions extends Pick<LoadPlanOptions, "trust"> {
@@ -71,7 +72,7 @@ function finderIn(folder: string, options: LoadSuiteOptions): PlanFinder {
       const [loaded] = await Promise.all(request.targets.map((target) => load(argument, target, request, options)));
       return loaded === undefined ? "no target" : { ...loaded, argument };
     } catch (error) {
-      if (exitCodeOf(error) === EXIT.usage) return (error as Error).message.split("\n", 1)[0] as string;
+      if (exitCodeOfError(error) === EXIT.usage) return (error as Error).message.split("\n", 1)[0] as string;
       throw error;
     }
   };
