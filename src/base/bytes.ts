@@ -10,3 +10,13 @@ export function bytesAfter(bytes: Uint8Array): Uint8Array {
   next.set(bytes);
   return next;
 }
+
+/** The range end that covers all keys with this prefix; "\0" (no upper bound) if the prefix is empty or all 0xff. */
+export function prefixEnd(prefix: Uint8Array): Uint8Array {
+  const last = prefix.findLastIndex((byte) => byte !== 0xff);
+  if (last === -1) return new Uint8Array(1);
+  // Not `slice`, which does not copy a Buffer.
+  const end = new Uint8Array(prefix.subarray(0, last + 1));
+  end[last] = (end[last] as number) + 1;
+  return end;
+}

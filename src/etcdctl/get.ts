@@ -1,10 +1,12 @@
 /** The `get` command. `txn` reuses its flags and its request builder. */
+
 import { Command } from "commander";
+import { prefixEnd } from "../base/bytes.ts";
 import { RangeRequest, RangeResponse, SortOrder, SortTarget } from "../proto/gen/etcdserverpb.ts";
 import type { Context } from "./context.ts";
 import { badArguments, CommandError, ExitCode } from "./errors.ts";
 import { print, printRange } from "./print.ts";
-import { bytesOf, parseInteger, prefixEnd } from "./text.ts";
+import { bytesOf, parseInteger } from "./text.ts";
 
 export interface GetOptions {
   readonly prefix?: true;

@@ -1,5 +1,7 @@
 /** The `role` commands. */
+
 import { Command } from "commander";
+import { prefixEnd } from "../base/bytes.ts";
 import { PermissionType } from "../proto/gen/authpb.ts";
 import {
   AuthRoleAddResponse,
@@ -13,7 +15,7 @@ import type { AddCommand } from "./command.ts";
 import type { Context } from "./context.ts";
 import { badArguments } from "./errors.ts";
 import { print } from "./print.ts";
-import { bytesOf, prefixEnd } from "./text.ts";
+import { bytesOf } from "./text.ts";
 
 interface RangeOptions {
   readonly prefix?: true;

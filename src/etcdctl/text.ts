@@ -13,18 +13,6 @@ export function printable(bytes: Uint8Array, hex: boolean): Uint8Array {
   return bytesOf(Array.from(bytes, (byte) => `\\x${byte.toString(16).padStart(2, "0")}`).join(""));
 }
 
-/** The range end that covers all keys with this prefix; "\0" (no upper bound) if the prefix is empty or all 0xff. */
-export function prefixEnd(prefix: Uint8Array): Uint8Array {
-  for (let i = prefix.length - 1; i >= 0; i--) {
-    const byte = prefix[i] as number;
-    if (byte === 0xff) continue;
-    const end = prefix.slice(0, i + 1);
-    end[i] = byte + 1;
-    return end;
-  }
-  return new Uint8Array(1);
-}
-
 /** Formats a duration under a minute like Go's `time.Duration`. */
 export function formatDuration(ms: number): string {
   const digits = (value: number): string => String(Number(value.toFixed(6)));

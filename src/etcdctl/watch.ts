@@ -1,5 +1,7 @@
 /** The `watch` command. */
+
 import { Command } from "commander";
+import { prefixEnd } from "../base/bytes.ts";
 import type { WatchError } from "../client/watch.ts";
 import { ResponseHeader, WatchCreateRequest, type WatchResponse } from "../proto/gen/etcdserverpb.ts";
 import { Event, EventType } from "../proto/gen/mvccpb.ts";
@@ -7,7 +9,7 @@ import type { Context } from "./context.ts";
 import { badArguments, CommandError, ExitCode } from "./errors.ts";
 import { goJson } from "./json.ts";
 import { printKeyValue } from "./print.ts";
-import { bytesOf, parseInteger, prefixEnd } from "./text.ts";
+import { bytesOf, parseInteger } from "./text.ts";
 
 export interface WatchOptions {
   readonly prefix?: true;

@@ -4,7 +4,7 @@ import { Readable } from "node:stream";
 import { test } from "node:test";
 import { Lines } from "../../src/etcdctl/context.ts";
 import { goString } from "../../src/etcdctl/json.ts";
-import { bytesOf, formatDuration, formatSize, leaseName, parseLease, prefixEnd } from "../../src/etcdctl/text.ts";
+import { bytesOf, formatDuration, formatSize, leaseName, parseLease } from "../../src/etcdctl/text.ts";
 import { parseCompare, parseOperation, splitWords } from "../../src/etcdctl/txn-parse.ts";
 
 test("sizes are rounded as etcdctl rounds them", () => {
@@ -23,16 +23,6 @@ test("sizes are rounded as etcdctl rounds them", () => {
 
 test("durations are written as Go does", () => {
   assert.deepEqual([0.5, 21.813993, 1234.5].map(formatDuration), ["500µs", "21.813993ms", "1.2345s"]);
-});
-
-test("a prefix ends before the next key that does not have it", () => {
-  const ends: [number[], number[]][] = [
-    [[97], [98]],
-    [[97, 255], [98]],
-    [[255, 255], [0]],
-    [[], [0]],
-  ];
-  for (const [prefix, end] of ends) assert.deepEqual(prefixEnd(new Uint8Array(prefix)), new Uint8Array(end));
 });
 
 test("a lease id is hexadecimal, of 64 bits and signed, and comes out as Go prints it", () => {

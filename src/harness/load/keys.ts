@@ -1,5 +1,7 @@
 /** The key space of a run, and the distributions by which operations pick keys from it. */
+
 import { assert } from "../../base/assert.ts";
+import { prefixEnd } from "../../base/bytes.ts";
 import type { Prng } from "../../base/prng.ts";
 import type { KeySpace } from "../model/plan.ts";
 
@@ -49,20 +51,6 @@ export class Keys {
   rangeEnd(): Uint8Array {
     return prefixEnd(this.prefixBytes);
   }
-}
-
-/**
- * The first key after all keys that start with `prefix`. If there is none, a single zero byte, which means "no end" in
- * etcd.
- */
-export function prefixEnd(prefix: Uint8Array): Uint8Array {
-  const end = prefix.slice();
-  for (let at = end.length - 1; at >= 0; at--) {
-    if ((end[at] as number) === 0xff) continue;
-    end[at] = (end[at] as number) + 1;
-    return end.subarray(0, at + 1);
-  }
-  return new Uint8Array(1);
 }
 
 /** Parses the bytes from `start` to `end` as a decimal number. Returns -1 if one is not a digit. */

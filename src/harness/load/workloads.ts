@@ -1,8 +1,8 @@
 /** Opens, runs and closes the workloads that a plan enables, and owns the clients that they request. */
 
+import { prefixEnd } from "../../base/bytes.ts";
 import { EtcdClient } from "../../client/client.ts";
 import { settingsOf } from "../plan/workloads.ts";
-import { prefixEnd } from "./keys.ts";
 import type { Workload, WorkloadContext, WorkloadKind } from "./kind.ts";
 
 /** The part of a workload's context that the driver supplies. */
