@@ -1,5 +1,6 @@
 /** Formats an outcome for the terminal. */
 import { type Evidence, type Outcome, type Status, statusOf } from "../../harness/model/outcome.ts";
+import { checkSubject } from "../../harness/model/verdict.ts";
 import { paint } from "./table.ts";
 
 const COLOURS = { PASS: "green", FAIL: "red", INCONCLUSIVE: "yellow" } as const satisfies Record<Status, string>;
@@ -13,11 +14,13 @@ export function statusLine({ status }: Outcome, headline: string): string {
 export function evidenceLines(evidence: readonly Evidence[]): string[] {
   const rows = evidence.map(({ subject, kind, summary }) => {
     const isNote = kind === "known" || kind === "warning";
+    const name = subjectName(subject);
+    // Passed checks form a list, so each starts with its name. Other lines get the subject only if they lack it.
+    const hasPrefix = (kind === "pass" && subject === checkSubject(name)) || !mentions(summary, name);
     return {
       word: isNote ? kind.toUpperCase() : statusOf(kind),
       colour: isNote ? "yellow" : COLOURS[statusOf(kind)],
-      // Add the subject only if the summary does not already mention it.
-      text: mentions(summary, subjectName(subject)) ? summary : `${subjectName(subject)}: ${summary}`,
+      text: hasPrefix ? `${name}: ${summary}` : summary,
     } as const;
   });
   const width = rows.reduce((most, { word }) => Math.max(most, word.length), 0);
