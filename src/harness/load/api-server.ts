@@ -1,5 +1,7 @@
 /** Simulates the list, watch-progress and compaction traffic of one Kubernetes API server. */
+
 import type { Clock } from "../../env/clock.ts";
+import { pollUntil } from "../../env/poll.ts";
 import { GrpcError, StatusCode } from "../../grpc/status.ts";
 import {
   CompactionRequest,
@@ -106,15 +108,15 @@ export class ApiServer {
     while (this.#running) {
       const { connection } = this.#link;
       if (connection !== null) await work(connection);
-      // Retry soon without a connection: the first iteration runs before the dial completes.
+      // If there is no connection yet, retry soon: the first iteration runs before the dial completes.
       await this.#pause(connection === null ? POLL_MS : everyMs);
     }
   }
 
   /** Resolves early when the phase ends. */
   async #pause(ms: number): Promise<void> {
-    const untilNs = this.#options.nowNs() + ms * 1e6;
-    while (this.#running && this.#options.nowNs() < untilNs) await this.#wait(Math.min(ms, POLL_MS));
+    const { clock } = this.#options;
+    await pollUntil(() => !this.#running, { clock, intervalMs: Math.min(ms, POLL_MS), timeoutMs: ms });
   }
 
   #wait(ms: number): Promise<void> {

@@ -3,6 +3,7 @@ import { assert } from "../../base/assert.ts";
 import type { Prng } from "../../base/prng.ts";
 import type { Login } from "../../client/login.ts";
 import type { Clock, Timer } from "../../env/clock.ts";
+import { pollUntil } from "../../env/poll.ts";
 import type { StreamNetwork } from "../../env/streams.ts";
 import { type GrpcError, StatusCode } from "../../grpc/status.ts";
 import { LeaseGrantRequest, LeaseRevokeRequest, LeaseTimeToLiveRequest } from "../../proto/gen/etcdserverpb.ts";
@@ -223,15 +224,20 @@ export class Leases {
     }
   }
 
-  /** No request for a lease overlaps its revocation, so any "lease not found" in the history is the store's doing. */
+  /**
+   * Revokes a lease and grants a new one. It first waits for the lease's requests in flight, so that the client never
+   * causes a "lease not found" in the history.
+   */
   async #replace(lease: bigint, member: number): Promise<void> {
     const { clock, deadlineMs } = this.#options;
-    const pause = (ms: number): Promise<void> => new Promise((resolve) => clock.after(ms, resolve));
     this.#replaced.add(lease);
-    while (this.#streams.flat().some((stream) => stream.isInFlight(lease))) await pause(TICK_MS);
+    const isIdle = (): boolean => !this.#streams.flat().some((stream) => stream.isInFlight(lease));
+    await pollUntil(isIdle, { clock, intervalMs: TICK_MS });
     await this.#queryTtl(member, lease);
     if (await this.#revokeOne(lease, clock.monotonicMs() + deadlineMs, member)) this.#gone.add(lease);
-    while (this.#timer !== null && (await this.#grant(member, deadlineMs)) !== null) await pause(RETRY_MS);
+    const isGrantedOrStopped = async (): Promise<boolean> =>
+      this.#timer === null || (await this.#grant(member, deadlineMs)) === null;
+    await pollUntil(isGrantedOrStopped, { clock, intervalMs: RETRY_MS });
   }
 
   async #grantAll(timeoutMs: number): Promise<void> {
