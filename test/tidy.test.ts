@@ -1,4 +1,6 @@
-/** Project rules that the compiler cannot enforce: allowed imports between modules, banned APIs, and no unused files. */
+/**
+ * Project rules that the compiler cannot enforce: allowed imports between modules, banned APIs, and no unused files.
+ */
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { dirname, join, normalize } from "node:path";

@@ -14,7 +14,7 @@
 import type { ClusterId, LogIndex, MemberId, Revision, Term } from "../base/ids.ts";
 import type { AlarmMember, RequestHeader } from "../proto/gen/etcdserverpb.ts";
 
-// ---------------------------------------------------------------------------------------------------------------- raft
+// --- raft ---
 
 /** A Raft log entry. A leader's first entry in its term is a no-op: normal and empty (Raft, section 8). */
 export interface Entry {
@@ -263,8 +263,7 @@ export interface Ready {
   readonly leadership: Leadership | null;
 }
 
-// --------------------------------------------------------------------------------------------------------------
-// cluster
+// --- cluster ---
 
 /** One member as the cluster knows it; `name` and `clientUrls` are empty until it has published itself. */
 export interface ClusterMember {
@@ -305,8 +304,7 @@ export interface MemberStatus {
   readonly proposalsFailedTotal: number;
 }
 
-// --------------------------------------------------------------------------------------------------------------
-// callers
+// --- callers ---
 
 /**
  * The user behind a request, and the auth revision at which it was authenticated. Replicated in the request's header.
@@ -333,8 +331,7 @@ export const ROOT = "root";
 /** The caller for requests that the server makes itself, such as lease expiry. Its auth revision is never stale. */
 export const SERVER_CALLER: Caller = { username: ROOT, authRevision: Number.MAX_SAFE_INTEGER };
 
-// ----------------------------------------------------------------------------------------------------------------
-// store
+// --- store ---
 
 /**
  * One version of one key, shaped like the API's KeyValue so that responses can include it without copying. A tombstone

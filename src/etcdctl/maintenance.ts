@@ -38,8 +38,7 @@ export async function compaction(
   print(context, CompactionResponse, response, () => context.line(`compacted revision ${Number(text)}`));
 }
 
-// ---------------------------------------------------------------------------------------------------------------
-// alarms
+// --- alarms ---
 
 export function alarmListCommand(): Command {
   return new Command("list").description("Lists all alarms");
@@ -70,8 +69,7 @@ function printAlarms(context: Context, { alarms }: AlarmResponse): void {
     context.line(`memberID:${memberId} alarm:${nameOfValue(AlarmType, alarm) ?? alarm} `);
 }
 
-// ---------------------------------------------------------------------------------------------------------------
-// defrag
+// --- defrag ---
 
 export function defragCommand(): Command {
   return new Command("defrag")

@@ -22,7 +22,7 @@ interface PeerUrls {
   readonly peerUrls?: string;
 }
 
-// ---------------------------------------------------------------------------------------------------------------- list
+// --- list ---
 
 const COLUMNS = ["ID", "STATUS", "NAME", "PEER ADDRS", "CLIENT ADDRS", "IS LEARNER"];
 
@@ -51,7 +51,7 @@ function rowsOf({ members }: MemberListResponse): readonly (readonly string[])[]
   ]);
 }
 
-// ----------------------------------------------------------------------------------------------------------------- add
+// --- add ---
 
 interface AddOptions extends PeerUrls {
   readonly learner?: true;
@@ -102,7 +102,7 @@ function checkUrl(text: string): void {
   if (slash !== -1) throw refuse("URL must not contain a path");
 }
 
-// ------------------------------------------------------------------------------------------- remove, update, promote
+// --- remove, update, promote ---
 
 export function memberRemoveCommand(): Command {
   return new Command("remove")

@@ -59,8 +59,7 @@ async function syncFolder(path: string): Promise<void> {
   await folder.sync().finally(() => folder.close());
 }
 
-// ---------------------------------------------------------------------------------------------------------------
-// status
+// --- status ---
 
 export function snapshotStatusCommand(): Command {
   return new Command("status")

@@ -1,4 +1,6 @@
-/** The registry: every kind of target, fault, workload and check that a plan can name, built in or added by a plugin. */
+/**
+ * The registry: every kind of target, fault, workload and check that a plan can name, built in or added by a plugin.
+ */
 
 import { CHECK_KINDS } from "./checks/catalogue.ts";
 import type { CheckKind } from "./checks/kind.ts";

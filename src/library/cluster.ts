@@ -22,15 +22,17 @@ import {
 import { guardSignals } from "./signals.ts";
 
 /**
- * One fault as a plan writes it, without a phase: `{ partition: { isolate: "leader" } }`. `duration` (default: 10s) only
- * paces faults with several steps; a fault stays until it is healed.
+ * One fault as a plan writes it, without a phase: `{ partition: { isolate: "leader" } }`. `duration` (default: 10s)
+ * only paces faults with several steps; a fault stays until it is healed.
  */
 export type FaultRequest = Readonly<Record<string, unknown>>;
 
 export interface LaunchOptions extends ClusterSettings, OutputOptions, PluginOptions {
   /** More flags for every member, without their dashes: `{ "snapshot-count": 100 }`. */
   readonly flags?: PlanFlags | undefined;
-  /** Faults that affect how members are started (such as `quota`, `disk` and `grow`) must be listed here to be injected. */
+  /**
+   * Faults that affect how members are started (such as `quota`, `disk` and `grow`) must be listed here to be injected.
+   */
   readonly prepareFor?: readonly FaultRequest[] | undefined;
 }
 
@@ -105,7 +107,7 @@ export async function launchCluster(options: LaunchOptions = {}): Promise<TestCl
     reportsDir: options.out ?? "reports",
     keep: options.keep === true,
     environment: process.env,
-    say: log,
+    log,
     signal: new AbortController().signal,
   }).catch((error: unknown) => {
     release();

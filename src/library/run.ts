@@ -117,7 +117,7 @@ export async function run(source: PlanSource | LoadedPlan, options: RunOptions =
       reportsDir: options.out ?? "reports",
       keep: options.keep === true,
       environment: process.env,
-      progress: { say: log, show: () => undefined, end: () => undefined },
+      progress: { log, status: () => undefined, end: () => undefined },
       interruption: interruptionOf(signal),
     });
     const { headline, outcome } = verdict;
@@ -137,8 +137,8 @@ export async function run(source: PlanSource | LoadedPlan, options: RunOptions =
 }
 
 /**
- * Checks a run folder, whose verdict.json is rewritten, or a history file. Rejects with `RunError` if it cannot be read,
- * and with `PlanError` if it needs a plugin that is missing or not allowed.
+ * Checks a run folder, whose verdict.json is rewritten, or a history file. Rejects with `RunError` if it cannot be
+ * read, and with `PlanError` if it needs a plugin that is missing or not allowed.
  */
 export async function check(path: string, options: TrustOptions = {}): Promise<Verdict> {
   validateOptions("check", options, TRUST_FIELDS);

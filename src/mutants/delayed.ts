@@ -8,7 +8,7 @@ const LATENCY_MS = 300;
 /** 100 requests per second and member. Below that rate few requests wait. */
 const SLOT_MS = 10;
 
-/** Not in the catalogue, because the simulator looks for safety violations and these have none. */
+/** These mutants are not in the catalogue, because the simulator looks for safety violations and these have none. */
 export const DELAYED: Readonly<Partial<Record<MutantName, (clock: Clock) => MutationHooks>>> = {
   "high-latency": (clock) => delayed(clock, () => LATENCY_MS),
   "low-capacity": (clock) => {

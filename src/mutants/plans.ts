@@ -2,8 +2,8 @@
 import type { MutantName } from "./names.ts";
 
 /**
- * Null where no plan catches the mutant. Most of those need a rare message order or lost unsynced writes, which the
- * simulator provides.
+ * The plan that catches each mutant, or null if none does. Most of those need a rare message order or lost unsynced
+ * writes, which the simulator provides.
  */
 export const PLANS: Readonly<Record<MutantName, string | null>> = {
   "skip-sync": null,
@@ -13,7 +13,7 @@ export const PLANS: Readonly<Record<MutantName, string | null>> = {
   "stale-cache": "safety",
   "newest-page": "clients",
   "vote-twice": null,
-  // Needs a member with a stale log to campaign first.
+  // This bug shows only if a member with a stale log is the first to campaign.
   "ignore-log": null,
   "unmatched-append": "elections",
   "truncate-always": null,

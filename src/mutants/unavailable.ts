@@ -10,7 +10,7 @@ const SERVED_ONE_IN = 20;
 const HANG_AFTER_MS = 2000;
 const INTERNAL: EtcdError = { code: 13, message: "etcdserver: internal error" };
 
-/** Not in the catalogue, because the simulator looks for safety violations and these have none. */
+/** These mutants are not in the catalogue, because the simulator looks for safety violations and these have none. */
 export const UNAVAILABLE: Readonly<Partial<Record<MutantName, (clock: Clock) => MutationHooks>>> = {
   "failing-puts": () => rarePuts(() => INTERNAL),
   "hanging-puts": () => rarePuts(never),

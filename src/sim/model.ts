@@ -17,8 +17,7 @@ import type { KvService } from "../etcd/service/kv.ts";
 import type { LeaseService } from "../etcd/service/lease.ts";
 import type { ClientRequests } from "../etcd/service/mutation-hooks.ts";
 
-// -------------------------------------------------------------------------------------------------------------
-// scenario
+// --- scenario ---
 
 /** A machine number, or the leader at the time the fault begins. Without a leader, the fault is skipped. */
 export type Target = number | "leader";
@@ -218,9 +217,9 @@ export interface Scenario {
   /** Number of chunks in which a snapshot is sent. */
   readonly snapshotPieces: number;
   readonly load: LoadPlan;
-  /** Null: no lease clients. */
+  /** Null if the scenario has no lease clients. */
   readonly leases: LeasePlan | null;
-  /** Null: no store compactions and no historical reads. */
+  /** Null if the scenario has no store compactions and no historical reads. */
   readonly history: HistoryPlan | null;
   readonly faults: readonly PlannedFault[];
   /** When all faults end and the network becomes reliable. */
@@ -238,8 +237,7 @@ export interface MemberApi {
   readonly maintenance: Pick<KvService, "hashKv">;
 }
 
-// --------------------------------------------------------------------------------------------------------------
-// results
+// --- results ---
 
 /** These values appear in `--json` output and must not change. `failureLabel` gives the text to display. */
 export type FailureKind =

@@ -140,20 +140,20 @@ class Simulation {
     return this.#result();
   }
 
-  async #until(limitMs: number, isTrue: () => boolean): Promise<void> {
-    await this.#world.scheduler.run(limitMs * 1000, () => this.#world.isOver || isTrue());
+  async #until(untilMs: number, isTrue: () => boolean): Promise<void> {
+    await this.#world.scheduler.run(untilMs * 1000, () => this.#world.isOver || isTrue());
   }
 
-  /** Runs until `missing` returns null, and reports a liveness failure if that has not happened by `limitMs`. */
-  async #expectEventually(limitMs: number, missing: () => string | null): Promise<void> {
-    let lack: string | null = missing();
+  /** Runs until `missing` returns null, and reports a liveness failure if that has not happened by `untilMs`. */
+  async #expectEventually(untilMs: number, missing: () => string | null): Promise<void> {
+    let reason: string | null = missing();
     const poll = (): void => {
-      lack = missing();
-      if (lack !== null) this.#world.scheduler.after(POLL_US, poll);
+      reason = missing();
+      if (reason !== null) this.#world.scheduler.after(POLL_US, poll);
     };
     poll();
-    await this.#until(limitMs, () => lack === null);
-    if (lack !== null) this.#world.fail("not live", `${(limitMs / 1000).toFixed(1)} s: ${lack}`);
+    await this.#until(untilMs, () => reason === null);
+    if (reason !== null) this.#world.fail("not live", `${(untilMs / 1000).toFixed(1)} s: ${reason}`);
   }
 
   /**
@@ -193,8 +193,7 @@ class Simulation {
     return 1;
   }
 
-  // ------------------------------------------------------------------------------------------------------------
-  // verdict
+  // --- verdict ---
 
   #compareStates(): void {
     const memberships = new Set<string>();

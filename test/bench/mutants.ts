@@ -86,7 +86,7 @@ function simulateAll(): number {
 async function runAll(): Promise<number> {
   const reportsDir = mkdtempSync(join(tmpdir(), "faultline-mutants-"));
   const progress = new Progress();
-  const interrupt = new Interrupt(() => progress.say("interrupted: stopping after the current run"));
+  const interrupt = new Interrupt(() => progress.log("interrupted: stopping after the current run"));
   const context = { progress, interruption: interrupt, environment: process.env };
   const runs = new TrialRunner(new Series(context, { firstSeed: Number(values.base) }), {
     registry: BUILT_IN,
@@ -112,7 +112,7 @@ async function runAll(): Promise<number> {
       if (inconclusive === 0) made++;
       if (by.size > 0) hits++;
       for (const one of by) found.set(one, (found.get(one) ?? 0) + 1);
-      progress.say(`${label}: found in ${hits} of ${made} runs of ${planName}`);
+      progress.log(`${label}: found in ${hits} of ${made} runs of ${planName}`);
     }
     if (minHits === 0 ? hits > 0 : hits < minHits) missed++;
     const checks = [...found].map(([check, count]) => `${check} ${count}`).join(", ");

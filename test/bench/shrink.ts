@@ -53,7 +53,7 @@ function withIrrelevantFaults(name: string): Plan {
 const names = readdirSync(FOLDER).map((file) => basename(file, ".yaml"));
 const reportsDir = mkdtempSync(join(tmpdir(), "faultline-shrink-"));
 const progress = new Progress();
-const interrupt = new Interrupt(() => progress.say("interrupted: stopping after the current run"));
+const interrupt = new Interrupt(() => progress.log("interrupted: stopping after the current run"));
 let missed = 0;
 try {
   for (const name of names.filter((each) => positionals.length === 0 || positionals.includes(each))) {

@@ -59,7 +59,7 @@ async function findEtcd(version: string): Promise<BenchServer | null> {
     log(`etcd ${version} is not built on this machine: nothing to compare with`);
     return null;
   }
-  const context = { environment: process.env, say: log, signal: new AbortController().signal };
+  const context = { environment: process.env, log, signal: new AbortController().signal };
   return { kind: "etcd", ...(await findGoEtcd({ kind: "version", version }, context)) };
 }
 

@@ -30,7 +30,7 @@ const trials = values.smoke ? 2 : Number(values.trials);
 const { plan } = await loadPlanFile("trial", { target: values.target, seed: 1 });
 const reportsDir = mkdtempSync(join(tmpdir(), "faultline-trials-"));
 const progress = new Progress();
-const interrupt = new Interrupt(() => progress.say("interrupted: stopping after the current trials"));
+const interrupt = new Interrupt(() => progress.log("interrupted: stopping after the current trials"));
 const seconds: number[] = [];
 let notPassed = 0;
 let started = 0;

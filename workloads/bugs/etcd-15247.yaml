@@ -8,7 +8,7 @@ name: etcd-15247
 description: The leader is paused for longer than the lease TTL; leases that are kept alive through the other members must survive.
 target: etcd
 members: 3
-logLevel: debug               # 3.7 then logs who proposed each revocation, and when it skips the leadership check
+logLevel: debug               # 3.7 then logs which member proposed each revocation, and when it skips the leadership check
 
 keys:
   prefix: etcd-15247/

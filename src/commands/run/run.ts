@@ -87,7 +87,7 @@ async function run(planArgument: string, options: RunOptions): Promise<number> {
   const access = accessOf({ plan, registry }, options);
   const progress = new Progress();
   const interrupt = new Interrupt((signal) =>
-    progress.say(`${signal}: healing faults, stopping and saving partial results`),
+    progress.log(`${signal}: healing faults, stopping and saving partial results`),
   );
   const runOf = (seed: number): Promise<RunResult> =>
     runPlan({

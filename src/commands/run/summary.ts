@@ -22,8 +22,8 @@ import { leaseLines } from "./lease-text.ts";
 
 /** Returns the verdict line, a warning for each phase that got few responses, and a line for each piece of evidence. */
 export function verdictLines({ outcome, headline, silentPhases = [] }: Verdict): string[] {
-  const silences = silentPhases.map((phase) => paint(`  ${unresponsiveText(phase)}`, "yellow"));
-  return [`VERDICT ${statusLine(outcome, headline)}`, ...silences, ...evidenceLines(evidenceOf(outcome))];
+  const warnings = silentPhases.map((phase) => paint(`  ${unresponsiveText(phase)}`, "yellow"));
+  return [`VERDICT ${statusLine(outcome, headline)}`, ...warnings, ...evidenceLines(evidenceOf(outcome))];
 }
 
 /** Returns the summary that is printed at the end of a run. */

@@ -18,13 +18,13 @@ export class Progress {
   }
 
   /** Prints a permanent line, such as the start of a phase or a fault. */
-  say(text: string): void {
+  log(text: string): void {
     this.#clear();
     this.#out.write(`${this.#clock()} ${printable(text)}\n`);
   }
 
   /** Updates the status line. Safe to call frequently. */
-  show(text: string): void {
+  status(text: string): void {
     if (this.#terminal) {
       this.#clear();
       this.#out.write(`${this.#clock()} ${printable(text)}`.slice(0, (this.#out.columns ?? 80) - 1));

@@ -11,7 +11,7 @@ export async function withSeriesContext<Result>(
   body: (context: SeriesContext) => Promise<Result>,
 ): Promise<Result> {
   const progress = new Progress();
-  const interruption = new Interrupt((signal) => progress.say(`${signal}: ${notice}`));
+  const interruption = new Interrupt((signal) => progress.log(`${signal}: ${notice}`));
   try {
     return await body({ progress, interruption, environment: process.env });
   } finally {

@@ -62,8 +62,7 @@ async function sim(options: SimOptions): Promise<number> {
   return simulateOne(options.seed as number, options);
 }
 
-// -----------------------------------------------------------------------------------------------------------------
-// many
+// --- running many seeds ---
 
 async function simulateMany(count: number, options: SimOptions): Promise<number> {
   const { base = 1, mutant } = options;
@@ -72,11 +71,11 @@ async function simulateMany(count: number, options: SimOptions): Promise<number>
   for (let i = shard.index - 1; i < count; i += shard.of) seeds.push(base + i);
   const summary = new SimSummary();
   const progress = new Progress();
-  if (from !== null) progress.say(`shard ${shard.index}/${shard.of} (from ${from})`);
+  if (from !== null) progress.log(`shard ${shard.index}/${shard.of} (from ${from})`);
   await simulateAll(seeds, { mutant: mutant ?? null }, (result) => {
     summary.add(result);
-    if (result.failure !== null) progress.say(`${failureText(result)}\n        ${repeatCommand(result.seed, options)}`);
-    progress.show(`${summary.seeds} of ${seeds.length} seeds, ${summary.failures.length} failed`);
+    if (result.failure !== null) progress.log(`${failureText(result)}\n        ${repeatCommand(result.seed, options)}`);
+    progress.status(`${summary.seeds} of ${seeds.length} seeds, ${summary.failures.length} failed`);
     // One failing seed is enough to catch a mutant.
     return mutant !== undefined && result.failure !== null ? "stop" : "continue";
   });
@@ -87,8 +86,7 @@ async function simulateMany(count: number, options: SimOptions): Promise<number>
   return exitCode(summary.failures.length > 0, summary.undecided.length > 0);
 }
 
-// ------------------------------------------------------------------------------------------------------------------
-// one
+// --- running one seed ---
 
 async function simulateOne(seed: number, options: SimOptions): Promise<number> {
   const lines: string[] = [];
@@ -110,7 +108,7 @@ async function shrinkOne(seed: number, options: SimOptions): Promise<number> {
   const shrunk = await shrink(
     scenarioOf(seed),
     (scenario) => simulate(scenario, mutant ?? {}),
-    (runs, edit) => progress.show(`${runs} runs, smallest so far: ${formatEdit(edit)}`),
+    (runs, edit) => progress.status(`${runs} runs, smallest so far: ${formatEdit(edit)}`),
   );
   progress.end();
   if (shrunk === null) {
@@ -126,8 +124,7 @@ async function shrinkOne(seed: number, options: SimOptions): Promise<number> {
   return EXIT.safety;
 }
 
-// ----------------------------------------------------------------------------------------------------------------
-// output
+// --- output ---
 
 function failureText({ seed, failure }: SeedResult): string {
   if (failure === null) return `seed ${seed}: PASS`;
@@ -145,8 +142,7 @@ function exitCode(failed: boolean, undecided: boolean): number {
   return undecided ? EXIT.inconclusive : EXIT.pass;
 }
 
-// -----------------------------------------------------------------------------------------------------------------
-// parsing
+// --- parsing ---
 
 function parseCount(text: string): number {
   const count = Number(text);

@@ -83,7 +83,7 @@ async function run(argument: string, options: SuiteOptions): Promise<number> {
     });
     const exitCode = await publishResult(suiteRunResult(suiteRun, options.out), options);
     if (context.interruption.by !== null)
-      context.progress.say("interrupted: the same command resumes from launcher, and --new starts over");
+      context.progress.log("interrupted: the same command resumes this suite run, and --new starts over");
     return exitCode;
   });
 }

@@ -56,8 +56,8 @@ export function addUp(program: Command, exit: (code: number) => void): void {
 async function up(options: UpOptions): Promise<number> {
   const loaded = await planOf(options);
   const progress = new Progress();
-  const say = (text: string): void => progress.say(text);
-  const interrupt = new Interrupt((signal) => say(`${signal}: healing and stopping`));
+  const log = (text: string): void => progress.log(text);
+  const interrupt = new Interrupt((signal) => log(`${signal}: healing and stopping`));
   const { signal } = interrupt;
   let managed: ManagedCluster | undefined;
   const session = async (): Promise<void> => {
@@ -67,13 +67,13 @@ async function up(options: UpOptions): Promise<number> {
       reportsDir: options.out,
       keep,
       environment: process.env,
-      say,
+      log,
       signal,
     });
     try {
       console.log(overview(managed.cluster, managed.folder, (await managed.cluster.leader())?.member ?? null));
-      say(`${managed.label} is up: Ctrl-C stops it${keep ? "" : " and removes its data"}`);
-      if (options.plan !== undefined) await applyFaults(managed, loaded, options, say, signal);
+      log(`${managed.label} is up: Ctrl-C stops it${keep ? "" : " and removes its data"}`);
+      if (options.plan !== undefined) await applyFaults(managed, loaded, options, log, signal);
       if (!signal.aborted) await once(signal, "abort");
     } finally {
       await managed.stop();
@@ -110,10 +110,10 @@ async function applyFaults(
   managed: ManagedCluster,
   { plan }: LoadedPlan,
   { delay: delayMs = DEFAULT_DELAY_MS, loop }: UpOptions,
-  say: (text: string) => void,
+  log: (text: string) => void,
   signal: AbortSignal,
 ): Promise<void> {
-  say(
+  log(
     `plan ${plan.name} (seed ${plan.seed}) starts in ${delayMs / 1000}s: point your application at the endpoints above`,
   );
   await delay(delayMs, undefined, { signal }).catch(() => undefined);
@@ -122,6 +122,6 @@ async function applyFaults(
     if (signal.aborted) return;
     const verified = results.filter(({ unproven, healed }) => unproven === null && healed).length;
     const next = loop ? "repeating it" : "the cluster stays up";
-    say(`plan ${plan.name} finished: ${verified} of ${results.length} faults verified and healed; ${next}`);
+    log(`plan ${plan.name} finished: ${verified} of ${results.length} faults verified and healed; ${next}`);
   } while (loop);
 }

@@ -5,7 +5,8 @@ import { altNamesOf, coversHost } from "./certificate-names.ts";
 
 export interface PeerRules {
   /**
-   * The certificate must have one of these common names, or be valid for one of these hosts. Default, both empty: any.
+   * The certificate must have one of these common names, or be valid for one of these hosts. If both lists are empty
+   * (the default), any name is allowed.
    */
   readonly allowedNames?: readonly string[];
   readonly allowedHosts?: readonly string[];

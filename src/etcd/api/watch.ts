@@ -12,7 +12,7 @@ type Stream = ServerStream<WatchRequest, WatchResponse>;
  * Connects each gRPC stream to one stream of the watch hub. While a client does not read its responses, its requests
  * are not read either, and its watchers fall behind without using more memory.
  */
-export class WatchService {
+export class WatchApi {
   readonly #member: MemberBackend;
   readonly #callers: Authorizer;
   readonly #open = new Set<Stream>();

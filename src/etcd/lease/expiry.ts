@@ -64,8 +64,7 @@ export class LeaseExpiry {
     }
   }
 
-  // ------------------------------------------------------------------------------------------------ lease state
-  // changes
+  // --- lease state changes ---
 
   granted(lease: Lease, nowMs: number): void {
     if (this.#hasBegun) this.#setDeadline(lease, nowMs + lease.ttlSeconds * 1000);
@@ -83,8 +82,7 @@ export class LeaseExpiry {
     this.#proposed.delete(id);
   }
 
-  // ------------------------------------------------------------------------------------------------------------
-  // deadlines
+  // --- deadlines ---
 
   /**
    * Time until the lease expires; negative if it has expired but is not yet revoked. Valid for an existing lease after

@@ -165,8 +165,7 @@ export class Loop {
     await this.#walSync.close();
   }
 
-  // --------------------------------------------------------------------------------------------------------------
-  // turns
+  // --- loop iterations ---
 
   #turn(): void {
     this.#turnDue = false;
@@ -221,8 +220,7 @@ export class Loop {
     for (const [to, batch] of batches) this.#options.transport.send(to, batch);
   }
 
-  // ----------------------------------------------------------------------------------------------------------
-  // snapshots
+  // --- snapshots ---
 
   #hold(number: number, record: SnapshotRecord): void {
     this.#installing = { number, record };

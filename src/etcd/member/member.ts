@@ -167,7 +167,7 @@ export class Member {
     this.#options.failed(error);
   }
 
-  // ----------------------------------------------------------------------------------------------------------- state
+  // --- state ---
 
   /** Whether a serializable read may run at once on `store`. */
   get isServing(): boolean {
@@ -244,8 +244,7 @@ export class Member {
     };
   }
 
-  // -----------------------------------------------------------------------------------------------------------
-  // requests
+  // --- requests ---
 
   /** Returns null if this member is serving. Otherwise waits for that, up to the request timeout. */
   whenServing(): EtcdError | null | Promise<EtcdError | null> {
@@ -326,8 +325,7 @@ export class Member {
     if (!this.#ended) await this.#transfers.beforeShutdown(this.#options.electionMs);
   }
 
-  // ---------------------------------------------------------------------------------------------------------
-  // leadership
+  // --- leadership ---
 
   /** Registers the component that runs on the leader (the lessor), and its handler for peers' requests. */
   registerLeaderHooks(listener: LeaderListener, handler: PeerRequestHandler): void {
@@ -357,7 +355,7 @@ export class Member {
     return this.#ended ? null : this.#options.transport.request(to, request, timeoutMs);
   }
 
-  // ------------------------------------------------------------------------------------------------------- internals
+  // --- internals ---
 
   #deadlineMs(): number {
     return this.#options.clock.monotonicMs() + this.#timeoutMs;

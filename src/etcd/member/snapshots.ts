@@ -66,8 +66,7 @@ export class Snapshots {
     });
   }
 
-  // ------------------------------------------------------------------------------------------------------------
-  // sending
+  // --- sending ---
 
   /**
    * Queues a snapshot for each peer. The core gets one `snapshot-sent` per peer; a transfer already in progress counts.
@@ -144,7 +143,7 @@ export class Snapshots {
     return this.#copies.whenIdle();
   }
 
-  // ------------------------------------------------------------------------------------------------------- receiving
+  // --- receiving ---
 
   /**
    * Handles a leader's snapshot offer. Returns null if another is being received, or if its index is already committed

@@ -132,8 +132,7 @@ export class RaftCore {
     return this.#readyBuilder.take();
   }
 
-  // -------------------------------------------------------------------------------------------------------------
-  // inputs
+  // --- inputs ---
 
   #tick(): void {
     if (this.#state.role !== "leader") {
@@ -275,8 +274,7 @@ export class RaftCore {
     this.#readyBuilder.truncated();
   }
 
-  // --------------------------------------------------------------------------------------------------------------
-  // roles
+  // --- roles ---
 
   #handleVoteRequest(request: VoteRequest): void {
     const granted = this.#election.answer(request);
@@ -366,8 +364,7 @@ export class RaftCore {
     this.#election.restart();
   }
 
-  // --------------------------------------------------------------------------------------------------------------
-  // Ready
+  // --- Ready ---
 
   #flush(): void {
     if (this.#state.role === "leader") {

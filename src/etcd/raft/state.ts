@@ -63,7 +63,7 @@ export interface RaftOptions {
   readonly firstSequence: number;
   readonly limits: RaftLimits;
   readonly mutationPoints: RaftMutationPoints;
-  /** Default: every change passes. */
+  /** Decides whether the leader may propose a configuration change. Default: every change is accepted. */
   readonly validateChange?: ValidateChange;
 }
 

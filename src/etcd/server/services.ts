@@ -19,7 +19,7 @@ import { serveLock } from "../api/lock.ts";
 import { serveMaintenance } from "../api/maintenance.ts";
 import { Metrics } from "../api/metrics.ts";
 import { SlowRequests } from "../api/slow-requests.ts";
-import { WatchService } from "../api/watch.ts";
+import { WatchApi } from "../api/watch.ts";
 import type { Config } from "../config/config.ts";
 import type { Member } from "../member/member.ts";
 import type { PeerTransport } from "../peer/transport.ts";
@@ -92,7 +92,7 @@ export function makeServices(config: Config, served: ServiceBackends, trace: Tra
   serveLock(clients, queueOptions);
   serveElection(clients, queueOptions);
   serveHealth(clients);
-  const watchService = new WatchService(clients, member, callers);
+  const watchApi = new WatchApi(clients, member, callers);
   const leaseService = new LeaseApi(clients, leases, callers);
   durations.initMethods(clients.calls.map(({ method }) => method));
   const endpoints = monitoringEndpoints(member, requests, metrics);
@@ -114,7 +114,7 @@ export function makeServices(config: Config, served: ServiceBackends, trace: Tra
     monitoring,
     async stop() {
       compaction?.stop();
-      watchService.close();
+      watchApi.close();
       leaseService.close();
       await Promise.all([...new Set([clients, http, monitoring])].map((server) => server.close(STOP_GRACE_MS)));
     },

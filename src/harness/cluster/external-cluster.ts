@@ -32,7 +32,7 @@ export interface EndpointsOptions {
   readonly keyPrefix: string;
   readonly prng: Prng;
   /** Adds a note for the user. */
-  readonly say: (text: string) => void;
+  readonly log: (text: string) => void;
 }
 
 /**
@@ -176,7 +176,7 @@ export class ExternalCluster extends ProbedCluster implements Cluster {
 
   /** Deletes the run's keys until a read finds none, because writes may still be in flight. */
   async #removeKeys(): Promise<void> {
-    const { client, keyPrefix, say } = this.#options;
+    const { client, keyPrefix, log } = this.#options;
     const key = encoder.encode(keyPrefix);
     const rangeEnd = encoder.encode(`${keyPrefix.slice(0, -1)}0`); // "0" follows "/".
     let reason = "they keep reappearing";
@@ -191,12 +191,12 @@ export class ExternalCluster extends ProbedCluster implements Cluster {
       return this.#removed;
     };
     if (await pollUntil(removeAll, { clock: nodeClock, intervalMs: 200, timeoutMs: REMOVE_TIMEOUT_MS }))
-      say(`removed ${removed} keys with the prefix ${keyPrefix}`);
+      log(`removed ${removed} keys with the prefix ${keyPrefix}`);
     else this.#warnKeysRemain(reason);
   }
 
   #warnKeysRemain(reason: string): void {
-    const { keyPrefix, say } = this.#options;
-    say(`keys with the prefix ${keyPrefix} remain (${reason}); remove them: etcdctl del --prefix ${keyPrefix}`);
+    const { keyPrefix, log } = this.#options;
+    log(`keys with the prefix ${keyPrefix} remain (${reason}); remove them: etcdctl del --prefix ${keyPrefix}`);
   }
 }

@@ -7,7 +7,7 @@ import { newTexts, type OperationTexts } from "./operations.ts";
 export interface DeliveredEvent
   extends Pick<WatchEventRecord, "kind" | "revision" | "version" | "createRevision" | "response" | "anew"> {
   readonly key: number;
-  /** Ignored for a delete. */
+  /** The event's value; ignored for a delete. */
   readonly value: number;
   /** The event's prev_kv: null if it had none, absent if the watch did not request it. */
   readonly previous?: (Omit<ObservedKeyValue, "value"> & { readonly value: number }) | null;

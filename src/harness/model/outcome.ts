@@ -9,7 +9,7 @@ export type Status = "PASS" | "FAIL" | "INCONCLUSIVE";
 
 /** The store under test was shown to be wrong, dead, unavailable or too slow. */
 export type FailureKind = "violation" | "crash" | "liveness" | "threshold" | "regression";
-/** Nothing was proven either way: a signal, an error of faultline or its environment, or too little data. */
+/** The causes of an inconclusive outcome: a signal, an error of faultline or its environment, or too little data. */
 export type InconclusiveKind = StopSignal | "bug" | "usage" | "environment" | "inconclusive";
 /** `known`: a failure that the user has listed. A `warning` is shown, but is no evidence for its subject. */
 export type EvidenceKind = FailureKind | InconclusiveKind | "known" | "warning" | "pass";

@@ -9,7 +9,7 @@ export interface TargetSpec<Stored extends Target = PluginTarget> {
   readonly name: string;
   /** One sentence for docs, the schema and editors. */
   readonly description: string;
-  /** How it is written, for help and errors, such as "kine=DSN". Default: its name. */
+  /** The ways to write this target, for help and errors, such as "kine=DSN". Default: its name. */
   readonly forms?: readonly string[];
   /** Parses a text that starts with the kind's name. Returns null if it is invalid. */
   parse?(text: string): Stored | null;

@@ -81,7 +81,7 @@ function nearest<Item extends { readonly atNs: number }>(
   max: number,
 ): readonly Item[] {
   if (atNs === Number.POSITIVE_INFINITY) return items.slice(0, max);
-  const distance = ({ atNs: itsNs }: Item): number => Math.abs(itsNs - atNs);
+  const distance = (item: Item): number => Math.abs(item.atNs - atNs);
   const kept = new Set([...items].sort((a, b) => distance(a) - distance(b)).slice(0, max));
   return items.filter((item) => kept.has(item));
 }

@@ -160,17 +160,17 @@ ${rows}</tbody></table></div>`;
 }
 
 export function environment({ plan, samples }: RunFiles): Html {
-  const { environment: where } = samples;
-  const build = labelledBuildText(where);
+  const { environment } = samples;
+  const build = labelledBuildText(environment);
   const rows: readonly (readonly [string, string])[] = [
-    ["target", where.target],
+    ["target", environment.target],
     ...(build === null ? [] : [["build", build] as const]),
-    ["proxy", where.proxy],
-    ["faultline", where.faultlineVersion],
-    ["Node", where.node],
-    ["platform", where.platform],
-    ["CPU", `${where.cpu}, ${where.cores} cores`],
-    ["data directory", `${where.filesystem}, fsync p99 ${formatDuration(where.fsyncP99Ns)}`],
+    ["proxy", environment.proxy],
+    ["faultline", environment.faultlineVersion],
+    ["Node", environment.node],
+    ["platform", environment.platform],
+    ["CPU", `${environment.cpu}, ${environment.cores} cores`],
+    ["data directory", `${environment.filesystem}, fsync p99 ${formatDuration(environment.fsyncP99Ns)}`],
     [
       "scheduling delay p50 / p99 / max",
       [samples.startLag.p50Ns, samples.startLag.p99Ns, samples.startLag.maxNs].map(formatDuration).join(" / "),

@@ -49,13 +49,13 @@ export async function checkRunFolder(folder: string, registry: Registry): Promis
 async function checkUnfinished(folder: string, registry: Registry): Promise<Verdict> {
   const verdict = await checkHistory(historyOf(folder), registry);
   if (verdict.outcome.status !== "PASS" || !existsSync(join(folder, RUN_FILES.plan))) return verdict;
-  const summary = `Not decided: ${join(folder, RUN_FILES.samples)} is missing, so crashes, liveness and thresholds were not checked`;
+  const summary = `Inconclusive: ${join(folder, RUN_FILES.samples)} is missing, so crashes, liveness and thresholds were not checked`;
   return amendVerdict(verdict, [{ subject: RUN_SUBJECT, kind: "inconclusive", summary }]);
 }
 
 /** Checks a run that has just ended from its in-memory recording, so the verdict does not depend on its files. */
 export function checkRecorded(run: RunFacts, header: HistoryHeader, recorder: Recorder): Verdict {
-  const { operations, watchEvents, watchers, leases, otherRecords: lists } = recorder;
+  const { operations, watchEvents, watchers, leases, otherRecords } = recorder;
   return checkTables(run, {
     header,
     operations,
@@ -63,10 +63,10 @@ export function checkRecorded(run: RunFacts, header: HistoryHeader, recorder: Re
     watchers,
     leases,
     events: run.events,
-    lists: lists.filter((record) => record.type === "list"),
-    compactions: lists.filter((record) => record.type === "compaction"),
-    locks: lists.filter((record) => record.type === "lock"),
-    custom: lists.filter((record) => record.type === "custom"),
+    lists: otherRecords.filter((record) => record.type === "list"),
+    compactions: otherRecords.filter((record) => record.type === "compaction"),
+    locks: otherRecords.filter((record) => record.type === "lock"),
+    custom: otherRecords.filter((record) => record.type === "custom"),
   });
 }
 

@@ -20,11 +20,10 @@ export function gate(verdict: Verdict, results: readonly ThresholdResult[]): Ver
 
 /** Converts one threshold's result into evidence for an outcome. */
 export function thresholdEvidence(result: ThresholdResult): Evidence {
-  const state = result.verdict === "inconclusive" ? "not decided" : result.verdict;
   return {
     subject: thresholdSubject(result.text),
     kind: KINDS[result.verdict],
-    summary: `Threshold ${state}: ${result.text}, measured: ${measuredText(result)}`,
+    summary: `Threshold ${result.verdict}: ${result.text}, measured: ${measuredText(result)}`,
   };
 }
 

@@ -4,9 +4,9 @@ import type { StopSignal } from "../model/events.ts";
 /** Receives a run's progress messages. */
 export interface Progress {
   /** Prints a permanent line, such as the start of a phase or a fault. */
-  say(text: string): void;
+  log(text: string): void;
   /** Updates the transient status line. Called frequently. */
-  show(text: string): void;
+  status(text: string): void;
   /** Clears the status line. */
   end(): void;
 }

@@ -22,7 +22,7 @@ export class Journal {
     this.#events.push(event);
     if (event.kind === "member-started" && event.atNs === 0) return;
     if (event.kind === "phase-ended" || event.kind === "interrupted") return;
-    this.#progress.say(eventText(event));
+    this.#progress.log(eventText(event));
   };
 
   note(text: string): void {

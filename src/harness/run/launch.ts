@@ -94,10 +94,10 @@ export async function connectMembers(
   journal: Journal,
 ): Promise<SystemUnderTest> {
   const prefix = `${plan.keys.prefix}${run}-${randomBytes(3).toString("hex")}/`;
-  const say = (text: string): void => journal.note(text);
+  const log = (text: string): void => journal.note(text);
   assert(isExternal(plan.target), "the target is external");
   const { endpoints } = plan.target;
-  const cluster = await connectEndpoints({ endpoints, ...access, keyPrefix: prefix, prng: prng.fork(), say });
+  const cluster = await connectEndpoints({ endpoints, ...access, keyPrefix: prefix, prng: prng.fork(), log });
   journal.note(`all keys of this run have the prefix ${prefix}`);
   const description = `version ${cluster.version} at ${endpoints.join(", ")}, external cluster`;
   const machine = { ...inspectEnvironment(folder), ...UNKNOWN_STORAGE };

@@ -143,12 +143,12 @@ function loadMember({
 
 /** Returns null for an external cluster, whose plan cannot have faults (see requirements.ts). */
 function controllerOf(
-  { plan, registry, cluster: { launched: own } }: LoadContext,
+  { plan, registry, cluster: { launched } }: LoadContext,
   load: Pick<InjectionOptions, "nowNs" | "record" | "newestChange" | "putLarge" | "recordCustom">,
 ): FaultController | null {
-  if (own === null) return null;
-  const toxiproxy = new ToxiproxyClient(own.proxyUrl);
-  return new FaultController({ kinds: registry.faults, cluster: own, toxiproxy, seed: plan.seed, ...load });
+  if (launched === null) return null;
+  const toxiproxy = new ToxiproxyClient(launched.proxyUrl);
+  return new FaultController({ kinds: registry.faults, cluster: launched, toxiproxy, seed: plan.seed, ...load });
 }
 
 /** Whether other clients may be writing to the store during the run. */
@@ -161,7 +161,7 @@ function showProgress(driver: LoadDriver, progress: Progress): void {
   if (phase === null) return;
   const seconds = `${(elapsedMs / 1000).toFixed(0)}/${(durationMs / 1000).toFixed(0)} s`;
   const errors = failed + unknown === 0 ? "" : `, ${formatCount(failed)} failed, ${formatCount(unknown)} unknown`;
-  progress.show(
+  progress.status(
     `${phase} ${seconds}: ${formatRate(perSecond)}, ${formatCount(ok)} ok${errors}, ${formatCount(inFlight)} in flight`,
   );
 }

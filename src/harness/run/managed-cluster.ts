@@ -68,7 +68,7 @@ export class ManagedCluster {
       checkReportsDir(options.reportsDir);
       const runtime = await runtimeOfPlan({ ...options, target });
       folder = join(options.reportsDir, makeRunFolder(options.reportsDir, `up-${seed}`, new Date()));
-      options.say(`launching ${members} ${members === 1 ? "member" : "members"} of ${runtime.label}`);
+      options.log(`launching ${members} ${members === 1 ? "member" : "members"} of ${runtime.label}`);
       const { cluster } = await runtime.launch(folder, new Prng(seed).uint32());
       return new ManagedCluster(options, cluster, folder, runtime.label);
     } catch (error) {
@@ -78,7 +78,7 @@ export class ManagedCluster {
   }
 
   private constructor(options: ManagedClusterOptions, cluster: LaunchedCluster, folder: string, label: string) {
-    const { plan, registry, say } = options;
+    const { plan, registry, log } = options;
     this.cluster = cluster;
     this.folder = folder;
     this.label = label;
@@ -87,17 +87,17 @@ export class ManagedCluster {
     const nowNs = (): number => Math.round((performance.now() - this.#originMs) * 1e6);
     const record = (event: RunEvent): void => {
       this.#controller.onEvent(event);
-      say(eventText(event));
+      log(eventText(event));
     };
     const toxiproxy = new ToxiproxyClient(cluster.proxyUrl);
     const { putLarge } = this.#filler;
     this.#injecting = { kinds: registry.faults, cluster, toxiproxy, putLarge, seed: plan.seed, nowNs, record };
     this.#controller = new FaultController(this.#injecting);
-    cluster.onStart((member, pid) => say(`${member} restarted (pid ${pid})`));
+    cluster.onStart((member, pid) => log(`${member} restarted (pid ${pid})`));
     cluster.onExit((exit) => {
       if (exit.planned) return;
       if (exit.crashed) this.#crashed.push(exit.member);
-      say(exitText(exit, join(folder, RUN_FILES.logs)));
+      log(exitText(exit, join(folder, RUN_FILES.logs)));
     });
     const watch = { cluster, nowNs, record, signal: this.#stopping.signal };
     const awaitsSnapshot = plan.faults.some(({ after }) => after === SNAPSHOT);
@@ -111,11 +111,11 @@ export class ManagedCluster {
 
   /** Goes through the plan's phases once and injects their faults on schedule. An abort heals them at once. */
   async runFaults(signal: AbortSignal): Promise<readonly FaultResult[]> {
-    const { plan, say } = this.#options;
+    const { plan, log } = this.#options;
     const results: FaultResult[] = [];
     for (const phase of plan.phases) {
       if (signal.aborted) break;
-      say(`phase ${phase.name}`);
+      log(`phase ${phase.name}`);
       const planned = plan.faults.filter((fault) => fault.phase === phase.name);
       const wait = (): Promise<void> => delay(phase.durationMs, undefined, { signal }).catch(() => undefined);
       results.push(...(await this.#controller.runPhase(phase, planned, signal, wait)));
@@ -160,10 +160,10 @@ export class ManagedCluster {
   }
 }
 
-function clear(folder: string, keepsLogs: boolean, { keep, say }: ManagedClusterOptions): void {
+function clear(folder: string, keepsLogs: boolean, { keep, log }: ManagedClusterOptions): void {
   if (keep) return;
   rmSync(keepsLogs ? join(folder, RUN_FILES.data) : folder, { recursive: true, force: true });
-  if (keepsLogs) say(`the logs are kept in ${join(folder, RUN_FILES.logs)}`);
+  if (keepsLogs) log(`the logs are kept in ${join(folder, RUN_FILES.logs)}`);
 }
 
 function exitText({ member, code, signal, crashed }: MemberExit, logs: string): string {

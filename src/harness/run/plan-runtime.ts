@@ -6,7 +6,7 @@ import { findRuntime, type Runtime, type RuntimeOptions } from "./runtime.ts";
 
 export interface PlanRuntimeOptions
   extends LoadedPlan,
-    Pick<RuntimeOptions, "target" | "keep" | "environment" | "say" | "signal"> {
+    Pick<RuntimeOptions, "target" | "keep" | "environment" | "log" | "signal"> {
   /** The parent of the run folders. Leftovers of killed runs in it are cleaned up first. */
   readonly reportsDir: string;
 }
@@ -16,7 +16,7 @@ export interface PlanRuntimeOptions
  * faults, and with the errors of `findRuntime`.
  */
 export async function runtimeOfPlan(options: PlanRuntimeOptions): Promise<Runtime> {
-  const { plan, registry, target, keep, environment, say, signal } = options;
+  const { plan, registry, target, keep, environment, log, signal } = options;
   refuseTargets(plan, registry, target);
   const { users = 0 } = plan.clients;
   const runtime = await findRuntime(
@@ -33,7 +33,7 @@ export async function runtimeOfPlan(options: PlanRuntimeOptions): Promise<Runtim
       logins: users > 0 ? makeLogins(users) : undefined,
       keep,
       environment,
-      say,
+      log,
       signal,
     },
     options.reportsDir,

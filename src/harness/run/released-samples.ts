@@ -19,9 +19,9 @@ export function currentSamples(
   if (samples.total !== undefined) return samples;
   const percentiles = percentilesIn(readThresholds(plan).thresholds);
   const fresh = samplesOf({ ...samples, phases: plan.phases, events, cpu: [], percentiles }, operations, watchEvents);
-  const stretches = (fresh.stretches ?? []).map((stretch) => {
-    const stored = samples.stretches?.find(({ name }) => name === stretch.name);
-    return { ...stretch, serverCpuMicrosPerOperation: stored?.serverCpuMicrosPerOperation ?? null };
+  const stretches = (fresh.stretches ?? []).map((interval) => {
+    const stored = samples.stretches?.find(({ name }) => name === interval.name);
+    return { ...interval, serverCpuMicrosPerOperation: stored?.serverCpuMicrosPerOperation ?? null };
   });
   return { ...fresh, stretches };
 }

@@ -6,7 +6,9 @@ import { hasOperation } from "../plan/checks.ts";
 import { settingsOf } from "../plan/workloads.ts";
 import type { Registry } from "../registry.ts";
 
-/** The plan keys (faults, workloads, operation classes) that require `capability`. Every fault requires `own-cluster`. */
+/**
+ * The plan keys (faults, workloads, operation classes) that require `capability`. Every fault requires `own-cluster`.
+ */
 export function partsRequiring(capability: Capability, plan: Plan, registry: Registry): readonly string[] {
   const isOwnCluster = capability === "own-cluster";
   const faults = registry.faults.filter(

@@ -95,7 +95,7 @@ class Run {
     const run = makeRunFolder(reportsDir, `${plan.name}-${plan.seed}`, journal.startedAt);
     this.#folder = join(reportsDir, run);
     const members = `${plan.members} members ${runtime === null ? "of an external cluster" : `of ${runtime.label}`}`;
-    progress.say(`${run}: ${runtime === null ? "connecting to" : "launching"} ${members}, seed ${plan.seed}`);
+    progress.log(`${run}: ${runtime === null ? "connecting to" : "launching"} ${members}, seed ${plan.seed}`);
     let subject: SystemUnderTest;
     let load: LoadResult;
     try {
@@ -128,7 +128,7 @@ class Run {
     }
     if (interruption.by !== null)
       journal.record({ atNs: journal.nowNs(), kind: "interrupted", signal: interruption.by });
-    progress.say("checking the history and writing the report");
+    progress.log("checking the history and writing the report");
     return await this.#conclude(run, subject, load);
   }
 
@@ -210,8 +210,8 @@ class Run {
   async #findRuntime(target: LaunchedTarget): Promise<Runtime> {
     const { progress, interruption } = this.#options;
     try {
-      const say = (text: string): void => progress.say(text);
-      return await runtimeOfPlan({ ...this.#options, target, say, signal: interruption.signal });
+      const log = (text: string): void => progress.log(text);
+      return await runtimeOfPlan({ ...this.#options, target, log, signal: interruption.signal });
     } catch (error) {
       throw this.#toRunError(error);
     }
@@ -219,7 +219,7 @@ class Run {
 
   async #sweepOnly(): Promise<null> {
     const { reportsDir, progress } = this.#options;
-    for (const line of await sweep(reportsDir)) progress.say(`cleaned up: ${line}`);
+    for (const line of await sweep(reportsDir)) progress.log(`cleaned up: ${line}`);
     return null;
   }
 

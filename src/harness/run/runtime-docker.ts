@@ -13,15 +13,15 @@ import type { Runtime, RuntimeOptions } from "./runtime.ts";
 
 /** Uses the engine that the Docker CLI would use. */
 export async function findContainers(options: RuntimeOptions): Promise<Runtime> {
-  const { say, signal, disks } = options;
+  const { log, signal, disks } = options;
   const kinds = options.registry.targets;
   for (const target of [options.target, ...(options.others?.values() ?? [])])
     if (describeTarget(target, kinds).image === undefined)
       throw new TargetError(`${formatTarget(target, kinds)} has no container image: run it without --runtime docker`);
   const engine = await connectEngine(options.environment);
-  for (const line of await sweepEngine(engine)) say(`cleaned up: ${line}`);
+  for (const line of await sweepEngine(engine)) log(`cleaned up: ${line}`);
   const { dockerode, environment } = engine;
-  const imageOptions = { dockerode, environment, say, signal, diskHooks: disks?.injectable === true };
+  const imageOptions = { dockerode, environment, log, signal, diskHooks: disks?.injectable === true };
   const { target, others } = await findServers(options, (one) => findMemberImage(one, kinds, imageOptions));
   const launchOptions = {
     ...options,

@@ -37,7 +37,7 @@ export interface RuntimeOptions extends Pick<Plan, "runtime" | "proxy" | "member
   readonly keep: boolean;
   readonly environment: NodeJS.ProcessEnv;
   /** Shows progress: slow steps, and the cleanup of earlier runs. */
-  readonly say: (text: string) => void;
+  readonly log: (text: string) => void;
   readonly signal: AbortSignal;
 }
 
@@ -65,7 +65,7 @@ export interface Launched {
  * Cleans up after killed runs, in `reportsDir` and in the Docker engine, and finds or builds what the cluster needs.
  */
 export async function findRuntime(options: RuntimeOptions, reportsDir: string): Promise<Runtime> {
-  for (const line of await sweep(reportsDir)) options.say(`cleaned up: ${line}`);
+  for (const line of await sweep(reportsDir)) options.log(`cleaned up: ${line}`);
   if (options.runtime === "process") return await findProcesses(options);
   // Imported lazily, because testcontainers takes half a second to load.
   const { findContainers } = await import("./runtime-docker.ts");
@@ -80,9 +80,9 @@ export function isEnvironmentError(error: unknown): error is Error {
 }
 
 async function findProcesses(options: RuntimeOptions): Promise<Runtime> {
-  const { environment, say, signal, registry } = options;
+  const { environment, log, signal, registry } = options;
   const { megabytes, ...needs } = options.disks ?? {};
-  const context = { environment, say, signal, diskHooks: needs.injectable === true };
+  const context = { environment, log, signal, diskHooks: needs.injectable === true };
   const { target, others } = await findServers(options, (one) => findProgram(one, registry.targets, context));
   // Disks that this host cannot provide are left out: a fault that needs one is refused, and a nemesis picks another.
   const isSmall = megabytes !== undefined && whyNoDiskFault(target, "full") === null;

@@ -97,7 +97,7 @@ function expectedMembers({ cluster, journal }: Settling): readonly string[] {
 
 /** Waits until no request of unknown outcome can still take effect. */
 export async function lateWrites(progress: Progress): Promise<void> {
-  progress.say(`waiting ${LATE_WRITES_MS / 1000} s for requests of unknown outcome`);
+  progress.log(`waiting ${LATE_WRITES_MS / 1000} s for requests of unknown outcome`);
   await new Promise<void>((resolve) => nodeClock.after(LATE_WRITES_MS, resolve));
 }
 

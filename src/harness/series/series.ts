@@ -95,7 +95,7 @@ export class Series {
    */
   async run<Result>(label: string | null, execute: (progress: Progress) => Promise<Result>): Promise<RunEnd<Result>> {
     const { progress } = this.context;
-    const show = (text: string): void => progress.show(`${label}: ${text}`);
+    const status = (text: string): void => progress.status(`${label}: ${text}`);
     const startMs = this.#nowMs();
     const end = (): number => {
       const tookMs = this.#nowMs() - startMs;
@@ -104,7 +104,7 @@ export class Series {
       return Math.round(tookMs);
     };
     try {
-      const result = await execute(label === null ? progress : { say: show, show, end: () => progress.end() });
+      const result = await execute(label === null ? progress : { log: status, status, end: () => progress.end() });
       return { result, error: null, tookMs: end() };
     } catch (cause) {
       const exitCode = exitCodeOfError(cause);

@@ -109,7 +109,7 @@ export class RaftSafety {
     this.#listeners.push(listener);
   }
 
-  // ------------------------------------------------------------------------------------------------------------ disks
+  // --- disks ---
 
   written(machine: number, batch: Batch): void {
     const tracked = this.#tracked(machine);
@@ -178,7 +178,7 @@ export class RaftSafety {
     this.#tracked(machine).loadedAt = base.index;
   }
 
-  // ---------------------------------------------------------------------------------------------------------- members
+  // --- members ---
 
   /** Checks a member after an event. `storedIndex` is the applied index that is durable in its store. */
   observe(machine: number, member: Pick<Member, "status" | "configuration">, storedIndex: number): void {
@@ -300,7 +300,7 @@ export class RaftSafety {
     tracked.votes.set(term, vote);
   }
 
-  // --------------------------------------------------------------------------------------------------------- entries
+  // --- entries ---
 
   #compare(machine: number, index: number): void {
     const { written } = this.#tracked(machine);

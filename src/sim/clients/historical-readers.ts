@@ -188,8 +188,7 @@ export class HistoricalReaders {
     });
   }
 
-  // -------------------------------------------------------------------------------------------------------
-  // expectations
+  // --- expectations ---
 
   /**
    * Checks a successful read of `revision`: it is not above the header's revision `at`, and if the read is

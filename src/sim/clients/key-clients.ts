@@ -120,8 +120,7 @@ export class KeyClients {
     });
   }
 
-  // ----------------------------------------------------------------------------------------------------------
-  // operations
+  // --- operations ---
 
   /** A client keeps its member until that is removed from the cluster, or until healing. */
   #machineOf(client: number): Machine {
@@ -231,8 +230,7 @@ export class KeyClients {
   }
 }
 
-// -----------------------------------------------------------------------------------------------------------------
-// requests
+// --- requests ---
 
 function send(requests: ClientRequests, op: KeyOperation, padding: number): PendingResult<ClientResponse> {
   switch (op.kind) {

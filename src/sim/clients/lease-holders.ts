@@ -113,7 +113,7 @@ export class LeaseHolders {
     return (isLong ? this.#long[(queries / 2) % LONG_MAX] : undefined) ?? id;
   }
 
-  // ---------------------------------------------------------------------------------------------------------- leases
+  // --- leases ---
 
   #grant(machine: Machine): void {
     const { world, probes, model, checker, guarantees } = this.#parts;
@@ -233,7 +233,7 @@ export class LeaseHolders {
     });
   }
 
-  // ------------------------------------------------------------------------------------------------------------ keys
+  // --- keys ---
 
   #put(machine: Machine, known: bigint): void {
     const { probes, model, checker } = this.#parts;

@@ -180,8 +180,7 @@ export class MachineDisk {
     });
   }
 
-  // --------------------------------------------------------------------------------------------------------------
-  // names
+  // --- directory operations ---
 
   #makeDirectory(name: string): void {
     const { parent, base } = this.#place(name);

@@ -146,8 +146,7 @@ export class Machine implements NetworkPort {
     return this.#process?.storage?.buffer.durableBase?.index ?? 0;
   }
 
-  // ---------------------------------------------------------------------------------------------------------------
-  // life
+  // --- lifecycle ---
 
   /** Configures the machine to join a cluster of `others` when it starts. */
   joins(others: readonly Machine[]): void {

@@ -1,6 +1,6 @@
 /**
  * Measures event loop pauses in a server that preloads this module (`node --import`); the server's code is unaware of
- * it. A timer is readSchedStat every millisecond. If it fires late, either the loop was busy or its thread was waiting
+ * it. A timer is scheduled every millisecond. If it fires late, either the loop was busy or its thread was waiting
  * for a CPU, and Linux's schedstat gives the waiting time. In an idle process the meter uses 10 % of a core, the timer
  * alone 6 %.
  *

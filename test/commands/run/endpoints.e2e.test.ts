@@ -210,7 +210,7 @@ test("TLS options make a schemeless endpoint https, and both certificates are ve
       endpoints: [`https://127.0.0.1:${port}`],
       keyPrefix: "x/",
       prng: new Prng(1),
-      say: () => undefined,
+      log: () => undefined,
       tls: trusted,
     });
   const refused = (error: unknown) =>

@@ -20,10 +20,10 @@ test("the summary table has columns only for the operation classes that occurred
       .find((line) => /^ +(\w|$)/.test(line) && !/PASS /.test(line));
   assert.match(headOf(stretches) ?? "", /^ +linearizable get +serializable get +put +watch delivery$/);
   const nothing = { count: 0, p50Ns: null, p99Ns: null, p999Ns: null, maxNs: null };
-  const written = stretches.map((stretch) => ({
-    ...stretch,
+  const written = stretches.map((interval) => ({
+    ...interval,
     watchDelivery: nothing,
-    classes: stretch.classes.filter((summary) => summary.class === "put"),
+    classes: interval.classes.filter((summary) => summary.class === "put"),
   }));
   assert.match(headOf(written) ?? "", /^ +put$/);
 });

@@ -13,7 +13,7 @@ import { serveKv } from "../../../src/etcd/api/kv.ts";
 import { LeaseApi, type LeaseBackend } from "../../../src/etcd/api/lease.ts";
 import { SnapshotStreams } from "../../../src/etcd/api/snapshot.ts";
 import type { WaitQueueOptions } from "../../../src/etcd/api/wait-queue.ts";
-import { WatchService } from "../../../src/etcd/api/watch.ts";
+import { WatchApi } from "../../../src/etcd/api/watch.ts";
 import { GrpcConnection } from "../../../src/grpc/connection.ts";
 import { GrpcServer } from "../../../src/grpc/server.ts";
 import { type GrpcError, StatusCode } from "../../../src/grpc/status.ts";
@@ -55,7 +55,7 @@ test("Watch", (context) =>
   assertFailsOnlyTheCall(
     context,
     Watch.Watch,
-    (server) => new WatchService(server, { whenServing: fail } as unknown as MemberBackend, ALLOW_ALL),
+    (server) => new WatchApi(server, { whenServing: fail } as unknown as MemberBackend, ALLOW_ALL),
   ));
 
 test("RangeStream, at its start and between chunks; its read is closed", async (context) => {

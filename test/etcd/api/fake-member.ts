@@ -15,7 +15,7 @@ import { serveKv } from "../../../src/etcd/api/kv.ts";
 import { LatencyHistograms } from "../../../src/etcd/api/latency-histograms.ts";
 import { serveMaintenance } from "../../../src/etcd/api/maintenance.ts";
 import { Metrics, type ProcessStats } from "../../../src/etcd/api/metrics.ts";
-import { WatchService } from "../../../src/etcd/api/watch.ts";
+import { WatchApi } from "../../../src/etcd/api/watch.ts";
 import { ETCD_ERRORS, type EtcdError } from "../../../src/etcd/errors.ts";
 import type { MemberStatus } from "../../../src/etcd/model.ts";
 import { GrpcConnection } from "../../../src/grpc/connection.ts";
@@ -134,7 +134,7 @@ function memberOf(fake: FakeMember): MemberBackend {
 export interface Served {
   readonly fake: FakeMember;
   readonly connection: GrpcConnection;
-  readonly watchService: WatchService;
+  readonly watchApi: WatchApi;
   call<Request, Response>(method: Method<Request, Response>, request: Request): Promise<Response>;
   http(request: string): Promise<string>;
 }
@@ -175,7 +175,7 @@ export function serve(context: TestContext): Served {
   const metrics = new Metrics({ member, quotaBytes: 1_000_000, durations, process: PROCESS });
   metrics.addCalls(() => server.calls);
   server.http1(routeEndpoints(clientEndpoints(monitoringEndpoints(member, requests, metrics), member, PROCESS)));
-  const watchService = new WatchService(server, member, ALLOW_ALL);
+  const watchApi = new WatchApi(server, member, ALLOW_ALL);
   durations.initMethods(server.calls.map(({ method }) => method));
   const [client, accepted] = MemoryStream.pair();
   server.accept(accepted);
@@ -187,7 +187,7 @@ export function serve(context: TestContext): Served {
   return {
     fake: made,
     connection,
-    watchService,
+    watchApi,
     call: (method, request) =>
       new Promise((resolve, reject) =>
         connection.unary(method, request, { timeoutMs: 10_000 }, (error, response) =>

@@ -169,7 +169,7 @@ test("a server that stops ends its watch streams with UNAVAILABLE, so that clien
   );
   stream.send(create("a"));
   await eventually(() => responses.length === 1, "created");
-  served.watchService.close();
+  served.watchApi.close();
   await eventually(() => ended !== null, "the stream ends");
   const error = ended as GrpcError | null;
   assert.deepEqual([error?.code, error?.message], [14, "etcdserver: server stopped"]);

@@ -306,7 +306,7 @@ test("mass expiry is limited to 1,000 revocations per second, and a new leader s
   assert.equal(second.node(2).leases.size, 0, `spread from ${electedMs}`);
 });
 
-// --------------------------------------------------------------------------------------------------- random schedules
+// --- random schedules ---
 
 type Step =
   | { readonly kind: "advance"; readonly ms: number }

@@ -201,8 +201,7 @@ test("closing a transport aborts its incoming and outgoing snapshots", async (co
   assert.equal(await again, false);
 });
 
-// ------------------------------------------------------------------------------------------------------ invalid
-// streams
+// --- invalid streams ---
 
 type Part = NonNullable<SnapshotPart["part"]>;
 

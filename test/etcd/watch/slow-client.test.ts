@@ -5,7 +5,7 @@ import type { Revision } from "../../../src/base/ids.ts";
 import { MemoryStream } from "../../../src/env/memory-stream.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { SILENT } from "../../../src/env/trace.ts";
-import { WatchService } from "../../../src/etcd/api/watch.ts";
+import { WatchApi } from "../../../src/etcd/api/watch.ts";
 import { MemoryBuckets } from "../../../src/etcd/backend/buckets.ts";
 import { MvccStore } from "../../../src/etcd/mvcc/store.ts";
 import { WatchHub } from "../../../src/etcd/watch/hub.ts";
@@ -43,8 +43,8 @@ class Served {
       openStream: (sink: WatchSink) => this.hub.openStream(this.#counted(sink)),
     };
     // The watch service uses only these parts of a member.
-    const member = { watches, whenServing: () => null } as unknown as ConstructorParameters<typeof WatchService>[1];
-    new WatchService(this.#server, member, ALLOW_ALL);
+    const member = { watches, whenServing: () => null } as unknown as ConstructorParameters<typeof WatchApi>[1];
+    new WatchApi(this.#server, member, ALLOW_ALL);
     context.after(async () => {
       for (const connection of this.#connections) connection.close();
       await this.#server.close(0);

@@ -48,7 +48,7 @@ function certainIn({ operations }: Simulated): Certain[] {
   });
 }
 
-/** Alters one operation, at each place where `change` returns an alteration. */
+/** Builds one faulty history for each operation for which `change` returns replacement fields. */
 function altering(change: (certain: Certain, all: readonly Certain[]) => Partial<OperationRecord> | null): Planting {
   return (right) => {
     const all = certainIn(right);

@@ -20,8 +20,8 @@ interface Connected {
 
 async function connect(context: TestContext, ...endpoints: readonly string[]): Promise<Connected> {
   const messages: string[] = [];
-  const say = (text: string): number => messages.push(text);
-  const cluster = await connectEndpoints({ endpoints, tls: {}, keyPrefix: "run/1/", prng: new Prng(1), say });
+  const log = (text: string): number => messages.push(text);
+  const cluster = await connectEndpoints({ endpoints, tls: {}, keyPrefix: "run/1/", prng: new Prng(1), log });
   context.after(() => cluster.stop());
   return { cluster, messages };
 }

@@ -25,7 +25,7 @@ const UNINTERRUPTED = Number.POSITIVE_INFINITY;
 async function settled(polls: number, ...checks: readonly CheckName[]): Promise<Settled> {
   const interruption = new AbortController();
   let readsAll = false;
-  const journal = new Journal({ say: () => undefined, show: () => undefined, end: () => undefined });
+  const journal = new Journal({ log: () => undefined, status: () => undefined, end: () => undefined });
   let left = polls;
   const cluster = {
     launched: null,
@@ -64,7 +64,7 @@ test("lagging watchers are recorded, and final reads are made, only if a check n
 
 for (const how of ["crashed", "refused to start"])
   test(`a member that has ${how} and its watchers are not waited for, but the other members are`, async () => {
-    const journal = new Journal({ say: () => undefined, show: () => undefined, end: () => undefined });
+    const journal = new Journal({ log: () => undefined, status: () => undefined, end: () => undefined });
     const hasCrashed = how === "crashed";
     if (!hasCrashed) journal.record({ atNs: 0, kind: "member-refused", member: "n2" });
     let left = 3;

@@ -5,14 +5,14 @@ import type { SeriesContext } from "../../../src/harness/series/series.ts";
 
 export class FakeContext implements SeriesContext {
   /** The lines that were printed, and the updates of the status line. */
-  readonly said: string[] = [];
-  readonly shown: string[] = [];
+  readonly logged: string[] = [];
+  readonly statuses: string[] = [];
   clockMs = 0;
   readonly nowMs = (): number => this.clockMs;
   readonly environment: NodeJS.ProcessEnv = {};
   readonly progress: Progress = {
-    say: (text) => void this.said.push(text),
-    show: (text) => void this.shown.push(text),
+    log: (text) => void this.logged.push(text),
+    status: (text) => void this.statuses.push(text),
     end: () => undefined,
   };
   /** Set `by` to interrupt the series. */

@@ -37,13 +37,13 @@ test("a run is timed and counted, and its label precedes its progress on the sta
   const series = new Series(context);
   for (const label of ["run 1", null]) {
     const end = await series.run(label, async (progress) => {
-      progress.say("launching");
+      progress.log("launching");
       context.clockMs += 250;
       return "done";
     });
     assert.deepEqual(end, { result: "done", error: null, tookMs: 250 });
   }
-  assert.deepEqual([context.shown, context.said], [["run 1: launching"], ["launching"]]);
+  assert.deepEqual([context.statuses, context.logged], [["run 1: launching"], ["launching"]]);
   assert.deepEqual([series.runs, series.runningMs], [2, 500]);
 });
 

@@ -33,7 +33,7 @@ async function versionOf(name: string): Promise<ServerVersion> {
     name === "etcd" ? { kind: "binary" as const, binary: name } : { kind: "version" as const, version: name };
   const { binary, version } = await findGoEtcd(source, {
     environment: process.env,
-    say: (text) => console.error(text),
+    log: (text) => console.error(text),
     signal: new AbortController().signal,
   });
   return { name: `etcd ${version}`, binary, release: version.startsWith("3.4.") ? "3.4" : "newest" };

@@ -11,7 +11,7 @@ test("if the base image cannot be pulled, a local one is built under its own nam
   // Nothing listens on this port of the engine's host.
   const environment = { ...process.env, FAULTLINE_BASE_IMAGE: "127.0.0.1:9/absent:1" };
   const signal = new AbortController().signal;
-  const options = { dockerode: engine.dockerode, environment, say: (text: string) => t.diagnostic(text), signal };
+  const options = { dockerode: engine.dockerode, environment, log: (text: string) => t.diagnostic(text), signal };
   const { reference, id } = await ensureBase(options);
   assert.equal(reference, "faultline-base:local");
   assert.equal((await inspectImage(reference, options))?.id, id);

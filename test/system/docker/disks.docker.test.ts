@@ -23,7 +23,7 @@ test("etcd-ts in a container supports slow, lossy and full disks, and leaves no 
     target: { kind: "ts" },
     keep: false,
     environment: process.env,
-    say: (text: string) => t.diagnostic(text),
+    log: (text: string) => t.diagnostic(text),
     signal: t.signal,
     resources: { cpus: null, memoryMegabytes: null, dataMegabytes: null },
     disks: { injectable: true, megabytes: 24 },
@@ -34,19 +34,19 @@ test("etcd-ts in a container supports slow, lossy and full disks, and leaves no 
   const key = Buffer.from("kept");
 
   const slow = begin({ kind: "disk", is: "slow", member: "all", syncMs: 60 }, cluster);
-  const forgetful = begin({ kind: "disk", is: "forgetful", member: "all" }, cluster);
-  const [slowed, forgetting] = await Promise.all([slow.effect, forgetful.effect]);
+  const lossy = begin({ kind: "disk", is: "forgetful", member: "all" }, cluster);
+  const [slowed, dropping] = await Promise.all([slow.effect, lossy.effect]);
   await kv().put({ key, value: key }, { timeoutMs: timeout });
   assert.equal(await slowed.verifyAtEnd?.(), null);
   await slow.heal();
-  await forgetting.sustain?.(AbortSignal.abort());
-  assert.equal(await forgetting.verifyAtEnd?.(), null);
+  await dropping.sustain?.(AbortSignal.abort());
+  assert.equal(await dropping.verifyAtEnd?.(), null);
 
   assert.ok((await cluster.disks.fill("n1")) > 0);
   assert.equal(await cluster.disks.freeBytes("n1"), 0);
   await cluster.disks.unfill("n1");
 
-  await forgetful.heal();
+  await lossy.heal();
   await eventually(async () => (await cluster?.servesLinearizable("n1", 1000)) === true);
   assert.equal((await kv().range({ key }, { timeoutMs: timeout })).kvs.length, 1);
   await cluster.stop();

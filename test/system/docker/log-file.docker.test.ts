@@ -13,7 +13,7 @@ test("a 200 KB line reaches the log file intact, across a restart of the contain
   if (engine === null) return;
   const { dockerode } = engine;
   const signal = new AbortController().signal;
-  const base = await ensureBase({ dockerode, environment: process.env, say: (text) => t.diagnostic(text), signal });
+  const base = await ensureBase({ dockerode, environment: process.env, log: (text) => t.diagnostic(text), signal });
   const program = 'console.error("a€".repeat(50_000)); console.error(process.pid)';
   const container = await dockerode.createContainer({ Image: base.id, Entrypoint: ["node", "-e", program] });
   t.after(() => container.remove({ force: true }));

@@ -41,8 +41,8 @@ export async function launch(
 ): Promise<Launched> {
   const signal = new AbortController().signal;
   const environment = process.env;
-  const say = (text: string): void => t.diagnostic(text);
-  const imageOptions = { dockerode: engine.dockerode, environment, say, signal };
+  const log = (text: string): void => t.diagnostic(text);
+  const imageOptions = { dockerode: engine.dockerode, environment, log, signal };
   let cluster: DockerCluster | null = null;
   const runDir = temporaryDirectory(t, () => cluster?.stop());
   cluster = await launchInContainers({
@@ -57,7 +57,7 @@ export async function launch(
     connect: (url) => new ToxiproxyClient(url),
     seed: 1,
     keepData: false,
-    say,
+    log,
     signal,
     ...options,
   });

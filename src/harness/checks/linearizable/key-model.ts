@@ -73,13 +73,13 @@ export function keyProblem(records: KeyRecords, initialRevision: number, freeRev
   return { model: keyModel(chain, initialRevision, freeRevisions), history: { known, uncertain } };
 }
 
-function chainOf({ completed: answered, writes }: KeyRecords, initialRevision: number): Link[] {
+function chainOf({ completed, writes }: KeyRecords, initialRevision: number): Link[] {
   const links = new Map<number, { -readonly [Field in keyof Link]: Link[Field] }>();
   for (const { revision, kind, value, recreates } of writes) {
     if (revision <= initialRevision) continue;
     links.set(revision, { revision, kind, value, recreates, observed: null, observedByNs: Infinity, owned: true });
   }
-  for (const { operation, response } of answered) {
+  for (const { operation, response } of completed) {
     if (response.kind !== "get" || response.kv === null) continue;
     const { createRevision, modRevision, version, value } = response.kv;
     for (const revision of createRevision === modRevision ? [modRevision] : [modRevision, createRevision]) {

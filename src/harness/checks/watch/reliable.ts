@@ -1,4 +1,4 @@
-/** The Reliable watch guarantee. */
+/** Checks etcd's Reliable watch guarantee: a watch never skips an event within the revisions that it has covered. */
 import { type ChangeEvidence, evidenceOf, evidenceOfGap, expectedBetween, expectedGapsBetween } from "./expected.ts";
 import type { KnownChanges } from "./known-changes.ts";
 import { eventName, type ReportViolation, type Session, type WatchCheck } from "./model.ts";
@@ -46,7 +46,7 @@ function countVersions(session: Session, { events }: KnownChanges, report: Repor
     const [key, version, isDelete] = [events.key.get(row), events.version.get(row), events.isDelete(row)];
     const before = versions.get(key) ?? 0;
     versions.set(key, isDelete ? 0 : version);
-    // Whether a put may create its key is left to the IsCreate rule.
+    // Version 1 is always accepted here: the IsCreate rule checks whether the put really created its key.
     if (isDelete || before === 0 || version === 1 || version === before + 1) continue;
     const event = events.record(row);
     report(`received ${eventName(event)} with version ${version} after version ${before}`, [], event.atNs);

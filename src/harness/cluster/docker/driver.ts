@@ -235,11 +235,11 @@ export class DockerDriver implements Driver<MemberImage> {
   }
 
   async #removeAll(): Promise<void> {
-    const { engine, say } = this.#options;
+    const { engine, log } = this.#options;
     try {
       await removeCluster(engine, this.#layout.topology.id);
     } catch (error) {
-      say(`cannot remove this run's containers; the next run tries again: ${engineErrorText(error)}`);
+      log(`cannot remove this run's containers; the next run tries again: ${engineErrorText(error)}`);
     }
   }
 
@@ -250,14 +250,14 @@ export class DockerDriver implements Driver<MemberImage> {
 
   /** Copies the member's volume to data/NAME.tar in the run folder. */
   async #saveData({ name, objectName }: MemberNode): Promise<void> {
-    const { runDir, say } = this.#options;
+    const { runDir, log } = this.#options;
     const file = `${memberDataDir(runDir, name)}.tar`;
     try {
       makeDirectories(dirname(file));
       const archive = await this.#container(objectName).getArchive({ path: DATA_DIR });
       await pipeline(archive as Readable, createWriteStream(file));
     } catch (error) {
-      say(`cannot save the data of ${name}: ${engineErrorText(error)}`);
+      log(`cannot save the data of ${name}: ${engineErrorText(error)}`);
     }
   }
 

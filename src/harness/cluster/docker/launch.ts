@@ -16,10 +16,10 @@ export type DockerCluster = DrivenCluster<MemberImage, DockerDriver>;
  * left in the engine.
  */
 export async function launchInContainers(options: DockerLaunchOptions): Promise<DockerCluster> {
-  const { engine, members, spares = 0, signal, say } = options;
+  const { engine, members, spares = 0, signal, log } = options;
   signal.throwIfAborted();
   if (!isLocal(engine))
-    say(`the engine is not on this machine: the cluster's ports at ${engine.address} are open without authentication`);
+    log(`the engine is not on this machine: the cluster's ports at ${engine.address} are open without authentication`);
   const topology = topologyOf(randomBytes(6).toString("hex"), members + spares);
   const ports = new Ports();
   const reserveEach = async (): Promise<ReadonlyMap<string, number>> => {

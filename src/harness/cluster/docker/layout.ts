@@ -35,7 +35,7 @@ export interface DockerLaunchOptions extends ClusterOptions<MemberImage> {
   /** `dataMegabytes` here, not `disks.megabytes`, sizes the members' volumes. */
   readonly resources: Resources;
   /** Shows warnings, and errors during cleanup, when it is too late to fail the run. */
-  readonly say: (text: string) => void;
+  readonly log: (text: string) => void;
   readonly signal: AbortSignal;
 }
 

@@ -107,7 +107,7 @@ function variantOf(mutant: string | null, { diskHooks = false }: ResolveContext)
 }
 
 async function ownName(mutant: string | null, context: ResolveContext): Promise<BuildName> {
-  const label = mutant === null ? "etcd-ts" : `etcd-ts broken on purpose (${mutant})`;
+  const label = mutant === null ? "etcd-ts" : `etcd-ts mutant (${mutant})`;
   return { label, identity: await packageIdentity(OWN_ROOT, context) };
 }
 

@@ -27,7 +27,7 @@ func main() { etcdmain.Main(os.Args) }
 
 export interface BuildOptions {
   readonly environment: NodeJS.ProcessEnv;
-  readonly say: (text: string) => void;
+  readonly log: (text: string) => void;
   readonly signal: AbortSignal;
 }
 
@@ -63,7 +63,7 @@ export async function buildEtcd(version: string, folder: string, options: BuildO
   try {
     writeFileSync(join(work, "main.go"), MAIN);
     await go("mod", "init", "faultline/etcd");
-    options.say(`building etcd ${version} from its Go module: this takes a minute or more, and is cached`);
+    options.log(`building etcd ${version} from its Go module: this takes a minute or more, and is cached`);
     await go("get", `${MODULE}@v${version}`);
     await go("build", "-mod=mod", "-trimpath", "-ldflags=-s -w", "-o", "etcd", ".");
     moveInto(work, folder);

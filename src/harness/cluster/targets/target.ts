@@ -23,7 +23,7 @@ export interface ResolveContext {
   /** The environment of faultline itself, for PATH, HOME and XDG_CACHE_HOME. */
   readonly environment: NodeJS.ProcessEnv;
   /** Shows a line of progress. Call it before a slow step. */
-  readonly say: (text: string) => void;
+  readonly log: (text: string) => void;
   readonly signal: AbortSignal;
   /** The plan's faults will use the "disk-hooks" capability. Default: false. */
   readonly diskHooks?: boolean;

@@ -81,11 +81,11 @@ async function othersAreCurrent(member: string, { cluster }: FaultContext): Prom
 /**
  * Allows the member to exit for the rest of the run, since a server may notice the damage only when it reads that page.
  */
-function allowRefusal(member: string, { cluster, recordRefusal: refused }: FaultContext): void {
+function allowRefusal(member: string, { cluster, recordRefusal }: FaultContext): void {
   cluster.allowCrash(member, true);
   cluster.onExit((exit) => {
     if (exit.member === member && exit.planned && isCrash(exit))
-      refused(member, cluster.builds.initial.crashSignature(readLogEnd(cluster.logFile(member))));
+      recordRefusal(member, cluster.builds.initial.crashSignature(readLogEnd(cluster.logFile(member))));
   });
 }
 

@@ -84,12 +84,12 @@ export const LATENCY: FaultKind<Latency> = {
   minMembers: ({ between, of }) => (between === "members" || of === "follower" ? 2 : 1),
   validate: ({ of }, plan) => unknownMember(of, plan, "member"),
   async inject(latency, context) {
-    const { name, cluster, recordRoundTrips: measured } = context;
+    const { name, cluster, recordRoundTrips } = context;
     const names = cluster.members.map((member) => member.name);
     const chosen = latency.of === null ? null : await chooseMember(latency.of, context);
     const measure = await roundTripMeter(latency, chosen, context);
     const measureBaseline = (): Promise<RoundTrips> => measure(AbortSignal.timeout(BASELINE_TIMEOUT_MS));
-    measured("before", await measureBaseline());
+    recordRoundTrips("before", await measureBaseline());
     const links = affectedLinks(latency, allMemberNames(cluster), chosen);
     const toxics = toxicsOf(latency).map((toxic) => links.map(placed(toxic, name)));
     for (const each of toxics) await addToxics(context, each);
@@ -107,14 +107,14 @@ export const LATENCY: FaultKind<Latency> = {
       description: `${describe(latency, chosen)}${flapText(everyMs)}`,
       async verify(ended) {
         const trips = await measure(ended).finally(seen);
-        measured("during", trips);
+        recordRoundTrips("during", trips);
         return whyUnproven(trips, minRoundTripNs(latency));
       },
       // Flapping starts only after the delay has been measured.
       ...(everyMs === undefined
         ? {}
         : { sustain: (ended) => measuredOnce.then(() => flap(everyMs, { lift, place }, ended)) }),
-      afterHeal: async () => measured("after", await measureBaseline()),
+      afterHeal: async () => recordRoundTrips("after", await measureBaseline()),
     };
   },
 };

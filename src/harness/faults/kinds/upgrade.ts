@@ -40,12 +40,12 @@ export const UPGRADE: FaultKind<Upgrade> = {
   settings,
   minMembers: () => 1,
   programs: ({ to }) => [to],
-  refuse: ({ to, back }, { initial: own, others }) => whyNoUpgrade(own, others.get(to) as ServerBuild, back),
+  refuse: ({ to, back }, { initial, others }) => whyNoUpgrade(initial, others.get(to) as ServerBuild, back),
   async inject({ to, back }, context) {
     const { cluster, prng, metric } = context;
     // Spares go first, even those that have not joined: none may join later with a build that all others have left.
     const members = [...cluster.spares.map(({ name }) => name), ...shuffled(initialMemberNames(cluster), prng)];
-    const { initial: own, others } = cluster.builds;
+    const { initial, others } = cluster.builds;
     const other = others.get(to) as ServerBuild;
     return {
       members,
@@ -53,9 +53,12 @@ export const UPGRADE: FaultKind<Upgrade> = {
       async sustain(ended) {
         const durationMs = back ? context.durationMs / 2 : context.durationMs;
         const startMs = performance.now();
-        let downNs = await switchBuild(members, own, other, to, { ...context, durationMs }, ended);
+        let downNs = await switchBuild(members, initial, other, to, { ...context, durationMs }, ended);
         if (back)
-          downNs = Math.max(downNs, await switchBuild(members, other, own, null, { ...context, durationMs }, ended));
+          downNs = Math.max(
+            downNs,
+            await switchBuild(members, other, initial, null, { ...context, durationMs }, ended),
+          );
         metric({ name: "longest restart", value: downNs, unit: "ns" });
         metric({ name: "both builds together", value: Math.round((performance.now() - startMs) * 1e6), unit: "ns" });
       },

@@ -79,7 +79,7 @@ export class Bench {
    * Runs the plan's load on the launched cluster, and records `percentiles` in addition to the standard ones. Rejects
    * as `runLoad` does unless a member crashed, and with `RunError` if interrupted.
    */
-  async load(show: (text: string) => void, percentiles: readonly number[] = []): Promise<BenchResult> {
+  async load(status: (text: string) => void, percentiles: readonly number[] = []): Promise<BenchResult> {
     const [subject, journal] = [this.#subject, this.#journal];
     assert(subject !== null && journal !== null, "a cluster is launched before its load");
     const { plan, machine, description, cluster } = subject;
@@ -89,7 +89,7 @@ export class Bench {
       prng,
       journal,
       signal: this.#interruption.signal,
-      progress: statusOnly(show),
+      progress: statusOnly(status),
       registry: this.#registry,
       diskFolder: this.folder,
     };
@@ -196,6 +196,6 @@ function crashEvidence(event: RunEvent): readonly Evidence[] {
   return [{ subject: RUN_SUBJECT, kind: "crash", summary: `${event.member} crashed (${cause})` }];
 }
 
-function statusOnly(show: (text: string) => void): Progress {
-  return { say: () => {}, show, end: () => {} };
+function statusOnly(status: (text: string) => void): Progress {
+  return { log: () => {}, status, end: () => {} };
 }

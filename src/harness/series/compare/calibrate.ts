@@ -62,12 +62,12 @@ async function measureRounds(options: CalibrateOptions, folder: string, rounds: 
   void interruption.again.then(() => {
     for (const one of [bench, duet]) one.kill();
   });
-  progress.say(`${slower.text}: measuring its capacity`);
+  progress.log(`${slower.text}: measuring its capacity`);
   const saturating = { ...capacityPlan(plan, phase, durationMs), target: slower.target, seed };
-  const solo = await runAlone(bench, slower.runtime, saturating, (state) => progress.show(state));
+  const solo = await runAlone(bench, slower.runtime, saturating, (state) => progress.status(state));
   const rate = fixedRate(phase, [unlessFailed(solo).capacityPerSecond]);
   const load = pairPlan(plan, phase, rate, durationMs);
-  progress.say(`running rounds of two pairs at ${rate} requests per second`);
+  progress.log(`running rounds of two pairs at ${rate} requests per second`);
   const prng = new Prng(seed);
   const valueIn = (run: BenchResult): number => {
     const { samples } = unlessFailed(run);
@@ -75,18 +75,18 @@ async function measureRounds(options: CalibrateOptions, folder: string, rounds: 
     if (value === undefined) throw new RunError(`${figure} cannot be measured on this host`, "environment");
     return value;
   };
-  const changeTo = async (b: ResolvedBuild, { show }: Progress): Promise<number> => {
+  const changeTo = async (b: ResolvedBuild, { status }: Progress): Promise<number> => {
     const plan = { ...load, seed: prng.below(1_000_000) };
     const first = prng.pick(["a", "b"] as const);
-    const pair = await duet.run({ a: ts, b }, plan, first, (state) => show(`${b.text}, ${state}`));
+    const pair = await duet.run({ a: ts, b }, plan, first, (state) => status(`${b.text}, ${state}`));
     return valueIn(pair.b) / valueIn(pair.a) - 1;
   };
   const roundMs = (): number => (series.runs === 0 ? ROUND_MS : series.runningMs / series.runs);
   for (const done of series.steps(ROUNDS_MAX, roundMs)) {
     const left = Math.ceil(Math.min((ROUNDS_MAX - done) * roundMs(), series.leftMs) / 60_000);
-    const end = await series.run(`round ${done + 1}, ${left} min left`, async (status) => ({
-      unchanged: await changeTo(ts, status),
-      slower: await changeTo(slower, status),
+    const end = await series.run(`round ${done + 1}, ${left} min left`, async (roundProgress) => ({
+      unchanged: await changeTo(ts, roundProgress),
+      slower: await changeTo(slower, roundProgress),
     }));
     rounds.push(resultOf(end));
     writeFileSync(join(folder, FILE), `${JSON.stringify({ version: 1, figure, rate, rounds }, null, 2)}\n`);

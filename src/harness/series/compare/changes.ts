@@ -29,8 +29,8 @@ export function evaluateLimits(
 ): readonly LimitResult[] {
   return limits.map((limit) => {
     const change = changeOf(pairs, limit.figure, units.get(limit.figure) ?? "ns", tailsOf(limit, limits, looks));
-    const judged = evaluateChange(change, limit);
-    return isLarge(pairs, limit) ? { ...judged, decision: "fail", large: true, pairsNeeded: null } : judged;
+    const result = evaluateChange(change, limit);
+    return isLarge(pairs, limit) ? { ...result, decision: "fail", large: true, pairsNeeded: null } : result;
   });
 }
 

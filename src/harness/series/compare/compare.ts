@@ -120,7 +120,7 @@ class ComparisonRunner {
     const pairsMax = looks.at(-1) as number;
     const required = limits.filter(({ required }) => required).map(({ figure }) => figure);
     const load = pairPlan(plan, phase, rate, durationMs ?? measuredMs(phase, rate, required));
-    progress.say(`up to ${pairsMax} pairs at ${rate} requests per second`);
+    progress.log(`up to ${pairsMax} pairs at ${rate} requests per second`);
     const pairMs = (): number => (series.runs === 0 ? PAIR_MS : series.runningMs / series.runs);
     // The first pair always runs. Any other starts if at least half of it fits into the budget.
     for (const step of series.steps(Infinity, () => (series.runs === 0 ? -Infinity : pairMs() / 2))) {
@@ -128,7 +128,7 @@ class ComparisonRunner {
       if (done === pairsMax) return;
       const leftMs = Math.max(pairMs(), Math.min((pairsMax - done) * pairMs(), series.leftMs));
       const label = `pair ${done + 1} of ${pairsMax}, ${Math.ceil(leftMs / 60_000)} min left`;
-      const end = await series.run(label, ({ show }) => this.#pair(duet, builds, load, `pair ${step + 1}`, show));
+      const end = await series.run(label, ({ status }) => this.#pair(duet, builds, load, `pair ${step + 1}`, status));
       if (end.error !== null && series.isInterrupted && done > 0) return;
       const result = resultOf(end);
       if (result === "failed" || (result === "measured" && isDecided(this.#findings(), looks.includes(done + 1))))
@@ -142,13 +142,19 @@ class ComparisonRunner {
     builds: Readonly<Record<"a" | "b", ResolvedBuild>>,
     load: Plan,
     subject: string,
-    show: (state: string) => void,
+    status: (state: string) => void,
   ): Promise<"measured" | "discarded" | "failed"> {
     const { limits, thresholds } = this.#options;
     // Both builds get the same seed, and so the same keys, values and arrival times.
     const seed = this.#nextSeed();
     const first = this.#prng.pick(["a", "b"] as const);
-    const { a, b } = await duet.run(builds, { ...load, seed }, first, show, percentilesIn([...limits, ...thresholds]));
+    const { a, b } = await duet.run(
+      builds,
+      { ...load, seed },
+      first,
+      status,
+      percentilesIn([...limits, ...thresholds]),
+    );
     const failures = [a, b].flatMap((run, i) => failuresIn(run, `${subject}, run of ${this.#names[i]}`));
     this.#evidence.push(...failures);
     if (failures.length > 0 || a.samples === null || b.samples === null) return "failed";

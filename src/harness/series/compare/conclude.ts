@@ -94,7 +94,7 @@ function changeEvidence(change: LimitResult, [a, b]: Findings["names"]): Evidenc
   const [subject, text] = [limitSubject(change.limit), changeText(change)];
   if (change.decision === "pass") return { subject, kind: "pass", summary: text };
   if (change.decision === "fail") return { subject, kind: "regression", summary: `${regressionText(a, b)}: ${text}` };
-  const summary = `Not decided: ${text}${change.pairs === 0 ? "" : `: ${neededText(change)} would decide it`}`;
+  const summary = `Inconclusive: ${text}${change.pairs === 0 ? "" : `: ${neededText(change)} would decide it`}`;
   return { subject, kind: change.limit.required ? "inconclusive" : "warning", summary };
 }
 
@@ -111,7 +111,7 @@ function withHeadline(
     judged.filter((one) => one.decision === decision);
   const [failed, undecided] = [having("fail"), having("inconclusive").map(({ figure }) => figure)];
   const passed = having("pass").map(({ figure, median }) => `${figure} ${signed(median)}`);
-  const ifPassed = `No regression in ${b} against ${a}: ${passed.join(", ")}${undecided.length === 0 ? "" : `; not decided: ${undecided.join(", ")}`}`;
+  const ifPassed = `No regression in ${b} against ${a}: ${passed.join(", ")}${undecided.length === 0 ? "" : `; inconclusive: ${undecided.join(", ")}`}`;
   // Checks that did not run because of a failure are not listed as further causes.
   const causes = outcome.reasons.filter(({ kind }) => statusOf(kind) === outcome.status);
   const headline = failed.some(({ limit }) => limitSubject(limit) === causes[0]?.subject)

@@ -29,7 +29,7 @@ export class Duet {
     builds: { readonly a: DuetBuild; readonly b: DuetBuild },
     load: Plan,
     first: "a" | "b",
-    show: (text: string) => void,
+    status: (text: string) => void,
     percentiles: readonly number[] = [],
   ): Promise<{ readonly a: BenchResult; readonly b: BenchResult }> {
     const sides = [
@@ -39,7 +39,7 @@ export class Duet {
     const order = first === "a" ? sides : sides.toReversed();
     try {
       await all(order.map(({ bench, runtime, target }) => bench.launch(runtime, { ...load, target })));
-      const runs = await all(order.map(({ bench }, i) => bench.load(i === 0 ? show : () => {}, percentiles)));
+      const runs = await all(order.map(({ bench }, i) => bench.load(i === 0 ? status : () => {}, percentiles)));
       const [a, b] = (first === "a" ? runs : runs.toReversed()) as [BenchResult, BenchResult];
       return { a, b };
     } finally {

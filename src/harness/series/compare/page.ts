@@ -31,7 +31,7 @@ ${remarks.filter(({ summary }) => summary !== headline).map(({ kind, summary }) 
 <h2 id="builds">Builds</h2>
 <div class="scroll"><table class="facts"><tr><th></th><th class="name">A</th><th class="name">B</th></tr>
 ${buildRows(comparison)}</table></div>
-${judged.length === 0 ? null : html`<h2 id="judged">Metrics with a limit</h2>${judged.map((one) => limitFigure(one, pairs))}`}
+${judged.length === 0 ? null : html`<h2 id="limits">Metrics with a limit</h2>${judged.map((one) => limitFigure(one, pairs))}`}
 ${
   thresholds.length === 0
     ? null

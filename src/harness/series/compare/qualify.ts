@@ -33,9 +33,9 @@ export async function findBuild(
   options: Pick<CompareOptions, "registry" | "plan" | "environment" | "reportsDir" | "progress" | "interruption">,
 ): Promise<ResolvedBuild> {
   const { plan, environment, reportsDir, progress, interruption } = options;
-  const say = (text: string): void => progress.say(text);
+  const log = (text: string): void => progress.log(text);
   const launch = { ...plan, target: named.target, flags: memberFlags(plan, options.registry), keep: false };
-  const request = { ...launch, registry: options.registry, environment, say, signal: interruption.signal };
+  const request = { ...launch, registry: options.registry, environment, log, signal: interruption.signal };
   return { ...named, runtime: await findRuntime(request, reportsDir) };
 }
 
@@ -50,9 +50,9 @@ export async function qualifyBuild(
 ): Promise<{ readonly build: Build; readonly evidence: readonly Evidence[] }> {
   const { name, text, label, target, runtime, seed } = candidate;
   const { plan, phase, durationMs = MEASURED_MS, progress } = options;
-  const show = (state: string): void => progress.show(`${name}: ${state}`);
-  progress.say(`${name} is ${runtime.label}: measuring its capacity and checking that it syncs`);
-  const solo = await runAlone(bench, runtime, { ...capacityPlan(plan, phase, durationMs), target, seed }, show);
+  const status = (state: string): void => progress.status(`${name}: ${state}`);
+  progress.log(`${name} is ${runtime.label}: measuring its capacity and checking that it syncs`);
+  const solo = await runAlone(bench, runtime, { ...capacityPlan(plan, phase, durationMs), target, seed }, status);
   const { flushed, capacityPerSecond } = solo;
   const build = { ...untestedBuild(candidate), capacityPerSecond };
   const cause = unsynced(flushed);
@@ -68,16 +68,16 @@ export async function qualifyBuild(
     const promises = { ...build.promises, verdict, headline: cause ?? build.promises.headline, flushed } as const;
     return { build: { ...build, promises }, evidence: safety };
   }
-  progress.say(`${name}: safety run (${safety.name}), to check consistency under a fault`);
+  progress.log(`${name}: safety run (${safety.name}), to check consistency under a fault`);
   const command = (folder: string): string => options.runCommand(folder, text);
-  const attempt = (number: number, status: Progress): Promise<RunResult> =>
+  const attempt = (number: number, attemptProgress: Progress): Promise<RunResult> =>
     runPlan({
       ...options,
       plan: { ...safety, target, seed: seed + number },
       command,
       label,
       keep: false,
-      progress: status,
+      progress: attemptProgress,
     });
   const { verdict, evidence } = await runSafety(name, attempt, options);
   if (verdict.outcome.status !== "FAIL") bench.throwIfInterrupted();
@@ -89,11 +89,11 @@ export async function runAlone(
   bench: Bench,
   runtime: Runtime,
   plan: Plan,
-  show: (state: string) => void,
+  status: (state: string) => void,
 ): Promise<BenchResult & { readonly flushed: number | null }> {
   try {
     const flushed = await syncsOf(await bench.launch(runtime, plan), bench.folder, plan);
-    return { ...(await bench.load(show)), flushed };
+    return { ...(await bench.load(status)), flushed };
   } finally {
     await bench.end();
   }
@@ -138,7 +138,7 @@ async function withinCapacity(
   if (phase === null || 2 * planned <= sustainableRate(capacityPerSecond)) return safety;
   const own = await findBuild({ text: name, target }, { ...options, progress, plan: safety });
   const load = { ...capacityPlan(safety, phase, durationMs / 2), target, seed };
-  const solo = await runAlone(bench, own.runtime, load, (state) => progress.show(`${name}: ${state}`));
+  const solo = await runAlone(bench, own.runtime, load, (state) => progress.status(`${name}: ${state}`));
   const failures = failuresIn(solo, `capacity run of ${name}`);
   if (failures.length > 0) return failures;
   return scaled(safety, { ratePerSecond: Math.min(planned, sustainableRate(solo.capacityPerSecond)) }) ?? safety;

@@ -42,9 +42,9 @@ export async function huntTarget(
   const { target, targetText, seed, budgetMs, plansMax = Infinity } = request;
   const { registry } = options;
   const avoided = await avoidedOn(target, registry, context);
-  context.progress.say(`running random plans on ${targetText}, from seed ${seed}`);
+  context.progress.log(`running random plans on ${targetText}, from seed ${seed}`);
   const kinds = randomKinds(registry);
-  for (const note of kinds.notes) context.progress.say(note);
+  for (const note of kinds.notes) context.progress.log(note);
   const series = new Series(context, { budgetMs, firstSeed: seed });
   const trials = new TrialRunner(series, options);
   const run = (plan: Plan, what: string): Promise<TrialRecord> =>
@@ -56,7 +56,7 @@ export async function huntTarget(
       return run({ ...randomPlan(seed + index, name, avoided, kinds, registry), target }, `plan ${index + 1}`);
     },
     shrink: async ({ plan, folder }, failure, stopped) => {
-      context.progress.say(`shrinking ${plan.name}: ${failure}`);
+      context.progress.log(`shrinking ${plan.name}: ${failure}`);
       const runCandidate = (candidate: Plan): Promise<TrialRecord> => run(candidate, plan.name);
       const shrunk = await shrinkWith(trials, { plan, failure, runsMax: SHRINK_RUNS_MAX, stopped, run: runCandidate });
       // If time ran out before the original failure rate was measured, nothing has been shrunk.
@@ -73,7 +73,7 @@ export async function huntTarget(
 /** What random plans must avoid on this target: its known bugs would otherwise be found again and again. */
 async function avoidedOn(target: LaunchedTarget, registry: Registry, context: SeriesContext): Promise<Avoided> {
   const { progress, interruption, environment } = context;
-  const options = { environment, say: (text: string) => progress.say(text), signal: interruption.signal };
+  const options = { environment, log: (text: string) => progress.log(text), signal: interruption.signal };
   const program = await findProgram(target, registry.targets, options).catch((error: unknown) => {
     if (interruption.by !== null) throw new RunError("interrupted before the first run", interruption.by);
     throw isEnvironmentError(error) ? new RunError(error.message, "environment") : error;

@@ -43,7 +43,7 @@ const KEPT_PER_FAILURE = 10;
  * each group. Rejects as `options.run` does.
  */
 export async function hunt(series: Series, options: HuntOptions): Promise<HuntResult> {
-  const say = (text: string): void => series.context.progress.say(text);
+  const log = (text: string): void => series.context.progress.log(text);
   const found = new Map<Failure, Pick<FailureGroup, "first" | "count">>();
   /** For each check, its runs with nothing to check minus its other runs. */
   const idleness = new Map<string, number>();
@@ -55,8 +55,8 @@ export async function hunt(series: Series, options: HuntOptions): Promise<HuntRe
     const one = await options.run(index);
     plans++;
     if (one.passed) passed++;
-    for (const text of one.unproven) say(`${one.plan.name}: ${text}`);
-    if (one.idle.length > 0) say(`${one.plan.name}: nothing to check for ${one.idle.join(", ")}`);
+    for (const text of one.unproven) log(`${one.plan.name}: ${text}`);
+    if (one.idle.length > 0) log(`${one.plan.name}: nothing to check for ${one.idle.join(", ")}`);
     for (const check of one.plan.checks)
       idleness.set(check, (idleness.get(check) ?? 0) + (one.idle.includes(check) ? 1 : -1));
     const failures = [...one.broken, ...one.odd];
@@ -67,7 +67,7 @@ export async function hunt(series: Series, options: HuntOptions): Promise<HuntRe
     if (count === 0 && one.broken.includes(failure)) toShrink++;
     const isKept = count < KEPT_PER_FAILURE;
     if (!isKept) options.discard(one);
-    say(
+    log(
       `${one.plan.name}: ${failures.map(failureText).join(", ")}${count === 0 ? " (new)" : ""}${isKept ? `: ${one.folder}` : ""}`,
     );
   }

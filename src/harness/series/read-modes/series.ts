@@ -54,7 +54,7 @@ export async function measureReadModes(
     // Scale the estimate by how much slower or faster than expected the runs have been so far.
     const slowdown = index === 0 ? 1 : series.elapsedMs / totalMs(setups.slice(0, index));
     const left = timeText(totalMs(setups.slice(index)) * slowdown);
-    context.progress.say(`${index + 1} of ${setups.length}: ${setupText(setup)}; ${left} left`);
+    context.progress.log(`${index + 1} of ${setups.length}: ${setupText(setup)}; ${left} left`);
     const { target, members } = setup;
     const subject = clusterText(setup);
     const end = await series.run(`${index + 1}/${setups.length}`, (progress) => run(planOf(setup), progress));

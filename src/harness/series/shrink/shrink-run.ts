@@ -42,7 +42,7 @@ export async function shrinkRun(request: ShrinkRequest, trials: TrialRunner): Pr
   const failure = recordedFailure(source, wanted) ?? (await firstFailure(plan, trials, wanted));
   if (series.isInterrupted) return null;
   if (failure === null) throw new RunError(`${source}: nothing failed in ${FIRST_RUNS} runs`, "inconclusive");
-  series.context.progress.say(`looking for the smallest plan with this failure: ${failure}`);
+  series.context.progress.log(`looking for the smallest plan with this failure: ${failure}`);
   const shrunk = await shrinkWith(trials, { plan, failure, runsMax });
   if (shrunk === null)
     throw new RunError(`${source}: ${failure}: not reproduced by any new run of this plan`, "inconclusive");
@@ -62,7 +62,7 @@ export function shrinkWith(
   return shrinkPlan({
     run: (candidate) => trials.run(candidate),
     stopped: () => series.isInterrupted,
-    say: (text) => series.context.progress.say(text),
+    log: (text) => series.context.progress.log(text),
     isValid: (candidate) => isValid(candidate, registry),
     workloads: registry.workloads.map(({ name }) => name),
     checksOf: (candidate) => defaultChecks(candidate, registry.checks),

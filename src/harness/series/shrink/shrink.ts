@@ -25,7 +25,7 @@ export interface ShrinkOptions {
   /** Polled before each run. Once it is true, the search returns its best plan so far. */
   readonly stopped: () => boolean;
   /** Receives a progress line for each step. */
-  readonly say: (text: string) => void;
+  readonly log: (text: string) => void;
 }
 
 export interface ShrunkPlan {
@@ -89,7 +89,7 @@ class Shrinker {
   }
 
   async shrink(): Promise<ShrunkPlan | null> {
-    const { failure, say, runsMax } = this.#options;
+    const { failure, log, runsMax } = this.#options;
     // When shrinking a crash, keep one check, so that a run without the crash can still pass.
     const plan = withOnlyCheck(this.#options.plan, isCrashFailure(failure) ? "converged" : checkOf(failure));
     let before: Rate = { failed: 0, runs: 0 };
@@ -118,7 +118,7 @@ class Shrinker {
     } catch (error) {
       if (!(error instanceof SearchStopped)) throw error;
       stoppedBy = this.#options.stopped() ? "the search was stopped early" : `the limit of ${runsMax} runs was reached`;
-      say(`stopped: ${stoppedBy}`);
+      log(`stopped: ${stoppedBy}`);
     }
     return {
       plan: this.#steps.at(-1) ?? plan,
@@ -142,12 +142,12 @@ class Shrinker {
   }
 
   async #withRepeatedFaults(plan: Plan): Promise<Plan | null> {
-    const { say, isValid } = this.#options;
+    const { log, isValid } = this.#options;
     for (const times of REPETITIONS) {
       const candidate = repeated(plan, times);
       if (!isValid(candidate)) return null;
       const rate = await this.#measure(candidate);
-      say(`with its faults repeated ${times} times: ${rateText(rate)}`);
+      log(`with its faults repeated ${times} times: ${rateText(rate)}`);
       if (isOften(rate)) return candidate;
     }
     return null;
@@ -218,7 +218,7 @@ class Shrinker {
 
   /** Accepts the candidate as the current plan if it still fails often enough. */
   async #try(what: string, candidate: Plan, deciding: number = SETTING_RUNS_MAX): Promise<boolean> {
-    const { isValid, failure, say, runsMax } = this.#options;
+    const { isValid, failure, log, runsMax } = this.#options;
     const text = JSON.stringify(candidate);
     if (text === JSON.stringify(this.#plan)) return true;
     if (this.#rejected.has(text) || !isValid(candidate)) return false;
@@ -227,7 +227,7 @@ class Shrinker {
       this.#steps.push(candidate);
       this.#after = null;
     } else this.#rejected.set(text, rate);
-    say(`${this.#runs} of at most ${runsMax} runs: ${what}: ${rateText(rate)}, ${fails ? "accepted" : "rejected"}`);
+    log(`${this.#runs} of at most ${runsMax} runs: ${what}: ${rateText(rate)}, ${fails ? "accepted" : "rejected"}`);
     return fails;
   }
 
@@ -239,7 +239,7 @@ class Shrinker {
       // the cluster, so they come last, and do not count as a step to undo.
       await this.#try("all checks", { ...this.#plan, checks: this.#options.checksOf(this.#plan) });
       const rate = await this.#measure(this.#plan);
-      this.#options.say(`confirming the result: ${rateText(rate)}`);
+      this.#options.log(`confirming the result: ${rateText(rate)}`);
       if (isOften(rate) || steps === 1) {
         this.#after = rate;
         return;

@@ -12,8 +12,8 @@ import { mergeShards } from "./merge.ts";
 import type { DecidedSuiteRun } from "./outcome.ts";
 
 /**
- * Merges the last suite run in each of `folders` into a new folder in `out`, and appends it to the history there. Throws
- * `RunError`, before anything is written, if the folders are not distinct runs of the same suite.
+ * Merges the last suite run in each of `folders` into a new folder in `out`, and appends it to the history there.
+ * Throws `RunError`, before anything is written, if the folders are not distinct runs of the same suite.
  */
 export function mergeFolders(folders: readonly string[], out: string, maxAgeMs: number): DecidedSuiteRun {
   const found = folders.map((folder) => ({ folder, last: lastSuiteRun(folder) }));

@@ -56,11 +56,11 @@ export function openSuiteRun(options: SuiteRunOptions): OpenSuiteRun {
     const { header, modifiedMs } = last;
     const isSame = header.asks === asks && header.faultlineVersion === version && (seed ?? header.seed) === header.seed;
     if (!startOver && isSame && Date.now() - modifiedMs < RESUMABLE_MS) {
-      progress.say(`resuming ${last.name} after ${last.attempts.length} runs; use --new to start over`);
+      progress.log(`resuming ${last.name} after ${last.attempts.length} runs; use --new to start over`);
       takeOwnership(join(reportsDir, last.name));
       return last;
     }
-    progress.say(`${last.name} was interrupted and is not resumed; its results stay in its folder`);
+    progress.log(`${last.name} was interrupted and is not resumed; its results stay in its folder`);
   }
   const startedAt = now();
   const name = makeRunFolder(reportsDir, suite.name, startedAt);

@@ -22,7 +22,7 @@ export interface RunRequest {
   /** The suite run's folder. */
   readonly folder: string;
   /** Receives the run's progress. */
-  readonly show: (text: string) => void;
+  readonly status: (text: string) => void;
   readonly interruption: Interruption;
 }
 
@@ -39,7 +39,7 @@ const DETAILS_MAX = 3;
 
 /** Resolves even if the run crashes, hangs or prints no result. */
 export async function runOnce(request: RunRequest, { program, environment }: Launcher): Promise<Attempt> {
-  const { job, seed, args, command, folder, show, interruption } = request;
+  const { job, seed, args, command, folder, status, interruption } = request;
   const startedMs = performance.now();
   const end = await runChild({
     program,
@@ -47,7 +47,7 @@ export async function runOnce(request: RunRequest, { program, environment }: Lau
     environment,
     interruption,
     timeoutMs: expectedMs(job.entry, job.ended) + TIMEOUT_MARGIN_MS,
-    onLine: show,
+    onLine: status,
   });
   const tookMs = Math.round(performance.now() - startedMs);
   const { exitCode, report, error } = end;

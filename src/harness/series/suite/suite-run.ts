@@ -169,7 +169,7 @@ class SuiteRunner {
     const position = progressText(this.#share, this.#attempts, this.#series.leftMs);
     const request = { job, seed, args, command: commandLine(program, args), folder: this.#folder, interruption };
     const label = `${position}: ${job.entry.name} on ${job.target}`;
-    return resultOf(await this.#series.run(label, ({ show }) => run({ ...request, show })));
+    return resultOf(await this.#series.run(label, ({ status }) => run({ ...request, status })));
   }
 
   async #add(attempt: Attempt): Promise<void> {
@@ -180,7 +180,7 @@ class SuiteRunner {
     const recorded = isKept ? attempt : { ...attempt, folder: null };
     this.#attempts.push(recorded);
     addAttempt(this.#folder, recorded);
-    progress.say(attemptText(recorded));
+    progress.log(attemptText(recorded));
     if (recorded.folder === null) return this.#removeFolder(attempt);
     if (!passed) await compressData(join(this.#folder, recorded.folder));
     pruneSuiteRuns(reportsDir, suite.name, suite.keep);

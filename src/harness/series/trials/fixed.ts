@@ -14,7 +14,7 @@ export interface FixedOptions {
   readonly failure: Failure | null;
   /** The old build's known failure rate; it then has to fail only once here. If null, the rate is measured. */
   readonly oldRate: Rate | null;
-  readonly say: (text: string) => void;
+  readonly log: (text: string) => void;
 }
 
 export interface FixedResult {
@@ -52,7 +52,7 @@ export function verifyFix(
     ...known,
     old: runOn(targets.old),
     new: runOn(targets.new),
-    say: (text) => progress.say(text),
+    log: (text) => progress.log(text),
   });
 }
 
@@ -61,7 +61,7 @@ export function verifyFix(
  * many clean runs the new build needs. Any violation or crash of the new build ends the test. Rejects as the runs do.
  */
 export async function testFix(options: FixedOptions): Promise<FixedResult> {
-  const { oldRate, say } = options;
+  const { oldRate, log } = options;
   const none: Rate = { failed: 0, runs: 0 };
   const { failure, rate: old } = await runOld(options);
   const result = (
@@ -82,7 +82,7 @@ export async function testFix(options: FixedOptions): Promise<FixedResult> {
   const needed = cleanRunsNeeded(oldRate ?? old, ERROR_PROBABILITY);
   if (needed === null)
     return result("unknown", `the old build fails too rarely: even ${CLEAN_RUNS_MAX} clean runs would not prove a fix`);
-  say(
+  log(
     `${old.failed} of ${old.runs} runs of the old build failed (${failure}): the new build needs ${needed} clean runs`,
   );
   let clean = 0;
@@ -94,7 +94,7 @@ export async function testFix(options: FixedOptions): Promise<FixedResult> {
       return result("broken", `the new build ${what}, in run ${clean + 1}`, { failed: 1, runs: clean + 1 });
     }
     inconclusive = passed ? 0 : inconclusive + 1;
-    if (passed) say(`run ${++clean} of ${needed} of the new build is clean`);
+    if (passed) log(`run ${++clean} of ${needed} of the new build is clean`);
     if (inconclusive === INCONCLUSIVE_MAX)
       return result("unknown", `${inconclusive} consecutive runs of the new build were inconclusive`, {
         failed: 0,
@@ -107,7 +107,7 @@ export async function testFix(options: FixedOptions): Promise<FixedResult> {
 }
 
 async function runOld(options: FixedOptions): Promise<{ readonly failure: Failure | null; readonly rate: Rate }> {
-  const { oldRate, say } = options;
+  const { oldRate, log } = options;
   const runsMax = oldRate === null ? OLD_RUNS : runsToReproduce(oldRate, ERROR_PROBABILITY);
   let { failure } = options;
   let [failed, runs, inconclusive] = [0, 0, 0];
@@ -118,7 +118,7 @@ async function runOld(options: FixedOptions): Promise<{ readonly failure: Failur
     if (fails) failed++;
     inconclusive = fails || passed ? 0 : inconclusive + 1;
     if (inconclusive === 0) runs++;
-    say(`the old build: ${failed} of ${runs} runs failed (at most ${runsMax} runs)`);
+    log(`the old build: ${failed} of ${runs} runs failed (at most ${runsMax} runs)`);
   }
   return { failure, rate: { failed, runs } };
 }

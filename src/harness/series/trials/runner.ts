@@ -52,7 +52,7 @@ export class TrialRunner {
       if (!(error.cause instanceof RunError) || series.runs === 1 || this.#isForced) throw error.cause;
       // An interrupted run is not a finding, and the results of the earlier runs must still be reported.
       const odd = series.isInterrupted ? [] : ["no verdict"];
-      series.context.progress.say(`the run ended without a verdict: ${error.text}`);
+      series.context.progress.log(`the run ended without a verdict: ${error.text}`);
       return { plan, folder: "", broken: [], odd, unproven: [], idle: [], passed: false };
     }
     const { verdict, reportPath } = result;

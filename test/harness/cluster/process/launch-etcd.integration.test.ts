@@ -33,7 +33,7 @@ const TARGETS: readonly { readonly title: string; readonly binary: string; reado
 ];
 
 async function find(binary: string): Promise<Program | null> {
-  const options = { environment: process.env, say: () => undefined, signal: new AbortController().signal };
+  const options = { environment: process.env, log: () => undefined, signal: new AbortController().signal };
   return await findProgram({ kind: "etcd", source: { kind: "binary", binary } }, TARGET_KINDS, options).catch(
     () => null,
   );

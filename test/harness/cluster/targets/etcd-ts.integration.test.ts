@@ -13,7 +13,7 @@ import { temporaryDirectory } from "../support.ts";
 
 const timeout = 30_000;
 
-const options = { environment: process.env, say: () => undefined, signal: new AbortController().signal };
+const options = { environment: process.env, log: () => undefined, signal: new AbortController().signal };
 
 function find(directory: string): Promise<Program> {
   return findProgram({ kind: "ts", directory }, TARGET_KINDS, options);

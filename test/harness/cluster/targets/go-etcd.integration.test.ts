@@ -59,7 +59,7 @@ class Machine {
   }
 
   get context(): ResolveContext {
-    return { environment: this.environment, say: (text) => this.messages.push(text), signal: this.abort.signal };
+    return { environment: this.environment, log: (text) => this.messages.push(text), signal: this.abort.signal };
   }
 
   find(source: EtcdSource): Promise<GoEtcd> {

@@ -37,7 +37,7 @@ function run(plan: Plan, reportsDir: string): Promise<RunResult> {
     reportsDir,
     keep: false,
     environment: process.env,
-    progress: { say: ignore, show: ignore, end: ignore },
+    progress: { log: ignore, status: ignore, end: ignore },
     interruption: { signal: new AbortController().signal, by: null, again: new Promise(ignore) },
   });
 }

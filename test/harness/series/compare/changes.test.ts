@@ -86,9 +86,9 @@ test("a regression of twice its default limit is detected in every metric", (t) 
 test("an inconclusive limit estimates how many more pairs would decide it", () => {
   const prng = new Prng(3);
   const pairs = randomPairs(prng, 0.02, 0.08, 20);
-  const judged = evaluateChange(changeOf(pairs, CPU, "ns", TAILS), LIMIT);
-  assert.equal(judged.decision, "inconclusive");
-  const { pairsNeeded } = judged;
+  const result = evaluateChange(changeOf(pairs, CPU, "ns", TAILS), LIMIT);
+  assert.equal(result.decision, "inconclusive");
+  const { pairsNeeded } = result;
   assert.ok(pairsNeeded !== null && pairsNeeded > 0 && pairsNeeded < 1000, String(pairsNeeded));
 });
 

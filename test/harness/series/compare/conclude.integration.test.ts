@@ -73,11 +73,11 @@ test("an equal or a much better build passes", () => {
 test("an undecided CPU limit or --limit is inconclusive; any other undecided default is a warning", () => {
   const open = conclude(findingsOf(noisy(CPU)));
   assert.equal(open.exitCode, 3);
-  assert.match(open.headline, /^Not decided: request\.steady\.cpu .*: (about \d+|more than 1,000) more pairs would/);
+  assert.match(open.headline, /^Inconclusive: request\.steady\.cpu .*: (about \d+|more than 1,000) more pairs would/);
   for (const metric of [P50, PUT_P50, P99, CAPACITY, MEMORY]) {
     const { exitCode, headline, outcome } = conclude(findingsOf(noisy(metric)));
     assert.equal(exitCode, 0);
-    assert.ok(headline.endsWith(`; not decided: ${metric}`), headline);
+    assert.ok(headline.endsWith(`; inconclusive: ${metric}`), headline);
     assert.equal(outcome.notes.filter(({ kind }) => kind === "warning").length, 1);
     assert.equal(isDecided(findingsOf(noisy(metric)), true), false, "more pairs may still prove a regression");
     assert.equal(conclude(findingsOf(noisy(metric), [`${metric} ${metric === CAPACITY ? "-" : "+"}20%`])).exitCode, 3);

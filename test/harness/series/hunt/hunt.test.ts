@@ -36,7 +36,7 @@ async function runHunt(
   log: string[] = [],
 ): Promise<HuntResult> {
   const context = new FakeContext();
-  context.progress.say = (text) => void log.push(text);
+  context.progress.log = (text) => void log.push(text);
   return await hunt(new Series(context, { budgetMs }), {
     plansMax: 100,
     run: async (number) => {

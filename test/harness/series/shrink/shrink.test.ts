@@ -48,7 +48,7 @@ async function shrunkOn(probability: (plan: Plan) => number, runsMax = 200): Pro
     checksOf: (candidate) => defaultChecks(candidate, BUILT_IN.checks),
     runsMax,
     stopped: () => false,
-    say: () => {},
+    log: () => {},
   });
 }
 

@@ -147,7 +147,7 @@ test("a baseline threshold is inconclusive without a baseline, and a miss never 
   const last = results.at(-1) as DecidedSuiteRun;
   assert.match(last.headline, /baseline \+ 10%: missed with 5\.80 ms \(baseline 5\.10 ms, limit 5\.61 ms\)/);
   assert.equal(last.runs[0]?.times, 3, "a miss is measured again");
-  assert.match(fake.said.at(-1) ?? "", /^MISSED .*: put\.steady\.p99 < baseline \+ 10%\n/);
+  assert.match(fake.logged.at(-1) ?? "", /^MISSED .*: put\.steady\.p99 < baseline \+ 10%\n/);
   assert.doesNotMatch(last.runs[0]?.command ?? "", /baseline/);
   assert.deepEqual(exitCodes(await runEach(fake, `${suite}${accepting(last)}`, [5.8, 6.5])), [0, 1]);
 });

@@ -48,7 +48,7 @@ export class FakeSuiteRunner {
   readonly reports: string = mkdtempSync(join(tmpdir(), "faultline-suite-runs-"));
   /** "PLAN on TARGET SEED" for each run so far. */
   readonly ran: string[] = [];
-  readonly said: string[] = [];
+  readonly logged: string[] = [];
   /** When the next suite run starts. Each starts a day after the previous one. */
   startMs: number = Date.UTC(2026, 0, 1, 2);
   /** The times that the host probes report. */
@@ -78,7 +78,7 @@ export class FakeSuiteRunner {
       version,
       program: "faultline",
       environment: {},
-      progress: { say: (text) => void this.said.push(text), show: () => undefined, end: () => undefined },
+      progress: { log: (text) => void this.logged.push(text), status: () => undefined, end: () => undefined },
       interruption: {
         signal: controller.signal,
         get by() {

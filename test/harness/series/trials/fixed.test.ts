@@ -19,7 +19,7 @@ function verify(
   next: () => Promise<Trial>,
   oldRate: Rate | null = null,
 ): Promise<FixedResult> {
-  return testFix({ old, new: next, failure: null, oldRate, say: () => {} });
+  return testFix({ old, new: next, failure: null, oldRate, log: () => {} });
 }
 
 test("the old build's failure rate determines how many clean runs prove a fix", async () => {

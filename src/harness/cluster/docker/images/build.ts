@@ -37,15 +37,15 @@ export async function inspectImage(
 
 /** Pulls an image with any stored credentials. Resolves with null on success, and otherwise with the reason. */
 export async function pullImage(reference: string, options: ImageOptions): Promise<string | null> {
-  const { dockerode, environment, say, signal } = options;
+  const { dockerode, environment, log, signal } = options;
   const authconfig = await credentialsFor(reference, environment).catch((error: Error) => {
-    say(`${reference} is pulled without credentials: ${error.message}`);
+    log(`${reference} is pulled without credentials: ${error.message}`);
     return null;
   });
   const idle = new AbortController();
   let timer = setTimeout(() => idle.abort(), PULL_IDLE_TIMEOUT_MS);
   try {
-    say(`pulling ${reference}`);
+    log(`pulling ${reference}`);
     const abortSignal = AbortSignal.any([signal, idle.signal]);
     const stream = await dockerode.pull(reference, { abortSignal, ...(authconfig === null ? {} : { authconfig }) });
     const failure = await readProgress(stream, abortSignal, () => {
@@ -75,14 +75,14 @@ export interface Recipe {
 /** Builds the image unless the engine has it. Its tag is a hash of all inputs. Rejects with `ImageError`. */
 export async function buildImage(recipe: Recipe, options: ImageOptions): Promise<string> {
   const { kind, version, files, dockerfile, target, base } = recipe;
-  const { dockerode, say, signal } = options;
+  const { dockerode, log, signal } = options;
   const context = packTar(files);
   const hash = createHash("sha256")
     .update(context)
     .update(JSON.stringify([kind, version, dockerfile, target, base.id]));
   const reference = `faultline-${kind}:${hash.digest("hex").slice(0, 16)}`;
   if ((await inspectImage(reference, options)) !== null) return reference;
-  say(`building the image ${reference}`);
+  log(`building the image ${reference}`);
   const abortSignal = AbortSignal.any([signal, AbortSignal.timeout(BUILD_TIMEOUT_MS)]);
   const output: string[] = [];
   let failure: string | null;

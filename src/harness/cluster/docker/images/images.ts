@@ -50,7 +50,7 @@ export async function findMemberImage(
 async function ensurePulled(reference: string, options: ImageOptions): Promise<boolean> {
   if ((await inspectImage(reference, options)) !== null) return true;
   const failure = await pullImage(reference, options);
-  if (failure !== null) options.say(`${reference} cannot be pulled: ${failure}`);
+  if (failure !== null) options.log(`${reference} cannot be pulled: ${failure}`);
   return (await inspectImage(reference, options)) !== null;
 }
 
@@ -73,7 +73,7 @@ export async function findProxyImage(choice: ProxyChoice, options: ImageOptions)
  * with `ImageError`.
  */
 export async function ensureBase(options: ImageOptions): Promise<Base> {
-  const { environment, say } = options;
+  const { environment, log } = options;
   const reference = setting(environment["FAULTLINE_BASE_IMAGE"], BASE_IMAGE);
   const found = await inspectImage(reference, options);
   // Release 0.1.0 tagged its locally built base with the public name, which other projects build on too.
@@ -84,7 +84,7 @@ export async function ensureBase(options: ImageOptions): Promise<Base> {
   const pullError = await pullImage(reference, options);
   if (pullError !== null) {
     if (isMisnamed)
-      say(
+      log(
         `${reference} in the engine is not the public image but was built locally: docker rmi ${reference} removes it`,
       );
     return await makeLocalBase(reference, pullError, options);
@@ -95,8 +95,8 @@ export async function ensureBase(options: ImageOptions): Promise<Base> {
 }
 
 async function makeLocalBase(wanted: string, pullError: string, options: ImageOptions): Promise<Base> {
-  const { environment, say, signal } = options;
-  say(`${wanted} cannot be pulled (${pullError}): building ${LOCAL_BASE_IMAGE} from this host's Node`);
+  const { environment, log, signal } = options;
+  log(`${wanted} cannot be pulled (${pullError}): building ${LOCAL_BASE_IMAGE} from this host's Node`);
   try {
     const command = ["sh", join(packageRoot(), "docker", "local-base"), LOCAL_BASE_IMAGE];
     await runCommand(command, { environment, signal, timeoutMs: LOCAL_BASE_TIMEOUT_MS });
@@ -132,7 +132,7 @@ export async function releaseImage(version: string, options: ImageOptions): Prom
   if (found === null) {
     if ((await builtImage("etcd", version, options)) !== null) return null;
     const pullError = await pullImage(official, options);
-    if (pullError !== null) options.say(`${official} cannot be pulled: ${pullError}`);
+    if (pullError !== null) options.log(`${official} cannot be pulled: ${pullError}`);
     found = await inspectImage(official, options);
   }
   if (found === null) return null;

@@ -36,7 +36,7 @@ async function pull(t: TestContext, image: string, config: object | string, help
   const refused = await pullImage(image, {
     dockerode: new Dockerode({ socketPath: engine.at }),
     environment: { DOCKER_CONFIG: folder, PATH: `${folder}:/usr/bin:/bin` },
-    say: (text) => messages.push(text),
+    log: (text) => messages.push(text),
     signal: new AbortController().signal,
   });
   assert.equal(refused, null);

@@ -30,8 +30,8 @@ async function baseOf(
   const messages: string[] = [];
   // With an empty PATH, building a local base image fails.
   const environment = { PATH: "/nowhere", HOME: "/nowhere", ...named };
-  const say = (text: string): void => void messages.push(text);
-  const options = { dockerode, environment, say, signal: new AbortController().signal } as unknown as ImageOptions;
+  const log = (text: string): void => void messages.push(text);
+  const options = { dockerode, environment, log, signal: new AbortController().signal } as unknown as ImageOptions;
   const base = await ensureBase(options).catch((error: unknown) => {
     assert.ok(error instanceof ImageError);
     return null;
