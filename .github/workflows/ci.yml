@@ -21,4 +21,5 @@ jobs:
         with:
           node-version: 20
       - run: npm ci && npm test
+      - run: npm run test:integration && node dist/test/run.js e2e
       - run: npm start
