@@ -79,6 +79,13 @@ test("a plugin's target is launched, and one that cannot be is one line", (t) =>
   );
 });
 
+test("the installed package builds its images and runs the quickstart in containers", (t) => {
+  if (process.env["FAULTLINE_TEST_CONTAINERS"] === undefined)
+    return t.skip("set FAULTLINE_TEST_CONTAINERS=1 where a Docker engine is available");
+  assert.match(faultline(0, "run quickstart --runtime docker --seed 1 --out containers"), /VERDICT PASS/);
+  assert.ok(existsSync(join(project, onlyRun("containers"), "report.html")));
+});
+
 test("the library's examples pass as the project's own tests", () => {
   const output = exec(0, "node --test --test-reporter=tap --test-concurrency=1 app.test.mjs gate.test.mjs");
   assert.match(output, /^# pass 2$/m);
