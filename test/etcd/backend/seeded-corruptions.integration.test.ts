@@ -2,7 +2,7 @@
  * Applies seeded corruptions to a small member's files. The member must reject them, or hold exactly what was written.
  * Runs 200 cases by default, and 1,000 with:
  *
- *   FAULTLINE_SEED=1x5 node --test dist/test/etcd/backend/seeded-corruptions.test.js
+ *   FAULTLINE_SEED=1x5 node --test dist/test/etcd/backend/seeded-corruptions.integration.test.js
  */
 import assert from "node:assert/strict";
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
