@@ -14,7 +14,7 @@ export interface ModeMetrics extends Scenario {
   readonly driverWasLimit: boolean;
   /** CPU per read at that throughput: user and system time of all members. */
   readonly cpuMicros: number | null;
-  /** Latency at a fixed rate, from a read's scheduled start to its response or timeout. */
+  /** Latency of successful reads at a fixed rate, from the scheduled start to the response. */
   readonly p50Ns: number | null;
   readonly p99Ns: number | null;
   /** The share of the fixed-rate reads that succeeded, from 0 to 1. */

@@ -161,7 +161,7 @@ class Shrinker {
     );
     await this.#dropPhases();
     for (const members of [1, 3])
-      if (members < this.#plan.members) await this.#try(`${members} members`, { ...this.#plan, members });
+      if (members < this.#plan.members) await this.#try(`members: ${members}`, { ...this.#plan, members });
     await this.#shorten();
     const whole = this.#plan;
     const simplifications = simplificationsOf(whole, workloads);
