@@ -70,7 +70,11 @@ function section(name: string, description: string, schema: Schema | undefined):
       defaultOf(each, required.includes(setting)),
       nonNull(each).description ?? each.description ?? "",
     ]);
-  return `### ${name}\n\n${description}\n\n${table(["setting", "values", "default", "description"], rows)}`;
+  const settings =
+    rows.length === 0
+      ? `It has no settings: \`${name}: {}\`.`
+      : table(["setting", "values", "default", "description"], rows);
+  return `### ${name}\n\n${description}\n\n${settings}`;
 }
 
 /** The schema without the null alternative of an optional setting. */
