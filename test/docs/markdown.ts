@@ -25,12 +25,14 @@ const FENCE = /^ *(`{3,}|~{3,}) *(\S*)/;
 const OUR_COMMAND =
   /^(?:\$ )?(?:[A-Z_]+=\S+ )*(?:npx )?(?:faultline|etcd-ts|etcdctl-ts|node dist\/src\/\S*main\.js) +\S/;
 
-/** Reads the README and every Markdown file under docs/. */
-export function readPages(): readonly Page[] {
+/** The paths of the README and of every Markdown file under docs/. */
+export function pageFiles(): readonly string[] {
   const docs = readdirSync("docs", { recursive: true, encoding: "utf8" }).filter((file) => file.endsWith(".md"));
-  return ["README.md", ...docs.map((file) => join("docs", file))].map((file) =>
-    readPage(file, readFileSync(file, "utf8")),
-  );
+  return ["README.md", ...docs.map((file) => join("docs", file))];
+}
+
+export function readPages(): readonly Page[] {
+  return pageFiles().map((file) => readPage(file, readFileSync(file, "utf8")));
 }
 
 export function readPage(file: string, text: string): Page {
