@@ -14,7 +14,7 @@ const abandoned = new FinalizationRegistry<ArrayBuffer[]>(freeAll);
 export class BlockMemory {
   #fromHeap = 0;
   /**
-   * The block being filled; null while chunks still come from the heap. After the first block, all come from blocks.
+   * The block being filled; null while chunks still come from the heap. Once set, no more chunks come from the heap.
    */
   #block: ArrayBuffer | null = null;
   #used = 0;
@@ -40,7 +40,7 @@ export class BlockMemory {
     return new Uint8Array(this.#block, this.#used - bytes, bytes);
   }
 
-  /** Releases a chunk and all earlier ones. Passing a buffer from elsewhere releases the last block. */
+  /** Releases a chunk and all earlier ones. Passing a buffer that is not from this arena frees the last block. */
   done({ buffer }: Uint8Array): void {
     if (buffer === this.#draining) return;
     if (this.#draining !== null) freeOldest(this.#blocks);

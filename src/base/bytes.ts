@@ -15,7 +15,7 @@ export function bytesAfter(bytes: Uint8Array): Uint8Array {
 export function prefixEnd(prefix: Uint8Array): Uint8Array {
   const last = prefix.findLastIndex((byte) => byte !== 0xff);
   if (last === -1) return new Uint8Array(1);
-  // Not `slice`, which does not copy a Buffer.
+  // Copy with the constructor, because `slice` on a Buffer returns a view.
   const end = new Uint8Array(prefix.subarray(0, last + 1));
   end[last] = (end[last] as number) + 1;
   return end;

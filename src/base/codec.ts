@@ -30,7 +30,7 @@ export class CodecError extends Error {
 
 /** One RPC of a gRPC service. proto/ declares these; grpc/ serves and calls them without knowing the message types. */
 export interface Method<Request, Response> {
-  /** "/package.Service/Method". */
+  /** The HTTP/2 path, as in "/package.Service/Method". */
   readonly path: string;
   readonly requestStream: boolean;
   readonly responseStream: boolean;

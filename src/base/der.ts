@@ -16,7 +16,8 @@ export const DerTag = {
 } as const;
 
 /**
- * A value takes 2 bytes of input and about 100 of memory. The largest CRL that is accepted has fewer entries than this.
+ * Maximum number of values that `readDer` returns, since 2 bytes of input can cost about 100 of memory. The largest CRL
+ * that is accepted has fewer entries.
  */
 const VALUES_MAX = 1_000_000;
 
@@ -43,7 +44,7 @@ export function readDer(bytes: Uint8Array): readonly DerValue[] {
       for (length = 0; at < end; at++) length = length * 256 + (bytes[at] ?? Number.NaN);
     }
     const end = at + length;
-    // Negated so that NaN, from a truncated length, fails too.
+    // The comparison is negated so that NaN, which a truncated length produces, is rejected too.
     if (!(end <= bytes.length)) throw new CodecError("a DER value is truncated");
     if (values.length === VALUES_MAX) throw new CodecError(`a DER sequence has more than ${VALUES_MAX} values`);
     values.push({ tag, content: bytes.subarray(at, end) });

@@ -29,7 +29,7 @@ export class Histogram {
   #min = Number.POSITIVE_INFINITY;
   #max = 0;
 
-  /** Values must not be negative. */
+  /** Records one latency in nanoseconds, which must not be negative. */
   record(value: number): void {
     assert(value >= 0, "a latency is not negative", { value });
     const index = bucketOf(value);

@@ -2,8 +2,8 @@
 import { assert } from "./assert.ts";
 
 /**
- * sfc32, from Chris Doty-Humphrey's PractRand. Load, faults and simulations take their randomness from it, so that a
- * seed reproduces a run (D11). Not cryptographically secure.
+ * The sfc32 generator, from Chris Doty-Humphrey's PractRand. Load, faults and simulations take their randomness from
+ * it, so that a seed reproduces a run (docs/decisions.md, D11). Not cryptographically secure.
  */
 export class Prng {
   #a: number;

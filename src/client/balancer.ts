@@ -14,7 +14,7 @@ export interface BalancerOptions {
   readonly prng: Prng;
   /** Timeout for establishing a connection. */
   readonly dialTimeoutMs: number;
-  /** Null for a client without credentials. */
+  /** The auth token state that all channels share; null for a client without credentials. */
   readonly login: Login | null;
 }
 

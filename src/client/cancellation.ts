@@ -15,7 +15,7 @@ export interface WaitOptions {
 }
 
 /**
- * Owns a timer and a listener on the signal until `dispose`.
+ * Cancels a wait on a timeout or an abort signal. Call `dispose` to release its timer and signal listener.
  * @internal
  */
 export class Cancellation {

@@ -19,12 +19,12 @@ import { WatchClient } from "./watch.ts";
 export interface ClientOptions {
   /** The members' client addresses, as `host:port` or URLs. At least one is required. */
   readonly endpoints: readonly string[];
-  /** Dials http endpoints. */
+  /** The network for dialling http endpoints. */
   readonly network: StreamNetwork;
-  /** Dials https endpoints. Without it, they are rejected. */
+  /** The network for dialling https endpoints. Without it, https endpoints are rejected. */
   readonly secureNetwork?: StreamNetwork;
   readonly clock: Clock;
-  /** Chooses the first endpoint and the retry jitter. */
+  /** Randomness for the choice of the first endpoint and for the retry jitter. */
   readonly prng: Prng;
   /** Timeout for a unary call, including retries, in milliseconds. Default: 5000. */
   readonly timeoutMs?: number;

@@ -75,7 +75,7 @@ const PERMANENT_ERRORS: ReadonlySet<number> = new Set([
   StatusCode.UNAUTHENTICATED,
   StatusCode.INVALID_ARGUMENT,
 ]);
-/** etcd's error text. */
+/** etcd's error text for a lease that expired, was revoked or never existed. */
 const NOT_FOUND = "etcdserver: requested lease not found";
 
 export interface LeaseKeeperOptions {
@@ -213,7 +213,7 @@ export class LeaseKeeper {
 
   #drop(isFault: boolean): void {
     const stream = this.#stream;
-    this.#stream = null; // Clear it first: `close` may call the handler synchronously.
+    this.#stream = null; // Clear the field first: `close` may call the handler synchronously.
     stream?.close(isFault);
   }
 

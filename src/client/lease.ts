@@ -71,7 +71,7 @@ export class LeaseClient {
    * keepalive must be acknowledged within 5 s. All leases of a client share one stream. Throws TypeError.
    */
   keepAlive(id: bigint, handler: LeaseHandler, ttlSeconds?: number): Keeping {
-    // Responses carry the ID as a signed integer.
+    // Convert the lease ID to a signed integer, which is how keepalive responses carry it.
     return this.#keeper.keep(BigInt.asIntN(64, toId(id, "keepAlive", "id")), handler, ttlSeconds);
   }
 

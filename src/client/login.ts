@@ -24,7 +24,9 @@ const RENEWALS_MAX = 3;
 const JOIN_RETRIES_MAX = 2;
 const LOGIN_TIMEOUT_MS = 5_000;
 const NOT_ENABLED = "etcdserver: authentication is not enabled";
-/** The auth store changed between the check of the caller's identity and the apply. The request had no effect. */
+/**
+ * etcd's error when the auth store changed between authenticating a request and applying it. The request had no effect.
+ */
 export const OLD_REVISION = "etcdserver: revision of auth store is old";
 /** The errors that mean a token is no longer valid. */
 const STALE = ["etcdserver: user name is empty", "etcdserver: invalid auth token", OLD_REVISION] as const;
@@ -65,8 +67,8 @@ export class Login implements SharedLogin {
   }
 
   /**
-   * Logs in through `channel`, or joins a login in progress on another channel. If that one fails, tries again, since
-   * only its member may be at fault. Never rejects.
+   * Logs in through `channel`, or joins a login in progress on another channel. If a joined login fails, tries again,
+   * since only that channel's member may be down. Never rejects.
    */
   async begin(channel: Calls): Promise<Token | GrpcError> {
     for (let retries = 0; ; retries++) {
@@ -86,7 +88,7 @@ export class Login implements SharedLogin {
       channel.unary(Auth.Authenticate, { name, password }, { timeoutMs: LOGIN_TIMEOUT_MS }, (error, response) => {
         const isAuthDisabled = error?.message === NOT_ENABLED;
         if (error !== null && !isAuthDisabled) {
-          // `reached` is false: the caller's own request was never sent.
+          // Report the request as not sent (`reached` false): only the login went out, so the caller may safely retry.
           settle(new GrpcError(error.code, error.message, false));
           return;
         }

@@ -19,8 +19,8 @@ import type { Input } from "./request.ts";
 import type { Caller, CallOptions } from "./retry.ts";
 
 /**
- * Most of these calls concern the one member that serves them, so use a `pinned` client. Every method rejects with
- * GrpcError, or with TypeError for an invalid argument.
+ * Status, hashes, alarms, defragmentation and backups. Most calls concern the one member that serves them, so use a
+ * `pinned` client. Every method rejects with GrpcError, or with TypeError for an invalid argument.
  */
 export class MaintenanceClient {
   readonly #caller: Caller;

@@ -23,7 +23,7 @@ type InputValue<Value> = Value extends Uint8Array
 /** The fields of one message type, arranged for checking. */
 interface Schema {
   readonly properties: ReadonlySet<string>;
-  /** Excludes booleans, since the encoder only tests whether they are truthy. */
+  /** The fields to type-check. Excludes booleans, since the encoder only tests whether they are truthy. */
   readonly fields: readonly FieldInfo[];
   /** The members of each oneof, keyed by the property that holds it. */
   readonly oneofs: readonly (readonly [string, readonly FieldInfo[]])[];
@@ -159,7 +159,7 @@ function warnOnce({ properties, reported }: Schema, label: string, key: string):
   });
 }
 
-/** Names the type and not the value, which may be a password. */
+/** Builds the error for a value of the wrong type. It names the type and not the value, which may be a password. */
 function wrongType(subject: string, expected: string, value: unknown): TypeError {
   return new TypeError(`${subject} must be ${expected} (got ${typeName(value)})`);
 }

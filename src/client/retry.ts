@@ -31,7 +31,7 @@ export interface CallerOptions {
   readonly prng: Prng;
   /** Default timeout for a call, including retries. */
   readonly timeoutMs: number;
-  /** 1 disables retries. */
+  /** Maximum number of attempts per call; 1 disables retries. */
   readonly attemptsMax: number;
 }
 
@@ -78,7 +78,8 @@ export class Caller {
       if (result.code === StatusCode.UNAVAILABLE) balancer.failed(route);
       const pauseMs = attempt % balancer.size === 0 ? ROUND_PAUSE_MS * (0.9 + 0.2 * this.#options.prng.float()) : 0;
       const late = clock.monotonicMs() + pauseMs >= deadlineMs;
-      // With credentials, `LoggedInChannel` handles this error by logging in again.
+      // Retry "revision of auth store is old" here only without credentials: with them, `LoggedInChannel` logs in
+      // again.
       const isAuthRevisionOld = !balancer.hasCredentials && result.message === OLD_REVISION;
       if (attempt >= attemptsMax || late || balancer.closed || !(isAuthRevisionOld || isRetriable(result, effect)))
         throw result;

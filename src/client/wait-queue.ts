@@ -33,7 +33,7 @@ export interface QueueOptions {
   readonly caller: Caller;
   readonly watch: WatchClient;
   readonly clock: Clock;
-  /** False for a client that is pinned or closed. */
+  /** Whether failed requests may be retried: false if the client is closed, or `pinned` to one endpoint. */
   readonly mayRetry: () => boolean;
 }
 
@@ -44,8 +44,8 @@ export interface Found {
 }
 
 /**
- * The caller's key and its predecessor, read at one revision. If `kv` is set and `ahead` is null, the caller holds the
- * lock.
+ * The caller's key (`kv`) and its predecessor in the queue (`ahead`), read at one revision. If `kv` is set and `ahead`
+ * is null, the caller holds the lock.
  */
 interface Position extends Found {
   readonly ahead: KeyValue | null;
@@ -81,7 +81,7 @@ export class WaitQueue {
     let wasQueued = false;
     try {
       for (;;) {
-        // Do not race this against the cancellation: the withdrawal must come after the enqueue.
+        // Let the enqueue finish even after a cancellation, so that `#withdraw` runs after it and finds the key.
         let position = await this.#retrying(() => this.#enqueue(key, put), cancellation, wasQueued);
         wasQueued = true;
         while (position.kv !== null) {
@@ -100,7 +100,7 @@ export class WaitQueue {
       if (wasQueued && error.code === StatusCode.NOT_FOUND)
         throw new GrpcError(StatusCode.UNKNOWN, "mutex: session is expired");
       const held = await this.#withdraw(key).catch(() => null);
-      // The value differs if the key is an earlier call's, which this call failed to update.
+      // The caller got the lock after all, unless the key still has the value of an earlier call on the same lease.
       if (held?.kv && Buffer.compare(held.kv.value, value) === 0) return { header: held.header, kv: held.kv };
       throw error;
     }
@@ -165,7 +165,8 @@ export class WaitQueue {
   /** Creates the key, or adopts the one that the lease has already. Safe to repeat after an unknown outcome. */
   async #enqueue(key: Uint8Array, put: RequestOp): Promise<Position> {
     const reads = [op.range({ key }), this.#edge(SortOrder.ASCEND)];
-    // An absent key has modRevision 0. Adopting a key rewrites it, which fences off a delayed `release`.
+    // An absent key has modRevision 0. An existing key is rewritten, so that a delayed `release` fails its modRevision
+    // guard.
     for (let modRevision = 0; ; ) {
       const guard = compare(key, { modRevision });
       const response = await this.#txn({ compare: [guard], success: [put, ...reads], failure: reads });
@@ -190,8 +191,8 @@ export class WaitQueue {
   }
 
   /**
-   * Deletes the key only while an older one exists: then no caller holds the lock through it, however late the delete
-   * is applied. Resolves with the key if it is the oldest.
+   * Leaves the queue. Deletes the key only while an older key exists, so that even a delayed delete cannot remove a
+   * held lock. If the key is the oldest, keeps it and resolves with it.
    */
   async #withdraw(key: Uint8Array): Promise<Found | null> {
     const own = keyAt(await this.#txn({ success: [op.range({ key })] }), 0);
@@ -201,7 +202,7 @@ export class WaitQueue {
     const isOldest = compare(this.keys.key, { createRevision: createRevision - 1 }, ">", this.keys.rangeEnd);
     const response = await this.#txn({
       compare: [isSameKey, isOldest],
-      // The write fences off a delayed `release`, as in `#enqueue`.
+      // Rewrite the key, so that a delayed `release` fails its modRevision guard.
       success: [op.put({ key, ignoreValue: true, ignoreLease: true }), op.range({ key })],
       failure: [op.txn({ compare: [isSameKey], success: [op.deleteRange({ key })] })],
     });
@@ -264,7 +265,9 @@ export async function release(
   return response.header;
 }
 
-/** Retried like a read: the guards of this file's transactions make a repetition harmless. */
+/**
+ * Runs a transaction with the retry policy of a read: every write in this file is guarded, so repeating it is harmless.
+ */
 function guardedTxn(caller: Caller, request: Input<TxnRequest>, options?: CallOptions): Promise<TxnResponse> {
   return caller.call(KV.Txn, request, "read", options);
 }

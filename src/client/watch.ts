@@ -56,7 +56,9 @@ interface Watcher {
   fragments: Event[];
 }
 
-/** etcd's error text. The server itself sends only the compact revision. */
+/**
+ * etcd's error text for a compacted watch. The client supplies it, since the server sends only the compact revision.
+ */
 const COMPACTED = "etcdserver: mvcc: required revision has been compacted";
 const RESUME_PAUSE_MS = 25;
 const RESUME_PAUSE_MAX_MS = 1000;
@@ -127,7 +129,7 @@ export class WatchClient {
     this.#resumption?.cancel();
     this.#resumption = null;
     const stream = this.#stream;
-    this.#stream = null; // Clear it first: `cancel` may call the handler synchronously.
+    this.#stream = null; // Clear the field first: `cancel` may call the handler synchronously.
     stream?.cancel();
     this.#endAll(null);
   }
@@ -211,7 +213,7 @@ export class WatchClient {
       return;
     }
     const watcher = this.#watchers.get(response.watchId);
-    if (watcher === undefined) return; // Cancelled locally; the server has not seen that yet.
+    if (watcher === undefined) return; // The watch was cancelled locally, and the server has not seen the cancellation yet.
     if (response.canceled) this.#refused(watcher, response);
     else this.#deliver(watcher, response);
   }
@@ -225,7 +227,7 @@ export class WatchClient {
       return;
     }
     if (response.events.length === 0) {
-      if (watcher.fragments.length > 0) return; // The remaining fragments must be delivered first.
+      if (watcher.fragments.length > 0) return; // Ignore a progress notification in the middle of a fragmented response, whose events must be delivered first.
       watcher.nextRevision = Math.max(watcher.nextRevision, revision + 1);
       watcher.handler.progress?.(revision);
       return;

@@ -5,7 +5,7 @@ export interface PollOptions {
   readonly clock: Clock;
   /** The pause between the end of one attempt and the start of the next. */
   readonly intervalMs: number;
-  /** Default: no timeout. An attempt in progress is never interrupted. */
+  /** Timeout for the whole polling. Default: none. An attempt in progress is never interrupted. */
   readonly timeoutMs?: number;
   /** Ends the current pause and, after one more attempt, the polling. */
   readonly signal?: AbortSignal | undefined;

@@ -3,8 +3,8 @@ import type { Clock } from "./clock.ts";
 import type { Trace } from "./trace.ts";
 
 /**
- * Passes on at most `lines` warnings per `intervalMs`. The next one that passes says how many were dropped, as "left
- * out before".
+ * Logs at most `lines` warnings per `intervalMs`. The next warning that is logged reports the number dropped in its
+ * "left out before" field.
  */
 export function rateLimited(trace: Trace, clock: Clock, lines: number, intervalMs: number): Pick<Trace, "warn"> {
   let untilMs = Number.NEGATIVE_INFINITY;

@@ -2,8 +2,8 @@
 import { type Command, Help } from "commander";
 
 /**
- * Commands of etcdctl 3.4 that we lack, by parent. They still count, so that a prefix is ambiguous in both or in
- * neither.
+ * Commands of Go's etcdctl 3.4 that etcdctl-ts lacks, by parent command. They count when prefixes are matched, so that
+ * a prefix that is ambiguous in Go's etcdctl is ambiguous here too.
  */
 const ABSENT: Readonly<Record<string, readonly string[]>> = {
   etcdctl: ["check", "completion", "make-mirror", "migrate"],

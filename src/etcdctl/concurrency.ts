@@ -32,7 +32,8 @@ async function lock(context: Context, args: readonly string[], options: { ttl: s
     if (command.length > 0) {
       const variables = { ETCD_LOCK_KEY: Buffer.from(key).toString(), ETCD_LOCK_REV: String(header?.revision ?? 0) };
       let isRunning = true;
-      // As in Go's etcdctl, the command keeps running and determines the exit code.
+      // If the lease is lost, only warn: as in Go's etcdctl, the child command keeps running and determines the exit
+      // code.
       session.interrupted.catch(() => {
         if (isRunning) context.world.error("Warning: session expired: the command keeps running without the lock");
       });

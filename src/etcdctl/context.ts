@@ -31,7 +31,10 @@ export interface World {
   /** The program name to show in help. */
   readonly name: string;
   readonly network: StreamNetwork;
-  /** Throws an error that names the file, if one is unusable. */
+  /**
+   * The TLS network for these flags. Throws an error that names the file if a certificate, key or CA bundle is
+   * unusable.
+   */
   secureNetwork(tls: TlsFlags): StreamNetwork;
   readonly clock: Clock;
   readonly prng: Prng;
@@ -58,10 +61,10 @@ export interface GlobalFlags {
   readonly endpoints: readonly string[];
   readonly commandTimeoutMs: number;
   readonly dialTimeoutMs: number;
-  /** Always one of the formats that the command supports. */
+  /** The `--write-out` format, already checked to be one that the command supports. */
   readonly format: "simple" | "json" | "fields" | "protobuf" | "table";
   readonly hex: boolean;
-  /** Null without TLS flags; then only https endpoints use TLS. */
+  /** The TLS flags; null if none was given, in which case only https endpoints use TLS. */
   readonly tls: TlsFlags | null;
 }
 

@@ -36,7 +36,7 @@ export async function endpointsOf(context: Context, options: EndpointOptions): P
 interface Health {
   readonly endpoint: string;
   readonly took: string;
-  /** Null when healthy. */
+  /** Why the endpoint is unhealthy; null if it is healthy. */
   readonly error: string | null;
 }
 

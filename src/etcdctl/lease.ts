@@ -145,8 +145,10 @@ function timeToLiveText(
   return withKeys ? [times, ", attached keys([", ...names, "])"] : [times];
 }
 
-// These follow the JSON of clientv3's own response types, which differs from that of the protobuf messages.
-
+/**
+ * The response header's JSON fields without braces. The lease commands print clientv3's own response types, which
+ * inline the header and otherwise differ from the protobuf messages too.
+ */
 function flatHeader(header: ResponseHeader | null): string {
   const text = goJson(ResponseHeader, header ?? ResponseHeader.create()).slice(1, -1);
   return text === "" ? "" : `${text},`;

@@ -38,8 +38,6 @@ export async function compaction(
   print(context, CompactionResponse, response, () => context.line(`compacted revision ${Number(text)}`));
 }
 
-// --- alarms ---
-
 export function alarmListCommand(): Command {
   return new Command("list").description("Lists all alarms");
 }
@@ -68,8 +66,6 @@ function printAlarms(context: Context, { alarms }: AlarmResponse): void {
   for (const { memberId, alarm } of alarms)
     context.line(`memberID:${memberId} alarm:${nameOfValue(AlarmType, alarm) ?? alarm} `);
 }
-
-// --- defrag ---
 
 export function defragCommand(): Command {
   return new Command("defrag")

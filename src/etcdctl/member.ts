@@ -22,8 +22,6 @@ interface PeerUrls {
   readonly peerUrls?: string;
 }
 
-// --- list ---
-
 const COLUMNS = ["ID", "STATUS", "NAME", "PEER ADDRS", "CLIENT ADDRS", "IS LEARNER"];
 
 export function memberListCommand(): Command {
@@ -50,8 +48,6 @@ function rowsOf({ members }: MemberListResponse): readonly (readonly string[])[]
     String(isLearner),
   ]);
 }
-
-// --- add ---
 
 interface AddOptions extends PeerUrls {
   readonly learner?: true;
@@ -101,8 +97,6 @@ function checkUrl(text: string): void {
   if (!/^(\[[^\]]*\]|[^:]*):\d*$/.test(host)) throw refuse('URL address does not have the form "host:port"');
   if (slash !== -1) throw refuse("URL must not contain a path");
 }
-
-// --- remove, update, promote ---
 
 export function memberRemoveCommand(): Command {
   return new Command("remove")

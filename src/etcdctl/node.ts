@@ -29,7 +29,7 @@ export async function runEtcdctl(name: string, argv: readonly string[]): Promise
     whenInterrupted,
     readBackup: summaryOfFile,
     async restoreBackup(path, options) {
-      // Imported lazily, because it loads much of the server.
+      // Import the restore code lazily, because it loads much of the server.
       const { restore } = await import("../etcd/restore/restore.ts");
       return restore(path, options);
     },

@@ -13,7 +13,10 @@ import { fieldLines } from "./fields.ts";
 import { goJson } from "./json.ts";
 import { printable } from "./text.ts";
 
-/** `simple` prints the simple format. `json` overrides the default JSON where clientv3 has its own response type. */
+/**
+ * Prints a response in the `--write-out` format. The `simple` callback prints the simple format, and `json` overrides
+ * the default JSON where clientv3 has its own response type.
+ */
 export function print<Message>(
   context: Context,
   codec: MessageCodec<Message>,

@@ -86,7 +86,7 @@ type Formats = readonly GlobalFlags["format"][];
 
 /** The output formats of commands with a single protobuf response. */
 const FORMATS: Formats = ["simple", "json", "fields", "protobuf"];
-/** The output formats of the other commands. */
+/** The output formats of commands that do not support `fields` and `protobuf`, such as `watch` and `endpoint`. */
 const BASIC_FORMATS: Formats = ["simple", "json"];
 
 /** Runs a command line (without the program name), prints any error, and returns the exit code. */

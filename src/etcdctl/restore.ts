@@ -57,6 +57,6 @@ export async function snapshotRestore(context: Context, args: readonly string[],
   const { dataDir, revision } = await restoring.catch((error: Error) => {
     throw new CommandError(ExitCode.ERROR, error.message);
   });
-  // Printed to stderr, where Go's etcdctl logs it.
+  // The summary goes to stderr, where Go's etcdctl logs it.
   context.world.error(`restored ${path} in ${dataDir}: revision ${revision}`);
 }

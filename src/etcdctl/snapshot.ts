@@ -19,7 +19,8 @@ export function snapshotSaveCommand(): Command {
 }
 
 /**
- * Has no timeout. Writes to a temporary file and renames it, so the result is either complete and synced, or absent.
+ * Saves a snapshot, with no timeout. Writes to a temporary file and renames it, so the result is either complete and
+ * synced, or absent.
  */
 export async function snapshotSave(context: Context, args: readonly string[]): Promise<void> {
   const [path] = args;
@@ -58,8 +59,6 @@ async function syncFolder(path: string): Promise<void> {
   const folder = await open(path, "r");
   await folder.sync().finally(() => folder.close());
 }
-
-// --- status ---
 
 export function snapshotStatusCommand(): Command {
   return new Command("status")

@@ -89,7 +89,7 @@ function unquote(literal: string): string {
   const escapes: Readonly<Record<string, string>> = { n: "\n", t: "\t", r: "\r", a: "\x07", b: "\b", f: "\f", v: "\v" };
   return inner.replace(/\\(x[0-9a-f]{2}|u[0-9a-f]{4}|.)/gi, (_, code: string) => {
     const unit = Number.parseInt(code.slice(1), 16);
-    // In Go this is a single raw byte, which a JavaScript string cannot represent.
+    // In Go, an escape from \x80 to \xff is a single raw byte, which a JavaScript string cannot represent.
     if (/^x[89a-f]/i.test(code)) throw invalid(`byte escapes above \\x7f are not supported: ${literal}`);
     if (code.length > 1) return String.fromCharCode(unit);
     if (code === "\\" || code === '"') return code;

@@ -23,7 +23,10 @@ interface PasswordOptions {
 
 interface AddOptions extends PasswordOptions {
   readonly newUserPassword?: string;
-  /** False with `--no-password`. Otherwise this is the global `--password`, which is the caller's own. */
+  /**
+   * False with `--no-password`. Any other value comes from the global `--password` flag and is not the new user's
+   * password.
+   */
   readonly password: unknown;
 }
 

@@ -70,8 +70,6 @@ export abstract class CallRunner implements CallOwner, DeferredResponsesOwner {
   /** Tells the client that its stream was terminated because its send queue overflowed. */
   protected abstract overflowed(call: ServerRpc): void;
 
-  // ---- Requests ----
-
   protected start(call: ServerRpc, head: RequestHead): void {
     const route = this.options.routes.get(head.path);
     if (route === undefined) {
@@ -121,8 +119,6 @@ export abstract class CallRunner implements CallOwner, DeferredResponsesOwner {
     else if (route.kind === "unary") this.#runUnary(call, route);
     else if (handler !== null) this.run(call, () => handler.ended());
   }
-
-  // ---- Handlers ----
 
   #runUnary(call: ServerRpc, route: Route & { kind: "unary" }): void {
     let response: unknown;
@@ -183,8 +179,6 @@ export abstract class CallRunner implements CallOwner, DeferredResponsesOwner {
     if (call.handler !== null && !call.cancelled) this.cancel(call);
   }
 
-  // ---- Responses ----
-
   sendResponse(call: ServerRpc, bytes: Uint8Array): boolean {
     if (call.detached) return true;
     countSent(call, bytes.length);
@@ -236,8 +230,6 @@ export abstract class CallRunner implements CallOwner, DeferredResponsesOwner {
   queueShrank(): void {
     this.deferred.resume();
   }
-
-  // ---- Cancellation ----
 
   abort(call: ServerRpc, error: GrpcError): void {
     if (call.finished) return;

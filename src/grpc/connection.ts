@@ -169,8 +169,6 @@ export class GrpcConnection implements Http2Owner<ClientRpc, ResponseHead>, Clie
     this.#http2.close(null);
   }
 
-  // ---- Requests ----
-
   /** Opens the call's stream or queues the call. Returns false if the stream was not opened. */
   #begin(call: ClientRpc): boolean {
     const timeoutMs = call.options.timeoutMs;
@@ -252,8 +250,6 @@ export class GrpcConnection implements Http2Owner<ClientRpc, ResponseHead>, Clie
     if (call.opened && !call.detached) this.#http2.sender.end(call, "data");
   }
 
-  // ---- Responses ----
-
   interpret(fields: readonly string[], tooLarge: boolean): ResponseHead {
     return readResponseHead(fields, tooLarge);
   }
@@ -274,8 +270,6 @@ export class GrpcConnection implements Http2Owner<ClientRpc, ResponseHead>, Clie
   received(call: ClientRpc, bytes: Uint8Array): void {
     this.#responses.received(call, bytes);
   }
-
-  // ---- Ending calls and the connection ----
 
   /** Completes a call exactly once, and resets its stream if that is still open. */
   finish(call: ClientRpc, error: GrpcError | null): void {
@@ -331,7 +325,10 @@ export class GrpcConnection implements Http2Owner<ClientRpc, ResponseHead>, Clie
     this.#closeIfDrained();
   }
 
-  /** Defers its work, so that a call's own callback runs before the connection closes or opens the next stream. */
+  /**
+   * Called when a stream is detached. Defers its work, so that the call's own callback runs before the connection
+   * closes or opens the next stream.
+   */
   released(): void {
     if (this.#draining) queueMicrotask(() => this.#closeIfDrained());
     else if (this.#waiting.size > 0) queueMicrotask(() => this.#openWaiting());

@@ -23,8 +23,9 @@ export class Deadlines {
   readonly #slots: (Expiring | null)[] = new Array<Expiring | null>(SLOTS).fill(null);
   #count = 0;
   #timer: Timer | null = null;
-  /** The tick that the timer is armed for. `#seenTick` is the last tick that was processed. */
+  /** The tick that the timer is armed for. */
   #timerTick = 0;
+  /** The last tick that was processed. */
   #seenTick = 0;
 
   constructor(clock: Clock) {

@@ -80,7 +80,10 @@ export class ResponseBudget {
   readonly #clock: Clock;
   /** Tasks that can make progress, in round-robin order. */
   readonly #ready = new Set<SlicedTask>();
-  /** Time charged since the last yield, which may be many turns ago. That causes at most one needless yield. */
+  /**
+   * Time spent on responses since the last yield to the event loop. It may span many turns, which causes at most one
+   * needless yield.
+   */
   #spentMs = 0;
   #scheduled = false;
 

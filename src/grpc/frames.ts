@@ -47,7 +47,10 @@ export class ConnectionError extends Error {
 }
 
 export interface FrameSink {
-  /** The payload is bytes[start, end). An exception propagates out of `push` and leaves the parser unusable. */
+  /**
+   * Receives one frame, whose payload is bytes[start, end). An exception propagates out of `push` and leaves the parser
+   * unusable.
+   */
   frame(type: number, flags: number, streamId: number, bytes: Buffer, start: number, end: number): void;
 }
 
@@ -127,7 +130,7 @@ export class FrameParser {
   }
 }
 
-/** The reserved bit is ignored (RFC 9113, section 4.1). */
+/** Reads a 31-bit stream id, ignoring the reserved bit (RFC 9113, section 4.1). */
 function streamIdAt(bytes: Buffer, offset: number): number {
   return ((bytes[offset]! & 0x7f) << 24) | (bytes[offset + 1]! << 16) | (bytes[offset + 2]! << 8) | bytes[offset + 3]!;
 }

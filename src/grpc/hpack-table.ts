@@ -119,7 +119,7 @@ export class HpackTable {
     return index >= 1 && index <= STATIC_COUNT + this.#count;
   }
 
-  /** `index` must exist. Check an index from the peer with `has` first. */
+  /** The name of the entry at `index`, which must exist. Check an index from the peer with `has` first. */
   name(index: number): string {
     if (index <= STATIC_COUNT) return STATIC[2 * index - 2]!;
     return this.#names[this.#slot(index)]!;

@@ -62,7 +62,7 @@ export function parseHead({ method, target, version }: RequestLine, lines: reado
     const name = line.slice(0, colon).toLowerCase();
     const value = trimBlanks(line.slice(colon + 1));
     const before = headers.get(name);
-    // Duplicates of these fields enable request smuggling (RFC 9112, sections 3.2 and 6.3).
+    // A duplicate Host, Content-Length or Transfer-Encoding enables request smuggling (RFC 9112, sections 3.2 and 6.3).
     if (before !== undefined && (name === "host" || name === "content-length" || name === "transfer-encoding")) {
       throw new Http1Error(400, `more than one ${name}`);
     }

@@ -16,7 +16,9 @@ export interface Http1Request {
   readonly client: StreamPeer;
   /** "host:port" of the client. */
   readonly remote: string;
-  /** Registers `action` to run if the client disconnects before the response is complete. Replaces an earlier one. */
+  /**
+   * Registers `action` to run if the client disconnects before the response is complete. Replaces any earlier action.
+   */
   whenCancelled(action: () => void): void;
 }
 
@@ -253,7 +255,7 @@ export class Http1Connection {
       if (chunks && !this.#stream.write(LAST_CHUNK)) this.#full = true;
       this.#options.responded();
       if (!keepOpen || this.#draining) this.#close();
-      // Deferred, so that the next request is not served on the stack of this body's producer.
+      // Continue in a microtask, so that the next request is not served on the stack of this body's producer.
       else queueMicrotask(() => this.#guarded(() => this.#proceed()));
     };
     const source = body.begin({

@@ -12,7 +12,10 @@ export interface Http2Options {
   readonly streamQueueBytes: number;
   /** Minimum interval between the peer's PINGs. Default: only the general control-frame rate limit applies. */
   readonly minPingIntervalMs?: number | undefined;
-  /** While bytes keep arriving, send a PING at this interval unless a PING ACK was sent. Default: send only ACKs. */
+  /**
+   * While bytes keep arriving, send a PING whenever no PING or PING ACK was sent for this long. Default: send only
+   * ACKs.
+   */
   readonly pingWhileReceivingMs?: number | undefined;
 }
 

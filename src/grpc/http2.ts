@@ -103,8 +103,6 @@ export class Http2Connection<S extends Http2Stream, Head> implements FrameSink, 
     });
   }
 
-  // ---- Byte stream events ----
-
   /** Processes bytes from the peer. The caller has already removed the client preface. */
   data(chunk: Buffer): void {
     if (this.#closed) return;
@@ -181,8 +179,6 @@ export class Http2Connection<S extends Http2Stream, Head> implements FrameSink, 
     this.#owner.closed(error);
   }
 
-  // ---- Operations for the owner ----
-
   headers(stream: S, block: Uint8Array, endStream: boolean): void {
     this.output.headers(stream.id, block, endStream, this.peer.maxFrameBytes);
     if (endStream) this.streams.localEnd(stream);
@@ -216,8 +212,6 @@ export class Http2Connection<S extends Http2Stream, Head> implements FrameSink, 
     this.#stream.end();
     this.#owner.closed(error);
   }
-
-  // ---- Frame handlers ----
 
   frame(type: number, flags: number, streamId: number, bytes: Buffer, start: number, end: number): void {
     if (this.#closed) return;

@@ -104,7 +104,7 @@ export class MessageReader {
   }
 }
 
-/** Uses grpc-go's error text, which clients match on. */
+/** The error for an oversized message, with grpc-go's text, which clients match on. */
 export function messageTooLarge(length: number, maxBytes: number): GrpcError {
   const text = `grpc: received message larger than max (${length} vs. ${maxBytes})`;
   return new GrpcError(StatusCode.RESOURCE_EXHAUSTED, text);

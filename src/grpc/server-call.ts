@@ -178,7 +178,7 @@ export class ServerRpc extends Http2Stream implements ServerStream<unknown, unkn
     try {
       return this.owner.sendResponse(this, this.route.method.response.encode(message));
     } catch (error) {
-      // The caller may be the member's main loop, which must not crash because of one response.
+      // Fail only this call instead of throwing: `send` may run in the member's main loop, which must not crash.
       this.owner.fail(this, error);
       return true;
     }

@@ -76,8 +76,6 @@ export class ServerConnection extends CallRunner implements Http2Owner<ServerRpc
     this.#closeIfDrained();
   }
 
-  // ---- Requests ----
-
   interpret(fields: readonly string[], tooLarge: boolean): RequestHead {
     return readRequestHead(fields, tooLarge);
   }
@@ -207,8 +205,6 @@ export class ServerConnection extends CallRunner implements Http2Owner<ServerRpc
     call.heldBytes = 0;
   }
 
-  // ---- Responses ----
-
   protected transmit(call: ServerRpc, bytes: Uint8Array): boolean {
     this.#sendHead(call);
     return this.http2.sender.send(call, bytes, false);
@@ -248,8 +244,6 @@ export class ServerConnection extends CallRunner implements Http2Owner<ServerRpc
   resumeCredit(call: ServerRpc): void {
     if (!call.detached) this.http2.resumeCredit(call);
   }
-
-  // ---- Ending calls and the connection ----
 
   #malformed(call: ServerRpc): void {
     this.http2.streams.reset(call, ErrorCode.PROTOCOL_ERROR);

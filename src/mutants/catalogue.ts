@@ -107,8 +107,8 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: "apply-twice",
     description: "applies an entry twice after a restart",
-    // Only if the log still has that entry: otherwise the Raft core would fail at startup, and nothing would be
-    // reapplied.
+    // Resume one entry early only if the log still has that entry: otherwise the Raft core would fail at startup, and
+    // nothing would be reapplied.
     member: (options) => {
       const baseIndex = options.storage.base?.index ?? 0;
       const resumeAt = (stored: LogIndex): LogIndex => (stored > baseIndex ? stored - 1 : stored) as LogIndex;
@@ -186,7 +186,10 @@ function applyMutant(name: MutantName, description: string, change: Parameters<t
   return { name, description, member: (options) => withCommandMutation(options, change) };
 }
 
-/** `create` is called at each start of a member, since a mutation may keep state. */
+/**
+ * Builds a mutant that alters watch events. `create` is called at each start of a member, since a mutation may keep
+ * state.
+ */
 function watchMutant(
   name: MutantName,
   description: string,

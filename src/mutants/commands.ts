@@ -33,7 +33,7 @@ export const keepDeleted: CommandMutation = (command) => {
   return { ...command, deleteRange: { ...deleteRange, key: Uint8Array.of(ABOVE_ALL), rangeEnd: new Uint8Array(0) } };
 };
 
-/** Deleting k1 also deletes k2. */
+/** Widens a single-key delete to a range: deleting k1 also deletes k2. */
 export const deleteTwo: CommandMutation = (command) => {
   const { deleteRange } = command;
   if (deleteRange === null || deleteRange.rangeEnd.length > 0) return command;

@@ -3,12 +3,19 @@ import type { Clock } from "../env/clock.ts";
 import type { MutationHooks } from "../etcd/service/mutation-hooks.ts";
 import type { MutantName } from "./names.ts";
 
-/** About a hundred times the usual latency, and well within a client's deadline. */
+/**
+ * The delay of the `high-latency` mutant: about a hundred times the usual latency, and well within a client's deadline.
+ */
 const LATENCY_MS = 300;
-/** 100 requests per second and member. Below that rate few requests wait. */
+/**
+ * The `low-capacity` mutant serves one request per slot: 100 per second and member. Below that rate few requests wait.
+ */
 const SLOT_MS = 10;
 
-/** These mutants are not in the catalogue, because the simulator looks for safety violations and these have none. */
+/**
+ * The mutants that only delay requests. They are not in catalogue.ts, because the simulator looks for safety violations
+ * and they have none.
+ */
 export const DELAYED: Readonly<Partial<Record<MutantName, (clock: Clock) => MutationHooks>>> = {
   "high-latency": (clock) => delayed(clock, () => LATENCY_MS),
   "low-capacity": (clock) => {

@@ -10,7 +10,10 @@ export interface DiskFaults {
   readonly forgetful: boolean;
 }
 
-/** Per file. Beyond this the writes are flushed, as the kernel would write them back. */
+/**
+ * Maximum unsynced bytes held in memory per file. Beyond this the writes are flushed, as the kernel would write them
+ * back.
+ */
 const UNSYNCED_MAX_BYTES = 64 * 1024 * 1024;
 
 /**

@@ -1,4 +1,7 @@
-/** Mutations of lease handling. The first two skip the leadership check, as etcd did in its issue 15247. */
+/**
+ * Mutations of lease handling. `skipsLeaderCheck` and `forwardsExpiry` skip the leadership check, as etcd did in its
+ * issue 15247.
+ */
 import { withMethods } from "../base/with-methods.ts";
 import type { Member } from "../etcd/member/member.ts";
 
@@ -9,7 +12,10 @@ export function skipsLeaderCheck(member: Member): Member {
   });
 }
 
-/** Also skips the check, and proposes expirations as ordinary writes, which are forwarded to the new leader. */
+/**
+ * Like `skipsLeaderCheck`, and also proposes lease expirations as ordinary writes, which are forwarded to the new
+ * leader.
+ */
 export function forwardsExpiry(member: Member): Member {
   return withMethods(skipsLeaderCheck(member), {
     proposeAsLeader: async (command) => {

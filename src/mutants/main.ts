@@ -38,7 +38,8 @@ function cpuMicros(): number {
 function withFaultyDisk(hooks: MutationHooks, file: string | undefined): MutationHooks {
   if (file === undefined) return hooks;
   const { disk: broken = (disk) => disk } = hooks;
-  // Overwrite the count in place rather than truncating the file: the process may be killed at any moment.
+  // Overwrite the count of unsynced bytes in place, without truncating its file: the process may be killed at any
+  // moment.
   let unsynced: number | null = null;
   const onUnsynced = (bytes: number): void => {
     unsynced ??= openSync(`${file}.unsynced`, "w");
@@ -47,7 +48,7 @@ function withFaultyDisk(hooks: MutationHooks, file: string | undefined): Mutatio
   return { ...hooks, disk: (disk) => broken(faultyDisk(disk, () => readFaults(file), onUnsynced, nodeClock)) };
 }
 
-/** Read at every write, so that a change takes effect from the next write on. */
+/** Reads the current disk faults. Called at every write, so that a change takes effect from the next write on. */
 function readFaults(file: string): DiskFaults {
   try {
     return JSON.parse(readFileSync(file, "utf8")) as DiskFaults;

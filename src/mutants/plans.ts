@@ -2,8 +2,8 @@
 import type { MutantName } from "./names.ts";
 
 /**
- * The plan that catches each mutant, or null if none does. Most of those need a rare message order or lost unsynced
- * writes, which the simulator provides.
+ * The plan that catches each mutant, or null if none does. Most mutants without a plan need a rare message order or
+ * lost unsynced writes, which the simulator provides.
  */
 export const PLANS: Readonly<Record<MutantName, string | null>> = {
   "skip-sync": null,
@@ -43,11 +43,11 @@ export const PLANS: Readonly<Record<MutantName, string | null>> = {
   "watch-old-value": "clients",
   "watch-order": "clients",
   "defragment-brittle": "operators",
-  // These violate no safety guarantee: any plan with puts fails them for liveness, with exit code 1.
+  // The next three mutants violate no safety guarantee: any plan with puts fails them for liveness, with exit code 1.
   "failing-puts": null,
   "hanging-puts": null,
   hang: null,
-  // These are correct and available: `faultline compare` finds them.
+  // The next three mutants are correct and available, only slow: `faultline compare` detects them.
   slower: null,
   "high-latency": null,
   "low-capacity": null,

@@ -3,7 +3,10 @@ import type { ClientRequests, MutationHooks } from "../etcd/service/mutation-hoo
 
 /** Extra CPU time, as a fraction of what the server would otherwise use. */
 const SHARE = 0.1;
-/** Bounds on one burn. Less is dominated by the cost of reading the CPU time; more would be a pause, not a slowdown. */
+/**
+ * Bounds on one busy loop. A shorter one is dominated by the cost of reading the CPU time; a longer one would be a
+ * pause, not a slowdown.
+ */
 const BURN_MICROS = { min: 50, max: 1000 } as const;
 
 /** Burns the extra CPU time in the request path. `cpuMicros` returns the CPU time that the process has used so far. */

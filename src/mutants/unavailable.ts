@@ -6,11 +6,17 @@ import type { MutantName } from "./names.ts";
 
 /** Only one put in this many is served. */
 const SERVED_ONE_IN = 20;
-/** Counted from a member's first put rather than its start, so that a slow launch does not run into the hang. */
+/**
+ * Time until the `hang` mutant stops responding. Counted from a member's first put, so that a slow launch does not run
+ * into the hang.
+ */
 const HANG_AFTER_MS = 2000;
 const INTERNAL: EtcdError = { code: 13, message: "etcdserver: internal error" };
 
-/** These mutants are not in the catalogue, because the simulator looks for safety violations and these have none. */
+/**
+ * The mutants that violate only liveness. They are not in catalogue.ts, because the simulator looks for safety
+ * violations.
+ */
 export const UNAVAILABLE: Readonly<Partial<Record<MutantName, (clock: Clock) => MutationHooks>>> = {
   "failing-puts": () => rarePuts(() => INTERNAL),
   "hanging-puts": () => rarePuts(never),

@@ -7,7 +7,7 @@ import type { PlannedFault, Scenario } from "./model.ts";
 export interface Edit {
   /** The numbers of the faults to keep; null keeps all. */
   readonly faults: readonly number[] | null;
-  /** An earlier time for healing; null keeps the scenario's. */
+  /** An earlier time at which all faults end; null keeps the scenario's time. */
   readonly healMs: number | null;
   /** A smaller number of clients; null keeps all. */
   readonly clients: number | null;

@@ -17,8 +17,6 @@ import type { KvService } from "../etcd/service/kv.ts";
 import type { LeaseService } from "../etcd/service/lease.ts";
 import type { ClientRequests } from "../etcd/service/mutation-hooks.ts";
 
-// --- scenario ---
-
 /** A machine number, or the leader at the time the fault begins. Without a leader, the fault is skipped. */
 export type Target = number | "leader";
 
@@ -97,7 +95,7 @@ export interface PlannedFault {
   readonly fault: SimFault;
 }
 
-/** Probabilities are per packet, between 0 and 1. */
+/** The network's background delays and faults. Probabilities are per packet, between 0 and 1. */
 export interface NetworkPlan {
   readonly delayMs: number;
   /** Probability of a much longer delay (mean `lateMs`), which reorders packets. */
@@ -237,9 +235,10 @@ export interface MemberApi {
   readonly maintenance: Pick<KvService, "hashKv">;
 }
 
-// --- results ---
-
-/** These values appear in `--json` output and must not change. `failureLabel` gives the text to display. */
+/**
+ * The kinds of failure. The values appear in `--json` output and must not change; `failureLabel` gives the text to
+ * display.
+ */
 export type FailureKind =
   /** A failed assertion or an unexpected error in the server. */
   | "assertion"

@@ -30,7 +30,9 @@ const FAULTS_MAX = 24;
 /** Faults that need a longer duration to have an effect. */
 const LASTING: ReadonlySet<FaultKind> = new Set(["hunt-leaders", "picky-loss"]);
 const LASTING_MEAN_MS = 8_000;
-/** The max disruptive kinds are listed twice, to be picked more often. */
+/**
+ * The message kinds that a `picky-loss` fault may drop. The most disruptive are listed twice, to be picked more often.
+ */
 const LOST_KINDS: readonly LostKind[] = [
   "entries",
   "entries",
@@ -49,7 +51,10 @@ const LOG_COMPACTIONS_MAX = 8;
 /** A log compaction may start this long before the fault that it is meant to overlap. */
 const LEAD_MS = 100;
 const SPARES_MAX = 3;
-/** Weighted by repetition: adds and promotions are the max frequent, since the other changes build on them. */
+/**
+ * The membership changes to pick from, weighted by repetition. Adds and promotions are the most frequent, since the
+ * other changes build on them.
+ */
 const CHANGES: readonly Change["kind"][] = [
   ...(["add-voter", "add-voter", "add-learner", "add-learner"] as const),
   ...(["promote", "promote", "promote", "remove", "remove", "update"] as const),
@@ -57,7 +62,7 @@ const CHANGES: readonly Change["kind"][] = [
 /** Maximum clock drift. A clock that drifts more counts as broken. */
 const DRIFT_MAX = 0.1;
 
-/** Target rates for a healthy cluster; outages lower the actual rate. */
+/** The operation rates to pick from. They apply to a healthy cluster; outages lower the actual rate. */
 const OPERATIONS_PER_SECOND: readonly number[] = [11, 14, 18];
 
 const MEMBERS: readonly number[] = [3, 3, 3, 3, 3, 3, 5, 5, 5, 1];
@@ -109,7 +114,7 @@ export function scenarioOf(seed: number): Scenario {
   return { ...scenario, faults: withLogCompactions(faults, namedPrng(seed, "log cuts"), machines) };
 }
 
-/** Adds a pause of the leader that is longer than short leases last, the classic hazard for lease expiry. */
+/** Adds a pause of the leader that outlasts the short leases' TTL, the classic hazard for lease expiry. */
 function withLeaderPause(faults: readonly PlannedFault[], rng: Prng): readonly PlannedFault[] {
   const atMs = FIRST_FAULT_MS + rng.below(HEAL_MS - FIRST_FAULT_MS - LEADER_PAUSE_MAX_MS);
   const durationMs = LEADER_PAUSE_MAX_MS / 2 + rng.below(LEADER_PAUSE_MAX_MS / 2);
@@ -179,7 +184,10 @@ function loadOf(rng: Prng, members: number): LoadPlan {
   };
 }
 
-/** `separate` is an independent stream, so that the checkpoint interval does not shift the seed's other choices. */
+/**
+ * Picks the lease workload, if any. `separate` is an independent random stream, so that picking the checkpoint interval
+ * does not shift the seed's other choices.
+ */
 function leasesOf(rng: Prng, separate: Prng): LeasePlan | null {
   const weight = (max: number): number => (rng.float() < 0.7 ? 1 + rng.below(max) : 0);
   const plan: LeasePlan = {
@@ -192,7 +200,10 @@ function leasesOf(rng: Prng, separate: Prng): LeasePlan | null {
   return rng.float() < 0.6 ? plan : null;
 }
 
-/** `separate` is an independent stream, so that the retention does not shift the seed's other choices. */
+/**
+ * Picks the compaction and historical-read workload, if any. `separate` is an independent random stream, so that
+ * picking the retention does not shift the seed's other choices.
+ */
 function historyOf(rng: Prng, separate: Prng): HistoryPlan | null {
   const weight = (max: number): number => (rng.float() < 0.7 ? 1 + rng.below(max) : 0);
   const plan: HistoryPlan = {

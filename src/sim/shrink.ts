@@ -13,7 +13,10 @@ export interface Shrunk {
 }
 
 const RUNS_MAX = 200;
-/** How long after the failure to heal; the shortest margin that still fails is kept. */
+/**
+ * Delays to try between the failure and the end of all faults. The shortest one that still reproduces the failure is
+ * kept.
+ */
 const MARGINS_MS: readonly number[] = [100, 1_000, 5_000];
 
 /** `run` simulates a scenario, and `tried` is called after each attempt. Returns null if the scenario does not fail. */
@@ -57,7 +60,7 @@ class Shrinker {
     // Keep at least one client per member, or the liveness check would fail for lack of writes.
     for (let { members: clients } = this.#scenario; clients < this.#scenario.load.clients; clients *= 2)
       if (await this.#try({ ...this.#edit, clients })) break;
-    // The simplified scenario may need fewer faults and less time, so try those again.
+    // The simplified scenario may fail with fewer faults and in less time, so shrink both again.
     await this.#fewerFaults();
     await this.#endEarlier();
     return { edit: this.#edit, result: this.#result, runs: this.#runs };

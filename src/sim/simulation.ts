@@ -193,8 +193,6 @@ class Simulation {
     return 1;
   }
 
-  // --- verdict ---
-
   #compareStates(): void {
     const memberships = new Set<string>();
     for (const { name, member, storage } of this.#operator.members) {
@@ -248,7 +246,7 @@ class Simulation {
     const revisions = Object.fromEntries(
       this.#operator.members.map((each) => [each.name, each.member?.store.revision ?? -1]),
     );
-    // Convergence is dated just before the start of the last operation, which is a final read.
+    // Timestamp the "converged" event just before the start of the last operation, which is one of the final reads.
     const atNs = Math.max(0, ...this.#load.operations.map((operation) => operation.startNs)) - 1;
     const events: RunEvent[] = [
       { atNs, kind: "converged", converged: true, revisions },
@@ -272,7 +270,8 @@ class Simulation {
         leases,
         events,
       },
-      // With a frozen clock only the step limit ends a search, which keeps the verdict deterministic.
+      // With a frozen clock, only the step limit ends the linearizability search, which keeps the verdict
+      // deterministic.
       { checks, windows: [], interruptedBy: null, nowMs: () => 0 },
     );
     for (const result of verdict.checks) {

@@ -46,7 +46,7 @@ type Handler = (state: ServerState, request: Request) => Promise<Reply> | Reply;
 
 interface Route {
   readonly path: RegExp;
-  /** The key "*" matches any other method. */
+  /** The handlers by HTTP method. The key "*" matches any other method. */
   readonly methods: Readonly<Record<string, Handler>>;
 }
 
@@ -140,7 +140,7 @@ const ROUTES: readonly Route[] = [
   },
 ];
 
-/** Only routed if a metrics flag is set. */
+/** The /metrics route, served only if a metrics flag is set. */
 const METRICS_ROUTE: Route = {
   path: /^\/metrics$/,
   methods: {

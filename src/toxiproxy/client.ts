@@ -7,7 +7,7 @@ const REQUEST_TIMEOUT_MS = 10_000;
 
 export interface ProxySpec {
   readonly name: string;
-  /** "127.0.0.1:0" picks a free port. */
+  /** The address to listen on; "127.0.0.1:0" picks a free port. */
   readonly listen: string;
   readonly upstream: string;
 }
@@ -57,8 +57,8 @@ export class ToxiproxyClient {
   constructor(url: string) {
     this.url = url.replace(/\/+$/, "");
     this.#toxiproxy = new Toxiproxy(this.url);
-    // Replace the package's HTTP client, which drops the server's status and error text. Its type has private members,
-    // hence the cast.
+    // Replace the HTTP client of `toxiproxy-node-client`, which drops the server's status and error text. Its type has
+    // private members, hence the cast.
     this.#toxiproxy.api = new HttpClient() as unknown as Toxiproxy["api"];
   }
 
@@ -70,7 +70,7 @@ export class ToxiproxyClient {
 
   /** Creates or replaces proxies. Returns them, with their bound addresses, in the order of `specs`. */
   async populate(specs: readonly ProxySpec[]): Promise<readonly ProxyState[]> {
-    // The package cannot parse the server's response to an empty list.
+    // `toxiproxy-node-client` cannot parse the server's response to an empty list.
     if (specs.length === 0) return [];
     const proxies = await this.#toxiproxy.populate(specs.map((spec) => ({ ...spec, enabled: true })));
     return specs.map((spec) => {
@@ -109,7 +109,7 @@ export class ToxiproxyClient {
     return (await this.#toxiproxy.api.get<readonly { readonly name: string }[]>(url)).data.map(({ name }) => name);
   }
 
-  /** Succeeds if the toxic does not exist. */
+  /** Removes a toxic. Also succeeds if it does not exist. */
   async removeToxic(proxy: string, toxic: string): Promise<void> {
     try {
       await (await (await this.#toxiproxy.get(proxy)).getToxic(toxic)).remove();
@@ -160,7 +160,10 @@ function state({ name, listen, upstream, enabled }: ProxyState): ProxyState {
   return { name, listen, upstream, enabled };
 }
 
-/** A replacement for the package's HTTP client that has a timeout, and the server's status and text in its errors. */
+/**
+ * Replaces the HTTP client of `toxiproxy-node-client`. Adds a timeout, and puts the server's status and text into
+ * errors.
+ */
 class HttpClient {
   async get<T>(url: string): Promise<{ data: T }> {
     return this.#request("GET", url);

@@ -119,7 +119,7 @@ export function decodeObject(text: string): JsonObject {
   return asObject(decodeFirst(text));
 }
 
-/** Treats null as an empty object, since in Go it leaves the struct unchanged. */
+/** Returns `value` as an object. Treats null as an empty object, since in Go it leaves the struct unchanged. */
 export function asObject(value: unknown): JsonObject {
   if (value === null || value === undefined) return {};
   if (typeof value === "object" && !Array.isArray(value) && !(value instanceof NumberLiteral))

@@ -11,7 +11,7 @@ import { type Receiver, Writer } from "./writer.ts";
 const CHUNK_MAX_BYTES: number = 32 * 1024;
 
 export interface LinkOptions {
-  /** May be paused; the link resumes it. */
+  /** The socket to read from. It may be paused; the link resumes it. */
   readonly source: Socket;
   readonly destination: Socket;
   readonly toxics: readonly Toxic[];
@@ -162,7 +162,9 @@ class Slot implements Receiver {
   next: Receiver;
   active = false;
   readonly #port: StagePort;
-  /** A separate random stream for activation, so that jitter does not affect which connections are hit. */
+  /**
+   * A separate random stream for the toxicity decision, so that jitter does not change which connections get the toxic.
+   */
   readonly #activationRng: Prng;
   #stage: Stage;
   #inputEnded = false;

@@ -2,7 +2,7 @@
 import { collectDefaultMetrics, Registry } from "prom-client";
 import type { Direction } from "./toxic.ts";
 
-/** In the order in which Shopify's server prints them. */
+/** The labels of the byte counters, in the order in which Shopify's server prints them. */
 export interface TrafficLabels {
   readonly direction: Direction;
   readonly listener: string;
@@ -33,7 +33,10 @@ export class Metrics {
     return this.#received !== null || this.#runtime !== null;
   }
 
-  /** `sentBytes` is null if writing failed, in which case Shopify's server does not count them either. */
+  /**
+   * Adds an ended link's bytes to the counters. `sentBytes` is null if writing failed; like Shopify's server, we then
+   * count no sent bytes.
+   */
   linkEnded(labels: TrafficLabels, receivedBytes: number, sentBytes: number | null): void {
     if (this.#received === null) return;
     add(this.#received, labels, receivedBytes);

@@ -16,7 +16,7 @@ export interface PopulateResult {
   readonly error: ApiError | null;
 }
 
-/** The caller must not start a change before the previous one has finished. */
+/** The proxies by name. The caller must not start a change before the previous one has finished. */
 export class Proxies {
   readonly #proxies = new Map<string, ToxicProxy>();
   readonly #context: Context;
@@ -38,14 +38,17 @@ export class Proxies {
     return Object.fromEntries([...this.#proxies].map(([name, proxy]) => [name, proxy.traffic()]));
   }
 
-  /** Throws ApiError 404. */
+  /** The proxy with this name. Throws ApiError 404 if there is none. */
   get(name: string): ToxicProxy {
     const proxy = this.#proxies.get(name);
     if (proxy === undefined) throw proxyNotFound();
     return proxy;
   }
 
-  /** Throws ApiError 400, 409, or 500 if the address cannot be bound; the proxy is then not created. */
+  /**
+   * Creates a proxy from a request body. Throws ApiError 400, 409, or 500 if the address cannot be bound; the proxy is
+   * then not created.
+   */
   async create(body: JsonObject): Promise<ToxicProxy> {
     const request = readRequest(body);
     if (request.name === "") throw missingField("name");

@@ -113,7 +113,8 @@ export class ToxicProxy {
   }
 
   /**
-   * Compares as Shopify's server does: the new listen address is resolved, the current one is not. Throws ApiError 500.
+   * Whether the given addresses differ from this proxy's. As in Shopify's server, the new listen address is resolved
+   * and the current one is not. Throws ApiError 500.
    */
   async differs({ listen, upstream }: { readonly listen: string; readonly upstream: string }): Promise<boolean> {
     return formatAddress(await resolveAddress(listen)) !== this.#listen || upstream !== this.#upstream;

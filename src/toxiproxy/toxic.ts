@@ -7,7 +7,7 @@ import type { Attributes, ToxicKind } from "./toxics/stage.ts";
 /** `upstream` is from the client to the server, and `downstream` the reverse. */
 export type Direction = "upstream" | "downstream";
 
-/** Links keep a reference to this object: an update mutates it and restarts its slots. */
+/** A toxic's settings. Links share this object: an update mutates it and then restarts the toxic on each link. */
 export interface Toxic {
   readonly name: string;
   readonly kind: ToxicKind;

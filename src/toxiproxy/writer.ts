@@ -7,7 +7,7 @@ export interface Receiver {
   end(): void;
 }
 
-/** During a stall, it buffers both data and EOF. */
+/** Writes a link's output to the destination socket. During a stall, it buffers both data and EOF. */
 export class Writer implements Receiver {
   writtenBytes = 0;
   /** True if data was lost because the destination had closed. */

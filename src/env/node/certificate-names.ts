@@ -7,7 +7,7 @@ import { DerTag, type DerValue, readDer } from "../../base/der.ts";
 
 export interface AltNames {
   readonly dns: readonly string[];
-  /** In the form that `canonicalIp` returns. */
+  /** The IP addresses, in the form that `canonicalIp` returns. */
   readonly ips: readonly string[];
 }
 
@@ -74,7 +74,7 @@ function ipKey(bytes: Buffer): string {
   return bytes.length === 16 && hex.startsWith(IPV4_MAPPED_PREFIX) ? hex.slice(IPV4_MAPPED_PREFIX.length) : hex;
 }
 
-/** ASCII only: Unicode case folding maps some other characters to ASCII letters. */
+/** Lower-cases ASCII letters only, because Unicode case folding maps some other characters to ASCII letters. */
 function lowerCase(text: string): string {
   return text.replace(/[A-Z]+/g, (letters) => letters.toLowerCase());
 }

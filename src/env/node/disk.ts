@@ -9,7 +9,7 @@ import { makeDirectories } from "./directories.ts";
 /** A data directory is accessible to its owner only. */
 const DIRECTORY_MODE = 0o700;
 const FILE_MODE = 0o600;
-/** On other systems O_DSYNC is missing or weaker than an explicit sync. */
+/** O_DSYNC is used only on Linux; on other systems it is missing or weaker than an explicit sync. */
 const SYNCED_FLAG = process.platform === "linux" ? constants.O_DSYNC : 0;
 
 export function nodeDisk(root: string): Disk {
@@ -149,7 +149,7 @@ export async function lockDirectory(path: string): Promise<DirectoryLock> {
   await removeUnlinked(path);
   return {
     async release() {
-      // Empty the file but keep it, so that a process with an outdated view cannot reuse its number.
+      // Empty the lock file but keep it, so that a process with an outdated directory listing cannot reuse its number.
       if ((await readIfExists(lockFile(path, number))) === mine) await writeFile(lockFile(path, number), "");
     },
   };

@@ -1,7 +1,10 @@
 /** gzip decompression with a bound on its output. */
 import { gunzipSync } from "node:zlib";
 
-/** Null when the result would exceed `maxBytes`; decompression stops there. Throws for input that is not gzip. */
+/**
+ * Decompresses `bytes`. Stops and returns null if the result would exceed `maxBytes`. Throws for input that is not
+ * gzip.
+ */
 export function gunzip(bytes: Uint8Array, maxBytes: number): Uint8Array | null {
   try {
     return gunzipSync(bytes, { maxOutputLength: maxBytes });

@@ -38,7 +38,7 @@ export class RotatingFile {
   #descriptor: number;
   #bytes: number;
 
-  /** Appends if the file exists. Throws the system error. */
+  /** Opens the log file, appending if it exists. Throws the system error. */
   constructor(path: string, rules: RotationRules, nowMs: () => number) {
     this.#path = path;
     this.#rules = rules;
@@ -110,7 +110,7 @@ export class RotatingFile {
   }
 }
 
-/** Ignores errors; the next write tries again. */
+/** Runs `step` and ignores its errors; the next log write tries again. */
 function attempt(step: () => void): void {
   try {
     step();

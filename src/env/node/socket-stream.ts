@@ -9,7 +9,10 @@ export const KEEP_ALIVE_MS = 15_000;
 /** How long a peer may take to close its side after we have closed ours. */
 const LINGER_MS = 2_000;
 const BACKLOG = 1_024;
-/** In TLS 1.3 a client certificate is rejected only after the handshake, and Node's servers send no alert for it. */
+/**
+ * The error for a TLS connection that closes right after the handshake. In TLS 1.3 that is when a client certificate is
+ * rejected, and Node's servers send no alert for it.
+ */
 const CERT_REJECTED_MESSAGE =
   "remote error: tls: bad certificate (presumably: the server closed the connection right after the handshake)";
 
@@ -62,7 +65,7 @@ export class SocketStream implements ByteStream {
   }
 
   write(bytes: Uint8Array): boolean {
-    // Drop writes after the end: the handler is about to get `closed` anyway.
+    // Drop writes to an ended socket: the handler is about to get `closed` anyway.
     if (this.#socket.writableEnded || this.#socket.destroyed) return true;
     return this.#socket.write(bytes);
   }
@@ -132,7 +135,8 @@ export async function listenSockets(
 }
 
 /**
- * `Server.close` calls back only after all connections have closed. Ours outlive the listener, so do not wait for it.
+ * Stops listening without waiting for open connections. `Server.close` would call back only after all of them have
+ * closed.
  */
 function closeListener(server: net.Server, closed: () => void): void {
   server.close();

@@ -30,7 +30,7 @@ export interface TlsSecrets {
 export interface TlsOptions extends TlsSecrets, PeerRules {
   /** Called before each connection; return a new object to rotate the secrets. Default: they never change. */
   readonly secrets?: () => TlsSecrets;
-  /** Default: TLSv1.2 up to the newest version. */
+  /** The allowed TLS versions. Default: TLSv1.2 up to the newest version. */
   readonly minVersion?: tls.SecureVersion;
   readonly maxVersion?: tls.SecureVersion;
   /** Cipher suites by their OpenSSL names. Default (also if empty): Node's. */
@@ -172,8 +172,9 @@ function setContext(server: tls.Server, options: TlsOptions, secrets: TlsSecrets
     secureOptions: options.requireClientCert ? constants.SSL_OP_NO_TICKET : 0,
   };
   server.setSecureContext(context);
-  // `setSecureContext` drops `allowPartialTrustChain` (Node 20 to 26), and a server has no public way to take a ready
-  // context. Should this field go away, the context above remains, which is stricter: it needs the root CA.
+  // Set Node's private `_sharedCreds`, because `setSecureContext` drops `allowPartialTrustChain` (Node 20 to 26) and a
+  // server has no public way to take a ready context. If Node removes the field, the context set above still applies,
+  // which is stricter: it needs the root CA.
   Object.assign(server, { _sharedCreds: tls.createSecureContext(context) });
 }
 
@@ -195,7 +196,8 @@ function connectionKey(socket: net.Socket): readonly [host: string, key: string]
 }
 
 /**
- * `server` does not listen itself: it is fed connections from a plain listener, which tracks the pending handshakes.
+ * Listens on a plain socket, tracks the pending handshakes, and feeds the connections to the TLS `server`, which does
+ * not listen itself.
  */
 async function listen(
   server: tls.Server,

@@ -2,7 +2,7 @@
 import { constants } from "node:os";
 import { assert } from "../../base/assert.ts";
 
-/** Linux values, the same on every architecture that Node supports. */
+/** Linux's socket constants, which are the same on every architecture that Node supports. */
 const AF_UNIX = 1;
 const SOCK_DGRAM = 2;
 const SOCK_CLOEXEC = 0o2000000;

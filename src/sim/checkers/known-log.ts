@@ -1,4 +1,7 @@
-/** The checker's copy of one machine's Raft log: its base, the entries after it, and the resulting configuration. */
+/**
+ * The checker's copy of one machine's Raft log: its base (the snapshot position), the entries after it, and the
+ * resulting configuration.
+ */
 import { equalBytes } from "../../base/bytes.ts";
 import type { LogIndex, Term } from "../../base/ids.ts";
 import type { Configuration, Entry, HardState, LogBase } from "../../etcd/model.ts";
@@ -104,7 +107,10 @@ export class KnownLog {
   }
 }
 
-/** Compares by identity first, because the simulated network delivers the same object. */
+/**
+ * Whether two log entries are equal. Compares by identity first, because the simulated network delivers the same
+ * object.
+ */
 export function isSameEntry(one: Entry | undefined, other: Entry | undefined): boolean {
   if (one === other) return true;
   if (one === undefined || other === undefined) return false;

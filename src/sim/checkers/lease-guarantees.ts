@@ -17,7 +17,7 @@ import { inheritedTtl, type LeaseListener, type ModelLease } from "./reference-l
 
 interface Guarantee {
   untilUs: number;
-  /** Describes the acknowledgement behind `untilUs`, for failure messages. */
+  /** Describes the grant or keepalive response that set `untilUs`, for failure messages. */
   text: string;
   /** The remaining TTL in the last checkpoint; null if it is the full TTL, or the lease has ended. */
   leftSeconds: number | null;

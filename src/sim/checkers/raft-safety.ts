@@ -31,9 +31,12 @@ class Tracked {
   compared = 0;
   /** The highest applied index known to be durable in the store. */
   stored = 0;
-  /** The index of the store or snapshot being loaded. The revision is checked only from there on. */
+  /**
+   * The log index of the store or snapshot being loaded. The member's revision is checked only once it has applied this
+   * index.
+   */
   loadedAt = 0;
-  /** The member's configuration and its log's, as last compared. */
+  /** The member's configuration and the one in its log, as of the last comparison. Used to skip repeated checks. */
   agreed: readonly [Configuration, Configuration] | null = null;
   /** The member's previous status; null after a restart. */
   last: MemberStatus | null = null;
@@ -109,8 +112,6 @@ export class RaftSafety {
     this.#listeners.push(listener);
   }
 
-  // --- disks ---
-
   written(machine: number, batch: Batch): void {
     const tracked = this.#tracked(machine);
     tracked.pending.push(batch);
@@ -178,8 +179,6 @@ export class RaftSafety {
     this.#tracked(machine).loadedAt = base.index;
   }
 
-  // --- members ---
-
   /** Checks a member after an event. `storedIndex` is the applied index that is durable in its store. */
   observe(machine: number, member: Pick<Member, "status" | "configuration">, storedIndex: number): void {
     const { status, configuration } = member;
@@ -212,7 +211,7 @@ export class RaftSafety {
   #expectConfiguration(machine: number, configuration: Configuration): void {
     const tracked = this.#tracked(machine);
     const { configuration: logged } = tracked.written;
-    // Both objects rarely change, so comparing identities skips most checks.
+    // Configurations rarely change, so skip the check if both are the same objects as last time.
     if (tracked.agreed?.[0] === configuration && tracked.agreed[1] === logged) return;
     tracked.agreed = [configuration, logged];
     this.#world.check(isSameConfiguration(configuration, logged), "members disagree", () => {
@@ -243,10 +242,7 @@ export class RaftSafety {
     });
   }
 
-  /**
-   * Returns null if the entry at `index` is synced on a quorum of its own or a later configuration, and otherwise why
-   * not.
-   */
+  /** Why the entry at `index` is not durable; null if it is synced on a quorum of its own or a later configuration. */
   whyNotDurableAt(index: number): string | null {
     const later = this.#committed.configured.filter((each) => each.index > index);
     return this.#whyNotDurable(index, [
@@ -300,8 +296,6 @@ export class RaftSafety {
     tracked.votes.set(term, vote);
   }
 
-  // --- entries ---
-
   #compare(machine: number, index: number): void {
     const { written } = this.#tracked(machine);
     const entry = written.at(index);
@@ -331,7 +325,7 @@ export class RaftSafety {
     this.#model.replay(entry);
   }
 
-  /** A log base must be a committed entry, with the configuration of that index. */
+  /** Checks that a log base (the snapshot position) is a committed entry, with the configuration of that index. */
   #expectCommitted(machine: number, { index, term, configuration }: LogBase): void {
     const isKnown = index <= this.committedIndex && index >= this.#committed.base.index;
     const agreed = isKnown ? this.#committed.termAt(index) : undefined;

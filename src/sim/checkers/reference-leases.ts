@@ -10,26 +10,26 @@ export const ALIVE: number = Number.POSITIVE_INFINITY;
 export interface ModelLease {
   readonly id: bigint;
   readonly ttlSeconds: number;
-  /** The entry that granted it. */
+  /** The log entry that granted the lease. */
   readonly granted: Entry;
-  /** The index of the entry that revoked or expired it, or `ALIVE`. */
+  /** The index of the entry that revoked or expired the lease, or `ALIVE`. */
   endedAt: number;
   /** The latest checkpoint. */
   checkpoint: Checkpoint;
   /** The latest checkpoint from a term before that of `checkpoint`. */
   inherited: Checkpoint;
-  /** The history of its attached keys, in log order: from `index` on, the sorted `keys`. */
+  /** The history of the lease's attached keys, in log order: each item holds the sorted `keys` from log `index` on. */
   readonly keys: { readonly index: number; readonly keys: readonly string[] }[];
 }
 
 interface Checkpoint {
   /** The term in which the checkpoint was proposed. */
   readonly term: number;
-  /** Null means the full TTL. */
+  /** The checkpointed remaining TTL; null means the full TTL. */
   readonly remainingSeconds: number | null;
 }
 
-/** Notified as the log is replayed. */
+/** Receives lease changes as the reference model replays the log. */
 export interface LeaseListener {
   granted(lease: ModelLease): void;
   checkpointed(lease: ModelLease): void;
@@ -38,7 +38,7 @@ export interface LeaseListener {
 }
 
 export class ModelLeases {
-  /** Keyed by ID; the simulated clients never reuse one. */
+  /** All leases by ID; the simulated clients never reuse an ID. */
   readonly #leases = new Map<bigint, ModelLease>();
   readonly #leaseOf = new Map<string, ModelLease>();
   readonly #listeners: LeaseListener[] = [];
@@ -53,7 +53,7 @@ export class ModelLeases {
     return lease?.endedAt === ALIVE ? lease.ttlSeconds : null;
   }
 
-  /** Also returns leases that have ended. */
+  /** The lease with this ID, even if it has ended; null if it was never granted. */
   get(id: bigint): ModelLease | null {
     return this.#leases.get(id) ?? null;
   }

@@ -19,9 +19,9 @@ export interface ModelKeyValue {
   readonly value: string;
   readonly createRevision: number;
   readonly modRevision: number;
-  /** 0 for a deletion. */
+  /** The key's version; 0 for a deletion. */
   readonly version: number;
-  /** 0 for no lease. */
+  /** The ID of the attached lease; 0 for none. */
   readonly lease: bigint;
 }
 
@@ -47,7 +47,7 @@ export const NEVER_COMPACTED = -1;
 
 export class ReferenceModel {
   readonly leases: ModelLeases;
-  /** In log order. */
+  /** The compactions that took effect, in log order. */
   readonly compactions: ModelCompaction[] = [];
   /** All versions of each key, oldest first, including deletions. */
   readonly #versions = new Map<string, ModelKeyValue[]>();

@@ -141,7 +141,10 @@ export class ResponseChecker {
     });
   }
 
-  /** Checks that `revision` made this write. A null `value` means a deletion. */
+  /**
+   * Checks that the reference model has this write at `revision`, and that it is durable. A null `value` means a
+   * deletion.
+   */
   #expectWrite(op: KeyOperation, revision: number, key: string, value: string | null): void {
     const change = this.#model.changesAt(revision).find((each) => each.key === key);
     const isThis = change !== undefined && (value === null ? change.version === 0 : headOf(change.value) === value);
@@ -185,7 +188,7 @@ export function readIn(operation: ResponseOp | undefined): ActualKeyValue | unde
   return response?.kind === "responseRange" ? response.value.kvs[0] : undefined;
 }
 
-/** The history identifies a value by its unique prefix, without the padding. */
+/** Converts a key-value pair for the history, which identifies a value by its unique prefix, without the padding. */
 function observed(kv: ActualKeyValue | undefined): ObservedKeyValue | null {
   if (kv === undefined) return null;
   const { createRevision, modRevision, version } = kv;

@@ -46,7 +46,7 @@ export function isCompactionFinished(reader: BucketReader): boolean {
 
 /** Checks, from a key's oldest version on, which versions may and which must be in the bucket. */
 class KeyState {
-  /** Number of oldest versions that must have been removed. */
+  /** Number of the key's oldest versions that the finished compaction must have removed. */
   readonly #gone: number;
   /** Position of the first version that must be present. */
   readonly #kept: number;

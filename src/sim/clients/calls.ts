@@ -14,7 +14,7 @@ export type CallResult<Response> =
   | { readonly kind: "lost" };
 
 const LATENCY_MS = 0.3;
-/** Mean delay before a deferred read is executed. */
+/** Mean delay before a read that the member returned as a `DeferredRead` function is executed. */
 const DEFERRED_READ_MS = 0.5;
 
 export class Calls {
@@ -26,7 +26,7 @@ export class Calls {
     this.#rng = world.rng("calls");
   }
 
-  /** `done` is called once. */
+  /** Sends one request to `machine`, and calls `done` once with the result. */
   call<Response>(
     machine: Machine,
     send: (api: MemberApi) => PendingResult<Response>,

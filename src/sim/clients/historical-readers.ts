@@ -188,8 +188,6 @@ export class HistoricalReaders {
     });
   }
 
-  // --- expectations ---
-
   /**
    * Checks a successful read of `revision`: it is not above the header's revision `at`, and if the read is
    * linearizable, it was not compacted before the request.

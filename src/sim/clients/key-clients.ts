@@ -34,7 +34,9 @@ import type { RequestTracker } from "./requests.ts";
 export const KEY_PREFIX = "k";
 const MULTI_KEYS = ["m0", "m1", "m2"] as const;
 const PHASE = "load";
-/** Every seed should run at least this many operations; clients speed up after healing if it has not. */
+/**
+ * Every seed should run at least this many operations; if it is behind, clients speed up once the faults have ended.
+ */
 const OPERATIONS_MIN = 300;
 const CATCH_UP_SPEEDUP = 4;
 
@@ -83,7 +85,9 @@ export class KeyClients {
     for (let client = 0; client < world.scenario.load.clients; client++) this.#think(client);
   }
 
-  /** From now on clients rotate over the members, so that each gets requests. */
+  /**
+   * Called when all faults have ended. From then on clients rotate over the members, so that each member gets requests.
+   */
   heal(): void {
     this.#healed = true;
   }
@@ -110,7 +114,9 @@ export class KeyClients {
     }
   }
 
-  /** Schedules a client's next request, sooner after healing if outages left the seed short of operations. */
+  /**
+   * Schedules a client's next request. Once the faults have ended, it comes sooner if the run is short of operations.
+   */
   #think(client: number): void {
     const isLate = this.#healed && this.#tracker.next < OPERATIONS_MIN;
     const meanUs = this.#world.scenario.load.thinkMs * 1000;
@@ -120,9 +126,10 @@ export class KeyClients {
     });
   }
 
-  // --- operations ---
-
-  /** A client keeps its member until that is removed from the cluster, or until healing. */
+  /**
+   * The machine for a client's next request. A client keeps its member until that is removed, or until all faults have
+   * ended.
+   */
   #machineOf(client: number): Machine {
     const { members } = this.#operator;
     const home = this.#homes[client] as Machine;
@@ -230,8 +237,6 @@ export class KeyClients {
   }
 }
 
-// --- requests ---
-
 function send(requests: ClientRequests, op: KeyOperation, padding: number): PendingResult<ClientResponse> {
   switch (op.kind) {
     case "get":
@@ -263,7 +268,7 @@ function send(requests: ClientRequests, op: KeyOperation, padding: number): Pend
   }
 }
 
-/** The value's prefix is unique; the padding only varies its size. */
+/** Builds a put whose value is the unique `value` plus padding that only varies its size. */
 function putOf(key: string, value: string, padding: number): PutRequest {
   return PutRequest.create({
     key: bytesOf(key),

@@ -43,9 +43,9 @@ const HELD_MAX = 5;
 const LONG_MAX = 3;
 /** Number of leases renewed per keepalive step. */
 const RENEWALS = 3;
-/** No grants or keepalives this long before the end, so that short leases have expired by then. */
+/** Grants and keepalives stop this long before the end of the run, so that short leases have expired by then. */
 const LULL_MS = 12_000;
-/** Only leases with a longer TTL may still exist at the end. */
+/** Leases with a TTL up to this must have expired by the end of the run. */
 const SHORT_SECONDS = 10;
 /** The server's minimum TTL, in election timeouts. */
 const TTL_MIN_ELECTIONS = 1.5;
@@ -112,8 +112,6 @@ export class LeaseHolders {
     const isLong = queries % 2 === 0 && this.#plan.checkpointSeconds * 1000 < scenario.endMs;
     return (isLong ? this.#long[(queries / 2) % LONG_MAX] : undefined) ?? id;
   }
-
-  // --- leases ---
 
   #grant(machine: Machine): void {
     const { world, probes, model, checker, guarantees } = this.#parts;
@@ -232,8 +230,6 @@ export class LeaseHolders {
       },
     });
   }
-
-  // --- keys ---
 
   #put(machine: Machine, known: bigint): void {
     const { probes, model, checker } = this.#parts;

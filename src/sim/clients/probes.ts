@@ -28,7 +28,7 @@ export interface Probe<Response> {
   /** Checks a successful response, and returns a description of it for the trace. */
   readonly check: (answer: Response, revision: number, span: Span) => string;
   readonly checkError?: (error: EtcdError, span: Span) => void;
-  /** Called last. `mayHaveEffect` is false if the request definitely had no effect. */
+  /** The last callback for the request. `mayHaveEffect` is false if the request definitely had no effect. */
   readonly done?: (mayHaveEffect: boolean) => void;
 }
 

@@ -29,7 +29,7 @@ const REOPEN_MEAN_US = 200_000;
 const LATENCY_US = 500;
 const PROGRESS_REQUEST_MEAN_US = 3_000_000;
 const FIRST_REVISION = 2;
-/** Maximum number of revisions that a restart moves back, and ahead. */
+/** Maximum number of revisions by which a restarted watch moves back (`BACK`) or ahead (`AHEAD`). */
 const BACK = 60;
 const AHEAD = 5;
 
@@ -44,7 +44,10 @@ export class Watcher {
   readonly #rng: Prng;
   /** Maximum number of responses in flight before the stream applies backpressure. */
   readonly #inFlightMax: number;
-  /** Null in scenarios without compaction, where the watcher never rewinds. */
+  /**
+   * The scenario's compaction settings. Null without compaction, in which case the watcher always resumes where it
+   * stopped.
+   */
   readonly #plan: HistoryPlan | null;
   /** The watched key range, end exclusive. */
   readonly #range: readonly [string, string];
@@ -75,7 +78,7 @@ export class Watcher {
     return this.#number % 2 === 1;
   }
 
-  /** Stops rewinding, so that the watcher can catch up. */
+  /** Stops restarting the watch at other revisions, so that the watcher can catch up. */
   settle(): void {
     this.#settles = true;
   }

@@ -30,7 +30,10 @@ interface Directory {
   readonly kind: "directory";
   durable: Map<string, Node>;
   seen: Map<string, Node>;
-  /** One map of changed names per call; null means the name was removed. */
+  /**
+   * The directory changes since the last sync: one map of names per operation, in which null means the name was
+   * removed.
+   */
   unsynced: ReadonlyMap<string, Node | null>[];
 }
 
@@ -179,8 +182,6 @@ export class MachineDisk {
       );
     });
   }
-
-  // --- directory operations ---
 
   #makeDirectory(name: string): void {
     const { parent, base } = this.#place(name);

@@ -1,6 +1,6 @@
 /**
- * Hits every new leader with a fault, either before any entry of its term is acknowledged or after the first few
- * acknowledgements. Half of the hunts release the previous victim when they hit the next, so that old leaders return
+ * Injects a fault into every new leader, either before any entry of its term is acknowledged or after the first few
+ * acknowledgements. With probability 1/2, each fault lasts until the next leader is hit, so that old leaders return
  * with unreplicated entries (Raft paper, section 5.4.2, figure 8).
  */
 import type { Prng } from "../../base/prng.ts";
@@ -19,7 +19,7 @@ export class LeaderHunt {
   readonly #struck = new Set<Undo>();
   #term = 0;
   #acknowledgements = 0;
-  /** Number of acknowledgements that the current leader gets before it is hit. */
+  /** Number of successful append responses that the current leader receives before the fault is injected. */
   #allowed = 0;
   #isDue = false;
   #over = false;
@@ -61,7 +61,7 @@ export class LeaderHunt {
     if (!this.#isDue) return;
     this.#isDue = false;
     const { electionMs } = this.#world.scenario;
-    // Wait until the current step has finished. The messages it just sent are still in flight and get cut off.
+    // Inject the fault after the leader's current step. The messages it just sent are still in flight and get cut off.
     this.#world.scheduler.after(0, () => {
       if (this.#over) return;
       if (this.#releasesPrevious) this.#release();

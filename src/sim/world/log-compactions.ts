@@ -25,7 +25,9 @@ export class LogCompactions {
     return () => void this.#forced.delete(forced);
   }
 
-  /** Counts a compaction for coverage and, if a fault forced it, the circumstances that were true. */
+  /**
+   * Counts a log compaction for coverage. If a fault forced it, also counts each of the `circumstances` that is true.
+   */
   count(world: World, circumstances: Readonly<Record<string, boolean>>): void {
     world.count("logs cut");
     if (this.#forced.size === 0) return;

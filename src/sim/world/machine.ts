@@ -56,7 +56,7 @@ export class Process implements NetworkProcess {
   peers: ReadonlyMap<MemberId, readonly string[]> | null = null;
   readonly heardOf: Set<MemberId> = new Set();
   removed: ReadonlySet<MemberId> = new Set();
-  /** These three are null until the process has opened its storage. */
+  /** `storage`, `member` and `api` are null until the process has opened its storage. */
   storage: MemberStorage | null = null;
   member: Member | null = null;
   api: MemberApi | null = null;
@@ -72,7 +72,10 @@ export class Machine implements NetworkPort {
   readonly #parts: MachineParts;
   readonly #rng: Prng;
   #process: Process | null = null;
-  /** Whether the current event may have changed the member, which happens only in its turns and sync callbacks. */
+  /**
+   * Whether the current event may have changed the member's state, which only its event loop turns and sync callbacks
+   * do.
+   */
   #touched = false;
   #restartAfterUs: number | null = null;
   /** The machine's --initial-cluster; null for a spare that has not been added. */
@@ -145,8 +148,6 @@ export class Machine implements NetworkPort {
   #stored(): number {
     return this.#process?.storage?.buffer.durableBase?.index ?? 0;
   }
-
-  // --- lifecycle ---
 
   /** Configures the machine to join a cluster of `others` when it starts. */
   joins(others: readonly Machine[]): void {

@@ -28,7 +28,7 @@ export interface NetworkListener {
 interface Link {
   /** Number of faults that block the link. */
   blocks: number;
-  /** Number of those faults that delay packets instead of dropping them. */
+  /** Number of the faults in `blocks` that delay packets instead of dropping them. */
   holds: number;
   held: (readonly Message[])[];
 }

@@ -9,7 +9,7 @@ import { Scheduler } from "./scheduler.ts";
 /** Receives the trace line by line; null disables tracing. */
 export type TraceSink = ((line: string) => void) | null;
 
-/** Stops a livelocked simulation. No healthy seed comes close to it. */
+/** Maximum number of events, to stop a livelocked simulation. No healthy seed comes close to it. */
 const EVENTS_MAX = 5_000_000;
 
 export class World {

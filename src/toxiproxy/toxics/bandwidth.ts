@@ -27,7 +27,7 @@ export const BANDWIDTH: ToxicKind = {
 
 class BandwidthStage implements Stage {
   readonly #port: StagePort;
-  /** In KB/s, which equals bytes per millisecond. */
+  /** The rate limit in KB/s, which equals bytes per millisecond. */
   readonly #rate: number;
   readonly #queue: Chunk[] = [];
   #heldBytes = 0;

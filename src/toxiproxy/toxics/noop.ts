@@ -1,7 +1,7 @@
 /** The `noop` toxic. */
 import { type Chunk, type Held, NOTHING_HELD, type Stage, type StagePort, type ToxicKind } from "./stage.ts";
 
-/** Forwards everything. It also stands in for a toxic on connections where that is inactive. */
+/** Forwards everything. It also replaces any toxic on the connections where that toxic is inactive. */
 export const NOOP: ToxicKind = {
   type: "noop",
   attributeNames: [],

@@ -3,7 +3,10 @@ import type { Prng } from "../../base/prng.ts";
 import type { Timer } from "../../env/clock.ts";
 import type { Attributes, Chunk, Held, Stage, StagePort, ToxicKind } from "./stage.ts";
 
-/** Timer lateness up to this is compensated, because timers are coarser than the microsecond delays. */
+/**
+ * Maximum timer lateness to make up for by sending the next pieces sooner. Timers are coarser than the microsecond
+ * delays.
+ */
 const CATCH_UP_MS = 2;
 
 /**
