@@ -213,7 +213,8 @@ export class WatchClient {
       return;
     }
     const watcher = this.#watchers.get(response.watchId);
-    if (watcher === undefined) return; // The watch was cancelled locally, and the server has not seen the cancellation yet.
+    // The watch was cancelled locally, and the server has not seen the cancellation yet.
+    if (watcher === undefined) return;
     if (response.canceled) this.#refused(watcher, response);
     else this.#deliver(watcher, response);
   }
@@ -227,7 +228,8 @@ export class WatchClient {
       return;
     }
     if (response.events.length === 0) {
-      if (watcher.fragments.length > 0) return; // Ignore a progress notification in the middle of a fragmented response, whose events must be delivered first.
+      // Ignore a progress notification in the middle of a fragmented response, whose events must be delivered first.
+      if (watcher.fragments.length > 0) return;
       watcher.nextRevision = Math.max(watcher.nextRevision, revision + 1);
       watcher.handler.progress?.(revision);
       return;
