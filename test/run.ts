@@ -1,4 +1,7 @@
-/** Runs the tests of the tiers that are named as arguments. A file's tier is part of its name: `wal.integration.test.ts`. */
+/**
+ * Runs the tests of the tiers that are named as arguments. A file's tier is part of its name:
+ * `wal.integration.test.ts`.
+ */
 import { spawnSync } from "node:child_process";
 import { readdirSync } from "node:fs";
 import { availableParallelism } from "node:os";
@@ -9,7 +12,7 @@ interface Tier {
   readonly nodeOptions?: readonly string[];
 }
 
-/** These tests wait for sockets and timers more than they compute, so even two cores take three files. */
+/** Concurrency for tiers whose tests mostly wait for sockets and timers: even two cores can run three files at once. */
 const WAITING = Math.max(3, availableParallelism() - 1);
 
 const TIERS: Readonly<Record<string, Tier>> = {
@@ -20,7 +23,7 @@ const TIERS: Readonly<Record<string, Tier>> = {
   smoke: { concurrency: 1 },
   integration: { concurrency: WAITING },
   e2e: { concurrency: WAITING },
-  // These compare measurements, so nothing may run beside them.
+  // Gate tests compare measurements, so they run one file at a time.
   gate: { concurrency: 1 },
   docker: { concurrency: 1 },
   package: { concurrency: 1 },

@@ -30,7 +30,7 @@ test("progress extends the deadline up to the maximum, and a stall does not", ()
 });
 
 test("an oscillating counter is not progress", () => {
-  // Only the second observation is a new maximum.
+  // The counter alternates between 0 and 7, so only its first 7 is a new maximum.
   assert.equal(
     endOf((second) => (second % 2) * 7),
     23,

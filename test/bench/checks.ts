@@ -26,7 +26,7 @@ const records = simulate(new Prng(Number(values.seed)), {
   clients: 24,
   members: 3,
   watchers: 3,
-  // Percent of writes that go wrong: a third of them fail, and a third take effect without a response.
+  // Percentage of requests that do not succeed. A third each fail, take effect without a response, or are lost.
   unknown: 1.75,
   serializable: 50,
   writes: 50,

@@ -35,7 +35,8 @@ const { values, positionals } = parseArgs({
 function withIrrelevantFaults(name: string): Plan {
   const written = parse(readFileSync(join(FOLDER, `${name}.yaml`), "utf8"), { merge: true });
   const phase = written.phases[0].name;
-  // Changing users makes members reload all of them, which would hide etcd-14571.
+  // The `change-users` fault makes members reload all users, which would hide etcd-14571, so plans with users get
+  // latency instead.
   const harmless =
     written.clients?.users > 0
       ? { latency: { between: "clients", delay: "1ms", jitter: "1ms" } }

@@ -22,7 +22,7 @@ interface Contender {
   readonly name: string;
   /** The address that reaches the echo server without a toxic. */
   readonly plain: string;
-  /** The address that reaches it through the `DELAY` toxic, or null for a direct connection. */
+  /** The address that reaches the echo server through the `DELAY` toxic, or null for a direct connection. */
   readonly delayed: string | null;
   /** Returns the proxy's CPU time, or null if there is no proxy or the time cannot be read on this platform. */
   cpuMicros(): number | null;
@@ -32,7 +32,9 @@ interface Shape {
   readonly name: string;
   readonly unit: string;
   readonly delayed: boolean;
-  /** Returns the number of units completed in `durationMs`, and records latencies in nanoseconds. */
+  /**
+   * Runs the load. Returns the work done in `durationMs` (round trips or MiB), and records latencies in nanoseconds.
+   */
   run(address: string, durationMs: number, latency: Histogram): Promise<number>;
 }
 

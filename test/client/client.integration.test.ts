@@ -27,7 +27,7 @@ test("endpoints are parsed with and without scheme and port", () => {
   };
   assert.deepEqual(read("127.0.0.1:23790"), ["127.0.0.1", 23790, false]);
   assert.deepEqual(read("http://localhost:80"), ["localhost", 80, false]);
-  // etcd's documentation uses these forms, and its client accepts them.
+  // etcd's documentation writes endpoints in the following forms, and its client accepts them.
   assert.deepEqual(read(":2379"), ["127.0.0.1", 2379, false]);
   assert.deepEqual(read("http://:22379"), ["127.0.0.1", 22379, false]);
   assert.deepEqual(read("https://etcd.example:443/"), ["etcd.example", 443, true]);
@@ -67,7 +67,7 @@ test("compare builds etcd's Compare message, and rejects unknown targets and ope
       targetUnion: { kind: "lease", value: 7n },
     }),
   );
-  // Plain JavaScript callers have no type checker.
+  // The cast simulates a plain JavaScript caller, whose arguments no type checker has validated.
   const untyped = compare as (...parts: readonly unknown[]) => unknown;
   assert.throws(() => untyped(key, { mod: 7 }), /^TypeError: compare: the target must be one of version, .*, not mod$/);
   assert.throws(() => untyped(key, {}), /not nothing$/);
@@ -191,7 +191,8 @@ test("a member that comes back is used again", async () => {
     await client.kv.put({});
     await first.close();
     const second = await startMember(setUp, first.port);
-    await client.kv.range({}).catch(() => {}); // Range is unimplemented there, so once it fails we have reconnected.
+    // The member has no Range handler, so once this call has failed the client has reconnected.
+    await client.kv.range({}).catch(() => {});
     await client.kv.put({});
     await second.close();
   } finally {

@@ -188,8 +188,6 @@ test("nothing is sent on a full stream until it has drained", () => {
   assert.deepEqual(fixture.stream.sent, [1n, 2n, 3n]);
 });
 
-// --- over real connections ---
-
 type ServedStream = ServerStream<LeaseKeepAliveRequest, LeaseKeepAliveResponse>;
 
 async function memberWith(

@@ -131,9 +131,9 @@ test("after a broken stream, every watch resumes after the last revision it saw"
     for (let i = 0; i < 4; i++) ids.push((await script.creation(i)).watchId);
     const stream = script.streams[0] as Stream;
     for (const id of ids.slice(0, 3)) stream.send(response(id, 7, { created: true }));
-    stream.send(response(ids[0] as bigint, 9, { events: events(6, 9) })); // Resumes at 10.
-    stream.send(response(ids[1] as bigint, 12)); // A progress notification: resumes at 13.
-    // The third was created at revision 7 and saw nothing since. The fourth was never confirmed.
+    stream.send(response(ids[0] as bigint, 9, { events: events(6, 9) })); // The first watch must resume at revision 10.
+    stream.send(response(ids[1] as bigint, 12)); // A progress notification: the second watch must resume at 13.
+    // The third watch was created at revision 7 and got no events. The fourth watch was never confirmed.
     await script.until(() => seen[1]?.log.length === 2);
     stream.end(new GrpcError(StatusCode.UNAVAILABLE, "going down"));
     const resumed = [];

@@ -1,4 +1,4 @@
-/** One plugin through `suite`, `hunt` and `shrink`, on real members. */
+/** Tests that a plugin works in `suite`, `hunt` and `shrink`, on real members. */
 import assert from "node:assert/strict";
 import { appendFileSync, readFileSync, realpathSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -6,7 +6,7 @@ import { type TestContext, test } from "node:test";
 import { parse } from "yaml";
 import { faultline, Workspace } from "../support/faultline.ts";
 
-/** Its check fails whenever its workload `alarm` ran. Its fault does nothing, and `feed` needs a URL. */
+/** A plugin whose check fails whenever its workload `alarm` ran. Its fault does nothing, and `feed` needs a URL. */
 const PLUGIN = `
 import { z } from ${JSON.stringify(import.meta.resolve("zod"))};
 const kind = (name, settings = {}) => ({ name, description: name, settings: z.strictObject(settings) });
@@ -85,7 +85,7 @@ test("a hunt enables a plugin's workload, and names the plugin in its plan and i
 test("shrink needs consent for a plan's plugin, drops its needless fault, and names it in the result", async (t) => {
   const { place, plugin, flags } = setUp(t, `${PLAN}faults: [{ hiccup: {}, phase: rush }]\n`);
   assert.equal((await faultline("shrink", place.plan, ...flags)).code, 64);
-  // Seven runs measure the failure rate, and three more decide on the plan without the fault.
+  // Of the ten runs, seven measure the failure rate, and three test whether the plan still fails without the fault.
   const { code, stdout, stderr } = await faultline("shrink", place.plan, "--trust", "--runs", "10", ...flags);
   assert.equal(code, 0, stdout + stderr);
   const { failure, text } = JSON.parse(stdout);

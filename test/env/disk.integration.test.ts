@@ -108,7 +108,8 @@ test("the lock of a killed process is taken over, also when another process has 
   await once(child, "spawn");
   child.kill("SIGKILL");
   await once(child, "exit");
-  // The child was killed before it linked its lock file; this process may be about to link its own.
+  // Temporary lock files: the killed child's is a leftover, whereas this process's may still be in use and must be
+  // kept.
   for (const pid of [child.pid, process.pid]) await writeFile(join(path, `lock-${pid}-7.tmp`), "");
   const mine = `lock-${process.pid}-7.tmp`;
   const staleContents = [`${child.pid} 12345\n`, `${process.pid} some other start\n`, "", "nonsense"];

@@ -35,7 +35,7 @@ for (const kind of ["etcd-ts", "etcd"] as const) {
         const name = file.replace(/\.txt$/, "");
         const { args, stdin, exit, stdout, stderr } = readTranscript(name);
         if (args.includes("--count-only")) continue;
-        // Output in these formats is not compared, but the command still runs because it may write.
+        // Table and protobuf output is not compared, but the command still runs because it may write.
         const other = args.some((arg) => ["table", "protobuf"].includes(arg));
         const given = other ? args.filter((arg, i) => arg !== "-w" && args[i - 1] !== "-w") : args;
         const result = await etcdctl(server.endpoint, given, stdin);

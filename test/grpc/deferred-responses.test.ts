@@ -91,7 +91,7 @@ describe("deferred responses", () => {
     await peer.settle();
     one.release();
     await peer.settle();
-    // The initial window of 65,535 bytes was sent, and the queue exceeds its limit by at limit one response.
+    // The initial window of 65,535 bytes was sent, and the queue exceeds its limit by at most one response.
     const limit = Math.ceil((65_535 + LIMIT_BYTES) / RESPONSE_BYTES) + 1;
     assert.ok(one.built.length < limit, `${one.built.length} were built`);
     for (let sent = 65_535; ended(peer) < calls.length; sent += 7_000) {

@@ -56,7 +56,7 @@ async function survives(
 }
 
 test("a member restarted with its wall clock set back serves again", async () => {
-  // Forwarded proposals were numbered from the wall clock, so the leader discarded them as old.
+  // The bug: forwarded proposals were numbered from the wall clock, so the leader discarded them as old.
   for (const target of [0, 1, 2]) {
     await survives([
       { atMs: 4_000, durationMs: 10, fault: { kind: "wall-jump", target, byMs: -3_600_000 } },
@@ -66,7 +66,7 @@ test("a member restarted with its wall clock set back serves again", async () =>
 });
 
 test("a member whose disk fails during a snapshot accepts the next one", async () => {
-  // The failed installation stayed marked as in progress, which blocked all later snapshots.
+  // The bug: a failed snapshot installation stayed marked as in progress, which blocked all later snapshots.
   let broken = 0;
   for (const target of [0, 1, 2]) {
     const links = [0, 1, 2].flatMap((other): (readonly [number, number])[] =>
@@ -175,8 +175,9 @@ test("a new leader resumes leases from their checkpoints, never with less time t
 });
 
 test("a member that was down while another joined catches up from that one as its leader", async () => {
-  // n3 could not respond to n4 without its address, and needed to respond to get the entry with that address.
-  // The operator's request goes to a random member and is lost if that is n3. Repeats are skipped once n4 is added.
+  // The bug: n3 could not respond to n4 without n4's address, and had to respond to get the entry with that address.
+  // The request to add n4 is repeated because it goes to a random member and is lost if that is n3. Repeats are skipped
+  // once n4 is added.
   const additions = Array.from({ length: 20 }, (_, i) => {
     const fault: SimFault = { kind: "membership", change: "add-voter", leader: false };
     return { atMs: 5_000 + i, durationMs: 1, fault };
@@ -211,7 +212,8 @@ function withholdEntries(fromMs: number, untilMs: number): MutationHooks {
 }
 
 test("the final states are compared only after a lease checkpoint has reached every member", async () => {
-  // Checkpoints continue after the load has stopped, and a follower that lacked the last was reported as diverged.
+  // The bug: lease checkpoints continue after the load has stopped, and a follower that lacked the last one was
+  // reported as diverged.
   const endMs = 16_000;
   const scenario: Scenario = {
     ...quiet([]),

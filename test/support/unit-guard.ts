@@ -7,7 +7,7 @@ import net from "node:net";
 function forbid(owner: object, names: readonly string[]): void {
   for (const name of names)
     Reflect.set(owner, name, () => {
-      // The code under test may catch an error, but not an exit.
+      // Exit instead of throwing, because the code under test could catch an error.
       console.error(new Error(`a unit test called ${name}(); rename its file to *.integration.test.ts`));
       process.exit(1);
     });

@@ -281,7 +281,7 @@ await conformance("HTTP API", (claim) => {
       assert.equal(same.status, 201);
       const kept = JSON.parse((await call(url, "GET", "/proxies/a")).body);
       assert.deepEqual([kept.toxics.length, kept.enabled], [1, false], "toxics kept, not enabled again");
-      // Older versions echoed the request instead of the existing proxy.
+      // Toxiproxy before 2.12 echoed the request instead of returning the existing proxy.
       if (target.minor >= 12) assert.deepEqual(same.json.proxies, [kept]);
       await call(url, "POST", "/proxies/a", JSON.stringify({ enabled: true }));
       const replaced = await populate([{ ...spec("a", listen), upstream: "127.0.0.1:2" }]);

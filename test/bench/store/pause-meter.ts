@@ -150,7 +150,7 @@ setInterval(onTick, EVERY_MS).unref();
 
 new PerformanceObserver((list) => {
   for (const entry of list.getEntries()) {
-    // The type of `entry` does not declare `detail`.
+    // Node's type for a performance entry lacks the `detail` that GC entries have, hence the cast.
     const {
       startTime: startMs,
       duration,

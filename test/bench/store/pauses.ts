@@ -103,8 +103,8 @@ const SCENARIOS: readonly Scenario[] = [
 ];
 
 /**
- * Exempt from the pause target: each builds one response or applies one log entry atomically. With many keys they cost
- * the leader its leadership.
+ * Scenarios that are exempt from the pause target, because each builds one response or applies one log entry
+ * atomically. With many keys, the pause is long enough to cause a leader election.
  */
 const EXEMPT_SCENARIOS: readonly Scenario[] = [
   { name: "whole store in one range of a txn", run: ({ leader }) => readInTxn(leader) },
@@ -339,7 +339,10 @@ async function hashEverywhere({ cluster }: Context): Promise<void> {
     await withConnection(member, (connection) => call(connection, Maintenance.HashKV, HashKVRequest.create({})));
 }
 
-/** Watches from the first revision up to the one that is current at the start. */
+/**
+ * Opens a watch at the first revision and reads its events until it reaches the store's revision at the time of the
+ * call.
+ */
 async function replay(member: BenchMember): Promise<void> {
   const revision = await withConnection(member, currentRevision);
   await withConnection(

@@ -15,7 +15,7 @@ export interface ShapesOptions {
   readonly theirs: BenchServer | null;
   readonly members: number;
   readonly rounds: number;
-  /** Duration of one round of one cell. */
+  /** Duration of one measurement round. */
   readonly durationMs: number;
   /** Measure only the cells whose names start with one of these prefixes. An empty list selects all. */
   readonly only: readonly string[];
@@ -36,7 +36,7 @@ interface Cell {
   readonly p99: Target | null;
 }
 
-/** The result of one round of one cell. */
+/** The result of one round of one cell (a kind of request at one concurrency). */
 interface Sample {
   readonly cpuMicros: number;
   readonly perSecond: number;
@@ -56,7 +56,7 @@ const PUT_WARM_ROUNDS = 3;
  */
 const FIRST_WARM_ROUNDS = 8;
 
-/** Lists the cells with their performance targets. */
+/** Lists the benchmark's cells (a kind of request at one concurrency) with their performance targets. */
 function cellsOf(members: number): readonly Cell[] {
   const cells = SHAPES.flatMap(({ connections, inFlight }): readonly Cell[] => {
     const shape = `${connections} x ${inFlight}`;

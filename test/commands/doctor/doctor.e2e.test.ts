@@ -141,7 +141,7 @@ test("--json gives each finding a state, a needed flag, descriptions and machine
   assert.deepEqual(needed, ["node", "disk", "ports"]);
   const { fsyncP50Ns, fsyncP99Ns, filesystem } = found.get("disk")?.figures ?? {};
   assert.equal(typeof filesystem, "string");
-  // Both are null if the disk is too slow to measure.
+  // Both fsync percentiles are null if the disk is too slow to measure.
   assert.ok(fsyncP50Ns === null || Number(fsyncP99Ns) >= Number(fsyncP50Ns), `${fsyncP50Ns} ${fsyncP99Ns}`);
   assert.ok(
     Number(found.get("memory")?.figures["totalBytes"]) >= Number(found.get("memory")?.figures["availableBytes"]),

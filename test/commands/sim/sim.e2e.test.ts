@@ -38,7 +38,7 @@ test("without --shard, the shard comes from the CI runner's 0-based or 1-based i
     [{ CIRCLE_NODE_INDEX: "0", CIRCLE_NODE_TOTAL: "3" }, 1, 3],
     [{ BUILDKITE_PARALLEL_JOB: "2", BUILDKITE_PARALLEL_JOB_COUNT: "3" }, 3, 3],
     [{ JOB_COMPLETION_INDEX: "7", JOB_COMPLETIONS: "8" }, 8, 8],
-    // An index without a total is ignored.
+    // A shard index without a shard count is ignored.
     [{ JOB_COMPLETION_INDEX: "7" }, 1, 1],
   ] as const)
     assert.deepEqual(shardOfEnvironment(environment).shard, { index: number, of }, JSON.stringify(environment));

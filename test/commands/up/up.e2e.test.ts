@@ -255,7 +255,7 @@ test("the next start cleans up after kill -9, and a second Ctrl-C forces exit co
   rmSync(left, { recursive: true });
   await next.overview();
   const running = next.processes();
-  // A frozen proxy delays the shutdown beyond the one second after which a second Ctrl-C counts.
+  // A second Ctrl-C is ignored during the first second, so freeze the proxy to make the shutdown take longer than that.
   process.kill(-next.member("toxiproxy").pid, "SIGSTOP");
   let ended = false;
   void next.program.ended.then(() => {

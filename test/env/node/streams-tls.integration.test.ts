@@ -245,7 +245,8 @@ describe("a TLS listener", () => {
     stream.write(Buffer.from("first"));
     const dial = (): void => {
       const mute = net.connect(address.port, address.host, () => {
-        // Connections are accepted in order: once another stream is up, the listener has this one too.
+        // Connections are accepted in order, so once a later stream works, the listener has accepted the silent socket
+        // too.
         void hello(tlsStreams({ ca: CA }).connect(address)).then(() => listener.close());
       });
       mute.on("error", () => {});

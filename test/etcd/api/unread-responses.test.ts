@@ -23,7 +23,9 @@ import { turn } from "../../grpc/direct.ts";
 import { ALLOW_ALL } from "../../support/callers.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
-/** Accounts for exactly 1 MiB, including overhead. One such response fills a connection of `serverOf`. */
+/**
+ * A key-value that counts as exactly 1 MiB, including overhead. One response with it fills a connection's send queue.
+ */
 const KV_OF_1_MIB = KeyValue.create({ key: Buffer.from("k"), value: Buffer.alloc(1024 ** 2 - 513) });
 const RANGE = TxnResponse.create({
   responses: [{ response: { kind: "responseRange", value: RangeResponse.create({ kvs: [KV_OF_1_MIB] }) } }],

@@ -26,7 +26,7 @@ const KEY_PAIRS: readonly (readonly [JwtMethod, KeyPairKeyObjectResult])[] = [
   ["ES512", P521],
   ["EdDSA", generateKeyPairSync("ed25519")],
 ];
-/** Far shorter than RFC 7518 demands. Go etcd accepts it. */
+/** An HMAC secret far shorter than RFC 7518 requires, which Go etcd accepts. */
 const SECRET = Buffer.from("s");
 const CALLER = { username: "a", authRevision: 2 };
 const CLAIMS = { username: "a", revision: 2 };
@@ -61,7 +61,8 @@ test("with every method, the public key alone verifies a token until it expires"
     const forged = Buffer.from(JSON.stringify({ username: "root", revision: 9 })).toString("base64url");
     const none = Buffer.from('{"alg":"none"}').toString("base64url");
     const malformed = [`${header}.${payload}`, `${token}.`, "", "..", "x.y.z"];
-    // jose rejects a signature that ends in "!" as malformed, which leads to the fallback.
+    // jose rejects a signature that ends in "!" as malformed, so that forgery tests the `node:crypto` fallback
+    // verifier.
     const forgeries = [`${header}.${forged}.${signature}`, `${header}.${forged}.${signature}!`, `${none}.${payload}.`];
     for (const bad of [...malformed, ...forgeries])
       assert.equal(await identify(verifier, bad), null, `${method}: ${bad}`);
@@ -71,7 +72,7 @@ test("with every method, the public key alone verifies a token until it expires"
 });
 
 test("RFC 7515's example is rejected for lack of a user, and an issued token has etcd's claims", async () => {
-  // RFC 7515, appendix A.1.
+  // The example key from RFC 7515, appendix A.1.
   const key = Buffer.from(
     "AyM1SysPpbyDfgZld3umj1qzKObwVMkoqQ-EstJQLr_T-1qS0gZH75aKtMN3Yj0iPS4hcgUuTwjAzZr1Z9CAow",
     "base64url",

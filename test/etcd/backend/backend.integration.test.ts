@@ -43,7 +43,10 @@ type Step =
 interface Opener {
   readonly name: string;
   readonly runs: number;
-  /** Creates a fresh location. Its `open` reopens the same database each time, or the copy. */
+  /**
+   * Creates a fresh place for a database. `open(false)` reopens that database, and `open(true)` opens its copy,
+   * `copyName`.
+   */
   readonly createLocation: () => { readonly open: (copy: boolean) => Promise<Backend>; readonly copyName: string };
 }
 

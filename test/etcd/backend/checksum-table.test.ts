@@ -4,7 +4,10 @@ import { test } from "node:test";
 import { ChecksumTable } from "../../../src/etcd/backend/checksum-table.ts";
 import fc from "../../support/fast-check.ts";
 
-/** Runs of adjacent keys split and merge chunks. Zero bytes and tails of varying length exercise the key padding. */
+/**
+ * Generates runs of adjacent keys, which make the table split and merge its chunks. Zero bytes and tails of varying
+ * length exercise the key padding.
+ */
 const run = fc.record({
   first: fc.nat(600),
   count: fc.oneof(fc.nat(3), fc.nat(200)),
@@ -16,7 +19,10 @@ const run = fc.record({
   ),
   checksum: fc.option(fc.integer({ min: 0, max: 2 ** 32 - 1 }), { freq: 2 }),
   forks: fc.boolean(),
-  /** Number of leading zero bytes, which puts the counter at the start of the 8-byte rank, at its end, or after it. */
+  /**
+   * Number of leading zero bytes in the key. The table sorts by the first 8 bytes first, so this puts the key's counter
+   * at their start, at their end, or after them.
+   */
   indent: fc.constantFrom(0, 6, 6, 9),
 });
 

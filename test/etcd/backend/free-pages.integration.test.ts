@@ -10,7 +10,7 @@ import type { Backend, Change } from "../../../src/etcd/backend/backend.ts";
 import { openLmdbBackend } from "../../../src/etcd/backend/lmdb.ts";
 import type { LogBase } from "../../../src/etcd/model.ts";
 
-/** Four of these entries fill a page. */
+/** The number of entries in the test database. Four entries fill a page. */
 const ENTRIES = 4000;
 const VALUE = new Uint8Array(1000).fill(7);
 
@@ -89,7 +89,10 @@ async function filled(path: string): Promise<Backend> {
   return backend;
 }
 
-/** The bug crashes the process inside LMDB, which fails every test in this file. */
+/**
+ * Deletes all keys but one in one commit, then reopens the file. A regression crashes the process inside LMDB, which
+ * fails every test in this file.
+ */
 async function deleteNearlyAll(backend: Backend, path: string): Promise<void> {
   await backend.commit(changesOf(1, null), baseOf(3)).durable;
   await backend.close();

@@ -35,7 +35,7 @@ test("a defragmented data directory that crashed release 0.1.0 opens with all it
       kvs.map((kv) => [kv.version, Buffer.from(kv.value).equals(Buffer.alloc(3000, 1))]),
       Array.from({ length: 300 }, () => [2, true]),
     );
-    // This compaction crashed the release.
+    // This compaction crashed release 0.1.0.
     await client.kv.compact({ revision: 7, physical: true }).catch((error: Error) => {
       assert.match(error.message, /required revision has been compacted/);
     });

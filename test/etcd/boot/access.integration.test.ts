@@ -168,7 +168,7 @@ test("a revocation takes effect whatever other file is broken, in DER and in PEM
   const member = await start(context, "peer", { crl: revocationList(ca) });
   const breakages = [() => member.write({ key: good.key }), () => member.remove("cert"), () => member.remove("ca")];
   for (const [index, breakFile] of breakages.entries()) {
-    // The third victim has a negative serial number.
+    // The third certificate's serial number starts with 0xff, which is negative in DER.
     const victim = issue("victim", { by: ca, hosts: HERE, serial: Buffer.of([0x7f, 0x02, 0xff][index] ?? 0, 0x35) });
     assert.equal(await member.admits(victim), true);
     breakFile();
@@ -198,7 +198,7 @@ test("a decoy with the name of a revoked intermediate CA does not hide it", asyn
   const leaf = issue("leaf", { by: sibling, hosts: HERE });
   assert.equal(await member.admits(chained(leaf, root, sibling)), true, "in any order");
   member.write({ crl: revocationList(root, sibling) });
-  // OpenSSL skips the expired decoy and verifies the real chain.
+  // An expired certificate with the revoked CA's name. OpenSSL skips it and verifies the real chain.
   const decoy = issue("sibling", { expiresMs: Date.now() - 60_000 });
   for (const pair of [chained(leaf, sibling), chained(leaf, decoy, sibling)])
     assert.deepEqual([await member.admits(pair), await member.dials(pair)], [false, false]);

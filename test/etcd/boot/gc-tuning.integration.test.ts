@@ -5,7 +5,10 @@ import { test } from "node:test";
 
 const COLLECTOR: string = new URL("../../../src/etcd/boot/gc-tuning.js", import.meta.url).href;
 const MEBIBYTE = 1024 * 1024;
-/** Both semi-spaces, plus a page for allocations during a collection. By default V8 would grow to 32 MiB. */
+/**
+ * Upper bound for V8's young generation: both semi-spaces, plus a page for allocations during a collection. By default
+ * V8 would grow it to 32 MiB.
+ */
 const YOUNG_MAX_BYTES = 8 * MEBIBYTE;
 const COLLECTIONS_MIN = 20;
 

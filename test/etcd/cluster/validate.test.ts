@@ -140,7 +140,8 @@ test("a majority of voters is still up after any change that passes the strict c
         if (strictCheckAdd(view, false, 10_000, connected) === null && voters.length > 1)
           assert.ok(2 * voters.filter(isUp).length > voters.length + 1);
         const leaving = view.get(id(number));
-        // The check guarantees nothing without a quorum, but then no change could be committed either.
+        // Skip clusters without a quorum: the strict check guarantees nothing for them, but they cannot commit a change
+        // either.
         if (leaving === null || 2 * voters.filter(isUp).length <= voters.length) return;
         if (strictCheckRemove(view, leaving.id, 10_000, connected) !== null) return;
         const rest = voters.filter((member) => member !== leaving);

@@ -306,8 +306,6 @@ test("mass expiry is limited to 1,000 revocations per second, and a new leader s
   assert.equal(second.node(2).leases.size, 0, `spread from ${electedMs}`);
 });
 
-// --- random schedules ---
-
 type Step =
   | { readonly kind: "advance"; readonly ms: number }
   | { readonly kind: "pause" | "resume" | "elect" | "learn-leader"; readonly node: number }

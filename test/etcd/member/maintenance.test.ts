@@ -89,7 +89,8 @@ test("a member without a quorum can still be defragmented", async () => {
   const cluster = new MemberCluster(3);
   const node = await cluster.serving();
   cluster.isolate(node);
-  // In the first pass the member still believes that it leads. In the second it knows of no leader.
+  // In the first iteration the isolated member still believes that it is the leader. In the second it knows of no
+  // leader.
   for (const waitsMs of [ELECTION_MS, 0]) {
     assert.equal(node.member.status.leader === NO_MEMBER, waitsMs === 0);
     const startedMs = cluster.clock.nowMs;

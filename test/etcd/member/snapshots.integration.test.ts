@@ -17,7 +17,7 @@ const text = (value: Uint8Array): string => new TextDecoder().decode(value);
 
 /** Options that compact the log often. */
 const COMPACT_OFTEN = { member: { snapshotCount: 10, catchUpEntries: 3 } };
-/** Longer than the store's commit interval. */
+/** A wait that is longer than the store's commit interval. */
 const COMMIT_MS = 150;
 
 async function put(cluster: MemberCluster, node: TestNode, key: string, value: string): Promise<void> {

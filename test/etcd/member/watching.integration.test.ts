@@ -25,7 +25,7 @@ const text = (value: Uint8Array): string => new TextDecoder().decode(value);
 
 /** Options that compact the log often. */
 const COMPACT_OFTEN = { member: { snapshotCount: 10, catchUpEntries: 3 } };
-/** Longer than the store's commit interval. */
+/** A wait that is longer than the store's commit interval. */
 const COMMIT_MS = 150;
 
 /** Writes a key and returns the new revision. */
@@ -100,7 +100,7 @@ test("etcd-ts notifies idle watchers at the --watch-progress-notify-interval", a
   const received: number[] = [];
   const handler = { events: () => {}, closed: () => {}, progress: (revision: number) => void received.push(revision) };
   client.watch.watch({ key: bytes("k"), progressNotify: true }, handler);
-  // Without the flag, the first notification would take ten minutes.
+  // With the default progress notification interval, the first notification would take ten minutes.
   await eventually(() => received.length >= 3, "three progress notifications arrive");
   assert.deepEqual(new Set(received), new Set([1]));
 });

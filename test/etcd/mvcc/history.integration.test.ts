@@ -114,7 +114,10 @@ class StoreDriver {
   /** The model's state after each entry, by log index. */
   #models: readonly ReferenceStore[] = [this.#model.copy()];
   #unpin: (() => void) | null = null;
-  /** The model's state when the pin was taken. Null if there is no pin, or after a restart, which ends all readers. */
+  /**
+   * The model's state when a reader pinned the store against compaction. Null if there is no pin, or after a restart,
+   * which ends all readers.
+   */
   #pinned: ReferenceStore | null = null;
   #restarts = 0;
   readonly #hashes: Promise<void>[] = [];

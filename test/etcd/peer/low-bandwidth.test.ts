@@ -71,8 +71,8 @@ function append(bytes: number): Message {
   return { kind: "append", from: A, to: B, term, previousIndex: index, previousTerm: term, commit: index, entries };
 }
 
-// At the first rate, one HTTP/2 frame outlasts an election timeout. At the second, the append waits for flow control,
-// which pings bypass.
+// At 1,000 bytes per heartbeat interval, one HTTP/2 frame takes longer than an election timeout. At 2,000,000, the
+// append waits for flow control, which pings bypass.
 for (const bytesPerBeat of [1000, 2_000_000])
   test(`at ${bytesPerBeat} bytes per interval a large append arrives once, and heartbeats overtake it`, async (t) => {
     const { a, b, beats } = await pair(t, bytesPerBeat);

@@ -30,7 +30,7 @@ export interface PeerSpec {
   readonly id: MemberId;
   readonly port: number;
   readonly peers: readonly (readonly [MemberId, number])[];
-  /** The URLs announced in its hello. Default: one with its port. */
+  /** The peer URLs that the member announces in its handshake. Default: one URL with its port. */
   readonly peerUrls?: readonly string[];
   readonly cluster?: ClusterId;
   readonly trace?: Trace;

@@ -201,8 +201,6 @@ test("closing a transport aborts its incoming and outgoing snapshots", async (co
   assert.equal(await again, false);
 });
 
-// --- invalid streams ---
-
 type Part = NonNullable<SnapshotPart["part"]>;
 
 /** Sends raw snapshot parts. Resolves with null if the snapshot was accepted, otherwise with the error message. */

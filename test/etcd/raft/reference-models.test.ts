@@ -56,8 +56,6 @@ test("an election is won when more than half grant, and lost when no outcome of 
   );
 });
 
-// --- log ---
-
 /** Reference model: the whole log as an array, and a disk that completes writes in order. */
 class LogModel {
   entries: Entry[] = [];
@@ -226,8 +224,6 @@ test("a slice holds at least one entry and no more data than its limit", () => {
   );
 });
 
-// --- configurations ---
-
 const someMembers: fc.Arbitrary<Configuration> = fc
   .tuple(fc.subarray(ids(5), { minLength: 1 }), fc.subarray(ids(5)))
   .map(([voters, rest]) =>
@@ -325,8 +321,6 @@ test("the configuration at each index is that of the last config entry, through 
     { numRuns: 1000 },
   );
 });
-
-// --- progress ---
 
 test("progress: match is the highest acknowledgement, the window holds, and a live peer catches up despite loss", () => {
   const event = fc.oneof(

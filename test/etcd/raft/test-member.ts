@@ -10,7 +10,7 @@ import type { RaftLimits } from "../../../src/etcd/raft/state.ts";
 
 export interface TestMemberOptions {
   readonly id: MemberId;
-  /** Empty for a joining member. */
+  /** The initial voters. Empty for a member that joins an existing cluster. */
   readonly voters: readonly MemberId[];
   readonly learners?: readonly MemberId[];
   readonly seed: number;

@@ -89,7 +89,7 @@ test("a joining member's snapshot includes itself and all members added before i
 });
 
 test("a store copy from before a member was added is not reused for that member", async () => {
-  // Such a copy lacks the members added since, so the joiner could not respond if one of them became leader.
+  // An older store copy lacks the members added since, so the joiner could not respond if one of them became leader.
   const cluster = new MemberCluster(1);
   const leader = await cluster.serving();
   // The leader keeps its copy for learner 2 while the transfers fail, and the log has every entry after that copy.

@@ -27,7 +27,8 @@ const EMPTY: Log = { base: baseOf(0, 0, NO_MEMBERS), file: null, hardState: hard
 type Step =
   | { readonly kind: "append"; readonly overwrites: number; readonly bytes: readonly number[] }
   /**
-   * `behind` is the snapshot's distance below the commit index (made) or the last index (received); it may be negative.
+   * A snapshot, made locally or received from the leader. `behind` is its distance below the commit index (made) or the
+   * last index (received), and may be negative.
    */
   | { readonly kind: "made" | "received"; readonly behind: number }
   | { readonly kind: "restart" };

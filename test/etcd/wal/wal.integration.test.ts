@@ -38,7 +38,7 @@ const draft: fc.Arbitrary<Draft> = fc
   })
   .filter(({ data, vote }) => data.length > 0 || vote !== null);
 const keeping = fc.infiniteStream(fc.boolean());
-/** Values for `preallocateBytes`. */
+/** Generates values for the WAL's `preallocateBytes` option. */
 const preallocation = fc.constantFrom(0, 0, 30, 700, 4096);
 const drafts = (maxLength: number): fc.Arbitrary<Draft[]> => fc.array(draft, { minLength: 1, maxLength });
 

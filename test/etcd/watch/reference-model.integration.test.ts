@@ -46,7 +46,7 @@ const step = fc.oneof(
   { weight: 3, arbitrary: fc.constant({ work: true }) },
   { weight: 2, arbitrary: fc.record({ progress: nat(STREAMS - 1) }) },
   { weight: 1, arbitrary: fc.constant({ notify: true }) },
-  // The number is how many revisions the compaction keeps.
+  // `compact` is the number of revisions that the compaction keeps.
   { weight: 1, arbitrary: fc.record({ compact: nat(8) }) },
   { weight: 2, arbitrary: fc.record({ away: fc.constantFrom("gone", "held", "back") }) },
 );

@@ -1,4 +1,4 @@
-/** Skipping the checks' own work when the whole history is linearizable must not change their results. */
+/** The checks take a shortcut when the whole history is linearizable. Tests that it does not change their results. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";

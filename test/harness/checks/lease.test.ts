@@ -42,9 +42,9 @@ test("a keepalive of unknown outcome guarantees nothing", () => {
 });
 
 test("a not-found response that overlaps a successful keepalive is a violation if it ends within the TTL", () => {
-  // Renewed at some time in 2..6, so alive until at least 6; but expired at some time in 3..5.
+  // The renewal in 2..6 s with a TTL of 4 s keeps the lease alive until at least 6 s, but it was "not found" in 3..5 s.
   assert.equal(verdict(record("keepalive", 2, 6, 4), record("keepalive", 3, 5, 0)), "invalid");
-  // The "not found" may have been produced as late as 7.
+  // Here the "not found" may have been produced as late as 7 s, after the lease could have expired.
   assert.equal(verdict(record("keepalive", 2, 6, 4), record("keepalive", 3, 7, 0)), "valid");
 });
 

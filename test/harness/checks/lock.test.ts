@@ -39,7 +39,8 @@ test("overlapping holders are a violation only if both leases were certainly ali
   const second = leaseRecord("keepalive", 3.9, 3.95, 2, "b2");
   const verdict = (first: LeaseRecord, ...more: readonly LockRecord[]): string =>
     checkLocks([...locks, ...more], [first, second]).verdict;
-  // The first lease is alive until at least 4.1 s in the first case, and 3.9 s in the second.
+  // A renewal sent at 2.1 s keeps the first holder's lease alive until at least 4.1 s; one sent at 1.9 s only until 3.9
+  // s.
   assert.equal(verdict(leaseRecord("keepalive", 2.1, 2.2, 2)), "invalid");
   assert.equal(verdict(leaseRecord("keepalive", 1.9, 2.2, 2)), "valid");
   assert.equal(verdict(leaseRecord("keepalive", 2.1, 2.2, "unknown")), "valid");

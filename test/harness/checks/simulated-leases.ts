@@ -31,7 +31,8 @@ interface LeaseScene {
   readonly lateMs: number;
   readonly requests: readonly {
     /**
-     * Time since the previous call; then the time until the request takes effect, and from there until the response.
+     * `gapMs` is the time since the previous call, `toEffectMs` from this call until it takes effect, and `toAnswerMs`
+     * from then until the response.
      */
     readonly gapMs: number;
     readonly toEffectMs: number;
@@ -40,7 +41,7 @@ interface LeaseScene {
     readonly ask: boolean;
     readonly answer: "ok" | "unknown";
   }[];
-  /** When a faulty store drops the lease although it is alive. */
+  /** The time at which a faulty store drops the lease although it is alive. */
   readonly dropMs: number;
 }
 

@@ -190,7 +190,7 @@ test("a whole run of a correct store is valid, although its stale reads are not 
       const verdict = runChecks(
         { ...records, leases: [] },
         {
-          // These records contain nothing for the other checks.
+          // The simulated history has no records for any check but these four.
           checks: ["linearizable", "serializable", "watch", "converged"],
           windows: [{ name: "during", startNs: 0, endNs: Number.MAX_SAFE_INTEGER }],
           interruptedBy: null,

@@ -49,7 +49,7 @@ const step = fc.oneof(
     client: fc.nat(NAMES.clients.length - 1),
     phase: fc.nat(1),
     key: name,
-    // Used only by the conditional classes and `look-back`.
+    // Only conditional writes and `look-back` transactions use the condition.
     condition: fc.record({ target: fc.constantFrom("mod-revision" as const, "version" as const), equals: ordinal }),
     refused: fc.boolean(),
     outcome: fc.oneof(

@@ -88,7 +88,7 @@ test("a fault that spans a whole phase names all of it; healed between phases, i
     ),
     ["0-100 a", "110-200 calm"],
   );
-  // The same with the planned times, where the events coincide.
+  // The same fault with its planned times, at which the fault's events coincide with the phase boundaries.
   assert.deepEqual(
     intervals(
       ["slow", "calm"],

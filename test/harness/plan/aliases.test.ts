@@ -11,7 +11,7 @@ import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { loadPlanFile } from "../../../src/harness/run/plan-file.ts";
 
 const RELEASED = readFileSync("test/harness/plan/released-spellings.yaml", "utf8");
-/** The plan.json that release 2d1094b made of that file. */
+/** The plan.json that release 2d1094b wrote for released-spellings.yaml. */
 const STORED = readFileSync("test/harness/plan/released-spellings.json", "utf8");
 
 const STANDARD = `name: released

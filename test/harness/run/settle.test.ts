@@ -19,8 +19,8 @@ interface Settled {
 const UNINTERRUPTED = Number.POSITIVE_INFINITY;
 
 /**
- * Settles a fake two-member cluster with a lagging watcher. With 0 `polls` it is interrupted while the members differ;
- * with another finite number, while waiting for the watcher.
+ * Runs the wait after the load on a fake two-member cluster with a lagging watcher. With 0 `polls` the wait is
+ * interrupted while the members' revisions differ; with another finite number, while waiting for the watcher.
  */
 async function settled(polls: number, ...checks: readonly CheckName[]): Promise<Settled> {
   const interruption = new AbortController();
@@ -50,7 +50,7 @@ async function settled(polls: number, ...checks: readonly CheckName[]): Promise<
 
 test("an interrupted wait records no result for lagging members or watchers", async () => {
   assert.deepEqual((await settled(0, "watch")).events, []);
-  // In this case the members converge before the interrupt.
+  // With one poll, the members converge before the interrupt.
   assert.deepEqual((await settled(1, "watch")).events, ["converged"]);
 });
 

@@ -146,7 +146,8 @@ test(
     assert.deepEqual(snapshotFiles(), ["db", "db-lock"]);
     await server.kill("SIGTERM");
     for (const left of [0, PAGE_BYTES]) {
-      // LMDB recreates its lock file, and needs more than the one page that our own lock file takes.
+      // Remove LMDB's lock file, so that LMDB must recreate it. That needs more than the one page that our own lock
+      // file takes.
       rmSync(join(folder, "db-lock"), { force: true });
       leaveFree(left);
       const { length } = server.log;

@@ -130,8 +130,6 @@ conformance("member list shows the id that etcd would compute, and status and he
   assert.match(etcdctl.try(["endpoint", "health"]).stderr, /is healthy: successfully committed proposal/);
 });
 
-// Recorded transcripts
-
 interface Transcript {
   readonly name: string;
   readonly command: string;

@@ -23,8 +23,6 @@ function clientOf(context: TestContext, server: ServerProcess): EtcdClient {
   return client;
 }
 
-// Full disk
-
 async function checkFullDisk(
   context: TestContext,
   valueBytes: number,
@@ -110,8 +108,6 @@ test("defragmentation without space for a copy of the store fails with the reaso
   disk.resize(32);
   await maintenance.defragment();
 });
-
-// Quota
 
 const QUOTA_BYTES = 2 * 1024 * 1024;
 const NO_SPACE = "etcdserver: mvcc: database space exceeded";

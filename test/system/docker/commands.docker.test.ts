@@ -49,7 +49,8 @@ test("a mutant runs in containers, and its bug is detected", { timeout }, async 
 test("a cluster in containers grows, shrinks again, and leaves nothing", { timeout }, async (t) => {
   const engine = await engineFor(t);
   if (engine === null) return;
-  // Two unresolvable spare names are enough to occupy all of Node's default DNS lookup threads in the proxy.
+  // Grow by two members: until they start, their two unresolvable host names are enough to occupy all of Node's default
+  // DNS lookup threads in the proxy.
   const place = new Workspace(GROW_PLAN.replace("by: 1", "by: 2"));
   t.after(() => place.remove());
   const run = place.run("--runtime", "docker", "--target", "ts");

@@ -42,7 +42,7 @@ test("a store that fails 95 % of puts at once fails every output, however fast t
   const { code, stdout, stderr, page, junit } = await run(t, PUTS, "mutant:failing-puts");
   assert.equal(code, 1, stdout);
   assert.match(stdout, /^VERDICT FAIL {2}Liveness failure: 9\d(\.\d)? % of put requests failed .*internal error/);
-  assert.doesNotMatch(stdout, /VALID/);
+  assert.doesNotMatch(stdout, /VERDICT PASS/);
   assert.match(junit, /name="liveness" [^>]*><failure message="Liveness failure/);
   assert.match(stderr, /^::error title=faultline liveness::Liveness failure/m);
   assert.equal(/class="badge [^>]*>(\w+)/.exec(page)?.[1], "FAIL");

@@ -11,7 +11,10 @@ import { type CommandResult, Faultline, faultline } from "../../support/faultlin
 const root = mkdtempSync(join(tmpdir(), "faultline-suite-gate-"));
 after(() => rmSync(root, { recursive: true, force: true }));
 
-/** A search starts a run only with 15 s to spare, and then continues until the budget is spent. */
+/**
+ * A suite that searches for failures. A search starts a run only if 15 s of the budget are left, and then continues
+ * until the budget is spent.
+ */
 const SEARCH = "budget: 20s\nsearch: [plan.yaml]\n";
 const ONCE = "budget: 10m\nplans: [plan.yaml]\n";
 const DAY_MS = 86_400_000;
@@ -105,7 +108,8 @@ describe("suite and merge", { concurrency: 3 }, () => {
   test("a metric that is five times worse fails each suite run from the third on", async () => {
     const { suite, reports } = writeSuite("mutant:slower", `${ONCE}metrics: [request.steady.cpu]\nregressions: fail\n`);
     assertEnded(await faultline(...suite, "--label", "slow"), 0, /^PASS /);
-    // This run stands for the first two slow ones, after a week in which a request took a fifth of the CPU time.
+    // Build a history from this one measured run: a week of suite runs with a fifth of its CPU time per request, then
+    // two as slow as it.
     const [measured] = readSuiteHistory(reports).suiteRuns as [SuiteRun];
     const slow = { ...measured, machine: { ...measured.machine, probes: [] } };
     const runs = slow.runs.map((run) => ({

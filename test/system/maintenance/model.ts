@@ -58,8 +58,6 @@ export class Model {
     return this.#compacted;
   }
 
-  // Requests and their outcomes
-
   /** Records a request as sent. Its outcome is reported at most once; until then it is unknown. */
   sent(request: Request): void {
     if (request.kind === "grant") {
@@ -94,8 +92,6 @@ export class Model {
     if (because === "no lease" && leases.every((lease) => this.#mustLive(this.#leaseOf(lease), nowMs)))
       throw new Violation(`lease ${leases} expired early: ${describeRequest(request)} was rejected`);
   }
-
-  // Observed history
 
   /**
    * Applies the next revision, as a member reported it (deletions have version 0). Throws Violation if no request or
@@ -149,8 +145,6 @@ export class Model {
     this.#compacted = revision;
   }
 
-  // Expectations
-
   /** Throws Violation unless `found` is exactly the set of keys at `revision`. */
   expectKeys(revision: number, found: readonly KeyValue[]): void {
     const wrong: string[] = [];
@@ -199,8 +193,6 @@ export class Model {
   leasesOf(ttlSeconds: number): readonly number[] {
     return [...this.#leases].filter(([, lease]) => lease.ttlSeconds <= ttlSeconds).map(([number]) => number);
   }
-
-  // Internals
 
   #at(revision: number): ReadonlyMap<string, Change> {
     if (revision === this.#revision) return this.#newest;
@@ -322,8 +314,6 @@ function stored({ key, revision, created, version, value, lease }: Change): KeyV
   const [createRevision, modRevision] = [created, revision];
   return { key: name, createRevision, modRevision, version, value: bytesOf(value), lease: BigInt(lease) };
 }
-
-// Formatting
 
 function nameIn({ key }: KeyValue): string {
   return Buffer.from(key).toString();

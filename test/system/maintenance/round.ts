@@ -126,8 +126,6 @@ class Round {
     }
   }
 
-  // Kills
-
   async #kill(kill: Kill | null): Promise<void> {
     if (kill === null) return;
     await new Promise((resolve) => setTimeout(resolve, kill.afterMs));
@@ -135,8 +133,6 @@ class Round {
     this.actions.kill += kill.members.length;
     if (!kill.delaysRestart) for (const member of kill.members) this.#members.start(member);
   }
-
-  // Maintenance tasks
 
   async #operate(tasks: readonly Task[], kill: Kill | null): Promise<void> {
     for (const task of tasks) {

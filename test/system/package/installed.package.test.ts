@@ -14,7 +14,7 @@ after(() => rmSync(project, { recursive: true, force: true }));
 
 function exec(expected: number, command: string, cwd = project): string {
   const [program = "", ...args] = command.split(" ");
-  // Without the variable, a nested `node --test` runs its files instead of reporting to this runner.
+  // Remove NODE_TEST_CONTEXT, so that a nested `node --test` runs its files instead of reporting to this runner.
   const { NODE_TEST_CONTEXT: _, ...env } = process.env;
   const { status, stdout, stderr } = spawnSync(program, args, { cwd, env, encoding: "utf8", timeout: 300_000 });
   assert.equal(status, expected, `${command}\n${stdout}\n${stderr}`);

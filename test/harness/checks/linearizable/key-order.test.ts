@@ -25,7 +25,9 @@ const SHAPE = {
   serializable: 0,
   writes: 60,
 };
-/** The free-revision count for a shared store, where any revision may be free. */
+/**
+ * Counts the revisions that unobserved writes may have taken. In a store shared with other clients there is no limit.
+ */
 const unlimited = (): number => Number.POSITIVE_INFINITY;
 
 /** Corrupts about 4% of the operations by delaying them or swapping in another operation's outcome. */

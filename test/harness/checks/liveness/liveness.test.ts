@@ -146,7 +146,7 @@ test("a class whose few fault-free requests mostly fail is inconclusive, not a p
   assert.equal(kindOf({ events, put: failing(5) }), "inconclusive");
   assert.equal(kindOf({ events, put: failing(4) }), "pass");
   assert.equal(kindOf({ events, put: failing(8), thresholds: ["put.run.errors <= 100%"] }), "pass");
-  // A kill is recorded after it took effect.
+  // A kill is recorded only after it took effect, so errors just before the fault's start are excused.
   assert.equal(kindOf({ events: fault(0.1, 35), put: between(0, 3, "not connected") }), "pass");
 });
 

@@ -87,7 +87,7 @@ const shortestMs = ({ trips }: InjectedFault, when: string): number =>
 
 async function measureAll(cluster: LaunchedCluster): Promise<void> {
   const revisions = await cluster.revisions();
-  // A bandwidth probe takes 50 ms to transfer, of which half is required.
+  // With a bandwidth limit, the probe takes 50 ms to transfer, and the round trip must take at least half of that.
   const cases: readonly (readonly [settings: Partial<Fault>, minMs: number])[] = [
     [{ delayMs: 100, jitterMs: 10 }, 180],
     [{ delayMs: 100, of: "leader" }, 200],
@@ -120,7 +120,7 @@ test("a bandwidth is measured by the mean round trip, and a delay by the minimum
   assert.equal(roundTripMs(samplesMs, 0), 2);
 });
 
-// Outside any test, because building the real server can exceed a test's timeout.
+// Look for Shopify's Toxiproxy outside any test, because building it can exceed a test's timeout.
 const real = await findReal();
 test("a latency is also verified through Shopify's Toxiproxy", {
   timeout,

@@ -20,7 +20,7 @@ async function withDashboard(window: Window, use: (page: Page) => Promise<void>)
     join(folder, SUITE_HISTORY_FILE),
     suiteRuns.map((suiteRun) => `${JSON.stringify(suiteRun)}\n`).join(""),
   );
-  // Only the reports of the first row exist.
+  // Create a report file only for the first run of each suite run; the other runs have none.
   for (const { runs } of suiteRuns) {
     const page = join(folder, runs[0]?.report ?? "");
     mkdirSync(dirname(page), { recursive: true });

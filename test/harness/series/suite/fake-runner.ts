@@ -33,7 +33,10 @@ interface RunOptions {
 
 const DAY_MS = 86_400_000;
 
-/** The evidence that a real run would give for the other fields. */
+/**
+ * Derives the evidence that a real run would report from a scripted run's violations, crashes, thresholds and exit
+ * code.
+ */
 function evidenceImplied({ broken, crashes, missed, exitCode, headline: summary }: Attempt): readonly Evidence[] {
   const evidence: Evidence[] = [
     ...broken.map((check) => ({ subject: checkSubject(check), kind: "violation", summary }) as const),
