@@ -15,7 +15,7 @@ export interface EtcdError {
  * unavailable, 15 data loss, 16 unauthenticated.
  */
 export const ETCD_ERRORS = {
-  // The request is malformed.
+  // Errors for malformed requests.
   keyNotProvided: { code: 3, message: "etcdserver: key is not provided" },
   keyNotFound: { code: 3, message: "etcdserver: key not found" },
   valueProvided: { code: 3, message: "etcdserver: value is provided" },
@@ -28,14 +28,14 @@ export const ETCD_ERRORS = {
   rangeStreamSort: { code: 12, message: "RangeStream does not support custom sort orders" },
   rangeStreamFilter: { code: 12, message: "RangeStream does not support revision filters" },
 
-  // Revisions and space.
+  // Errors for unavailable revisions and exhausted space.
   compacted: { code: 11, message: "etcdserver: mvcc: required revision has been compacted" },
   futureRevision: { code: 11, message: "etcdserver: mvcc: required revision is a future revision" },
   noSpace: { code: 8, message: "etcdserver: mvcc: database space exceeded" },
 
-  // Limits that etcd does not have. The first error means that the request had no effect. The other two mean that it
-  // was applied, so their code must not be one that clients, or HTTP proxies in front of the gateway, consider safe to
-  // retry.
+  // Errors for limits that Go etcd does not have. The first means that the request had no effect. The other two mean
+  // that it was applied, so their code must not be one that clients, or HTTP proxies in front of the gateway, consider
+  // safe to retry.
   readLimitExceeded: { code: 8, message: "etcdserver: txn would read more than --max-txn-read-bytes" },
   appliedWithoutResponse: {
     code: 2,
@@ -46,13 +46,13 @@ export const ETCD_ERRORS = {
     message: "etcdserver: request was applied, but its connection has too many unread responses",
   },
 
-  // Leases.
+  // Lease errors.
   leaseNotFound: { code: 5, message: "etcdserver: requested lease not found" },
   leaseExists: { code: 9, message: "etcdserver: lease already exists" },
   leaseTtlTooLarge: { code: 11, message: "etcdserver: too large lease TTL" },
   notPrimaryLessor: { code: 2, message: "not a primary lessor" },
 
-  // Members.
+  // Cluster membership errors.
   memberNotFound: { code: 5, message: "etcdserver: member not found" },
   memberExists: { code: 9, message: "etcdserver: member ID already exist" },
   peerUrlExists: { code: 9, message: "etcdserver: Peer URLs already exists" },
@@ -65,7 +65,7 @@ export const ETCD_ERRORS = {
   notSupportedForLearner: { code: 9, message: "etcdserver: rpc not supported for learner" },
   badTransferee: { code: 9, message: "etcdserver: bad leader transferee" },
 
-  // Users and roles.
+  // Authentication, user and role errors.
   rootUserMissing: { code: 9, message: "etcdserver: root user does not exist" },
   rootRoleMissing: { code: 9, message: "etcdserver: root user does not have root role" },
   userExists: { code: 9, message: "etcdserver: user name already exists" },
@@ -86,7 +86,7 @@ export const ETCD_ERRORS = {
   passwordTooLong: { code: 2, message: "bcrypt: password length exceeds 72 bytes" },
   noPasswordUser: { code: 2, message: "auth: authentication failed, password was given for no password user" },
 
-  // The cluster cannot serve the request right now.
+  // Errors for a cluster that cannot serve the request right now.
   noLeader: { code: 14, message: "etcdserver: no leader" },
   notLeader: { code: 9, message: "etcdserver: not leader" },
   leaderChanged: { code: 14, message: "etcdserver: leader changed" },
@@ -104,14 +104,14 @@ export const ETCD_ERRORS = {
   requestCanceled: { code: 1, message: "etcdserver: request canceled" },
   deadlineExceeded: { code: 4, message: "etcdserver: context deadline exceeded" },
 
-  // Downgrades.
+  // Downgrade errors.
   wrongDowngradeFormat: { code: 3, message: "etcdserver: wrong downgrade target version format" },
   invalidDowngrade: { code: 3, message: "etcdserver: invalid downgrade target version" },
   clusterVersionUnavailable: { code: 9, message: "etcdserver: cluster version not found during downgrade" },
   downgradeInProgress: { code: 9, message: "etcdserver: cluster has a downgrade job in progress" },
   noDowngrade: { code: 9, message: "etcdserver: no inflight downgrade job" },
 
-  // Elections.
+  // Errors of the Election service.
   electionNoLeader: { code: 2, message: "election: no leader" },
   electionNotLeader: { code: 2, message: "election: not leader" },
   electionLeaderMissing: { code: 2, message: '"leader" field must be provided' },

@@ -10,11 +10,11 @@
  *          entriesToApply         committed by a quorum *and* synced locally: applied now, in order
  *     -> the completed sync is one more input: `persisted`
  *     -> apply runs each command on the store; the result goes to the waiting client, the events to the watch hub
+ *
+ * D2 and D3 are design decisions in docs/decisions.md.
  */
 import type { ClusterId, LogIndex, MemberId, Revision, Term } from "../base/ids.ts";
 import type { AlarmMember, RequestHeader } from "../proto/gen/etcdserverpb.ts";
-
-// --- raft ---
 
 /** A Raft log entry. A leader's first entry in its term is a no-op: normal and empty (Raft, section 8). */
 export interface Entry {
@@ -61,14 +61,19 @@ export interface Change {
   readonly member: MemberId;
 }
 
-/** Why a leader did not append a membership change. The last three reasons are transient. */
+/**
+ * Why a leader did not append a membership change. "learner-behind", "change-pending" and "no-leader" are transient.
+ */
 export type ChangeRefusal =
   | "member-exists"
   | "member-unknown"
   | "not-a-learner"
   | "last-voter"
   | "too-many-members"
-  /** This reason and the next come from the applied state, which includes changes proposed through other members. */
+  /**
+   * "peer-url-exists" and "too-many-learners" are checked against the applied state, which includes changes proposed
+   * through other members.
+   */
   | "peer-url-exists"
   | "too-many-learners"
   /** A learner is promoted only when it has caught up with the leader. */
@@ -118,8 +123,8 @@ export type ImmediateMessage =
    */
   | (Addressed & { readonly kind: "propose"; readonly sequence: number; readonly data: readonly Uint8Array[] })
   /**
-   * The leader appended only the first `taken` proposals of that message, and never will the rest: it is full or
-   * stepping down.
+   * The leader appended only the first `taken` proposals of the `propose` message with this sequence number, and will
+   * never append the rest: it is full or stepping down.
    */
   | (Addressed & { readonly kind: "propose-refused"; readonly sequence: number; readonly taken: number })
   /**
@@ -143,15 +148,18 @@ export type ImmediateMessage =
   /** TimeoutNow: the leader tells an up-to-date voter to campaign immediately (dissertation, section 3.10). */
   | (Addressed & { readonly kind: "timeout-now" });
 
-/** A message that may be sent only after the term, vote and entries that it depends on are synced (D3). */
+/**
+ * A message that may be sent only after the term, vote and entries that it depends on are synced (docs/decisions.md,
+ * D3).
+ */
 export type AfterSyncMessage =
   | (Addressed & {
       readonly kind: "pre-vote" | "vote";
       readonly lastIndex: LogIndex;
       readonly lastTerm: Term;
       /**
-       * Set in a leadership transfer: voters grant it even if they have a live leader (dissertation, sections 3.10 and
-       * 4.2.3).
+       * Set in a leadership transfer: voters grant the vote even if they have a live leader (dissertation, sections
+       * 3.10 and 4.2.3).
        */
       readonly transfer: boolean;
     })
@@ -171,8 +179,8 @@ export type RaftInput =
   | { readonly kind: "tick" }
   | { readonly kind: "message"; readonly message: Message }
   /**
-   * `id` is returned in `Ready.droppedProposals` if the proposal is definitely not appended. Success and message loss
-   * are not reported.
+   * Proposes a command. `id` is returned in `Ready.droppedProposals` if the proposal is definitely not appended.
+   * Success and message loss are not reported.
    */
   | {
       readonly kind: "propose";
@@ -181,7 +189,7 @@ export type RaftInput =
       /** If set, append only as the leader of this term, and never forward. Otherwise any leader may append it. */
       readonly term?: Term | null;
     }
-  /** `id` comes back in `Ready.readStates` or `Ready.droppedReads`. */
+  /** Requests a read index. `id` comes back in `Ready.readStates` or `Ready.droppedReads`. */
   | { readonly kind: "read-index"; readonly id: number }
   /** All Readys up to this number are synced. Numbers must increase, but may skip. */
   | { readonly kind: "persisted"; readonly number: number }
@@ -263,8 +271,6 @@ export interface Ready {
   readonly leadership: Leadership | null;
 }
 
-// --- cluster ---
-
 /** One member as the cluster knows it; `name` and `clientUrls` are empty until it has published itself. */
 export interface ClusterMember {
   readonly id: MemberId;
@@ -304,15 +310,13 @@ export interface MemberStatus {
   readonly proposalsFailedTotal: number;
 }
 
-// --- callers ---
-
 /**
  * The user behind a request, and the auth revision at which it was authenticated. Replicated in the request's header.
  */
 export interface Caller extends Pick<RequestHeader, "username" | "authRevision"> {
   /**
-   * Becomes true when the caller's token ends, which may happen while its request waits. The caller is anonymous from
-   * then on.
+   * Becomes true when the caller's token expires or is revoked, which may happen while its request waits. The caller is
+   * anonymous from then on.
    */
   readonly isRevoked?: boolean;
 }
@@ -330,8 +334,6 @@ export const ANONYMOUS: Caller = { username: "", authRevision: 0 };
 export const ROOT = "root";
 /** The caller for requests that the server makes itself, such as lease expiry. Its auth revision is never stale. */
 export const SERVER_CALLER: Caller = { username: ROOT, authRevision: Number.MAX_SAFE_INTEGER };
-
-// --- store ---
 
 /**
  * One version of one key, shaped like the API's KeyValue so that responses can include it without copying. A tombstone

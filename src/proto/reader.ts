@@ -22,7 +22,7 @@ const CACHE_SLOTS = 64;
 class BigIntCache {
   readonly #low = new Uint32Array(CACHE_SLOTS);
   readonly #high = new Uint32Array(CACHE_SLOTS);
-  readonly #values: bigint[] = new Array<bigint>(CACHE_SLOTS).fill(0n); // matches the initial words, which are all 0
+  readonly #values: bigint[] = new Array<bigint>(CACHE_SLOTS).fill(0n); // an unused slot maps words 0, 0 to 0n
   readonly #view: BigInt64Array | BigUint64Array;
 
   /** `view` is the signed or the unsigned 64-bit view of `words`. */

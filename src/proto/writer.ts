@@ -55,7 +55,10 @@ export class Writer {
     this.#moveTo(new Uint8Array(BLOCK_BYTES));
   }
 
-  /** Prepends tag and length to a sub-message or packed list. `before` is `length` from before it was written. */
+  /**
+   * Prepends tag and length to a sub-message or packed list. `before` is this writer's `length` from before that
+   * content was written.
+   */
   prefix(tag: number, before: number): void {
     const size = this.length - before;
     this.#reserve(10);

@@ -88,7 +88,7 @@ export interface SnapshotSource {
 
 /** A streamed range response whose chunks are built on demand, one at a time. */
 export interface ChunkSource {
-  /** Yields to other work before the next chunk. */
+  /** Yields to the event loop. Await it before requesting the next chunk. */
   turn(): Promise<void>;
   /** Returns the next chunk, or null if it is not ready: call again after `turn`. */
   next(): Result<RangeChunk> | null;

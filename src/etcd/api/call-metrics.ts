@@ -24,7 +24,7 @@ const CODES = [
   ...["PermissionDenied", "ResourceExhausted", "FailedPrecondition", "Aborted", "OutOfRange", "Unimplemented"],
   ...["Internal", "Unavailable", "DataLoss", "Unauthenticated"],
 ];
-/** Sorted by name, as Go prints them, because scripts match whole lines. */
+/** Label names in alphabetical order, as Go prints them, because scripts match whole metric lines. */
 const LABELS = ["grpc_method", "grpc_service", "grpc_type"] as const;
 
 type CallLabels = Readonly<Record<(typeof LABELS)[number], string>>;

@@ -12,7 +12,7 @@ import { RequireLeaderStreams, requiresLeader } from "./require-leader.ts";
 import { checkedAfterBarrier, requiredRoleOf } from "./rpc-permissions.ts";
 
 export interface ClientServerOptions extends GrpcServerOptions {
-  /** Evaluated for each call, as is `hasLeader`. */
+  /** Whether this member is a learner. Evaluated for each call, as is `hasLeader`. */
   readonly isLearner: () => boolean;
   readonly hasLeader: () => boolean;
   readonly electionMs: number;

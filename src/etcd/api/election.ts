@@ -62,8 +62,8 @@ export function serveElection(server: GrpcServer, options: WaitQueueOptions): vo
 }
 
 /**
- * Sends what `build` returns, unless it is null, once the connection has capacity. Resolves when the stream can accept
- * more or is cancelled.
+ * Sends an observer the response that `build` returns, unless it is null, once the connection has capacity. Resolves
+ * when the stream can accept more or is cancelled.
  */
 type Send = (build: () => LeaderResponse | null) => Promise<void>;
 

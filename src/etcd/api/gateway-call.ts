@@ -84,7 +84,7 @@ class GatewayCall {
   readonly #reject: (error: unknown) => void;
   #hasStatus = false;
   #sink: BodySink | null = null;
-  /** True while the client has not yet read what was written. */
+  /** True under backpressure: the client has not yet read the response data already written. */
   #isFull = false;
   /** The remaining JSON parts of the response being written. */
   #parts: Iterator<string> | null = null;

@@ -15,7 +15,7 @@ const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
 const SPACE = 0x20;
 
-/** Every method skips white space first, and throws `JsonError` for malformed text. */
+/** Reads JSON tokens from a string. Every method skips white space first, and throws `JsonError` for malformed text. */
 export class JsonScanner {
   readonly #text: string;
   #at = 0;

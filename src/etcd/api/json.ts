@@ -25,8 +25,6 @@ function schemaOf(codec: MessageCodec<unknown>): Schema {
   return schema;
 }
 
-// ---- To JSON ----
-
 /** Serializes a message, omitting fields that are zero, empty or absent. */
 export function toJson<Message>(codec: MessageCodec<Message>, message: Message): string {
   const parts: string[] = [];
@@ -71,8 +69,6 @@ export function base64Of(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("base64");
 }
 
-// ---- From JSON ----
-
 /**
  * Parses one message. Accepts .proto and camelCase field names and quoted numbers, and ignores unknown fields. Throws
  * `JsonError`.
@@ -93,7 +89,7 @@ export function* eachFromJson<Message>(codec: MessageCodec<Message>, text: strin
 
 function readMessage(codec: MessageCodec<unknown>, json: JsonScanner, depth: number): unknown {
   if (!json.take("{")) throw json.isAtEnd() ? json.unexpected() : new JsonError("expected an object");
-  // Use the wire format's limit, so that JSON accepts exactly the messages that gRPC accepts.
+  // Use the protobuf decoder's nesting limit, so that JSON accepts exactly the messages that gRPC accepts.
   if (depth > NESTING_MAX) throw new JsonError("messages are nested too deeply");
   if (json.take("}")) return codec.create();
   const { byName } = schemaOf(codec);

@@ -28,7 +28,7 @@ const RANGE: Method<RangeRequest, RangeResponse> = {
   },
 };
 
-/** Tag of the only field of a RangeStreamResponse. */
+/** The protobuf tag of the only field of a RangeStreamResponse. */
 const RANGE_RESPONSE_TAG = 0x0a;
 
 /** Registers the KV methods. Serializable reads respond synchronously. */
@@ -77,7 +77,8 @@ function streamRange(
     const chunk = chunks?.next();
     if (chunk !== undefined && (chunk === null || send(chunk))) sendMore();
   };
-  // Also wait for the connection's queue: the per-stream limit is not enough when there are thousands of streams.
+  // Sending waits for the connection's send queue too: the per-stream limit does not bound memory when there are
+  // thousands of streams.
   const sendMore = (): void => {
     if (chunks !== null) stream.guard(chunks.turn().then(() => stream.whenWritable(sendNext)));
   };

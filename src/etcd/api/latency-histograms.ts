@@ -4,7 +4,7 @@ import type { Method } from "../../base/codec.ts";
 import { hex, type MemberId } from "../../base/ids.ts";
 import { labelsOf } from "./call-metrics.ts";
 
-/** etcd's bucket boundaries, in seconds. */
+/** etcd's histogram bucket boundaries, in seconds. */
 const DISK_BUCKETS = exponentialBuckets(0.001, 14);
 const NETWORK_BUCKETS = exponentialBuckets(0.0001, 16);
 const CALL_BUCKETS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];

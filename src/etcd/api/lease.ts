@@ -20,7 +20,7 @@ import { type Authorizer, grpcErrorOf, type PendingResult, unwrapResult } from "
 export interface LeaseCounts {
   readonly granted: number;
   readonly revoked: number;
-  /** Counted only while this member is the leader, as is `expired`. */
+  /** Number of lease renewals. Counted only while this member is the leader, as is `expired`. */
   readonly renewed: number;
   readonly expired: number;
 }

@@ -48,8 +48,6 @@ export function probeEndpoints(
   ]);
 }
 
-// ---- /health ----
-
 /**
  * Serves `/health`. `?exclude=NOSPACE` ignores that alarm, and `?serializable=true` checks only this member, without a
  * quorum.
@@ -73,8 +71,6 @@ function health(reason: string): Http1Response {
   const body = JSON.stringify({ health: String(isHealthy), reason });
   return isHealthy ? textResponse(200, body) : textResponse(503, `${body}\n`);
 }
-
-// ---- /livez and /readyz ----
 
 function checkEndpoints(path: string, checks: Checks): readonly (readonly [string, Endpoint])[] {
   const root: Endpoint = ({ query }) => {

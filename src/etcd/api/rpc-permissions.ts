@@ -11,7 +11,7 @@ type RequiredRole = Parameters<Authorizer["authorize"]>[1];
 const OPEN: ReadonlySet<string> = pathsOf(Health.Check, Health.Watch, Auth.Authenticate);
 const USER: ReadonlySet<string> = pathsOf(
   ...[Cluster.MemberList, Maintenance.Status],
-  // These grant a lease if the request has none, so they need the same role as LeaseGrant.
+  // Lock and Campaign grant a lease if the request has none, so they need the same role as LeaseGrant.
   ...[Lock.Lock, Election.Campaign],
   ...[Lease.LeaseGrant, Lease.LeaseRevoke, Lease.LeaseTimeToLive, Lease.LeaseLeases],
 );
@@ -34,8 +34,9 @@ export function requiredRoleOf(path: string): (request: unknown) => RequiredRole
 }
 
 /**
- * Methods authorized by the caller's identity alone, for which a lagging member would accept a revoked token. They need
- * a quorum anyway. Snapshot and Defragment are excluded, because they must work without one.
+ * Methods that are authorized after a read barrier. They check only the caller's identity, so a lagging member would
+ * otherwise accept a revoked token, and they need a quorum anyway. Snapshot and Defragment are excluded, because they
+ * must work without one.
  */
 const LINEARIZABLE: ReadonlySet<string> = pathsOf(
   ...[Cluster.MemberAdd, Cluster.MemberRemove, Cluster.MemberUpdate, Cluster.MemberPromote],

@@ -15,8 +15,8 @@ const CHUNK_BYTES = 64 * 1024;
 /** Maximum concurrent snapshots. Each reads the whole store and keeps freed pages from being reused meanwhile. */
 const STREAMS_MAX = 4;
 /**
- * A client is dropped after this many checks without progress. Checks are counted instead of elapsed time, so that a
- * pause of this process is not blamed on the client.
+ * A snapshot stream is aborted after this many stall checks in which its client read nothing. Checks are counted
+ * instead of elapsed time, so that a pause of this process is not blamed on the client.
  */
 const STALLED_CHECKS_MAX = 6;
 const STALL_CHECK_MS = 10_000;

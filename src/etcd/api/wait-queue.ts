@@ -109,8 +109,8 @@ export class WaitQueue {
    * is gone, for example after lease expiry. A call that fails or is cancelled leaves the queue.
    */
   async waitUntilFirst(entry: QueueEntry): Promise<ResponseHeader | null> {
-    // Delete a key that this call created as the server: the caller may have lost its permission, and the key would
-    // then block the queue until its lease expires.
+    // On failure or cancellation, a key that this call created is deleted with the server's own permissions: the caller
+    // may have lost its permission, and the key would then block the queue until its lease expires.
     const giveUp = (): Promise<unknown> => this.leave(entry, entry.isNew ? SERVER_CALLER : undefined).catch(() => {});
     this.#call.whenCancelled(() => void giveUp());
     try {
@@ -158,11 +158,11 @@ export class WaitQueue {
     let wake = (): void => {};
     const stream = this.#options.watches.openStream({
       send: ({ shared }) => {
-        // The other part, `own`, holds only the watch id. Decoding without a copy keeps one value in memory for all
-        // observers.
+        // `shared` is the encoded watch response without its watch id, which is not needed here. Decoding does not
+        // copy, so all observers share one value in memory.
         arrived.push(WatchResponse.decode(shared));
         wake();
-        // Accept one response at a time, because the consumer may be slow.
+        // Signal backpressure after every watch response, because the consumer may be slow.
         return false;
       },
     });

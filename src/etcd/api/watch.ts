@@ -30,7 +30,8 @@ export class WatchApi {
 
   #accept(stream: Stream): void {
     let watches: WatchStreamBackend | null = null;
-    // Requests received before this member is serving. The stream is paused, so its window bounds them.
+    // Requests received before this member is serving. The stream is paused meanwhile, so its HTTP/2 flow-control
+    // window bounds them.
     let buffered: WatchRequest[] = [];
     let over = false;
     const close = (): void => {

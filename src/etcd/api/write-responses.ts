@@ -16,7 +16,9 @@ const SMALL_BYTES = 16 * 1024;
 type Call = Pick<ServerCall, "remote" | "whenCancelled">;
 
 export class WriteResponses {
-  /** Waiting bytes by client address. Only connections with waiting responses have an entry. */
+  /**
+   * Bytes of write responses waiting to be sent, by client address. Only connections with such responses have an entry.
+   */
   readonly #waitingBytes = new Map<string, number>();
 
   /** Like `unwrapResult`, but rejects with `appliedWithFullConnection` if the call's connection is at the limit. */

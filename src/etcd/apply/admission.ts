@@ -10,7 +10,7 @@ import { NEWEST, type StoreView } from "../mvcc/view.ts";
 import { evaluateCompare } from "./compare.ts";
 import { ReadBudget } from "./read-budget.ts";
 
-/** Transactions within these limits skip the estimate: at worst they scan the store a few times. */
+/** Transactions within these limits skip the read-cost estimate: at worst they scan the store a few times. */
 const UNCHECKED_RANGES_MAX = 8;
 const UNCHECKED_COMPARES_MAX = 128;
 

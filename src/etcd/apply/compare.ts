@@ -46,7 +46,7 @@ function holdsFor(compare: Compare, kv: typeof ABSENT): boolean {
     case CompareResult.LESS:
       return order < 0;
     default:
-      return true; // as in etcd, an unknown operator is true
+      return true; // as in etcd, a compare with an unknown operator succeeds
   }
 }
 

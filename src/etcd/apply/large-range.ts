@@ -27,7 +27,7 @@ interface SliceResult {
   readonly ready: Promise<boolean> | null;
 }
 
-/** A cheap test that examines at most SMALL_KEYS keys. */
+/** Whether the range must be served in slices. Cheap: examines at most SMALL_KEYS keys. */
 export function isLargeRange(view: StoreView, request: RangeRequest): boolean {
   if (request.rangeEnd.length === 0 || view.generation === null) return false;
   return view.countSlice(keyRange(request.key, request.rangeEnd), NEWEST, SMALL_KEYS).next !== null;
@@ -58,13 +58,13 @@ export async function serveLargeRange(
   }
 }
 
-/** One attempt at the range. Every method resolves with null if the store is replaced meanwhile. */
+/** One attempt to serve a large range. Every method resolves with null if a snapshot replaces the store meanwhile. */
 class LargeRange {
   readonly #view: StoreView;
   readonly #request: RangeRequest;
   readonly #at: Revision;
   readonly #header: ResponseHeader;
-  /** Resolves with false if the store was replaced. */
+  /** Yields to the event loop between slices. Resolves with false if a snapshot replaced the store meanwhile. */
   readonly #pause: () => Promise<boolean>;
 
   constructor(
@@ -108,7 +108,7 @@ class LargeRange {
    */
   async #sortedOrFiltered(): Promise<RangeResponse | null> {
     const { limit, sortTarget } = this.#request;
-    // Keep one more than the limit, to compute `more`.
+    // Keep one key-value more than the limit, to compute the response's `more` flag.
     const first = new TopK(this.#request, limit > 0 ? limit + 1 : Number.POSITIVE_INFINITY, this.#pause);
     // Sorting by value needs the values, even for a keys-only response.
     const keysOnly = this.#request.keysOnly && sortTarget !== SortTarget.VALUE;

@@ -17,7 +17,7 @@ import type { MakeHeader } from "./header.ts";
 import { checkRevision } from "./range.ts";
 
 export interface RangeChunk {
-  /** Only the last chunk has the header, `more` and `count`. */
+  /** The chunk's key-values. Only the last chunk also has the header, `more` and `count`. */
   readonly response: EncodedRange;
   readonly isLast: boolean;
 }

@@ -16,7 +16,7 @@ export const UNLIMITED: number = Number.MAX_SAFE_INTEGER;
 /** A budget that is exceeded from the start, so nothing is read. */
 export const NO_READS = -1;
 
-/** The cost of each key that a range examines in the index, including deleted keys. */
+/** Bytes charged to the read budget for each key that a range examines in the index, including deleted keys. */
 const VISIT_BYTES = 16;
 
 export class ReadBudget implements RangeSource {

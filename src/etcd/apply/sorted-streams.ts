@@ -29,7 +29,8 @@ export class SortedStreams {
       assert(result instanceof EncodedRange, "a sorted range is encoded");
       return this.#hold(result);
     });
-    // The queue must not retain the result. A rejection reaches the caller through `opened`.
+    // The promise chain that serializes the reads must not retain their results. A rejection reaches the caller through
+    // `opened`.
     const ignore = (): void => {};
     this.#building = opened.then(ignore, ignore);
     return opened;

@@ -17,13 +17,15 @@ const SORT_SLICE_ITEMS = 2000;
 
 export class TopK {
   readonly #wanted: number;
-  /** Null means key order. */
+  /** The requested sort order, or null to sort by key. */
   readonly #order: RangeOrder | null;
   readonly #isBackwards: boolean;
-  /** Resolves with false if the store was replaced, which aborts the sort. */
+  /** Yields to the event loop. Resolves with false if a snapshot replaced the store, which aborts the sort. */
   readonly #pause: () => Promise<boolean>;
   #kept: Candidate[] = [];
-  /** The last item of a full sorted result. Anything that does not sort before it can be dropped. */
+  /**
+   * The last of the top k items, once that many are sorted. A candidate that does not sort before it can be dropped.
+   */
   #last: Candidate | null = null;
 
   constructor(request: RangeRequest, limit: number, pause: () => Promise<boolean>) {

@@ -51,8 +51,8 @@ export function isSerializableTxn(request: TxnRequest): boolean {
 }
 
 /**
- * Serves a read-only transaction without Raft. No state depends on its path, so its compares count against the limit
- * too.
+ * Serves a read-only transaction without Raft. No state depends on which branch it takes, so its compares are charged
+ * to the read budget too.
  */
 export function serveReadOnlyTxn(
   store: MvccStore,
@@ -99,8 +99,8 @@ function checkPath(view: StoreView, hasLease: HasLease, path: Path): EtcdError |
 }
 
 /**
- * Checks a revision against the state before the transaction. Unlike in a plain range, a negative one is not the
- * newest.
+ * Checks a range's revision against the state before the transaction. Unlike in a plain range, a negative revision does
+ * not mean the newest.
  */
 function checkRangeInTxn(view: StoreView, revision: number): EtcdError | null {
   if (revision === 0) return null;

@@ -111,7 +111,10 @@ interface Footprint {
   readonly deletions: readonly Deletion[];
 }
 
-/** Owner numbers for a list's direct operations. Its nested transactions are numbered 0, 1, ... in between. */
+/**
+ * Each write is tagged with an owner number, for the duplicate-key check. A list's own deletions get the lowest and its
+ * own puts the highest; its nested transactions are numbered 0, 1, ... in between.
+ */
 const OWN_DELETION = -1;
 const OWN_PUT = Number.POSITIVE_INFINITY;
 
@@ -164,15 +167,18 @@ function footprintOf({ request }: RequestOp): Footprint | null {
   }
 }
 
-/** Whether a put falls in a deletion with a lower owner number. Sweeps puts and deletions in key order. */
+/**
+ * Whether a put's key lies in the range of a deletion with a lower owner number (see `OWN_DELETION`), which is a
+ * duplicate-key conflict. Sweeps puts and deletions in key order.
+ */
 function isPutUnderDeletion(
   owners: ReadonlyMap<string, number>,
   deletions: readonly (Deletion & { readonly owner: number })[],
 ): boolean {
   const puts = [...owners].sort(([a], [b]) => (a < b ? -1 : 1));
   const begun = deletions.toSorted((a, b) => (a.from < b.from ? -1 : a.from > b.from ? 1 : 0));
-  // The active deletions, ascending in both owner and end: a higher owner's deletion matters only if it reaches
-  // further.
+  // The deletions that cover the sweep position, ascending in both owner number and range end: a deletion with a higher
+  // owner number matters only if it reaches further.
   const open: { readonly owner: number; readonly to: string }[] = [];
   let next = 0;
   for (const [key, owner] of puts) {
@@ -183,7 +189,7 @@ function isPutUnderDeletion(
       if (at > 0 && (open[at - 1] as { to: string }).to >= deletion.to) continue;
       let end = at;
       while (end < open.length && (open[end] as { to: string }).to <= deletion.to) end++;
-      // Skip this deletion if one with the same owner reaches further.
+      // Skip this deletion if an open deletion with the same owner number has a later range end.
       if (end < open.length && open[end]?.owner === deletion.owner) continue;
       open.splice(at, end - at, deletion);
     }

@@ -12,7 +12,10 @@ import type { ReadBudget } from "./read-budget.ts";
 /** Whether a lease exists. */
 export type HasLease = (id: bigint) => boolean;
 
-/** The checks that depend on the state. Returns null if the put may run. */
+/**
+ * Checks a put against the current state (its lease, and the key that `ignoreValue` or `ignoreLease` needs). Returns
+ * null if the put may run.
+ */
 export function checkPut(view: StoreView, hasLease: HasLease, request: PutRequest): EtcdError | null {
   if (request.lease !== NO_LEASE && !hasLease(request.lease)) return ETCD_ERRORS.leaseNotFound;
   const needsPrevious = request.ignoreValue || request.ignoreLease;
@@ -43,7 +46,9 @@ export function runPut(store: MvccStore, request: PutRequest, makeHeader: MakeHe
   return { header: makeHeader(store.writeRevision), prevKv: request.prevKv ? previous : null };
 }
 
-/** The deletion always happens in full. The budget limits only the previous key-values in the response. */
+/**
+ * Deletes the whole range, whatever the read budget. The budget limits only the previous key-values in the response.
+ */
 export function applyDeleteRange(
   store: MvccStore,
   request: DeleteRangeRequest,

@@ -18,7 +18,9 @@ const TEXT_MAX_CHARACTERS = 256;
 export class AuditLog {
   readonly #trace: Trace;
   readonly #failedLogins: Pick<Trace, "warn">;
-  /** Has its own rate limit, so that a flood of failed logins cannot hide failed changes. */
+  /**
+   * The log for rejected auth changes. It has its own rate limit, so that a flood of failed logins cannot hide them.
+   */
   readonly #failedChanges: Pick<Trace, "warn">;
 
   constructor(trace: Trace, clock: Clock) {
@@ -49,7 +51,7 @@ export class AuditLog {
   }
 }
 
-/** The messages are etcd's, so that existing alerts match. */
+/** Returns the log message and fields for an auth change. The messages are etcd's, so that existing alerts match. */
 function describe(command: InternalRaftRequest): readonly [string, TraceFields] {
   const { authUserAdd, authUserDelete, authUserChangePassword, authUserGrantRole, authUserRevokeRole } = command;
   const { authRoleAdd, authRoleDelete, authRoleGrantPermission, authRoleRevokePermission } = command;

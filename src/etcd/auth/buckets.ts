@@ -4,7 +4,10 @@
 export const AUTH_BUCKETS = ["auth", "authRoles", "authUsers"] as const;
 export type AuthBucket = (typeof AUTH_BUCKETS)[number];
 
-/** Maximum length of a user or role name. etcd has no limit; ours keeps the prefixed key within the backend's. */
+/**
+ * Maximum length of a user or role name. etcd has no limit; this one keeps the prefixed name within the backend's key
+ * size limit.
+ */
 export const NAME_MAX_BYTES = 1000;
 
 /** Returns the key range of an etcd bucket within our `auth` bucket. `from` is the prefix: the name and a slash. */

@@ -5,9 +5,12 @@ import { compare, hash } from "bcrypt";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
 import type { Cancellable } from "../model.ts";
 
-/** bcrypt ignores further bytes, so longer passwords would collide. */
+/** Maximum length of a new password. bcrypt ignores further bytes, so longer passwords would collide. */
 const PASSWORD_MAX_BYTES = 72;
-/** Older Go etcd releases accepted longer passwords, so a login may use one. The limit bounds the queue's memory. */
+/**
+ * Maximum password length at login, which bounds the queue's memory. It is higher because older Go etcd releases
+ * accepted passwords above 72 bytes.
+ */
 const LOGIN_PASSWORD_MAX_BYTES = 16 * 1024;
 const QUEUE_MAX = 1_000;
 
@@ -31,7 +34,8 @@ export class Passwords {
   /** Whether `password` matches the hash. Resolves with an error if the queue is full or the call is cancelled. */
   async matches(password: string, hashed: Uint8Array, call: Cancellable): Promise<boolean | EtcdError> {
     if (Buffer.byteLength(password) > LOGIN_PASSWORD_MAX_BYTES) return false;
-    // Go ignores the minor version, such as the $2y$ of htpasswd and PHP, and always runs the $2b$ algorithm.
+    // Go's bcrypt ignores a hash's minor version, such as the $2y$ of htpasswd and PHP, and always runs the $2b$
+    // algorithm.
     const text = Buffer.from(hashed)
       .toString("latin1")
       .replace(/^\$2[a-z]\$/, "$2b$");

@@ -19,7 +19,10 @@ export interface Tokens {
 /** Rejects every token. Used when tokens are disabled and only client certificates identify users. */
 export const NO_TOKENS: Tokens = { callerOf: () => null };
 
-/** One object is shared by all requests with the same token, so that waiting requests see its revocation. */
+/**
+ * The user behind a simple token. All requests with that token share one object, so that waiting requests see its
+ * revocation.
+ */
 interface TokenCaller {
   username: string;
   readonly authRevision: number;

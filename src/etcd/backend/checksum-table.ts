@@ -14,7 +14,7 @@ const KEY = 2;
 const STRIDE_MIN = KEY + 2;
 
 class Chunk {
-  /** Identifies the only table that may modify this chunk in place. */
+  /** Copy-on-write token of the only table that may modify this chunk in place. */
   readonly owner: object;
   /** Words per entry: enough for the chunk's longest key. */
   readonly stride: number;
@@ -37,7 +37,7 @@ class Chunk {
   }
 }
 
-/** The key being looked up, laid out as an entry. */
+/** The probe: the key being looked up, in the same word layout as a table entry. */
 let probe = new Uint32Array(16);
 let probeStride = STRIDE_MIN;
 
@@ -58,7 +58,10 @@ function setProbe(key: Uint8Array): void {
   probeStride = word < STRIDE_MIN ? STRIDE_MIN : word;
 }
 
-/** A key's first 8 bytes as a number (for a revision key, the revision). Keys with different ranks sort by rank. */
+/**
+ * Returns a key's rank: its first 8 bytes as a number (for a revision key, the revision). Keys with different ranks
+ * sort by rank.
+ */
 function rankOf(words: Uint32Array, start: number): number {
   return (words[start + KEY] as number) * 2 ** 32 + (words[start + KEY + 1] as number);
 }

@@ -47,11 +47,15 @@ export interface LmdbOptions {
 type Visit = Parameters<BucketReader["scan"]>[2];
 
 /**
- * LMDB leaves pages full only in append mode, for a new last key. Otherwise a page split moves the last entry to the
- * new page, which wastes a third of each page with 1 kB values and half with larger ones.
+ * Put options for LMDB's append mode, which applies to a new last key and is the only mode that leaves pages full.
+ * Otherwise a page split moves the last entry to the new page, which wastes a third of each page with 1 kB values and
+ * half with larger ones.
  */
 const APPENDED = { append: true } as const;
-/** Smaller values do not use append mode: the saved space is not worth the promise that `lmdb` creates per append. */
+/**
+ * Minimum value size for LMDB's append mode. Below it, the saved space is not worth the promise that `lmdb` creates per
+ * append.
+ */
 const APPENDED_FROM_BYTES = 512;
 
 /**
@@ -254,7 +258,7 @@ class LmdbBackend implements Backend {
   }
 
   commit(changes: readonly Change[], base: LogBase): Committed {
-    // Throws after corruption was detected: the changes may come from a partially applied entry.
+    // `#usable` throws once corruption was detected, because the changes may then come from a partially applied entry.
     const { database, checksums: checksumsBefore } = this.#usable();
     const encodedBase = encodeBase(base);
     const checksums = checksumsAfter(checksumsBefore, changes, encodedBase);

@@ -3,7 +3,10 @@
  * `raft/mutation-points.ts`. Production code uses `CORRECT_BACKEND`.
  */
 export interface BackendMutationPoints {
-  /** Whether a database with this number of free lists needs a small commit before any other (see `openToWrite`). */
+  /**
+   * Whether an LMDB file with this many free-page lists needs a small first commit, which avoids a crash in lmdb 3.5.6
+   * (see `openToWrite`).
+   */
   readonly needsFreeList: (lists: number) => boolean;
 }
 

@@ -1,8 +1,8 @@
 /**
- * Buffers applied changes until they are committed to the backend (D5). Reads see pending changes first, then those
- * being committed, then the backend. A commit contains only whole Raft entries, with the log position of the last one.
- * It starts 100 ms after the first change, or at 2,500 operations or 16 MiB (which take a few milliseconds to hand to
- * the backend). One commit is in flight at a time, and only `flush` waits for durability.
+ * Buffers applied changes until they are committed to the backend (docs/decisions.md, D5). Reads see pending changes
+ * first, then those being committed, then the backend. A commit contains only whole Raft entries, with the log position
+ * of the last one. It starts 100 ms after the first change, or at 2,500 operations or 16 MiB (which take a few
+ * milliseconds to hand to the backend). One commit is in flight at a time, and only `flush` waits for durability.
  */
 import { assert } from "../../base/assert.ts";
 import type { LogIndex } from "../../base/ids.ts";
@@ -298,7 +298,7 @@ export class WriteBuffer implements BucketReader {
       this.#committing = null;
       return;
     }
-    // On a busy member the next commit is always due, so let a waiting defragmentation go first.
+    // On a busy member the next commit is always due, so let a waiting defragmentation go first or it would starve.
     if (this.#isDue() && !this.#isDefragmentDue) void this.commit();
   }
 

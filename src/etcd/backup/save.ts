@@ -89,7 +89,8 @@ async function* withoutPrefix(
 }
 
 /**
- * Appends an empty placeholder row if a restore bumped the revision above the last change: etcd's tools read it there.
+ * Appends an empty placeholder row if a restore bumped the revision above the last change, because etcd's tools take
+ * the revision from the last row.
  */
 async function* withRevisionPlaceholder(
   revision: number,

@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 
 export const SUM_BYTES = 32;
-/** A database is a multiple of this size, so a remainder of SUM_BYTES means that a checksum follows. */
+/** A database's size is a multiple of this, so a remainder of SUM_BYTES means that a checksum is appended. */
 const SECTOR_BYTES = 512;
 
 export function hasSum(fileBytes: number): boolean {

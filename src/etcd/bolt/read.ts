@@ -147,7 +147,8 @@ export async function isBolt(source: BoltSource): Promise<boolean> {
 
 /** Returns the valid meta page with the highest transaction id, or null if there is none. */
 async function newestMeta(source: BoltSource): Promise<Meta | null> {
-  // The second meta page is one page in, but the first, which has the page size, may be corrupt. Try every size.
+  // The second meta page's offset is the page size, but the first meta page, which states that size, may be corrupt. So
+  // try every supported size.
   const offsets = [0];
   for (let bytes = PAGE_BYTES_MIN; bytes <= PAGE_BYTES_MAX; bytes *= 2) offsets.push(bytes);
   let newest: Meta | null = null;

@@ -4,13 +4,16 @@ import { ELEMENT_BYTES, IS_BUCKET, PAGE_HEADER_BYTES, PAGE_KIND } from "./format
 
 /** bbolt's page size on most machines. Readers take the size from the meta page. */
 export const PAGE_BYTES = 4096;
-/** bbolt asserts this when it rebalances: Go etcd panics on a branch with one child at its next compaction. */
+/**
+ * Minimum number of children of a branch page. bbolt asserts this when it rebalances: Go etcd panics on a branch with
+ * one child at its next compaction.
+ */
 const CHILDREN_MIN = 2;
 
 /** A page element: a key with its value (leaf) or with its child page (branch). */
 interface Element {
   readonly key: Uint8Array;
-  /** Used by leaf elements only, as is `isBucket`. */
+  /** The row's value. Used by leaf elements only, as is `isBucket`. */
   readonly value: Uint8Array;
   readonly isBucket: boolean;
   /** The child's page id. Used by branch elements only. */

@@ -49,7 +49,10 @@ export async function boltFileOf(buckets: readonly BoltBucket[]): Promise<BoltFi
   };
 }
 
-/** Yields 0 after each slice, and finally the root's page id. */
+/**
+ * Writes each bucket's tree, then the tree of bucket names. Yields 0 after each slice of rows, and finally the root's
+ * page id.
+ */
 async function* writeBuckets(
   buckets: readonly BoltBucket[],
   pages: PageSequence,

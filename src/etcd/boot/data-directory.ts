@@ -36,7 +36,7 @@ export interface MemberData {
   readonly identity: Identity;
   readonly members: readonly ClusterMember[];
   readonly storage: Storage;
-  /** The store's contents at cluster creation (see initial-state.ts). */
+  /** Identifies the store's contents at cluster creation: empty, or a backup (see initial-state.ts). */
   readonly initialState: string;
   readonly startNumber: number;
 }
@@ -60,7 +60,7 @@ export async function lockDataDirectory(config: Config): Promise<DirectoryLock> 
 async function lockFor(flag: string, directory: string): Promise<DirectoryLock> {
   try {
     return await lockDirectory(directory).catch((error: unknown) => {
-      // The lock is a file too, so on a full disk the temporary copies must be deleted first.
+      // Taking the lock creates a file, so on a full disk the temporary copies of the store must be deleted first.
       if (!isNoSpace(error) || !clearCopies(directory)) throw error;
       return lockDirectory(directory);
     });

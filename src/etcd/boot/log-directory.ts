@@ -1,4 +1,4 @@
-/** Implements --wal-dir, which directories the WAL outside the member folder, usually on another disk. */
+/** Implements --wal-dir, which places the WAL outside the member folder, usually on another disk. */
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import type { Disk } from "../../env/disk.ts";
@@ -62,7 +62,7 @@ function withLogOn(disk: Disk, logs: Disk): Disk {
     rename: (from, to) => of(from).rename(from, to),
     remove: (name) => of(name).remove(name),
     async syncDirectory(name) {
-      // The root directory has entries on both disks.
+      // The root directory has entries on both the data disk and the WAL disk, so sync it on both.
       if (name === ".") await logs.syncDirectory(name);
       await of(name).syncDirectory(name);
     },

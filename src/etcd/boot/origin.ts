@@ -34,10 +34,11 @@ const JOIN_TIMEOUT_MS = 5_000;
 const BOOTSTRAP_TIMEOUT_MS = 1_000;
 
 /**
- * `log` is the identity stored in the WAL, or null if there is none. Rejects with `EnvironmentError` or `ConfigError`.
+ * Determines this member's identity and whether it bootstraps, joins or restarts. `log` is the identity stored in the
+ * WAL, or null if there is none. Rejects with `EnvironmentError` or `ConfigError`.
  */
 export async function originOf(config: Config, log: Identity | null): Promise<Origin> {
-  // An empty WAL folder was treated as a restart so far, so the initial cluster may not have been validated yet.
+  // Earlier startup steps take an empty WAL folder for a restart, so --initial-cluster may not have been validated yet.
   if (log === null) checkInitialCluster(config);
   else if (!config.initialCluster.has(config.name)) return { identity: log, members: [], bootstrap: null };
   const initial = initialIdentity(config);

@@ -22,7 +22,7 @@ const SYSTEM_RESOLVER: Resolver = {
 const RESULT_TTL_MS = 5_000;
 const RESULTS_MAX = 256;
 const WARNING_INTERVAL_MS = 60_000;
-/** Enough for one warning per peer of a large cluster. */
+/** Rate limit for address mismatch warnings: enough for one per peer of a large cluster. */
 const WARNINGS_PER_INTERVAL = 10;
 
 /**

@@ -31,7 +31,8 @@ function entriesOf(list: DerValue): readonly DerValue[] {
   let at = 0;
   const next = (...tags: readonly number[]): DerValue | null =>
     tags.includes(fields[at]?.tag ?? -1) ? (fields[at++] as DerValue) : null;
-  // In order: version (optional), algorithm, issuer, thisUpdate, and optionally nextUpdate, the entries and extensions.
+  // A CRL's fields, in order: version (optional), algorithm, issuer, thisUpdate, and optionally nextUpdate, the entries
+  // and extensions.
   next(INTEGER);
   if (!next(SEQUENCE) || !next(SEQUENCE) || !next(UTC_TIME, GENERALIZED_TIME)) throw new CodecError(NOT_A_CRL);
   next(UTC_TIME, GENERALIZED_TIME);

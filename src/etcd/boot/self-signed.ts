@@ -26,7 +26,10 @@ const OBJECTS = {
 } as const;
 const YEAR_MS = 365 * 24 * 3_600_000;
 
-/** Writes both files unless they exist: as in etcd, later starts reuse them. Throws file system errors. */
+/**
+ * Writes a key and a self-signed certificate unless the files exist: as in etcd, later starts reuse them. Throws file
+ * system errors.
+ */
 export function makeSelfSigned(certFile: string, keyFile: string, { hosts, years }: SelfSigned): void {
   if (existsSync(certFile) && existsSync(keyFile)) return;
   mkdirSync(dirname(certFile), { recursive: true, mode: 0o700 });
@@ -65,7 +68,7 @@ function extensionsFor(hosts: readonly string[]): readonly Uint8Array[] {
   );
   return [
     extension("basicConstraints", writeDer(SEQUENCE, writeDer(BOOLEAN, Buffer.of(0xff))), critical),
-    // digitalSignature and keyCertSign.
+    // 0x84 sets the key usage bits digitalSignature and keyCertSign.
     extension("keyUsage", writeDer(BIT_STRING, Buffer.of(2, 0x84)), critical),
     extension("extendedKeyUsage", writeDer(SEQUENCE, object("serverAuth"), object("clientAuth"))),
     extension("subjectAltName", writeDer(SEQUENCE, ...names)),

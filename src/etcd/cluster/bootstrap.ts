@@ -8,8 +8,8 @@ import { encodeMember, memberKey } from "./member-codec.ts";
 export const BOOTSTRAP_ENTRY: Pick<LogBase, "index" | "term"> = { index: 1 as LogIndex, term: 1 as Term };
 
 /**
- * The initial state of a cluster that was not restored from a backup. Members exchange these texts
- * (boot/initial-state.ts).
+ * The initial state of a cluster that was not restored from a backup. Members compare their initial states when they
+ * connect (boot/initial-state.ts).
  */
 export const EMPTY_STATE = "empty";
 /** The initial state is unknown for earlier releases, for directories they have run on, and for members added later. */

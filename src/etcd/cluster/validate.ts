@@ -80,8 +80,6 @@ function sharesUrl(members: readonly ClusterMember[], id: MemberId, peerUrls: re
   return members.some((other) => other.id !== id && other.peerUrls.some((url) => urls.has(url)));
 }
 
-// --- etcd's --strict-reconfig-check ---
-
 /**
  * Rejects an addition that would endanger quorum: enough voters must be started and connected even if the new one is
  * down.

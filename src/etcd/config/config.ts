@@ -203,7 +203,7 @@ function buildConfig(values: Values): Config {
     minPingIntervalMs: values.durationMs("grpc-keepalive-min-time", "0") || null,
     defragmentThresholdBytes:
       values.natural("bootstrap-defrag-threshold-megabytes", 0) * 1024 ** 2 || Number.POSITIVE_INFINITY,
-    // As in etcd, 0 selects the default, here and for the next two flags.
+    // As in etcd, 0 selects the default for the batch interval, the batch limit and the watch progress interval.
     backendCommitMs: values.durationMs("backend-batch-interval", "0") || DEFAULT_BATCH_INTERVAL_MS,
     backendOperationsMax: values.positiveOrDefault("backend-batch-limit", DEFAULTS.batchOperations),
     watchProgressMs: watchProgressMs(values),

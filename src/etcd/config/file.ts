@@ -10,7 +10,10 @@ import { type Entry, readYaml, textOf, type YamlValue } from "./yaml.ts";
 
 /** Matches security-related flags. */
 const SECURITY_FLAG = /cert|key|ca-file|crl|tls|cipher|auth|insecure|san-verification|^cors$|^host-whitelist$/;
-/** Matches the sections, as "heading.key", in which an unknown key may be a misspelled security setting. */
+/**
+ * Matches the keys, written as "section.key", of the sections in which an unknown key may be a misspelled security
+ * setting.
+ */
 const SECURITY_SECTION = /^(\w+-transport-security|discovery-config\.client\.(secure|auth))\./;
 /** Go etcd parses YAML 1.1, which has more spellings of booleans than YAML 1.2. */
 const YES = /^(y|yes|on|true)$/i;

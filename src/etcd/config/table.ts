@@ -57,7 +57,7 @@ const PINGS = "dead connections are detected by the operating system";
 const COMPACTION = "compaction always deletes in small batches";
 
 export const TABLE: Readonly<Record<string, FlagRow>> = {
-  // ---- Member ----
+  // Flags for this member alone.
   name: supported("NAME", "member name (default: default)"),
   "data-dir": supported("DIR", "data directory (default: NAME.etcd)"),
   "wal-dir": supported("DIR", "separate directory for the WAL (default: inside --data-dir)"),
@@ -102,7 +102,7 @@ export const TABLE: Readonly<Record<string, FlagRow>> = {
   "warning-apply-duration": ignored("use --warning-unary-request-duration to log slow requests"),
   "warning-unary-request-duration": supported("DURATION", "log requests slower than this (default: 300ms)"),
 
-  // ---- Clustering ----
+  // Flags for forming and joining a cluster.
   "initial-advertise-peer-urls": supported("URL,...", `URLs to advertise to peers (default: ${DEFAULTS.peerUrls})`),
   "advertise-client-urls": supported("URL,...", `URLs to advertise to clients (default: ${DEFAULTS.clientUrls})`),
   "initial-cluster": supported("NAME=URL,...", "initial members and their peer URLs (default: only this member)"),
@@ -141,7 +141,7 @@ export const TABLE: Readonly<Record<string, FlagRow>> = {
   "discovery-user": supported("NAME[:PASSWORD]", "user name for the discovery service"),
   "discovery-password": supported("PASSWORD", "password for --discovery-user"),
 
-  // ---- Compaction and defragmentation ----
+  // Flags for compaction and defragmentation.
   "auto-compaction-mode": supported(
     "periodic|revision",
     "how to interpret --auto-compaction-retention (default: periodic)",
@@ -157,7 +157,7 @@ export const TABLE: Readonly<Record<string, FlagRow>> = {
     "defragment at startup if that frees at least this much; 0 disables (default: 0)",
   ),
 
-  // ---- Security ----
+  // Flags for TLS, authentication and access control.
   "cert-file": supported("FILE", "server certificate (PEM), required for https:// client URLs"),
   "key-file": supported("FILE", "private key for --cert-file"),
   "trusted-ca-file": supported("FILE", "CA bundle; clients must present a certificate that it verifies"),
@@ -218,7 +218,7 @@ export const TABLE: Readonly<Record<string, FlagRow>> = {
   ),
   "downgrade-check-time": ignored("an etcd-ts cluster has a single version"),
 
-  // ---- Logging and monitoring ----
+  // Flags for logging and monitoring.
   "log-level": supported("LEVEL", `${LOG_LEVELS.join(", ")} (default: info)`),
   "log-outputs": supported("OUTPUT,...", "stderr, stdout, or files to append to (default: stderr)"),
   "log-format": ignored("logs are always JSON", "json"),
@@ -238,7 +238,7 @@ export const TABLE: Readonly<Record<string, FlagRow>> = {
   "distributed-tracing-instance-id": ignored(NO_TRACES),
   "distributed-tracing-sampling-rate": ignored(NO_TRACES),
 
-  // ---- Other, experimental and obsolete flags ----
+  // Miscellaneous, experimental and obsolete flags.
   "config-file": supported("FILE", "YAML or JSON configuration; all other flags and variables are then ignored"),
   "feature-gates": supported("GATE=BOOL,...", "etcd's feature gates, an alternative to the equivalent flags"),
   "experimental-enable-lease-checkpoint": CHECKPOINTS,

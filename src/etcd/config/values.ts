@@ -4,7 +4,7 @@ import { durationError, parseDurationMs } from "../../base/duration.ts";
 import { bool, ConfigError, type FlagValues } from "./flags.ts";
 import { TABLE } from "./table.ts";
 
-/** Each getter takes a flag and its default, and throws `ConfigError` if the value is invalid. */
+/** Typed getters for flags. Each takes a flag and its default, and throws `ConfigError` if the value is invalid. */
 export class Values {
   readonly #values: FlagValues["values"];
 

@@ -13,7 +13,7 @@ export type YamlValue =
 
 const DEPTH_MAX = 16;
 const TOO_DEEP = `nested more than ${DEPTH_MAX} levels deep`;
-/** Limited because resolving each alias searches the whole document. */
+/** Maximum number of YAML aliases. Limited because resolving each one searches the whole document. */
 const ALIASES_MAX = 100;
 
 /** Returns one value per document, with aliases and merge keys (`<<`) expanded. Throws `ConfigError`. */
@@ -57,7 +57,7 @@ function* tokensOf(text: string, lineCounter: LineCounter): Generator<CST.Token>
       if (token.type === "error") throw syntaxError(token.message, token.offset, lineCounter);
       yield token;
     }
-    // The stack also holds the document and the current scalar.
+    // The 2 allows for the document and the current scalar, which are also on the parser's stack.
     if (parser.stack.length > DEPTH_MAX + 2) throw new ConfigError(TOO_DEEP);
   }
   yield* parser.end();

@@ -64,8 +64,6 @@ export class LeaseExpiry {
     }
   }
 
-  // --- lease state changes ---
-
   granted(lease: Lease, nowMs: number): void {
     if (this.#hasBegun) this.#setDeadline(lease, nowMs + lease.ttlSeconds * 1000);
   }
@@ -81,8 +79,6 @@ export class LeaseExpiry {
     this.#checkpoints.delete(id);
     this.#proposed.delete(id);
   }
-
-  // --- deadlines ---
 
   /**
    * Time until the lease expires; negative if it has expired but is not yet revoked. Valid for an existing lease after
@@ -129,7 +125,7 @@ export class LeaseExpiry {
   }
 
   /**
-   * Sequence number of the last checkpoint proposal. Read it before proposing to clear, then pass it to
+   * Sequence number of the last checkpoint proposal. Read it before proposing to clear a checkpoint, then pass it to
    * `checkpointCleared`.
    */
   get checkpointsProposed(): number {

@@ -42,7 +42,7 @@ interface Batch {
   readonly requests: readonly PendingRequest[];
 }
 
-/** Requests that go to the leader one batch at a time. */
+/** A queue of lease requests that go to the leader one batch at a time. */
 class Lane {
   /** Requests for the next batch. Those in `retries` rejoin them at the next tick. */
   queued: PendingRequest[] = [];
@@ -52,7 +52,7 @@ class Lane {
 
 const WAITING_MAX = 50_000;
 const BATCH_MAX = 1_000;
-/** Decoding limit on fields per request in a peer's batch: twice the number a request has today. */
+/** Maximum protobuf fields decoded per lease request in a peer's batch: twice the number a request has today. */
 const QUESTION_FIELDS = 8;
 
 export class LeaseForwarder {
@@ -61,7 +61,10 @@ export class LeaseForwarder {
   readonly #limits: ForwarderLimits;
   /** All incomplete requests, in deadline order. */
   readonly #pending = new Set<PendingRequest>();
-  /** Requests for a lease's keys use the second lane: their responses may be large, and must not delay renewals. */
+  /**
+   * Two independent request queues. Requests for a lease's keys use the second: their responses may be large, and must
+   * not delay renewals.
+   */
   readonly #lanes: readonly [Lane, Lane] = [new Lane(), new Lane()];
   #isStopped = false;
 
@@ -105,7 +108,8 @@ export class LeaseForwarder {
   #retry(lane: Lane): void {
     const { batch } = lane;
     if (batch !== null && batch.leader !== this.#host.leader()) {
-      // The old leader may never respond, so retry with the new one. A late response is still valid.
+      // The leader has changed and the old one may never respond, so stop waiting for its batch and retry. A late
+      // response is still valid.
       lane.batch = null;
       lane.retries.push(...batch.requests);
     }

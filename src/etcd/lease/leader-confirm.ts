@@ -14,7 +14,10 @@ export interface LeaderConfirmerOptions {
 
 export interface LeadershipProof {
   readonly term: Term;
-  /** When the round began. This member was still leader afterwards, so no later term had a leader before this time. */
+  /**
+   * When the quorum round began. This member was still leader afterwards, so no later term had a leader before this
+   * time.
+   */
   readonly sinceMs: number;
 }
 
@@ -34,8 +37,8 @@ export class LeaderConfirmer {
   }
 
   /**
-   * Resolves with proof from a round that began after the call, or null. A round that took an election timeout or
-   * longer is repeated, since this process may have been paused.
+   * Resolves with proof of leadership from a quorum round that began after the call, or null. A round that took an
+   * election timeout or longer is repeated, since this process may have been paused.
    */
   prove(): Promise<LeadershipProof | null> {
     return new Promise((resolve) => {

@@ -38,7 +38,7 @@ export interface LeaseCounts {
 /** What the lessor needs from the member. Neither method rejects. */
 export interface LessorHost {
   nowMs(): number;
-  /** See `LeaderConfirmerOptions.confirm`. */
+  /** Confirms leadership with a quorum. Resolves with the term, or null (see `LeaderConfirmerOptions.confirm`). */
   confirmLeadership(): Promise<Term | null>;
   /**
    * Appends to the local log if this member is the leader of `term`; never forwards. Resolves with true once applied.

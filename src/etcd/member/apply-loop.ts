@@ -1,6 +1,6 @@
 /**
  * Applies committed entries to the state machine: in order, each exactly once. The state (store, leases, members,
- * alarms, users) sits behind one write buffer (D5). While that buffer is full, entries queue up.
+ * alarms, users) sits behind one write buffer (docs/decisions.md, D5). While that buffer is full, entries queue up.
  *
  *   load       at startup: reads the state from the buffer; later entries are replayed
  *   hold       a snapshot is about to replace the state: applying is suspended

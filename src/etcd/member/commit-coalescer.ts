@@ -13,7 +13,7 @@ const WAIT_MS = 1;
 export class CommitCoalescer {
   readonly #clock: Clock;
   readonly #send: (messages: readonly ImmediateMessage[]) => void;
-  /** The latest delayed message for each peer, which supersedes earlier ones. */
+  /** The latest delayed commit update (an empty append) for each peer, which supersedes earlier ones. */
   readonly #waiting = new Map<MemberId, ImmediateMessage>();
   readonly #urgent = new Set<MemberId>();
   #timer: Timer | null = null;

@@ -1,6 +1,7 @@
 /**
- * Linearizable reads (D4). Reads that arrive in one turn share a ReadIndex round, and rounds overlap. A read runs once
- * this member has applied its round's index. A round that could not be confirmed is retried, which is safe for reads.
+ * Linearizable reads (docs/decisions.md, D4). Reads that arrive in one turn share a ReadIndex round, and rounds
+ * overlap. A read runs once this member has applied its round's index. A round that could not be confirmed is retried,
+ * which is safe for reads.
  */
 import { assert } from "../../base/assert.ts";
 import type { LogIndex } from "../../base/ids.ts";
@@ -32,14 +33,14 @@ const ROUNDS_MAX = 16;
 export class LinearizableReads {
   readonly #timeoutMs: number;
   readonly #mutationPoints: MemberMutationPoints;
-  /** Reads waiting for the next round. Like all read lists here, in deadline order. */
+  /** Reads waiting for the next ReadIndex round. Every list of reads in this class is in deadline order. */
   #queued: Waiting[] = [];
-  /** Rounds in flight, by ascending id. */
+  /** ReadIndex rounds in flight, by ascending id. */
   #rounds: Round[] = [];
   #newestRound = 0;
   #confirmed: Confirmed[] = [];
   #size = 0;
-  /** Set when a round was dropped: the retry waits for the next tick, to avoid a busy loop. */
+  /** Set when a ReadIndex round was dropped: the retry waits for the next tick, to avoid a busy loop. */
   #isBackingOff = false;
 
   constructor(timeoutMs: number, mutationPoints: MemberMutationPoints) {

@@ -1,5 +1,5 @@
 /**
- * The event loop that drives the Raft core (D2, D3):
+ * The event loop that drives the Raft core (docs/decisions.md, D2, D3):
  *
  *   inputs   ticks, peer messages, proposals, reads and completed syncs are queued, and taken as one batch per turn
  *   turn     step the core with the batch -> one Ready -> send, append to the WAL without waiting, apply
@@ -51,7 +51,10 @@ const CATCH_UP_ENTRIES = 5_000;
 const LOG_BYTES = 64 * 1024 ** 2;
 /** The log base of a joining member, which has neither entries nor a configuration yet. */
 const EMPTY_BASE: LogBase = { index: 0 as LogIndex, term: 0 as Term, configuration: { voters: [], learners: [] } };
-/** Sized so that the unacknowledged appends to one peer fit into its connection's send queue. */
+/**
+ * Raft's flow-control limits, sized so that the unacknowledged appends to one peer fit into its connection's send
+ * queue.
+ */
 const RAFT_LIMITS = { appendBytes: 512 * 1024, windowAppends: 64, uncommittedBytes: 64 * 1024 ** 2, waitingReads: 32 };
 
 export class Loop {
@@ -120,7 +123,7 @@ export class Loop {
     this.#peers.update(this.#core.configuration);
     this.#options.transport.receive({
       messages: (_, messages) => {
-        // The transport ends the stream of a peer whose batch throws.
+        // A malformed message throws here, which makes the transport end that peer's stream.
         for (const message of messages) checkMessage(message);
         for (const message of messages) {
           if (message.kind === "propose") this.#coalescer.forwarded(message.from);
@@ -164,8 +167,6 @@ export class Loop {
     await Promise.all([this.#stopped, this.#snapshots.whenNotCopying()]);
     await this.#walSync.close();
   }
-
-  // --- loop iterations ---
 
   #turn(): void {
     this.#turnDue = false;
@@ -220,8 +221,6 @@ export class Loop {
     for (const [to, batch] of batches) this.#options.transport.send(to, batch);
   }
 
-  // --- snapshots ---
-
   #hold(number: number, record: SnapshotRecord): void {
     this.#installing = { number, record };
     this.#logBase = record.base;
@@ -251,8 +250,8 @@ export class Loop {
   }
 
   /**
-   * Compacts the log up to the store's durable index (D5) once enough entries or bytes have accumulated. Some older
-   * entries stay in memory for lagging followers.
+   * Compacts the log up to the store's durable index (docs/decisions.md, D5) once enough entries or bytes have
+   * accumulated. Some older entries stay in memory for lagging followers.
    */
   #compactLog(): void {
     const { storage, trace, snapshotCount = SNAPSHOT_COUNT, catchUpEntries = CATCH_UP_ENTRIES } = this.#options;

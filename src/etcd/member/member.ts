@@ -52,7 +52,8 @@ export class Member {
   /** The hub that watch streams attach to. */
   readonly watches: WatchHub;
   /**
-   * Resolves once this member has applied an entry that it proposed since startup (D4). It serves clients from then on.
+   * Resolves once this member has applied an entry that it proposed since startup (docs/decisions.md, D4). It serves
+   * clients from then on.
    */
   readonly serving: Promise<void>;
   /** Builds the response header for a revision. */
@@ -167,8 +168,6 @@ export class Member {
     this.#options.failed(error);
   }
 
-  // --- state ---
-
   /** Whether a serializable read may run at once on `store`. */
   get isServing(): boolean {
     return this.#gate.isOpen;
@@ -244,8 +243,6 @@ export class Member {
     };
   }
 
-  // --- requests ---
-
   /** Returns null if this member is serving. Otherwise waits for that, up to the request timeout. */
   whenServing(): EtcdError | null | Promise<EtcdError | null> {
     if (this.#gate.isOpen) return null;
@@ -253,14 +250,16 @@ export class Member {
   }
 
   /**
-   * Resolves with `run` once it may read: at once if serializable, after a ReadIndex round if linearizable (D4). The
-   * caller may delay running it until the response can be sent, since the state only gets newer.
+   * Resolves with `run` once it may read: at once if serializable, after a ReadIndex round if linearizable
+   * (docs/decisions.md, D4). The caller may delay running it until the response can be sent, since the state only gets
+   * newer.
    */
   read<Response>(serializable: boolean, run: DeferredRead<Response>): Promise<EtcdError | DeferredRead<Response>> {
     // Not an async function: under load, each extra promise on this path costs as much as a step of the read itself.
     if (!this.#gate.isOpen) return this.#whenServingAsync().then((error) => error ?? this.read(serializable, run));
     if (serializable) return Promise.resolve(this.#deferRead(run));
-    // A snapshot may be replacing the state, either after the barrier or when the read finally runs. Both are checked.
+    // A snapshot may be replacing the state, either right after the read barrier or when the read finally runs. `ready`
+    // checks for the first case, `#deferRead` for the second.
     const ready = (): DeferredRead<Response> | Promise<EtcdError | DeferredRead<Response>> =>
       this.#gate.isOpen ? this.#deferRead(run) : this.read(true, run);
     return this.#readBarrier().then((error) => error ?? ready());
@@ -325,8 +324,6 @@ export class Member {
     if (!this.#ended) await this.#transfers.beforeShutdown(this.#options.electionMs);
   }
 
-  // --- leadership ---
-
   /** Registers the component that runs on the leader (the lessor), and its handler for peers' requests. */
   registerLeaderHooks(listener: LeaderListener, handler: PeerRequestHandler): void {
     this.#leaderHooks.register(listener, handler);
@@ -354,8 +351,6 @@ export class Member {
   async requestPeer(to: MemberId, request: Uint8Array, timeoutMs: number): Promise<Uint8Array | null> {
     return this.#ended ? null : this.#options.transport.request(to, request, timeoutMs);
   }
-
-  // --- internals ---
 
   #deadlineMs(): number {
     return this.#options.clock.monotonicMs() + this.#timeoutMs;
@@ -399,7 +394,8 @@ export class Member {
   #restored(): void {
     this.watches.restored();
     this.#open();
-    // The publish entry may be covered by the snapshot, in which case it is never applied here. Propose it again.
+    // The entry that publishes this member's name and URLs may be covered by the snapshot, in which case it is never
+    // applied here. Propose it again.
     if (!this.#publisher.isDone) this.#publish();
     if (this.members.removed.has(this.#options.identity.member)) this.#remove(0);
   }

@@ -5,13 +5,13 @@ import type { StoreEvent } from "../model.ts";
 
 /** Production uses `CORRECT_MEMBER`. A mutant (a deliberately broken server) replaces one function. */
 export interface MemberMutationPoints {
-  /** Whether a read confirmed at `index` may run: only once that index is applied locally (D4). */
+  /** Whether a read confirmed at `index` may run: only once that index is applied locally (docs/decisions.md, D4). */
   readonly mayRead: (index: LogIndex, applied: LogIndex) => boolean;
   /** The applied index to resume from at startup, given the last index in the store. */
   readonly resumeAt: (stored: LogIndex) => LogIndex;
-  /** The command to apply for a committed command: the same one. */
+  /** Maps a committed command to the command to apply. The correct implementation returns it unchanged. */
   readonly toApply: (command: InternalRaftRequest) => InternalRaftRequest;
-  /** The events to publish to watchers for one revision: all of them, in order. */
+  /** Selects the events of one revision to publish to watchers. The correct implementation returns all, in order. */
   readonly toPublish: (changes: readonly StoreEvent[]) => readonly StoreEvent[];
 }
 

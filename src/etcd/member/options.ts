@@ -24,11 +24,11 @@ export interface MemberOptions {
   /** --max-txn-read-bytes. Default: 128 MiB. */
   readonly readMaxBytes?: number;
   /**
-   * Seed for request ids and sequence numbers (`wal/start-number`). It must exceed all that earlier runs used, which
-   * count up by at most one per microsecond.
+   * Starting point for request ids and sequence numbers (wal/start-number.ts). It must exceed every number used before
+   * a restart; these grow by at most one per microsecond.
    */
   readonly startNumber: number;
-  /** The owner must report storage failures to `Member.fail`. */
+  /** The WAL and the store. The code that opens them must report their failures to `Member.fail`. */
   readonly storage: MemberStorage;
   readonly clock: Clock;
   readonly transport: ClusterTransport<Message>;
@@ -39,8 +39,8 @@ export interface MemberOptions {
   /** etcd's --max-learners. Default: unlimited. */
   readonly learnersMax?: number;
   /**
-   * etcd's --snapshot-count: entries between log compactions. Default: 10,000. Read on each use, like the next two
-   * options.
+   * etcd's --snapshot-count: entries between log compactions. Default: 10,000. Read on each use, like `catchUpEntries`
+   * and `logBytes`.
    */
   readonly snapshotCount?: number;
   /**
@@ -48,7 +48,8 @@ export interface MemberOptions {
    */
   readonly catchUpEntries?: number;
   /**
-   * Entry bytes that also trigger a log compaction, and the most that is kept for lagging followers. Default: 64 MiB.
+   * Bytes of new entries that trigger a log compaction, regardless of `snapshotCount`. Also the most entry data kept
+   * for lagging followers. Default: 64 MiB.
    */
   readonly logBytes?: number;
   /** etcd's --watch-progress-notify-interval. Default: 10 minutes. */
@@ -59,8 +60,8 @@ export interface MemberOptions {
   /** Schedules a callback to run after pending I/O and before any timer. */
   readonly soon: (turn: () => void) => void;
   /**
-   * Called at most once, when durability can no longer be guaranteed (D3). Nothing is acknowledged afterwards; the
-   * owner must exit.
+   * Called at most once, when durability can no longer be guaranteed (docs/decisions.md, D3). Nothing is acknowledged
+   * afterwards; the owner must exit.
    */
   readonly failed: (error: Error) => void;
   /**
@@ -69,8 +70,8 @@ export interface MemberOptions {
    */
   readonly removed: () => void;
   /**
-   * Checked after publishing, before clients are served. On false the member never serves, and the owner must stop it.
-   * Default: true.
+   * Checked after the member has published its URLs, before it serves clients. On false it never serves, and the caller
+   * must stop it. Default: true.
    */
   readonly mayServe?: () => Promise<boolean>;
 }

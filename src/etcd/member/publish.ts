@@ -1,6 +1,6 @@
 /**
  * Publishes the member's name and client URLs through Raft after startup, retrying until the entry is applied locally.
- * The member serves no client before that: the entry proves that its state is current (D4).
+ * The member serves no client before that: the entry proves that its state is current (docs/decisions.md, D4).
  */
 import { hex } from "../../base/ids.ts";
 import type { Outcome } from "../apply/applier.ts";
@@ -8,7 +8,7 @@ import type { MemberOptions } from "./options.ts";
 import type { Command } from "./proposals.ts";
 
 export class Publisher {
-  /** Resolves once the entry is applied and `mayServe` has agreed. */
+  /** Resolves once the publish entry is applied and `mayServe` has returned true. */
   readonly done: Promise<void>;
   #resolve: () => void = () => {};
   #isDone = false;

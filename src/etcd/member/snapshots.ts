@@ -22,7 +22,7 @@ export interface SnapshotsOptions {
   /** Delay between a failed transfer and the next attempt. */
   readonly retryMs: number;
   readonly log: LogMarks;
-  /** False while the state is being replaced: there is nothing to copy. */
+  /** Whether the store can be copied. False while an incoming snapshot is replacing it. */
   readonly hasState: () => boolean;
   readonly step: (input: RaftInput) => void;
 }
@@ -37,7 +37,8 @@ export interface LogMarks {
 /** Maximum number of concurrent transfers. Each takes disk and network bandwidth away from client requests. */
 const SENDING_MAX = 2;
 /**
- * After a failed transfer the copy is kept for this many `retryMs`, long enough for a live follower to need it again.
+ * After a failed transfer, the copy of the store is kept for this many retry delays, long enough for a live follower to
+ * need it again.
  */
 const KEPT_RETRIES = 3;
 
@@ -65,8 +66,6 @@ export class Snapshots {
       return options.storage.copyStore();
     });
   }
-
-  // --- sending ---
 
   /**
    * Queues a snapshot for each peer. The core gets one `snapshot-sent` per peer; a transfer already in progress counts.
@@ -143,8 +142,6 @@ export class Snapshots {
     return this.#copies.whenIdle();
   }
 
-  // --- receiving ---
-
   /**
    * Handles a leader's snapshot offer. Returns null if another is being received, or if its index is already committed
    * here.
@@ -154,7 +151,8 @@ export class Snapshots {
     if (this.#ended || this.#isReceiving) return null;
     const base = decodeBase(header);
     if (base.index <= log.committed) {
-      // The leader does not know how far this member is. This input makes the core report it.
+      // The snapshot is not needed, but the leader does not know that. This input makes the Raft core report its commit
+      // index to the leader.
       step({ kind: "snapshot-received", snapshot: base });
       return null;
     }

@@ -3,7 +3,7 @@
  * are opened in an order that completes or discards whatever a crash interrupted.
  *
  *   start     open the WAL -> finish installing a snapshot that it records -> open the store; replay later entries
- *   compact   record the store's durable index as the new log base (D5); the WAL drops older entries
+ *   compact   record the store's durable index as the new log base (docs/decisions.md, D5); the WAL drops older entries
  *   install   sync the WAL record of a received snapshot -> its file becomes the store
  */
 import type { Clock } from "../../env/clock.ts";
@@ -70,7 +70,7 @@ export interface StorageOptions {
   readonly committed?: (seconds: number) => void;
   readonly segmentMaxBytes?: number;
   readonly preallocateBytes?: number;
-  /** Interval at which the write buffer commits applied entries to the store (D5). */
+  /** Interval at which the write buffer commits applied entries to the store (docs/decisions.md, D5). */
   readonly commitMs?: number;
   readonly maxOperations?: number;
 }
@@ -115,7 +115,8 @@ async function verifyAndBootstrap(
     throw new WalDamageError(
       `wal: the end of the log is lost: its last entry is ${lastIndex}, and ${files.storeName} has entries up to ${backend.base?.index}`,
     );
-  // A truncated WAL also brings back the entries that its lost end had overwritten.
+  // If the WAL lost its tail, entries that the tail had overwritten reappear. Detect that by comparing the term of the
+  // last applied entry.
   const applied = backend.base;
   const logged = applied === null ? undefined : opened.entries[applied.index - baseIndex - 1];
   if (logged !== undefined && logged.term !== applied?.term)

@@ -42,9 +42,9 @@ export class Compaction {
   #names: KeyIndex;
   #scheduled: Revision;
   #finished: Revision;
-  /** The walk in progress: its compaction revision and the next key to examine. */
+  /** The compaction's walk over all keys, if one is in progress: its revision and the next key to examine. */
   #walk: { readonly revision: Revision; from: string } | null = null;
-  /** For each pinning reader, the compacted revision at the time it started. */
+  /** One pin per long-running reader, holding the compacted revision at the time the reader started. */
   readonly #pins = new Set<{ readonly revision: Revision }>();
   /** Whether a call to `step` is already scheduled. */
   #isStepScheduled = false;
@@ -68,7 +68,10 @@ export class Compaction {
     return this.#removable > this.#finished;
   }
 
-  /** The revision for the next walk: the scheduled one, lowered to the oldest pin. */
+  /**
+   * The revision up to which versions may be removed: the scheduled compaction's, lowered to that of the oldest pinning
+   * reader.
+   */
   get #removable(): Revision {
     let lowest = this.#scheduled;
     for (const { revision } of this.#pins) if (revision < lowest) lowest = revision;
@@ -80,7 +83,7 @@ export class Compaction {
     if (revision > current) return ETCD_ERRORS.futureRevision;
     this.#scheduled = revision;
     this.#storage.put("meta", SCHEDULED, revisionKey(revision, 0, false));
-    // A walk in progress runs to its end; a new walk follows it.
+    // A compaction walk in progress is not interrupted: the walk for the new revision starts after it.
     this.#requestStep();
     return null;
   }

@@ -16,7 +16,10 @@ const KEPT_BYTES = 512 * 1024;
 
 let buffer = new Uint8Array(KEPT_BYTES);
 
-/** All instances share one buffer, so call `take` on one before using another. */
+/**
+ * Accumulates encoded key-values for a range response. All instances share one buffer, so call `take` on one before
+ * using another.
+ */
 export class EncodedKeyValues {
   #end = 0;
 

@@ -4,7 +4,7 @@
  */
 import { assert } from "../../base/assert.ts";
 
-/** Up to this size, the buffer is allocated for all positions at once. */
+/** Up to this size, the buffer is preallocated with space for all of the arena's keys. */
 const SMALL_BYTES = 64 * 1024;
 
 export class KeyArena {

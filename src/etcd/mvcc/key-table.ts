@@ -31,7 +31,7 @@ export type Slot = number & { readonly [brand]: "Slot" };
 const CHUNK_BITS = 10;
 const CHUNK_SLOTS: number = 1 << CHUNK_BITS;
 const POSITION_MASK: number = CHUNK_SLOTS - 1;
-/** Numbers per change in a `pasts` list. */
+/** Array elements per change in a key's history list (`pasts`): main, sub, created, version. */
 const STRIDE = 4;
 
 class Chunk {

@@ -6,7 +6,7 @@ import { assert } from "../../base/assert.ts";
 import type { StoredKeyValue } from "../model.ts";
 import type { Slot } from "./key-table.ts";
 
-/** Limits for one generation. */
+/** Limits for each of the cache's two generations. */
 const KEYS_MAX = 8192;
 const BYTES_MAX = 4 * 1024 * 1024;
 

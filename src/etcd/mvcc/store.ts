@@ -107,8 +107,8 @@ export class MvccStore implements StoreView {
     this.#storage = storage;
     this.#isDetached = false;
     this.#compaction.moveTo(storage, this.#index);
-    // Our compaction keeps a change at the compacted revision. Go etcd's may not, nor may a restore that bumped the
-    // revision.
+    // The last stored change may be below the compacted revision, after a compaction by Go etcd or a restore that
+    // bumped the revision. Our own compaction keeps a change at that revision.
     this.#revision = Math.max(FIRST_REVISION, last, this.compactedRevision) as Revision;
   }
 
@@ -327,7 +327,10 @@ export class MvccStore implements StoreView {
     return slots.length;
   }
 
-  /** One small request may replace or delete the whole store, so only the first previous values stay in memory. */
+  /**
+   * Records an event of the open revision. One small request may replace or delete the whole store, so only the first
+   * previous values stay in memory, and later ones are read on demand.
+   */
   #record(kind: StoreEvent["kind"], kv: StoredKeyValue, previous: StoredKeyValue | null): void {
     if (previous !== null) this.#previousBytes += previous.key.length + previous.value.length;
     const isHeld = previous === null || this.#previousBytes <= PREVIOUS_MAX_BYTES;

@@ -1,5 +1,5 @@
 /**
- * Sends this member's messages to one peer, over connections that this member dials (D7).
+ * Sends this member's messages to one peer, over connections that this member dials (docs/decisions.md, D7).
  *
  *   idle -> dialling -> hello sent, messages follow -> broken -> backoff -> dialling ...
  *
@@ -53,8 +53,8 @@ const FRAME_BYTES = 4 * 1024 * 1024;
 /** Maximum number of distinct failure reasons logged as warnings during one outage. */
 const REASONS_MAX = 16;
 /**
- * Maximum backoff as a fraction of the election timeout, so that a returning peer's elections and proposals are not
- * held up.
+ * Maximum reconnect backoff as a fraction of the election timeout, so that a returning peer's elections and proposals
+ * are not held up.
  */
 const BACKOFF_MAX_SHARE = 1 / 4;
 /** A connection counts as congested after this many heartbeat intervals without a ping acknowledgement. */

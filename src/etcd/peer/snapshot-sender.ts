@@ -1,7 +1,8 @@
 /**
- * Streams a snapshot to a peer over a dedicated connection dialled by the sender (D7), so that Raft messages never
- * queue behind it. Chunks are read as the peer consumes them. The transfer is aborted if the peer neither reads nor
- * sends for a few election timeouts, or reads nothing for much longer. Raft then requests another snapshot.
+ * Streams a snapshot to a peer over a dedicated connection dialled by the sender (docs/decisions.md, D7), so that Raft
+ * messages never queue behind it. Chunks are read as the peer consumes them. The transfer is aborted if the peer
+ * neither reads nor sends for a few election timeouts, or reads nothing for much longer. Raft then requests another
+ * snapshot.
  */
 import { crc32c } from "../../base/crc32c.ts";
 import { hex, type MemberId } from "../../base/ids.ts";
@@ -24,7 +25,10 @@ export interface SnapshotSenderOptions extends PeerTiming, HelloSender {
 }
 
 const CHUNK_BYTES = 256 * 1024;
-/** Election timeouts of inactivity before aborting. One is too few on a slow link with a full window in flight. */
+/**
+ * Election timeouts of peer inactivity before the transfer is aborted. One is too few on a slow link with a full
+ * flow-control window in flight.
+ */
 const SILENT_MAX_ELECTIONS = 3;
 /** Timeout for a live peer that reads nothing. It is long because the peer's last step is to sync the whole file. */
 const STALL_TIMEOUT_MS = 120_000;

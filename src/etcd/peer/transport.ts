@@ -35,7 +35,7 @@ export interface PeerTransportOptions extends PeerTiming, HelloSender {
 
 /** Maximum number of connected peers that are not in the member list, such as those added while this member lagged. */
 const UNLISTED_PEERS_MAX = 16;
-/** Holds the largest entry (`ENTRY_MAX_BYTES`) with its envelope. */
+/** Maximum size of a peer frame: enough for the largest entry (`ENTRY_MAX_BYTES`) with its envelope. */
 const FRAME_MAX_BYTES = 64 * 1024 * 1024;
 /**
  * Field limit per frame (half a million entries). Frames are decoded before the sender is known, and 64 MiB of empty
@@ -48,7 +48,7 @@ type MessageStream = ServerStream<Frame, Welcome>;
 interface PeerState {
   readonly peerUrls: readonly string[];
   readonly counts: PeerCounts;
-  /** Null until `receive` is called, and for a peer that cannot be dialled. */
+  /** The sender to this peer. Null until `receive` is called, and for a peer that cannot be dialled. */
   sender: PeerSender | null;
 }
 
@@ -64,8 +64,8 @@ export class PeerTransport implements ClusterTransport<Message> {
   /** Each peer's inbound stream. A new stream replaces the previous one, which a partition may have left half-open. */
   readonly #incoming = new Map<MemberId, MessageStream>();
   /**
-   * The nesting limit from each peer's latest hello. Kept while the peer is down, so deep transactions need not wait
-   * for it.
+   * The protobuf nesting limit from each peer's latest hello. Kept while the peer is down, so that deeply nested
+   * transactions need not wait for it.
    */
   readonly #nestingMax = new Map<MemberId, number>();
   readonly #snapshots = new Set<SnapshotSender>();
@@ -208,7 +208,7 @@ export class PeerTransport implements ClusterTransport<Message> {
     return known;
   }
 
-  /** Returns null before `receive` is called, or if the peer has no address. */
+  /** Creates the sender for a peer. Returns null before `receive` is called, or if the peer has no address. */
   #dial(peer: MemberId, { peerUrls, counts }: PeerState): PeerSender | null {
     const handler = this.#handler;
     if (handler === null) return null;
@@ -336,7 +336,10 @@ export class PeerTransport implements ClusterTransport<Message> {
     return mismatch;
   }
 
-  /** An unlisted peer is admitted if it gives URLs to dial back, up to `UNLISTED_PEERS_MAX`. */
+  /**
+   * Whether to admit a peer that is not in the member list: it must give URLs to dial back, and `UNLISTED_PEERS_MAX`
+   * must not be reached.
+   */
   #admitsUnlisted({ peerUrls }: Hello): boolean {
     return peerUrls.length > 0 && this.#unlisted.size < UNLISTED_PEERS_MAX;
   }

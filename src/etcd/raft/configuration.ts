@@ -106,7 +106,7 @@ function idsIn(data: Uint8Array): MemberId[] {
 }
 
 interface HistoryItem {
-  /** The index of the config entry. For the first item, the index of the log base. */
+  /** The index of the config entry. For the oldest configuration in the history, the index of the log base. */
   readonly index: LogIndex;
   readonly configuration: Configuration;
 }

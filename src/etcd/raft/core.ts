@@ -1,4 +1,4 @@
-/** The Raft state machine of one member (D1). It does no I/O: inputs go in, and Readys come out. */
+/** The Raft state machine of one member (docs/decisions.md, D1). It does no I/O: inputs go in, and Readys come out. */
 import { assert, unreachable } from "../../base/assert.ts";
 import { type LogIndex, type MemberId, NO_MEMBER, type Term } from "../../base/ids.ts";
 import type { Configuration, Leadership, LogBase, Message, RaftInput, Ready } from "../model.ts";
@@ -131,8 +131,6 @@ export class RaftCore {
     this.#flush();
     return this.#readyBuilder.take();
   }
-
-  // --- inputs ---
 
   #tick(): void {
     if (this.#state.role !== "leader") {
@@ -274,8 +272,6 @@ export class RaftCore {
     this.#readyBuilder.truncated();
   }
 
-  // --- roles ---
-
   #handleVoteRequest(request: VoteRequest): void {
     const granted = this.#election.answer(request);
     // Abandon any pre-vote campaign, which would only disturb the candidate that just got this vote.
@@ -363,8 +359,6 @@ export class RaftCore {
     state.leader = leader;
     this.#election.restart();
   }
-
-  // --- Ready ---
 
   #flush(): void {
     if (this.#state.role === "leader") {

@@ -51,7 +51,7 @@ export interface RaftMutationPoints {
    * section 4.1).
    */
   readonly mayChange: (changedAt: LogIndex, committed: LogPosition, ownTerm: Term) => boolean;
-  /** The configuration after installing a snapshot: the snapshot's own. */
+  /** Selects the configuration after a snapshot is installed. The correct implementation returns the snapshot's. */
   readonly configurationOf: (snapshot: LogBase, before: Configuration) => Configuration;
 }
 

@@ -16,8 +16,8 @@ interface Proposal {
 }
 
 /**
- * Each message is bound to one term, numbered, and never resent, so the leader appends it at most once. The follower
- * learns the outcome only from the applied entry or from a rejection.
+ * Forwards a follower's proposals to the leader. Each message is bound to one term, numbered, and never resent, so the
+ * leader appends it at most once. The follower learns the outcome only from the applied entry or from a rejection.
  */
 export class ForwardedProposals {
   readonly #state: RaftState;

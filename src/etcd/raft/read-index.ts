@@ -1,4 +1,7 @@
-/** The ReadIndex protocol for linearizable reads (D4; Raft dissertation, section 6.4), on both leader and follower. */
+/**
+ * The ReadIndex protocol for linearizable reads (docs/decisions.md, D4; Raft dissertation, section 6.4), on both leader
+ * and follower.
+ */
 import { assert } from "../../base/assert.ts";
 import { type LogIndex, type MemberId, NO_MEMBER } from "../../base/ids.ts";
 import type { Message } from "../model.ts";
@@ -26,8 +29,8 @@ interface Forwarded {
 }
 
 /**
- * Maximum number of rounds, or follower requests, in flight. At the limit, reads wait about 1/16 of a round trip to
- * share the next.
+ * Maximum number of ReadIndex rounds, or follower requests, in flight. At the limit, new reads wait about 1/16 of a
+ * round trip and share the next round.
  */
 const IN_FLIGHT_MAX = 16;
 

@@ -13,8 +13,8 @@ type Kind<Name extends Message["kind"]> = Extract<Message, { readonly kind: Name
 const EMPTY = new Uint8Array(0);
 
 /**
- * Nothing is sent while inputs are stepped. Once per turn, `flush` sends what each peer's progress allows, so that all
- * new entries are batched (D2).
+ * Replicates the leader's log. Nothing is sent while inputs are stepped: once per turn, `flush` sends what each peer's
+ * progress allows, so that all new entries are batched (docs/decisions.md, D2).
  */
 export class Replication {
   readonly #state: RaftState;
@@ -116,7 +116,7 @@ export class Replication {
 
   /**
    * Commits what a majority has persisted. Entries of earlier terms are committed only along with one of this term
-   * (Raft, section 5.4.2, figure 8). The leader counts itself only up to its own synced index (D3).
+   * (Raft, section 5.4.2, figure 8). The leader counts itself only up to its own synced index (docs/decisions.md, D3).
    */
   maybeCommit(): void {
     const { log, term, role, id, voters, mutationPoints } = this.#state;
@@ -130,8 +130,9 @@ export class Replication {
   }
 
   /**
-   * A sole voter commits the entry that adds a second voter alone. That is safe, since no leader can be elected without
-   * its vote under either configuration. It is also necessary: the new member cannot join until the entry is applied.
+   * The index that a sole voter may commit without a quorum of two: that of the entry which adds a second voter. That
+   * is safe, since no leader can be elected without its vote under either configuration. It is also necessary: the new
+   * member cannot join until the entry is applied.
    */
   #committedBySoleVoter(): LogIndex {
     const { log, id } = this.#state;

@@ -128,7 +128,8 @@ export class RaftState {
     this.mutationPoints = options.mutationPoints;
     this.validateChange = options.validateChange ?? (() => null);
     const { base, entries, appliedIndex: applied, hardState } = options;
-    // A crash may have kept a snapshot's record but not the hard state after it. No vote was sent in that later term.
+    // A crash may have persisted a snapshot's WAL record but not the hard state after it, leaving the saved term below
+    // the snapshot's. This member cannot have sent a vote in the snapshot's term.
     const isBehind = hardState.term < base.term;
     this.term = isBehind ? base.term : hardState.term;
     this.vote = isBehind ? NO_MEMBER : hardState.vote;

@@ -35,9 +35,9 @@ const HASH_TIMEOUT_MS = 30_000;
 
 /** Callbacks for the ways in which a server stops without being asked to. */
 export interface ExitHandlers {
-  /** The member must not serve. `reason` is a one-line explanation. */
+  /** Called when a startup or consistency check forbids this member to serve. `reason` is a one-line explanation. */
   refused(reason: string): void;
-  /** The storage failed, so durability can no longer be guaranteed. */
+  /** Called when the storage has failed, so durability can no longer be guaranteed. */
   failed(error: Error): void;
   /** Called once this member has stopped because it was removed from the cluster. */
   removed(): void;
@@ -209,7 +209,8 @@ function makeTransport(
   return new PeerTransport({
     ...initial,
     identity,
-    // Evaluated on each dial: the flag applies only to the first start, and after that the membership has the URLs.
+    // This member's own peer URLs, evaluated on each dial: --initial-advertise-peer-urls applies only to the first
+    // start, and after that the membership has the URLs.
     get peerUrls() {
       return ownPeerUrls();
     },

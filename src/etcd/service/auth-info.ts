@@ -53,10 +53,12 @@ export class AuthInfo {
       return Promise.resolve(member.whenServing()).then(
         (error) => error ?? this.authorize(call, required, isLinearizable),
       );
-    // Also while auth is disabled: a stream may outlive that, and its later checks are synchronous.
+    // Verify the token even while auth is disabled: auth may be enabled while a stream is open, and the stream's later
+    // checks are synchronous.
     const verifying = this.#verifyToken(call);
     if (verifying instanceof Promise) return verifying.then(() => this.authorize(call, required, isLinearizable));
-    // Hot path: `member.status` builds an object each time, so only the rare calls below read it.
+    // This is the hot path, so avoid `member.status`, which builds an object on each access. Only the rare cases below
+    // read it.
     if (!member.users.isEnabled) return null;
     if (verifying !== null) return verifying;
     const caller = this.#find(call);

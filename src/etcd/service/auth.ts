@@ -97,10 +97,13 @@ export class AuthService {
     return this.change({ authUserChangePassword: { ...request, password: "", hashedPassword } }, caller, call);
   }
 
-  /** Resolves with a token. A login whose call is cancelled is neither hashed nor written to the log from then on. */
+  /**
+   * Logs a user in and resolves with a token. Once the call is cancelled, the password is not hashed and nothing is
+   * proposed.
+   */
   async authenticate(request: AuthenticateRequest, call: AuthCall): Promise<Result<AuthenticateResponse>> {
     const result = await this.#authenticate(request, call);
-    // A client with credentials always tries them, also where authentication is disabled.
+    // "Auth not enabled" is not logged as a failed login, because clients with credentials always try to log in.
     if (isEtcdError(result) && result !== ETCD_ERRORS.authNotEnabled)
       this.#options.audit.loginFailed(request.name, call.remote, result);
     return result;
@@ -188,8 +191,8 @@ export class AuthService {
   }
 
   /**
-   * Validates a client-supplied hash. Invalid base64 gets etcd's errors, in etcd's order, before proposing: released
-   * members would apply it.
+   * Validates a client-supplied password hash. Invalid base64 is rejected with etcd's errors, in etcd's order, before
+   * proposing, because members of earlier releases would apply it.
    */
   async #givenHash(
     { name, hashedPassword }: AuthUserChangePasswordRequest,

@@ -114,7 +114,7 @@ export class ClusterService {
     if (this.#waiting >= WAITING_MAX) return ETCD_ERRORS.tooManyRequests;
     this.#waiting++;
     const done = this.#last.then(() => this.#propose(request));
-    // An exception fails this change only, not those that queue behind it.
+    // An exception fails this membership change only, not those queued behind it.
     this.#last = done.catch(() => null);
     const error = await done.finally(() => this.#waiting--);
     return error ?? this.#options.member.members.list();

@@ -17,7 +17,7 @@ export interface CompactionSchedule {
 const HOUR_MS = 3_600_000;
 /** Polls per retention period, or per hour if the retention is longer. */
 const POLLS_PER_PERIOD = 10;
-/** Shorter retention periods are raised to this, a difference too small to notice. */
+/** Minimum retention period. Shorter ones are raised to it, a difference too small to notice. */
 const RETENTION_MIN_MS = 100;
 const REVISION_POLL_MS = 300_000;
 

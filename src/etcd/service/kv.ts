@@ -106,7 +106,8 @@ export class KvService {
     if (isEtcdError(error)) return error;
     const { generation } = member.store;
     const answer = await serveLargeRange(member.store, request, member.makeHeader, () => this.#turn());
-    // If a snapshot replaced the store meanwhile, the range was read again from that newer state.
+    // If a snapshot replaced the store meanwhile, the range was read again from that newer state, so check the
+    // permission again.
     return (member.store.generation === generation ? null : authorizeRange(member, caller, request)) ?? answer;
   }
 
@@ -169,7 +170,8 @@ export class KvService {
   }
 
   #writeTxn(request: TxnRequest, caller: Caller): PendingResult<TxnResponse> {
-    // The entry wraps the request in one more level. During a rolling upgrade, an older member would exit on it.
+    // The log entry nests the request one protobuf level deeper. During a rolling upgrade, an older member would exit
+    // on an entry that is too deep for it.
     if (this.#limits.allDecode?.(nestingOf(request) + 1) === false) return ETCD_ERRORS.notCapable;
     const write = (): Promise<Result<TxnResponse>> => this.#write({ txn: request, header: caller }, "txn");
     return needsAdmission(request) ? this.#admit(request, caller).then((error) => error ?? write()) : write();
@@ -256,7 +258,10 @@ export class KvService {
     return this.#fits(LEASE_COST_BYTES) ? null : this.#raiseNoSpace();
   }
 
-  /** Checks the quota before proposing rather than in apply, since store sizes may differ between members (D1). */
+  /**
+   * Checks the quota before proposing rather than in apply, since store sizes may differ between members
+   * (docs/decisions.md, D1).
+   */
   #fits(cost: number): boolean {
     return cost === 0 || this.#quotaBytes === null || this.#member.store.sizeBytes + cost < this.#quotaBytes;
   }

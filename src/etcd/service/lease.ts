@@ -38,7 +38,7 @@ export interface LeaseServiceOptions {
 
 /** Minimum TTL in election timeouts, as in etcd. A shorter lease could expire during a leader election. */
 const TTL_MIN_ELECTIONS = 1.5;
-/** Attempts to grant a lease under a generated id. Two members can generate the same one. */
+/** Maximum attempts to grant a lease under a generated id, since two members can generate the same id. */
 const ID_ATTEMPTS_MAX = 3;
 
 export class LeaseService {
@@ -93,7 +93,10 @@ export class LeaseService {
     return this.#lessor.counts;
   }
 
-  /** Grants a lease. The id and minimum TTL are fixed before proposing, since members may have different flags (D1). */
+  /**
+   * Grants a lease. The id and minimum TTL are fixed before proposing, since members may have different flags
+   * (docs/decisions.md, D1).
+   */
   async grant(request: LeaseGrantRequest): Promise<Result<LeaseGrantResponse>> {
     const error = await this.#options.checkQuota();
     if (error !== null) return error;
@@ -117,7 +120,7 @@ export class LeaseService {
     return outcome.response;
   }
 
-  /** Renews a lease. The response's TTL is 0 if it does not exist. The header predates the renewal. */
+  /** Renews a lease. The response's TTL is 0 if the lease does not exist. Its header is built before the renewal. */
   async keepAlive({ id }: LeaseKeepAliveRequest, caller: Caller = ANONYMOUS): Promise<Result<LeaseKeepAliveResponse>> {
     const error = (await this.#member.whenServing()) ?? authorizeLease(this.#member, caller, "write", id);
     if (error !== null) return error;

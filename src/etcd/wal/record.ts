@@ -45,7 +45,7 @@ export interface SnapshotRecord {
 }
 
 export interface WalBatch {
-  /** Written before the entries. */
+  /** A snapshot record to write before the entries, if any. */
   readonly snapshot?: SnapshotRecord | null;
   /** Null if the hard state is unchanged. */
   readonly hardState: HardState | null;
@@ -73,7 +73,9 @@ export interface ReadBatch extends WalBatch {
   /** Where the next batch begins. */
   readonly end: number;
   readonly chain: number;
-  /** False if the write was cut off inside the seal. All records are intact even then. */
+  /**
+   * False if the write was cut off inside the seal (the padding that ends a batch). All records are intact even then.
+   */
   readonly isSealed: boolean;
 }
 
@@ -98,7 +100,10 @@ const HEAD_BYTES = FRAME_BYTES + 45;
 export const BATCH_START_BYTES: number = FRAME_BYTES + 16;
 /** Size of the batch number and record size fields, which are part of the seed of the batch's checksum chain. */
 const BATCH_EXTENT_BYTES = 12;
-/** A seal has several bytes, so that one corrupt byte never looks like a missing piece. */
+/**
+ * Minimum size of the seal, the non-zero padding that ends a batch. With several bytes, one corrupt byte never looks
+ * like an unwritten sector.
+ */
 const SEAL_MIN_BYTES = 4;
 const SEAL = 0xa5;
 const SNAPSHOT_FIXED_BYTES = FRAME_BYTES + 31;
@@ -158,7 +163,8 @@ export function encodeBatch(batch: WalBatch, position: BatchPosition): Encoded {
   start.uint32(recordsBytes);
   const seed = crc32c(bytes, position.chain, FRAME_BYTES, FRAME_BYTES + BATCH_EXTENT_BYTES);
   const chain = encodeRecords(batch, new RecordWriter(bytes.subarray(BATCH_START_BYTES, recordsEnd)), seed);
-  // The count can precede the start's checksum: a piece with any byte of a start, frame or seal is never all zeros.
+  // The all-zero pieces (the batch's part of each sector) can be counted before the start record is finished: a piece
+  // with any byte of a start, frame or seal is never all zeros.
   start.uint32(countZeroPieces(bytes, 0, bytes.length, position.offset));
   start.finish(startsAt, KIND.batchStart, positionSeed(position.sequence, position.offset));
   return { bytes, chain };
@@ -214,7 +220,10 @@ function encodeSnapshot({ kind, base, file }: SnapshotRecord, writer: RecordWrit
   return writer.finish(at, KIND.snapshot, seed);
 }
 
-/** Returns the file offset at which a batch ends, including its seal, if its records end at `recordsEnd`. */
+/**
+ * Returns the file offset at which a batch ends, including its seal (the trailing padding), if its records end at
+ * `recordsEnd`.
+ */
 function sealedEnd(recordsEnd: number): number {
   const end = recordsEnd + SEAL_MIN_BYTES;
   const inSector = end % SECTOR_BYTES;
@@ -228,8 +237,8 @@ export function sealBetween(recordsEnd: number, end: number): Uint8Array {
 }
 
 /**
- * Counts the pieces of bytes[from, to) that are all zeros; bytes past the end count as zeros. `shift` is the file
- * offset of bytes[0].
+ * Splits bytes[from, to) at sector boundaries and counts the pieces that are all zeros; bytes past the end count as
+ * zeros. `shift` is the file offset of bytes[0].
  */
 export function countZeroPieces(bytes: Uint8Array, from: number, to: number, shift: number): number {
   let count = 0;

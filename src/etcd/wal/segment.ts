@@ -49,7 +49,10 @@ export type LogEnd =
   | { readonly kind: "whole" }
   /** A torn write: everything from `offset` on must be truncated. */
   | { readonly kind: "torn"; readonly offset: number; readonly droppedBytes: number; readonly broken: string }
-  /** The last batch is intact, except for part of its seal between `offset` and the next write position. */
+  /**
+   * The last batch is intact, but its seal (the trailing padding) is incomplete between `offset` and the next write
+   * position.
+   */
   | { readonly kind: "unsealed"; readonly offset: number };
 
 export interface LogRead {
@@ -221,7 +224,7 @@ interface BatchesRead {
   readonly broken: DecodeFailure | null;
   /** Whether the unreadable batch is a segment's first, which was made durable with the head and so cannot be torn. */
   readonly isFirst: boolean;
-  /** The offset of the last batch's seal if the seal is incomplete, else null. */
+  /** The offset of the last batch's seal (its trailing padding) if the seal is incomplete, else null. */
   readonly unsealedFrom: number | null;
 }
 

@@ -25,7 +25,7 @@ export interface StoreCopy {
   readonly bytes: number;
   /** Returns fewer bytes than requested only at the end of the file. */
   read(offset: number, length: number): Promise<Uint8Array>;
-  /** Call this exactly once. */
+  /** Closes the copy, which frees its disk space. Call it exactly once. */
   close(): Promise<void>;
 }
 

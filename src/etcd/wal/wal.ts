@@ -1,5 +1,6 @@
 /**
- * The write-ahead log: Raft entries and hard state are durable here before the member acknowledges them (D3).
+ * The write-ahead log: Raft entries and hard state are durable here before the member acknowledges them
+ * (docs/decisions.md, D3).
  *
  *   const { wal, hardState, snapshot, entries } = await openWal({ disk, identity })   replays, repairs a torn tail
  *   wal.append({ hardState, entries }, done)             returns at once; calls `done` after write and sync
@@ -60,7 +61,7 @@ interface PendingAppend {
 
 const SEGMENT_MAX_BYTES = 64 * 1024 * 1024;
 const PREALLOCATE_BYTES = 1024 * 1024;
-/** Limits a batch, whose length is a u32 and whose write should not take seconds. */
+/** Maximum size of one batch: its length must fit in a u32, and its write should not take seconds. */
 const BATCH_MAX_BYTES = 64 * 1024 * 1024;
 
 /** Rejects with `WalError` if the log is corrupt or belongs to another member, or with the system error. */

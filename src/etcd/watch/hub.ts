@@ -45,7 +45,7 @@ export interface WatchLimits {
    */
   readonly sliceDeliveries: number;
   readonly sliceBytes: number;
-  /** Limits one history scan. */
+  /** Limits on how much history one catch-up scan reads. */
   readonly span: SpanLimit;
   /** Published events are flushed early rather than exceed this size, including previous values. */
   readonly gatheredBytes: number;
@@ -143,7 +143,7 @@ export class WatchHub {
     for (const group of groups) {
       const list = group.pending as EventList;
       group.pending = null;
-      // A send may close a stream. Its watchers then leave their groups, so this loop skips them.
+      // A send may close a stream, whose watchers are then removed from `group.watchers`, so this loop skips them.
       for (const watcher of group.watchers) {
         if (watcher.stream.blocked) {
           if (watcher.next < from) watcher.next = from;

@@ -28,7 +28,7 @@ export interface StreamOwner {
   /** Registers a new watcher according to its state. */
   added(watcher: StreamWatcher): void;
   removed(watcher: StreamWatcher): void;
-  /** Called with a stream's watchers when it has drained, so that the slow ones catch up. */
+  /** Called with a stream's watchers when its send queue has drained, so that those that fell behind catch up. */
   unblocked(watchers: Iterable<StreamWatcher>): void;
   closed(stream: WatchStream): void;
 }

@@ -28,7 +28,7 @@ export class KeyError extends Error {
 
 const CURVES: Readonly<Record<string, string>> = { ES256: "prime256v1", ES384: "secp384r1", ES512: "secp521r1" };
 
-/** Throws `KeyError`. */
+/** Parses the signing and verifying keys for a JWT method. Throws `KeyError` if they are unusable. */
 export function parseKeys({ method, privateKey, publicKey }: JwtKeyOptions): JwtKeys {
   if (method.startsWith("HS")) {
     if (privateKey === null || privateKey.length === 0) throw new KeyError(`${method} needs a priv-key`);

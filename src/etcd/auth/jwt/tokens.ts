@@ -15,7 +15,10 @@ export interface JwtOptions extends JwtKeyOptions {
 
 interface Claims {
   readonly caller: Caller;
-  /** `nbf` and `exp`, in seconds since the epoch. They are checked at every use, not once at verification. */
+  /**
+   * The token's `nbf` claim (`expiresAt` is `exp`), in seconds since the epoch. Both are checked at every use, not once
+   * at verification.
+   */
   readonly notBefore: number;
   readonly expiresAt: number;
 }
@@ -29,7 +32,9 @@ interface Verification {
 const CACHED_TOKENS_MAX = 1_000;
 /** Maximum number of distinct tokens that wait for verification. */
 const PENDING_TOKENS_MAX = 4_096;
-/** Kept low because verifications share Node's thread pool with the WAL's fsyncs. */
+/**
+ * Maximum number of concurrent signature checks. Kept low because they share Node's thread pool with the WAL's fsyncs.
+ */
 const CONCURRENT_VERIFICATIONS_MAX = 8;
 const TOKEN_MAX_CHARACTERS = 8_192;
 /** jose's error codes for a token that it rejects because of its form, whatever its signature. */
@@ -38,17 +43,23 @@ const FORMAT_ERRORS: ReadonlySet<unknown> = new Set(["ERR_JWS_INVALID", "ERR_JOS
 export class JwtTokens implements Tokens {
   readonly #options: JwtOptions;
   readonly #keys: JwtKeys;
-  /** Imported here, so that a server without JWT does not load it. */
+  /** The jose library is imported lazily, so that a server without JWT does not load it. */
   readonly #jose = import("jose");
   /** Tokens with a valid signature, oldest first. */
   readonly #cache = new Map<string, Verification>();
-  /** Keeps each outcome for as long as its call lives: eviction from the cache must not end a stream or a lock wait. */
+  /**
+   * Each call's verification result, kept for as long as the call lives: eviction from the token cache must not end a
+   * stream or a lock wait.
+   */
   readonly #byHolder = new WeakMap<object, Verification>();
   readonly #pending = new Map<string, Promise<Verification>>();
-  /** The last verification of each queue. Each queue runs one at a time, and the queues take new tokens in turn. */
+  /**
+   * The tail promise of each verification queue. A queue runs one verification at a time, and new tokens are assigned
+   * round-robin.
+   */
   readonly #queues: Promise<unknown>[] = Array.from({ length: CONCURRENT_VERIFICATIONS_MAX }, () => Promise.resolve());
 
-  /** Throws `KeyError`. */
+  /** Throws `KeyError` if the configured keys are unusable. */
   constructor(options: JwtOptions) {
     this.#options = options;
     this.#keys = parseKeys(options);
@@ -92,7 +103,7 @@ export class JwtTokens implements Tokens {
     return notBefore <= now && now < expiresAt ? caller : null;
   }
 
-  /** Never rejects: any error makes the token invalid. */
+  /** Verifies a token and caches it if it is valid. Never rejects: any error makes the token invalid. */
   async #verifyAndCache(token: string): Promise<Verification> {
     const verification = { token, claims: await this.#verifiedClaims(token).catch(() => null) };
     this.#pending.delete(token);
@@ -129,7 +140,7 @@ function claimsOf(payload: string): Claims | null {
   return { caller: { username, authRevision: revision }, notBefore: nbf, expiresAt: exp };
 }
 
-/** Throws if the token segment is not JSON. */
+/** Decodes one segment of a JWT. Throws if it is not JSON. */
 function decode(segment: string): Readonly<Record<string, unknown>> {
   return JSON.parse(Buffer.from(segment, "base64url").toString()) ?? {};
 }

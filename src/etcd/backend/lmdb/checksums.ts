@@ -8,7 +8,10 @@ export interface Checksums extends Totals {
   readonly tables: PerBucket<ChecksumTable>;
 }
 
-/** CRC-32, because Node computes it natively: from 150 bytes on that beats our CRC-32C, at 8 KiB by a factor of 5. */
+/**
+ * A value's CRC-32. Node computes that natively, so from 150 bytes on it is faster than our CRC-32C, at 8 KiB by a
+ * factor of 5.
+ */
 export function checksumOf(value: Uint8Array): number {
   return crc32(value);
 }

@@ -46,13 +46,15 @@ const KEYS = {
     return [source[start] as number, copyOf(source, start + 1, end)];
   },
 };
-/** A decoded value is a view of LMDB's memory, valid until the next read. */
+/** The value encoder for `lmdb`. A decoded value is a view of LMDB's memory, valid until the next read. */
 const VALUES = {
   encode: (value: Uint8Array): Uint8Array => value,
   decode: (source: Uint8Array, size: number): Uint8Array => new Uint8Array(source.buffer, source.byteOffset, size),
 };
 
-/** The file must be verified or absent, because LMDB crashes on a corrupt one. Throws `BackendError`. */
+/**
+ * Opens a file in LMDB. It must be verified or absent, because LMDB crashes on a corrupt file. Throws `BackendError`.
+ */
 export function openDatabase(path: string, readOnly: boolean): Database {
   try {
     return open<Uint8Array, RecordKey>({
@@ -73,7 +75,7 @@ export function openDatabase(path: string, readOnly: boolean): Database {
 export function statsOf(database: Database): Stats {
   const { pageSize, lastPageNumber, lastTxnId, root, free } = database.getStats() as RawStats;
   const pages = [root, free].map((tree) => tree.treeBranchPageCount + tree.treeLeafPageCount + tree.overflowPages);
-  // These counters are not verified, so clamp them: a corrupt one must not prevent defragmentation.
+  // LMDB's page counters are not verified, so clamp their sum: a corrupt counter must not prevent defragmentation.
   const inUse = Math.min(lastPageNumber + 1, META_PAGES + pages.reduce((sum, count) => sum + count));
   return {
     sizeBytes: (lastPageNumber + 1) * pageSize,

@@ -6,10 +6,13 @@ import { BUCKETS, type Bucket, KEY_MAX_BYTES } from "../backend.ts";
 export type RecordKey = [number, Uint8Array];
 
 export const NO_BYTES: Uint8Array = new Uint8Array(0);
-/** The first two records, written by every commit. Releases without a manifest ignore the second. */
+/**
+ * The keys of the first two records, the log position and the manifest, which every commit writes. Releases without a
+ * manifest ignore the second.
+ */
 export const BASE_KEY: RecordKey = [0, NO_BYTES];
 export const MANIFEST_KEY: RecordKey = [0, Buffer.from("\0manifest")];
-/** The number of the `key` bucket before the first release. */
+/** The bucket number that development builds before the first release used for the `key` bucket. */
 export const OLD_KEY_BUCKET_NUMBER = 1;
 export const KEY_BUCKET_NUMBER: number = BUCKETS.length + 1;
 

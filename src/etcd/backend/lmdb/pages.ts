@@ -35,7 +35,8 @@ const DEPTH_MAX = 32;
 const SLICE_BYTES = 1024 ** 2;
 
 /**
- * The bytes are valid only during the call. `transaction` is the id of the transaction that wrote the record's page.
+ * Receives one record, whose bytes are valid only during the call. `transaction` is the id of the transaction that
+ * wrote the record's page.
  */
 export type RecordVisitor = (key: Uint8Array, value: Uint8Array, transaction: number) => void;
 
@@ -158,7 +159,7 @@ class PageReader {
     if (walk.entries !== entries) throw this.#damage(`a tree has ${walk.entries} records, expected ${entries}`);
   }
 
-  /** The page's keys must lie in [from, to); null is unbounded. */
+  /** Validates a page and its subtree. The page's keys must lie in [from, to); null is unbounded. */
   *#page(walk: Walk, number: number, level: number, from: Uint8Array | null, to: Uint8Array | null): Generator<void> {
     const isLeaf = level >= walk.depth;
     const page = this.#levels[level] ?? new Uint8Array(this.#meta.pageBytes);

@@ -30,8 +30,8 @@ export interface VerifiedFile {
 const BUCKET_OF = new Map(BUCKETS.map((bucket) => [bucketNumberOf(bucket), bucket]));
 
 /**
- * Rejects with `DamageError`, with `BackendError` for a format that this version does not read, or with the system's
- * error.
+ * Verifies a database file against its manifest. Rejects with `DamageError`, with `BackendError` for a format that this
+ * version does not read, or with the system's error.
  */
 export function verifyFile(path: string): Promise<VerifiedFile> {
   return verify(path, true);
@@ -62,7 +62,8 @@ async function verify(path: string, fillsTables: boolean): Promise<VerifiedFile>
         throw new DamageError(path, "its first record is not the applied index");
       head.base = { bytes: value.slice(), transaction };
     } else if (position === 1 && equalBytes(key, MANIFEST_KEY[1])) {
-      // Match the key in any bucket: otherwise a corrupt bucket number would pass for a file without a manifest.
+      // Recognize the manifest's key under any bucket number: otherwise a file with a corrupt number would pass for one
+      // without a manifest.
       head.manifest = readManifest(path, number === MANIFEST_KEY[0] ? value : null);
     } else {
       const bucket = BUCKET_OF.get(number);
