@@ -88,7 +88,7 @@ function rowsOf(row: IntervalRow, classes: readonly OperationClass[]): string[][
       (one) => formatRate(one.perSecond),
       delivery.count === 0 ? "" : formatCount(delivery.count),
     ),
-    ...(cpu === null ? [] : [["  server CPU per request", formatMicros(cpu), ...classes.map(() => "")]]),
+    ...(cpu === null ? [] : [line(`  server CPU per request: ${formatMicros(cpu)}`, () => "")]),
     ...(loop === "closed" ? [] : [...quantiles, line("  error rate", errorRate)]),
   ];
 }

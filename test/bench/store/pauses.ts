@@ -113,7 +113,9 @@ const EXEMPT_SCENARIOS: readonly Scenario[] = [
 
 export async function measurePauses(options: PausesOptions): Promise<readonly Measurement[]> {
   const { ours: program, keys, where } = options;
-  const cluster = await BenchCluster.start({ program, members: 3, pauses: where ? "where" : "how-long" });
+  // One scenario reads the whole store in a transaction, which the default limit rejects.
+  const flags = [`--max-txn-read-bytes=${2 ** 31}`];
+  const cluster = await BenchCluster.start({ program, members: 3, flags, pauses: where ? "where" : "how-long" });
   try {
     const leader = await cluster.leader();
     const follower = cluster.members.find((member) => member !== leader) as BenchMember;

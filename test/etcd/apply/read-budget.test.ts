@@ -157,7 +157,7 @@ test("the harness treats a write that was applied without a response as having a
   assert.equal(outcomeOf(new GrpcError(code, message)), "unknown");
 });
 
-test("a revision keeps at max 4 MiB of previous values in memory, and reads the rest on demand", (context) => {
+test("a revision keeps at most 4 MiB of previous values in memory, and reads the rest on demand", (context) => {
   const keys = ["a", "b", "c", "d", "e", "f"];
   for (const operations of [[deleteOp({ prevKv: true })], keys.map((key) => putOp(key, { prevKv: true }))]) {
     const { store, apply } = stateWith(0);
