@@ -26,7 +26,7 @@ interface ReadModesOptions extends OutputOptions {
   readonly out: string;
 }
 
-/** Stays well below the election timeout of one second. */
+/** The largest delay that may be injected between members: well below the election timeout of one second. */
 const DELAY_MAX_MS = 100;
 /** Each delay adds eight phases, and a plan can have at most 50. */
 const DELAYS_MAX = 6;

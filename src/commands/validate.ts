@@ -42,7 +42,10 @@ interface ValidatedPlan {
   readonly metrics: readonly { readonly name: string; readonly unit: MetricUnit }[];
 }
 
-/** Keys that only a suite has. Several, so that a suite with one of them misspelt is still read as a suite. */
+/**
+ * Top-level keys that identify a file as a suite. Any one suffices, so that a suite with a misspelt key is not read as
+ * a plan.
+ */
 const SUITE_KEYS = ["budget", "targets", ...LISTS];
 
 export function addValidate(program: Command): void {
@@ -82,7 +85,7 @@ async function validatePlan(file: string, text: string, options: Options): Promi
     trust,
     text,
   });
-  // Nothing is sent, so endpoints on other machines need no consent here.
+  // Validation sends no requests, so remote endpoints do not need the user's `--yes` here.
   if (isExternal(plan.target)) accessOf({ plan, registry }, { yes: true });
   else refuseTargets(plan, registry, plan.target);
   return { kind: "plan", name: plan.name, plans: [described(plan.name, plan, [])] };

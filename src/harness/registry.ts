@@ -17,7 +17,7 @@ export interface Registry {
   readonly faults: readonly FaultKind[];
   readonly workloads: readonly WorkloadKind[];
   readonly checks: readonly CheckKind[];
-  /** Absolute paths of the plugin files that were loaded into it, in order. */
+  /** Absolute paths of the plugin files that were loaded into this registry, in order. */
   readonly pluginFiles: readonly string[];
 }
 

@@ -61,7 +61,7 @@ export interface TestCluster extends AsyncDisposable {
   readonly endpoints: readonly string[];
   /** The Toxiproxy API, for toxics of your own. */
   readonly proxyUrl: string;
-  /** Holds the members' logs and data. */
+  /** The folder that holds the members' logs and data. */
   readonly folder: string;
   /** The leader's name, waiting up to 5 s for an election. Rejects with `RunError` if there is none. */
   leader(): Promise<string>;
@@ -88,14 +88,14 @@ const LAUNCH_FIELDS: z.ZodRawShape = {
 export async function launchCluster(options: LaunchOptions = {}): Promise<TestCluster> {
   validateOptions("launchCluster", options, LAUNCH_FIELDS);
   const { target, members, runtime, seed, flags, prepareFor = [], log = () => undefined } = options;
-  // The embedded proxy reports what it held back, which is how network faults are verified.
+  // Prefer the embedded proxy: it counts the traffic that it blocked, which is how network faults are verified.
   const proxy = (options.proxy ?? "auto") === "auto" ? "embedded" : options.proxy;
   const registry = await registryOf(options);
   const planWith = (caller: string, faults: readonly FaultRequest[]): Promise<LoadedPlan> =>
     loadPlanText(clusterPlanText({ target, members, runtime, proxy, seed, flags }, faults), caller, ".", {
       registry,
     }).catch((error: unknown) => {
-      // Positions in the generated plan mean nothing to the caller.
+      // Strip line and column numbers from the error: they refer to a generated plan that the caller never sees.
       if (error instanceof PlanError)
         throw new PlanError(error.message.replace(/:\d+:\d+ (faults\.\d+[.:] ?)?/g, ": "));
       throw error;

@@ -19,20 +19,20 @@ export interface TrustOptions extends PluginOptions {
 
 /** What the cluster is made of. Each setting overrides the plan's, if there is a plan. */
 export interface ClusterSettings {
-  /** As for `--target`: "ts" (default), "etcd", "etcd@3.7.3", "etcd=BINARY", … */
+  /** The store to launch, as for `--target`: "ts" (default), "etcd", "etcd@3.7.3", "etcd=BINARY", … */
   readonly target?: string | undefined;
-  /** 1 to 7. Default: 3. */
+  /** The number of members, from 1 to 7. Default: 3. */
   readonly members?: number | undefined;
-  /** Default: "process". */
+  /** Whether members run as processes or in Docker containers. Default: "process". */
   readonly runtime?: Runtime | undefined;
-  /** Default: "auto". */
+  /** Which Toxiproxy runs between the members: Shopify's or the embedded one. Default: "auto". */
   readonly proxy?: ProxyChoice | undefined;
   /** Seeds every random choice. Default: random. */
   readonly seed?: number | undefined;
 }
 
 export interface OutputOptions {
-  /** The parent directory of the new folder. Default: "reports". */
+  /** The directory in which the folder of the run or cluster is created. Default: "reports". */
   readonly out?: string | undefined;
   /** Keeps the members' data afterwards. Default: false. */
   readonly keep?: boolean | undefined;

@@ -33,9 +33,9 @@ export type PlanSource = string | Readonly<Record<string, unknown>>;
 export interface LoadPlanOptions extends ClusterSettings, TrustOptions {
   /** Requests per second in the busiest open-loop phase; the others scale in proportion. */
   readonly ratePerSecond?: number | undefined;
-  /** The total of all open-loop phases, whose faults scale with them. */
+  /** The total duration of the open-loop phases. The times of their faults scale in proportion. */
   readonly durationMs?: number | undefined;
-  /** Added to the plan's own: "put.steady.p99 < 50ms". */
+  /** Thresholds to add to the plan's own, such as "put.steady.p99 < 50ms". */
   readonly thresholds?: readonly string[] | undefined;
   /** The target that the plan's `upgrade` fault leads to. */
   readonly upgradeTo?: string | undefined;
@@ -44,7 +44,9 @@ export interface LoadPlanOptions extends ClusterSettings, TrustOptions {
 export interface RunOptions extends LoadPlanOptions, OutputOptions {
   /** A name for the build under test, recorded with the run. */
   readonly label?: string | undefined;
-  /** Ends the load early. The run is still healed, checked and written, and cannot pass. */
+  /**
+   * Aborting this ends the load early. Faults are still healed and the run is checked and written, but it cannot pass.
+   */
   readonly signal?: AbortSignal | undefined;
   /** For an `endpoints=` target: the flags of `faultline run` of the same names. */
   readonly access?: Pick<AccessOptions, "cacert" | "cert" | "key" | "user" | "yes"> | undefined;
@@ -166,7 +168,7 @@ function pluginFlags({ registry }: LoadedPlan): readonly string[] {
   return registry.pluginFiles.flatMap((file) => ["--plugin", file]);
 }
 
-/** An abort is recorded like a first Ctrl-C. */
+/** Adapts an `AbortSignal` to a run's interruption. An abort is recorded like a first Ctrl-C. */
 function interruptionOf(signal: AbortSignal): Interruption {
   return {
     signal,

@@ -4,7 +4,10 @@ import { SIGNAL_EXITS } from "../harness/model/exit.ts";
 
 let holders = 0;
 
-/** Node's default action skips the `exit` listeners that kill the members, so exit explicitly with the same status. */
+/**
+ * Exits with the signal's usual code unless the application handles it. Node's default action would skip the `exit`
+ * listeners that kill the members.
+ */
 function exitIfUnhandled(signal: NodeJS.Signals): void {
   if (process.listenerCount(signal) === 1) process.exit(SIGNAL_EXITS[signal as StopSignal]);
 }
@@ -12,7 +15,7 @@ function exitIfUnhandled(signal: NodeJS.Signals): void {
 /** Installs the handlers, and returns a function to call once when the members have stopped. */
 export function guardSignals(): () => void {
   const signals = Object.keys(SIGNAL_EXITS) as StopSignal[];
-  // Prepended, so that an application's `once` listener is still counted.
+  // Run first, so that `exitIfUnhandled` still counts an application's `once` listener before Node removes it.
   if (holders++ === 0) for (const signal of signals) process.prependListener(signal, exitIfUnhandled);
   return () => {
     if (--holders === 0) for (const signal of signals) process.off(signal, exitIfUnhandled);

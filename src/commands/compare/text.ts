@@ -7,12 +7,14 @@ import { buildTexts, changeCells, mainOthers, namesOf, signed, syncText } from "
 import { evidenceLines, statusLine } from "../shared/outcome-text.ts";
 import { formatTable } from "../shared/table.ts";
 
-/** The outcome with its cause first, then its evidence, the builds and the metrics. */
+/**
+ * Formats a comparison for the terminal: its outcome and cause first, then the evidence, the builds and the metrics.
+ */
 export function comparisonText(comparison: Comparison, reportPath: string): string {
   const { a, b, judged, pairs, headline, outcome, command, tookMs } = comparison;
   const [names, builds] = [namesOf(comparison), buildTexts(comparison)];
   const rows = [...judged.filter((one) => one.pairs > 0), ...mainOthers(comparison)].map(changeCells);
-  // Each summary already names its subject.
+  // Omit the subject of each piece of evidence, because its summary already names it.
   const evidence = evidenceOf(outcome).map((one) => ({ ...one, subject: "" }));
   return [
     statusLine(outcome, headline),

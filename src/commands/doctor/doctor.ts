@@ -31,8 +31,8 @@ export function addDoctor(program: Command, exit: (code: number) => void): void 
 }
 
 async function diagnose(reportsDir: string): Promise<Diagnosis> {
-  // Sequential: the tools would add noise to the fsync measurement, and that blocks the event loop while Docker's
-  // timeout runs.
+  // Check the machine and the tools one after the other: starting tools would add noise to the fsync measurement, and
+  // the measurement blocks the event loop, which could time out the request to Docker.
   const findings = [...(await checkMachine(reportsDir)), ...(await checkTools(process.env))];
   return {
     faultlineVersion: faultlineVersion(),

@@ -20,7 +20,7 @@ export async function checkMachine(reportsDir: string): Promise<readonly Finding
   return [checkNode(), checkCores(), checkMemory(), checkDisk(reportsDir), await checkPorts()];
 }
 
-/** Always ok: main.ts exits earlier on an unsupported version. */
+/** Reports Node's version. The result is always "ok", because main.ts exits earlier on an unsupported version. */
 function checkNode(): Finding {
   const version = process.versions.node;
   return {
@@ -103,12 +103,12 @@ function checkDisk(reportsDir: string): Finding {
 
 interface DiskProbe {
   readonly filesystem: string;
-  /** Null if too few syncs completed in the time allowed. */
+  /** The median fsync latency; null if too few syncs completed in the time allowed. */
   readonly fsyncP50Ns: number | null;
   readonly fsyncP99Ns: number | null;
 }
 
-/** Throws the system error if the directory is not writable. */
+/** Probes the disk that will hold the reports. Throws the system error if the directory is not writable. */
 function probeDisk(reportsDir: string): DiskProbe {
   // The report directory may not exist yet. Probe its nearest existing ancestor rather than creating it.
   let nearest = resolve(reportsDir);

@@ -8,7 +8,7 @@ import { CommandFailure, runCommand } from "../../harness/host/exec.ts";
 import type { Finding } from "./finding.ts";
 import { onPath } from "./on-path.ts";
 
-/** Generous, because a browser's first start is slow even for `--version`. */
+/** Timeout for a tool to print its version. It is generous, because a browser's first start is slow. */
 const VERSION_TIMEOUT_MS = 10_000;
 
 interface Tool {
@@ -16,7 +16,7 @@ interface Tool {
   /** Candidate program names or absolute paths; the first one found is used. */
   readonly programs: readonly string[];
   readonly versionArguments: readonly string[];
-  /** The first capture group is the version. */
+  /** Extracts the version from the tool's output, as its first capture group. */
   readonly versionPattern: RegExp;
   readonly enables: string;
   readonly remedy: string;
@@ -134,7 +134,7 @@ async function readVersion(tool: Tool, path: string, environment: NodeJS.Process
   return { version: null, problem: "did not report its version" };
 }
 
-/** Also lists the releases that faultline has built and cached. */
+/** Looks for Go etcd on the PATH, and lists the releases that faultline has built and cached. */
 async function checkEtcd(environment: NodeJS.ProcessEnv): Promise<Finding> {
   const finding = await checkTool(ETCD, environment);
   const built = builtReleases(environment);
@@ -154,7 +154,7 @@ function builtReleases(environment: NodeJS.ProcessEnv): readonly string[] {
     .sort();
 }
 
-/** Only the engine matters: faultline uses its API directly, so the CLI is neither sufficient nor required. */
+/** Checks the Docker engine, not the Docker CLI: faultline calls the engine's API directly. */
 async function checkDocker(environment: NodeJS.ProcessEnv): Promise<Finding> {
   const { name, enables, remedy } = DOCKER_CLIENT;
   const [engine, client] = await Promise.all([pingEngine(environment), checkTool(DOCKER_CLIENT, environment)]);

@@ -40,7 +40,7 @@ export interface InspectedRecord {
 export interface InspectedSnapshot {
   readonly file: string;
   readonly kind: "store" | "made" | "received" | "unfinished";
-  /** Null if the file name does not include it. */
+  /** The snapshot's Raft index, from its file name; null if the name does not include one. */
   readonly index: number | null;
   readonly term: number | null;
   readonly bytes: number;

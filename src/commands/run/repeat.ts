@@ -8,7 +8,7 @@ import type { CommandResult } from "../shared/outputs.ts";
 import { paint } from "../shared/table.ts";
 import { leaseLines } from "./lease-text.ts";
 
-/** `name` is the plan's name, `times` the number of runs that were requested. */
+/** Builds the result of `run --repeat`. `name` is the plan's name, `times` the number of runs that were requested. */
 export function repeatResult(name: string, times: number, result: RepeatResult): CommandResult {
   const { outcome, runs, violations } = result;
   const headline = headlineOf(outcome, `All ${formatCount(times)} runs passed`);

@@ -131,7 +131,7 @@ function resultOf(
   { samples, verdict: written, leases, reportPath }: RunResult,
   signal: StopSignal | null,
 ): CommandResult {
-  // A signal that arrived while the report was written still stops the calling script.
+  // Record a signal that arrived while the report was being written, so that its exit code stops the calling script.
   const verdict = written.interrupted ? written : amendVerdict(written, interruptEvidence(RUN_SUBJECT, signal));
   return {
     name: verdict.run,

@@ -15,7 +15,8 @@ export function evidenceLines(evidence: readonly Evidence[]): string[] {
   const rows = evidence.map(({ subject, kind, summary }) => {
     const isNote = kind === "known" || kind === "warning";
     const name = subjectName(subject);
-    // Passed checks form a list, so each starts with its name. Other lines get the subject only if they lack it.
+    // A passed check's line always starts with the check's name. Other lines start with their subject only if the
+    // summary does not mention it.
     const hasPrefix = (kind === "pass" && subject === checkSubject(name)) || !mentions(summary, name);
     return {
       word: isNote ? kind.toUpperCase() : statusOf(kind),

@@ -5,7 +5,7 @@ import { CommandError } from "./exit.ts";
 
 /** The variables in which CI runners publish a parallel job's index and count. `first` is the first job's index. */
 const RUNNERS: readonly { readonly index: string; readonly total: string; readonly first: number }[] = [
-  // GitLab.
+  // GitLab CI sets these variables for `parallel` jobs.
   { index: "CI_NODE_INDEX", total: "CI_NODE_TOTAL", first: 1 },
   { index: "CIRCLE_NODE_INDEX", total: "CIRCLE_NODE_TOTAL", first: 0 },
   { index: "BUILDKITE_PARALLEL_JOB", total: "BUILDKITE_PARALLEL_JOB_COUNT", first: 0 },

@@ -4,7 +4,10 @@ import { Worker } from "node:worker_threads";
 import type { SeedResult } from "../../sim/model.ts";
 import type { SimWork } from "./work.ts";
 
-/** A young generation that holds most of a seed's short-lived objects saves about 5% of the run time. */
+/**
+ * The size of V8's young generation in each worker. Holding most of a seed's short-lived objects saves about 5% of the
+ * run time.
+ */
 const YOUNG_MB = 64;
 
 /**

@@ -29,7 +29,10 @@ interface SimOptions {
   readonly json?: true;
 }
 
-/** This many seeds take days. For more, start separate runs with different `--base` values. */
+/**
+ * The maximum number of seeds per command, which takes days. For more, start separate runs with different `--base`
+ * values.
+ */
 const SEEDS_MAX = 10_000_000;
 
 /** Registers the command. It exits with code 2 if a seed fails, and 3 if a check is inconclusive. */
@@ -62,8 +65,6 @@ async function sim(options: SimOptions): Promise<number> {
   return simulateOne(options.seed as number, options);
 }
 
-// --- running many seeds ---
-
 async function simulateMany(count: number, options: SimOptions): Promise<number> {
   const { base = 1, mutant } = options;
   const { shard, from } = options.shard ? { shard: options.shard, from: null } : shardOfEnvironment(process.env);
@@ -85,8 +86,6 @@ async function simulateMany(count: number, options: SimOptions): Promise<number>
   await print(options.json === true ? JSON.stringify(output, null, 2) : summaryText(summary, base));
   return exitCode(summary.failures.length > 0, summary.undecided.length > 0);
 }
-
-// --- running one seed ---
 
 async function simulateOne(seed: number, options: SimOptions): Promise<number> {
   const lines: string[] = [];
@@ -124,8 +123,6 @@ async function shrinkOne(seed: number, options: SimOptions): Promise<number> {
   return EXIT.safety;
 }
 
-// --- output ---
-
 function failureText({ seed, failure }: SeedResult): string {
   if (failure === null) return `seed ${seed}: PASS`;
   return `seed ${seed} failed after ${(failure.atUs / 1e6).toFixed(3)} s: ${failureLabel(failure.kind)}: ${failure.text}`;
@@ -141,8 +138,6 @@ function exitCode(failed: boolean, undecided: boolean): number {
   if (failed) return EXIT.safety;
   return undecided ? EXIT.inconclusive : EXIT.pass;
 }
-
-// --- parsing ---
 
 function parseCount(text: string): number {
   const count = Number(text);

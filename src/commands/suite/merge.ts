@@ -13,7 +13,10 @@ interface MergeOptions extends OutputOptions {
 }
 
 const HOUR_MS = 3_600_000;
-/** Well under a day, so that yesterday's result cannot stand in for a shard that failed to report. */
+/**
+ * The default of `--max-age`: well under a day, so that yesterday's result cannot stand in for a shard that failed to
+ * report.
+ */
 const MAX_AGE_DEFAULT_MS = 12 * HOUR_MS;
 const MAX_AGE_MAX_MS = 8760 * HOUR_MS;
 

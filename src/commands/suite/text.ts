@@ -11,7 +11,7 @@ import { evidenceLines, statusLine } from "../shared/outcome-text.ts";
 import type { CommandResult } from "../shared/outputs.ts";
 import { formatTable, paint } from "../shared/table.ts";
 
-/** `reportsDir` is the directory that holds the history. */
+/** Builds the result that `suite` and `merge` publish. `reportsDir` is the directory that holds the suite history. */
 export function suiteRunResult(suiteRun: DecidedSuiteRun, reportsDir: string): CommandResult {
   const { suite: name, outcome, headline } = suiteRun;
   return {

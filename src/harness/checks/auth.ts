@@ -12,7 +12,7 @@ const AUTH_ERRORS = [
   "etcdserver: permission denied",
   "etcdserver: authentication failed, invalid user ID or password",
 ] as const;
-/** The values that an `observed` event stores for each member. */
+/** The results of the unauthenticated read, as an `observed` event stores them for each member. */
 const SERVED = "served";
 const REFUSED = "refused";
 
@@ -59,7 +59,7 @@ export const AUTH: CheckKind = {
       for (const [name, response] of Object.entries(members))
         if (response === SERVED) findings.add(`${name} served an unauthenticated client`, [], atNs);
     const last = observations.at(-1);
-    // Without the observation it is unknown whether auth was enabled: a history alone does not record that.
+    // Only the `observed` event shows that auth was enabled. The history alone does not record that.
     if (last === undefined)
       return findings.result(AUTH, 0, "unknown", `${count(findings.total, "authorized request")} rejected.`);
     const exempt = exemptMembers(events, Object.keys(last.members));

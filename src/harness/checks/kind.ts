@@ -42,7 +42,7 @@ export interface CheckReport {
   /** The number of operations or entries that were checked. */
   readonly checked: number;
   readonly findings: readonly (Pick<Finding, "text"> & Partial<Finding>)[];
-  /** One sentence. Default: the two counts. */
+  /** A one-sentence summary. Default: the number of items checked and of findings. */
   readonly summary?: string;
 }
 

@@ -17,7 +17,7 @@ export interface ListsOptions {
 
 type Ok = Extract<ListRecord["outcome"], { kind: "ok" }>;
 
-/** etcd's error messages. The reason in the history has the gRPC status as a prefix. */
+/** etcd's error messages for a revision that cannot be read. In the history, the gRPC status precedes them. */
 const COMPACTED = "etcdserver: mvcc: required revision has been compacted";
 const FUTURE = "etcdserver: mvcc: required revision is a future revision";
 
@@ -63,7 +63,7 @@ export function checkLists(
     const rejection = rejectionOf(list.outcome);
     if (rejection !== null) {
       checked++;
-      // With unrecorded compactions, a "compacted" error cannot be checked.
+      // If a fault compacted without recording it in the history, any "compacted" error may be correct.
       if (rejection === "future" || options.hasUnrecordedCompactions !== true)
         checkRejection(list, rejection, newest, compactions, report);
     } else if (list.outcome.kind === "ok") {

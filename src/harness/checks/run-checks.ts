@@ -20,8 +20,8 @@ export interface RunChecksOptions {
   /** Names of the checks to run. An unknown name gets no result, which is inconclusive. */
   readonly checks: readonly string[];
   /**
-   * True if no plan asked for these checks, so those with nothing to check are omitted. Default: each needs a
-   * result.
+   * True if no plan asked for these checks; those with nothing to check are then omitted. By default every check needs
+   * a result.
    */
   readonly unplanned?: boolean;
   readonly windows: readonly StalenessWindow<WindowSummary["name"]>[];
@@ -101,8 +101,8 @@ export function runChecks(all: RunRecords | RunHistory, options: RunChecksOption
 }
 
 /**
- * Drops the convergence events if the harness itself failed (its proxy died, for example): members could not catch up,
- * so that they did not proves nothing.
+ * Drops the convergence events if the harness itself failed (its proxy died, for example): members that could not catch
+ * up then say nothing about the store.
  */
 function usableEvents(events: readonly RunEvent[]): readonly RunEvent[] {
   if (!events.some((event) => event.kind === "harness-broke")) return events;

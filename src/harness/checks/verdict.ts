@@ -32,7 +32,7 @@ export interface VerdictInput {
   readonly interruptedBy: StopSignal | null;
   /** Members that crashed. A crash fails the run whatever the checks found. */
   readonly crashed: readonly string[];
-  /** The crash signatures. */
+  /** The crash signatures: the fatal log message of each crashed member. */
   readonly crashReasons?: readonly string[];
   /** Reasons why the run cannot pass, such as a fault without effect or a failure of the harness. */
   readonly doubts: readonly string[];

@@ -15,7 +15,7 @@ export interface ClusterMember {
   readonly clientEndpoint: string;
   /** The client URL that bypasses the proxy, for probes that faults must not affect. */
   readonly directClientEndpoint: string;
-  /** Null while the member is down, and in an external cluster. */
+  /** The member's process ID. Null while the member is down, and in an external cluster. */
   readonly pid: number | null;
   /** The member crashed, and is not restarted automatically. */
   readonly hasCrashed: boolean;
@@ -69,13 +69,13 @@ export function mayHaveQuorum(members: readonly Pick<ClusterMember, "hasCrashed"
 
 /** A running cluster, launched or external. Its queries bypass the proxies, so network faults do not block them. */
 export interface Cluster {
-  /** The current members. The queries below go to these. */
+  /** The current members, to which this interface's queries are sent. */
   readonly members: readonly ClusterMember[];
   /** The same cluster with the operations that faults need. Null for an external cluster. */
   readonly launched: LaunchedCluster | null;
   /** Describes the proxy between the members, for the report. */
   readonly proxyVersion: string;
-  /** Absent if authentication is disabled. */
+  /** The users that the harness logs in as. Absent if authentication is disabled. */
   readonly logins?: Logins | undefined;
   /** The leader named by the member with the highest term. Resolves with null if no member knows a leader. */
   leader(): Promise<{ readonly member: string; readonly term: number } | null>;
@@ -109,11 +109,14 @@ export interface ClusterBuilds {
   readonly initial: ServerBuild;
   /** The targets that faults switch members to, keyed as the plan writes them. */
   readonly others: ReadonlyMap<string, ServerBuild>;
-  /** Returns why this disk fault is impossible here, or null if it is possible. Absent until the runtime is known. */
+  /**
+   * Returns why this disk fault is impossible in this runtime, or null if it is possible. Absent until the runtime is
+   * known.
+   */
   whyNoDiskFault?(fault: DiskFaultType): string | null;
 }
 
-/** For a fault's `refuse`: returns why members cannot be added or removed, or null if they can. */
+/** Returns why members cannot be added or removed, or null if they can. Membership faults use it as their `refuse`. */
 export function whyNoMembershipChange({ initial }: ClusterBuilds): string | null {
   return initial.capabilities.includes("membership") ? null : "this target does not support membership changes";
 }
@@ -128,8 +131,8 @@ export interface LaunchedCluster extends Cluster {
   /** The path of the member's log, which continues across restarts. */
   logFile(member: string): string;
   /**
-   * For faults that a member need not survive. While `allowed`, its crash counts as planned, and it stays down until
-   * `restart`.
+   * Lets a fault crash the member without failing the run. While `allowed`, a crash counts as planned, and the member
+   * stays down until `restart`.
    */
   allowCrash(member: string, allowed: boolean): void;
   /** Call before MemberRemove: until `removeSpare`, the spare's clean exit is planned. A crash still counts. */

@@ -2,7 +2,7 @@
 import type { Prng } from "../../base/prng.ts";
 import type { ServerBuild } from "./targets/target.ts";
 
-/** "forgetful" is a disk that drops unsynced writes when its member is killed. */
+/** The ways in which a fault can affect a disk. A "forgetful" disk drops unsynced writes when its member is killed. */
 export type DiskFaultType = "full" | "slow" | "forgetful" | "power-loss" | "corrupt";
 
 export const CORRUPTIBLE_FILES = ["database", "wal", "snapshot"] as const;

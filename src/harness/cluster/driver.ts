@@ -12,7 +12,10 @@ export const HELPER_GRACE_MS = 1000;
 /** The delay before a member is restarted after an exit that was neither planned nor a crash. */
 export const RESTART_DELAY_MS = 1000;
 
-/** `Server` is what a member is started from: an executable or an image. A driver owns everything that it creates. */
+/**
+ * Starts and stops one cluster, and owns everything that it creates. `Server` is what a member is started from: an
+ * executable or an image.
+ */
 export interface Driver<Server> {
   /** Every member that the run may ever have, spares last. All have their addresses and proxies from the launch on. */
   readonly members: readonly DriverMember<Server>[];
@@ -28,7 +31,7 @@ export interface Driver<Server> {
   close(): Promise<void>;
   /** Cleans up after a failed launch. Default: the members are stopped as usual, and `close` is called. */
   discard?(): Promise<void>;
-  /** Ends what abandoning the members leaves running, without waiting. */
+  /** Ends whatever still runs after `abandon` was called on every member, without waiting. */
   killAll(): void;
 }
 
@@ -53,13 +56,16 @@ export interface MemberConfig<Server> {
 
 /** Runs one member, classifies its exits, and restarts it after those that were neither planned nor a crash. */
 export interface MemberSupervisor {
-  /** Null while the member is down. */
+  /** The member's process ID. Null while the member is down. */
   readonly pid: number | null;
   /** The member has crashed since its last start, and stays down. */
   readonly hasCrashed: boolean;
-  /** See `LaunchedCluster.allowCrash`. */
+  /** While true, a crash counts as planned. See `LaunchedCluster.allowCrash`. */
   crashAllowed: boolean;
-  /** See `LaunchedCluster.expectRemoval`. */
+  /**
+   * While true, a clean exit counts as planned, because the member is being removed. See
+   * `LaunchedCluster.expectRemoval`.
+   */
   removalExpected: boolean;
   /** Sends SIGKILL. The member stays down until it is started. */
   kill(): Promise<void>;

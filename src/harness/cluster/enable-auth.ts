@@ -37,7 +37,7 @@ export async function enableAuth(
       await auth.addUser({ name, password: PASSWORD });
       await auth.grantRole(name, name === ROOT ? ROOT : CLIENTS);
     }
-    // Enabled last, so that a lagging member requires a login only after it has applied all users.
+    // Enable auth last, so that a lagging member requires a login only after it has applied all users.
     await auth.enable();
   } catch (error) {
     throw new LaunchError(`cannot enable authentication: ${(error as Error).message}`);

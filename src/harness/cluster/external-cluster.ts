@@ -26,7 +26,7 @@ export interface EndpointsOptions {
   readonly endpoints: readonly string[];
   /** The CA bundle and the client certificate, for https endpoints. */
   readonly tls: TlsOptions;
-  /** Required if the cluster has authentication enabled. */
+  /** The user to log in as. Required if the cluster has authentication enabled. */
   readonly user?: Credentials | undefined;
   /** The prefix of all this run's keys, which no other client uses. Ends in "/". */
   readonly keyPrefix: string;
@@ -45,7 +45,8 @@ export async function connectEndpoints(options: EndpointsOptions): Promise<Exter
   const network = endpoints.some((endpoint) => endpoint.startsWith("https:")) ? tlsStreams(options.tls) : nodeStreams;
   const statuses: StatusResponse[] = [];
   for (const endpoint of endpoints) {
-    // Sequential, because a round-robin balancer shows different members only if no other connection comes between.
+    // Send the status requests one at a time: a round-robin balancer shows different members only if no other
+    // connection comes between.
     const seen: StatusResponse[] = [];
     for (let i = 0; i < STATUS_REQUESTS; i++) seen.push(await fetchStatus(endpoint, network, prng, login));
     const [first] = seen as [StatusResponse];
@@ -178,7 +179,7 @@ export class ExternalCluster extends ProbedCluster implements Cluster {
   async #removeKeys(): Promise<void> {
     const { client, keyPrefix, log } = this.#options;
     const key = encoder.encode(keyPrefix);
-    const rangeEnd = encoder.encode(`${keyPrefix.slice(0, -1)}0`); // "0" follows "/".
+    const rangeEnd = encoder.encode(`${keyPrefix.slice(0, -1)}0`); // "0" is the byte after "/".
     let reason = "they keep reappearing";
     let removed = 0;
     const removeAll = async (): Promise<boolean> => {

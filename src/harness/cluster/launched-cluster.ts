@@ -13,9 +13,11 @@ import { waitUntilReady } from "./ready.ts";
 import { formatFlags } from "./targets/command-line.ts";
 import type { BuildName, MemberFlags, ServerBuild } from "./targets/target.ts";
 
-/** The grace period at the end of the run. */
+/** The time between SIGTERM and SIGKILL when members are stopped at the end of the run. */
 const STOP_GRACE_MS = 3000;
-/** The grace period during the run. Go etcd waits several seconds for clients with an open watch. */
+/**
+ * The time between SIGTERM and SIGKILL during the run. Go etcd waits several seconds for clients with an open watch.
+ */
 const TERMINATE_GRACE_MS = 15_000;
 const HEAL_TIMEOUT_MS = 2000;
 
@@ -32,7 +34,7 @@ export interface ClusterOptions<Server> {
    */
   readonly others?: ReadonlyMap<string, Server>;
   readonly seed: number;
-  /** Default: info. */
+  /** The members' log level. Default: info. */
   readonly logLevel?: LogLevel;
   readonly flags?: MemberFlags;
   readonly disks?: DiskNeeds;
@@ -51,7 +53,7 @@ interface MemberState<Server> {
   readonly peerUrls: readonly string[];
 }
 
-/** Passes a driver's events on to the cluster's listeners. It exists before both of them. */
+/** Passes a driver's events on to the cluster's listeners. It is created before the driver and the cluster. */
 export class ClusterEvents implements DriverEvents {
   readonly exitListeners: ((exit: MemberExit) => void)[] = [];
   readonly startListeners: ((member: string, pid: number) => void)[] = [];
@@ -83,7 +85,7 @@ export class DrivenCluster<Server extends ServerBuild & BuildName, D extends Dri
   readonly logins: Logins | undefined;
   readonly disks: D["disks"];
   readonly spares: readonly SpareMember[];
-  /** Known once the proxy has started. */
+  /** Describes the proxy for the report. Empty until the proxy has started. */
   proxyVersion = "";
   readonly #options: ClusterOptions<Server>;
   readonly #events: ClusterEvents;

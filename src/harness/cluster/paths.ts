@@ -5,7 +5,7 @@ export function memberDataDir(runDir: string, name: string): string {
   return join(runDir, "data", name);
 }
 
-/** `name` is a member or a helper process, such as the proxy. */
+/** The log file of a member, or of a helper process such as the proxy. */
 export function memberLogFile(runDir: string, name: string): string {
   return join(runDir, "logs", `${name}.log`);
 }

@@ -10,7 +10,7 @@ import { contextOptions, type TlsOptions, tlsStreams } from "../../env/node/stre
 import type { MemberUsage } from "./cluster.ts";
 
 const STATUS_TIMEOUT_MS = 1000;
-/** HashKV reads the whole store. */
+/** Timeout for HashKV, which reads the whole store. */
 const HASH_TIMEOUT_MS = 30_000;
 const UNAUTHENTICATED_TIMEOUT_MS = 5000;
 /** etcd's error for an unauthenticated request while authentication is enabled. */
@@ -21,7 +21,7 @@ const METRICS_MAX_BYTES: number = 16 * 1024 * 1024;
 
 export interface MemberStatus {
   readonly memberId: bigint;
-  /** 0n if the member knows no leader. */
+  /** The leader's member ID; 0n if the member knows no leader. */
   readonly leaderId: bigint;
   readonly term: number;
   readonly revision: number;
@@ -32,9 +32,9 @@ export interface MemberStatus {
 }
 
 export interface ProbeOptions {
-  /** For an https endpoint. */
+  /** The TLS settings for an https endpoint. */
   readonly tls?: TlsOptions | undefined;
-  /** Required if authentication is enabled. */
+  /** The user to log in as. Required if authentication is enabled. */
   readonly login?: Login | undefined;
 }
 

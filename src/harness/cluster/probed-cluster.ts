@@ -9,7 +9,7 @@ type ByMember<T> = Readonly<Record<string, T>>;
 export abstract class ProbedCluster {
   abstract readonly members: readonly { readonly name: string }[];
   readonly #probes: ReadonlyMap<string, MemberProbe>;
-  /** Filled from the members' status responses. */
+  /** Member names by member ID, learned from the members' status responses. */
   readonly #nameOfId = new Map<bigint, string>();
 
   /** `endpoints` maps the name of every member and spare to its direct client URL. */

@@ -32,8 +32,8 @@ export function clientProxy(member: string): string {
 }
 
 /**
- * The name of the proxy for the connections that `from` opens to `to`. etcd-ts sends only on connections that it opened
- * (D7); Go etcd sends in both directions.
+ * The name of the proxy for the connections that `from` opens to `to`. etcd-ts sends only on connections that it
+ * opened; Go etcd sends in both directions.
  */
 export function peerProxy(from: string, to: string): string {
   return `peer-${from}-${to}`;

@@ -72,7 +72,7 @@ export async function firstResponse<T>(
   return answered.response;
 }
 
-/** Resolves with null on timeout. Rejects with the signal's reason. */
+/** Polls `attempt` until it returns a value. Resolves with null on timeout, and rejects with the signal's reason. */
 async function pollStartup<T>(attempt: () => Promise<T | null>, signal: AbortSignal | undefined): Promise<T | null> {
   const result = await pollUntil(attempt, { clock: nodeClock, intervalMs: 25, timeoutMs: READY_TIMEOUT_MS, signal });
   if (result === null) signal?.throwIfAborted();

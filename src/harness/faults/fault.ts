@@ -36,12 +36,12 @@ export interface FaultContext {
   readonly name: string;
   /** How long the fault is planned to last. */
   readonly durationMs: number;
-  /** Aborted when the run is interrupted: only the undo steps still matter. */
+  /** Aborted when the run is interrupted. From then on the fault only needs to be undone. */
   readonly interrupted: AbortSignal;
   readonly cluster: LaunchedCluster;
   /** The proxies on every peer link and in front of every member's client port. */
   readonly toxiproxy: ToxiproxyClient;
-  /** Seeded from the run's seed and the fault's name. */
+  /** A random number generator, seeded from the run's seed and the fault's name. */
   readonly prng: Prng;
   /**
    * Registers how to reverse the next step; call it before taking that step. Undo steps run in reverse order, and must

@@ -14,7 +14,7 @@ export interface LoadProgressSource {
   readonly newestChange: () => number;
 }
 
-/** Starts measuring when it is constructed, and holds a timer until `end` is called. */
+/** Measures one fault's impact. It starts when it is constructed, and holds a timer until `end` is called. */
 export class ImpactMeter {
   readonly #witness: LoadProgressSource;
   readonly #sinceNs: number;

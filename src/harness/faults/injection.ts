@@ -10,10 +10,13 @@ import { UndoList } from "./undo.ts";
 
 export interface InjectionOptions extends Pick<FaultContext, "cluster" | "toxiproxy" | "putLarge"> {
   readonly nowNs: LoadProgressSource["nowNs"];
-  /** Absent if faultline does not generate the load; then the fault's effect on writes is not measured. */
+  /**
+   * Returns the revision of the latest change that the load has observed. Absent if faultline does not generate the
+   * load; the fault's effect on writes is then not measured.
+   */
   readonly newestChange?: LoadProgressSource["newestChange"];
   readonly kinds: readonly FaultKind[];
-  /** Absent if no history is recorded. */
+  /** Adds a custom entry to the history. Absent if no history is recorded. */
   readonly recordCustom?: FaultContext["record"];
   /** The run's seed. Each fault derives its own PRNG from this seed and its name. */
   readonly seed: number;

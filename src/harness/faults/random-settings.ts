@@ -25,7 +25,7 @@ function randomValue(prng: Prng, schema: z.core.JSONSchema._JSONSchema): unknown
   if (schema.enum !== undefined) return prng.pick(schema.enum);
   if (anyOf !== undefined) return randomValue(prng, prng.pick(anyOf));
   if (type === "integer" || type === "number") {
-    // zod gives an integer without bounds those of the safe range, which are no sensible settings.
+    // zod bounds an unbounded integer by the safe-integer range, whose ends are not useful settings.
     const low = minimum === Number.MIN_SAFE_INTEGER ? 0 : minimum;
     return low + prng.below((maximum === Number.MAX_SAFE_INTEGER ? low + 100 : maximum) - low + 1);
   }

@@ -19,7 +19,10 @@ const SERIALIZABLE = 4;
 const CONDITIONAL = 8;
 const COMPARES_VERSION = 16;
 const WANTS_DELETE = 32;
-/** The bits from here up hold the form's index in FORMS plus one, or 0 for no form. */
+/**
+ * In a request's flags, the bits from this position up hold its form's index in FORMS plus one, or 0 for a plain
+ * request.
+ */
 const FORM_SHIFT = 6;
 
 const OPEN = 0;
@@ -111,7 +114,7 @@ export class Operations {
     return false;
   }
 
-  /** Returns null for a plain single-key get, put or delete. */
+  /** The request's variant, such as `range` or `look-back`; null for a plain single-key get, put or delete. */
   form(row: number): Form | null {
     return FORMS[(this.#requestFlags.get(row) >> FORM_SHIFT) - 1] ?? null;
   }
@@ -165,7 +168,7 @@ export class Operations {
     };
   }
 
-  /** The past revision at which a `look-back` read its key. */
+  /** For a `look-back` (a transaction that puts a key and reads it at a past revision), the revision that it read. */
   lookBackRevision(row: number): number {
     return this.#compared.get(row);
   }

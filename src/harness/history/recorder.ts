@@ -17,12 +17,21 @@ import { newTexts, Operations } from "./operations.ts";
 import { TextTable, ValueTexts } from "./texts.ts";
 import { type DeliveredEvent, WatchEvents } from "./watch-events.ts";
 
-/** Three hours at 2,400 operations per second. Each takes about 45 bytes, and 50% more during checking. */
+/**
+ * The limit on recorded operations: three hours at 2,400 per second. Each takes about 45 bytes, and 50% more during
+ * checking.
+ */
 const OPERATIONS_MAX = 25_000_000;
 const EVENTS_MAX = 25_000_000;
-/** Watcher records are objects of about 150 bytes. An idle watcher requests progress a few times per second. */
+/**
+ * The limit on watcher records, which take about 150 bytes each. An idle watcher requests progress a few times per
+ * second.
+ */
 const WATCHER_RECORDS_MAX = 1_000_000;
-/** Lease records are objects of about 150 bytes. A run sends at most a few thousand lease requests per second. */
+/**
+ * The limit on lease records, which take about 150 bytes each. A run sends at most a few thousand lease requests per
+ * second.
+ */
 const LEASE_RECORDS_MAX = 1_000_000;
 /** Limit on list, compaction and lock records together. A list record holds all the keys that it returned. */
 const OTHER_RECORDS_MAX = 100_000;
@@ -51,7 +60,7 @@ export interface RecorderNames {
 }
 
 /**
- * Records operations and watch events in columns, without allocating an object for each (decision D12). Times must not
+ * Records operations and watch events in columns, without allocating an object for each. Times must not
  * decrease between calls of `begin`, or between calls of `event`. Keys and values are passed as codes: the index of a
  * generated key, the number of a generated value, or the negative code that `foreign` returned for any other text.
  *
@@ -68,7 +77,10 @@ export class Recorder {
   #customBytes = 0;
   readonly #names: RecorderNames;
   readonly #foreign = new TextTable(TEXTS_MAX);
-  /** The column codes of the generator's keys, and below of its members and phases, by index. */
+  /**
+   * The column code of each of the load generator's keys, by index. `#members` and `#phases` are the same for their
+   * names.
+   */
   readonly #keys: number[] = [];
   readonly #members: readonly number[];
   readonly #phases: readonly number[];
@@ -187,7 +199,7 @@ export class Recorder {
     this.operations.fail(id, endNs, outcome, reason);
   }
 
-  /** `key`, `value` and `previous.value` are codes. */
+  /** Records a watch event. Its `key`, `value` and `previous.value` are numeric codes, not text. */
   event(watcher: number, atNs: number, event: DeliveredEvent): void {
     if (this.watchEvents.length >= EVENTS_MAX) {
       this.#eventsLost++;

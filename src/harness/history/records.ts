@@ -351,7 +351,7 @@ function readTimes(fields: Fields): { readonly startNs: number; readonly endNs: 
   return { startNs, endNs };
 }
 
-// In these readers, `fallback` is the default of an optional field.
+// Reads a boolean field. Here and in the other field readers, `fallback` is the default of an optional field.
 
 function boolean(fields: Fields, name: string, fallback?: boolean): boolean {
   const value = fields[name] ?? fallback;
@@ -371,7 +371,9 @@ function text(fields: Fields, name: string, fallback?: string): string {
   return value;
 }
 
-/** Accepts negative numbers: a store may return nonsense, and the checks need to see it. */
+/**
+ * Reads an integer field. Negative numbers are accepted: a store may return nonsense, and the checks need to see it.
+ */
 function integer(fields: Fields, name: string, fallback?: number): number {
   const value = fields[name] ?? fallback;
   if (!Number.isSafeInteger(value))

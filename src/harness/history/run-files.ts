@@ -9,7 +9,7 @@ import type { Plan } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";
 import { RUN_SUBJECT, type Verdict } from "../model/verdict.ts";
 
-/** The names of the files in a run folder (decision D12). */
+/** The names of the files in a run folder, from which every stage after the load can be repeated. */
 export const RUN_FILES = {
   plan: "plan.json",
   /** The same plan in the YAML form that users write. */

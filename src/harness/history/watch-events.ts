@@ -27,7 +27,7 @@ export class WatchEvents {
   readonly watcher: IntColumn = new IntColumn();
   readonly member: IntColumn = new IntColumn();
   readonly key: IntColumn = new IntColumn();
-  /** Set only for puts. */
+  /** The code of the value that was written. Set only for puts. */
   readonly value: IntColumn = new IntColumn();
   readonly revision: IntColumn = new IntColumn();
   readonly version: IntColumn = new IntColumn();
@@ -44,7 +44,10 @@ export class WatchEvents {
     this.texts = texts;
   }
 
-  /** `texts` must be the string tables of the operations that the events are checked against. */
+  /**
+   * Returns the events in columnar form. `texts` must be the string tables of the operations that they are checked
+   * against.
+   */
   static of(records: WatchEvents | readonly WatchEventRecord[], texts: OperationTexts): WatchEvents {
     if (records instanceof WatchEvents) return records;
     const events = new WatchEvents(texts);

@@ -6,7 +6,10 @@ import type { HistoryHeader, HistoryRecord } from "../model/history.ts";
 
 /** Batch size for the compressor: about 200 records, which take half a millisecond to serialize. */
 const BATCH_CHARACTERS = 64 * 1024;
-/** Compression dominates the cost of writing. Level 6 would take 50% longer for a file that is 20% smaller. */
+/**
+ * The gzip level. Compression dominates the cost of writing: level 6 would take 50% longer for a file that is 20%
+ * smaller.
+ */
 const COMPRESSION_LEVEL = 1;
 
 /**
@@ -63,7 +66,10 @@ export class HistoryWriter {
     await Promise.race([taken, this.written]);
   }
 
-  /** The header is a separate gzip member (RFC 1952, section 2.2), so the rest is copied without recompression. */
+  /**
+   * Replaces the header line. It is a separate gzip member (RFC 1952, section 2.2), so the rest is copied without
+   * recompression.
+   */
   async #replaceHeader(header: HistoryHeader): Promise<void> {
     const whole = `${this.#file}.new`;
     const output = createWriteStream(whole);

@@ -89,7 +89,7 @@ export function sweepThrottles(): void {
   }
 }
 
-/** Moves any remaining processes to the root group first. */
+/** Removes a cgroup, after moving any remaining processes to the root group. */
 function removeGroup(root: string, group: string): void {
   for (const pid of readFileSync(join(group, "cgroup.procs"), "utf8").split("\n").filter(Boolean))
     try {

@@ -9,7 +9,7 @@ import type { MachineEnvironment } from "../model/samples.ts";
 const SYNC_WRITES = 200;
 const SYNC_PROBE = ".sync-probe";
 const SYNC_BUDGET_MS = 1000;
-/** With fewer samples, the p99 would just be the maximum. */
+/** The minimum number of syncs to report quantiles for. With fewer, the p99 would just be the maximum. */
 const SYNC_SAMPLES_MIN = 100;
 
 /** The storage under a member's data directory. */
@@ -70,7 +70,9 @@ export function syncQuantiles(samplesNs: readonly number[]): {
   return { p50Ns: quantile(0.5), p99Ns: quantile(0.99) };
 }
 
-/** Must use nothing but its arguments and globals, because `syncProgram` serializes its source. */
+/**
+ * Times synced appends. It must use nothing but its arguments and globals, because `syncProgram` serializes its source.
+ */
 function timeSyncs(
   files: Pick<typeof fs, "openSync" | "writeSync" | "fdatasyncSync" | "closeSync" | "rmSync">,
   path: string,

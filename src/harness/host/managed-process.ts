@@ -17,14 +17,14 @@ export interface ProcessOptions {
   readonly name: string;
   /** The program and its arguments. */
   readonly command: readonly string[];
-  /** Default: `process.env`. */
+  /** The process's environment. Default: `process.env`. */
   readonly environment?: NodeJS.ProcessEnv;
   /** stdout and stderr are appended to this file. */
   readonly logFile: string;
   readonly registry: ProcessRegistry;
 }
 
-/** Exactly one of the two fields is not null. */
+/** How a process ended. Exactly one of its exit code and its signal is not null. */
 export interface ProcessExit {
   readonly code: number | null;
   readonly signal: NodeJS.Signals | null;
@@ -90,7 +90,7 @@ export class ManagedProcess {
     }
   }
 
-  /** Null while the process is running. */
+  /** How the process ended; null while it is running. */
   get exit(): ProcessExit | null {
     return this.#exit;
   }

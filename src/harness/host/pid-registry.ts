@@ -8,7 +8,10 @@ import { type ProcessIdentity, processStart } from "./pid.ts";
 
 /** The content of processes.json in the run folder. */
 export interface RegistryFile {
-  /** Process IDs and start times mean nothing on another host, or in another container that shares the folder. */
+  /**
+   * The host that the processes ran on. Their IDs and start times mean nothing on another host, or in another container
+   * that shares the folder.
+   */
   readonly host: string;
   readonly harness: ProcessIdentity;
   readonly keepData: boolean;
@@ -41,7 +44,7 @@ export class ProcessRegistry {
     this.#write();
   }
 
-  /** Synchronous, so that it can run in the same tick as the spawn. Has no effect if the process has already exited. */
+  /** Records a process, unless it has already exited. Synchronous, so that it can run in the same tick as the spawn. */
   add(name: string, pid: number): void {
     const start = processStart(pid);
     if (start === null) return;
@@ -49,7 +52,7 @@ export class ProcessRegistry {
     this.#write();
   }
 
-  /** Call when the process has exited. */
+  /** Forgets a process. Call when it has exited. */
   remove(pid: number): void {
     this.#processes = this.#processes.filter((entry) => entry.pid !== pid);
     try {

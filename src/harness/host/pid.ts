@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 /** Identifies a process reliably: a pid may be reused, but not with the same start time. */
 export interface ProcessIdentity {
   readonly pid: number;
-  /** See `processStart`. */
+  /** The process's start time, as `processStart` returns it. */
   readonly start: string;
 }
 

@@ -20,7 +20,10 @@ interface Reservation {
    * nothing listens on TCP, as after `release` or while a member is down. It does not keep the process alive.
    */
   readonly claim: Socket;
-  /** Holds the TCP port against programs that ignore claims. Null once released. */
+  /**
+   * A listener that holds the TCP port against programs other than faultline, which ignore the UDP claim. Null once
+   * released.
+   */
   listener: Server | null;
 }
 
@@ -38,12 +41,12 @@ export class Ports {
     this.#nextCandidate = nextCandidate;
   }
 
-  /** Rejects if no free port is found in 500 attempts. */
+  /** Reserves a free port. Rejects if none is found in 500 attempts. */
   async reserve(): Promise<number> {
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       const port = this.#nextCandidate();
       if (this.#given.has(port) || FORBIDDEN.has(port)) continue;
-      // Mark it before the await, because a concurrent call may pick the same number.
+      // Mark the port as taken before the await, because a concurrent call may pick the same number.
       this.#given.add(port);
       const held = await hold(port);
       if (held === null) {
@@ -75,7 +78,7 @@ export class Ports {
   }
 }
 
-/** Resolves with null if the port is in use or claimed by another run. */
+/** Reserves one port. Resolves with null if it is in use or claimed by another run. */
 async function hold(port: number): Promise<Reservation | null> {
   const claim = createSocket("udp4").unref();
   claim.bind({ address: "127.0.0.1", port, exclusive: true });

@@ -10,7 +10,7 @@ import { type RegistryFile, readRegistry, removeRegistry } from "./pid-registry.
 
 const EXIT_TIMEOUT_MS = 5000;
 
-/** A suite run or a comparison keeps its run folders one level down. */
+/** How many folder levels are searched: a suite run or a comparison keeps its run folders one level down. */
 const DEPTH = 2;
 
 /**
@@ -50,7 +50,7 @@ async function sweepRun(runDir: string, run: string): Promise<string | null> {
   return `${run} was killed: ${stopped}, data ${removesData ? "removed" : "left in place"}`;
 }
 
-/** Each process leads its own group. SIGKILL also ends a paused group. */
+/** Kills the process group that this process leads. SIGKILL also ends a paused group. */
 function killGroup({ pid }: ProcessIdentity): void {
   try {
     process.kill(-pid, "SIGKILL");

@@ -19,7 +19,9 @@ import { type Connection, Link, type LinkOptions } from "./link.ts";
 import { outcomeOf, reasonOf } from "./outcomes.ts";
 import type { Watcher } from "./watch.ts";
 
-/** Kubernetes' events live for an hour. These leases last a day, so that no key expires during a run. */
+/**
+ * The TTL of the leases. Kubernetes' events live for an hour; these last a day, so that no key expires during a run.
+ */
 const LEASE_SECONDS = 24 * 3600;
 /** Added to the current revision to get one that no run reaches. */
 const FUTURE_REVISIONS = 1_000_000_000;
@@ -113,7 +115,7 @@ export class ApiServer {
     }
   }
 
-  /** Resolves early when the phase ends. */
+  /** Sleeps for `ms`, or until the phase ends. */
   async #pause(ms: number): Promise<void> {
     const { clock } = this.#options;
     await pollUntil(() => !this.#running, { clock, intervalMs: Math.min(ms, POLL_MS), timeoutMs: ms });

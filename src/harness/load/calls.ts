@@ -8,7 +8,7 @@ import type { Connection, Link } from "./link.ts";
 import { NoSpaceTracker } from "./no-space.ts";
 import { lacksSpace, outcomeOf, reasonOf } from "./outcomes.ts";
 
-/** With more operations in flight, the load generator would mostly measure its own queue. */
+/** The limit on operations in flight. With more, the load generator would mostly measure its own queue. */
 export const IN_FLIGHT_MAX = 10_000;
 
 const CONNECT = OPERATION_CLASSES.indexOf("connect");
@@ -18,7 +18,10 @@ const NOT_CONNECTED = "not connected";
 /** Called when an operation has finished. `sent` is false if it was never sent because there was no connection. */
 export type CallEnded = (lane: number, endNs: number, sent: boolean) => void;
 
-/** The lane of an operation outside any lane: no other operation is started when it finishes. */
+/**
+ * The lane number of an operation outside a closed loop's lanes (its concurrent workers): nothing is started when it
+ * finishes.
+ */
 export const NO_LANE = -1;
 
 /** The number of operations so far, by outcome. */
@@ -57,7 +60,7 @@ export interface CallsOptions {
  */
 export class Calls {
   readonly tally: Tally = { ok: 0, failed: 0, unknown: 0 };
-  /** Set by the loop of the running phase. */
+  /** Called when an operation has finished. The loop of the running phase sets it. */
   ended: CallEnded = () => {};
   /** The timeout of all calls. May be changed only while none is in flight. */
   deadlineNs: number;
@@ -77,7 +80,7 @@ export class Calls {
     return this.#inFlight;
   }
 
-  /** The number of operations in flight that belong to no lane. */
+  /** The number of operations in flight that no closed-loop worker (lane) started. */
   get outsideLanes(): number {
     return this.#outsideLanes;
   }

@@ -3,7 +3,10 @@ import type { Clock } from "../../env/clock.ts";
 import type { Watcher } from "./watch.ts";
 
 const INTERVAL_MS = 10;
-/** A fence's event may be dropped too, so it is repeated, but each one adds to a slow watcher's backlog. */
+/**
+ * The maximum number of marker writes (fences) for lagging watchers. A marker's event may be dropped too, so it is
+ * repeated, but each one adds to a slow watcher's backlog.
+ */
 const FENCES_MAX = 3;
 
 export interface CatchUpOptions {
@@ -27,7 +30,7 @@ export interface CatchUp extends CatchUpOptions {
   fence(watchers: readonly number[]): Promise<void>;
 }
 
-/** Returns whether all watchers have caught up, including those on members that are down. */
+/** Waits until the watchers have caught up. Returns whether all have, including those on members that are down. */
 export async function waitForWatchers(watchers: readonly Watcher[], options: CatchUp): Promise<boolean> {
   const { idleMs, timeoutMs = idleMs, fenceAfterMs = Number.POSITIVE_INFINITY, clock, signal } = options;
   for (const watcher of watchers) watcher.stopRewatching();
@@ -36,7 +39,7 @@ export async function waitForWatchers(watchers: readonly Watcher[], options: Cat
   const untilMs = clock.monotonicMs() + timeoutMs;
   let reached = 0;
   let fences = 0;
-  // Counted in polls rather than by the clock, so that a stall of this process is not blamed on the store.
+  // Idle time is counted in polls rather than by the clock, so that a stall of this process is not blamed on the store.
   for (let silentMs = 0; lagging().length > 0; silentMs += INTERVAL_MS) {
     const seen = watchers.reduce((sum, { seenRevision }) => sum + seenRevision, 0);
     if (seen > reached) [reached, silentMs] = [seen, 0];

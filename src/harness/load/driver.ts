@@ -46,7 +46,7 @@ export interface LoadOptions {
   readonly members: readonly LoadMember[];
   /** Members that may join later. They get operations while they respond, but no watchers, workloads or final reads. */
   readonly spares?: readonly LoadMember[];
-  /** Includes the workloads' settings, under their names. */
+  /** The plan, including each workload's settings under the workload's name. */
   readonly plan: Pick<Plan, "keys" | "clients" | "phases"> & Readonly<Record<string, unknown>>;
   /** The kinds of workload that the plan may name. */
   readonly workloads: readonly WorkloadKind[];
@@ -92,9 +92,8 @@ export interface LoadProgress extends Readonly<Tally> {
 }
 
 /**
- * Generates a plan's load and records every request (D6, D9, D11, D12). Each client has one connection and is pinned to
- * one member. Clients are numbered round-robin over the members, `connectionsPerMember` each, followed by the spares'
- * clients.
+ * Generates a plan's load and records every request. Each client has one connection and is pinned to one member.
+ * Clients are numbered round-robin over the members, `connectionsPerMember` each, followed by the spares' clients.
  */
 export class LoadDriver {
   readonly recorder: Recorder;
@@ -102,7 +101,7 @@ export class LoadDriver {
   readonly #keys: Keys;
   readonly #workload: KvWorkload;
   readonly #clients: (Client & { readonly link: Link })[] = [];
-  /** The links of the initial members' clients. */
+  /** The self-reconnecting connections of the initial members' clients. */
   readonly #links: readonly Link[];
   readonly #watchers: Watcher[] = [];
   readonly #workloads = new Workloads();
@@ -113,7 +112,10 @@ export class LoadDriver {
   readonly #phasePrngs: readonly Prng[];
   readonly #values: Values;
   readonly #linkPrng: Prng;
-  /** The PRNG for everything else. It is forked last, so that it does not shift the other streams. */
+  /**
+   * The PRNG for random choices that have no stream of their own. It is forked last, so that it does not shift the
+   * other streams.
+   */
   readonly #otherPrng: Prng;
   #initialRevision = 0;
   #running: { readonly name: string; readonly startNs: number; readonly durationMs: number } | null = null;
@@ -144,7 +146,7 @@ export class LoadDriver {
     this.#options = options;
     this.#keys = new Keys(plan.keys);
     this.#linkPrng = prng.fork();
-    // One stream per phase, so that the length of one phase does not shift the random numbers of another.
+    // One PRNG stream per phase, so that the length of one phase does not shift the random numbers of another.
     this.#phasePrngs = plan.phases.map(() => prng.fork());
     const ownKeys = options.workloads.reduce(
       (sum, kind) => sum + (settingsOf(plan, kind) === null ? 0 : (kind.reservedKeys ?? 0)),

@@ -14,7 +14,7 @@ export function finalReadSource(keys: number, included: readonly boolean[], isEx
     key: 0,
     next(lane) {
       if (isExpired()) return false;
-      // The lanes of a member that has finished move on to the other members.
+      // Once a member's keys are all read, its workers (lanes) move on to the other members.
       for (let offset = 0; offset < nextKey.length; offset++) {
         const member = (lane + offset) % nextKey.length;
         if ((nextKey[member] as number) >= keys) continue;

@@ -21,7 +21,7 @@ export class LoadError extends Error {
 export interface LoadMember {
   readonly name: string;
   readonly address: StreamAddress;
-  /** Default: http. */
+  /** The URL scheme of the member's client endpoint. Default: http. */
   readonly scheme?: "http" | "https";
   /** The base URL of the member's /metrics. If absent, they are not read. */
   readonly metricsUrl?: string;
@@ -55,7 +55,7 @@ export interface WorkloadContext {
   readonly record: RecordCustom;
   /** Nanoseconds since the run began: the clock of the history. */
   readonly nowNs: () => number;
-  /** Seeded from the run's seed. */
+  /** A random number generator, seeded from the run's seed. */
   readonly prng: Prng;
   /** The request timeout. A write that times out has an unknown outcome. */
   readonly deadlineMs: number;

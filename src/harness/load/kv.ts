@@ -65,7 +65,7 @@ export interface CallHandle {
 export class KvWorkload {
   /** The lease that conditional puts attach, or 0n for none. */
   lease: bigint = 0n;
-  /** The number of conditional puts sent with that lease. */
+  /** The number of conditional puts sent with the current `lease`. */
   leased = 0;
   /** The mod revision and version of each key, as the latest conditional transaction observed them. */
   readonly #seenRevisions: Float64Array;
@@ -166,7 +166,8 @@ export class KvWorkload {
     id: number,
     done: (error: GrpcError | null, response: TxnResponse | null) => void,
   ): CallHandle {
-    // Some read the latest revision: under aggressive compaction, no other read would ever succeed.
+    // A share of the transactions reads the latest revision: under aggressive compaction, no older read would ever
+    // succeed.
     const offset = Math.floor((this.#prng.float() * this.#newestChange) / (1 - NEWEST_SHARE));
     const revision = Math.max(1, Math.min(1 + offset, this.#newestChange));
     this.#recorder.lookBack(id, revision);

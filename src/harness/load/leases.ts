@@ -80,7 +80,7 @@ export class Leases {
   readonly #gone = new Set<bigint>();
   /** Leases that are being replaced, or have been. */
   readonly #replaced = new Set<bigint>();
-  /** Ordered by due time. All have the same interval, so appending keeps the order. */
+  /** The scheduled keepalives, ordered by due time. All have the same interval, so appending keeps the order. */
   #keeps: Keep[] = [];
   /** The index in `#leases` of the next lease to replace. */
   #oldest = 0;
@@ -315,7 +315,7 @@ export class Leases {
     this.#record("time-to-live", lease, (this.#members[member] as LoadMember).name, startNs, this.#nowNs(), outcome);
   }
 
-  /** Tries each member once. Returns whether the lease is gone. */
+  /** Revokes a lease, trying each member once. Returns whether the lease is gone. */
   async #revokeOne(lease: bigint, untilMs: number, first = 0): Promise<boolean> {
     const request = LeaseRevokeRequest.create({ id: lease });
     for (let turn = 0; turn < this.#members.length; turn++) {
@@ -366,7 +366,8 @@ export class Leases {
       endNs,
       outcome,
     });
-    // Stop when the history is full: unrecorded keepalives would mislead the check, expiring leases do not.
+    // Stop sending keepalives when the history is full. Unrecorded ones would mislead the lease check, whereas expiring
+    // leases do not.
     if (!taken) this.#full = true;
   }
 

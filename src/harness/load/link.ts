@@ -27,7 +27,8 @@ export interface LinkOptions {
 }
 
 /**
- * Redials with backoff after a disconnect, always to the same member: there is no failover. Owns its socket and timers.
+ * A connection to one member that redials with backoff after a disconnect, without failover. Owns its socket and
+ * timers.
  */
 export class Link {
   readonly #options: LinkOptions;

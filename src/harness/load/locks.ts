@@ -36,7 +36,10 @@ export interface LockPlan {
   readonly holdMs: number;
 }
 
-/** Includes the key prefix, so that two runs with different prefixes in one store use different locks. */
+/**
+ * The name of a lock. It includes the key prefix, so that two runs with different prefixes in one store use different
+ * locks.
+ */
 export function lockName(prefix: string, index: number): string {
   return `locks/${prefix}${index}`;
 }
@@ -70,7 +73,7 @@ export class Locks {
   readonly #kept = new Map<bigint, { readonly stream: KeepAliveStream; dueNs: number }>();
   /** Pending Lock calls. They have no deadline, since they block for as long as the wait queue takes. */
   readonly #waiting = new Set<ClientCall>();
-  /** A third of the TTL, as in etcd's own client. */
+  /** The interval between keepalives: a third of the TTL, as in etcd's own client. */
   readonly #keepEveryNs: number;
   #timer: Timer;
   #full = false;
@@ -112,7 +115,7 @@ export class Locks {
     );
   }
 
-  /** May be called more than once. */
+  /** Closes the connections, streams and timer. May be called more than once. */
   close(): void {
     this.#timer.cancel();
     for (const stream of this.#streams) stream.close();
@@ -185,8 +188,8 @@ export class Locks {
   };
 
   /**
-   * The result is null if there is no connection. With `waiting`, the call has no deadline and is in that set while
-   * pending.
+   * Makes one unary call, whose result is null if there is no connection. With `waiting`, the call has no deadline and
+   * is in that set while pending.
    */
   async #call<Request, Response>(
     member: number,

@@ -5,7 +5,7 @@ import type { Arrivals, OperationSource } from "./schedule.ts";
 
 /** Interval between checks for timed-out operations. */
 const TICK_MS = 10;
-/** Delay before a lane retries after its member was unreachable. */
+/** Delay before a closed-loop worker (lane) retries after its member was unreachable. */
 const UNREACHABLE_PAUSE_MS = 10;
 
 /** The options of both loops. A loop owns its timers, and ends when no operation is in flight any more. */
@@ -62,7 +62,7 @@ export function runOpenLoop(
       options.stopped();
     };
     calls.ended = (_lane, now) => {
-      // A response also starts what is due, which is more precise than the timer alone.
+      // Each response also starts the operations that are due, which is more precise than the timer alone.
       if (!starting && dueNs <= now - beganNs) startDue(now);
     };
     const wake = (): void => {
@@ -81,7 +81,10 @@ export function runOpenLoop(
   });
 }
 
-/** `next` sets `client`, `kind` and `key` to a lane's next operation, or returns false if there is none. */
+/**
+ * Supplies the operations of a closed loop, whose concurrent workers are called lanes. `next` sets `client`, `kind` and
+ * `key` to a lane's next operation, or returns false if there is none.
+ */
 export interface LaneSource {
   client: number;
   kind: number;
@@ -127,7 +130,7 @@ export function runLanes(options: LoopOptions, lanes: number, source: LaneSource
     const tick = (): void => {
       calls.expire();
       if (signal.aborted || nowNs() >= endNs) stop();
-      // Operations outside the lanes must finish too.
+      // Also wait for operations in flight that the loop's workers did not start.
       if (stopped && busy === 0 && calls.inFlight === 0) resolve();
       else clock.after(TICK_MS, tick);
     };

@@ -2,9 +2,8 @@
 import { type GrpcError, StatusCode } from "../../grpc/status.ts";
 
 /**
- * The errors that guarantee that a request had no effect (D9). After any other error it may have taken effect, or still
- * may: leader changes, timeouts, disconnects and shutdowns can all follow a proposal. Texts lack the "etcdserver: "
- * prefix.
+ * The errors that guarantee that a request had no effect. After any other error it may have taken effect, or still may:
+ * leader changes, timeouts, disconnects and shutdowns can all follow a proposal. Texts lack the "etcdserver: " prefix.
  */
 const CERTAINLY_WITHOUT_EFFECT: readonly { code: number; text: string | null; because: string }[] = [
   { code: StatusCode.INVALID_ARGUMENT, text: null, because: "validated before it is proposed" },

@@ -9,11 +9,9 @@ const REWRITE = OPERATION_CLASSES.indexOf("rewrite");
 
 type OpenLoop = Extract<Phase["loop"], { kind: "open" }>;
 
-/**
- * Generates a phase's operations. Class and key have separate PRNG streams, and a seed reproduces the sequence (D11).
- */
+/** Generates a phase's operations. Class and key have separate PRNG streams, and a seed reproduces the sequence. */
 export class OperationSource {
-  /** Set by `next`: an index into OPERATION_CLASSES. */
+  /** The operation's class as an index into OPERATION_CLASSES. Set by `next`. */
   kind = 0;
   /** Set by `next`: the key's index. */
   key = 0;
@@ -67,7 +65,9 @@ export class Arrivals {
   readonly #intervals: readonly RateInterval[];
   readonly #prng: Prng | null;
   #index = 0;
-  /** The rate's integral up to the latest arrival, and up to the start of the current interval. */
+  /**
+   * The rate's integral up to the latest arrival. `#before` is the integral up to the start of the current interval.
+   */
   #expected = 0;
   #before = 0;
 

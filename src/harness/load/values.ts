@@ -70,7 +70,7 @@ export class Values {
     this.#scratch = this.#template.slice();
   }
 
-  /** Deterministic, so that `read` can verify a value's length. */
+  /** The value size for put `id`. It is deterministic, so that `read` can verify a value's length. */
   #sizeOf(id: number): number {
     if (this.#large.has(id)) return LARGE_BYTES;
     if (this.#sizes.length === 1) return this.#sizes[0] as number;

@@ -67,8 +67,8 @@ export class Watcher {
   #oldestRevision: number;
   #open = false;
   /**
-   * Set while a new watch that must replay earlier revisions, after a cancellation or by `watchFrom`, is not yet
-   * confirmed.
+   * Set while the member has not yet confirmed a new watch that must replay earlier revisions (after a cancellation, or
+   * because of `watchFrom`).
    */
   #isRestarting = false;
   #keepsWatch = false;

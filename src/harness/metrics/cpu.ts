@@ -6,7 +6,7 @@ import type { Span } from "./intervals.ts";
  * Cumulative CPU time (user and system) and current memory, read at each interval boundary and periodically in between.
  */
 export interface CpuReading {
-  /** At an interval boundary, exactly the time of the boundary's event. */
+  /** The time of the reading. At an interval boundary, it is exactly the time of the boundary's event. */
   readonly atNs: number;
   /** CPU seconds of each member's process; null if the member did not report them. */
   readonly members: Readonly<Record<string, number | null>>;
@@ -19,7 +19,7 @@ export interface CpuReading {
 }
 
 export interface CpuUsed {
-  /** Null if a member reported no CPU time, or if one was started or removed during the span. */
+  /** The CPU time of all members. Null if a member reported none, or if one was started or removed during the span. */
   readonly serverMicros: number | null;
   readonly clientMicros: number;
 }

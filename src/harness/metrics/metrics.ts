@@ -67,7 +67,7 @@ function latencies(summary: LatencySummary, name: string): Metric[] {
   return [...latenciesOf(summary)].map(([measure, value]) => time(`${name}.${measure}`, value, summary.count));
 }
 
-/** For runs of earlier versions, which have no total: the longest outage of any interval. */
+/** The whole run's outage for runs of earlier versions, which stored no total: the longest outage of any interval. */
 function outagesOfRun(intervals: readonly NamedIntervalSummary[]): Metric[] {
   const longest = new Map<string, number>();
   for (const { outagesNs } of intervals)

@@ -65,7 +65,7 @@ class SamplesBuilder {
   readonly #open: readonly TimedPhase[];
   readonly #closed: readonly TimedPhase[];
   readonly #fault: Span | null;
-  /** Sorted by time. Every other period that is summarized consists of whole intervals. */
+  /** The run's intervals, sorted by time. Every other period that is summarized consists of whole intervals. */
   readonly #intervals: readonly Interval[];
   readonly #tallies: readonly PeriodTally[];
   /** For each interval, whether it ends because another fault starts. */
@@ -77,9 +77,12 @@ class SamplesBuilder {
   readonly #bucketNs: number;
   readonly #columns = new Map<number, PeriodTally>();
   readonly #startLag: Histogram = new Histogram();
-  /** Rows of puts by value, for puts whose value is not their row number (it is for the load generator's). */
+  /**
+   * Maps a value to the row of its put, for histories from other tools. The load generator's values are their own row
+   * numbers.
+   */
   readonly #otherPuts = new Map<number, number>();
-  /** Covers open-loop operations only. */
+  /** The completion times of successful open-loop operations, from which outages are computed. */
   readonly #acknowledged = new Acknowledgements();
 
   constructor(input: SamplesInput, operations: Operations) {
@@ -126,7 +129,8 @@ class SamplesBuilder {
     const { intendedNs, endNs } = this.#operations;
     const atNs = events.atNs.get(row);
     const tally = this.#tallyOf(intendedNs.get(put), atNs, null);
-    // Clamped because a faulty server may deliver an event before its put. Reporting that is the watch check's job.
+    // Clamp at zero, because a faulty server may deliver an event before its put. Reporting that is the watch check's
+    // job.
     tally?.deliveries.record(Math.max(0, atNs - intendedNs.get(put)));
     if (this.#operations.isOk(put)) tally?.lags.record(Math.max(0, atNs - endNs.get(put)));
   }
@@ -313,7 +317,7 @@ function lengthOf(spans: readonly Span[]): number {
   return spans.reduce((sum, { startNs, endNs }) => sum + endNs - startNs, 0);
 }
 
-/** Returns null if the CPU time is unknown or no operation succeeded. */
+/** CPU time per successful operation. Returns null if the CPU time is unknown or no operation succeeded. */
 function perOperation(micros: number | null | undefined, { ok }: PeriodTally): number | null {
   return micros === null || micros === undefined || ok === 0 ? null : micros / ok;
 }

@@ -16,7 +16,7 @@ export class Tally {
   /** Latencies of successful requests only: a quick error is not a fast response, and a timeout has no latency. */
   readonly latency: Histogram = new Histogram();
 
-  /** `latencyNs` counts from the scheduled start. */
+  /** Counts one request. `latencyNs` is measured from its scheduled start. */
   add(outcome: OperationOutcome["kind"], timedOut: boolean, latencyNs: number): void {
     this[outcome] += 1;
     if (outcome === "ok") this.latency.record(latencyNs);
@@ -31,7 +31,7 @@ export class Tally {
     this.latency.merge(other.latency);
   }
 
-  /** `spanNs` is the length of the interval, from which the throughput is computed. */
+  /** Summarizes the requests. `spanNs` is the length of the interval, from which the throughput is computed. */
   summary(spanNs: number, percentiles: readonly number[]): RequestSummary {
     const { ok, failed, unknown, timeouts, latency } = this;
     return {
@@ -73,7 +73,7 @@ export class PeriodTally {
     return all;
   }
 
-  /** `spanNs` returns how long a class was being sent, from which its throughput is computed. */
+  /** One summary per class. `spanNs` returns how long a class was being sent, from which its throughput is computed. */
   summaries(spanNs: (name: OperationClass) => number, percentiles: readonly number[]): readonly ClassSummary[] {
     return OPERATION_CLASSES.flatMap((name) => {
       const tally = this.classes.get(name);
@@ -81,7 +81,7 @@ export class PeriodTally {
     });
   }
 
-  /** All classes together. */
+  /** The tally of all operation classes together. */
   get requests(): Tally {
     const all = new Tally();
     for (const tally of this.classes.values()) all.merge(tally);
@@ -119,7 +119,7 @@ function classOf(operations: Operations, row: number): OperationClass {
   return name;
 }
 
-/** Returns null if the histogram has fewer than `samplesMin` values. */
+/** The histogram's `q`-quantile, or null if it has fewer than `samplesMin` values. */
 export function quantile(histogram: Histogram, q: number, samplesMin: number): number | null {
   return histogram.count < samplesMin ? null : Math.round(histogram.quantile(q));
 }

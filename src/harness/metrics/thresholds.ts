@@ -154,7 +154,10 @@ export function valueWithTimeouts(
   return rankOf(percentileOf(measure) ?? 100, ok + timeouts) > ok ? timeoutNs : (withTimeoutsNs?.[measure] ?? value);
 }
 
-/** Returns null if the metric is not a latency, or if the run has no such requests. */
+/**
+ * Looks up the requests behind a latency metric. Returns null if the metric is not a latency, or if the run has no such
+ * requests.
+ */
 function latencyNamed(
   name: string,
   samples: Samples,

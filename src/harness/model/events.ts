@@ -15,7 +15,10 @@ export type RunEvent = { readonly atNs: number } & (
   | { readonly kind: "phase-started"; readonly phase: string }
   | { readonly kind: "phase-ended"; readonly phase: string }
   | { readonly kind: "member-started"; readonly member: string; readonly pid: number }
-  /** `planned`: the plan caused the exit. `crashed`: the process ended without any signal from outside. */
+  /**
+   * A member's process exited. `planned` is true if the plan caused that, `crashed` if it ended without any signal from
+   * outside.
+   */
   | {
       readonly kind: "member-exited";
       readonly member: string;

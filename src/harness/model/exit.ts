@@ -1,7 +1,7 @@
 /** The process exit codes of faultline. */
 import type { StopSignal } from "./events.ts";
 
-/** Codes 1 and 2 are only returned after a verdict has been written. */
+/** The exit codes by outcome. Codes 1 and 2 are only returned after a verdict has been written. */
 export const EXIT = {
   pass: 0,
   /** A crash, a liveness failure, a failed threshold or a performance regression. */

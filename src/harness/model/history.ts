@@ -25,7 +25,7 @@ export type OperationRequest =
       readonly key: string;
       readonly serializable: boolean;
       readonly condition?: Condition;
-      /** Absent for a plain single-key get. */
+      /** The variant of the get (see GET_FORMS). Absent for a plain single-key get. */
       readonly form?: GetForm;
     }
   | {
@@ -33,11 +33,11 @@ export type OperationRequest =
       readonly key: string;
       readonly value: string;
       readonly condition?: Condition;
-      /** Absent for a plain put. */
+      /** The variant of the put (see PUT_FORMS). Absent for a plain put. */
       readonly form?: PutForm;
       /**
-       * For a `look-back`: the past revision at which it read its key. The result of that read is a separate
-       * `ListRecord`.
+       * For a `look-back` (a put with a historical read in one transaction): the revision that it read. The result of
+       * that read is a separate `ListRecord`.
        */
       readonly at?: number;
     }
@@ -68,8 +68,7 @@ export type OperationResponse =
   | { readonly kind: "delete"; readonly revision: number; readonly deleted: number };
 
 /**
- * An operation that did not succeed (decision D9). `failed` definitely had no effect; `unknown` may take effect at any
- * later time.
+ * An operation that did not succeed. `failed` definitely had no effect; `unknown` may take effect at any later time.
  */
 type Unsuccessful =
   | { readonly kind: "failed"; readonly reason: string }
@@ -113,11 +112,11 @@ export interface WatchEventRecord {
   readonly atNs: number;
   readonly kind: "put" | "delete";
   readonly key: string;
-  /** Empty for a delete. */
+  /** The value that was written. Empty for a delete. */
   readonly value: string;
   readonly revision: number;
   readonly version: number;
-  /** Absent if it was not recorded. */
+  /** The key's create revision. Absent if it was not recorded. */
   readonly createRevision?: number;
   /** The event's prev_kv: null if it had none, absent if the watch did not request it. */
   readonly previous?: ObservedKeyValue | null;
@@ -152,9 +151,9 @@ export interface WatcherRecord {
   readonly what: "opened" | "progress" | "closed";
   readonly revision: number;
   readonly reason: string;
-  /** As `WatchEventRecord.response`; absent if the record does not come from a response. */
+  /** Sequence number of the watch response behind this record; absent if it does not come from a response. */
   readonly response?: number;
-  /** Set on `opened` records. Default: every key in the history. */
+  /** The keys and event types that the watch selects. Set on `opened` records. Default: every key in the history. */
   readonly selects?: WatchSelection;
 }
 
@@ -164,7 +163,7 @@ export interface WatcherRecord {
  */
 export interface LeaseRecord {
   readonly type: "lease";
-  /** Hex, as etcdctl prints it. */
+  /** The lease ID in hex, as etcdctl prints it. */
   readonly lease: string;
   readonly action: "grant" | "keepalive" | "time-to-live";
   readonly member: string;
@@ -233,9 +232,12 @@ export interface LockRecord {
   readonly outcome:
     | {
         readonly kind: "ok";
-        /** The header revision; for `line`, the revision that was read. */
+        /** The header revision; for a read of the wait queue (action `line`), the revision that was read. */
         readonly revision: number;
-        /** For `line`: the leases in the wait queue in order of arrival, up to and including this acquisition's. */
+        /**
+         * For a read of the wait queue (action `line`): its leases in order of arrival, up to and including this
+         * acquisition's.
+         */
         readonly line?: readonly string[];
       }
     | Unsuccessful;
@@ -244,7 +246,7 @@ export interface LockRecord {
 /** An entry that a plugin's workload or fault recorded, for a plugin's check. The built-in checks ignore it. */
 export interface CustomRecord {
   readonly type: "custom";
-  /** Chosen by the plugin. */
+  /** The entry's type, a name that the plugin chooses. */
   readonly name: string;
   readonly startNs: number;
   /** When the entry was recorded. */

@@ -17,16 +17,16 @@ export interface Metric {
   readonly aliasOf?: string;
 }
 
-/** A `share` is a fraction from 0 to 1. */
+/** The unit of a metric. A `share` is a fraction from 0 to 1. */
 export type MetricUnit = "ns" | "share" | "per-second" | "bytes";
 
-/** The WHERE that covers all measured phases. */
+/** The middle part of the names of metrics that cover all measured phases, as in `put.run.p99`. */
 export const WHOLE_RUN = "run";
 
 /** Every run records these percentiles; any other is recorded when a threshold names it. */
 export const STANDARD_PERCENTILES: readonly number[] = [50, 90, 95, 99, 99.9];
 
-/** Standard measure, then the spelling that release 2d1094b used for it. */
+/** Pairs of a measure's standard name and the spelling that release 2d1094b used for it. */
 const ALIASES: readonly (readonly [string, string])[] = [
   ["max", "longest"],
   ["errors", "unanswered"],
@@ -46,7 +46,10 @@ export function splitMetricName(name: string): MetricName | null {
   return what === undefined || where === undefined || measure === undefined ? null : { what, where, measure };
 }
 
-/** 99.9 for `p99.9`. Null unless the measure is a percentile above 0 and below 100, with at most three decimals. */
+/**
+ * The percentile that a measure names: 99.9 for `p99.9`. Null unless it is above 0 and below 100, with at most three
+ * decimals.
+ */
 export function percentileOf(measure: string): number | null {
   const percentile = /^p\d{1,2}(\.\d{1,3})?$/.test(measure) ? Number(measure.slice(1)) : 0;
   return percentile > 0 ? percentile : null;

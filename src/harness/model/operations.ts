@@ -40,7 +40,7 @@ export type GetForm = (typeof GET_FORMS)[number];
 export const PUT_FORMS = ["look-back", "rewrite"] as const;
 export type PutForm = (typeof PUT_FORMS)[number];
 
-/** In-memory histories store a form as its index in this list. */
+/** All request variants. In-memory histories store a variant as its index in this list. */
 export const FORMS: readonly Form[] = [...GET_FORMS, ...PUT_FORMS];
 export type Form = GetForm | PutForm;
 

@@ -11,12 +11,15 @@ export type Status = "PASS" | "FAIL" | "INCONCLUSIVE";
 export type FailureKind = "violation" | "crash" | "liveness" | "threshold" | "regression";
 /** The causes of an inconclusive outcome: a signal, an error of faultline or its environment, or too little data. */
 export type InconclusiveKind = StopSignal | "bug" | "usage" | "environment" | "inconclusive";
-/** `known`: a failure that the user has listed. A `warning` is shown, but is no evidence for its subject. */
+/**
+ * What a piece of evidence shows. `known` is a failure that the user has listed as expected. A `warning` is displayed,
+ * but does not count as a result for its subject.
+ */
 export type EvidenceKind = FailureKind | InconclusiveKind | "known" | "warning" | "pass";
 
 /** The result for one subject: a check, a threshold, a run, a shard or a compared metric. */
 export interface Evidence {
-  /** "check linearizable", "reads on ts", "shard 2/3". Becomes the JUnit test name. */
+  /** What the evidence is about: "check linearizable", "reads on ts", "shard 2/3". Becomes the JUnit test name. */
   readonly subject: string;
   readonly kind: EvidenceKind;
   /** One line that names the cause and can be read without `subject`. */
@@ -37,8 +40,9 @@ export interface Outcome {
 }
 
 /**
- * Most severe first: the first kind that is present sets the exit code. A signal outranks everything but a violation,
- * so that a calling script stops too, and a proven failure outranks anything inconclusive.
+ * The status and exit code of each kind of evidence, most severe first: the first kind that is present sets the exit
+ * code. A signal outranks everything but a violation, so that a calling script stops too, and a proven failure outranks
+ * anything inconclusive.
  */
 const KINDS: Readonly<Record<EvidenceKind, { readonly status: Status; readonly exitCode: number }>> = {
   violation: { status: "FAIL", exitCode: EXIT.safety },
@@ -93,7 +97,7 @@ export function evidenceOf({ reasons, notes }: Outcome): readonly Evidence[] {
   return [...reasons, ...notes];
 }
 
-/** The outcome with more evidence. What was missing before stays missing. */
+/** Adds evidence to an outcome. A subject that had no evidence before remains inconclusive. */
 export function withEvidence(outcome: Outcome, more: readonly Evidence[]): Outcome {
   const all = [...evidenceOf(outcome), ...more];
   return decideOutcome(
@@ -112,7 +116,7 @@ export function interruptEvidence(subject: string, signal: StopSignal | null): r
   return signal === null ? [] : [{ subject, kind: signal, summary: `Interrupted by ${signal}` }];
 }
 
-/** The first reason and how many follow; `ifPassed` for a pass. */
+/** A one-line summary of an outcome: its first reason and the number of further ones, or `ifPassed` for a pass. */
 export function headlineOf({ reasons: [first, ...rest] }: Outcome, ifPassed: string): string {
   if (first === undefined) return ifPassed;
   return rest.length === 0 ? first.summary : `${first.summary} (and ${rest.length} more)`;

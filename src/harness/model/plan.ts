@@ -1,7 +1,7 @@
 /**
  * The plan: what a run does. Start here to understand the harness. A run flows plan -> cluster -> load and faults ->
  * history -> checks -> report -> outcome, and every stage after the load can be repeated from the files in the run
- * folder (decision D12):
+ * folder:
  *
  *   plan.json          Plan (this file): the resolved plan, including the seed
  *   events.jsonl       one RunEvent per line (events.ts): phases, faults, leaders, processes
@@ -101,7 +101,7 @@ export interface PluginTarget {
 /** A cluster that is already running. It gets load and checks but no faults, and other clients may write to it. */
 export interface ExternalTarget {
   readonly kind: "endpoints";
-  /** URLs with a port, all http or all https. */
+  /** The members' client URLs, each with a port, all http or all https. */
   readonly endpoints: readonly string[];
 }
 
@@ -109,11 +109,11 @@ export function isExternal(target: Target): target is ExternalTarget {
   return "endpoints" in target;
 }
 
-/** Which Go etcd. */
+/** Where a Go etcd comes from: an existing binary, or a release that is found or built. */
 export type EtcdSource =
   /** A path, or a name looked up on the PATH. */
   | { readonly kind: "binary"; readonly binary: string }
-  /** A release, "3.7.3". */
+  /** An etcd release, such as "3.7.3". */
   | { readonly kind: "version"; readonly version: string };
 
 /** Flags for every member, keyed by etcd's flag name without the leading dashes. */
@@ -132,7 +132,10 @@ export interface KeySpace {
 export const DEFAULT_KEYS = { prefix: "faultline/", count: 64, distribution: "uniform", valueBytes: 64 } as const;
 
 export interface ClientPlan {
-  /** Clients are pinned to their member, without failover, so a partitioned member keeps receiving requests. */
+  /**
+   * Number of client connections to each member. Clients are pinned to their member, without failover, so a partitioned
+   * member keeps receiving requests.
+   */
   readonly connectionsPerMember: number;
   /** Request timeout. A write that times out has an unknown outcome. */
   readonly deadlineMs: number;
@@ -158,8 +161,8 @@ export interface ClientPlan {
 
 export const WATCH_STARTS = ["next", "oldest"] as const;
 /**
- * `next`: after the last revision that the watcher has seen. `oldest`: the oldest uncompacted revision. A number: that
- * many revisions in the future.
+ * Where a watch starts. `next`: after the last revision that the watcher has seen. `oldest`: the oldest uncompacted
+ * revision. A number: that many revisions in the future.
  */
 export type WatchStart = (typeof WATCH_STARTS)[number] | number;
 

@@ -12,7 +12,7 @@ export interface LatencySummary {
   readonly p99Ns: number | null;
   readonly p999Ns: number | null;
   readonly maxNs: number | null;
-  /** Absent in runs of earlier versions. */
+  /** The mean latency. Absent in runs of earlier versions. */
   readonly meanNs?: number | null;
   /**
    * The recorded percentiles that have enough samples, keyed by measure ("p95"). Absent in runs of earlier versions.
@@ -57,7 +57,7 @@ export interface WindowSummary {
 export interface IntervalSummary {
   readonly durationNs: number;
   readonly classes: readonly ClassSummary[];
-  /** All classes together. Absent in runs of earlier versions. */
+  /** The summary of all operation classes together. Absent in runs of earlier versions. */
   readonly requests?: RequestSummary;
   /** Time from the start of a put to the delivery of its event, over all watchers. */
   readonly watchDelivery: LatencySummary;
@@ -154,7 +154,7 @@ export interface MachineEnvironment {
   readonly cpu: string;
   readonly cores: number;
   readonly filesystem: string;
-  /** Measured in the data directory before the run. */
+  /** The p99 fsync latency, measured in the data directory before the run. */
   readonly fsyncP99Ns: number | null;
   readonly warnings: readonly string[];
 }
@@ -164,7 +164,7 @@ export interface Environment extends MachineEnvironment {
   readonly target: string;
   /** The build that the members started with. Absent in runs of earlier versions. */
   readonly build?: BuildIdentity;
-  /** From `--label`. */
+  /** The user's name for the build, from `--label`. */
   readonly label?: string;
   readonly proxy: string;
 }
@@ -175,7 +175,7 @@ export interface Samples {
   readonly startedAt: string;
   readonly durationNs: number;
   readonly environment: Environment;
-  /** Absent in runs of earlier versions. */
+  /** The measurements of each named interval. Absent in runs of earlier versions. */
   readonly stretches?: readonly NamedIntervalSummary[];
   /** All measured phases together. Absent in runs of earlier versions. */
   readonly total?: IntervalSummary;
@@ -189,7 +189,7 @@ export interface Samples {
   readonly startLag: LatencySummary;
   /** True if the scheduling delay was too large for exact latencies. Absent in runs of earlier versions. */
   readonly indicativeOnly?: boolean;
-  /** Absent in runs of earlier versions. */
+  /** The periods in which the host was short of CPU or disk time. Absent in runs of earlier versions. */
   readonly starvation?: readonly Starvation[];
   /** Number of dropped requests: scheduled, but not sent because too many were in flight. */
   readonly unsent: number;

@@ -19,7 +19,7 @@ export interface SuiteRun {
   readonly suite: string;
   /** The seed from which the seeds of its runs are derived. */
   readonly seed?: number;
-  /** ISO 8601 in UTC. */
+  /** When the suite run started, as ISO 8601 in UTC. */
   readonly startedAt: string;
   readonly tookMs: number;
   readonly faultlineVersion: string;
@@ -28,17 +28,19 @@ export interface SuiteRun {
   /** A one-sentence summary of the outcome. */
   readonly headline: string;
   readonly runs: readonly SuiteEntry[];
-  /** The source of `exitCode` and `headline`. */
+  /** The full outcome, from which `exitCode` and `headline` are derived. */
   readonly outcome?: Outcome;
-  /** ISO 8601 in UTC. Later than `startedAt` plus `tookMs` if the suite run was resumed. */
+  /** When the suite run ended, as ISO 8601 in UTC. Later than `startedAt` plus `tookMs` if it was resumed. */
   readonly endedAt?: string;
-  /** 1/1 without `--shard`; absent in the result of a merge. */
+  /** The shard that this machine ran: 1/1 without `--shard`, and absent in the result of a merge. */
   readonly shard?: Shard;
   /** A hash of the suite's plans, targets, thresholds and lists: equal in all shards of one suite run. */
   readonly digest?: string;
-  /** From `--label`. */
+  /** The user's name for the build under test, from `--label`. */
   readonly label?: string;
-  /** Recorded because a merge compares its shards with the history without reading the suite file. */
+  /**
+   * The suite's rules for regressions. They are recorded because `merge` applies them without reading the suite file.
+   */
   readonly gate?: HistoryGate;
 }
 
@@ -56,7 +58,7 @@ export interface HistoryGate {
   readonly thresholds: readonly BaselineThreshold[];
 }
 
-/** From `since` on, the matching metrics have a new baseline. An absent field matches all. */
+/** An accepted regression: from `since` on, the matching metrics have a new baseline. An absent field matches all. */
 export interface Acceptance {
   /** An ISO 8601 date, or a time with its zone. */
   readonly since: string;
@@ -90,7 +92,7 @@ export interface SuiteHost {
 }
 
 export interface MachineProbe {
-  /** "cpu", "sync" or "reference". */
+  /** Which benchmark of the host this is: "cpu", "sync" or "reference". */
   readonly name: string;
   readonly beforeNs: number;
   readonly afterNs: number;
@@ -104,12 +106,15 @@ export interface MachineProbe {
 export interface SuiteEntry {
   /** The plan as the suite names it. */
   readonly plan: string;
-  /** As on the command line: "etcd@3.7.3". */
+  /** The target as written on the command line, such as "etcd@3.7.3". */
   readonly target: string;
   /** The version that the target reported: "etcd 3.7.3 (go1.26.8)". Null if the target was not found. */
   readonly version: string | null;
   readonly seed: number;
-  /** `known`: failed with one of the suite's known failures. `skipped`: the suite's time budget ran out. */
+  /**
+   * How the entry ended. `known` means that it failed with one of the suite's known failures, `skipped` that the time
+   * budget ran out.
+   */
   readonly outcome: "passed" | "failed" | "known" | "inconclusive" | "skipped";
   readonly exitCode: number;
   readonly headline: string;
@@ -127,7 +132,7 @@ export interface SuiteEntry {
   readonly unmeasured?: readonly string[];
   /** The suite's list that the plan is in: "plans", "search", "mustFail". */
   readonly part?: string;
-  /** Absent where the run did not start, or had two builds. */
+  /** The build that was tested. Absent if the run did not start, or had two builds. */
   readonly build?: BuildIdentity;
   /** Total duration of the runs that the entry covers. */
   readonly tookMs?: number;
@@ -135,7 +140,10 @@ export interface SuiteEntry {
    * All evidence except passes, after applying known failures and re-measuring thresholds. Absent in a skipped entry.
    */
   readonly evidence?: readonly Evidence[];
-  /** Set on an inconclusive run of a search, which is tolerated if enough runs of the same search are conclusive. */
+  /**
+   * Set on an inconclusive run from the suite's `search` list, which is tolerated if enough runs of the same plan are
+   * conclusive.
+   */
   readonly isTolerable?: true;
 }
 
@@ -151,7 +159,7 @@ export function runSubject({ plan, target }: Pick<SuiteEntry, "plan" | "target">
 }
 
 export interface SuiteMetric {
-  /** A `Metric.name`. */
+  /** The metric's name, such as `put.steady.p99`. */
   readonly name: string;
   readonly value: number;
   readonly unit: MetricUnit;

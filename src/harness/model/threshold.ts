@@ -6,17 +6,17 @@ import type { Status } from "./outcome.ts";
 export interface Threshold {
   /** The threshold as the user wrote it. */
   readonly text: string;
-  /** A `Metric.name`, spelled as in `text`. */
+  /** The metric's name, spelled as in `text`. */
   readonly figure: string;
   readonly comparison: "<" | "<=" | ">" | ">=";
-  /** In the metric's unit. */
+  /** The limit, in the metric's unit. */
   readonly limit: number;
 }
 
 export interface ThresholdResult extends Threshold {
-  /** `inconclusive`: the run has no such metric, or too few samples for it. */
+  /** The threshold's result. It is `inconclusive` if the run has no such metric, or too few samples for it. */
   readonly verdict: "met" | "missed" | "inconclusive";
-  /** Null when the metric was not measured, or is a timeout, which has no latency. */
+  /** The measured value. Null if the metric was not measured, or fell on a timed-out request, which has no latency. */
   readonly value: number | null;
   readonly unit: MetricUnit | null;
   readonly samples: number;

@@ -27,7 +27,7 @@ export interface CheckResult {
   readonly verdict: VerdictKind;
   /** A one-sentence summary for display. */
   readonly summary: string;
-  /** At most 20; `findingsTotal` counts all. */
+  /** The first findings, at most 20. `findingsTotal` counts all. */
   readonly findings: readonly Finding[];
   readonly findingsTotal: number;
   /**
@@ -90,7 +90,7 @@ export interface Verdict {
   /** Results of the plan's thresholds, in plan order; absent if it has none. */
   readonly thresholds?: readonly ThresholdResult[];
   readonly checks: readonly CheckResult[];
-  /** Absent in verdicts of release 0.1.0. */
+  /** The phases in which almost no request succeeded. Absent in verdicts of release 0.1.0. */
   readonly silentPhases?: readonly UnresponsivePhase[];
   readonly staleness: readonly StalenessSummary[];
   /**

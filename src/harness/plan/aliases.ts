@@ -60,7 +60,7 @@ export function standardize(written: unknown, schema: JsonSchema): Standardized 
     if (typeof value === "string") return standardWord(at, value);
     if (Array.isArray(value)) return value.map((item, i) => visit(item, itemsOf(at), [...path, i]));
     if (!isFields(value)) return value;
-    // A single map may stand in the place of a list of one.
+    // Where a list of maps is expected, a plan may give a single map instead.
     const map = itemsOf(at) ?? at;
     const entries = Object.entries(value).map(([key, field]) => {
       const name = standardWord(map, key);

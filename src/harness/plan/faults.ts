@@ -25,7 +25,9 @@ export interface FaultSpec<Settings = unknown> {
   programs?(settings: Settings): readonly string[];
 }
 
-/** A parsed fault holds the name of its kind next to its settings. */
+/**
+ * The error for a setting named `kind`. That key is reserved, because a parsed fault stores the name of its kind there.
+ */
 export const KIND_IS_RESERVED = "a fault cannot have a setting named `kind`";
 
 /** A fault as parsed, before its default name and times are filled in. */

@@ -16,10 +16,16 @@ const TYPE_NAMES: Readonly<Record<string, string>> = {
   record: "a map of settings",
 };
 
-/** Suggestions cost time, and only the first validation errors are shown. */
+/**
+ * The number of validation errors that get a "did you mean" suggestion. Suggestions cost time, and only the first
+ * errors are shown.
+ */
 const SUGGESTED_MAX = 20;
 
-/** `schema` is the JSON schema of the whole file; the issues were reported with their input. */
+/**
+ * Converts zod's issues, which must have been reported with their input, to validation errors. `schema` is the JSON
+ * schema of the whole file.
+ */
 export function validationErrorsOf(issues: readonly z.core.$ZodIssue[], schema: object): readonly ValidationError[] {
   return issues.flatMap(narrowUnionIssue).flatMap((issue, index): readonly ValidationError[] => {
     if (issue.code !== "unrecognized_keys") return [{ path: issue.path, message: messageOf(issue, schema) }];
@@ -33,7 +39,7 @@ export function validationErrorsOf(issues: readonly z.core.$ZodIssue[], schema: 
   });
 }
 
-/** "; did you mean steady?", or nothing if no candidate is close to `word`. */
+/** Returns a suffix such as "; did you mean steady?", or "" if no candidate is close to `word`. */
 export function suggestion(word: string, candidates: readonly string[]): string {
   const meant = meantBy(word, candidates);
   return meant === null ? "" : `; did you mean ${meant}?`;

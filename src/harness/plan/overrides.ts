@@ -11,7 +11,7 @@ import { readLaunchedTarget, readTarget } from "./target.ts";
 
 /** Settings that override the plan's own. Null or absent keeps the plan's value. */
 export interface PlanOverrides {
-  /** A string is parsed as `--target` writes it, with the kinds that the plan was parsed with. */
+  /** The target to run against. A string is parsed as for `--target`, with the kinds that the plan was parsed with. */
   readonly target?: Target | string | null | undefined;
   readonly runtime?: Runtime | undefined;
   readonly proxy?: ProxyChoice | undefined;
@@ -19,7 +19,7 @@ export interface PlanOverrides {
   /** The target that the plan's `upgrade` fault leads to, as written on the command line. */
   readonly upgradeTo?: string | undefined;
   readonly scale?: Scale | undefined;
-  /** Added to the plan's own thresholds. */
+  /** Thresholds to add to the plan's own. */
   readonly thresholds?: readonly string[] | undefined;
 }
 

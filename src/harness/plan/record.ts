@@ -34,7 +34,7 @@ function keyedByKind(list: unknown, tag: string): unknown {
   });
 }
 
-/** A malformed target stays as it is, for the schema to reject. */
+/** Formats a stored target as plans write it. A malformed one is returned unchanged, for the schema to reject. */
 function targetText(stored: unknown, targets: TargetSpecs): unknown {
   try {
     return formatTarget(stored as Target, targets);

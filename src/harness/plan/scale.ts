@@ -12,8 +12,8 @@ export interface Scale {
 }
 
 /**
- * Closed-loop phases measure maximum throughput and are not scaled. Returns null if a rate or duration is given and the
- * plan has no open-loop phase.
+ * Returns the plan with its rates, durations and cluster size scaled. Closed-loop phases measure maximum throughput and
+ * are not scaled. Returns null if a rate or duration is given and the plan has no open-loop phase.
  */
 export function scaled(plan: Plan, { ratePerSecond, durationMs, members = plan.members }: Scale): Plan | null {
   const open = plan.phases.filter(({ loop }) => loop.kind === "open");

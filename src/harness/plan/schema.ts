@@ -17,7 +17,7 @@ const REWATCH_MIN_MS = 20;
 const REVISIONS_AHEAD_MAX = 1_000_000_000;
 const KEYS_MAX = 10_000_000;
 const VALUE_MAX_BYTES = 1 << 20;
-/** Large enough for the operation id that makes each value unique. */
+/** The smallest value size: large enough for the operation id that makes each value unique. */
 const VALUE_MIN_BYTES = 16;
 const MEGABYTES_MAX = 1 << 20;
 const FLAG_MAX_LENGTH = 1000;
@@ -247,7 +247,7 @@ export type WrittenPlan = { [Key in keyof Plan as Exclude<Key, "seed" | "checks"
 
 export interface PlanSchemas {
   readonly parser: z.ZodType<WrittenPlan>;
-  /** In standard spellings, with faultline's own keywords. */
+  /** The plan's JSON schema in standard spellings, including faultline's own `x-` keywords. */
   readonly json: JsonSchema;
 }
 

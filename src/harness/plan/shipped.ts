@@ -25,7 +25,7 @@ export function shippedSuites(): readonly ShippedPlan[] {
   return shipped(true);
 }
 
-/** Plans and suites share one folder; a suite is recognized by its `budget`. */
+/** Lists the shipped plans, or the shipped suites. They share one folder; a suite is recognized by its `budget`. */
 function shipped(suites: boolean): readonly ShippedPlan[] {
   return readdirSync(FOLDER, { recursive: true, encoding: "utf8" })
     .filter((file) => file.endsWith(".yaml"))

@@ -21,7 +21,7 @@ export interface TargetSpec<Stored extends Target = PluginTarget> {
 
 export type TargetSpecs = readonly TargetSpec<Target>[];
 
-/** Returns null if `text` is not a valid target of any of the kinds. */
+/** Parses a target as plans write it. Returns null if `text` is not a valid target of any of the kinds. */
 export function parseTarget(text: string, kinds: TargetSpecs): Target | null {
   const kind = kindNamedIn(text, kinds);
   if (kind === undefined) return null;
@@ -52,7 +52,7 @@ export function formatTarget(target: Target, kinds: TargetSpecs): string {
   return formatted ?? (argument === undefined ? kind : `${kind}=${argument}`);
 }
 
-/** For help and errors: "ts, ts=DIR or etcd". */
+/** Lists the ways to write a target, for help and errors: "ts, ts=DIR or etcd". */
 export function targetForms(kinds: TargetSpecs): string {
   const forms = kinds.flatMap(({ name, forms = [name] }) => forms);
   return `${forms.slice(0, -1).join(", ")} or ${forms.at(-1)}`;

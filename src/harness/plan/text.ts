@@ -19,9 +19,9 @@ export interface PlanText {
   toError(errors: readonly ValidationError[]): PlanError;
 }
 
-/** About eight times the size of a plan with the maximum of 50 phases and 100 faults. */
+/** The size limit of a plan file: about eight times the size of a plan with the maximum of 50 phases and 100 faults. */
 export const PLAN_MAX_BYTES: number = 256 * 1024;
-/** Further errors are only counted. */
+/** The number of validation errors that are listed. Further ones are only counted. */
 const ERRORS_SHOWN = 20;
 
 /**

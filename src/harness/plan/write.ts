@@ -22,7 +22,7 @@ const RUN_OPTIONS: PlanYamlOptions = {
   seeded: true,
 };
 
-/** Omits defaults and generated fault names, and omits `checks` if it is empty. */
+/** Writes the plan as YAML without defaults and generated fault names, and without `checks` if that is empty. */
 export function planYaml(
   plan: Plan,
   schema: JsonSchema,

@@ -4,7 +4,9 @@ import { type Document, isScalar, type ParsedNode, visit, type YAMLMap } from "y
 /** An error at a character offset in the text. */
 export type LocatedError = readonly [offset: number, message: string];
 
-/** Limits the parsing time: resolving one alias scans the whole document. */
+/**
+ * The maximum number of YAML aliases. It limits the parsing time, because resolving one alias scans the whole document.
+ */
 export const ALIASES_MAX = 1000;
 
 // Characters that copying from a web page or word processor introduces, matched only outside values.
@@ -80,7 +82,7 @@ export function structureErrors(document: Document.Parsed): readonly LocatedErro
       return visit.BREAK;
     },
     Map(_, map) {
-      // No spread: the errors may outnumber a call's maximum arguments.
+      // Push the errors one by one: spreading them could exceed the maximum number of arguments of a call.
       for (const error of keyErrors(map as YAMLMap<ParsedNode>)) found.push(error);
     },
   });
@@ -91,7 +93,7 @@ function keyErrors({ items }: YAMLMap<ParsedNode>): readonly LocatedError[] {
   const seen = new Set<unknown>();
   return items.flatMap(({ key }): readonly LocatedError[] => {
     if (!isScalar(key)) return [[key.range[0], "a key must not be a list or a map"]];
-    // A repeated merge key (a symbol) is allowed, and acts like one with a list.
+    // The merge key `<<` (parsed as a symbol) may be repeated, which has the same effect as merging a list.
     if (seen.has(key.value) && typeof key.value !== "symbol") return [[key.range[0], `duplicate key ${key.source}`]];
     seen.add(key.value);
     return [];

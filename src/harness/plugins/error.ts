@@ -1,7 +1,7 @@
 /** The error for a plugin that cannot be loaded or misbehaves before a run. */
 import { PlanError } from "../plan/error.ts";
 
-/** Like an invalid plan, it is the user's to fix: one line, and exit code 64. */
+/** A plugin cannot be loaded or misbehaves. As for an invalid plan, the message is one line and the exit code is 64. */
 export class PluginError extends PlanError {}
 
 /** The first line of whatever a plugin threw. */

@@ -10,7 +10,10 @@ import type { ActiveFault, FaultKind } from "../faults/fault.ts";
 import { LoadError, type Workload, type WorkloadKind } from "../load/kind.ts";
 import { messageOf, PluginError } from "./error.ts";
 
-/** For each asynchronous method. For those that take an `ended` signal, it counts from the signal. */
+/**
+ * Timeout for each asynchronous method of a plugin. For a method that takes an `ended` signal, it starts when that
+ * signal aborts.
+ */
 export const PLUGIN_TIMEOUT_MS = 60_000;
 
 const executable = z.object({ command: z.array(z.string()).min(1) });
@@ -37,7 +40,7 @@ export function guardTarget(kind: TargetKind): TargetKind {
   const what = `target ${kind.name}`;
   return {
     ...withHooks(kind, what, ["parse", "whyInvalid", "format", "describe"]),
-    // No timeout: it may build the server, and has the run's signal.
+    // `resolve` has no timeout: it may have to build the server, and the run's signal can abort it.
     async resolve(target, context) {
       try {
         const resolved = await kind.resolve(target, context);

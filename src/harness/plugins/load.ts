@@ -19,13 +19,13 @@ export async function loadPlugins(registry: Registry, plugins: readonly (string 
 }
 
 export interface NamedPlugins {
-  /** The plan's `plugins`. */
+  /** The paths in the plan's `plugins` list. */
   readonly paths: readonly string[];
-  /** Relative paths start here. */
+  /** The folder against which relative paths are resolved. */
   readonly folder: string;
   /** Names the plan in errors. */
   readonly source: string;
-  /** The user's consent to run any of them. */
+  /** Whether the user has agreed to run the plugins that the plan names. */
   readonly trust: boolean;
 }
 

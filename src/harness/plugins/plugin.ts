@@ -90,7 +90,10 @@ function requireFree(source: string, what: string, kinds: readonly { name: strin
   }
 }
 
-/** Settings need a JSON schema: editors, validation messages and `hunt` work from it. */
+/**
+ * The JSON type of a plugin's settings. They need a JSON schema, because editors, validation messages and `hunt` work
+ * from it.
+ */
 function jsonTypeOf(schema: z.ZodType): unknown {
   try {
     return jsonSchemaOf(schema).type;

@@ -43,7 +43,7 @@ export function charts(samples: Samples, events: readonly RunEvent[]): readonly 
 }
 
 interface LeaderChange {
-  /** In seconds since the start of the run. */
+  /** The time of the leader change, in seconds since the start of the run. */
   readonly at: number;
   readonly label: string;
   /** As much of the label as fits before the next change: all of it, the member's name, or nothing. */

@@ -1,6 +1,9 @@
 /** Shortens the details of evidence for outputs with little space. */
 
-/** GitHub truncates an annotation at 4,096 characters, and a pull request comment should be short. */
+/**
+ * The maximum number of details shown. GitHub truncates an annotation at 4,096 characters, and a pull request comment
+ * should be short.
+ */
 const DETAILS_MAX = 4;
 
 /** The first few details and always the last one, which is the command that reproduces the result. */

@@ -86,7 +86,7 @@ function nearest<Item extends { readonly atNs: number }>(
   return items.filter((item) => kept.has(item));
 }
 
-/** For example: "14.203 s to 14.209 s  client 7 at n1: put k12 = v9: rev 812". */
+/** Formats an operation: "14.203 s to 14.209 s  client 7 at n1: put k12 = v9: rev 812". */
 function operationText({ client, member, request, startNs, endNs, outcome }: OperationRecord): string {
   const value = request.kind === "put" ? ` = ${request.value}` : "";
   const mode = request.kind === "get" && request.serializable ? " (serializable)" : "";

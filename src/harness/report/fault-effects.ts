@@ -5,7 +5,7 @@ import { faultMetricLabel } from "./fault-metric-labels.ts";
 import { formatDuration, formatFaultMetric, formatTimestamp } from "./format.ts";
 import { type Html, html } from "./html.ts";
 
-/** Returns null if the run had no fault. */
+/** The table of faults and their measured effects, or null if the run had no fault. */
 export function faultEffects(events: readonly RunEvent[], endNs: number): Html | null {
   const spans = faultSpans(events, endNs);
   if (spans.length === 0) return null;

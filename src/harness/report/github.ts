@@ -20,7 +20,10 @@ function annotation(level: "error" | "warning", title: string, message: string):
   return `::${level} title=${property}::${escaped(message)}`;
 }
 
-/** A line break would end the command, and other control characters would reach the terminal. */
+/**
+ * Escapes text for a workflow command: a line break would end the command, and other control characters would reach the
+ * terminal.
+ */
 function escaped(text: string): string {
   const oneLine = text.replaceAll("%", "%25").replaceAll("\r", "%0D").replaceAll("\n", "%0A");
   return oneLine.replaceAll(/\p{Cc}/gu, "\ufffd");

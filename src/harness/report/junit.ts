@@ -21,7 +21,10 @@ interface JunitCase {
  */
 const GROUPED = /^(check|threshold) (.+)$/s;
 
-/** The XML has a failure or an error exactly when the outcome is not a pass. `name` names the test suite. */
+/**
+ * Renders an outcome as the test suite `name`. The XML has a failure or an error exactly when the outcome is not a
+ * pass.
+ */
 export function junitOf(name: string, outcome: Outcome): string {
   const bySubject = new Map<string, Evidence[]>();
   for (const one of evidenceOf(outcome)) {
@@ -32,7 +35,7 @@ export function junitOf(name: string, outcome: Outcome): string {
   return `<?xml version="1.0" encoding="UTF-8"?>\n<testsuites>\n${tests.markup}</testsuites>\n`;
 }
 
-/** `evidence` must have one subject, and be sorted most severe first. */
+/** Builds the test case of one subject from its `evidence`, which must be sorted most severe first. */
 function caseOf(evidence: readonly Evidence[]): JunitCase {
   const [{ subject, summary }] = evidence as [Evidence];
   const [, group, name = subject] = GROUPED.exec(subject) ?? [];
@@ -70,7 +73,10 @@ function testCase({ className, name, seconds, result, message, details }: JunitC
 `;
 }
 
-/** XML 1.0 cannot represent most control characters or lone surrogates, and a store's error text may hold either. */
+/**
+ * Makes text valid in XML 1.0, which cannot represent most control characters or lone surrogates. A store's error text
+ * may hold either.
+ */
 function legal(text: string): string {
   return text.replaceAll(/(?![\t\n\r])\p{Cc}|\p{Cs}|[\ufffe\uffff]/gu, "\ufffd");
 }

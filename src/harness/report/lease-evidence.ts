@@ -39,7 +39,7 @@ export interface LostLease {
   readonly calledNs: number;
   readonly answeredNs: number;
   readonly untilNs: number;
-  /** When the lease was first reported as not found, and below by which member. */
+  /** When the lease was first reported as not found. `toldBy` is the member that reported it. */
   readonly goneNs: number;
   readonly toldBy: string;
 }
@@ -51,7 +51,7 @@ export interface Excerpt {
   readonly hidden: number;
 }
 
-/** The losses from the start of one fault to the start of the next. `fault` is null for those before any fault. */
+/** The leases lost from the start of one fault to the start of the next. `fault` is null for those before any fault. */
 export interface LossEpisode {
   readonly fault: FaultSpan | null;
   readonly lost: number;
@@ -63,8 +63,8 @@ export interface LossEpisode {
    */
   readonly proposed: Readonly<Record<string, number>>;
   /**
-   * Logs of the faulted members and the proposers or, if the proposers are unknown, of members whose revocation counter
-   * rose.
+   * Log excerpts of the faulted members and of those that proposed the revocations (if unknown: those whose revocation
+   * counter rose).
    */
   readonly excerpts: readonly Excerpt[];
 }

@@ -22,7 +22,7 @@ export interface RunFiles {
   readonly events: readonly RunEvent[];
   readonly samples: Samples;
   readonly verdict: Verdict;
-  /** Null unless the lease check failed. */
+  /** The evidence on leases that expired early. Null unless the lease check failed. */
   readonly leases: LeaseEvidence | null;
 }
 

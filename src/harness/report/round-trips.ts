@@ -5,7 +5,7 @@ import { type Html, html } from "./html.ts";
 
 const WHEN = ["before", "during", "after"] as const;
 
-/** Returns null if no fault measured round trips. */
+/** The table of round-trip times, or null if no fault measured any. */
 export function roundTrips(events: readonly RunEvent[]): Html | null {
   const trips = events.filter((event) => event.kind === "round-trips");
   const faults = events.flatMap((event) => {

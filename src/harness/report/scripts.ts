@@ -10,7 +10,7 @@ import { gzipSync } from "node:zlib";
  */
 export interface PageScripts {
   readonly loader: string;
-  /** Gzipped and base64-encoded, in execution order. */
+  /** The scripts that the loader unpacks, gzipped and base64-encoded, in execution order. */
   readonly packed: readonly string[];
   readonly policy: string;
 }

@@ -44,7 +44,7 @@ export function indicativeBadge(samples: Samples): Html | null {
   return isIndicativeOnly(samples) ? html`<span class="badge unknown">indicative only</span> ` : null;
 }
 
-/** Every reason for the outcome, unless the headline is the only one. */
+/** Lists every reason for the outcome, unless the headline already shows the only one. */
 function reasons({ outcome, headline: title }: Verdict): Html | null {
   if (outcome.reasons.every(({ summary }) => summary === title)) return null;
   return html`${outcome.reasons.map(({ kind, summary }) => html`<p>${statusBadge(statusOf(kind))} ${summary}</p>`)}`;

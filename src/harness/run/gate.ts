@@ -9,7 +9,7 @@ import { thresholdSubject, type Verdict } from "../model/verdict.ts";
 import { measuredText } from "../report/threshold-text.ts";
 
 const KINDS = { met: "pass", missed: "threshold", inconclusive: "inconclusive" } as const;
-/** Measures that more data can only raise. */
+/** Measures that are maxima: a longer run could only have raised them. */
 const MAXIMA: readonly string[] = ["max", "outage", "staleness", "memory"];
 
 /** Returns the verdict with the threshold results added and its outcome updated. */

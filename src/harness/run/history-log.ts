@@ -11,7 +11,10 @@ import type { HistoryHeader } from "../model/history.ts";
  */
 const FLUSH_INTERVAL_MS = 1000;
 
-/** The creator must call `end`. A write error is passed to `onError` immediately, and also makes `end` reject. */
+/**
+ * Streams the history to its file. The creator must call `end`. A write error is passed to `onError` immediately, and
+ * also makes `end` reject.
+ */
 export class HistoryLog {
   readonly #header: HistoryHeader;
   readonly #recorder: Recorder;

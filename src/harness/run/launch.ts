@@ -21,9 +21,9 @@ import type { Runtime } from "./runtime.ts";
 
 /** Credentials for an external cluster. */
 export interface Access {
-  /** For https endpoints. */
+  /** The TLS settings for https endpoints. */
   readonly tls: TlsOptions;
-  /** Required if authentication is enabled. */
+  /** The user to log in as. Required if authentication is enabled. */
   readonly user?: Credentials | undefined;
 }
 
@@ -34,7 +34,7 @@ export interface SystemUnderTest {
   readonly network: StreamNetwork;
   /** The plan, with the key prefix that the load uses. */
   readonly plan: Plan;
-  /** For the report. */
+  /** Describes the cluster for the report. */
   readonly description: string;
   readonly build: BuildIdentity;
   readonly machine: MachineEnvironment;

@@ -141,7 +141,10 @@ function loadMember({
   return { name, address, scheme: secure ? "https" : "http", metricsUrl };
 }
 
-/** Returns null for an external cluster, whose plan cannot have faults (see requirements.ts). */
+/**
+ * Creates the fault controller. Returns null for an external cluster, whose plan cannot have faults (see
+ * requirements.ts).
+ */
 function controllerOf(
   { plan, registry, cluster: { launched } }: LoadContext,
   load: Pick<InjectionOptions, "nowNs" | "record" | "newestChange" | "putLarge" | "recordCustom">,

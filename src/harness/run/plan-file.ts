@@ -22,7 +22,7 @@ const SEED_BOUND = 1_000_000;
 export interface LoadPlanOptions extends PlanOverrides {
   /** A file with more thresholds. */
   readonly thresholdFile?: string | undefined;
-  /** Default: the built-in kinds. */
+  /** The kinds of target, fault, workload and check that the plan may name. Default: the built-in ones. */
   readonly registry?: Registry | undefined;
   /** The user's consent to load the plugins that the plan names. Default: false. */
   readonly trust?: boolean | undefined;

@@ -22,7 +22,8 @@ export async function runtimeOfPlan(options: PlanRuntimeOptions): Promise<Runtim
   const runtime = await findRuntime(
     {
       ...plan,
-      // Only the embedded proxy reports what it held back, which is how network faults are verified.
+      // Faults need the embedded proxy: only it counts the traffic that it blocked, which is how network faults are
+      // verified.
       proxy: plan.proxy === "auto" && plan.faults.length > 0 ? "embedded" : plan.proxy,
       registry,
       target,

@@ -11,7 +11,7 @@ import { inspectMachine } from "../host/environment.ts";
 import { formatTarget } from "../plan/target.ts";
 import type { Runtime, RuntimeOptions } from "./runtime.ts";
 
-/** Uses the engine that the Docker CLI would use. */
+/** Prepares a launch in containers, on the engine that the Docker CLI would use. */
 export async function findContainers(options: RuntimeOptions): Promise<Runtime> {
   const { log, signal, disks } = options;
   const kinds = options.registry.targets;

@@ -31,7 +31,7 @@ export interface RuntimeOptions extends Pick<Plan, "runtime" | "proxy" | "member
   readonly disks?: DiskNeeds;
   /** The number of members that faults may add. */
   readonly spares?: number;
-  /** Absent if authentication is disabled. */
+  /** The users that the harness logs in as. Absent if authentication is disabled. */
   readonly logins?: Logins | undefined;
   /** Keeps the members' data after the run. */
   readonly keep: boolean;
@@ -57,7 +57,7 @@ export interface Runtime {
 export interface Launched {
   readonly cluster: LaunchedCluster;
   readonly machine: MachineEnvironment;
-  /** For the report, such as "processes". */
+  /** How the members run, for the report, such as "processes". */
   readonly runsAs: string;
 }
 

@@ -28,7 +28,8 @@ const PROXY_TIMEOUT_MS = 5000;
 /** Timeout for one write that probes a member. */
 const WRITE_TIMEOUT_MS = 5000;
 /**
- * Timeout while a lagging watcher receives no events. Dropped events need no such wait: the fence write exposes them.
+ * Timeout while a lagging watcher receives no events. Dropped events need no such wait: a later marker write exposes
+ * the gap.
  */
 const CATCH_UP_IDLE_MS = 60_000;
 /** Overall timeout for watchers that are still receiving events. */
@@ -114,7 +115,7 @@ async function verifyProxies(context: Settling): Promise<void> {
   const seen = cluster.members.map(async ({ name, clientEndpoint, directClientEndpoint }) => {
     if (!expectedMembers(context).includes(name)) return;
     const probe = probeOf(clientEndpoint);
-    // Use a new connection here too: a long-open one says nothing about whether new ones succeed.
+    // Probe the member directly on a new connection too: a long-open one says nothing about whether new ones succeed.
     const direct = probeOf(directClientEndpoint);
     try {
       const polling = { clock: nodeClock, intervalMs: CONVERGE_POLL_MS, timeoutMs: PROXY_TIMEOUT_MS, signal };
@@ -214,7 +215,7 @@ async function membersFailingWrites(context: Settling, timeoutMs: number): Promi
   const failing = cluster.members.map(async ({ name, directClientEndpoint }) => {
     const probe = new MemberProbe(directClientEndpoint, prng.fork(), { login: cluster.logins?.operator });
     const isExcused = (): boolean => {
-      // A member may crash meanwhile, and the quorum go with it.
+      // Look up the members again: one may have crashed meanwhile, and the cluster may have lost its quorum.
       const expected = expectedMembers(context);
       const hasQuorum = hasQuorumWithout(cluster.members.length - expected.length, cluster.members.length);
       return signal.aborted || !hasQuorum || !expected.includes(name);

@@ -9,7 +9,7 @@ import { evidenceOfRun, Series, type SeriesContext } from "./series.ts";
 export interface RepeatOptions {
   readonly times: number;
   readonly firstSeed: number;
-  /** Rejects as `runPlan` does. */
+  /** Runs the plan once with this seed. Rejects as `runPlan` does. */
   readonly run: (seed: number) => Promise<RunResult>;
   /** The command line that repeats the run with this seed. */
   readonly commandOf: (seed: number) => string;
@@ -37,7 +37,10 @@ export interface RepeatResult {
   readonly violations: Readonly<Partial<Record<CheckName, number>>>;
 }
 
-/** An error in the first run ends the series, because no other run would start either. Later errors do not. */
+/**
+ * Runs the plan `times` times. An error in the first run ends the series, because no other run would start either.
+ * Later errors do not.
+ */
 export async function repeatRuns(options: RepeatOptions, context: SeriesContext): Promise<RepeatResult> {
   const { times, firstSeed, run, commandOf, onRun } = options;
   const series = new Series(context, { firstSeed });

@@ -18,11 +18,11 @@ export interface SeriesContext {
 }
 
 export interface SeriesLimits {
-  /** Default: unlimited. */
+  /** The time budget of the whole series. Default: unlimited. */
   readonly budgetMs?: number;
   /** The part of the budget that was used before this series began. Default: 0. */
   readonly spentMs?: number;
-  /** Default: 0. */
+  /** The seed of the first run. Default: 0. */
   readonly firstSeed?: number;
 }
 
@@ -39,7 +39,10 @@ export type RunEnd<Result> = { readonly tookMs: number } & (
   | { readonly result: null; readonly error: RunFailure }
 );
 
-/** Callers loop over `steps`, call `run` in each step, and leave the loop when their question is decided. */
+/**
+ * A sequence of runs within one budget. Callers loop over `steps`, call `run` in each step, and leave the loop once
+ * they have their result.
+ */
 export class Series {
   readonly context: SeriesContext;
   readonly budgetMs: number;
@@ -120,7 +123,10 @@ export function resultOf<Result>(end: RunEnd<Result>): Result {
   return end.result;
 }
 
-/** One run's share in the outcome of its series. `command` repeats the run; null if there is no such command. */
+/**
+ * Converts one run's result into evidence for the outcome of its series. `command` repeats the run; null if there is no
+ * such command.
+ */
 export function evidenceOfRun(
   subject: string,
   { result, error, tookMs }: RunEnd<{ readonly verdict: Verdict }>,

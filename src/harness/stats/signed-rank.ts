@@ -2,7 +2,7 @@
 import { assert } from "../../base/assert.ts";
 import { median } from "./median.ts";
 
-/** The null distribution is counted exactly, and up to this sample size its counts are exact in a double. */
+/** The maximum sample size. The null distribution is counted exactly, and up to this size its counts fit a double. */
 const VALUES_MAX = 50;
 
 export interface Estimate {

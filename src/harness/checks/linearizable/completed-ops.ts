@@ -6,7 +6,7 @@ import type { FreeRevisions } from "./key-model.ts";
 
 export class CompletedOps {
   readonly index: WriteIndex;
-  /** In history order. */
+  /** The rows of the successful operations, in history order. */
   readonly rows: Rows;
   readonly byRevision: Rows;
   /** Reads that returned a mod or create revision which no acknowledged write claims. */

@@ -11,7 +11,7 @@ import type { ObservedKeyValue, OperationRecord } from "../../model/history.ts";
 import { changesStore, type KeyRecords } from "./key-records.ts";
 import type { KnownOperation, Model, SearchHistory, UncertainClass } from "./wgl.ts";
 
-/** A write with a known revision. */
+/** A write with a known revision: one link in the key's chain of writes, which is ordered by revision. */
 interface Link {
   readonly revision: number;
   readonly kind: "put" | "delete";
@@ -28,20 +28,23 @@ interface Link {
 }
 
 export interface KeyState {
-  /** Index of the last link applied; -1 before the first. */
+  /** Index of the last applied write in the key's chain of writes with known revisions; -1 before the first. */
   readonly rank: number;
   readonly top: "absent" | "put" | "hidden";
-  /** 0 if the key is absent, -1 if a hidden put created it. */
+  /** The key's create revision: 0 if the key is absent, -1 if an unobserved put of unknown outcome created it. */
   readonly createRevision: number;
   readonly version: number;
-  /** Number of hidden writes since that link. */
+  /** Number of unobserved writes of unknown outcome that were applied since the last write with a known revision. */
   readonly hidden: number;
 }
 
 export type KeyInput =
   | { readonly kind: "read"; readonly revision: number; readonly kv: ObservedKeyValue | null }
   | { readonly kind: "link"; readonly rank: number }
-  /** A put of unknown outcome becomes the next link, if that is unowned and has the same value or no known value. */
+  /**
+   * A put of unknown outcome takes the next known revision, provided that no specific operation owns that revision and
+   * its value is the same or unknown.
+   */
   | { readonly kind: "unowned-link"; readonly value: string | null; readonly recreates: boolean }
   | { readonly kind: "hidden-put"; readonly recreates: boolean }
   | { readonly kind: "hidden-delete" };
@@ -51,7 +54,10 @@ export interface KeyProblem {
   readonly history: SearchHistory<KeyInput>;
 }
 
-/** Counts the unclaimed revisions strictly between two revisions. Each hidden write needs one. */
+/**
+ * Counts the revisions strictly between two revisions that no known write accounts for. Each unobserved write of
+ * unknown outcome needs one.
+ */
 export type FreeRevisions = (above: number, below: number) => number;
 
 /** Builds the model and the search input for one key. `initialRevision` is the store's before the first operation. */
@@ -201,7 +207,7 @@ function keyModel(
     const creates = absent || recreates === true;
     const createRevision = creates ? link.revision : state.createRevision;
     const version = creates ? 1 : state.version + 1;
-    // Prune early: the read that observed this link can only be legal in the state right after it.
+    // Prune early: the read that observed this write is legal only in the state right after the write.
     const { observed } = link;
     if (observed !== null && (observed.createRevision !== createRevision || observed.version !== version))
       return undefined;

@@ -14,9 +14,9 @@ interface Link {
   readonly revision: number;
   /** The code of the value that was put. */
   readonly value: number;
-  /** The revision of the last operation that is linearized at this link. */
+  /** The revision of the last operation that is linearized at this write: the write itself or a later read. */
   seen: number;
-  /** The earliest end time of the operations that are linearized at this link. */
+  /** The earliest end time among this write and the reads that are linearized at it. */
   endNs: number;
   hidden: number;
 }
@@ -93,12 +93,15 @@ class KeyOrder {
   readonly #operations: Operations;
   readonly #key: number;
   readonly #free: FreeRevisions;
-  /** Unused puts, and below deletes, of unknown outcome, by start time. */
+  /** Puts of unknown outcome that are not linearized yet, by start time. `#deletes` is the same for deletes. */
   readonly #puts: number[];
   readonly #deletes: number[];
   /** Puts of unknown outcome that a read observed and that are not linearized yet. */
   readonly #observed: Set<number>;
-  /** The links since the last one whose version was observed. Hidden writes can still be inserted between them. */
+  /**
+   * The writes with known revisions since the last one whose version was observed. Writes of unknown outcome can still
+   * be inserted between them.
+   */
   #links: Link[];
   #last: Link;
   /** The key's current version; 0 if it is absent. */
@@ -153,7 +156,7 @@ class KeyOrder {
     return this.#link(own, row);
   }
 
-  /** Appends a link for the write in `row`, which created `revision`. */
+  /** Appends the write in `row`, which created `revision`, to the key's chain of writes. */
   #link(revision: number, row: number): boolean {
     const [isDelete, recreates] = [this.#operations.isDelete(row), this.#operations.recreatesKey(row)];
     const { revision: before, hidden } = this.#last;
@@ -172,7 +175,7 @@ class KeyOrder {
     const { modRevision, createRevision, version, value } = this.#operations;
     const observed = modRevision.get(row);
     if (observed !== this.#last.revision && !this.#pin(observed, value.get(row))) return false;
-    // A read cannot return a write that a hidden write has overwritten.
+    // A read cannot return a value that an already linearized write of unknown outcome has overwritten.
     if (this.#last.hidden > 0 || this.#version === 0 || this.#last.value !== value.get(row)) return false;
     if (!this.#isSeen) this.#explain(version.get(row), createRevision.get(row));
     this.#isSeen = true;
@@ -190,7 +193,7 @@ class KeyOrder {
     return this.#linearize(this.#operations.startNs.get(put), Number.POSITIVE_INFINITY);
   }
 
-  /** Linearizes a hidden write after everything so far. It must have started by `endNs`. */
+  /** Linearizes an unobserved write of unknown outcome after all operations so far. It must have started by `endNs`. */
   #hide(kind: "put" | "delete", endNs: number): boolean {
     if (!this.#use(kind === "put" ? this.#puts : this.#deletes, endNs)) return false;
     this.#last.hidden++;
@@ -201,7 +204,8 @@ class KeyOrder {
   }
 
   /**
-   * On the first read of the last link, inserts hidden writes to explain its version, as far as free revisions allow.
+   * On the first read of the latest write, inserts writes of unknown outcome to explain the version that was read, as
+   * far as unclaimed revisions allow.
    */
   #explain(version: number, createRevision: number): void {
     if (createRevision !== this.#createRevision && !this.#create(createRevision)) return;
@@ -215,7 +219,8 @@ class KeyOrder {
   }
 
   /**
-   * Explains an unexpected create revision: the key was created at `revision`, by an existing link or by a hidden put.
+   * Explains an unexpected create revision: the key was created at `revision`, by a known write or by a put of unknown
+   * outcome.
    */
   #create(revision: number): boolean {
     const links = this.#links;
@@ -244,7 +249,10 @@ class KeyOrder {
     return true;
   }
 
-  /** Inserts a hidden write before the link at `position`, if the gap has a free revision left. */
+  /**
+   * Inserts a write of unknown outcome before the known write at `position`, if the gap before it has an unclaimed
+   * revision left.
+   */
   #hideBefore(position: number, unknown: number[], endNs: number): boolean {
     const [before, next] = [this.#links[position - 1] as Link, this.#links[position] as Link];
     if (before.hidden >= this.#free(before.revision, next.revision) || !this.#use(unknown, endNs)) return false;

@@ -22,16 +22,18 @@ export interface KeyWrite {
 /** All operations of one key that the search needs. */
 export interface KeyRecords {
   readonly key: string;
-  /** In history order. */
+  /** The key's successful operations, in history order. */
   readonly completed: readonly Completed[];
   /** Acknowledged writes in revision order. */
   readonly writes: readonly KeyWrite[];
-  /** In order of start time, like `unknownDeletes`. */
+  /** Puts of unknown outcome in order of start time. `unknownDeletes` is the same for deletes. */
   readonly unknownPuts: readonly OperationRecord[];
   readonly unknownDeletes: readonly OperationRecord[];
 }
 
-/** `rows` are the key's successful operations that must be linearized; there must be at least one. */
+/**
+ * Builds one key's records from `rows`, its successful operations that must be linearized. There must be at least one.
+ */
 export function recordsOf(rows: Rows, index: WriteIndex): KeyRecords {
   const { operations } = index;
   const { texts, revision } = operations;

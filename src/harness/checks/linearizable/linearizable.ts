@@ -49,7 +49,7 @@ export const LINEARIZABLE: CheckKind = {
 /**
  * Checks that every acknowledged operation took effect at one instant between its request and its response. Each key is
  * searched separately (P-compositionality), one scan over all keys checks the revisions, and each read's result is
- * compared with the writes. An operation of unknown outcome may take effect at any later time or never (decision D9).
+ * compared with the writes. An operation of unknown outcome may take effect at any later time or never.
  *
  * `invalid` is a proof. `valid` means that each key has a linearization and the revisions contradict none of them. The
  * check does not search for one global order that fills every revision gap with a write of unknown outcome.

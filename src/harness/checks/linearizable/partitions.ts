@@ -17,7 +17,10 @@ interface Resumable {
 }
 
 const FIRST_SLICE = 1 << 14;
-/** Maximum steps per slice, which also bounds the delay until a timeout is noticed. */
+/**
+ * Maximum steps that one search runs before the next gets its turn. This also bounds the delay until a timeout is
+ * noticed.
+ */
 const SLICE_MAX = 1 << 22;
 
 /**

@@ -67,7 +67,8 @@ export class ContentCheck {
   }
 
   /**
-   * Here and below, `position` is that of the acknowledged write with the read's mod revision, or -1 if there is none.
+   * Checks that a write in the history produced the value that a read returned. `position` is that of the acknowledged
+   * write with the read's mod revision, or -1 if there is none.
    */
   #problemOfAuthor(row: number, position: number): Problem | null {
     const { key, value, modRevision, startNs, endNs } = this.#operations;
@@ -156,6 +157,6 @@ export class ContentCheck {
 
 interface Problem {
   readonly text: string;
-  /** The other operations involved. */
+  /** The rows of the other operations that demonstrate the problem. */
   readonly rows: readonly number[];
 }

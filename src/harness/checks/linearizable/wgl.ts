@@ -23,7 +23,7 @@ export interface KnownOperation<Input> {
 }
 
 /**
- * Interchangeable operations of unknown outcome (decision D9). Each took effect at most once, at any time after its
+ * Interchangeable operations of unknown outcome. Each took effect at most once, at any time after its
  * start, with any one of the given effects.
  */
 export interface UncertainClass<Input> {
@@ -48,12 +48,15 @@ export interface Counterexample<State> {
 }
 
 interface Frame {
-  /** Length of the trail before this frame linearized anything. */
+  /** Length of the trail (the undo log of linearized operations) before this frame linearized anything. */
   readonly trail: number;
   readonly pendingReturn: number;
   readonly uncertainClass: number;
   readonly state: number;
-  /** The state before the preceding uncertain effect, if no operation has observed that effect yet; otherwise -1. */
+  /**
+   * If the previous step applied a write of unknown outcome that no operation has observed yet, the state before it;
+   * otherwise -1.
+   */
   readonly unnoticedFrom: number;
   /** The candidates to try: an operation as its index, or an uncertain effect as -1 - index. */
   readonly choices: readonly number[];
@@ -195,7 +198,7 @@ export class LinearizationSearch<State, Input> {
     const input = effect === undefined ? at(this.#operationInput, choice) : effect.input;
     const state = this.#step(frame.state, input);
     if (state === ILLEGAL) return false;
-    // The preceding uncertain effect makes no difference to this operation, and the order without it is tried
+    // The operation of unknown outcome just applied makes no difference to this one, and the order without it is tried
     // elsewhere.
     if (frame.unnoticedFrom !== NONE && this.#step(frame.unnoticedFrom, input) === state) return false;
     const trail = this.#trail.length;

@@ -24,7 +24,7 @@ export interface ErrorContext {
   /** The measured intervals, sorted by time. */
   readonly intervals: readonly Interval[];
   readonly disruptions: Disruptions;
-  /** The initial members. Others belong to the cluster only while a fault is active. */
+  /** The cluster's initial members. Added members belong to it only while a fault is active. */
   readonly members: readonly string[];
   readonly deadlineNs: number;
   /** Whether the plan sets a quota, so that writes may be rejected for lack of space. */
@@ -50,7 +50,10 @@ export interface ErrorRate extends Span {
   readonly reason: string;
 }
 
-/** The error rates in interval order. Takes linear time; the operations must be sorted by start time. */
+/**
+ * Computes the error rate of each class in each fault-free interval, in linear time. The operations must be sorted by
+ * start time.
+ */
 export function errorRates(operations: Operations, context: ErrorContext): readonly ErrorRate[] {
   const { disruptions, members, elections } = context;
   const gaps = context.intervals.flatMap((interval) =>
@@ -94,7 +97,7 @@ export interface ClassTotal {
   readonly errors: number;
 }
 
-/** `intervals` must be sorted by time. */
+/** Totals each operation class over `intervals`, which must be sorted by time. */
 export function classTotals(operations: Operations, intervals: readonly Span[]): readonly ClassTotal[] {
   const classOf = classesOf(operations);
   const totals = new Map<OperationClass, { requests: number; errors: number }>();

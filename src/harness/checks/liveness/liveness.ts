@@ -83,8 +83,8 @@ export function checkLiveness(run: Run, options: LivenessOptions): readonly Evid
 }
 
 /**
- * Errors too few to fail a run still prevent a pass if they are most of a class's fault-free requests. A hung store
- * gets few requests from a closed loop, which only sends the next one after a timeout.
+ * Prevents a pass if most of a class's fault-free requests failed, even when the errors are too few to fail the run. A
+ * hung store gets few requests from a closed loop, which sends the next one only after a timeout.
  */
 function mostlyFailing(
   rates: readonly ErrorRate[],
@@ -183,7 +183,10 @@ function checkMembers(
   return [evidence("liveness", `Liveness failure: ${symptom}`)];
 }
 
-/** Releases up to 2d1094b recorded only a missing revision, which a crash or a signal also explains. */
+/**
+ * Finds the members that did not serve, in runs of releases up to 2d1094b. Those recorded only a missing revision,
+ * which a crash or a signal also explains.
+ */
 function unservedOfRelease(
   { revisions }: Extract<RunEvent, { kind: "converged" }>,
   events: readonly RunEvent[],

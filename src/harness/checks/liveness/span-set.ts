@@ -3,7 +3,7 @@ import { partitionPoint } from "../../../base/partition-point.ts";
 import type { Span } from "../../metrics/intervals.ts";
 
 export class SpanSet {
-  /** Disjoint and sorted. */
+  /** The set's time ranges, disjoint and sorted. */
   readonly #spans: Span[] = [];
 
   /** The union of `spans`, which may overlap and come in any order. */

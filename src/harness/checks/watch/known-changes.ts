@@ -36,7 +36,10 @@ export class KnownChanges {
   readonly #positionOf: Int32Array;
   readonly #gaps: readonly Gap[];
 
-  /** If the history is the store's `exclusive` writer, every revision is a change of one of its keys. */
+  /**
+   * `exclusive` means that no other client wrote to the store, so every revision is a change of one of the history's
+   * keys.
+   */
   constructor(index: WriteIndex, events: WatchEvents, exclusive: boolean) {
     const { initialRevision, operations } = index;
     this.initialRevision = initialRevision;

@@ -14,7 +14,7 @@ export interface Session {
   readonly selects: WatchSelection | null;
   /** Rows of the session's events, in order of arrival. */
   readonly events: Rows;
-  /** Its progress and close records, each with the number of events that preceded it. */
+  /** The session's progress notifications and close records, each with the number of events that preceded it. */
   readonly notices: readonly Notice[];
   /**
    * The revisions that the session covers: from its start (or first event) to its last event or progress notification.

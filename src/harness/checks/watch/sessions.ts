@@ -65,7 +65,7 @@ class Arrivals {
 
   #compare(a: number, b: number): number {
     const [one, other] = [this.#rank(a), this.#rank(b)];
-    // Response numbers restart at each `opened`, so they cannot order it.
+    // Response numbers restart with each `opened` record, so they cannot place that record itself.
     if (one !== 0 && other !== 0) {
       const [response, another] = [this.#response(a), this.#response(b)];
       if (response !== undefined && another !== undefined) return response - another || one - other;

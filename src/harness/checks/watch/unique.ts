@@ -9,8 +9,8 @@ export const unique: WatchCheck = {
     const rows = session.events;
     const { revision, key } = events;
     let last = 0;
-    // While events are in order, only the current revision's keys are tracked (from index `first`); after that, `all`
-    // changes.
+    // While events arrive in revision order, only the keys of the current revision are tracked (from index `first`).
+    // After an out-of-order event, `all` tracks every change.
     let first = 0;
     let keys: Set<number> | null = null;
     let all: Set<string> | null = null;

@@ -12,7 +12,7 @@ export async function fillUp(write: (zeros: Uint8Array) => Promise<number>): Pro
   let bytes = 0;
   for (let size = 0; size < PIECES_BYTES.length; ) {
     const zeros = new Uint8Array(PIECES_BYTES[size] as number);
-    // If the small writes add up to one of the next larger size, space has been freed.
+    // Limit the small writes to the size of one larger write. If that many fit, space has been freed meanwhile.
     let left = size === 0 ? Number.POSITIVE_INFINITY : (PIECES_BYTES[size - 1] as number) / zeros.length;
     let written = 0;
     do {

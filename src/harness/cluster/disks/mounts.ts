@@ -84,7 +84,7 @@ export class MountedDisks {
     throw new LaunchError(`cannot mount the members' disks: ${logTail(logFile)}`);
   }
 
-  /** Runs the command that follows it inside the mount namespace. */
+  /** A command prefix that runs the command after it inside the mount namespace. */
   get commandPrefix(): readonly string[] {
     return ["nsenter", "--target", String(this.process.pid), ...nsenterUserFlags(), "--mount", "--wd"];
   }

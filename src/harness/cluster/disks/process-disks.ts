@@ -22,12 +22,15 @@ const WRITES_PER_SYNC = 2;
 export interface ProcessDisksOptions {
   readonly runDir: string;
   readonly target: ServerBuild;
-  /** Returns null if the members write to the host's own file system. */
+  /** Returns the members' dedicated file systems, or null if they write to the host's own. */
   readonly mounts: () => MountedDisks | null;
   readonly supervisorOf: (member: string) => Pick<MemberSupervisor, "pid" | "kill">;
 }
 
-/** A server with disk hooks delays its own syncs. Any other is slowed down by a cgroup I/O limit. */
+/**
+ * The disks of members that run as processes. A server with disk hooks delays its own syncs; any other is slowed down
+ * by a cgroup I/O limit.
+ */
 export class ProcessDisks extends DiskHooks implements MemberDisks {
   readonly #options: ProcessDisksOptions;
   /** For each throttled member, the function that removes the limit. */
@@ -147,7 +150,7 @@ function filesIn(folder: string): SharedFiles {
   };
 }
 
-/** Syncs the folder afterwards, or a power loss would bring the deleted files back. */
+/** Deletes the matching files and then syncs the folder, or a power loss would bring them back. */
 async function removeDurably(folder: string, shouldRemove: (name: string) => boolean): Promise<void> {
   for (const name of (await readdir(folder)).filter(shouldRemove)) await rm(join(folder, name), { recursive: true });
   const handle = await open(folder, "r");

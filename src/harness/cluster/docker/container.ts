@@ -13,7 +13,7 @@ export interface ContainerSpec {
   readonly command: readonly string[];
   readonly environment?: Record<string, string>;
   readonly labels: Record<string, string>;
-  /** Ports are published through the first network. */
+  /** The networks that the container joins. Its ports are published through the first. */
   readonly networks: readonly { readonly name: string; readonly aliases: readonly string[] }[];
   /** Maps container ports to host ports. */
   readonly ports: ReadonlyMap<number, number>;
@@ -59,7 +59,7 @@ export async function startContainer(
   // Lookups of stopped members must not leave the host, so the upstream DNS server is an address where nothing listens.
   hostConfig.Dns = ["127.0.0.1"];
   hostConfig.DnsSearch = ["."];
-  // Docker 20.10 then sends no response at all, and glibc would wait 10 s by default.
+  // With no upstream server, Docker 20.10's DNS never responds, and glibc would wait 10 s by default.
   hostConfig.DnsOptions = ["timeout:1", "attempts:1"];
   if (limits.cpus !== null) hostConfig.NanoCpus = Math.round(limits.cpus * 1e9);
   if (limits.memoryMegabytes !== null) {

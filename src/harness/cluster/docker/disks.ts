@@ -28,7 +28,10 @@ console.log(String(bytes));`,
 
 type Run = (step: keyof typeof STEPS, path: string, text?: string) => Promise<string>;
 
-/** A disk that can be filled is a tmpfs volume, which the proxy's container also mounts. */
+/**
+ * The disks of members that run as containers. A disk that can be filled is a tmpfs volume, which the proxy's container
+ * also mounts.
+ */
 export class DockerDisks extends DiskHooks implements MemberDisks {
   readonly #run: Run;
 

@@ -59,12 +59,12 @@ export class DockerDriver implements Driver<MemberImage> {
   readonly #proxyLog: LogFile;
   /** Members whose container has been created. A spare gets one only when it joins. */
   readonly #created = new Set<MemberNode>();
-  /** The launch's requests that create something. `discard` waits for them. */
+  /** The launch's requests that create a container, network or volume. `discard` waits for them. */
   readonly #creations: Promise<unknown>[] = [];
   #dieEvents: DieEventWatch | null = null;
   /** Fails the launch, if it is still in progress. */
   #failLaunch: ((name: string, exit: ProcessExit) => void) | null = null;
-  /** No container may start any more. */
+  /** Set once shutdown has begun, after which no container may start. */
   #isClosing = false;
 
   constructor(options: DockerLaunchOptions, layout: ClusterLayout, ports: Ports, events: DriverEvents) {

@@ -32,7 +32,10 @@ export interface DockerLaunchOptions extends ClusterOptions<MemberImage> {
   readonly engine: Engine;
   readonly proxy: ProxyImage;
   readonly connect: (url: string) => ProxyControl;
-  /** `dataMegabytes` here, not `disks.megabytes`, sizes the members' volumes. */
+  /**
+   * The containers' resource limits. The members' volumes are sized by `resources.dataMegabytes`, not by
+   * `disks.megabytes`.
+   */
   readonly resources: Resources;
   /** Shows warnings, and errors during cleanup, when it is too late to fail the run. */
   readonly log: (text: string) => void;
@@ -124,7 +127,8 @@ export class ClusterLayout {
     const ports = new Map([[PROXY_API_PORT, this.#published.proxyApi]]);
     for (const { name, proxiedClientPort } of members)
       ports.set(proxiedClientPort, this.#published.client.get(name) as number);
-    // A tmpfs volume keeps its content only while it is mounted, and a killed member must find its data again.
+    // The proxy's container also mounts each tmpfs volume: a tmpfs keeps its content only while it is mounted, and a
+    // killed member must find its data again.
     const held = resources.dataMegabytes === null ? [] : members;
     const dataVolumes = held.map(({ name, objectName }) => [objectName, proxyMountPoint(name)] as const);
     return {
@@ -139,7 +143,7 @@ export class ClusterLayout {
     };
   }
 
-  /** A volume with a size is a tmpfs. */
+  /** Describes a volume. With `megabytes` it is a tmpfs of that size. */
   #volume(name: string, part: string, megabytes: number | null): Dockerode.VolumeCreateOptions {
     const o = `size=${megabytes}m,uid=${IMAGE_USER},gid=${IMAGE_USER},mode=0700`;
     const tmpfs = megabytes === null ? {} : { DriverOpts: { type: "tmpfs", device: "tmpfs", o } };

@@ -64,7 +64,10 @@ export class LogFile {
     await finished(stream, { writable: false });
   }
 
-  /** `piece` is a line with its newline, or up to 16 KiB of a longer line, which may be split inside a character. */
+  /**
+   * Appends one piece of the log: a line with its newline, or up to 16 KiB of a longer line, which may be split inside
+   * a character.
+   */
   #append(piece: Buffer, copied: { readonly stamp: string; pieces: number }): void {
     const stamp = STAMP.exec(piece.toString("latin1", 0, STAMP_BYTES))?.[1];
     if (stamp === undefined || stamp < copied.stamp || (stamp === copied.stamp && copied.pieces-- > 0)) return;

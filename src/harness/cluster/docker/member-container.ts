@@ -83,7 +83,7 @@ export class MemberContainer implements MemberSupervisor {
     await this.#enqueue(() => this.#begin(start));
   }
 
-  /** Has no effect while the member runs, or after `stop`. */
+  /** Starts the member's container. Has no effect while the member runs, or after `stop`. */
   async start(): Promise<void> {
     this.#cancelRestart();
     await this.#enqueue(async () => {
@@ -161,7 +161,8 @@ export class MemberContainer implements MemberSupervisor {
     // Every exit after `stop` is planned. Before that, a crash is planned only while it is allowed.
     const planned = this.#stopped || (isCrash(exit) ? this.crashAllowed : this.#exitRequested || this.removalExpected);
     if (planned) this.#ended(exit, true, false);
-    // Queued, so that an operation requested meanwhile runs afterwards and is not undone by the automatic restart.
+    // Handle the exit in the operation queue, so that an operation requested meanwhile runs afterwards and is not
+    // undone by the automatic restart.
     else void this.#enqueue(async () => this.#ended(exit, false, await this.#hasCrashedWith(exit)));
   }
 

@@ -8,7 +8,7 @@ import { connectEngine } from "./engine/engine.ts";
 
 const TIMEOUT_MS = 60_000;
 
-// On timeout, the next run cleans up what is left.
+// Give up after the timeout; the next run cleans up what is left.
 setTimeout(() => process.kill(process.pid, "SIGKILL"), TIMEOUT_MS).unref();
 const [, , cluster = ""] = process.argv;
 if (/^[0-9a-f]{12}$/.test(cluster))

@@ -13,8 +13,8 @@ const MEASURE_TIMEOUT_MS = 10_000;
 
 /**
  * Finds the file system type and the sync latency of `folder` from inside the container, because the engine may use
- * another disk than the reports. Measuring syncs needs Node in the container; without it, the result has a warning
- * instead.
+ * another disk than the report folder. Measuring syncs needs Node in the container; without it, the result has a
+ * warning instead.
  */
 export async function inspectStorage(engine: Engine, container: string, folder: string): Promise<StorageEnvironment> {
   const run = async (command: readonly string[]): Promise<string> => {

@@ -56,7 +56,7 @@ export class ProcessDriver implements Driver<Program> {
   /** The proxy, and where needed the peer dialer and the process that holds the mounts. */
   readonly #helpers: ManagedProcess[] = [];
   readonly #configs = new Map<string, MemberConfig<Program>>();
-  /** Null if the members write to the host's own file system. */
+  /** The members' dedicated file systems. Null if they write to the host's own. */
   #mounts: MountedDisks | null = null;
 
   /** Takes ownership of `network.ports`. */
@@ -98,7 +98,7 @@ export class ProcessDriver implements Driver<Program> {
       await ports.release(peerPort);
       if (configs.has(name)) this.#supervisorOf(name).start();
     }
-    // The extra hop adds latency, so the report mentions it.
+    // The SOCKS5 hop adds latency, so the report mentions it.
     return target.peerDialing === "socks5" ? `${proxyVersion}, peers dialled through SOCKS5` : proxyVersion;
   }
 

@@ -38,7 +38,7 @@ export class Supervisor implements MemberSupervisor {
     this.#options = options;
   }
 
-  /** Null while the member is down. */
+  /** The member's process. Null while the member is down. */
   get process(): ManagedProcess | null {
     return this.#process;
   }
@@ -51,7 +51,7 @@ export class Supervisor implements MemberSupervisor {
     return this.#crashed;
   }
 
-  /** Has no effect while the member runs, or after `stop`. Throws if the process cannot be started. */
+  /** Starts the member's process, and throws if it cannot. Has no effect while the member runs, or after `stop`. */
   start(): void {
     this.#cancelRestart();
     if (this.#process !== null || this.#stopped) return;
@@ -80,13 +80,16 @@ export class Supervisor implements MemberSupervisor {
     await this.terminate(graceMs);
   }
 
-  /** Also sends SIGKILL. */
+  /** Sends SIGKILL and prevents any further start, without waiting. */
   abandon(): void {
     this.#stopped = true;
     void this.kill();
   }
 
-  /** Waits until the process has stopped: on a busy host its threads run on until one of them takes the signal. */
+  /**
+   * Sends SIGSTOP and waits until the process has stopped: on a busy host its threads run on until one of them takes
+   * the signal.
+   */
   async pause(): Promise<void> {
     this.#process?.pause();
     await pollUntil(() => this.isPaused(), { clock: this.#options.clock, intervalMs: 2, timeoutMs: PAUSE_TIMEOUT_MS });

@@ -36,12 +36,18 @@ export function etcdFlags(member: MemberSettings): readonly string[] {
   ].flat();
 }
 
-/** Go etcd 3.4 has log levels only with the zap logger, which is the only logger in later releases. */
+/**
+ * The flags for Go etcd, including its log level. In 3.4 that needs the zap logger, which is the only logger in later
+ * releases.
+ */
 export function goEtcdFlags(member: MemberSettings): readonly string[] {
   return [...etcdFlags(member), ...(member.logLevel === "info" ? [] : ["--logger", "zap"])];
 }
 
-/** Drops ETCD_* variables: settings meant for another etcd must not configure the one under test. */
+/**
+ * The environment for a member, without ETCD_* variables: settings meant for another etcd must not configure the one
+ * under test.
+ */
 export function memberEnvironment(environment: NodeJS.ProcessEnv = process.env): NodeJS.ProcessEnv {
   return Object.fromEntries(Object.entries(environment).filter(([name]) => !name.startsWith("ETCD_")));
 }

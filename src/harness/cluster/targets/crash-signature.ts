@@ -3,8 +3,8 @@ import { statSync } from "node:fs";
 import { readLogEnd } from "../../host/managed-process.ts";
 
 /**
- * A dying server may log the cause, then ordinary entries, then further fatal messages. A fatal message followed by
- * more entries than this belongs to something earlier.
+ * The maximum number of ordinary log entries between the fatal messages of one crash. A fatal message followed by more
+ * entries than this belongs to something earlier.
  */
 const LINES_BETWEEN_MAX = 20;
 const REASON_MAX_CHARACTERS = 200;
@@ -73,7 +73,7 @@ interface Fatal {
   readonly stack?: readonly string[];
 }
 
-/** Returns null unless the line is a fatal message. */
+/** Parses a log line as a fatal message. Returns null for any other line. */
 function fatalIn(line: string): Fatal | null {
   const plain = /^(?:panic|fatal error|FATAL ERROR|etcd-ts): (.+)|^[-\d]+ [\d:.]+ C \| (.+)/.exec(line);
   if (plain !== null) return { message: (plain[1] ?? plain[2] ?? "").replace(/ \[recovered(?:, repanicked)?\]$/, "") };
@@ -84,7 +84,7 @@ function fatalIn(line: string): Fatal | null {
     const message = parts.filter((part) => typeof part === "string" && part !== "").join(": ");
     return message === "" ? null : { message, stack: String(stacktrace).split("\n") };
   } catch {
-    // The line was truncated.
+    // The line is not valid JSON, because it was truncated.
     return null;
   }
 }

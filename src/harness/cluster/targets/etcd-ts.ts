@@ -27,7 +27,9 @@ const MUTANT_PREFIX = "mutant:";
 /** The mutant without a bug. Only the mutants' program has disk hooks, so `ts` runs as this one when it needs them. */
 export const HEALTHY = "healthy";
 
-/** Servers are found by path, because the harness must not import them (D10). */
+/**
+ * The folder in which the servers' programs are found by path, because the harness must not import the server's code.
+ */
 const SOURCE_ROOT = join(import.meta.dirname, "..", "..", "..");
 const NODE = [process.execPath, ...MEMBER_NODE_OPTIONS];
 
@@ -148,7 +150,7 @@ function checkPackage(root: string): void {
   throw new TargetError(`${root} holds ${String(manifest?.name ?? "no package")}, not faultline: ${hint}`);
 }
 
-/** Node prints the source location before an uncaught error, and its own version after it. */
+/** Picks the error message from Node's stderr, which has the source location before it and Node's version after it. */
 function errorLine({ stderr, message }: CommandFailure): string {
   return /^\w*Error\b.*$/m.exec(stderr)?.[0] ?? message;
 }

@@ -7,7 +7,7 @@ import { runCommand } from "../../host/exec.ts";
 import { TargetError } from "./target.ts";
 
 const MODULE = "go.etcd.io/etcd/server/v3";
-/** Before 3.5 the server was not a separate Go module. */
+/** Matches the versions that can be built from source. Before 3.5 the server was not a separate Go module. */
 const BUILDABLE = /^3\.([5-9]|\d\d+)\./;
 const BUILD_TIMEOUT_MS = 20 * 60_000;
 const BUILD_PREFIX = ".building-";

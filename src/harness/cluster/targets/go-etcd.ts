@@ -16,7 +16,9 @@ import {
   type TargetKind,
 } from "./target.ts";
 
-/** Strict, because a version becomes a folder name and a Go module version. */
+/**
+ * Matches a release version. The pattern is strict, because a version becomes a folder name and a Go module version.
+ */
 const RELEASE = /^\d{1,3}\.\d{1,3}\.\d{1,3}(-(alpha|beta|rc)\.\d{1,3})?$/;
 const VERSION_TIMEOUT_MS = 20_000;
 const ADVICE = "name another with --target etcd=BINARY, or build one with --target etcd@3.7.3";
@@ -26,9 +28,9 @@ export interface GoEtcd {
   /** A path, or a name on the PATH. */
   readonly binary: string;
   readonly version: string;
-  /** For example "go1.26.8". Reports show it, because it affects performance. */
+  /** The Go version that built the binary, such as "go1.26.8". Reports show it, because it affects performance. */
   readonly compiler: string;
-  /** Its `Git SHA`. Absent if it was built without one, as by a plain `go build`. */
+  /** The `Git SHA` that `--version` prints. Absent if the binary was built without one, as by a plain `go build`. */
   readonly commit?: string;
 }
 
@@ -77,7 +79,10 @@ function knownIssuesOf(minor: number, patch: number): readonly KnownIssue[] {
   return issues;
 }
 
-/** Prefers a release's official image; otherwise packs the binary. */
+/**
+ * Finds the container image for a Go etcd: the release's official image if available, or else one built from the
+ * binary.
+ */
 async function findImage(source: EtcdSource, context: ResolveContext, builder: ImageBuilder): Promise<ContainerImage> {
   if (source.kind === "version") {
     const { version } = source;
@@ -110,7 +115,7 @@ export async function findGoEtcd(source: EtcdSource, context: ResolveContext): P
   }
 }
 
-/** A relative path starts at the working directory. */
+/** Finds the binary that `etcd=BINARY` names. A relative path starts at the working directory. */
 async function findBinary(name: string, context: ResolveContext): Promise<GoEtcd> {
   const binary = name.includes("/") ? resolve(name) : name;
   const etcd = await readVersion(binary, context);
@@ -131,7 +136,7 @@ async function findRelease(version: string, context: ResolveContext): Promise<Go
   throw new TargetError(`${cached} is not etcd ${version}: remove ${folder} and run again`);
 }
 
-/** Resolves with null if there is no such program. */
+/** Runs the binary with `--version`. Resolves with null if there is no such program. */
 async function readVersion(binary: string, { environment, signal }: ResolveContext): Promise<GoEtcd | null> {
   const output = await runCommand([binary, "--version"], { environment, signal, timeoutMs: VERSION_TIMEOUT_MS });
   if (output === null) return null;

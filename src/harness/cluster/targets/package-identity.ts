@@ -7,7 +7,10 @@ import type { BuildIdentity } from "../../model/build.ts";
 const GIT_TIMEOUT_MS = 20_000;
 const DESCRIBED = /^([0-9a-f]{7,64})(-dirty)?$/;
 
-/** Written by `npm run build` and packed with the code, because an installed package has no repository to ask. */
+/**
+ * The file that holds the commit. `npm run build` writes it and it is packed with the code, because an installed
+ * package has no git repository.
+ */
 export const STAMP_FILE: string = join("dist", "src", "commit.txt");
 
 /** This package's folder. */
@@ -15,7 +18,10 @@ export const OWN_ROOT: string = join(import.meta.dirname, "..", "..", "..", ".."
 
 type GitOptions = Pick<CommandOptions, "environment" | "signal">;
 
-/** `root` holds a valid package.json. The commit is null if neither git nor a stamp names it. */
+/**
+ * The version and commit of the package in `root`, which must hold a valid package.json. The commit is null if neither
+ * git nor `STAMP_FILE` names it.
+ */
 export async function packageIdentity(root: string, options: GitOptions): Promise<BuildIdentity> {
   const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as { readonly version?: unknown };
   const stamp = join(root, STAMP_FILE);

@@ -3,7 +3,7 @@ import { connect, createServer, type Server, type Socket } from "node:net";
 import { type Parsed, parseGreeting, parseRequest, REPLY, replyTo } from "./socks-messages.ts";
 
 const HANDSHAKE_TIMEOUT_MS = 5000;
-/** More than the longest greeting and the longest request together. */
+/** The size limit of a handshake: more than the longest greeting and the longest request together. */
 const HANDSHAKE_MAX_BYTES = 1024;
 
 /**
@@ -16,7 +16,7 @@ export function createSocksServer(portFor: (destination: string) => number | nul
 }
 
 function greet(client: Socket, portFor: (destination: string) => number | null): void {
-  // Also cleans up after a client that disappears during the handshake.
+  // The timeout also cleans up after a client that disappears during the handshake.
   client.setTimeout(HANDSHAKE_TIMEOUT_MS, () => client.destroy());
   client.on("error", () => client.destroy());
   readMessage(client, parseGreeting, ({ offersNoPassword }) => {

@@ -31,9 +31,9 @@ export interface ResolveContext {
 
 /** Names the build in reports. */
 export interface BuildName {
-  /** For example "etcd 3.7.3 (go1.26.8)". Default: the target as the plan writes it. */
+  /** The build's display name, such as "etcd 3.7.3 (go1.26.8)". Default: the target as the plan writes it. */
   readonly label: string;
-  /** Default: version "unknown". */
+  /** The build's version and commit. Default: version "unknown". */
   readonly identity: BuildIdentity;
 }
 
@@ -43,9 +43,12 @@ export interface Executable extends Partial<BuildName> {
 }
 
 export interface ContainerImage extends Partial<BuildName> {
-  /** Pulled if the engine does not have it. Its user must be able to write to /data. */
+  /**
+   * The image reference, which is pulled if the engine does not have it. The image's user must be able to write to
+   * /data.
+   */
   readonly image: string;
-  /** Leading arguments for its entry point. `ServerBuild.flags` follow. */
+  /** Leading arguments for the image's entry point. `ServerBuild.flags` follow. */
   readonly args?: readonly string[];
 }
 
@@ -97,9 +100,9 @@ export interface ServerBuild {
   readonly dataFormat: string;
   /** The etcd release, as the Status RPC reports it. If set, upgrades follow etcd's version skew rules. */
   readonly version?: string;
-  /** Default: none. */
+  /** The optional features that the server supports. Default: none. */
   readonly capabilities: readonly ServerCapability[];
-  /** Default: none. */
+  /** The server's known bugs, which `faultline hunt` avoids. Default: none. */
   readonly knownIssues: readonly KnownIssue[];
   /**
    * How a process is made to dial its peers through the proxies. "socks5", the default, sets HTTP_PROXY, which Go etcd
@@ -127,7 +130,7 @@ export type MemberFlags = Readonly<Record<string, string | number | boolean>>;
 /** The configuration of one member for one start. */
 export interface MemberSettings {
   readonly name: string;
-  /** Distinguishes clusters that have the same URLs. */
+  /** The initial cluster token, which distinguishes clusters that have the same URLs. */
   readonly token: string;
   readonly dataDir: string;
   readonly listenPeerUrl: string;

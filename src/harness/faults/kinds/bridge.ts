@@ -10,7 +10,10 @@ import { injectPartition, type PartitionSettings } from "../network/separation.t
 
 const settings: z.ZodType<PartitionSettings> = z.strictObject({ as: cutMode, every }).transform(withEvery);
 
-/** The half without the leader can start elections that disrupt the other half through the bridge member. */
+/**
+ * Two halves that are connected only through one follower. The half without the leader can start elections that disrupt
+ * the other half through that follower.
+ */
 export const BRIDGE: FaultKind<PartitionSettings> = {
   name: "bridge",
   description: "Partitions the members into two halves that are connected only through one follower, the bridge.",

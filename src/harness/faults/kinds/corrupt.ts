@@ -13,7 +13,10 @@ import type { FaultContext, FaultKind } from "../fault.ts";
 import { chooseMember, memberText, oneMember, validateMember } from "../members/choose.ts";
 import { isDown, keepDown } from "../members/down.ts";
 
-/** Go etcd writes its first `.snap` file after 10,000 entries by default, which a short run never reaches. */
+/**
+ * The members' `--snapshot-count`. By default Go etcd writes its first `.snap` file after 10,000 entries, which a short
+ * run never reaches.
+ */
 const SNAPSHOT_COUNT = 100;
 const SERVES_TIMEOUT_MS = 1000;
 const WAIT_TIMEOUT_MS = 30_000;
@@ -71,7 +74,7 @@ export const CORRUPT: FaultKind<Corrupt> = {
   },
 };
 
-/** A linearizable read proves that a member has applied everything that was committed before it. */
+/** Whether the other members have applied everything committed so far, which a linearizable read from each proves. */
 async function othersAreCurrent(member: string, { cluster }: FaultContext): Promise<boolean> {
   const others = cluster.members.filter(({ name }) => name !== member);
   const serving = await Promise.all(others.map(({ name }) => cluster.servesLinearizable(name, SERVES_TIMEOUT_MS)));

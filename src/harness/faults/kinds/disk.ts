@@ -89,7 +89,9 @@ type InjectMode = (
   syncMs: number,
 ) => Promise<Omit<ActiveFault, "members">>;
 
-/** A member that cannot write its WAL must exit, so an exit during this fault is not a crash. */
+/**
+ * Fills the members' disks. A member that cannot write its WAL must exit, so an exit during this fault is not a crash.
+ */
 const full: InjectMode = async (members, diskName, { cluster, undo, metric }) => {
   const { disks } = cluster;
   const freeSpace = async (member: string): Promise<void> => {
@@ -170,8 +172,8 @@ const slow: InjectMode = async (members, diskName, { cluster, undo, metric }, sy
 };
 
 /**
- * Acknowledged writes must have been synced, so none may be lost. `member: all` is the telling case: no peer has a
- * copy.
+ * Makes the members' disks drop unsynced writes on a kill. No acknowledged write may be lost; `member: all` is the
+ * strictest test, because no peer keeps a copy.
  */
 const lossy: InjectMode = async (members, diskName, { cluster, undo, metric }) => {
   const { disks } = cluster;

@@ -19,14 +19,14 @@ import { addToxics, type PlacedToxic, removeToxics } from "../network/toxics.ts"
 
 /** Members compact their Raft logs after this many entries, and keep as many for slow followers. */
 const SNAPSHOT_COUNT = 300;
-/** Entries that a member keeps for slow followers, in builds that have no flag for it. */
+/** The number of log entries that a member keeps for slow followers, in builds without `--snapshot-catchup-entries`. */
 const KEPT_ENTRIES = 5000;
 const WRITERS = 64;
 const WRITE_TIMEOUT_MS = 5000;
 const FALL_BEHIND_TIMEOUT_MS = 90_000;
 /** Time allowed for the member to start and for the leader to find that it needs a snapshot. */
 const START_MS = 5000;
-/** Revisions that survive the compaction, for readers and watchers. */
+/** The number of recent revisions that the MVCC compaction keeps for readers and watchers. */
 const KEPT_REVISIONS = 100;
 const RECEIVED = "etcd_network_snapshot_receive_success";
 

@@ -4,7 +4,7 @@ import type { FaultKind } from "../fault.ts";
 import { validateMember } from "../members/choose.ts";
 import { type TakeDownSettings, takeDown, takeDownSettings } from "../members/down.ts";
 
-/** Data in the process is lost, but the OS page cache survives: see `power-loss` for losing that too. */
+/** Sends SIGKILL. The process's memory is lost, but the OS page cache survives: `power-loss` discards that too. */
 export const KILL: FaultKind<TakeDownSettings> = {
   name: "kill",
   description:

@@ -14,7 +14,7 @@ import { measureRoundTrips, type Probe, type RoundTrips } from "../network/round
 import { addToxics, type PlacedToxic, putToxics, removeToxics } from "../network/toxics.ts";
 
 const DELAY_MAX_MS = 10_000;
-/** 10 Gbit/s */
+/** The highest bandwidth limit, in kilobytes per second: 10 Gbit/s. */
 const KILOBYTES_MAX = 1_250_000;
 /** Timeout for one probe, on top of what the delay adds to a quorum round. */
 const PROBE_TIMEOUT_MS = 5000;
@@ -23,7 +23,10 @@ const BASELINE_TIMEOUT_MS = 1000;
 /** A bandwidth probe is sized to occupy the link for this long, up to a request size that every etcd accepts. */
 const TRANSFER_MS = 50;
 const TRANSFER_MAX_BYTES = 1_000_000;
-/** Only this share of the transfer time is required: Toxiproxy may still be compensating for an earlier late timer. */
+/**
+ * The share of the expected transfer time that a probe must take. It is below 1, because Toxiproxy may still be
+ * compensating for an earlier late timer.
+ */
 const TRANSFER_SHARE = 0.5;
 
 interface Latency {
@@ -76,7 +79,7 @@ const settings: z.ZodType<Latency> = withKeyAliases(
   return { ...rest, delayMs: delay, jitterMs: jitter, ...(everyMs === undefined ? {} : { everyMs }) };
 });
 
-/** Connections stay open and nothing is lost: data only arrives later. */
+/** Delays data on the links. Connections stay open and nothing is lost. */
 export const LATENCY: FaultKind<Latency> = {
   name: "latency",
   description: "Adds delay, jitter or a bandwidth limit to the links between members, or between clients and members.",
@@ -134,8 +137,8 @@ function affectedLinks(
 }
 
 /**
- * The order matters: a latency toxic placed after the bandwidth toxic would count the transfer time as part of its
- * delay.
+ * The Toxiproxy toxics for these settings. Their order matters: a latency toxic placed after the bandwidth toxic would
+ * count the transfer time as part of its delay.
  */
 function toxicsOf({ delayMs, jitterMs, kilobytesPerSecond }: Latency): readonly ToxicSettings[] {
   return [

@@ -26,7 +26,8 @@ interface Nemesis {
 /** A nemesis that chooses among `all`, except for kinds that need another build, which a plan must name itself. */
 export function nemesisOf(all: readonly FaultKind[], builtIn: readonly FaultKind[]): FaultKind<Nemesis> {
   const eligible = all.filter(({ programs }) => programs === undefined);
-  // Loading a plugin must not change which faults a seed gives.
+  // Plugins' faults are chosen only if `kinds` names them, so that loading a plugin does not change the faults of a
+  // seed.
   const among = (kinds: Nemesis["kinds"]): readonly FaultKind[] =>
     eligible.filter((kind) => kinds !== undefined || builtIn.includes(kind));
   const settings: z.ZodType<Nemesis> = withKeyAliases(

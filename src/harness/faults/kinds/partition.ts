@@ -40,7 +40,10 @@ const settings: z.ZodType<Partition> = withKeyAliases(
   return withEvery(read);
 });
 
-/** By default connections stay open and all data on them is dropped, as when a cable is pulled. */
+/**
+ * Cuts members off from their peers. By default connections stay open and all data on them is dropped, as when a cable
+ * is pulled.
+ */
 export const PARTITION: FaultKind<Partition> = {
   name: "partition",
   description: "Partitions members from their peers. Clients still reach all members.",

@@ -28,7 +28,8 @@ export const PAUSE: FaultKind<{ readonly member: MemberChoice }> = {
       members: [member],
       description: `${memberText(choice, member)} paused; its connections stay open`,
       verify: () => proveSilent(cluster, member),
-      // A missing response is not proof enough: a member that has exited or is restarting does not respond either.
+      // Ask the OS whether the member is frozen. Silence is no proof: a member that has exited or is restarting does
+      // not respond either.
       verifyAtEnd: async () => {
         if (pidOf(cluster, member) !== pid) return `${member} exited while it was paused`;
         return (await cluster.isPaused(member)) ? null : `the OS does not report ${member} as stopped`;

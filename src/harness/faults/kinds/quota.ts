@@ -29,7 +29,10 @@ const settings: z.ZodType<Quota> = z.strictObject({
     }),
 });
 
-/** Recovery follows etcd's maintenance guide ("Space quota"): compact, defragment every member, disarm the alarm. */
+/**
+ * Fills the backend, then recovers as etcd's maintenance guide ("Space quota") prescribes: compact, defragment every
+ * member, disarm the alarm.
+ */
 export const QUOTA: FaultKind<Quota> = {
   name: "quota",
   description:

@@ -14,7 +14,10 @@ import type { ValidationError } from "../../plan/text.ts";
 import type { FaultContext } from "../fault.ts";
 import { waitForLeader } from "./leaders.ts";
 
-/** Accepts these words and any member's name. Random settings use only the `examples`, and so never a name. */
+/**
+ * A schema that accepts one of `words` or any member's name. Random settings use only the `examples`, and so never a
+ * name.
+ */
 export function wordOrMember<const Word extends string>(words: readonly Word[]): z.ZodType<Word | MemberName> {
   return z.enum([...words, ...memberNames(MEMBERS_MAX)]).meta({ examples: [...words] });
 }

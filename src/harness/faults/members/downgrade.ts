@@ -6,7 +6,10 @@ import { pollUntil } from "../../../env/poll.ts";
 import { DowngradeAction } from "../../../proto/gen/etcdserverpb.ts";
 import type { FaultContext } from "../fault.ts";
 
-/** etcd checks member versions every 5 s, and needs one round to adopt the newer version and one to leave it. */
+/**
+ * Timeout for the downgrade to be ready. etcd checks member versions every 5 s, and needs one round to adopt the newer
+ * version and one to leave it.
+ */
 const READY_TIMEOUT_MS = 60_000;
 
 /**

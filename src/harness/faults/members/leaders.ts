@@ -6,7 +6,7 @@ import type { Cluster } from "../../cluster/cluster.ts";
 import type { RunEvent } from "../../model/events.ts";
 
 const LEADER_INTERVAL_MS = 100;
-/** After a split vote, an election takes several election timeouts (1 s by default). */
+/** Maximum wait for a leader. After a split vote, an election takes several election timeouts (1 s each by default). */
 const ELECTION_WAIT_MS = 5000;
 
 export interface LeaderWatchOptions {

@@ -13,7 +13,10 @@ import { lockMembership } from "./membership-lock.ts";
 import { Operator } from "./operator.ts";
 import { waitUntilServing } from "./rolling.ts";
 
-/** Go etcd rejects changes until its members have been connected for 5 s, and a learner must catch up first. */
+/**
+ * Timeout for one membership change. Go etcd rejects changes until its members have been connected for 5 s, and a
+ * learner must catch up first.
+ */
 const CHANGE_TIMEOUT_MS = 60_000;
 const TIMED_OUT = ` within ${CHANGE_TIMEOUT_MS / 1000} s`;
 
@@ -185,8 +188,8 @@ export class Membership {
 }
 
 /**
- * Whether an "unproven" reason says that a membership change timed out. Stored runs have this text, so it must not
- * change.
+ * Whether the reason of a `fault-unproven` event is a membership change that timed out. Stored runs have this text, so
+ * it must not change.
  */
 export function isMembershipTimeout(reason: string): boolean {
   return new RegExp(` could not be \\w+${TIMED_OUT}: `).test(reason);

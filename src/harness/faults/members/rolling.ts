@@ -74,8 +74,8 @@ export async function waitUntilServing(
 }
 
 /**
- * Whether an "unproven" reason says that a restarted member never served. Stored runs have this text, so it must not
- * change.
+ * Whether the reason of a `fault-unproven` event is a restarted member that never served. Stored runs have this text,
+ * so it must not change.
  */
 export function isRestartTimeout(reason: string): boolean {
   return reason.endsWith(NOT_SERVING);

@@ -4,7 +4,10 @@ import { setTimeout as delay } from "node:timers/promises";
 import { allMemberNames, type LaunchedCluster } from "../../cluster/cluster.ts";
 import type { RunEvent } from "../../model/events.ts";
 
-/** A small snapshot is sent within milliseconds, and a fault may be waiting to hit that window. */
+/**
+ * The logs are polled this often, because a small snapshot is sent within milliseconds and a fault may be waiting to
+ * hit that window.
+ */
 const READ_INTERVAL_MS = 2;
 const CHUNK_BYTES = 64 * 1024;
 /**

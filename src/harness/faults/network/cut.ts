@@ -48,7 +48,7 @@ export class Cut {
   #isPlaced = false;
   /** Whether the undo step has been registered. */
   #hasUndo = false;
-  /** For `reject`: re-enables the proxies that no other fault keeps disabled. */
+  /** In `reject` mode: re-enables the proxies that no other fault keeps disabled. */
   #reopen: Release | null = null;
   #heldBytes = 0;
   #leakedBytes = 0;

@@ -2,9 +2,9 @@
 import { connect } from "node:net";
 import type { ToxiproxyClient } from "../../../toxiproxy/client.ts";
 
-/** Long enough for a local proxy to count the bytes that it received. */
+/** Timeout for one probe: long enough for a local proxy to count the bytes that it received. */
 const PROBE_TIMEOUT_MS = 200;
-/** Go etcd responds to this on every port; etcd-ts closes the connection on its peer port. */
+/** The probe request. Go etcd responds to it on every port; etcd-ts closes the connection on its peer port. */
 const REQUEST = "GET /version HTTP/1.1\r\nHost: faultline\r\nConnection: close\r\n\r\n";
 
 /**
@@ -20,7 +20,7 @@ export async function probeLinks(proxies: readonly string[], toxiproxy: Toxiprox
   await Promise.all(ports.map(probePort));
 }
 
-/** Resolves on a response, an error, a closed connection or a timeout. */
+/** Sends the probe request to one port. Resolves on a response, an error, a closed connection or a timeout. */
 function probePort(port: number): Promise<void> {
   return new Promise((resolve) => {
     const socket = connect({ host: "127.0.0.1", port, timeout: PROBE_TIMEOUT_MS });

@@ -30,7 +30,7 @@ export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
   description:
     "Simulated Kubernetes API servers, which list, count, request watch progress and compact during the phases.",
   settings,
-  // It compacts, which affects all keys in the store, not only the run's.
+  // The workload compacts, which affects all keys in the store, not only the run's.
   requires: ["own-cluster"],
   recordsAllWrites: true,
   /** The last key serves as Kubernetes' `compact_rev_key`. */
@@ -52,7 +52,7 @@ export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
   },
   async open(plan, context) {
     const { members, prng, watchers, nowNs, onEvent } = context;
-    // No need to wait for their connections: an API server is idle until it has one.
+    // The API servers' connections are not awaited: each server stays idle until it has one.
     const apiServers = Array.from({ length: plan.apiServers }, (_, index) => {
       const memberIndex = index % members.length;
       const { name, address, scheme = "http" } = members[memberIndex] as LoadMember;

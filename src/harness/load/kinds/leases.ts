@@ -9,9 +9,9 @@ import { type LeasePlan, Leases } from "../leases.ts";
 
 const LEASES_MAX = 100_000;
 const KEEPALIVE_MIN_MS = 10;
-/** Limits the history's size: each keepalive adds one record. */
+/** The most keepalives that a plan may send. Each adds one record to the history. */
 const KEEPALIVES_MAX = 500_000;
-/** Limits the history's size: each replacement adds two records. */
+/** The most lease replacements that a plan may make. Each adds two records to the history. */
 const REPLACEMENTS_MAX = 100_000;
 
 const settings: z.ZodType<LeasePlan> = withKeyAliases(

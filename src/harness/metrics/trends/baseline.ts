@@ -35,7 +35,10 @@ const SLOW: Test = { runs: 5, deviations: 2.4, caution: 4 };
 const IMPROVEMENT: Test = { ...FAST, runs: 8 };
 /** Smallest change that is reported: 5%, on the logarithmic scale. */
 const SIZE_MIN = Math.log(1.05);
-/** A baseline with fewer values may have missed a second mode, such as an outage that takes two elections. */
+/**
+ * The baseline size from which a bimodal metric has probably shown both modes, such as outages that take one or two
+ * elections.
+ */
 const MODES_KNOWN_AFTER = 15;
 const MODE_SIZE_MAX = Math.log(2.5);
 /** Maximum number of values by which a regression's start may precede the values that confirm it. */
@@ -43,14 +46,16 @@ const LOOK_BACK = 10;
 
 /** A confirmed regression that is neither fixed nor accepted. */
 export interface OpenRegression {
-  /** Index of its first value, counting all added values from 0. */
+  /** Index of the first regressed value, counting all added values from 0. */
   readonly since: number;
   /** `before` is the baseline and `after` the current level, in the metric's unit. */
   readonly before: number;
   readonly after: number;
 }
 
-/** `cost` is the logarithm of a value, negated if higher is better, so that a higher cost is always worse. */
+/**
+ * One value of the metric. `cost` is its logarithm, negated if higher is better, so that a higher cost is always worse.
+ */
 interface Point {
   readonly index: number;
   readonly cost: number;
@@ -82,7 +87,7 @@ interface Episode {
 export class BaselineTracker {
   readonly #sign: number;
   #added = 0;
-  /** The first values at the current level, excluding regressions. */
+  /** The first values since the metric's last change of baseline, excluding regressions. */
   #first: Point[] = [];
   /** The latest values, excluding regressions. May overlap `#first`. */
   #latest: Point[] = [];
@@ -106,7 +111,7 @@ export class BaselineTracker {
     return { since, before: this.#valueOf(baseline), after: this.#valueOf(median(worse)) };
   }
 
-  /** Accepts whatever level follows: the next value begins a new baseline. */
+  /** Discards the baseline, so that the next value begins a new one. This accepts a regression. */
   restart(): void {
     this.#beginLevel([]);
   }
@@ -135,7 +140,8 @@ export class BaselineTracker {
   }
 
   /**
-   * Returns null unless each of the latest values is beyond the limit, in `direction`, from the baseline before them.
+   * Detects a shift: returns null unless each of the latest values is beyond the limit, in `direction`, from the
+   * baseline before them.
    */
   #shift(test: Test, direction: 1 | -1): Shift | null {
     const { runs } = test;
@@ -166,7 +172,10 @@ export class BaselineTracker {
     this.#episode = { since, baseline: level.median, fixedAt, worse, fixed: [] };
   }
 
-  /** One good value suspends a regression, so that a fix shows at once; it takes several to close it. */
+  /**
+   * Updates an open regression with a new value. One good value suspends it, so that a fix shows at once; it takes
+   * several to close it.
+   */
   #follow(episode: Episode, point: Point): void {
     if (point.cost > episode.fixedAt) {
       episode.worse = [...episode.worse.slice(1), point.cost];
@@ -190,8 +199,9 @@ export class BaselineTracker {
 }
 
 /**
- * The deviation is the root mean square without the largest tenth, so that an outlier does not widen it. The median
- * absolute deviation would also ignore the second mode of a metric such as an outage, which is no outlier.
+ * Summarizes a baseline. Its deviation is the root mean square without the largest tenth, so that an outlier does not
+ * widen it. The median absolute deviation would also ignore the second mode of a metric such as an outage, which is no
+ * outlier.
  */
 function levelOf(costs: readonly number[]): Level {
   const middle = median(costs);

@@ -1,4 +1,7 @@
-/** Decides whether a change in a metric is explained by a change in the host's probes. */
+/**
+ * Decides whether a change in a metric is explained by a change in the host's speed, as fixed benchmarks (probes)
+ * measure it.
+ */
 import type { SuiteHost } from "../../model/suite-run.ts";
 import { differenceOf } from "../../stats/change-points.ts";
 

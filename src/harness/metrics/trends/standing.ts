@@ -100,7 +100,7 @@ export function standingOf(
   earlier: readonly SeriesRun[],
   accepted: readonly Acceptance[],
 ): Standing {
-  // Results that were merged twice are one measurement.
+  // A shard result that was merged twice counts as one measurement.
   const points = [...new Map(pointsOf(series, earlier).map((one) => [one.suiteRun.startedAt, one])).values()];
   const [own] = pointsOf(series, [suiteRun]);
   const measured = (own ?? points[0])?.measured;

@@ -20,7 +20,7 @@ export interface Trend {
 
 export interface TrendLine {
   readonly target: string;
-  /** Oldest first. */
+  /** The metric's values on this target, oldest first. */
   readonly points: readonly TrendPoint[];
   readonly steps: readonly Step[];
 }

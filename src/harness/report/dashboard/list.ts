@@ -6,7 +6,10 @@ import { countsOf, durationOf, hostNoise, startTimeOf, suiteRunBadge } from "./t
 
 /** Number of suite runs that are shown expanded; older ones are collapsed. */
 const EXPANDED = 14;
-/** Maximum number of failed runs listed per suite run, and below in total. The grid shows all of them. */
+/**
+ * Maximum number of failed runs listed per suite run; `FAILED_TOTAL_MAX` limits the whole list. The grid shows all of
+ * them.
+ */
 const FAILED_PER_SUITE_RUN_MAX = 5;
 const FAILED_TOTAL_MAX = 600;
 

@@ -18,7 +18,7 @@ import { suiteTables } from "./table.ts";
 export interface DashboardInput {
   /** The reports folder, for use in displayed commands. */
   readonly folder: string;
-  /** Oldest first. */
+  /** The suite runs to show, oldest first. */
   readonly suiteRuns: readonly SuiteRun[];
   /** Warnings about parts of the history that the dashboard omits. */
   readonly missing: readonly string[];

@@ -9,13 +9,13 @@ export interface SuiteTable {
 }
 
 export interface RunRow {
-  /** For example "steady on etcd@3.7.3". */
+  /** The row's plan and target, such as "steady on etcd@3.7.3". */
   readonly label: string;
   /** One entry per suite run; null if it did not include this plan and target. */
   readonly runs: readonly (SuiteEntry | null)[];
 }
 
-/** The current run of failures in a row. Columns count back from the newest suite run. */
+/** The latest consecutive failures of one plan on one target. Columns count back from the newest suite run. */
 export interface Streak {
   /** Number of failures since the last pass. */
   readonly failures: number;
@@ -25,7 +25,8 @@ export interface Streak {
 }
 
 /**
- * Rows follow the order of the newest suite run, then those that are no longer run. `suiteRuns` must be oldest first.
+ * Builds one table per suite from `suiteRuns`, which must be oldest first. Rows follow the order of the newest suite
+ * run; plans that are no longer run come last.
  */
 export function suiteTables(suiteRuns: readonly SuiteRun[]): readonly SuiteTable[] {
   const suites = new Map<string, [SuiteRun, ...SuiteRun[]]>();
@@ -52,7 +53,10 @@ function rowsOf(suiteRuns: readonly SuiteRun[]): readonly RunRow[] {
   return [...rows].map(([label, runs]) => ({ label, runs }));
 }
 
-/** Returns null unless the latest conclusive run failed. Skipped and inconclusive runs are ignored. */
+/**
+ * A row's current failure streak, or null unless its latest conclusive run failed. Skipped and inconclusive runs are
+ * ignored.
+ */
 export function streakOf({ runs }: RunRow): Streak | null {
   let failures = 0;
   let firstFailed = 0;

@@ -145,7 +145,10 @@ function throughput(name: OperationClass, runs: readonly AlignedRun[]): Chart {
   };
 }
 
-/** Covers only the time before the faults, since later latencies depend on when the faults hit. */
+/**
+ * The latency distribution chart of one class. It covers only the time before the faults, since later latencies depend
+ * on when the faults hit.
+ */
 function distribution(name: OperationClass, runs: readonly AlignedRun[]): readonly Chart[] {
   const values = runs.flatMap(({ run, samples }) =>
     samples.distributions

@@ -117,7 +117,8 @@ export class Bench {
     const { events } = journal;
     const phasesOf = (kind: Phase["loop"]["kind"]): readonly Phase[] =>
       plan.phases.map((phase) => (phase.loop.kind === kind ? phase : { ...phase, measured: false }));
-    // Summarize the loops separately, so that the deliberately saturated closed loop stays out of the run's metrics.
+    // Summarize open-loop and closed-loop phases separately, so that the deliberately saturated closed loop stays out
+    // of the run's metrics.
     const open = samplesOf({ ...measured, phases: phasesOf("open") }, operations, watchEvents);
     const closed = samplesOf({ ...measured, phases: phasesOf("closed") }, operations, watchEvents);
     const capacityPerSecond = capacityIn(closed);
@@ -138,7 +139,10 @@ export class Bench {
     return { ...this.#ended(journal, liveness), samples: open, capacityPerSecond };
   }
 
-  /** Keeps the members' logs only if something went wrong. */
+  /**
+   * Collects the evidence and duration of a run that has ended. The members' logs are kept only if something went
+   * wrong.
+   */
   #ended(journal: Journal, liveness: readonly Evidence[]): Pick<BenchResult, "reasons" | "durationMs"> {
     const { events } = journal;
     const broken = events.flatMap((event) => (event.kind === "harness-broke" ? [event.reason] : []));
@@ -180,8 +184,8 @@ export class Bench {
 }
 
 /**
- * Throughput counts requests by their start, so in a short phase a slow server is credited with requests that it
- * finishes later. Cap it by Little's law: a closed loop completes at most its concurrency per mean latency.
+ * The closed loop's throughput, capped by Little's law: at most its concurrency per mean latency. Requests are counted
+ * by their start, so in a short phase a slow server would otherwise be credited with those that it finishes later.
  */
 function capacityIn({ total, capacity: [phase] }: Samples): number {
   const { perSecond = 0, latency } = total?.requests ?? {};
@@ -189,7 +193,7 @@ function capacityIn({ total, capacity: [phase] }: Samples): number {
   return meanNs === null || phase === undefined ? perSecond : Math.min(perSecond, (phase.concurrency * 1e9) / meanNs);
 }
 
-/** No fault is injected here, so every exit is a crash. */
+/** Turns a member's exit into evidence of a crash. A benchmark injects no faults, so no exit is expected. */
 function crashEvidence(event: RunEvent): readonly Evidence[] {
   if (event.kind !== "member-exited") return [];
   const cause = event.reason ?? event.signal ?? `exit code ${event.code}`;

@@ -5,7 +5,10 @@ import { changeOf, evaluateChange, tailsOf } from "./changes.ts";
 import type { Change } from "./comparison.ts";
 import { plannedLooks } from "./schedule.ts";
 
-/** The relative change in CPU per request from a build to itself, and to the mutant that uses 10 % more. */
+/**
+ * One calibration round: the relative change in CPU per request from a build to itself, and to a variant that
+ * deliberately uses 10 % more.
+ */
 export interface Round {
   readonly unchanged: number;
   readonly slower: number;
@@ -15,11 +18,11 @@ export interface Calibration {
   readonly rounds: number;
   /** The standard deviation of the change between two runs of the same build. */
   readonly spread: number;
-  /** The measured change of the mutant, whose true change is 10 %. */
+  /** The measured change of the deliberately slower build, whose true change is 10 %. */
   readonly planted: number;
   /** The smallest limit that an unchanged build passes in nine of ten 15-minute comparisons. */
   readonly smallestLimit: number;
-  /** The percentage of such comparisons that detect the mutant at a limit of 5 %. */
+  /** The percentage of 15-minute comparisons that detect the deliberately slower build at a limit of 5 %. */
   readonly found: number;
 }
 

@@ -5,7 +5,9 @@ import { median } from "../../stats/median.ts";
 import { hodgesLehmann } from "../../stats/signed-rank.ts";
 import type { Change, Decision, Limit, LimitResult, Pair } from "./comparison.ts";
 
-/** The probability of a false alarm over all looks and metrics together, and likewise that of a false pass. */
+/**
+ * The probability of a false alarm over all interim analyses and metrics together, and likewise that of a false pass.
+ */
 const ERROR_PROBABILITY = 0.01;
 
 /**
@@ -35,9 +37,9 @@ export function evaluateLimits(
 }
 
 /**
- * Any metric can raise a false alarm, so the metrics share that probability (Bonferroni). Half of it goes to the
- * required limits, so that the other defaults do not weaken them. A pass needs every limit to pass, so the probability
- * of a false pass is split only over the looks.
+ * The error probabilities for one limit at one of `looks` interim analyses. Any metric can raise a false alarm, so the
+ * metrics share that probability (Bonferroni), with half of it reserved for the required limits. A pass needs every
+ * limit to pass, so the probability of a false pass is split only over the analyses.
  */
 export function tailsOf(limit: Limit, limits: readonly Limit[], looks: number): Tails {
   const family = limits.filter(({ required }) => required === limit.required).length;
@@ -79,8 +81,8 @@ export function changeOf(pairs: readonly Pair[], figure: string, unit: MetricUni
 }
 
 /**
- * Fails if B is significantly worse and the estimate exceeds the limit. Passes if the whole confidence interval is
- * within the limit. Anything else is inconclusive, however small the difference looks.
+ * Decides one limit. It fails if B is significantly worse and the estimate exceeds the limit, and passes if the whole
+ * confidence interval is within the limit. Anything else is inconclusive, however small the difference looks.
  */
 export function evaluateChange(change: Change, limit: Limit): LimitResult {
   // Convert to logarithms, with the sign flipped for metrics where lower is worse.

@@ -27,7 +27,10 @@ import { namesOf } from "./text.ts";
 
 export const COMPARISON_FILES = { comparison: "comparison.json", page: "report.html" } as const;
 
-/** The maximum number of discarded pairs. More could hide a build that fails whenever the host is busy. */
+/**
+ * The maximum number of inconclusive pairs of runs that may be discarded. More could hide a build that fails whenever
+ * the host is busy.
+ */
 const DISCARDED_MAX = 2;
 
 /**

@@ -61,7 +61,10 @@ export interface LimitResult extends Change {
 
 /** The result of a build's safety checks, which it must pass before its performance is compared. */
 export interface SafetyResult {
-  /** `kept` is a pass, `broken` a consistency violation, and `unknown` anything else, including a crash. */
+  /**
+   * The result of the safety run: `kept` is a pass, `broken` a consistency violation, and `unknown` anything else,
+   * including a crash.
+   */
   readonly verdict: "kept" | "broken" | "unknown";
   readonly headline: string;
   /** The folder of the build's safety run, or null if there was none. */

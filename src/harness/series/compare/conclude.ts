@@ -63,7 +63,7 @@ export function conclude(findings: Findings): Conclusion {
     ],
     [
       ...findings.evidence,
-      // The pairs' time is counted once, here: all metrics come from the same runs.
+      // Attach the duration of all pairs to one piece of evidence only, because all metrics come from the same runs.
       ...compareErrorRates(pairs, phase, names).map((one, i) =>
         i === 0 ? { ...one, durationMs: findings.pairsMs } : one,
       ),

@@ -5,9 +5,12 @@ import { splitMetricName, standardName, WHOLE_RUN } from "../../model/metric.ts"
 import type { Phase, Plan } from "../../model/plan.ts";
 
 const CONCURRENCY = { warmUp: 30, capacity: 60 } as const;
-/** The share of the slower build's capacity that both builds use together. Queueing would magnify small differences. */
+/**
+ * The share of the slower build's capacity that both builds use together. At a higher load, queueing would magnify
+ * small differences.
+ */
 const UTILIZATION_MAX = 0.5;
-/** The mix is random, so a run aims for more samples than a percentile needs. */
+/** A run aims for this multiple of the samples that a percentile needs, because the operation mix is random. */
 const SAMPLES_MARGIN = 1.15;
 /** The duration of the warm-up and capacity phases, relative to the measured phase. The warm-up is for the JIT. */
 const CLOSED_LOOP = { share: 0.15, minMs: 500, maxMs: 3000 } as const;

@@ -102,7 +102,8 @@ function plot({ figure, median, low, high, limit }: LimitResult, pairs: readonly
     const width = PLOT.width - PLOT.left - PLOT.right;
     return (PLOT.left + (width * (share - min)) / (max - min)).toFixed(1);
   };
-  // One label goes above and one below, aligned away from a near edge: a large change squeezes both lines together.
+  // Draws a labelled vertical line. A large change squeezes the zero and limit lines together, so one label goes above
+  // and one below, each aligned away from a near edge.
   const line = (share: number, text: string, y: number): Html => {
     const place = (share - min) / (max - min);
     const anchor = place < 0.1 ? "start" : place > 0.9 ? "end" : "middle";

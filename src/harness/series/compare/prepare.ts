@@ -26,7 +26,10 @@ export async function loadComparedPlan(argument: string, options: LoadOptions): 
   return { plan, phase, registry };
 }
 
-/** Rejects with `PlanError` or `RunError`. The returned registry has the kinds of both plans. */
+/**
+ * Loads the load plan, the safety plan, the limits and the thresholds. The returned registry has the kinds of both
+ * plans. Rejects with `PlanError` or `RunError`.
+ */
 export async function prepareComparison(
   sources: ComparisonSources,
   options: LoadOptions,

@@ -8,7 +8,10 @@ import type { RunResult } from "../../run/run.ts";
 import { resultOf, Series, type SeriesContext } from "../series.ts";
 import type { SafetyResult } from "./comparison.ts";
 
-/** An attempt that proved nothing, because its fault had no effect for example, is repeated once. */
+/**
+ * The maximum number of safety runs per build. An inconclusive one, whose fault had no effect for example, is repeated
+ * once.
+ */
 const ATTEMPTS_MAX = 2;
 
 export function safetySubject(name: string): string {
@@ -42,7 +45,10 @@ export async function runSafety(
   }
 }
 
-/** A phase without responses may have been a hang, which a second attempt must not hide. */
+/**
+ * Whether the safety run may be repeated. Not after a phase without responses: that may have been a hang, which a
+ * second attempt must not hide.
+ */
 function mayRepeat({ outcome: { reasons }, silentPhases = [] }: Verdict): boolean {
   return reasons.length > 0 && reasons.every(({ kind }) => kind === "inconclusive") && silentPhases.length === 0;
 }

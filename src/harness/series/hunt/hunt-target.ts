@@ -33,7 +33,10 @@ export interface HuntRequest {
   readonly plansMax?: number | undefined;
 }
 
-/** Rejects with `RunError` if the target cannot be found or the first run cannot start. */
+/**
+ * Runs random plans on one target and shrinks those that fail. Rejects with `RunError` if the target cannot be found or
+ * the first run cannot start.
+ */
 export async function huntTarget(
   request: HuntRequest,
   options: TrialOptions,

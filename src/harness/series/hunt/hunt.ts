@@ -45,7 +45,9 @@ const KEPT_PER_FAILURE = 10;
 export async function hunt(series: Series, options: HuntOptions): Promise<HuntResult> {
   const log = (text: string): void => series.context.progress.log(text);
   const found = new Map<Failure, Pick<FailureGroup, "first" | "count">>();
-  /** For each check, its runs with nothing to check minus its other runs. */
+  /**
+   * For each check: the number of runs in which it had nothing to check, minus the number in which it had something.
+   */
   const idleness = new Map<string, number>();
   let [plans, passed] = [0, 0];
   // Only violations and crashes can be shrunk, because the search has to recognize them again.

@@ -26,23 +26,24 @@ interface WrittenPhase {
  * are issues of etcd-io/etcd.
  */
 export interface Avoided {
-  /** Progress requests: their response can overtake events (15220). */
+  /** Whether to avoid watch progress requests, whose response can overtake events (etcd issue 15220). */
   readonly progress: boolean;
   /**
-   * Watch start revisions: a watch from the compaction revision misses its delete (18089), and one from a future
-   * revision gets old events (20221).
+   * Whether to avoid watch start revisions: a watch from the compaction revision misses its delete (etcd issue 18089),
+   * and one from a future revision gets old events (20221).
    */
   readonly starts: boolean;
-  /** Locks: a waiter can acquire a lock after its lease has expired (11456). */
+  /** Whether to avoid locks, which a waiter can acquire after its lease has expired (etcd issue 11456). */
   readonly locks: boolean;
   /**
-   * Operation classes. A transaction that reads a compacted revision fails on one member and is applied on the others
-   * (18667). A key that one transaction deleted and put is lost if exactly that revision is compacted (22376).
+   * Operation classes to avoid. A transaction that reads a compacted revision fails on one member and is applied on the
+   * others (etcd issue 18667). A key that one transaction deleted and put is lost if exactly that revision is compacted
+   * (22376).
    */
   readonly operations: readonly OperationClass[];
   /**
-   * Kinds of fault. A member that `grow` removes panics on a status request (21966), and a database without checksums
-   * serves the data that `corrupt` damaged. Default: none.
+   * Kinds of fault to avoid. A member that `grow` removes panics on a status request (etcd issue 21966), and a database
+   * without checksums serves the data that `corrupt` damaged. Default: none.
    */
   readonly faults?: readonly string[];
   /** The builds under test. Faults that they do not support are left out. If absent, all faults are supported. */
@@ -114,7 +115,7 @@ export function generatePlan(prng: Prng, name: string, known: Avoided, kinds: Ra
   const members = prng.pick([1, 1, 3, 3, 3, 5]);
   const watchersPerMember = prng.below(3);
   const kubernetes = withPercent(35);
-  // A rewrite would delete the key through which the API servers coordinate compaction.
+  // The `rewrite` operation would delete the key through which the simulated API servers coordinate compaction.
   const avoided: Avoided = kubernetes ? { ...known, operations: [...known.operations, "rewrite"] } : known;
   const leases = withPercent(25);
   const progress = !avoided.progress && watchersPerMember > 0 && withPercent(50);
@@ -149,10 +150,12 @@ export function generatePlan(prng: Prng, name: string, known: Avoided, kinds: Ra
     phases,
     faults,
   };
-  // Later additions are chosen last, so that a seed keeps the rest of its plan. A rewrite would delete the locks' keys.
+  // Locks and users are chosen last, so that older seeds keep the rest of their plan. The `rewrite` operation would
+  // delete the locks' keys.
   const locks = !avoided.locks && withPercent(15) && !hasOperation(phases, "rewrite");
   const users = withPercent(15) ? 1 + prng.below(3) : 0;
-  // These settings are meant to provoke timeouts, so any error rate is allowed. Members must still recover afterwards.
+  // A short deadline and mixed value sizes are meant to provoke timeouts, so any error rate is allowed. Members must
+  // still recover afterwards.
   const mayOverload = plan.clients.deadline === "200ms" || typeof plan.keys.valueBytes === "object";
   return {
     ...plan,

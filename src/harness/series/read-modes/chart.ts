@@ -11,7 +11,7 @@ const PANEL_HEIGHT = 110;
 interface Measure {
   readonly title: string;
   readonly metricOf: (metrics: ModeMetrics) => number | null;
-  /** A log scale is for metrics in which the two modes can differ a hundredfold. */
+  /** The axis scale. A log scale is for metrics in which the two read modes can differ a hundredfold. */
   readonly scale: "linear" | "log";
 }
 

@@ -12,7 +12,7 @@ export interface ModeMetrics extends Scenario {
   readonly mostPerSecond: number | null;
   /** The load generator was saturated, so the store's capacity may be higher. */
   readonly driverWasLimit: boolean;
-  /** CPU per read at that throughput: user and system time of all members. */
+  /** CPU per read at maximum throughput: user and system time of all members. */
   readonly cpuMicros: number | null;
   /** Latency of successful reads at a fixed rate, from the scheduled start to the response. */
   readonly p50Ns: number | null;

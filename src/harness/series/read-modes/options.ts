@@ -34,7 +34,10 @@ export interface Scenario {
   readonly cut: boolean;
 }
 
-/** Targets alternate, so that drift of the host affects all of them. A single member has no peers, and so no delay. */
+/**
+ * Lists the clusters to measure. Targets alternate, so that drift of the host affects all of them. A single member has
+ * no peers, and so no delay.
+ */
 export function setupsOf({ targets, members, delaysMs, pace }: BenchmarkConfig): readonly ClusterSetup[] {
   return members.flatMap((count) =>
     targets.map((target) => ({ target, members: count, delaysMs: count === 1 ? [0] : delaysMs, pace })),

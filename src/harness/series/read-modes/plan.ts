@@ -4,7 +4,10 @@ import { type ClusterSetup, READ_MODES, type ReadMode, type Scenario, scenariosO
 const WARM_UP_MS = 1500;
 /** The duration of the closed-loop phase that measures the maximum throughput of one read mode. */
 const CAPACITY_MS = 1000;
-/** A p99 needs 1,000 samples of each read mode, plus a margin because the mix is random. */
+/**
+ * The duration of the fixed-rate phase. A p99 needs 1,000 samples of each read mode, plus a margin because the mix is
+ * random.
+ */
 const STEADY_MS = 2500;
 /** The request timeout. */
 export const DEADLINE_MS = 1000;

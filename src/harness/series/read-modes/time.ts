@@ -8,7 +8,7 @@ export function totalMs(setups: readonly ClusterSetup[]): number {
   return setups.reduce((sum, setup) => sum + expectedMs(setup), 0);
 }
 
-/** The pace at which the benchmark fills the budget. It is below 1 if the budget is too small. */
+/** The factor by which measurements must be lengthened to fill the budget. It is below 1 if the budget is too small. */
 export function paceWithin(budgetMs: number, parameters: Omit<BenchmarkConfig, "pace">): number {
   const [once = 0, twice = 0] = [1, 2].map((pace) => totalMs(setupsOf({ ...parameters, pace })));
   return 1 + (budgetMs - once) / (twice - once);

@@ -23,7 +23,7 @@ export interface ShrinkRequest {
   /** The run folder or plan file that `plan` was loaded from. */
   readonly source: string;
   readonly plan: Plan;
-  /** Selects among several failures; see `isWanted`. Default: the first one. */
+  /** Selects which of several failures to preserve; see `isWanted`. Default: the first one. */
   readonly wanted: string | undefined;
   readonly runsMax: number;
 }
@@ -93,7 +93,10 @@ export async function firstFailure(plan: Plan, trials: TrialRunner, wanted?: str
   return null;
 }
 
-/** Returns null if `source` has no verdict. Throws `RunError` if its verdict lacks the wanted failure. */
+/**
+ * The failure to preserve, from the verdict in `source`; null if there is no verdict. Throws `RunError` if the verdict
+ * lacks the wanted failure.
+ */
 function recordedFailure(source: string, wanted: string | undefined): Failure | null {
   const failures = recordedFailures(source);
   if (failures === null) return null;
@@ -104,7 +107,10 @@ function recordedFailure(source: string, wanted: string | undefined): Failure | 
   throw new RunError(`${source} has no failure "${wanted}"; it has ${failures.join(", ")}`, "usage");
 }
 
-/** `wanted` can be the failure's full name, the check that found it, or a prefix of a crash signature. */
+/**
+ * Whether `wanted` names the failure: by its full name, by the check that found it, or by a prefix of a crash
+ * signature.
+ */
 function isWanted(failure: Failure, wanted: string | undefined): boolean {
   if (wanted === undefined || wanted === failure || wanted === checkOf(failure)) return true;
   return isCrashFailure(failure) && failure.startsWith(wanted.replace(/(?:\.{3})?\)$/, ""));

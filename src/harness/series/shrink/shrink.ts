@@ -43,13 +43,16 @@ export interface ShrunkPlan {
 /** A plan fails often if it fails in at least 14 of 20 new runs. */
 const OFTEN = { runs: 20, failed: 14 };
 /**
- * For the original plan, whose runs are the longest, this many failures in a row are enough. At a failure rate of 50 %
- * that happens once in 128 tries.
+ * The number of failures in a row after which the original plan, whose runs are the longest, counts as failing often.
+ * At a failure rate of 50 % that happens once in 128 tries.
  */
 const FAILURES_IN_A_ROW = 7;
 /** If a plan fails rarely, its faults are repeated this many times within one run. */
 const REPETITIONS = [2, 4, 8];
-/** The bisection steps for each number. A shorter duration speeds up all later runs, so it is worth more steps. */
+/**
+ * The number of bisection steps for each numeric setting. A shorter duration speeds up all later runs, so times get
+ * more steps.
+ */
 const BISECTIONS = { time: 3, other: 1 };
 
 /**
@@ -172,7 +175,10 @@ class Shrinker {
     await this.#reduceAll(undefined);
   }
 
-  /** Shortens the plan early, because that speeds up every later run. Phases are shortened again after their faults. */
+  /**
+   * Reduces start times and durations first, because that speeds up every later run. Phases are shortened again once
+   * their faults are shorter.
+   */
   async #shorten(): Promise<void> {
     await this.#reduceAll("start");
     await this.#reduceAll("phase");
@@ -200,7 +206,10 @@ class Shrinker {
     );
   }
 
-  /** Reduces one number by bisection. For a time, it first tries the minimum; other minimums were already tried. */
+  /**
+   * Reduces one numeric setting by bisection. For a time it first tries the minimum, which an earlier step has already
+   * tried for other settings.
+   */
   async #reduceAmount(name: string): Promise<void> {
     const amount = amountsOf(this.#plan, this.#options.workloads).find((each) => each.name === name);
     if (amount === undefined) return;

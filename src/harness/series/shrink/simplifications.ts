@@ -36,7 +36,7 @@ export function withOnlyCheck(plan: Plan, check: string): Plan {
 export function simplificationsOf(plan: Plan, workloads: readonly string[]): readonly Simplify[] {
   const all = everySimplification(plan, workloads);
   const simplest = simplified(plan, all);
-  // Some simplifications change the plan only before the others are applied, and some only afterwards.
+  // Keep a simplification if it changes the plan either on its own or after all the others have been applied.
   return all.filter((each) => {
     const others = all.filter((other) => other !== each);
     return !isDeepStrictEqual(each(plan), plan) || !isDeepStrictEqual(simplified(plan, others), simplest);
@@ -47,7 +47,7 @@ export function simplified(plan: Plan, simplifications: readonly Simplify[]): Pl
   return simplifications.reduce((from, simplify) => simplify(from), plan);
 }
 
-/** Each simplification leaves a plan unchanged that does not use its feature. */
+/** Lists all simplifications. One whose feature the plan does not use leaves the plan unchanged. */
 function everySimplification(plan: Plan, workloads: readonly string[]): readonly Simplify[] {
   return [
     (from) => ({ ...from, logLevel: "info" }),
@@ -134,7 +134,7 @@ export function amountsOf(plan: Plan, workloads: readonly string[]): readonly Am
     ...ofPhases,
     ...workloads.flatMap((name) => (countOf(plan, name) === null ? [] : [ofLoad(name)])),
     ofClients("connections", "connectionsPerMember", 1),
-    // These stop at their defaults: a smaller value would add a line to the plan file.
+    // Watchers and keys are reduced only to their defaults: a smaller value would add a line to the plan file.
     ofClients("watchers", "watchersPerMember", 1),
     {
       name: "keys",

@@ -37,7 +37,8 @@ export function historyEvidence(
 ): readonly Evidence[] {
   const [earlier, hosts] = [comparableSuiteRuns(current, history), suiteRunsByHost(current, history)];
   const tracked = current.runs
-    // Each run of a search has different faults, so its metrics cannot be compared over time.
+    // Skip the plans in the `search` list: each of their runs has different faults, so its metrics cannot be compared
+    // over time.
     .filter(({ part }) => part !== "search")
     .flatMap((run) =>
       [...run.figures.map(({ name }) => name), ...(run.unmeasured ?? [])].map((metric) => {
@@ -100,7 +101,8 @@ function regressionEvidence(
 ): Evidence {
   const { last, first, before, after } = regression;
   const { unit } = first.measured;
-  // Values below the floor, such as no errors at all, count as the floor. The margin covers the logarithm's rounding.
+  // Tiny values, such as no errors at all, were raised to the unit's floor, so show them as "at most". The margin
+  // covers the logarithm's rounding.
   const level = (value: number): string =>
     `${value < FLOORS[unit] * 1.001 ? "at most " : ""}${formatMetric({ value, unit })}`;
   const size = `${formatChange(after / before)} (${level(before)} to ${level(after)})`;

@@ -5,7 +5,7 @@ import type { SuiteMetric } from "../../model/suite-run.ts";
 import { thresholdSubject } from "../../model/verdict.ts";
 import type { Part } from "./suite.ts";
 
-/** Stored in the suite run's journal, so the field names are part of that format. */
+/** The result of one run. It is stored in the suite run's journal, so the field names are part of that format. */
 export interface Attempt {
   readonly part: Part;
   /** The plan's name in the suite (`SuitePlan.name`). */

@@ -49,8 +49,8 @@ const CLOCK = /^\s*\d+\.\ds /;
 const ERROR_MAX_LENGTH = 500;
 
 /**
- * A suite has hundreds of runs. With a process each, no run inherits the heap, JIT state or sockets of earlier runs,
- * which would make its metrics depend on its position. A run that exhausts its memory does not end the suite.
+ * Runs faultline in a child process, so that no run inherits the heap, JIT state or sockets of earlier runs, which
+ * would make its metrics depend on its position. A run that exhausts its memory does not end the suite.
  */
 export async function runChild(options: ChildOptions): Promise<ChildEnd> {
   const { program, args, environment, interruption, timeoutMs, onLine } = options;
@@ -92,7 +92,7 @@ export async function runChild(options: ChildOptions): Promise<ChildEnd> {
   }
 }
 
-/** Returns null for missing or truncated JSON. */
+/** Parses the child's JSON output. Returns null if it is missing or truncated. */
 function reportIn(output: string): ChildEnd["report"] {
   try {
     return JSON.parse(output);

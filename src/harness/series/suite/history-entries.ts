@@ -25,7 +25,7 @@ export interface SuiteRunFacts {
   readonly reportOf: (attempt: Attempt) => string | null;
 }
 
-/** Worst first, because the dashboard shows the first entry of each plan and target. */
+/** Entry outcomes ordered worst first, because the dashboard shows the first entry of each plan and target. */
 const WORST_OUTCOMES: readonly SuiteEntry["outcome"][] = ["failed", "known", "inconclusive", "passed"];
 const MAJORITY = Math.ceil(MEASUREMENTS_MAX / 2);
 

@@ -15,9 +15,14 @@ const WARM_UP = 3;
 const ROUNDS = 25;
 /** Iterations of the CPU probe's loop: 10 to 30 ms on current hardware. */
 const STEPS = 10_000_000;
-/** With fewer earlier suite runs, it is unclear which one is the outlier. */
+/**
+ * The number of earlier suite runs needed to compare probe times. With fewer, it is unclear which one is the outlier.
+ */
 const EARLIER_RUNS_MIN = 3;
-/** Older suite runs may have had another kernel, or other co-tenants. */
+/**
+ * The number of earlier suite runs that probe times are compared with. Older ones may have had another kernel, or other
+ * co-tenants.
+ */
 const EARLIER_RUNS_MAX = 30;
 
 /** Times a fixed CPU loop and fsyncs in `folder`. Takes under two seconds. */
@@ -26,7 +31,10 @@ export function probeHost(folder: string): ProbeTimes {
   return { cpu: timeLoop(), ...(p50Ns === null ? {} : { sync: p50Ns }) };
 }
 
-/** The median of several rounds. Uses wall time, because a co-tenant that takes the core also slows the suite down. */
+/**
+ * Times the CPU loop, as the median of several rounds. Uses wall time, because a co-tenant that takes the core also
+ * slows the suite down.
+ */
 function timeLoop(): number {
   const expected = work();
   const times: number[] = [];

@@ -89,7 +89,7 @@ function readJournal(reportsDir: string, name: string): SuiteJournal | null {
   };
 }
 
-/** Skips a line that a crash left torn. The run that it described is simply repeated. */
+/** Parses one journal line, and skips it if a crash left it torn. The run that it described is simply repeated. */
 function parse(line: string): readonly Line[] {
   try {
     return [JSON.parse(line) as Line];
@@ -98,7 +98,7 @@ function parse(line: string): readonly Line[] {
   }
 }
 
-/** Writes the newline first, to terminate a previous line that may be torn. */
+/** Appends a line to the journal. The newline comes first, to terminate a previous line that may be torn. */
 function append(folder: string, line: Line): void {
   appendFileSync(join(folder, JOURNAL_FILE), `\n${JSON.stringify(line)}`);
 }

@@ -6,7 +6,10 @@ import type { Registry } from "../../registry.ts";
 import type { Attempt } from "./attempt.ts";
 import type { KnownFailure } from "./suite.ts";
 
-/** The watch rules that etcd's issues violate, for entries that name an issue but no rule. */
+/**
+ * The watch guarantees that known etcd issues violate, by issue number. Used for `known` entries that name an issue but
+ * no rule.
+ */
 const RULES_OF_ISSUE: ReadonlyMap<string, readonly string[]> = new Map([
   ["15220", ["Bookmarkable"]],
   ["15271", ["Ordered", "Unique"]],
@@ -17,7 +20,8 @@ const RULES_OF_ISSUE: ReadonlyMap<string, readonly string[]> = new Map([
 ]);
 
 /**
- * These rules mean lost events. An entry must name them explicitly, because it may have been written for a lesser bug.
+ * The watch rules whose violation means lost events. A `known` entry must name them explicitly, because it may have
+ * been written for a lesser bug.
  */
 const LOSS_RULES: readonly string[] = ["Reliable", "Resumable"];
 
@@ -26,7 +30,7 @@ export function rulesOfCheck(check: string, { checks }: Registry): readonly stri
   return checks.find(({ name }) => name === check)?.rules ?? [];
 }
 
-/** The suite's entries for one plan on one target. */
+/** The suite's known failures for one plan on one target. */
 export function knownOf(
   known: readonly KnownFailure[],
   { plan, target }: Pick<Attempt, "plan" | "target">,
@@ -47,7 +51,8 @@ export function withKnown(attempt: Attempt, known: readonly KnownFailure[], regi
     if (one.kind === "violation") return matchViolation(one, attempt, entries, registry);
     if (crash === null) return [one];
     if (one.kind === "crash") return [asKnown(one, crash)];
-    // A dead member can be neither faulted nor checked. Without this, no run with a known crash could pass.
+    // After a known crash, the member can be neither faulted nor checked. Unless the resulting inconclusive evidence is
+    // excused, no such run could pass.
     const followsFromCrash = one.subject === RUN_SUBJECT || one.subject.startsWith(checkSubject(""));
     return [one.kind === "inconclusive" && followsFromCrash ? { ...one, kind: "warning" } : one];
   });

@@ -36,7 +36,10 @@ export function mergeFolders(folders: readonly string[], out: string, maxAgeMs: 
   return merged;
 }
 
-/** A suite run that was killed or interrupted is not in the history, whose last line is then an older result. */
+/**
+ * The name of a later suite run in `folder` that was killed or interrupted, or null. Such a run is not in the history,
+ * whose last line is then an older result.
+ */
 function unfinishedAfter({ suite, startedAt }: SuiteRun, folder: string): string | null {
   return readJournals(folder, suite).find(({ header }) => header.startedAt > startedAt)?.name ?? null;
 }

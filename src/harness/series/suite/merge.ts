@@ -43,7 +43,7 @@ export function mergeShards(results: readonly ShardResult[], context: MergeConte
     night: context.name,
     startedAt: suiteRuns.map(({ startedAt }) => startedAt).reduce((a, b) => (a < b ? a : b)),
     tookMs: Math.max(...suiteRuns.map(({ tookMs }) => tookMs)),
-    // Measurements of doubtful origin must not enter the baseline.
+    // If the shards are incomplete or do not belong together, keep their metrics out of the baseline.
     runs: isSound ? runs : runs.map((run) => ({ ...run, figures: [] })),
   };
   const count = shard?.of ?? 0;

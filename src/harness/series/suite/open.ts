@@ -14,14 +14,14 @@ import { createJournal, type JournalHeader, readJournals, type SuiteJournal, tak
 import type { RunRequest } from "./run-once.ts";
 import type { Suite } from "./suite.ts";
 
-/** A suite run can be resumed for this long after its last run. By then its targets have probably been rebuilt. */
+/** A suite run can be resumed for this long after its last run. After that, its targets have probably been rebuilt. */
 const RESUMABLE_MS = 12 * 3_600_000;
 
 export interface SuiteRunOptions extends SeriesContext {
   /** The whole suite, of which `shard` runs its share. */
   readonly suite: Suite;
   readonly reportsDir: string;
-  /** If null, a resumed suite run keeps its seed and a new one gets a random seed. */
+  /** The seed of the suite run. If null, a resumed one keeps its seed and a new one gets a random seed. */
   readonly seed: number | null;
   readonly shard: Shard;
   readonly randomSeed: () => number;

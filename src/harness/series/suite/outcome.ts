@@ -15,10 +15,16 @@ import { RUN_SUBJECT } from "../../model/verdict.ts";
 export type UndecidedSuiteRun = Omit<SuiteRun, "outcome" | "exitCode" | "headline">;
 export type DecidedSuiteRun = SuiteRun & { readonly outcome: Outcome };
 
-/** A random seed sometimes gives an inconclusive run. A search tolerates one for every this many conclusive runs. */
+/**
+ * A random seed sometimes gives an inconclusive run. A plan in the `search` list may have one for every this many
+ * conclusive runs.
+ */
 const CONCLUSIVE_PER_TOLERATED = 2;
 
-/** `expected` and `evidence` concern the suite run as a whole. Each of its entries is expected as well. */
+/**
+ * Decides a suite run's outcome. `expected` and `evidence` concern the suite run as a whole; each of its entries needs
+ * a result as well.
+ */
 export function decideSuiteRun(
   suiteRun: UndecidedSuiteRun,
   expected: readonly string[],

@@ -18,7 +18,7 @@ export function seedOf(suiteSeed: number, job: Job, { index, of }: Shard): numbe
   const { part, entry, ended } = job;
   const trials = trialsOf(job);
   const last = trials.at(-1) ?? [];
-  // The seed of a search decides its faults, so a missed threshold is measured again with the same one.
+  // The seed of a `search` run decides its faults, so a missed threshold is measured again with the same seed.
   if (part === "search" && needsMeasuringAgain(last)) return (last[0] as Attempt).seed;
   const position = part === "search" ? trials.length * of + index - 1 : ended.length;
   return namedPrng(suiteSeed, `${part} ${entry.name} ${position}`).below(SEED_BOUND);
@@ -48,7 +48,10 @@ function subcommand(part: Job["part"], plan: string, target: string, against: st
   return ["run", plan, "--target", target];
 }
 
-/** `program` is the command that starts faultline, such as "node dist/src/main.js". */
+/**
+ * Builds a command line for the user to paste. `program` is the command that starts faultline, such as "node
+ * dist/src/main.js".
+ */
 export function commandLine(program: string, args: readonly string[]): string {
   return [program, ...args.map(shellWord)].join(" ");
 }

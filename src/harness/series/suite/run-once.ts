@@ -37,7 +37,7 @@ const TIMEOUT_MARGIN_MS = 15 * 60_000;
 /** The maximum number of details that the history keeps for each piece of evidence. The run's report has the rest. */
 const DETAILS_MAX = 3;
 
-/** Resolves even if the run crashes, hangs or prints no result. */
+/** Runs the plan in a child process. Resolves even if the run crashes, hangs or prints no result. */
 export async function runOnce(request: RunRequest, { program, environment }: Launcher): Promise<Attempt> {
   const { job, seed, args, command, folder, status, interruption } = request;
   const startedMs = performance.now();

@@ -84,7 +84,10 @@ function needsRun(job: Job): boolean {
   return ended.length === 0 || needsMeasuringAgain(ended);
 }
 
-/** Only a missed threshold is measured again, and only while the plan has not failed in another way. */
+/**
+ * Whether a run must be repeated to confirm a missed threshold. That is done only while the plan has not failed in
+ * another way.
+ */
 export function needsMeasuringAgain(ended: readonly Attempt[]): boolean {
   const isFinal = (one: Attempt): boolean =>
     hasNoVerdict(one) || lastingEvidence(one).some(({ kind }) => statusOf(kind) === "FAIL");

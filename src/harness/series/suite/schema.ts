@@ -16,7 +16,7 @@ import type { KnownFailure, Part, Retention } from "./suite.ts";
 export type ListPart = Extract<Part, "upgrades" | "plans" | "compare" | "search">;
 export const LISTS: readonly ListPart[] = ["upgrades", "plans", "compare", "search"];
 
-/** One entry of such a list. A bare name is short for `{ plan: NAME }`. */
+/** One entry in a suite's list of plans. A bare name is short for `{ plan: NAME }`. */
 export interface EntrySettings {
   readonly plan: string;
   readonly name?: string | undefined;
@@ -65,7 +65,7 @@ const FOLDERS_MAX = 10_000;
 const UNIT_BYTES = { KB: 1e3, MB: 1e6, GB: 1e9, TB: 1e12 } as const;
 const SIZE = /^\s*(\d+(?:\.\d+)?)\s*(KB|MB|GB|TB)\s*$/i;
 
-/** Checked by `targetErrors`, because plugins add kinds of target. */
+/** Any string is accepted here, because plugins add kinds of target. `targetErrors` validates it later. */
 const target = z.string();
 const targets = z.array(target).min(1).max(TARGETS_MAX);
 const thresholds = z.array(z.string().max(200)).max(THRESHOLDS_MAX).default([]);
@@ -184,7 +184,10 @@ const accepted = z.strictObject({
   reason: z.string().max(500).describe("A note for readers of the suite file.").optional(),
 });
 
-/** A time must include its zone, or it would mean a different instant on each machine. */
+/**
+ * Whether the text is a date, or a time with its zone. Without a zone, a time would mean a different instant on each
+ * machine.
+ */
 function isDateOrTime(text: string): boolean {
   return z.iso.date().safeParse(text).success || z.iso.datetime({ offset: true }).safeParse(text).success;
 }
@@ -254,12 +257,15 @@ export function suiteJsonSchema(): object {
   return { ...forEditors(jsonSchemaOf(suiteSchema)), patternProperties: { "^x-": {} } };
 }
 
-/** For "did you mean", which should suggest only the standard spellings. */
+/** Removes deprecated aliases from a schema, so that "did you mean" suggests only standard spellings. */
 function withoutAliases(schema: object): object {
   return JSON.parse(JSON.stringify(schema, (_, value) => (value?.deprecated === true ? undefined : value)));
 }
 
-/** Throws `PlanError` with one line for each invalid setting. */
+/**
+ * Validates a suite file's settings and applies the defaults. Throws `PlanError` with one line for each invalid
+ * setting.
+ */
 export function readSettings(written: PlanText): SuiteSettings {
   const parsed = parseLeniently(suiteSchema, withoutExtensions(written.value), written.source);
   if (!parsed.success)

@@ -19,7 +19,7 @@ export type Part = (typeof PARTS)[number];
 export const SELF_CHECKS: readonly Part[] = ["before", "mustFail", "after"];
 
 export interface Suite {
-  /** Lower-case letters, digits and dashes, because it is used in folder names. */
+  /** The suite's name: lower-case letters, digits and dashes, because it is used in folder names. */
   readonly name: string;
   readonly description: string;
   /** The time limit for the whole suite run, including its self-checks. */
@@ -43,7 +43,7 @@ export interface Suite {
 
 export interface SuitePlan {
   readonly part: Part;
-  /** Unique within the suite, except that a self-check may share a name with another plan. */
+  /** The plan's name. It is unique within the suite, except that a self-check may share a name with another plan. */
   readonly name: string;
   /** The plan argument for `faultline run`: a file, or the name of a shipped plan. */
   readonly argument: string;

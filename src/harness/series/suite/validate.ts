@@ -88,7 +88,10 @@ function metricErrors(data: SuiteSettings, plans: readonly SuitePlan[]): readonl
   ];
 }
 
-/** An entry of `known` that can never match is probably a typo, and would not cover the failure that it is meant to. */
+/**
+ * Finds entries of `known` that can never match. Such an entry is probably a typo, and would not cover the failure that
+ * it is meant to.
+ */
 function knownErrors(all: readonly SuitePlan[], { known }: Suite, otherTargets: boolean): readonly ValidationError[] {
   const names = all.map(({ name }) => name);
   return known.flatMap(({ target, plan, check, rules, crash }, i) => {
@@ -105,7 +108,7 @@ function knownErrors(all: readonly SuitePlan[], { known }: Suite, otherTargets: 
   });
 }
 
-/** An entry of `accepted` that matches no metric would silently accept nothing. */
+/** Finds entries of `accepted` that match no metric, and so would silently accept nothing. */
 function acceptedErrors(
   all: readonly SuitePlan[],
   { accepted }: Suite,

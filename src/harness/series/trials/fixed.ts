@@ -7,7 +7,7 @@ import type { TrialRunner } from "./runner.ts";
 import { INCONCLUSIVE_MAX, type Trial } from "./trial.ts";
 
 export interface FixedOptions {
-  /** Each runs the plan once on that build, with a new seed. */
+  /** Runs the plan once on the old build, with a new seed. `new` does the same on the new build. */
   readonly old: () => Promise<Trial>;
   readonly new: () => Promise<Trial>;
   /** The failure to look for. If null, it is the first failure that the old build shows. */
@@ -19,7 +19,8 @@ export interface FixedOptions {
 
 export interface FixedResult {
   /**
-   * `unknown` means inconclusive: for example, the old build failed too rarely for a clean new build to prove anything.
+   * The conclusion. `unknown` means inconclusive: for example, the old build failed too rarely for a clean new build to
+   * prove anything.
    */
   readonly kind: "fixed" | "broken" | "unknown";
   /** The result in one sentence. */

@@ -28,7 +28,10 @@ export type RunTrial = (plan: Plan) => Promise<Trial>;
 
 /** This many inconclusive runs in a row end a measurement, because more would probably be inconclusive too. */
 export const INCONCLUSIVE_MAX = 5;
-/** The same limit for a shrink candidate. It is lower, because the candidate may lack what a conclusive run needs. */
+/**
+ * Like `INCONCLUSIVE_MAX`, for a shrink candidate. It is lower, because the candidate may lack what a conclusive run
+ * needs.
+ */
 const CANDIDATE_INCONCLUSIVE_MAX = 3;
 
 /**

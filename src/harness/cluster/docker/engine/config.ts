@@ -5,7 +5,7 @@ import { join } from "node:path";
 
 /** The fields of config.json that faultline uses. */
 export interface DockerConfig {
-  /** Set by `docker context use`. */
+  /** The Docker context that `docker context use` selected. */
   readonly currentContext?: string;
   /** Credentials by registry, as `docker login` writes them. */
   readonly auths?: Readonly<Record<string, StoredCredentials>>;
@@ -60,7 +60,7 @@ export function readJson(path: string): object | null {
     const value: unknown = JSON.parse(text);
     if (typeof value === "object" && value !== null) return value;
   } catch {
-    // Reported below.
+    // Invalid JSON gets the same error as JSON that is not an object.
   }
   throw new DockerConfigError(`${path} is not a JSON object`);
 }

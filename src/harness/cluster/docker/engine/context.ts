@@ -5,17 +5,17 @@ import { join } from "node:path";
 import { DockerConfigError, dockerFolder, homeFolder, readDockerConfig, readJson, variable } from "./config.ts";
 
 export interface EngineEndpoint {
-  /** In the format of DOCKER_HOST. */
+  /** The engine's address, in the format of DOCKER_HOST. */
   readonly host: string;
   /** The setting that selected this engine, for messages. */
   readonly setting: string;
-  /** Applies to tcp:// hosts. */
+  /** Whether to use TLS and verify the server. Applies only to tcp:// hosts. */
   readonly tls: Tls;
   /** The folder that holds ca.pem, cert.pem and key.pem, each of which is optional. */
   readonly certificates: string;
 }
 
-/** "unverified" accepts any server certificate. */
+/** The TLS mode for an engine. "unverified" accepts any server certificate. */
 export type Tls = "none" | "unverified" | "verified";
 
 const SYSTEM_HOST = "unix:///var/run/docker.sock";
@@ -45,13 +45,13 @@ export function engineEndpoints(environment: NodeJS.ProcessEnv): readonly Engine
   return hosts.map((each) => ({ host: each, setting: "default", tls: "none", certificates: "" }));
 }
 
-/** Any non-empty value enables these variables, even "0". */
+/** Reads the TLS mode from Docker's environment variables. Any non-empty value enables one, even "0". */
 function tlsOf(environment: NodeJS.ProcessEnv): Tls {
   if (variable(environment, "DOCKER_TLS_VERIFY") !== null) return "verified";
   return variable(environment, "DOCKER_TLS") === null ? "none" : "unverified";
 }
 
-/** A context's files are in folders named by the SHA-256 of its name. */
+/** Reads the endpoint of a Docker context, whose files are in folders named by the SHA-256 of its name. */
 function contextEndpoint(context: string, setting: string, environment: NodeJS.ProcessEnv): EngineEndpoint {
   const contexts = join(dockerFolder(environment), "contexts");
   const id = createHash("sha256").update(context).digest("hex");

@@ -17,7 +17,7 @@ export interface Engine {
   readonly testcontainers: Testcontainers;
   readonly client: RuntimeClient;
   readonly dockerode: Dockerode;
-  /** In the format of DOCKER_HOST. */
+  /** The engine's address, in the format of DOCKER_HOST. */
   readonly url: string;
   readonly version: string;
   /** The address on the engine's host where ports are published and dialled. 127.0.0.1 for a local engine. */
@@ -34,7 +34,10 @@ export function withTimeout(timeoutMs: number = REQUEST_TIMEOUT_MS): { readonly 
   return { abortSignal: AbortSignal.timeout(timeoutMs) };
 }
 
-/** Cached, because testcontainers keeps the first engine that it finds for the life of the process. */
+/**
+ * The engine in use. It is cached, because testcontainers keeps the first engine that it finds for the life of the
+ * process.
+ */
 let connected: { readonly host: string; readonly engine: Promise<Engine> } | null = null;
 
 /**
@@ -127,7 +130,7 @@ export async function publishedAddress(host: string): Promise<string> {
   return (await isLocalAddress(address)) ? "127.0.0.1" : address;
 }
 
-/** The lookup fails for a host that is only an alias in the ssh configuration. */
+/** Resolves a host name to an address. The lookup fails for a host that is only an alias in the ssh configuration. */
 async function lookUp(host: string): Promise<string> {
   try {
     return (await lookup(host, { family: 4 })).address;
@@ -136,7 +139,10 @@ async function lookUp(host: string): Promise<string> {
   }
 }
 
-/** Tests by listening on the address, because `os.networkInterfaces` omits a bridge without containers. */
+/**
+ * Whether the address belongs to this host. Tries to listen on it, because `os.networkInterfaces` omits a bridge
+ * without containers.
+ */
 function isLocalAddress(address: string): Promise<boolean> {
   return new Promise((resolve) => {
     const server = createServer();

@@ -4,9 +4,9 @@ import { DockerConfigError } from "./config.ts";
 import { type EngineEndpoint, engineEndpoints } from "./context.ts";
 import { addressOf, dialEngine } from "./dial.ts";
 
-/** Allows for a busy or distant engine. */
+/** Timeout for the version request, long enough for a busy or distant engine. */
 const PING_TIMEOUT_MS = 5000;
-/** Over ssh, a remote shell and the Docker CLI must start first. */
+/** The longer timeout over ssh, where a remote shell and the Docker CLI must start first. */
 const SSH_PING_TIMEOUT_MS = 15_000;
 const RESPONSE_MAX_CHARACTERS = 256 * 1024;
 

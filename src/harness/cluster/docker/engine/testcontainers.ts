@@ -50,10 +50,10 @@ export interface GenericContainer {
   start(): Promise<unknown>;
 }
 
-/** A variable, so that the compiler does not try to resolve the package. */
+/** The package name is in a variable so that the compiler does not try to resolve this optional dependency. */
 const PACKAGE: string = "testcontainers";
 
-/** Takes half a second. Rejects with `LaunchError` if the package is not installed. */
+/** Imports testcontainers, which takes half a second. Rejects with `LaunchError` if it is not installed. */
 export async function loadTestcontainers(): Promise<Testcontainers> {
   try {
     return (await import(PACKAGE)) as Testcontainers;

@@ -7,7 +7,7 @@ import { packTar, type TarFile } from "./tar.ts";
 /** Every image that faultline builds is labelled with its kind, so that older ones can be pruned. */
 const KIND_LABEL = "faultline.image";
 const VERSION_LABEL = "faultline.version";
-/** Set in docker/Dockerfile on the stage that installs packages, which remains as a build cache. */
+/** The label that docker/Dockerfile sets on its package-installation stage, whose image remains as a build cache. */
 const STAGE_LABEL = "faultline.stage";
 /** The number of images kept for each kind, so that switching branches or versions does not force a rebuild. */
 const IMAGES_KEPT = 4;
@@ -62,7 +62,7 @@ export async function pullImage(reference: string, options: ImageOptions): Promi
 }
 
 export interface Recipe {
-  /** The kind "etcd-ts" gives the image name faultline-etcd-ts:HASH. */
+  /** Part of the image's name: the kind "etcd-ts" gives faultline-etcd-ts:HASH. */
   readonly kind: string;
   readonly version: string;
   readonly files: readonly TarFile[];
@@ -134,7 +134,7 @@ async function removeOlder(
   const abortSignal = AbortSignal.any([signal, AbortSignal.timeout(INSPECT_TIMEOUT_MS)]);
   const found = await dockerode.listImages({ filters, abortSignal });
   for (const { Id, RepoTags } of found.sort((a, b) => b.Created - a.Created).slice(kept)) {
-    // An image from the build cache keeps its old creation time, so the current one may be among these.
+    // An image from the build cache keeps its old creation time, so the one just built may sort among the oldest.
     if (RepoTags?.includes(except)) continue;
     await dockerode
       .getImage(Id)

@@ -12,7 +12,10 @@ import { ImageError, type ImageOptions, type MemberImage, type ProxyImage } from
 import type { TarFile } from "./tar.ts";
 
 const BASE_IMAGE = "node:20-bookworm-slim";
-/** Built from this host's Node (docker/local-base). It has its own name so that other projects do not build on it. */
+/**
+ * The fallback base image, built from this host's Node (docker/local-base). It has its own name so that other projects
+ * do not build on it.
+ */
 const LOCAL_BASE_IMAGE = "faultline-base:local";
 const LOCAL_BASE_LABEL = "local.base";
 const ETCD_IMAGE = "gcr.io/etcd-development/etcd";
@@ -55,8 +58,8 @@ async function ensurePulled(reference: string, options: ImageOptions): Promise<b
 }
 
 /**
- * "auto" prefers Shopify's image. A plan with faults never gets here with "auto", since faults need the embedded
- * proxy's `stall` toxic and seeded randomness.
+ * Finds the proxy's image; "auto" prefers Shopify's. A plan with faults never gets here with "auto", since faults need
+ * the embedded proxy's `stall` toxic and seeded randomness.
  */
 export async function findProxyImage(choice: ProxyChoice, options: ImageOptions): Promise<ProxyImage> {
   const shopify = choice === "embedded" ? null : await shopifyProxyImage(options);
@@ -201,7 +204,8 @@ function filesUnder(path: string): readonly string[] {
 }
 
 /**
- * A dynamically linked binary is packed with its libraries and their loader, because the base image's may be too old.
+ * The files to put in an etcd image. A dynamically linked binary is packed with its libraries and their loader, because
+ * the base image's may be too old.
  */
 async function etcdFiles(binary: string, options: ImageOptions): Promise<readonly TarFile[]> {
   const path = onPath(binary, options.environment);
@@ -218,7 +222,9 @@ async function etcdFiles(binary: string, options: ImageOptions): Promise<readonl
   ];
 }
 
-/** Running `--version` during the build proves that the binary works in the image. */
+/**
+ * The Dockerfile for an etcd binary. It runs `--version` during the build, to prove that the binary works in the image.
+ */
 function etcdDockerfile(entrypoint: readonly string[]): string {
   const health = ["node", `${ETCD_ROOT}/health.js`, "http://127.0.0.1:2379/health"];
   return `ARG BASE
@@ -233,7 +239,10 @@ ENTRYPOINT ${JSON.stringify(entrypoint)}
 `;
 }
 
-/** The official image has no shell, so /data is copied in and not created by RUN. */
+/**
+ * The Dockerfile on top of etcd's official image. That image has no shell, so /data is copied in and not created by
+ * RUN.
+ */
 function officialDockerfile(official: string): string {
   return `FROM ${official}
 COPY --chown=1000:1000 data/ /data/

@@ -5,8 +5,8 @@ import type { BuildName, ResolveContext, ServerBuild } from "../../targets/targe
 export interface ImageOptions extends ResolveContext {
   readonly dockerode: Dockerode;
   /**
-   * Its DOCKER_HOST must select the same engine as `dockerode`, for the Docker CLI. FAULTLINE_BASE_IMAGE,
-   * FAULTLINE_ETCD_IMAGE and FAULTLINE_TOXIPROXY_IMAGE override the default images.
+   * The environment for the Docker CLI, whose DOCKER_HOST must select the same engine as `dockerode`.
+   * FAULTLINE_BASE_IMAGE, FAULTLINE_ETCD_IMAGE and FAULTLINE_TOXIPROXY_IMAGE override the default images.
    */
   readonly environment: NodeJS.ProcessEnv;
 }
@@ -16,7 +16,7 @@ export interface ProxyImage {
   readonly image: string;
   /** The proxy's name in the report. */
   readonly name: string;
-  /** The arguments that make it serve its API on `port`, on all interfaces. */
+  /** The arguments that make the proxy serve its API on `port`, on all interfaces. */
   readonly command: (port: number, seed: number) => readonly string[];
 }
 
