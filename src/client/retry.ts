@@ -81,6 +81,10 @@ export class Caller {
       // Retry "revision of auth store is old" here only without credentials: with them, `LoggedInChannel` logs in
       // again.
       const isAuthRevisionOld = !balancer.hasCredentials && result.message === OLD_REVISION;
+      // A channel that is waiting to reconnect fails calls without I/O. A pinned client has no retry pause, so a caller
+      // that loops on it would block the event loop.
+      if (attemptsMax === 1 && !result.reached && !balancer.closed)
+        await new Promise<void>((resume) => clock.after(0, resume));
       if (attempt >= attemptsMax || late || balancer.closed || !(isAuthRevisionOld || isRetriable(result, effect)))
         throw result;
       if (pauseMs > 0) await new Promise<void>((resume) => clock.after(pauseMs, resume));

@@ -182,6 +182,23 @@ test("a pinned client makes one attempt and reports whether it reached the membe
   }
 });
 
+test("a loop on a pinned client's failing calls does not block the event loop", async (t) => {
+  const member = await startMember(() => undefined);
+  await member.close();
+  const client = clientOf([member.endpoint], { pinned: true });
+  t.after(() => client.close());
+  for (let call = 0; call < 20; call++) {
+    let hasYielded = false;
+    setImmediate(() => {
+      hasYielded = true;
+    });
+    // Two calls, because the first one's timer may fire before the immediate.
+    await assert.rejects(client.kv.put({}), GrpcError);
+    await assert.rejects(client.kv.put({}), GrpcError);
+    assert.ok(hasYielded, `call ${call}`);
+  }
+});
+
 test("a member that comes back is used again", async () => {
   const setUp = (server: Parameters<Parameters<typeof startMember>[0]>[0]): void =>
     server.unary(KV.Put, () => PutResponse.create());
