@@ -12,8 +12,9 @@ if (major < NODE_MIN[0] || (major === NODE_MIN[0] && minor < NODE_MIN[1])) {
   process.exit(69);
 }
 
+const { bugText } = await import("./commands/bug-text.ts");
 const crash = (error: unknown): never => {
-  console.error(`faultline has a bug: ${error instanceof Error ? error.stack : String(error)}`);
+  console.error(bugText(error, process.argv.slice(2)));
   process.exit(BUG);
 };
 process.on("uncaughtException", crash);

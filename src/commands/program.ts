@@ -3,6 +3,7 @@ import { Command, CommanderError } from "commander";
 import { faultlineVersion } from "../harness/host/package.ts";
 import { EXIT } from "../harness/model/exit.ts";
 import { kindOfExitCode } from "../harness/model/outcome.ts";
+import { bugText } from "./bug-text.ts";
 import { exitCodeOf } from "./shared/exit.ts";
 import { printable } from "./shared/printable.ts";
 
@@ -126,7 +127,7 @@ export async function runProgram(argv: readonly string[]): Promise<number> {
     exitCode = code;
   });
   const publish = await errorPublisher(program, argv);
-  const onUncaught = (error: unknown): void => publish(EXIT.bug, bugText(error));
+  const onUncaught = (error: unknown): void => publish(EXIT.bug, bugText(error, argv));
   process.once("uncaughtExceptionMonitor", onUncaught);
   try {
     await program.parseAsync(argv, { from: "user" });
@@ -136,17 +137,13 @@ export async function runProgram(argv: readonly string[]): Promise<number> {
     const isCommanderError = error instanceof CommanderError;
     if (isCommanderError && error.exitCode === 0) return EXIT.pass;
     const known = isCommanderError ? EXIT.usage : exitCodeOf(error);
-    const message = known === null ? bugText(error) : (error as Error).message;
+    const message = known === null ? bugText(error, argv) : (error as Error).message;
     if (!isCommanderError) console.error(printable(message));
     publish(known ?? EXIT.bug, isCommanderError ? message.replace(COMMANDER_PREFIX, "") : message);
     return known ?? EXIT.bug;
   } finally {
     process.off("uncaughtExceptionMonitor", onUncaught);
   }
-}
-
-function bugText(error: unknown): string {
-  return `faultline has a bug: ${error instanceof Error ? error.stack : String(error)}`;
 }
 
 /**

@@ -40,7 +40,11 @@ export interface OutputOptions {
   readonly log?: ((line: string) => void) | undefined;
 }
 
-export const PLUGIN_FIELDS: z.ZodRawShape = { plugins: z.array(z.unknown()) };
+export const PLUGIN_FIELDS: z.ZodRawShape = {
+  plugins: z.array(
+    z.unknown().refine((plugin) => !(plugin instanceof URL), "expected a path, not a URL; use fileURLToPath"),
+  ),
+};
 export const TRUST_FIELDS: z.ZodRawShape = { ...PLUGIN_FIELDS, trust: z.boolean() };
 export const CLUSTER_FIELDS: z.ZodRawShape = {
   target: z.string(),

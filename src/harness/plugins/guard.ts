@@ -3,6 +3,7 @@
  * attributed to the plugin, and ends in a usage error or an inconclusive run: never in a pass or a hang.
  */
 
+import { inspect } from "node:util";
 import { z } from "zod";
 import type { CheckKind } from "../checks/kind.ts";
 import { TargetError, type TargetKind } from "../cluster/targets/target.ts";
@@ -16,9 +17,13 @@ import { messageOf, PluginError } from "./error.ts";
  */
 export const PLUGIN_TIMEOUT_MS = 60_000;
 
+/** A method that reads `ended.aborted` this often in one turn of the event loop is taken to be in a busy loop. */
+const ENDED_READS_MAX = 100_000;
+
 const executable = z.object({ command: z.array(z.string()).min(1) });
 const activeFault = z.object({ members: z.array(z.string()), description: z.string() });
 const verification = z.string().nullable();
+const refusal = z.string().min(1).nullish();
 const count = z.int().nonnegative();
 const finding = z.object({
   text: z.string(),
@@ -69,11 +74,11 @@ function guardActive(active: ActiveFault, note: (error: unknown) => void): Parti
   const guarded: Partial<ActiveFault> = {};
   if (active.verify)
     guarded.verify = async (ended) =>
-      returned("verify", verification, await settle("verify", () => active.verify?.(ended), ended));
+      returned("verify", verification, await runUntil("verify", ended, (own) => active.verify?.(own)));
   if (active.verifyAtEnd)
     guarded.verifyAtEnd = async () =>
       returned("verifyAtEnd", verification.optional(), await settle("verifyAtEnd", () => active.verifyAtEnd?.()));
-  if (active.sustain) guarded.sustain = (ended) => settle("sustain", () => active.sustain?.(ended), ended);
+  if (active.sustain) guarded.sustain = (ended) => runUntil("sustain", ended, (own) => active.sustain?.(own));
   if (active.afterHeal) guarded.afterHeal = () => settle("afterHeal", () => active.afterHeal?.()).catch(note);
   return guarded;
 }
@@ -97,7 +102,7 @@ export function guardWorkload(kind: WorkloadKind): WorkloadKind {
           reason: `${what} failed: ${messageOf(error)}`,
         });
       return {
-        during: (phase, ended) => settle("during", () => workload.during?.(phase, ended), ended).catch(broke),
+        during: (phase, ended) => runUntil("during", ended, (own) => workload.during?.(phase, own)).catch(broke),
         finish: () => settle("finish", () => workload.finish?.()).catch(broke),
         cleanUp: () => settle("cleanUp", () => workload.cleanUp?.()).catch(broke),
         close: () => void settle("close", () => workload.close?.()).catch(broke),
@@ -110,14 +115,19 @@ export function guardCheck(kind: CheckKind): CheckKind {
   const guarded: CheckKind = {
     ...withHooks(kind, `check ${kind.name}`, ["whyNotApplicable", "isIdle"]),
     check(history, options) {
-      const result: unknown = kind.check(history, options);
+      // Copied, so that sorting or popping them does not change what the next check sees.
+      const lists = { custom: [...(history.custom ?? [])], events: [...history.events] };
+      const result: unknown = kind.check({ ...history, ...lists }, options);
       if (result instanceof Promise) {
         result.catch(() => undefined);
         throw new Error("check must be synchronous");
       }
       if (typeof result !== "object" || result === null || !("verdict" in result))
         return returned("check", checkReport, result);
-      return { ...returned("check", checkResult, result), check: kind.name, tookMs: 0 };
+      const full = returned("check", checkResult, result);
+      if (full.verdict === "valid" && full.findings.length + full.findingsTotal > 0)
+        throw new Error('check returned findings with the verdict "valid"');
+      return { ...full, check: kind.name, tookMs: 0 };
     },
   };
   if (kind.observe)
@@ -126,13 +136,19 @@ export function guardCheck(kind: CheckKind): CheckKind {
   return guarded;
 }
 
+const REFUSAL_HOOKS = new Set(["whyNotApplicable", "whyInvalid", "refuse"]);
+
 /** A copy of `kind` in which the synchronous `hooks`, which run while a plan is validated, throw `PluginError`. */
 function withHooks<Kind extends object>(kind: Kind, what: string, hooks: readonly (keyof Kind & string)[]): Kind {
   const guarded = hooks.flatMap((name) => {
     if (kind[name] === undefined) return [];
     const hook = (...given: unknown[]): unknown => {
       try {
-        return Reflect.apply(kind[name] as () => unknown, kind, given);
+        const value: unknown = Reflect.apply(kind[name] as () => unknown, kind, given);
+        // Any other value, such as false, would count as a reason and silently disable a check.
+        if (REFUSAL_HOOKS.has(name) && !refusal.safeParse(value).success)
+          throw new Error(`expected a reason or null, got ${inspect(value, { depth: 0 })}`);
+        return value;
       } catch (error) {
         throw new PluginError(`${what}: ${name} failed: ${messageOf(error)}`);
       }
@@ -147,6 +163,38 @@ function returned<Value>(method: string, schema: z.ZodType<Value>, value: unknow
   if (parsed.success) return parsed.data;
   const { path, message } = parsed.error.issues[0] as z.core.$ZodIssue;
   throw new Error(`${method} returned an invalid value: ${path.length > 0 ? `${path.join(".")}: ` : ""}${message}`);
+}
+
+/**
+ * Like `settle`, for a method that runs until `ended` aborts. A loop that awaits only settled promises blocks every
+ * timer and signal handler, so it is detected by its reads of `aborted`: its signal is then aborted, and this rejects.
+ */
+async function runUntil<Value>(
+  method: string,
+  ended: AbortSignal,
+  call: (ended: AbortSignal) => Value | Promise<Value>,
+): Promise<Value> {
+  const own = new AbortController();
+  const abort = (): void => own.abort(ended.reason);
+  let reads = 0;
+  let isBusy = false;
+  const reset = (): void => {
+    reads = 0;
+  };
+  const aborted = (): boolean => {
+    if (reads++ === 0) setImmediate(reset);
+    if (reads > ENDED_READS_MAX && !isBusy) {
+      isBusy = true;
+      abort();
+    }
+    return Reflect.get(AbortSignal.prototype, "aborted", own.signal);
+  };
+  Object.defineProperty(own.signal, "aborted", { get: aborted });
+  if (ended.aborted) abort();
+  else ended.addEventListener("abort", abort, { once: true });
+  const value = await settle(method, () => call(own.signal), ended);
+  if (isBusy) throw new Error(`${method} blocked the event loop; does it ignore an error and retry without a pause?`);
+  return value;
 }
 
 /** Calls a method that may be synchronous, and rejects if it has not settled in time. */

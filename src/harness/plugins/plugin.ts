@@ -21,11 +21,15 @@ export interface Plugin {
   readonly checks?: readonly CheckKind[];
 }
 
+/** Verdicts and `shrink --check` use these names for outcomes that no registered check reports. */
+const RESERVED_CHECK_NAMES = ["liveness", "run", "crash"];
+
 const method = z.custom((value) => typeof value === "function", "expected a function");
 const named = {
   name: z
     .string()
-    .regex(/^(?!x-|constructor$)[a-z][a-z0-9-]{0,29}$/, "expected lower-case letters, digits and dashes, at most 30"),
+    .regex(/^[a-z][a-z0-9-]{0,29}$/, "expected lower-case letters, digits and dashes, at most 30")
+    .regex(/^(?!x-|constructor$)/, '"constructor" and names that start with "x-" are reserved'),
   description: z.string().min(1),
 };
 const settings = z.custom(
@@ -55,7 +59,7 @@ export function withPlugin(registry: Registry, exported: unknown, source: string
   );
   requireFree(source, "fault", faults, Object.keys(keys.properties.faults.items.properties));
   requireFree(source, "workload", workloads, Object.keys(keys.properties));
-  requireFree(source, "check", checks, ["liveness", ...registry.checks.map(({ name }) => name)]);
+  requireFree(source, "check", checks, [...RESERVED_CHECK_NAMES, ...registry.checks.map(({ name }) => name)]);
   return {
     ...registry,
     targets: [...registry.targets, ...targets.map(guardTarget)],

@@ -13,6 +13,7 @@ import { type PlanOverrides, withOverrides, withThresholds } from "../plan/overr
 import { parsePlan, pluginsNamedIn } from "../plan/plan.ts";
 import { noSuchPlan, releasedName, shippedFile } from "../plan/shipped.ts";
 import { PLAN_MAX_BYTES, readPlanText } from "../plan/text.ts";
+import { messageOf, PluginError } from "../plugins/error.ts";
 import { loadNamedPlugins } from "../plugins/load.ts";
 import { BUILT_IN, type Registry } from "../registry.ts";
 
@@ -63,8 +64,14 @@ export async function loadPlanText(
   const { trust = false, thresholdFile } = options;
   const named = { paths: pluginsNamedIn(text, name), folder, source: name, trust };
   const registry = await loadNamedPlugins(options.registry ?? BUILT_IN, named);
-  const parsed = parsePlan(text, name, randomSeed, registry);
-  const plan = withOverrides(parsed, options, registry, name);
+  let plan: Plan;
+  try {
+    plan = withOverrides(parsePlan(text, name, randomSeed, registry), options, registry, name);
+  } catch (error) {
+    // A plugin's settings schema runs inside the plan's, where it cannot be wrapped.
+    if (error instanceof PlanError || registry === BUILT_IN) throw error;
+    throw new PluginError(`${name}: a plugin failed while the plan was validated: ${messageOf(error)}`);
+  }
   if (thresholdFile === undefined) return { plan, registry };
   return { plan: withThresholds(plan, await readThresholdFile(thresholdFile), displayName(thresholdFile)), registry };
 }

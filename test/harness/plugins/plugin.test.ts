@@ -12,6 +12,7 @@ import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { PLUGIN_TIMEOUT_MS } from "../../../src/harness/plugins/guard.ts";
 import { withPlugin } from "../../../src/harness/plugins/plugin.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
+import { loadPlan } from "../../../src/index.ts";
 
 const settings = z.strictObject({});
 const FAULT = { name: "mine", description: "Mine.", settings, inject: async () => ({ members: [], description: "" }) };
@@ -30,6 +31,7 @@ test("a plugin of the wrong shape is refused in one line that names the place", 
     [{ faults: [{ ...FAULT, settings: {} }] }, /faults\.0\.settings: expected an object schema/],
     [{ workloads: [{ ...WORKLOAD, settings: z.string() }] }, /workloads\.0\.settings: expected an object schema/],
     [{ checks: [{ ...CHECK, name: "<b>" }] }, /checks\.0\.name: expected lower-case/],
+    [{ checks: [{ ...CHECK, name: "x-ray" }] }, /checks\.0\.name: .* start with "x-" are reserved$/],
   ] as const)
     assert.throws(() => add(plugin), { name: "PlanError", message });
 });
@@ -38,7 +40,7 @@ test("a plugin cannot replace a built-in kind or a key of the plan, or use a nam
   const taken = [
     ...["partition", "nemesis", "phase", "at"].map((name) => ({ faults: [{ ...FAULT, name }] })),
     ...["leases", "phases", "plugins", "seed"].map((name) => ({ workloads: [{ ...WORKLOAD, name }] })),
-    ...["linearizable", "liveness"].map((name) => ({ checks: [{ ...CHECK, name }] })),
+    ...["linearizable", "liveness", "run", "crash"].map((name) => ({ checks: [{ ...CHECK, name }] })),
     { targets: [{ name: "etcd", description: "Mine.", resolve: () => ({ command: ["true"] }) }] },
     { checks: [CHECK, CHECK] },
   ];
@@ -57,6 +59,65 @@ test("a nemesis may name a plugin's fault, and a hook that throws is the plugin'
     name: "PlanError",
     message: "fault mine: minMembers failed: typo",
   });
+});
+
+const PLAN = { name: "p", phases: [{ name: "a", open: { ratePerSecond: 1 }, duration: "1s", mix: { put: 1 } }] };
+
+test("a whyNotApplicable that returns false is an error, and does not disable the check", async () => {
+  const load = (reason: unknown) =>
+    loadPlan(PLAN, { plugins: [{ checks: [{ ...CHECK, whyNotApplicable: () => reason as null }] }] });
+  await assert.rejects(load(false), {
+    name: "PlanError",
+    message: "check mine: whyNotApplicable failed: expected a reason or null, got false",
+  });
+  assert.ok((await load(undefined)).plan.checks.includes("mine"));
+});
+
+test("a settings schema that throws, or a URL in place of a path, is a usage error", async () => {
+  const workloads = [{ ...WORKLOAD, settings: settings.refine(() => assert.fail("typo")) }];
+  await assert.rejects(loadPlan({ ...PLAN, mine: {} }, { plugins: [{ workloads }] }), {
+    name: "PlanError",
+    message: "plan: a plugin failed while the plan was validated: typo",
+  });
+  await assert.rejects(loadPlan(PLAN, { plugins: [new URL("file:///p.mjs") as never] }), /expected a path, not a URL/);
+});
+
+test("a check that modifies the list of entries does not hide them from the next check", () => {
+  const header = readHeader({ type: "history", initialRevision: 1 });
+  const custom = [{ type: "custom", name: "lost", startNs: 1, endNs: 2, data: null } as const];
+  const records = { header, operations: [], watchEvents: [], watchers: [], leases: [], events: [], custom };
+  const check = (history: typeof records) => ({ checked: 1, findings: history.custom.pop() ? [{ text: "lost" }] : [] });
+  const { checks: kinds } = add({ checks: ["a", "b"].map((name) => ({ ...CHECK, name, check })) });
+  const { checks } = runChecks(records, {
+    kinds,
+    checks: ["a", "b"],
+    windows: [],
+    interruptedBy: null,
+    nowMs: () => 0,
+  });
+  assert.deepEqual(
+    checks.map(({ verdict }) => verdict),
+    ["invalid", "invalid"],
+  );
+});
+
+test("a workload that never yields to the event loop is stopped, and one that yields is not", async () => {
+  const reasonsOf = async (step: (turn: number) => Promise<unknown>) => {
+    const reasons: string[] = [];
+    const context = { nowNs: () => 0, onEvent: ({ reason }: { reason: string }) => reasons.push(reason) };
+    const ended = new AbortController();
+    const during = async (_phase: number, signal: AbortSignal) => {
+      for (let turn = 1; !signal.aborted; turn++) {
+        await step(turn);
+        if (turn === 250_000) ended.abort();
+      }
+    };
+    const kind = add({ workloads: [{ ...WORKLOAD, open: async () => ({ during }) }] }).workloads.at(-1) as WorkloadKind;
+    await (await kind.open({}, context as unknown as WorkloadContext)).during?.(0, ended.signal);
+    return reasons;
+  };
+  assert.match((await reasonsOf(async () => {})).join(), /^workload mine failed: during blocked the event loop/);
+  assert.deepEqual(await reasonsOf(async (turn) => turn % 10_000 === 0 && (await new Promise(setImmediate))), []);
 });
 
 test("a check passes only with a well-formed result that checked something", () => {
@@ -81,6 +142,7 @@ test("a check passes only with a well-formed result that checked something", () 
     () => ({ checked: Number.NaN, findings: [] }),
     () => ({ checked: 1 }),
     () => ({ verdict: "valid" }),
+    () => ({ verdict: "valid", summary: "", findings: [{ text: "lost" }], findingsTotal: 1 }),
     () => true,
     () => undefined,
     async () => CHECK.check(),

@@ -1,0 +1,12 @@
+/** The message for an unexpected exception. */
+
+/**
+ * `argv` is the command line. A plugin runs in this process, and its unawaited promises and its timers fail outside any
+ * call that faultline could wrap, so their errors cannot be told from faultline's own.
+ */
+export function bugText(error: unknown, argv: readonly string[]): string {
+  const stack = error instanceof Error ? error.stack : String(error);
+  return argv.some((argument) => /^--(plugin(=|$)|trust$)/.test(argument))
+    ? `uncaught error in a plugin (such as a promise that it did not await) or in faultline: ${stack}`
+    : `faultline has a bug: ${stack}`;
+}
