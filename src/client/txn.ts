@@ -48,7 +48,8 @@ const TARGETS: Readonly<Record<string, CompareTarget>> = {
 export function compare(key: Bytes, compared: Compared, operator: Operator = "=", rangeEnd: Bytes = NO_END): Compare {
   const [[kind = "nothing", given] = [], ...others] = Object.entries(compared);
   const second = others.find(([, value]) => value !== undefined);
-  if (second !== undefined) throw new TypeError(`a compare has one target, not ${kind} and ${second[0]}: use two`);
+  if (second !== undefined)
+    throw new TypeError(`a compare has one target, not ${kind} and ${second[0]}: use two compares`);
   const target = TARGETS[kind];
   const result = RESULTS[operator];
   if (target === undefined)

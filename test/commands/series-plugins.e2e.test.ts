@@ -82,7 +82,7 @@ test("a hunt enables a plugin's workload, and names the plugin in its plan and i
   assert.ok(outcome.reasons[0].details[0].endsWith(`--plans 1 --plugin ${plugin}`));
 });
 
-test("shrink needs consent for a plan's plugin, drops its needless fault, and names it in the result", async (t) => {
+test("shrink needs consent for a plan's plugin, drops an unneeded fault, and names the plugin in the result", async (t) => {
   const { place, plugin, flags } = setUp(t, `${PLAN}faults: [{ hiccup: {}, phase: rush }]\n`);
   assert.equal((await faultline("shrink", place.plan, ...flags)).code, 64);
   // Of the ten runs, seven measure the failure rate, and three test whether the plan still fails without the fault.

@@ -28,9 +28,17 @@ test("the fields format prints one value per line", () => {
   const kv = KeyValue.create({ key: Buffer.from("k"), value: Buffer.from("v"), modRevision: 3, lease: 12n });
   const response = { kind: "responsePut", value: { header: null, prevKv: kv } } as const;
   assert.deepEqual(fieldLines(TxnResponse, { header, succeeded: true, responses: [{ response }] }, false), [
-    ...['"ClusterID" : 10', '"MemberID" : 11', '"Revision" : 3', '"RaftTerm" : 2', '"Succeeded" : true'],
-    ...['"PrevKey" : "k"', '"PrevCreateRevision" : 0', '"PrevModRevision" : 3', '"PrevVersion" : 0'],
-    ...['"PrevValue" : "v"', '"PrevLease" : 12'],
+    '"ClusterID" : 10',
+    '"MemberID" : 11',
+    '"Revision" : 3',
+    '"RaftTerm" : 2',
+    '"Succeeded" : true',
+    '"PrevKey" : "k"',
+    '"PrevCreateRevision" : 0',
+    '"PrevModRevision" : 3',
+    '"PrevVersion" : 0',
+    '"PrevValue" : "v"',
+    '"PrevLease" : 12',
   ]);
   const grant = LeaseGrantResponse.create({ id: 12n, ttl: 5 });
   assert.deepEqual(fieldLines(LeaseGrantResponse, grant, true), ['"ID" : 000000000000000c', '"TTL" : 5']);

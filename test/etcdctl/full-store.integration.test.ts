@@ -22,7 +22,7 @@ ETCDCTL_API=3 etcdctl --endpoints=:$PORT alarm list
 const QUOTA_BYTES = 4 * 1024 * 1024;
 
 for (const kind of ["etcd-ts", "etcd"] as const) {
-  test(`etcd's recipe for a full store, with this etcdctl against ${kind}`, {
+  test(`etcd's space quota recovery procedure works with etcdctl-ts against ${kind}`, {
     skip: whyUnavailable(kind) ?? false,
   }, async (context) => {
     const server = await startRecorded(context, kind, [`--quota-backend-bytes=${QUOTA_BYTES}`]);

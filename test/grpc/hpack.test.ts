@@ -53,8 +53,16 @@ const REQUESTS = [
   [":method", "GET", ":scheme", "http", ":path", "/", ":authority", "www.example.com"],
   [":method", "GET", ":scheme", "http", ":path", "/", ":authority", "www.example.com", "cache-control", "no-cache"],
   [
-    ...[":method", "GET", ":scheme", "https", ":path", "/index.html", ":authority", "www.example.com"],
-    ...["custom-key", "custom-value"],
+    ":method",
+    "GET",
+    ":scheme",
+    "https",
+    ":path",
+    "/index.html",
+    ":authority",
+    "www.example.com",
+    "custom-key",
+    "custom-value",
   ],
 ] as const;
 
@@ -65,9 +73,18 @@ const RESPONSES = [
   [":status", "302", "cache-control", "private", "date", DATE_21, "location", LOCATION],
   [":status", "307", "cache-control", "private", "date", DATE_21, "location", LOCATION],
   [
-    ...[":status", "200", "cache-control", "private", "date", DATE_22, "location", LOCATION],
-    ...["content-encoding", "gzip"],
-    ...["set-cookie", "foo=ASDJKHQKBZXOQWEOPIUAXQWEOIU; max-age=3600; version=1"],
+    ":status",
+    "200",
+    "cache-control",
+    "private",
+    "date",
+    DATE_22,
+    "location",
+    LOCATION,
+    "content-encoding",
+    "gzip",
+    "set-cookie",
+    "foo=ASDJKHQKBZXOQWEOPIUAXQWEOIU; max-age=3600; version=1",
   ],
 ] as const;
 

@@ -136,8 +136,18 @@ export function nameOf(code: number): string {
 }
 
 export const REQUEST: readonly string[] = [
-  ...[":method", "POST", ":scheme", "http", ":path", "/test.Echo/Unary", ":authority", "a"],
-  ...["te", "trailers", "content-type", "application/grpc"],
+  ":method",
+  "POST",
+  ":scheme",
+  "http",
+  ":path",
+  "/test.Echo/Unary",
+  ":authority",
+  "a",
+  "te",
+  "trailers",
+  "content-type",
+  "application/grpc",
 ];
 
 /** Encodes `text` as a length-prefixed gRPC message. */

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { check, loadPlan, run } from "../../src/index.ts";
 import { SMALL_PLAN, Workspace } from "../support/faultline.ts";
 
-test("three members pass a plan that partitions the leader, and its folder is checked the same way again", async (t) => {
+test("three members pass a plan that partitions the leader, and rechecking the run folder gives the same result", async (t) => {
   const place = new Workspace(SMALL_PLAN);
   t.after(() => place.remove());
   const lines: string[] = [];

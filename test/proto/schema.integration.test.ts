@@ -20,8 +20,14 @@ function rows(file: string): Record<string, string>[] {
 }
 
 const PACKAGES = [
-  ...["etcdserverpb", "mvccpb", "authpb", "membershippb", "leasepb"],
-  ...["v3lockpb", "v3electionpb", "grpc.health.v1"],
+  "etcdserverpb",
+  "mvccpb",
+  "authpb",
+  "membershippb",
+  "leasepb",
+  "v3lockpb",
+  "v3electionpb",
+  "grpc.health.v1",
 ];
 const LEFT_OUT = new Set([
   // A proto2 message used only in etcd's WAL. Our WAL has its own metadata record.

@@ -20,9 +20,23 @@ type Count = Exclude<keyof MethodStats, "method" | "ended">;
 
 /** grpc-go's names for the status codes, indexed by code. */
 const CODES = [
-  ...["OK", "Canceled", "Unknown", "InvalidArgument", "DeadlineExceeded", "NotFound", "AlreadyExists"],
-  ...["PermissionDenied", "ResourceExhausted", "FailedPrecondition", "Aborted", "OutOfRange", "Unimplemented"],
-  ...["Internal", "Unavailable", "DataLoss", "Unauthenticated"],
+  "OK",
+  "Canceled",
+  "Unknown",
+  "InvalidArgument",
+  "DeadlineExceeded",
+  "NotFound",
+  "AlreadyExists",
+  "PermissionDenied",
+  "ResourceExhausted",
+  "FailedPrecondition",
+  "Aborted",
+  "OutOfRange",
+  "Unimplemented",
+  "Internal",
+  "Unavailable",
+  "DataLoss",
+  "Unauthenticated",
 ];
 /** Label names in alphabetical order, as Go prints them, because scripts match whole metric lines. */
 const LABELS = ["grpc_method", "grpc_service", "grpc_type"] as const;

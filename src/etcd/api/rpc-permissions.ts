@@ -10,15 +10,27 @@ type RequiredRole = Parameters<Authorizer["authorize"]>[1];
 
 const OPEN: ReadonlySet<string> = pathsOf(Health.Check, Health.Watch, Auth.Authenticate);
 const USER: ReadonlySet<string> = pathsOf(
-  ...[Cluster.MemberList, Maintenance.Status],
+  Cluster.MemberList,
+  Maintenance.Status,
   // Lock and Campaign grant a lease if the request has none, so they need the same role as LeaseGrant.
-  ...[Lock.Lock, Election.Campaign],
-  ...[Lease.LeaseGrant, Lease.LeaseRevoke, Lease.LeaseTimeToLive, Lease.LeaseLeases],
+  Lock.Lock,
+  Election.Campaign,
+  Lease.LeaseGrant,
+  Lease.LeaseRevoke,
+  Lease.LeaseTimeToLive,
+  Lease.LeaseLeases,
 );
 /** Methods that require root. Changes to users and roles do too, but are checked when they are applied. */
 const ROOT: ReadonlySet<string> = pathsOf(
-  ...[Cluster.MemberAdd, Cluster.MemberRemove, Cluster.MemberUpdate, Cluster.MemberPromote],
-  ...[Maintenance.Defragment, Maintenance.Hash, Maintenance.HashKV, Maintenance.MoveLeader, Maintenance.Downgrade],
+  Cluster.MemberAdd,
+  Cluster.MemberRemove,
+  Cluster.MemberUpdate,
+  Cluster.MemberPromote,
+  Maintenance.Defragment,
+  Maintenance.Hash,
+  Maintenance.HashKV,
+  Maintenance.MoveLeader,
+  Maintenance.Downgrade,
   KV.Compact,
 );
 
@@ -39,11 +51,27 @@ export function requiredRoleOf(path: string): (request: unknown) => RequiredRole
  * must work without one.
  */
 const LINEARIZABLE: ReadonlySet<string> = pathsOf(
-  ...[Cluster.MemberAdd, Cluster.MemberRemove, Cluster.MemberUpdate, Cluster.MemberPromote],
-  ...[KV.Compact, Lease.LeaseRevoke, Maintenance.Alarm, Maintenance.Downgrade, Maintenance.MoveLeader],
-  ...[Auth.AuthEnable, Auth.AuthDisable, Auth.AuthStatus],
-  ...[Auth.UserAdd, Auth.UserDelete, Auth.UserChangePassword, Auth.UserGrantRole, Auth.UserRevokeRole],
-  ...[Auth.RoleAdd, Auth.RoleDelete, Auth.RoleGrantPermission, Auth.RoleRevokePermission],
+  Cluster.MemberAdd,
+  Cluster.MemberRemove,
+  Cluster.MemberUpdate,
+  Cluster.MemberPromote,
+  KV.Compact,
+  Lease.LeaseRevoke,
+  Maintenance.Alarm,
+  Maintenance.Downgrade,
+  Maintenance.MoveLeader,
+  Auth.AuthEnable,
+  Auth.AuthDisable,
+  Auth.AuthStatus,
+  Auth.UserAdd,
+  Auth.UserDelete,
+  Auth.UserChangePassword,
+  Auth.UserGrantRole,
+  Auth.UserRevokeRole,
+  Auth.RoleAdd,
+  Auth.RoleDelete,
+  Auth.RoleGrantPermission,
+  Auth.RoleRevokePermission,
 );
 
 /**

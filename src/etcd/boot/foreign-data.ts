@@ -26,7 +26,13 @@ function restoreCommand(config: Config, database: string, dataDir: string): stri
   const { name, initialCluster, initialClusterToken, advertisePeerUrls } = config;
   const members = [...initialCluster].flatMap(([member, urls]) => urls.map(({ text }) => `${member}=${text}`));
   const args = [
-    ...["etcd-ts", "snapshot", "restore", database, "--skip-hash-check", `--data-dir=${dataDir}`, `--name=${name}`],
+    "etcd-ts",
+    "snapshot",
+    "restore",
+    database,
+    "--skip-hash-check",
+    `--data-dir=${dataDir}`,
+    `--name=${name}`,
     `--initial-cluster=${members.join(",")}`,
     `--initial-advertise-peer-urls=${advertisePeerUrls.join(",")}`,
     `--initial-cluster-token=${initialClusterToken}`,

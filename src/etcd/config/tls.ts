@@ -57,8 +57,14 @@ const TLS_FLAGS = {
     "client-crl-file",
   ],
   peer: [
-    ...["peer-cert-file", "peer-key-file", "peer-trusted-ca-file", "peer-client-cert-file", "peer-client-key-file"],
-    ...["peer-cert-allowed-cn", "peer-cert-allowed-hostname", "peer-crl-file"],
+    "peer-cert-file",
+    "peer-key-file",
+    "peer-trusted-ca-file",
+    "peer-client-cert-file",
+    "peer-client-key-file",
+    "peer-cert-allowed-cn",
+    "peer-cert-allowed-hostname",
+    "peer-crl-file",
   ],
 } as const;
 

@@ -121,7 +121,7 @@ async function verifyAndBootstrap(
   const logged = applied === null ? undefined : opened.entries[applied.index - baseIndex - 1];
   if (logged !== undefined && logged.term !== applied?.term)
     throw new WalDamageError(
-      `wal: the end of the log is lost: its entry ${logged.index} is of term ${logged.term}, and that in ${files.storeName} of term ${applied?.term}`,
+      `wal: the end of the log is lost: its entry ${logged.index} has term ${logged.term}, but the same entry in ${files.storeName} has term ${applied?.term}`,
     );
   const storage = new Storage(options, opened, files, backend);
   if (storage.base === null && options.bootstrap !== null) {

@@ -51,7 +51,7 @@ export function whyRejected(hello: Hello | null, { identity, isAllowed, isRemove
   if (clusterId !== identity.cluster)
     return `cluster ID mismatch: peer ${hex(from)} belongs to ${hex(clusterId)}, this member to ${hex(identity.cluster)}`;
   if (isRemoved(from)) return REMOVED;
-  if (to !== identity.member) return `peer ${hex(from)} looks for member ${hex(to)}, this is ${hex(identity.member)}`;
+  if (to !== identity.member) return `peer ${hex(from)} expects member ${hex(to)}, but this is ${hex(identity.member)}`;
   return isAllowed(from) ? null : `member ${hex(from)} is not part of this cluster`;
 }
 

@@ -18,7 +18,8 @@ const SPAN = 2 ** 32;
 export async function takeStartNumber(disk: Disk, wallMs: number): Promise<number> {
   const before = (await disk.list(".")).includes(FILE) ? parse(await disk.read(FILE)) : 0;
   const number = Math.max(Math.floor(wallMs * 1000), before + SPAN);
-  if (!Number.isSafeInteger(number)) throw new WalError(`${FILE}: no number is left above ${before}`);
+  if (!Number.isSafeInteger(number))
+    throw new WalError(`${FILE}: the start number ${before} is too large to increment`);
   await replaceFile(disk, FILE, `${number}\n`);
   return number;
 }

@@ -219,7 +219,7 @@ export class LeaseHolders {
       check: (_, revision, { first, last }) => {
         const index = model.leases.get(id)?.endedAt ?? ALIVE;
         const isEnded = index > first && index <= last;
-        checker.expect(isEnded, text, () => `a revocation, but it ended at ${index}`);
+        checker.expect(isEnded, text, () => `a revocation, but the lease ended at entry ${index}`);
         if (!isEnded) return "";
         checker.expect(revision === model.revisionAt(index), text, () => `revision ${revision}`);
         checker.expectDurable(text, index);

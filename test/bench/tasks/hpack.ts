@@ -3,8 +3,20 @@ import type { Bench } from "tinybench";
 import { HpackDecoder, HpackEncoder } from "../../../src/grpc/hpack.ts";
 
 const REQUEST: readonly string[] = [
-  ...[":method", "POST", ":scheme", "http", ":path", "/etcdserverpb.KV/Range", ":authority", "127.0.0.1:2379"],
-  ...["te", "trailers", "content-type", "application/grpc", "user-agent", "grpc-go/1.71.1"],
+  ":method",
+  "POST",
+  ":scheme",
+  "http",
+  ":path",
+  "/etcdserverpb.KV/Range",
+  ":authority",
+  "127.0.0.1:2379",
+  "te",
+  "trailers",
+  "content-type",
+  "application/grpc",
+  "user-agent",
+  "grpc-go/1.71.1",
 ];
 
 function encode(encoder: HpackEncoder, timeout: string): Buffer {

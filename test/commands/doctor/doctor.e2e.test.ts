@@ -109,7 +109,7 @@ test("tools on the PATH are listed with version and path, as are cached etcd bui
   assert.equal(docker.found, `a client (27.5.1) without an engine: ${ABSENT_ENGINE} (DOCKER_HOST) does not exist`);
 });
 
-test("a tool that fails or prints no version is poor, and its last output is shown", async () => {
+test("a tool that fails or prints no version is rated poor, and its last output is shown", async () => {
   const run = await doctor(
     { programs: { etcd: "echo broken library >&2; exit 127", go: "echo hello", etcdctl: "kill -9 $$" } },
     "--json",

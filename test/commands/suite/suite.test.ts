@@ -63,7 +63,7 @@ test("a suite that cannot run, or would check nothing, is rejected with the posi
     await errorOf(`${head}upgrades: [steady]\n`, { against: "ts" }),
     /requires a plan with an upgrade fault/,
   );
-  assert.match(await errorOf(`${head}reference: ts\nplans: [steady]\n`), /^3:1 reference: expected a fixed build/);
+  assert.match(await errorOf(`${head}reference: ts\nplans: [steady]\n`), /^3:1 reference: expected a pinned build/);
 });
 
 test("known failures, accepted regressions and baseline thresholds that can match nothing are rejected", async () => {

@@ -66,7 +66,7 @@ test("the operation limit is 128, shared between a transaction and those nested 
   assert.equal(validateTxn(txn([...parent, nested([put("x"), put("y")])])), ETCD_ERRORS.tooManyOperations);
 });
 
-test("an operation without a request is rejected with etcd's odd text", () => {
+test("an operation without a request is rejected with etcd's misleading error text", () => {
   assert.equal(validateTxn(txn([{ request: null }])), ETCD_ERRORS.keyNotFound);
 });
 

@@ -193,7 +193,7 @@ test("an unreadable CRL rejects every certificate until it is replaced", async (
   assert.equal(member.logged(/revocation list cannot be used/), 6, "one line for each breakage");
 });
 
-test("a decoy with the name of a revoked intermediate CA does not hide it", async (context) => {
+test("a decoy certificate with the name of a revoked intermediate CA does not hide the revocation", async (context) => {
   const member = await start(context, "peer", { ca: root.cert, crl: revocationList(root) });
   const leaf = issue("leaf", { by: sibling, hosts: HERE });
   assert.equal(await member.admits(chained(leaf, root, sibling)), true, "in any order");

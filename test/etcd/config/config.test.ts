@@ -18,7 +18,7 @@ function errorOf(argv: readonly string[], env: Record<string, string> = {}): str
   return result.message;
 }
 
-test("without flags it is etcd's default member", () => {
+test("without flags the configuration is etcd's default", () => {
   const defaults = config([]);
   assert.equal(defaults.name, "default");
   assert.equal(defaults.dataDir, "default.etcd");
@@ -41,7 +41,7 @@ test("an empty data directory is the default one, as in etcd", () => {
   assert.equal(config([], { ETCD_DATA_DIR: "" }).dataDir, "default.etcd");
 });
 
-test("the progress interval of watches is one of Go's durations, under its old name or its new one", () => {
+test("the watch progress interval is a Go duration, under the flag's old or new name", () => {
   const of = (...argv: string[]): number => config(argv).watchProgressMs;
   assert.equal(of(), 600_000);
   assert.equal(of("--watch-progress-notify-interval=1h2m3.5s"), 3_723_500);
@@ -83,7 +83,7 @@ test("--initial-cluster lists the initial members, some with several URLs", () =
   );
 });
 
-test("dial overrides are repeated or listed", () => {
+test("dial overrides may be given as repeated flags or as a list", () => {
   const overrides = config([
     ...OWN,
     "--peer-dial-override=b=http://127.0.0.1:12",
@@ -158,7 +158,7 @@ test("an initial cluster that does not fit this member is parsed, and refused by
   }
 });
 
-test("a negative quota means none, 0 etcd's default", () => {
+test("a negative quota disables the quota, and 0 selects etcd's default", () => {
   assert.equal(config(["--quota-backend-bytes=-1"]).quotaBytes, null);
   assert.equal(config(["--quota-backend-bytes", "4096"]).quotaBytes, 4096);
 });
@@ -290,7 +290,7 @@ test("the flags of kubeadm and of etcd's container guide are accepted without wa
   for (const line of [kubeadm, container]) assert.deepEqual(warningsOf(line.split(/\s+/)), []);
 });
 
-test("feature gates are etcd's", () => {
+test("feature gates match etcd's", () => {
   assert.deepEqual(warningsOf(["--feature-gates=LeaseCheckpoint=true, PriorityRequest=true"]), [
     "--feature-gates PriorityRequest has no effect: requests are not prioritized",
   ]);

@@ -171,7 +171,7 @@ test("with an older member in the cluster, only entries that it can decode are p
   assert.deepEqual(answers, [false, false, true, true]);
 });
 
-test("ranges of a write transaction run only where its client waits, and not on replay", async (context) => {
+test("the ranges of a write transaction run only on the member that its client called, and not on replay", async (context) => {
   const { cluster, follower, checkReplay } = await started(context);
   const prototype = Object.getPrototypeOf(follower.member.store) as typeof follower.member.store;
   const reads = (["scan", "range"] as const).map((method) => context.mock.method(prototype, method));

@@ -253,7 +253,7 @@ describe("the log (P 5.3)", () => {
     assert.equal(ready.mustSync, false, "a commit index is not worth a sync");
   });
 
-  test("after a restart the saved commit index is the commit index", () => {
+  test("a restart restores the saved commit index", () => {
     const raft = new RaftFixture({ log: [1, 1, 1], commit: 2 });
     assert.deepEqual(
       raft.take().entriesToApply.map(({ index }) => index),
@@ -310,7 +310,7 @@ describe("safety (P 5.4)", () => {
     assert.equal(raft.core.status.committed, 4);
   });
 
-  test("a leader counts itself only as far as it has synced (D3)", () => {
+  test("a leader counts towards a quorum only for entries that it has synced (D3)", () => {
     const raft = new RaftFixture();
     raft.becomeLeader();
     raft.accept(2, 1);

@@ -203,7 +203,7 @@ test("a log whose lost tail had replaced an entry that the store has applied is 
   disk.put(segment, disk.contents(segment).subarray(0, Number(/ at (\d+) /.exec(lastBatch)?.[1])));
   await assert.rejects(
     open(disk),
-    /^WalError: wal: the end of the log is lost: its entry 1 is of term 1, and that in snap\/db of term 2/,
+    /^WalError: wal: the end of the log is lost: its entry 1 has term 1, but the same entry in snap\/db has term 2/,
   );
 });
 

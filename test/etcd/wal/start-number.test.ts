@@ -6,7 +6,7 @@ import { WalError } from "../../../src/etcd/wal/segment.ts";
 import { takeStartNumber } from "../../../src/etcd/wal/start-number.ts";
 import { MemoryDisk } from "../../support/disk.ts";
 
-test("a clock that is set back does not set the number back", async () => {
+test("setting the clock back does not lower the start number", async () => {
   const disk = new MemoryDisk();
   const first = await takeStartNumber(disk, 1_700_000_000_000);
   assert.equal(first, 1_700_000_000_000_000);

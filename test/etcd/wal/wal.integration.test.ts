@@ -92,7 +92,7 @@ for (const rest of ["the file's end", "zeros"] as const) {
   });
 }
 
-test("a power cut during a write keeps every acknowledged batch, and of the last one all or nothing", async () => {
+test("a power cut during a write keeps every acknowledged batch, and all or nothing of the last batch", async () => {
   await fc.assert(
     fc.asyncProperty(drafts(8), draft, fc.nat(600), preallocation, keeping, async (all, last, size, zeros, keeps) => {
       const { disk, logs, wal } = await written(all, size, zeros);
@@ -129,7 +129,7 @@ test("a power cut that loses any set of the last batch's sectors is repaired, an
   }
 });
 
-test("any flipped bit makes the log fail with file and offset", async () => {
+test("any flipped bit is reported with file and offset", async () => {
   await fc.assert(
     fc.asyncProperty(drafts(8), fc.nat(300), fc.nat(), fc.nat(7), async (all, size, position, bit) => {
       const { disk, wal } = await written(all, size);

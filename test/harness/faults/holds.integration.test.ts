@@ -51,7 +51,7 @@ test("a member that two faults pause is resumed once, when the second has healed
   }
 });
 
-test("a proxy that two cuts close opens when the second has healed", { timeout }, async (t) => {
+test("a proxy that is blocked by two faults reopens when the second has healed", { timeout }, async (t) => {
   const { cluster, toxiproxy } = await fakeCluster(t);
   const closed = async () => (await toxiproxy.proxies()).filter(({ enabled }) => !enabled).length;
   const leader = begin({ kind: "partition", isolate: "leader", as: "refusal" }, cluster, 1);

@@ -365,7 +365,7 @@ function watchVerdict(driver: LoadDriver): string {
   return checkWatch(operations, events, watchers, { ...options, waited: { unresponsiveMembers: [] } }).verdict;
 }
 
-test("a fence shows events dropped at the end as a violation, and late events as none", async () => {
+test("with a fence, events dropped at the end are a violation, and late events are not", async () => {
   const options = { fenceAfterMs: 20 };
   await withDriver(async ({ driver, server }) => {
     server.dropsEvents = true;

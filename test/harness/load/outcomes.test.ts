@@ -51,7 +51,7 @@ test("a NOSPACE error is a definite failure from the alarm until the next succes
   assert.equal(refusals.refused(0, 10 * second, 11 * second), true);
 });
 
-test("a reason names the code in words", () => {
+test("a failure reason includes the name of the status code", () => {
   assert.equal(reasonOf(new GrpcError(StatusCode.DEADLINE_EXCEEDED, "late")), "deadline exceeded: late");
   assert.equal(reasonOf(new GrpcError(77, "odd")), "code 77: odd");
 });

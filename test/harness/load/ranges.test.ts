@@ -19,7 +19,7 @@ function responseWith(shown: Readonly<Record<number, number>>, rest: Partial<Ran
   return RangeResponse.create({ header, kvs, count: kvs.length, ...rest });
 }
 
-test("a range always reads as many keys, and the last one ends with the prefix", () => {
+test("every range reads the same number of keys, and the last range ends at the end of the prefix", () => {
   const ranges = new Ranges(keys, values, 4);
   assert.deepEqual([ranges.from(2), ranges.from(9)], [2, 6]);
   assert.deepEqual(ranges.endBytes(2), keys.bytes(6));

@@ -27,7 +27,7 @@ test("the seed determines the sequence of operations", () => {
   assert.notDeepEqual(generated(7, 500), generated(8, 500));
 });
 
-test("classes are chosen by weight, and never without one", () => {
+test("classes are chosen by weight, and a class without a weight is never chosen", () => {
   const counts = OPERATION_CLASSES.map((_, kind) => generated(1, 10_000).filter((one) => one.kind === kind).length);
   const [linearizable, serializable, puts, deletes] = counts as [number, number, number, number];
   assert.equal(serializable + deletes, 0);

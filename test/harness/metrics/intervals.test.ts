@@ -73,7 +73,7 @@ test("a fault that outlasts its phase continues in the next; an interrupted phas
   );
 });
 
-test("a fault that spans a whole phase names all of it; healed between phases, it does not affect the next", () => {
+test("a phase-long fault names the whole interval, and does not affect the next phase if healed before it", () => {
   assert.deepEqual(
     intervals(
       ["slow", "calm"],

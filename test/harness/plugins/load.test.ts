@@ -58,7 +58,7 @@ test("a plan cannot name a URL or a package in place of a file", async (t) => {
   await assert.rejects(loadPlan(setUp(t, "{ a: b }").plan), /plugins: expected a list/);
 });
 
-test("a plugin that cannot be imported is one line", async (t) => {
+test("a plugin that cannot be imported gives a one-line error", async (t) => {
   const { plan, plugin } = setUp(t);
   writeFileSync(plugin, "export default {");
   await assert.rejects(loadPlan(plan, { trust: true }), {

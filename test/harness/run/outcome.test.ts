@@ -79,7 +79,7 @@ test("a part's failure survives any number of later attempts that pass", () => {
   );
 });
 
-test("a part has the same status and exit code inside a whole as on its own", () => {
+test("a part has the same status and exit code in a combined outcome as on its own", () => {
   fc.assert(
     fc.property(anyExpected, anyEvidence, (expected, evidence) => {
       const part = decideOutcome(expected, evidence);

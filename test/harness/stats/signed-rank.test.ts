@@ -21,7 +21,7 @@ test("too few values give an unbounded interval", () => {
   assert.deepEqual(hodgesLehmann([1, 2, 3], 0.025), { median: 2, low: -Infinity, high: Infinity });
 });
 
-test("each end of the interval errs at close to its nominal rate", () => {
+test("the error rate at each end of the interval is close to the nominal one", () => {
   const prng = new Prng(5);
   const rounds = 4000;
   let below = 0;

@@ -14,10 +14,14 @@ import { CA, CLIENT, pemFile, UNTRUSTED } from "../../support/tls.ts";
 const KEY = new TextEncoder().encode("k");
 const NAMES = ["a", "b", "c"];
 const TLS_FLAGS = [
-  ...[`--cert-file=${pemFile("server")}`, `--key-file=${pemFile("server-key")}`],
-  ...[`--trusted-ca-file=${pemFile("ca")}`, "--client-cert-auth"],
-  ...[`--peer-cert-file=${pemFile("server")}`, `--peer-key-file=${pemFile("server-key")}`],
-  ...[`--peer-trusted-ca-file=${pemFile("ca")}`, "--peer-client-cert-auth"],
+  `--cert-file=${pemFile("server")}`,
+  `--key-file=${pemFile("server-key")}`,
+  `--trusted-ca-file=${pemFile("ca")}`,
+  "--client-cert-auth",
+  `--peer-cert-file=${pemFile("server")}`,
+  `--peer-key-file=${pemFile("server-key")}`,
+  `--peer-trusted-ca-file=${pemFile("ca")}`,
+  "--peer-client-cert-auth",
   // Many operators restrict the cipher suites like this.
   "--cipher-suites=TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256,TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256",
 ];

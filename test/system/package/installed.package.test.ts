@@ -67,7 +67,7 @@ test("the plugin's check finds lost increments, and the pack of that run needs c
   faultline(0, "validate pack.yaml --plugin counter.mjs");
 });
 
-test("a plugin's target is launched, and one that cannot be is one line", (t) => {
+test("a plugin's target is launched, and a failed launch gives a one-line error", (t) => {
   assert.match(
     faultline(69, "run counter.yaml --trust --plugin nice.mjs --target nice-etcd=/nowhere --out none"),
     /nowhere/,

@@ -153,7 +153,7 @@ class PageReader {
 
   *#tree({ root, depth, entries }: Tree, compare: Walk["compare"], visit: RecordVisitor): Generator<void> {
     const walk: Walk = { depth, compare, visit, entries: 0 };
-    if (depth > DEPTH_MAX) throw this.#damage(`its meta page gives a tree ${depth} levels`);
+    if (depth > DEPTH_MAX) throw this.#damage(`its meta page has an invalid tree depth of ${depth}`);
     // An empty tree has a root of all one bits, which rounds to 2^64.
     if (root !== 2 ** 64) yield* this.#page(walk, root, 1, null, null);
     if (walk.entries !== entries) throw this.#damage(`a tree has ${walk.entries} records, expected ${entries}`);

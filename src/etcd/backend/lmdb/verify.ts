@@ -96,6 +96,6 @@ function readManifest(path: string, bytes: Uint8Array | null): Manifest {
 
 function unknownBucket(path: string, number: number, hasManifest: boolean): BackendError {
   return number === OLD_KEY_BUCKET_NUMBER && !hasManifest
-    ? new BackendError(`${path}: an earlier version of this server wrote it, whose buckets were in another order`)
+    ? new BackendError(`${path}: written by an earlier version of this server, which ordered its buckets differently`)
     : new DamageError(path, `a record is in the unknown bucket ${number}`);
 }

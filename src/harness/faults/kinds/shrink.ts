@@ -33,7 +33,7 @@ export const SHRINK: FaultKind<{ readonly to?: number | undefined }> = {
     const membership = new Membership(context);
     return {
       members: leaving,
-      description: `the cluster shrinks from ${all.length} members to ${to}, and grows again: without ${leaving.join(", ")}`,
+      description: `the cluster shrinks from ${all.length} members to ${to} by removing ${leaving.join(", ")}, and grows again`,
       async sustain(ended) {
         for (const member of leaving) await membership.remove(member);
         if (!ended.aborted) await delay(2 ** 31 - 1, undefined, { signal: ended }).catch(() => undefined);

@@ -15,11 +15,11 @@ export function whyNoUpgrade(from: ServerBuild, to: ServerBuild, back: boolean):
   if (from.version === undefined || to.version === undefined) return null;
   const [before, after] = [minorOf(from.version), minorOf(to.version)];
   if (Math.abs(after - before) > 1)
-    return `etcd moves by one minor version at a time, so not from ${from.version} to ${to.version}`;
+    return `cannot go from ${from.version} to ${to.version}: etcd upgrades and downgrades one minor version at a time`;
   const goesDown = after < before || (back && after > before);
   if (!goesDown || Math.max(before, after) >= DOWNGRADES_FROM) return null;
   const [newer, older] = after > before ? [to.version, from.version] : [from.version, to.version];
-  return `etcd supports downgrades only from 3.${DOWNGRADES_FROM} on, so not from ${newer} to ${older}`;
+  return `cannot downgrade from ${newer} to ${older}: etcd supports downgrades only from 3.${DOWNGRADES_FROM} on`;
 }
 
 /** The version to pass to the Downgrade API ("3.6.0") before this switch, or null if the switch is no downgrade. */

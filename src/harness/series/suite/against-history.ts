@@ -125,7 +125,7 @@ function regressionEvidence(
 function doubtText({ first, host }: Regression, current: SeriesRun): string {
   const foundOn = hostKind(first.suiteRun.machine);
   if (foundOn !== hostKind(current.machine))
-    return `; it is open on another kind of host (${foundOn}), and this one has no baseline from before it`;
+    return `; it is open on another kind of host (${foundOn}), and this host has no baseline from before the regression`;
   return host?.isCause === true ? `; the host's ${host.probe} probe changed too, ${formatChange(host.ratio)}` : "";
 }
 

@@ -51,7 +51,7 @@ export async function runOnce(request: RunRequest, { program, environment }: Lau
   });
   const tookMs = Math.round(performance.now() - startedMs);
   const { exitCode, report, error } = end;
-  const stopped = `The run was stopped after ${formatDuration(tookMs * 1e6)}: it hung, or something else signalled it`;
+  const stopped = `The run was stopped after ${formatDuration(tookMs * 1e6)}: it hung, or another process sent it a signal`;
   const base: Attempt = {
     part: job.part,
     plan: job.entry.name,

@@ -220,14 +220,14 @@ const keep = z
 
 const suiteSchema = z
   .strictObject({
-    name: z.string().regex(/^[a-z0-9][a-z0-9-]{0,39}$/, "lower-case letters, digits and dashes, at most 40"),
+    name: z.string().regex(/^[a-z0-9][a-z0-9-]{0,39}$/, "must be at most 40 lower-case letters, digits and dashes"),
     description: z.string().max(500).default(""),
     budget: duration.describe("The time limit for the whole suite run, including its self-checks."),
     targets: targets.default(["ts"]),
     against: target.describe("The previous build, for `upgrades` and `compare`. --against overrides it.").optional(),
     reference: target
-      .refine((text) => /^(ts|etcd)[=@]/.test(text), "expected a fixed build: etcd@3.7.3, etcd=BINARY or ts=DIR")
-      .describe("A fixed build that runs first and last. A change in its CPU per request reveals a noisy host.")
+      .refine((text) => /^(ts|etcd)[=@]/.test(text), "expected a pinned build: etcd@3.7.3, etcd=BINARY or ts=DIR")
+      .describe("A pinned build that runs first and last. A change in its CPU per request reveals a noisy host.")
       .optional(),
     mustFail: mustFail
       .nullable()

@@ -161,7 +161,7 @@ test("a class that mostly fails while faults excuse nearly all of its requests g
   assert.equal(kindOf({ events: fault(1, 35), put }), "pass");
 });
 
-test("a fault excuses what is in flight at its start, and ten election timeouts after its end", () => {
+test("a fault excuses requests in flight at its start, and those up to ten election timeouts after its end", () => {
   const events = fault(5, 10);
   assert.equal(kindOf({ events, put: between(3, 20, DEADLINE_REASON) }), "pass");
   assert.equal(kindOf({ events, put: between(3, 20, INTERNAL) }), "liveness");
@@ -170,7 +170,7 @@ test("a fault excuses what is in flight at its start, and ten election timeouts 
   assert.equal(kindOf({ events: events.slice(0, 1), put: between(5, 40, INTERNAL) }), "pass");
 });
 
-test("an injection that failed halfway, and a kill from outside, excuse like faults", () => {
+test("an injection that failed halfway, and a kill from outside, excuse errors as faults do", () => {
   const put = between(5, 20, NO_LEADER);
   const faults = [{ name: "cut", fault: { kind: "kill" }, phase: "steady", atMs: 5000, durationMs: 5000 }];
   const unproven = { atNs: 10 * S, kind: "fault-unproven", fault: "cut", reason: "" } as const;

@@ -29,7 +29,7 @@ const written = (): HistoryBuilder =>
     .put("a", "2", 3, { at: [20, 30] })
     .delete("a", 1, 4, { at: [40, 50] });
 
-test("everything in order is valid, and a late watcher need not see earlier events", () => {
+test("a complete, ordered event stream is valid, and a late watcher need not see earlier events", () => {
   const all = written()
     .opened(1, 2, 0)
     .event(1, "a", "1", 2, 1, 11)

@@ -20,7 +20,7 @@ const timeout = 90_000;
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const etcd = (version: string): ServerBuild => buildOf(`etcd@${version}`);
 
-test("Go etcd moves by one minor version, and downgrades only from 3.6 on", () => {
+test("Go etcd upgrades one minor version at a time, and downgrades only from 3.6 on", () => {
   const allowed = (from: string, to: string, back: boolean): boolean =>
     whyNoUpgrade(etcd(from), etcd(to), back) === null;
   assert.equal(allowed("3.4.23", "3.5.9", false), true);
