@@ -196,17 +196,15 @@ test("a lease that the store has lost is recorded once and gets no more keepaliv
 
 test("replaced leases are revoked oldest first, and get no requests afterwards", async () => {
   await withLeases({ plan: { count: 3, replaceEveryMs: 60 } }, async ({ servers, leases, records, until }) => {
-    const [server] = servers as [LeaseServer];
     await until((all) => all.filter(({ action, member }) => action === "grant" && member === "n1").length > 4);
     await leases.end();
-    const { revoked } = server;
-    assert.ok(revoked.length >= 3);
-    assert.deepEqual(
-      revoked,
-      revoked.map((_, i) => FIRST_LEASE + BigInt(i)),
-    );
+    // A lease's age is the order in which the grants returned, which need not be the order of their IDs or members.
+    const granted = records().flatMap(({ action, lease }) => (action === "grant" ? [lease] : []));
+    const revoked = servers.flatMap((server) => server.revoked.map(leaseName));
+    assert.ok(revoked.length >= 3 && revoked.length < granted.length);
+    assert.deepEqual(revoked.toSorted(), granted.slice(0, revoked.length).toSorted());
     assert.deepEqual(earlyExpiries(records()), []);
-    for (const lease of revoked.map(leaseName)) {
+    for (const lease of revoked) {
       const last = records().findLast((record) => record.lease === lease);
       assert.deepEqual([last?.action, last?.outcome], ["time-to-live", { kind: "ok", ttlSeconds: 4 }]);
     }
