@@ -1,4 +1,4 @@
-/** The result of `suite` and `merge`, for the terminal and every other output. */
+/** Formats the result of `suite` and `merge` for the terminal, and for the JSON, JUnit and Markdown outputs. */
 import { join } from "node:path";
 import { SUITE_HISTORY_FILE } from "../../harness/history/suite-history.ts";
 import { type Evidence, evidenceOf } from "../../harness/model/outcome.ts";

@@ -48,7 +48,7 @@ export interface UnresponsivePhase {
   readonly phase: string;
   readonly requests: number;
   readonly answered: number;
-  /** The most common error; empty if there were no requests at all. */
+  /** The most common error of the phase's requests. Empty if the phase sent none. */
   readonly reason: string;
 }
 

@@ -25,7 +25,7 @@ export class Bench {
   readonly canceled: number[] = [];
   /** The calls that await a response, oldest first. */
   readonly waiting: Done[] = [];
-  /** Called for each call in place of queueing it. */
+  /** If set, it handles each request of the fake store, instead of `waiting` collecting them. */
   serve: ((done: Done) => void) | null = null;
   connected = true;
   stoppedAtMs: number | null = null;
