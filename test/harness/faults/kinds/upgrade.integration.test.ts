@@ -59,7 +59,10 @@ checks: [converged]
     [["etcd@3.7.3", "Go etcd", "3.7.3"]],
   );
   const refused = (own: ServerBuild): void => refuseBuilds(plan, BUILT_IN, { initial: own, others: builds });
-  assert.throws(() => refused(etcd("3.5.9")), /^RunError: fault upgrade-etcd-3-7-3: cannot go from 3\.5\.9 to 3\.7\.3: .*one minor version at a time$/);
+  assert.throws(
+    () => refused(etcd("3.5.9")),
+    /^RunError: fault upgrade-etcd-3-7-3: cannot go from 3\.5\.9 to 3\.7\.3: .*one minor version at a time$/,
+  );
   refused(etcd("3.6.17"));
 });
 
