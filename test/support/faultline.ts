@@ -8,6 +8,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
+/** Turns a wait for text that never comes into a failure instead of a hang. */
+const STDERR_TIMEOUT_MS = 180_000;
+
 export const FAULTLINE: string = fileURLToPath(new URL("../../src/main.js", import.meta.url));
 
 export interface CommandResult {
@@ -52,7 +55,10 @@ export class Faultline {
 
   /** Resolves once stderr matches the pattern. Rejects if the process exits first. */
   async waitForStderr(pattern: RegExp): Promise<void> {
+    const timeout = AbortSignal.timeout(STDERR_TIMEOUT_MS);
+    timeout.addEventListener("abort", () => this.#changed());
     while (!pattern.test(this.#stderr)) {
+      if (timeout.aborted) throw new Error(`timed out waiting for ${pattern}:\n${this.#stderr}`);
       if (this.process.exitCode !== null || this.process.signalCode !== null)
         throw new Error(`exited without printing ${pattern}:\n${this.#stderr}`);
       await new Promise<void>((resolve) => {

@@ -9,7 +9,7 @@ import { after, type TestContext, test } from "node:test";
 import tls from "node:tls";
 import { Prng } from "../../../src/base/prng.ts";
 import { EtcdClient } from "../../../src/client/client.ts";
-import { CommandError } from "../../../src/commands/shared/exit.ts";
+import { exitCodeOf } from "../../../src/commands/shared/exit.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
 import type { TlsOptions } from "../../../src/env/node/streams-tls.ts";
@@ -282,7 +282,7 @@ test("incompatible plans, endpoints and options give a one-line error and exit c
   for (const [plan, target, options, line] of cases)
     await assert.rejects(
       access(plan, target, options),
-      (error) => error instanceof CommandError && error.exitCode === 64 && line.test(error.message),
+      (error) => exitCodeOf(error) === 64 && line.test((error as Error).message),
       String(line),
     );
   for (const near of ["127.9.9.9:1", "localhost", "[0:0:0:0:0:0:0:1]:2"])

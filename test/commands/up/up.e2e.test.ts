@@ -233,7 +233,7 @@ test("a crash is reported, and the logs are kept after the cluster stops", async
   const overview = await up.overview();
   assert.equal(parseExamples(overview).has("heal the partition"), false, "a single member has no partition example");
   process.kill(up.member("n1").pid, "SIGABRT");
-  await up.program.waitForStderr(/n1 was terminated by SIGABRT: it crashed and stays down, its log is .*n1\.log/);
+  await up.program.waitForStderr(/n1 was terminated by SIGABRT: it crashed and stays down; see .*n1\.log/);
   const { code, stderr } = await up.signal("SIGINT");
   assert.equal(code, 0, stderr);
   assert.match(stderr, /the logs are kept in /);
