@@ -11,6 +11,7 @@ export { etcdFlags } from "./harness/cluster/targets/command-line.ts";
 export type { MemberSettings, ServerBuild, TargetKind } from "./harness/cluster/targets/target.ts";
 export type { ActiveFault, FaultContext, FaultKind } from "./harness/faults/fault.ts";
 export { chooseMember } from "./harness/faults/members/choose.ts";
+export type { HistoryFormat } from "./harness/history/import/formats.ts";
 export type { Workload, WorkloadContext, WorkloadKind } from "./harness/load/kind.ts";
 export type { CustomRecord, OperationRecord } from "./harness/model/history.ts";
 export type { Metric } from "./harness/model/metric.ts";
@@ -32,6 +33,7 @@ export {
   type TestMember,
 } from "./library/cluster.ts";
 export {
+  type CheckOptions,
   check,
   type LoadPlanOptions,
   loadPlan,

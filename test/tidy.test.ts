@@ -366,6 +366,7 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
   "src/mutants/main.ts": ["src/mutants", "src/etcd", "src/etcd/server", "src/env/node"],
   "src/library": [
     "src/base",
+    "src/harness/history",
     "src/harness/model",
     "src/harness/plan",
     "src/harness/faults",

@@ -1,5 +1,6 @@
-/** `faultline check`: checks a run folder (rewriting its verdict.json) or a history file. */
-import type { Command } from "commander";
+/** `faultline check`: checks a run folder (rewriting its verdict.json) or a history file, also another tool's. */
+import { type Command, Option } from "commander";
+import { HISTORY_FORMATS, type HistoryFormat } from "../harness/history/import/formats.ts";
 import type { Verdict } from "../harness/model/verdict.ts";
 import { checkPath } from "../harness/run/check-path.ts";
 import { verdictLines } from "./run/summary.ts";
@@ -8,13 +9,16 @@ import { print } from "./shared/print.ts";
 
 export function addCheck(program: Command, exit: (code: number) => void): void {
   addPluginOptions(program.command("check"))
-    .argument("<path>", "a run folder, a history file, or - for standard input")
+    .argument("<path>", "a run folder, a history file, a report of etcd's robustness tests, or - for standard input")
+    .addOption(new Option("--format <format>", "the history's format; guessed by default").choices(HISTORY_FORMATS))
     .option("--json", "print the verdict as JSON")
-    .action(async (path: string, options: PluginOptions & { readonly json?: true }) => {
-      const verdict = await checkPath(path, await registryOf(options), options.trust === true);
-      await print(options.json ? JSON.stringify(verdict, null, 2) : verdictText(verdict));
-      exit(verdict.exitCode);
-    });
+    .action(
+      async (path: string, options: PluginOptions & { readonly json?: true; readonly format?: HistoryFormat }) => {
+        const verdict = await checkPath(path, await registryOf(options), options.trust === true, options.format);
+        await print(options.json ? JSON.stringify(verdict, null, 2) : verdictText(verdict));
+        exit(verdict.exitCode);
+      },
+    );
 }
 
 function verdictText(verdict: Verdict): string {

@@ -58,7 +58,7 @@ const COMMANDS: readonly CommandEntry[] = [
   },
   {
     usage: "check [options] <path>",
-    description: "rerun the checks on a run folder or a history file",
+    description: "rerun the checks on a run folder, or check a history from faultline, Jepsen, Porcupine or etcd",
     load: async () => (await import("./check.ts")).addCheck,
   },
   {

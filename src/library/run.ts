@@ -3,6 +3,7 @@
 import { dirname } from "node:path";
 import { z } from "zod";
 import { shellWord } from "../base/shell-word.ts";
+import { HISTORY_FORMATS, type HistoryFormat } from "../harness/history/import/formats.ts";
 import { metricsOf } from "../harness/metrics/metrics.ts";
 import type { Metric } from "../harness/model/metric.ts";
 import type { Status } from "../harness/model/outcome.ts";
@@ -138,14 +139,19 @@ export async function run(source: PlanSource | LoadedPlan, options: RunOptions =
   }
 }
 
+export interface CheckOptions extends TrustOptions {
+  /** The history's format, as for `--format`. Default: guessed from the content. */
+  readonly format?: HistoryFormat | undefined;
+}
+
 /**
  * Checks a run folder, whose verdict.json is rewritten, or a history file. Rejects with `RunError` if it cannot be
  * read, and with `PlanError` if it needs a plugin that is missing or not allowed.
  */
-export async function check(path: string, options: TrustOptions = {}): Promise<Verdict> {
-  validateOptions("check", options, TRUST_FIELDS);
+export async function check(path: string, options: CheckOptions = {}): Promise<Verdict> {
+  validateOptions("check", options, { ...TRUST_FIELDS, format: z.enum(HISTORY_FORMATS) });
   if (typeof path !== "string") throw new PlanError("check: expected the path of a run folder or a history file");
-  return await checkPath(path, await registryOf(options), options.trust === true);
+  return await checkPath(path, await registryOf(options), options.trust === true, options.format);
 }
 
 async function load(source: PlanSource, options: RunOptions): Promise<LoadedPlan> {

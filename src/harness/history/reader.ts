@@ -30,11 +30,16 @@ export interface HistoryFile {
 /**
  * Opens a history file, or standard input for "-". Accepts gzip or plain text in any encoding that `TextReader`
  * supports, blank lines, and a missing final newline. Throws `HistoryError`, or a system error if the file cannot be
- * read.
+ * read. `bytes` is the file's content, if the caller has already opened it.
  */
-export async function openHistory(file: string): Promise<HistoryFile> {
+export async function openHistory(
+  file: string,
+  bytes: AsyncIterable<Uint8Array> = readBytes(file),
+): Promise<HistoryFile> {
   const name = displayName(file);
-  const pieces = linesOf(file, name);
+  const pieces = linesOf(bytes, name, (last, linesBefore) => {
+    if (last.startsWith("{") && !isJson(last)) throw truncatedError(name, linesBefore);
+  });
   try {
     let number = 1;
     for (let next = await pieces.next(); next.done !== true; next = await pieces.next()) {
@@ -75,14 +80,21 @@ async function* recordsOf(
   }
 }
 
-/** Yields non-empty batches of complete lines. The last line may lack its newline, but must be a complete record. */
-async function* linesOf(file: string, name: string): AsyncGenerator<readonly string[]> {
+/**
+ * Yields non-empty batches of lines. If the last line lacks its newline, `onUnterminated` is called before it is
+ * yielded. Throws `HistoryError`, with `name` as the file, or a system error.
+ */
+export async function* linesOf(
+  content: AsyncIterable<Uint8Array>,
+  name: string,
+  onUnterminated: (last: string, linesBefore: number) => void,
+): AsyncGenerator<readonly string[]> {
   const reader = new TextReader();
   let rest: string[] = [];
   let restLength = 0;
   let line = 0;
   try {
-    for await (const bytes of readBytes(file)) {
+    for await (const bytes of content) {
       const text = reader.read(bytes);
       const end = text.lastIndexOf("\n");
       if (end >= 0) {
@@ -101,8 +113,9 @@ async function* linesOf(file: string, name: string): AsyncGenerator<readonly str
     throw toHistoryError(error, name, line);
   }
   const last = rest.join("");
-  if (last.startsWith("{") && !isJson(last)) throw truncatedError(name, line);
-  if (last !== "") yield last.split("\n");
+  if (last === "") return;
+  onUnterminated(last, line);
+  yield last.split("\n");
 }
 
 function toHistoryError(error: unknown, name: string, line: number): unknown {

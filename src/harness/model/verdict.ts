@@ -13,11 +13,19 @@ export const CHECK_STATUS: Readonly<Record<VerdictKind, Status>> = {
   unknown: "INCONCLUSIVE",
 };
 
+/** A line of a file that the user supplied, counted from 1. */
+export interface SourceLine {
+  readonly file: string;
+  readonly line: number;
+}
+
 export interface Finding {
   readonly text: string;
   /** History ids of the operations that demonstrate the finding. */
   readonly operations: readonly number[];
   readonly atNs: number | null;
+  /** Only for another tool's history: where each of `operations` starts. Their ids are then these line numbers. */
+  readonly sources?: readonly SourceLine[];
 }
 
 export interface CheckResult {

@@ -115,8 +115,13 @@ function checkTables({ plan, registry, events, samples }: RunFacts, tables: Read
  * Checks a history file without its run. Skips the checks that need the run's events, and those that find nothing to
  * check.
  */
-export async function checkHistory(file: string, registry: Registry, bytesMax?: number): Promise<Verdict> {
-  const records = await readTables(file, [], bytesMax);
+export async function checkHistory(
+  file: string,
+  registry: Registry,
+  bytesMax?: number,
+  content?: AsyncIterable<Uint8Array>,
+): Promise<Verdict> {
+  const records = await readTables(file, [], bytesMax, content);
   return runChecks(records, {
     kinds: registry.checks,
     checks: registry.checks.filter(({ needsEvents }) => !needsEvents).map(({ name }) => name),

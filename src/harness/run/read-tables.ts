@@ -40,14 +40,15 @@ export interface ReadTables extends RunHistory {
 /**
  * Reads a history file. For the truncated history of a killed run, responses after the last recorded call are
  * discarded, since they could reflect missing operations. Rejects with `HistoryError`, including when the records would
- * exceed `bytesMax`.
+ * exceed `bytesMax`. `content` is the file's bytes, if the caller has already opened it.
  */
 export async function readTables(
   file: string,
   events: readonly RunEvent[],
   bytesMax: number = getHeapStatistics().heap_size_limit,
+  content?: AsyncIterable<Uint8Array>,
 ): Promise<ReadTables> {
-  const { header, records } = await openHistory(file);
+  const { header, records } = await openHistory(file, content);
   const operations = new Operations();
   const watchEvents = new WatchEvents(operations.texts);
   const watchers: WatcherRecord[] = [];

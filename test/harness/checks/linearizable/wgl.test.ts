@@ -1,7 +1,8 @@
 /** The linearizability search, on recorded Jepsen histories and against brute force. */
-import { deepEqual, equal } from "node:assert/strict";
+import { deepEqual, equal, match } from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { appendModel } from "../../../../src/harness/checks/linearizable/append-model.ts";
+import { uncertainClasses } from "../../../../src/harness/checks/imported/problem.ts";
 import { runPartitions } from "../../../../src/harness/checks/linearizable/partitions.ts";
 import { type RegisterInput, registerModel } from "../../../../src/harness/checks/linearizable/register-model.ts";
 import {
@@ -9,9 +10,11 @@ import {
   LinearizationSearch,
   type SearchHistory,
 } from "../../../../src/harness/checks/linearizable/wgl.ts";
+import { BUILT_IN } from "../../../../src/harness/registry.ts";
+import { checkPath } from "../../../../src/harness/run/check-path.ts";
 import fc from "../../../support/fast-check.ts";
 import { linearizableByTryingAll } from "../brute.ts";
-import { parseAppendLog, parseRegisterLog, RECORDED_ABSENT, readRecorded, uncertainClasses } from "../recorded.ts";
+import { RECORDED_ABSENT, recorded } from "../recorded.ts";
 
 const GENEROUS = 50_000_000;
 
@@ -19,28 +22,22 @@ function verdictOf(history: SearchHistory<RegisterInput>): string {
   return new LinearizationSearch(registerModel, history).run(GENEROUS);
 }
 
-test("50 histories that Jepsen recorded against etcd get their known verdicts", { skip: RECORDED_ABSENT }, () => {
-  const lines = readRecorded("jepsen-etcd/verdicts.tsv").trim().split("\n");
+test("50 histories that Jepsen recorded against etcd get their known verdicts", { skip: RECORDED_ABSENT }, async () => {
+  const lines = readFileSync(recorded("jepsen-etcd/verdicts.tsv"), "utf8").trim().split("\n");
   equal(lines.length, 50);
   for (const line of lines) {
     const [file, expected] = line.split("\t");
-    const verdict = verdictOf(parseRegisterLog(readRecorded(`jepsen-etcd/${file}`)));
+    const { verdict } = await checkPath(recorded(`jepsen-etcd/${file}`), BUILT_IN, false);
     equal(verdict, expected === "Ok" ? "valid" : "invalid", file);
   }
 });
 
-test("4 histories of a store with append get their known verdicts, key by key", { skip: RECORDED_ABSENT }, () => {
+test("4 histories of a store with append get their known verdicts, key by key", { skip: RECORDED_ABSENT }, async () => {
   for (const name of ["c01-ok", "c01-bad", "c10-ok", "c10-bad"]) {
-    const histories = [...parseAppendLog(readRecorded(`kv-histories/${name}.txt`)).values()];
-    const operations = histories.flatMap((history) => history.known);
-    equal(operations.length > 30, true, "the file was parsed");
-    const searches = histories.map((history) => {
-      const observed = history.known.filter(({ input }) => input.kind === "get").map(({ input }) => input.value);
-      return new LinearizationSearch(appendModel(new Set(observed)), history);
-    });
-    const verdicts = runPartitions(searches, { steps: GENEROUS, expired: () => false });
-    equal(verdicts.includes("invalid") ? "bad" : "ok", name.slice(4), name);
-    equal(verdicts.includes("unknown"), false, name);
+    const { verdict, checks } = await checkPath(recorded(`kv-histories/${name}.txt`), BUILT_IN, false);
+    equal((checks[0]?.judged ?? 0) > 30, true, "the file was parsed");
+    equal(verdict, name.endsWith("ok") ? "valid" : "invalid", name);
+    match(checks[0]?.summary ?? "", /\(key-value model\)\.$/, "every key was decided");
   }
 });
 

@@ -1,0 +1,75 @@
+/** Checks the linearizability of a history that another tool recorded, and returns the usual verdict. */
+import type { ImportedHistory } from "../../history/import/imported.ts";
+import type { CheckResult, Finding, Verdict, VerdictKind } from "../../model/verdict.ts";
+import { count, Findings } from "../findings.ts";
+import { type Budget, runPartitions } from "../linearizable/partitions.ts";
+import { combine, guarded } from "../verdict.ts";
+import { keySubject, registerProblem, stringProblem } from "./keys.ts";
+import { ProblemSearch } from "./problem.ts";
+import { storeProblem, whyNoProof } from "./store.ts";
+
+const CHECK = { name: "linearizable", whenEmpty: "No operation succeeded" } as const;
+const SUBJECTS_SHOWN = 5;
+
+interface Partition {
+  readonly subject: string;
+  readonly search: { readonly steps: number; readonly finding: Finding | null; run(steps: number): VerdictKind };
+}
+
+export function checkImported(history: ImportedHistory, budget: Budget, nowMs: () => number): Verdict {
+  const result = guarded(CHECK.name, nowMs, () => linearizable(history, budget));
+  return combine({
+    run: "",
+    planned: [CHECK.name],
+    checks: [result],
+    silentPhases: [],
+    staleness: [],
+    serializableAsLinearizable: result.verdict,
+    interruptedBy: null,
+    crashed: [],
+    doubts: history.doubts,
+  });
+}
+
+function linearizable(history: ImportedHistory, budget: Budget): CheckResult {
+  const partitions = partitionsOf(history, budget.expired);
+  const verdicts = runPartitions(
+    partitions.map(({ search }) => search),
+    budget,
+  );
+  const violations = partitions.flatMap(({ search }) => search.finding ?? []);
+  const undecided = partitions.filter((_, i) => verdicts[i] === "unknown").map(({ subject }) => subject);
+  const all: readonly { readonly end: number | null }[] =
+    history.model === "etcd" ? history.operations : [...history.keys.values()].flat();
+  const checked = all.filter(({ end }) => end !== null).length;
+  const keys = history.model === "etcd" ? "" : ` on ${count(partitions.length, "key")}`;
+  const scope = `${count(checked, "operation")} and ${count(all.length - checked, "write")} of unknown outcome${keys} (${history.model} model)`;
+  const findings = new Findings();
+  const [first] = violations;
+  const noProof = first && history.model === "etcd" ? whyNoProof(history.operations, history.hasAllClients) : null;
+  if (first !== undefined && noProof !== null)
+    return findings.result(CHECK, checked, "unknown", `Not decided, because ${noProof}. ${first.text}`);
+  for (const finding of violations) findings.addFinding(finding);
+  const more = undecided.length > SUBJECTS_SHOWN ? ` and ${undecided.length - SUBJECTS_SHOWN} more` : "";
+  const sentences = [
+    first === undefined ? `No violation in ${scope}.` : `${count(violations.length, "violation")} in ${scope}.`,
+    ...(undecided.length === 0
+      ? []
+      : [`Not decided within the search budget: ${undecided.slice(0, SUBJECTS_SHOWN).join(", ")}${more}.`]),
+  ];
+  return findings.result(CHECK, checked, undecided.length === 0 ? "valid" : "unknown", sentences.join(" "));
+}
+
+function partitionsOf(history: ImportedHistory, expired: () => boolean): Partition[] {
+  if (history.model === "etcd")
+    return [{ subject: "all keys", search: new ProblemSearch(storeProblem(history.operations), expired) }];
+  if (history.model === "register")
+    return [...history.keys].map(([key, operations]) => ({
+      subject: keySubject(key),
+      search: new ProblemSearch(registerProblem(key, operations), expired),
+    }));
+  return [...history.keys].map(([key, operations]) => ({
+    subject: keySubject(key),
+    search: new ProblemSearch(stringProblem(key, operations), expired),
+  }));
+}

@@ -1,0 +1,77 @@
+/** Reads a report of etcd's robustness tests: a folder with `client-N/operations.json` for each client. */
+import { existsSync, readdirSync } from "node:fs";
+import { basename, dirname, join, resolve } from "node:path";
+import { displayName, readBytes, STANDARD_INPUT } from "../../../env/node/text-files.ts";
+import { HistoryError } from "../reader.ts";
+import type { ImportedHistory, ImportedOperation, StoreAction } from "./imported.ts";
+import { ImportError, type LineParser, OPERATION_MAX_CHARACTERS, parseLines } from "./input.ts";
+import { decodeOperation } from "./robustness-operation.ts";
+
+const CLIENT_FOLDER = /^client-\d+$/;
+
+/** The paths of the files called `name`, or `name`.gz, in the client folders of a report. */
+function clientFiles(folder: string, name: string): string[] {
+  return readdirSync(folder)
+    .filter((entry) => CLIENT_FOLDER.test(entry))
+    .sort()
+    .flatMap((client) => [name, `${name}.gz`].map((file) => join(folder, client, file)).find(existsSync) ?? []);
+}
+
+export function isRobustnessReport(folder: string): boolean {
+  return clientFiles(folder, "operations.json").length > 0;
+}
+
+export async function importReportFolder(folder: string): Promise<ImportedHistory> {
+  const files = clientFiles(folder, "operations.json");
+  if (files.length === 0)
+    throw new HistoryError(`${folder} has no client-N/operations.json: expected a report of etcd's robustness tests`);
+  const operations: ImportedOperation<StoreAction>[] = [];
+  for (const file of files) await parseLines(file, readBytes(file), operationsParser(file, operations));
+  const watches = clientFiles(folder, "watch.json").length;
+  const doubts = watches === 0 ? [] : [`watches were not checked (watch.json of ${watches} of the clients)`];
+  return { model: "etcd", operations, hasAllClients: true, doubts };
+}
+
+/** Reads the concatenated operations.json of all clients. */
+export async function importReportFile(file: string, bytes: AsyncIterable<Uint8Array>): Promise<ImportedHistory> {
+  const operations: ImportedOperation<StoreAction>[] = [];
+  await parseLines(file, bytes, operationsParser(displayName(file), operations));
+  const parent = dirname(resolve(file));
+  if (file !== STANDARD_INPUT && CLIENT_FOLDER.test(basename(parent)))
+    throw new HistoryError(`${file} has only one client's operations: check the report's folder, ${dirname(parent)}`);
+  return { model: "etcd", operations, hasAllClients: false, doubts: [] };
+}
+
+/** Splits a sequence of JSON objects, indented or not, and appends their operations to `operations`. */
+function operationsParser(file: string, operations: ImportedOperation<StoreAction>[]): LineParser {
+  let depth = 0;
+  let json = "";
+  let line = 0;
+  return {
+    line(text: string, number: number): void {
+      let from = 0;
+      let isInString = false;
+      for (let at = 0; at < text.length; at++) {
+        const character = text[at];
+        if (isInString) {
+          if (character === "\\") at++;
+          else if (character === '"') isInString = false;
+        } else if (character === "{") {
+          if (depth++ === 0) [from, line] = [at, number];
+        } else if (depth === 0) {
+          if (character !== " " && character !== "\t") throw new ImportError("expected a sequence of JSON objects");
+        } else if (character === '"') isInString = true;
+        else if (character === "}" && --depth === 0) {
+          const operation = decodeOperation(json + text.slice(from, at + 1), { file, line });
+          if (operation !== null) operations.push(operation);
+          json = "";
+        }
+      }
+      if (depth > 0) json += `${text.slice(from)}\n`;
+      if (json.length > OPERATION_MAX_CHARACTERS) throw new ImportError("JSON object is larger than 16 MiB", line);
+    },
+    end(): void {
+      if (depth > 0) throw new ImportError("truncated: the JSON object that starts here is never closed", line);
+    },
+  };
+}

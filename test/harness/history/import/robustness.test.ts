@@ -1,0 +1,162 @@
+/** Checking reports of etcd's robustness tests, from files in the layout that those tests write. */
+import assert from "node:assert/strict";
+import { rmSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { check, type Verdict } from "../../../../src/index.ts";
+import { checkContent, folder, refusal, relative, write } from "./files.ts";
+
+type Step = readonly [input: object, output: object];
+
+const NO_OPERATION = {
+  Range: { Start: "", End: "", Limit: 0, KeysOnly: false },
+  Put: { Key: "", Value: {}, LeaseID: 0 },
+  Delete: { Key: "" },
+};
+const NO_RESULT = { KVs: null, Count: 0, Deleted: 0 };
+const TIMED_OUT = { Error: "context deadline exceeded" };
+/** Two lease ids that are equal as doubles. `serialize` removes the quotes. */
+const [LEASE, NEXT_LEASE] = ["int:7587881234567890001", "int:7587881234567890002"];
+
+const putOp = (Key: string, Value: string, LeaseID: string | 0 = 0) => ({
+  ...NO_OPERATION,
+  Type: "put-operation",
+  Put: { Key, Value: { Value }, LeaseID },
+});
+const txn = (success: readonly object[], Conditions: readonly object[] | null = null) => ({
+  Type: "txn",
+  Txn: { Conditions, OperationsOnSuccess: success, OperationsOnFailure: null },
+});
+const applied = (Revision: number, Results: readonly object[] = [NO_RESULT]) => ({
+  Txn: { Failure: false, Results },
+  Revision,
+});
+const put = (key: string, value: string, revision: number): Step => [txn([putOp(key, value)]), applied(revision)];
+const kv = (Key: string, Value: string, ModRevision: number, Version = 1) => ({
+  Key,
+  Value: { Value },
+  ModRevision,
+  Version,
+});
+const get = (Start: string, Revision: number, KVs: readonly object[], options = {}, Count = KVs.length): Step => [
+  { Type: "range", Range: { ...NO_OPERATION.Range, Start, Revision: 0, ...options } },
+  { Range: { KVs, Count }, Revision },
+];
+const lease = (Type: "leaseGrant" | "leaseRevoke", LeaseID: string, Revision: number): Step =>
+  Type === "leaseGrant"
+    ? [
+        { Type, LeaseGrant: { LeaseID } },
+        { LeaseGrant: { LeaseID: 0 }, Revision },
+      ]
+    : [
+        { Type, LeaseRevoke: { LeaseID } },
+        { LeaseRevoke: {}, Revision },
+      ];
+const compact = (Revision: number, output: object = { Compact: {}, Revision: -1 }): Step => [
+  { Type: "compact", Compact: { Revision } },
+  output,
+];
+
+/** The steps as sequential operations, each an indented JSON object. */
+function serialize(steps: readonly Step[]): string[] {
+  return steps.map(([input, output], i) => {
+    const Input = { Type: "", LeaseGrant: null, LeaseRevoke: null, Range: null, Txn: null, Compact: null, ...input };
+    const Output = { Txn: null, Range: null, ClientError: "", Revision: 0, Persisted: false, Error: "", ...output };
+    const operation = { ClientId: i, Input, Call: 10 * i + 1, Output, Return: 10 * i + 5, Metadata: Output };
+    return `${JSON.stringify(operation, null, 2).replace(/"int:(\d+)"/g, "$1")}\n`;
+  });
+}
+
+/** Writes a report in which the steps alternate between two clients, and checks it. */
+function checkReport(steps: readonly Step[]): Promise<Verdict> {
+  rmSync(join(folder, "r"), { recursive: true, force: true });
+  const texts = serialize(steps);
+  for (const client of [0, 1].slice(0, steps.length))
+    write(`r/client-${client}/operations.json`, texts.filter((_, i) => i % 2 === client).join(""));
+  return check(join(folder, "r"));
+}
+
+const TWO_PUTS = [put("a", "1", 2), put("a", "2", 3)];
+const BOTH: Step = [txn([putOp("a", "1"), putOp("b", '}"')]), applied(2, [NO_RESULT, NO_RESULT])];
+const [A, B] = [kv("a", "1", 2), kv("b", '}"', 2)];
+
+test("each kind of request accepts etcd's response and rejects a wrong one", async () => {
+  const swap = txn([putOp("a", "3")], [{ Key: "a", ExpectedRevision: 2, ExpectedVersion: 0 }]);
+  const ifVersion = txn([putOp("a", "3")], [{ Key: "a", ExpectedRevision: 0, ExpectedVersion: 2 }]);
+  const refused = { Txn: { Failure: true, Results: [] }, Revision: 3 };
+  const remove = txn([{ ...NO_OPERATION, Type: "delete-operation", Delete: { Key: "a" } }]);
+  const leased: Step[] = [lease("leaseGrant", LEASE, 1), [txn([putOp("a", "1", LEASE)]), applied(2)]];
+  const compacted = { ClientError: "mvcc: required revision has been compacted" };
+  const lost: Step = [BOTH[0], TIMED_OUT];
+  const hashed = (Hash: number): Step => get("a", 2, [{ ...A, Value: { Hash } }]);
+  const cases: readonly (readonly [before: readonly Step[], right: Step, wrong: Step])[] = [
+    [TWO_PUTS, get("a", 3, [kv("a", "2", 3, 2)]), get("a", 2, [A])],
+    [TWO_PUTS, get("a", 3, [kv("a", "2", 3, 2)]), get("a", 3, [kv("a", "2", 3, 1)])],
+    [TWO_PUTS, put("b", "1", 4), put("b", "1", 3)],
+    [TWO_PUTS, [swap, refused], [swap, applied(4)]],
+    [TWO_PUTS, [ifVersion, applied(4)], [ifVersion, refused]],
+    [TWO_PUTS, [remove, applied(4, [{ ...NO_RESULT, Deleted: 1 }])], [remove, applied(3)]],
+    [TWO_PUTS, get("a", 3, [A], { Revision: 2 }), get("a", 3, [kv("a", "2", 3, 2)], { Revision: 2 })],
+    [TWO_PUTS, get("a", 3, [], { Revision: 1 }), get("a", 3, [], { Revision: 4 })],
+    [[BOTH], get("a", 2, [A, B], { End: "c" }), get("a", 2, [A], { End: "c" })],
+    [[BOTH], get("a", 2, [A], { End: "\0", Limit: 1 }, 2), get("a", 2, [A], { End: "\0", Limit: 1 })],
+    [[BOTH], get("a", 2, [{ ...A, Value: {} }], { KeysOnly: true }), get("a", 2, [{ ...A, Value: {} }])],
+    [[get("a", 1, []), lost, get("a", 1, []), get("a", 2, [A])], get("b", 2, [B]), get("b", 2, [])],
+    [leased, lease("leaseRevoke", NEXT_LEASE, 2), lease("leaseRevoke", NEXT_LEASE, 3)],
+    [[...leased, lease("leaseRevoke", LEASE, 3)], get("a", 3, []), get("a", 3, [A])],
+    [[...TWO_PUTS, compact(3)], compact(2, compacted), get("a", 3, [A], { Revision: 2 })],
+    [[...TWO_PUTS, compact(2, TIMED_OUT)], compact(2, compacted), compact(3, compacted)],
+    [[put("a", "x".repeat(20), 2)], hashed(1525680021), hashed(1)],
+  ];
+  for (const [i, [before, right, wrong]] of cases.entries()) {
+    const codes = [(await checkReport([...before, right])).exitCode, (await checkReport([...before, wrong])).exitCode];
+    assert.deepEqual(codes, [0, 2], `case ${i}`);
+  }
+});
+
+test("a violation names the key, and each operation's file and line", async () => {
+  const steps = [...TWO_PUTS, get("a", 2, [A])];
+  const line = serialize(steps)[0]?.split("\n").length;
+  assert.equal(
+    relative((await checkReport(steps)).checks[0]?.findings[0]?.text ?? ""),
+    `key "a": get "a" -> "a" = "1" (mod 2, version 1), revision 2 (r/client-0/operations.json:${line}) cannot be ` +
+      'linearized. Possible states before it include: revision 3 with "a" = "2" (mod 3, version 2). ' +
+      'Last write acknowledged before it: put "a" = "2" -> revision 3 (r/client-1/operations.json:1).',
+  );
+});
+
+test("a report with watches does not pass, and says that they were not checked", async () => {
+  await checkReport(TWO_PUTS);
+  write("r/client-2/watch.json", "{}");
+  const { exitCode, headline, checks } = await check(join(folder, "r"));
+  assert.deepEqual([exitCode, checks[0]?.verdict], [3, "valid"]);
+  assert.match(headline, /watches were not checked/);
+});
+
+test("a store that was not empty, or a missing client, is not reported as a violation", async () => {
+  assert.match((await checkReport([put("a", "1", 9)])).checks[0]?.summary ?? "", /^Not decided.* empty at the start/);
+  const partial = await checkContent(serialize([put("a", "1", 2), put("a", "2", 4)]).join(""));
+  assert.equal(partial.exitCode, 3);
+  assert.match(partial.checks[0]?.summary ?? "", /a client's operations may be missing/);
+  assert.equal((await checkContent(serialize(TWO_PUTS).join(""))).exitCode, 0);
+  assert.equal((await checkContent(serialize([...TWO_PUTS, get("a", 2, [A])]).join(""))).exitCode, 2);
+  assert.match(await refusal(check(join(folder, "r/client-0/operations.json"))), /only one client's operations/);
+});
+
+test("unknown requests and fields, and truncated files, are refused", async () => {
+  const cases: readonly (readonly [Step, RegExp])[] = [
+    [[{ Type: "moveLeader" }, {}], /Input\.Type/],
+    [get("a", 1, [], { Serializable: true }), /Input\.Range: .*Serializable/],
+    [[txn([{ Type: "txn-operation" }]), TIMED_OUT], /OperationsOnSuccess\.0\.Type/],
+    [get("\ufffd", 1, []), /binary keys/],
+    [[BOTH[0], {}], /Output\.Txn: required/],
+    [[BOTH[0], { ClientError: "no space" }], /unsupported Output\.ClientError/],
+  ];
+  for (const [step, cause] of cases) {
+    const message = await refusal(checkReport([put("a", "1", 2), step]));
+    assert.match(message, /^r\/client-1\/operations\.json:1: /);
+    assert.match(message, cause);
+  }
+  assert.match(await refusal(checkContent(serialize(TWO_PUTS).join("").slice(0, -9))), /^h:\d+: truncated/);
+  assert.match(await refusal(check(folder, { format: "etcd-robustness" })), /has no client-N\/operations\.json/);
+});
