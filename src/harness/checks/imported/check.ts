@@ -1,6 +1,6 @@
 /** Checks the linearizability of a history that another tool recorded, and returns the usual verdict. */
 import type { ImportedHistory } from "../../history/import/imported.ts";
-import type { CheckResult, Finding, Verdict, VerdictKind } from "../../model/verdict.ts";
+import { type CheckResult, type Finding, RUN_SUBJECT, type Verdict, type VerdictKind } from "../../model/verdict.ts";
 import { count, Findings } from "../findings.ts";
 import { type Budget, runPartitions } from "../linearizable/partitions.ts";
 import { combine, guarded } from "../verdict.ts";
@@ -18,7 +18,7 @@ interface Partition {
 
 export function checkImported(history: ImportedHistory, budget: Budget, nowMs: () => number): Verdict {
   const result = guarded(CHECK.name, nowMs, () => linearizable(history, budget));
-  return combine({
+  const verdict = combine({
     run: "",
     planned: [CHECK.name],
     checks: [result],
@@ -29,6 +29,9 @@ export function checkImported(history: ImportedHistory, budget: Budget, nowMs: (
     crashed: [],
     doubts: history.doubts,
   });
+  // An imported history says nothing about crashes, so the note that no member crashed is dropped.
+  const notes = verdict.outcome.notes.filter(({ subject }) => subject !== RUN_SUBJECT);
+  return { ...verdict, outcome: { ...verdict.outcome, notes } };
 }
 
 function linearizable(history: ImportedHistory, budget: Budget): CheckResult {
