@@ -55,7 +55,7 @@ function linearizable(history: ImportedHistory, budget: Budget): CheckResult {
   for (const finding of violations) findings.addFinding(finding);
   const more = undecided.length > SUBJECTS_SHOWN ? ` and ${undecided.length - SUBJECTS_SHOWN} more` : "";
   const sentences = [
-    first === undefined ? `No violation in ${scope}.` : `${count(violations.length, "violation")} in ${scope}.`,
+    first === undefined ? `No violation found in ${scope}.` : `${count(violations.length, "violation")} in ${scope}.`,
     ...(undecided.length === 0
       ? []
       : [`Not decided within the search budget: ${undecided.slice(0, SUBJECTS_SHOWN).join(", ")}${more}.`]),
