@@ -51,14 +51,14 @@ function linearizable(history: ImportedHistory, budget: Budget): CheckResult {
   const [first] = violations;
   const noProof = first && history.model === "etcd" ? whyNoProof(history.operations, history.hasAllClients) : null;
   if (first !== undefined && noProof !== null)
-    return findings.result(CHECK, checked, "unknown", `Not decided, because ${noProof}. ${first.text}`);
+    return findings.result(CHECK, checked, "unknown", `Inconclusive, because ${noProof}. ${first.text}`);
   for (const finding of violations) findings.addFinding(finding);
   const more = undecided.length > SUBJECTS_SHOWN ? ` and ${undecided.length - SUBJECTS_SHOWN} more` : "";
   const sentences = [
     first === undefined ? `No violation found in ${scope}.` : `${count(violations.length, "violation")} in ${scope}.`,
     ...(undecided.length === 0
       ? []
-      : [`Not decided within the search budget: ${undecided.slice(0, SUBJECTS_SHOWN).join(", ")}${more}.`]),
+      : [`The search budget ran out for: ${undecided.slice(0, SUBJECTS_SHOWN).join(", ")}${more}.`]),
   ];
   return findings.result(CHECK, checked, undecided.length === 0 ? "valid" : "unknown", sentences.join(" "));
 }

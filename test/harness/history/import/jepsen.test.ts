@@ -152,7 +152,7 @@ test("an exhausted budget is inconclusive, and names the undecided keys", async 
   ]) {
     const { exitCode, checks } = checkImported(history, budget, () => 0);
     assert.equal(exitCode, 3);
-    assert.match(checks[0]?.summary ?? "", /Not decided within the search budget: key 7\.$/);
+    assert.match(checks[0]?.summary ?? "", /The search budget ran out for: key 7\.$/);
   }
 });
 

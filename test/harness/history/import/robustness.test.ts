@@ -134,7 +134,7 @@ test("a report with watches does not pass, and says that they were not checked",
 });
 
 test("a store that was not empty, or a missing client, is not reported as a violation", async () => {
-  assert.match((await checkReport([put("a", "1", 9)])).checks[0]?.summary ?? "", /^Not decided.* empty at the start/);
+  assert.match((await checkReport([put("a", "1", 9)])).checks[0]?.summary ?? "", /^Inconclusive.* empty at the start/);
   const partial = await checkContent(serialize([put("a", "1", 2), put("a", "2", 4)]).join(""));
   assert.equal(partial.exitCode, 3);
   assert.match(partial.checks[0]?.summary ?? "", /a client's operations may be missing/);
