@@ -60,7 +60,7 @@ export class ManagedCluster {
   static async launch(given: ManagedClusterOptions): Promise<ManagedCluster> {
     const { target, members, seed } = given.plan;
     if (isExternal(target))
-      throw new RunError("the target is an external cluster; expected one that faultline can launch", "usage");
+      throw new RunError("the target is an external cluster; expected a target that faultline can launch", "usage");
     // Leave auth disabled: the plan's users exist for its own load, and the application has no passwords for them.
     const options = { ...given, plan: { ...given.plan, clients: { ...given.plan.clients, users: 0 } } };
     let folder: string | null = null;
