@@ -3,9 +3,11 @@ import type { Operations } from "../history/operations.ts";
 import type { WatchEvents } from "../history/watch-events.ts";
 import type { RunEvent } from "../model/events.ts";
 import type {
+  CallRecord,
   CompactionRecord,
   CustomRecord,
   HistoryHeader,
+  IdentityRecord,
   LeaseRecord,
   ListRecord,
   LockRecord,
@@ -70,6 +72,8 @@ export interface RunRecords {
   readonly watchers: readonly WatcherRecord[];
   readonly leases: readonly LeaseRecord[];
   readonly events: readonly RunEvent[];
+  readonly calls?: readonly CallRecord[];
+  readonly identities?: readonly IdentityRecord[];
   readonly lists?: readonly ListRecord[];
   readonly compactions?: readonly CompactionRecord[];
   readonly locks?: readonly LockRecord[];

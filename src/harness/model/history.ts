@@ -1,6 +1,7 @@
 /**
  * The records of a run's history (history.jsonl.gz): the requests that clients sent and the responses they received.
  */
+import type { Call, CallResult } from "./calls.ts";
 import type { GetForm, PutForm } from "./operations.ts";
 
 export interface HistoryHeader {
@@ -32,6 +33,8 @@ export type OperationRequest =
       readonly kind: "put";
       readonly key: string;
       readonly value: string;
+      /** The lease that the put attaches, in hex. */
+      readonly lease?: string;
       readonly condition?: Condition;
       /** The variant of the put (see PUT_FORMS). Absent for a plain put. */
       readonly form?: PutForm;
@@ -59,13 +62,36 @@ export interface ObservedKeyValue {
   readonly createRevision: number;
   readonly modRevision: number;
   readonly version: number;
+  /** The key's lease in hex; absent if it has none. */
+  readonly lease?: string;
 }
 
 /** The store's response. `revision` comes from the response header. */
-export type OperationResponse =
-  | { readonly kind: "get"; readonly revision: number; readonly kv: ObservedKeyValue | null }
-  | { readonly kind: "put"; readonly revision: number }
-  | { readonly kind: "delete"; readonly revision: number; readonly deleted: number };
+export type OperationResponse = ResponseDetails &
+  (
+    | { readonly kind: "get"; readonly revision: number; readonly kv: ObservedKeyValue | null }
+    | { readonly kind: "put"; readonly revision: number }
+    | { readonly kind: "delete"; readonly revision: number; readonly deleted: number }
+  );
+
+/** The parts of a response that most operations do not need. */
+export interface ResponseDetails {
+  /**
+   * The fields that differ from what the request and the rest of the record imply, such as `succeeded` beside the
+   * result of the other branch, `count`, `more`, extra keys, or a `prev_kv` that was not requested. A correct store
+   * never causes any.
+   */
+  readonly unexpected?: readonly UnexpectedField[];
+  /** For the form `range`, whose `kv` is one sample: the whole response. `digest` is from `addToDigest`. */
+  readonly range?: { readonly from: string; readonly to: string; readonly count: number; readonly digest: number };
+}
+
+export interface UnexpectedField {
+  /** The field's name in etcd's API. */
+  readonly field: string;
+  readonly got: string;
+  readonly expected: string;
+}
 
 /**
  * An operation that did not succeed. `failed` definitely had no effect; `unknown` may take effect at any later time.
@@ -104,6 +130,35 @@ export interface OperationRecord {
   readonly outcome: OperationOutcome;
 }
 
+/** One request to the KV service with its whole response, for requests that an `OperationRecord` cannot express. */
+export interface CallRecord {
+  readonly type: "call";
+  readonly client: number;
+  readonly member: string;
+  readonly request: Call;
+  readonly startNs: number;
+  readonly endNs: number;
+  readonly outcome:
+    | { readonly kind: "ok"; readonly response: CallResult & { readonly revision: number } }
+    | Unsuccessful;
+}
+
+/**
+ * The ids and the term in a response header. Recorded for a member's first response, and whenever they differ from
+ * those of its previous one.
+ */
+export interface IdentityRecord {
+  readonly type: "identity";
+  readonly member: string;
+  /** In hex, like `memberId`. */
+  readonly clusterId: string;
+  readonly memberId: string;
+  readonly term: number;
+  /** The times of the request. */
+  readonly startNs: number;
+  readonly endNs: number;
+}
+
 /** One change delivered to one watcher. */
 export interface WatchEventRecord {
   readonly type: "event";
@@ -118,6 +173,8 @@ export interface WatchEventRecord {
   readonly version: number;
   /** The key's create revision. Absent if it was not recorded. */
   readonly createRevision?: number;
+  /** The key's lease in hex; absent if it has none. */
+  readonly lease?: string;
   /** The event's prev_kv: null if it had none, absent if the watch did not request it. */
   readonly previous?: ObservedKeyValue | null;
   /** Set on a put if the same revision deleted the key first and the watcher received that delete too. */
@@ -138,7 +195,7 @@ export interface WatchSelection {
   readonly kinds: "all" | "puts" | "deletes";
 }
 
-/** A lifecycle event of one watcher: opened, progress notification, or closed. */
+/** A lifecycle event of one watcher: opened, progress request or notification, unexpected response, or closed. */
 export interface WatcherRecord {
   readonly type: "watcher";
   readonly watcher: number;
@@ -146,15 +203,24 @@ export interface WatcherRecord {
   readonly atNs: number;
   /**
    * Determines the meaning of `revision`. `opened`: the first revision to deliver. `progress`: all events up to it have
-   * been delivered. `closed`: the last revision delivered.
+   * been delivered. `progress-requested` and `closed`: the last revision delivered. `unexpected`: the header revision
+   * of a response that no correct store sends, which `reason` describes: a wrong watch id, a header revision below its
+   * events', an event without a key, a `prev_kv` that was not requested, events after the cancellation.
    */
-  readonly what: "opened" | "progress" | "closed";
+  readonly what: "opened" | "progress-requested" | "progress" | "unexpected" | "closed";
   readonly revision: number;
   readonly reason: string;
   /** Sequence number of the watch response behind this record; absent if it does not come from a response. */
   readonly response?: number;
   /** The keys and event types that the watch selects. Set on `opened` records. Default: every key in the history. */
   readonly selects?: WatchSelection;
+  /** Set on `opened` records: the id that the member assigned, and a number that watches on one stream share. */
+  readonly watchId?: number;
+  readonly stream?: number;
+  /** Set on `opened` records if the watch named no start revision; `revision` is then the header revision plus one. */
+  readonly fromNow?: true;
+  /** Set on `closed` records if the member cancelled the watch as compacted. */
+  readonly compactRevision?: number;
 }
 
 /**
@@ -165,11 +231,12 @@ export interface LeaseRecord {
   readonly type: "lease";
   /** The lease ID in hex, as etcdctl prints it. */
   readonly lease: string;
-  readonly action: "grant" | "keepalive" | "time-to-live";
+  readonly action: "grant" | "keepalive" | "time-to-live" | "revoke";
   readonly member: string;
   readonly startNs: number;
   readonly endNs: number;
-  readonly outcome: { readonly kind: "ok"; readonly ttlSeconds: number } | Unsuccessful;
+  /** A `revoke` has a `ttlSeconds` of 0, and the header's `revision`: that in which its keys were deleted, if any. */
+  readonly outcome: { readonly kind: "ok"; readonly ttlSeconds: number; readonly revision?: number } | Unsuccessful;
 }
 
 /**
@@ -263,6 +330,8 @@ export type RecordCustom = (name: string, data: unknown, startNs?: number) => vo
 
 export type HistoryRecord =
   | OperationRecord
+  | CallRecord
+  | IdentityRecord
   | WatchEventRecord
   | WatcherRecord
   | LeaseRecord

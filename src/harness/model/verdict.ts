@@ -19,6 +19,34 @@ export interface SourceLine {
   readonly line: number;
 }
 
+/** One request, watch response or lease expiry of a counterexample. */
+export interface CounterexampleStep {
+  /** Its lane in a timeline: "client 7", "watcher 2". */
+  readonly actor: string;
+  readonly member: string;
+  /** Call and return. They are equal for a watch response. */
+  readonly startNs: number;
+  readonly endNs: number;
+  readonly outcome: "ok" | "failed" | "unknown";
+  /** For display: "put k12 = 9". */
+  readonly request: string;
+  /** For display: "revision 812", "k12 = 9 (revision 812, version 3)", or the error. */
+  readonly response: string;
+  /** The header's or the event's revision; null without a response. */
+  readonly revision: number | null;
+  /** The relevant keys that it wrote or returned. The value of a deleted or absent key is null. */
+  readonly entries: readonly { readonly key: string; readonly value: string | null }[];
+  /** The history id, if the step is an `operation` record. */
+  readonly operation?: number;
+}
+
+/** The few steps that prove a finding, in order of their start. */
+export interface Counterexample {
+  readonly steps: readonly CounterexampleStep[];
+  /** The step that cannot be right, and the one that it contradicts (null if none), as indexes into `steps`. */
+  readonly conflict: { readonly wrong: number; readonly against: number | null; readonly reason: string };
+}
+
 export interface Finding {
   readonly text: string;
   /** History ids of the operations that demonstrate the finding. */
@@ -26,6 +54,16 @@ export interface Finding {
   readonly atNs: number | null;
   /** Only for another tool's history: where each of `operations` starts. Their ids are then these line numbers. */
   readonly sources?: readonly SourceLine[];
+  /** The violated rule, such as "Reliable". This and the following fields are absent in older verdicts. */
+  readonly rule?: string;
+  /** The class of anomaly: "stale read", "lost write", "duplicate write", "missed event". */
+  readonly class?: string;
+  /** The number of anomalies of this class, of which the finding describes the earliest. */
+  readonly count?: number;
+  /** `count` by the member that responded, and by the fault that was active ("none" outside faults). */
+  readonly byMember?: Readonly<Record<string, number>>;
+  readonly byFault?: Readonly<Record<string, number>>;
+  readonly counterexample?: Counterexample;
 }
 
 export interface CheckResult {

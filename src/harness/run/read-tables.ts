@@ -73,7 +73,7 @@ export async function readTables(
       else if (record.type === "list") lists.push(record);
       else if (record.type === "compaction") compactions.push(record);
       else if (record.type === "custom") custom.push(record);
-      else locks.push(record);
+      else if (record.type === "lock") locks.push(record);
     }
   } catch (error) {
     // Only a history recorded by faultline is known to be complete up to its last operation's call.
