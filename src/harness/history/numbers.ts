@@ -16,12 +16,18 @@ const LIMITS = [
 /**
  * A column of safe integers whose rows are set roughly in order. Neighbouring values tend to be close, so each chunk
  * stores offsets from its first value in the narrowest type that fits (frame-of-reference encoding). Only rows that
- * were set may be read.
+ * were set may be read, unless the column is sparse.
  */
 export class IntColumn {
   readonly #chunks: (Chunk | undefined)[] = [];
   readonly #bases: number[] = [];
   readonly #limits: number[] = [];
+  readonly #isSparse: boolean;
+
+  /** A sparse column returns 0 for rows that were not set, and takes no memory until one is. */
+  constructor({ sparse = false }: { readonly sparse?: boolean } = {}) {
+    this.#isSparse = sparse;
+  }
 
   get(row: number): number {
     const at = row >>> CHUNK_BITS;
@@ -39,7 +45,7 @@ export class IntColumn {
     if (this.#chunks[at] === undefined) {
       this.#chunks[at] = new Int16Array(CHUNK_ROWS);
       this.#limits[at] = LIMITS[0][0];
-      this.#bases[at] = value;
+      this.#bases[at] = this.#isSparse ? 0 : value;
     }
     if (Math.abs(value - (this.#bases[at] as number)) > (this.#limits[at] as number)) this.#widen(at, value);
     (this.#chunks[at] as Chunk)[row & CHUNK_MASK] = value - (this.#bases[at] as number);

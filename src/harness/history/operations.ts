@@ -6,10 +6,13 @@ import type {
   OperationOutcome,
   OperationRecord,
   OperationRequest,
+  OperationResponse,
+  ResponseDetails,
+  UnexpectedField,
 } from "../model/history.ts";
 import { FORMS, type Form, type GetForm, type Operation, type PutForm } from "../model/operations.ts";
 import { IntColumn } from "./numbers.ts";
-import { type Texts, TextTable, ValueTexts } from "./texts.ts";
+import { LeaseColumn, type Texts, TextTable, ValueTexts, withLease } from "./texts.ts";
 
 const KINDS = ["get", "put", "delete"] as const;
 const KIND_MASK = 3;
@@ -32,6 +35,9 @@ const OK = 3;
 /** Outcome of a successful get that returned a value. */
 const OK_WITH_VALUE = 4;
 
+/** The reason recorded for a request whose response came after the end of a truncated history. */
+export const TRUNCATED_REASON = "the history ends before the response";
+
 /** The string tables that decode the columns. */
 export interface OperationTexts {
   readonly keys: Texts;
@@ -39,11 +45,12 @@ export interface OperationTexts {
   readonly members: Texts;
   readonly phases: Texts;
   readonly reasons: Texts;
+  readonly leases: Texts;
 }
 
 export function newTexts(): OperationTexts {
   const [keys, members, phases, reasons] = [new TextTable(), new TextTable(), new TextTable(), new TextTable()];
-  return { keys, values: new ValueTexts(), members, phases, reasons };
+  return { keys, values: new ValueTexts(), members, phases, reasons, leases: new TextTable() };
 }
 
 /**
@@ -74,10 +81,18 @@ export class Operations {
   readonly #outcome = new IntColumn();
   readonly #reason = new IntColumn();
   readonly #compared = new IntColumn();
+  readonly #lease: LeaseColumn;
+  /** The summary of a `range` response. Its bounds are key codes, and `#rangeTo` is 0 in a row without a summary. */
+  readonly #rangeFrom = new IntColumn();
+  readonly #rangeTo = new IntColumn({ sparse: true });
+  readonly #rangeCount = new IntColumn();
+  readonly #rangeDigest = new IntColumn({ sparse: true });
+  readonly #unexpected = new Map<number, readonly UnexpectedField[]>();
   #length = 0;
 
   constructor(texts: OperationTexts = newTexts()) {
     this.texts = texts;
+    this.#lease = new LeaseColumn(texts.leases);
   }
 
   static of(records: Operations | readonly OperationRecord[]): Operations {
@@ -177,6 +192,39 @@ export class Operations {
     this.#compared.set(row, revision);
   }
 
+  /** The lease that a put attaches or that a get returned, in hex; "" for none. */
+  lease(row: number): string {
+    return this.#lease.get(row);
+  }
+
+  setLease(row: number, lease: string): void {
+    this.#lease.set(row, lease);
+  }
+
+  /** The rarely present parts of a successful operation's response; undefined if it has none. */
+  details(row: number): ResponseDetails | undefined {
+    const to = this.#rangeTo.get(row);
+    const unexpected = this.#unexpected.size === 0 ? undefined : this.#unexpected.get(row);
+    if ((to === 0 && unexpected === undefined) || !this.isOk(row)) return undefined;
+    const details = unexpected === undefined ? {} : { unexpected };
+    if (to === 0) return details;
+    const { keys } = this.texts;
+    const [count, digest] = [this.#rangeCount.get(row), this.#rangeDigest.get(row)];
+    return { ...details, range: { from: keys.text(this.#rangeFrom.get(row)), to: keys.text(to), count, digest } };
+  }
+
+  /** Sets the summary of a `range` response. `from` and `to` are key codes. */
+  setRange(row: number, from: number, to: number, count: number, digest: number): void {
+    this.#rangeFrom.set(row, from);
+    this.#rangeTo.set(row, to);
+    this.#rangeCount.set(row, count);
+    this.#rangeDigest.set(row, digest);
+  }
+
+  setUnexpected(row: number, fields: readonly UnexpectedField[]): void {
+    this.#unexpected.set(row, fields);
+  }
+
   /** Appends an operation that is still in flight, and returns its row. */
   begin(
     client: number,
@@ -213,6 +261,7 @@ export class Operations {
   failComparison(row: number): void {
     assert(this.isConditional(row), "only a conditional transaction can fail its comparison");
     this.#requestFlags.set(row, this.#requestFlags.get(row) & ~KIND_MASK);
+    this.#lease.set(row, "");
   }
 
   complete(row: number, endNs: number, revision: number): void {
@@ -242,11 +291,12 @@ export class Operations {
     this.endNs.set(row, endNs);
   }
 
-  /** Truncates the history at `ns`: operations that succeeded later get an unknown outcome. */
+  /** Truncates the history at `ns`: operations that ended later get an unknown outcome. */
   endAt(ns: number): void {
-    const reason = this.texts.reasons.code("the history ends before the response");
+    const reason = this.texts.reasons.code(TRUNCATED_REASON);
     for (let row = 0; row < this.#length; row++) {
-      if (!this.isOk(row) || this.endNs.get(row) <= ns) continue;
+      if (this.isUnknown(row) || this.endNs.get(row) <= ns) continue;
+      if (this.isGet(row)) this.#lease.set(row, "");
       this.#outcome.set(row, UNKNOWN);
       this.#reason.set(row, reason);
     }
@@ -266,16 +316,22 @@ export class Operations {
     this.id.set(row, id);
     if (request.condition !== undefined) this.setCondition(row, request.condition);
     if (request.kind === "put") this.value.set(row, values.code(request.value));
+    if (request.kind === "put" && request.lease !== undefined) this.setLease(row, request.lease);
     if (request.kind === "put" && request.at !== undefined) this.setLookBackRevision(row, request.at);
-    if (outcome.kind !== "ok") {
-      this.fail(row, endNs, outcome.kind, outcome.reason);
-      return;
-    }
-    const { response } = outcome;
-    this.complete(row, endNs, response.revision);
+    if (outcome.kind === "ok") this.#addResponse(row, endNs, outcome.response);
+    else this.fail(row, endNs, outcome.kind, outcome.reason);
+  }
+
+  #addResponse(row: number, endNs: number, response: OperationResponse): void {
+    const { keys, values } = this.texts;
+    const { revision, unexpected, range } = response;
+    this.complete(row, endNs, revision);
+    if (unexpected !== undefined) this.setUnexpected(row, unexpected);
+    if (range !== undefined) this.setRange(row, keys.code(range.from), keys.code(range.to), range.count, range.digest);
     if (response.kind === "delete") this.deleted.set(row, response.deleted);
     if (response.kind !== "get" || response.kv === null) return;
-    const { value, createRevision, modRevision, version } = response.kv;
+    const { value, createRevision, modRevision, version, lease } = response.kv;
+    if (lease !== undefined) this.setLease(row, lease);
     this.setResult(row, values.code(value), createRevision, modRevision, version);
   }
 
@@ -299,12 +355,13 @@ export class Operations {
   /** The key-value pair that a get returned, or null if it returned none. */
   observed(row: number): ObservedKeyValue | null {
     if (!this.hasValue(row)) return null;
-    return {
+    const kv = {
       value: this.texts.values.text(this.value.get(row)),
       createRevision: this.createRevision.get(row),
       modRevision: this.modRevision.get(row),
       version: this.version.get(row),
     };
+    return withLease(kv, this.lease(row));
   }
 
   #request(row: number): OperationRequest {
@@ -322,7 +379,7 @@ export class Operations {
     if (kind === "put") {
       const looked = form === "look-back" ? { at: this.lookBackRevision(row) } : {};
       const formed = form === null ? {} : { form: form as PutForm, ...looked };
-      return { kind, key, value: values.text(this.value.get(row)), ...compared, ...formed };
+      return withLease({ kind, key, value: values.text(this.value.get(row)), ...compared, ...formed }, this.lease(row));
     }
     return { kind, key, ...compared };
   }
@@ -330,9 +387,15 @@ export class Operations {
   #outcomeOf(row: number): OperationOutcome {
     const kind = this.outcome(row);
     if (kind !== "ok") return { kind, reason: this.reason(row) };
+    const [response, details] = [this.#response(row), this.details(row)];
+    return { kind, response: details === undefined ? response : { ...response, ...details } };
+  }
+
+  #response(row: number): OperationResponse {
     const revision = this.revision.get(row);
-    if (this.isGet(row)) return { kind: "ok", response: { kind: "get", revision, kv: this.observed(row) } };
-    if (!this.isDelete(row)) return { kind: "ok", response: { kind: "put", revision } };
-    return { kind: "ok", response: { kind: "delete", revision, deleted: this.deleted.get(row) } };
+    if (this.isGet(row)) return { kind: "get", revision, kv: this.observed(row) };
+    return this.isDelete(row)
+      ? { kind: "delete", revision, deleted: this.deleted.get(row) }
+      : { kind: "put", revision };
   }
 }

@@ -2,7 +2,8 @@
 import { TextError, TextReader } from "../../base/text.ts";
 import { displayName, readBytes } from "../../env/node/text-files.ts";
 import type { HistoryHeader, HistoryRecord } from "../model/history.ts";
-import { RecordError, readHeader, readRecord } from "./records.ts";
+import { RecordError } from "./fields.ts";
+import { readHeader, readRecord } from "./records.ts";
 
 /** Maximum line length, which bounds memory on a file that is not a history. */
 const LINE_MAX_CHARACTERS = 16 * 1024 * 1024;

@@ -1,19 +1,22 @@
 /** Records the history of a run in memory while the load runs, with a limit on every kind of record. */
 import { assert } from "../../base/assert.ts";
+import { hex } from "../../base/ids.ts";
 import type {
+  CallRecord,
   CompactionRecord,
   Condition,
-  CustomRecord,
   HistoryRecord,
   LeaseRecord,
   ListRecord,
   LockRecord,
   ObservedKeyValue,
+  UnexpectedField,
   WatcherRecord,
 } from "../model/history.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
-import { HistoryCursor } from "./cursor.ts";
+import { HistoryCursor, type OtherRecord, type Reservation, type WriteRecord } from "./cursor.ts";
 import { newTexts, Operations } from "./operations.ts";
+import { bytesOf, type RecordLists, recordLists } from "./record-lists.ts";
 import { TextTable, ValueTexts } from "./texts.ts";
 import { type DeliveredEvent, WatchEvents } from "./watch-events.ts";
 
@@ -35,6 +38,11 @@ const WATCHER_RECORDS_MAX = 1_000_000;
 const LEASE_RECORDS_MAX = 1_000_000;
 /** Limit on list, compaction and lock records together. A list record holds all the keys that it returned. */
 const OTHER_RECORDS_MAX = 100_000;
+/** The limit on the estimated size of all calls and reserved requests: about 600,000 of the `api` workload. */
+const CALLS_MAX_BYTES = 768 * 1024 * 1024;
+/** Limits on what a correct store causes rarely or never. Long before either, the checks have their evidence. */
+const IDENTITY_RECORDS_MAX = 100_000;
+const UNEXPECTED_RESPONSES_MAX = 10_000;
 /** Limits on plugins' entries, which stay in memory. Sizes are characters of JSON. */
 const CUSTOM_RECORDS_MAX = 1_000_000;
 const CUSTOM_ENTRY_MAX_BYTES = 64 * 1024;
@@ -47,7 +55,17 @@ const TEXTS_MAX = 100_000;
 
 const CLASSES = OPERATION_CLASSES.map((name) => OPERATIONS[name]);
 
-export type WatcherDetail = Pick<WatcherRecord, "response" | "selects">;
+export type WatcherDetail = Pick<
+  WatcherRecord,
+  "response" | "selects" | "watchId" | "stream" | "fromNow" | "compactRevision"
+>;
+
+/** The fields of a response header that identify the responder. */
+export interface Responder {
+  readonly clusterId: bigint;
+  readonly memberId: bigint;
+  readonly raftTerm: number;
+}
 
 /** The names of a run's members, phases and keys, so that rows need to store only numbers. */
 export interface RecorderNames {
@@ -71,8 +89,18 @@ export class Recorder {
   readonly watchEvents: WatchEvents;
   readonly watchers: WatcherRecord[] = [];
   readonly leases: LeaseRecord[] = [];
-  /** Lists, compactions, lock requests and plugins' entries, in the order in which they ended. */
-  readonly otherRecords: (ListRecord | CompactionRecord | LockRecord | CustomRecord)[] = [];
+  /** The remaining records, in the order in which they ended. */
+  readonly otherRecords: OtherRecord[] = [];
+  /** The requests that `reserve` was called for, in the order in which they started. */
+  readonly reserved: Reservation[] = [];
+  #listedRecords = 0;
+  #callBytes = 0;
+  #identities = 0;
+  #unexpectedResponses = 0;
+  /** The header of each member's latest response. */
+  readonly #responders = new Map<string, Responder>();
+  /** The member code of each watcher. */
+  readonly #watcherMembers: number[];
   #customRecords = 0;
   #customBytes = 0;
   readonly #names: RecorderNames;
@@ -85,16 +113,20 @@ export class Recorder {
   readonly #members: readonly number[];
   readonly #phases: readonly number[];
   readonly #operationsMax: number;
+  readonly #callsMaxBytes: number;
   #eventsLost = 0;
 
-  constructor(names: RecorderNames, operationsMax: number = OPERATIONS_MAX) {
-    const texts = { ...newTexts(), values: new ValueTexts(this.#foreign), reasons: new TextTable(TEXTS_MAX) };
+  constructor(names: RecorderNames, operationsMax: number = OPERATIONS_MAX, callsMaxBytes: number = CALLS_MAX_BYTES) {
+    const [reasons, leases] = [new TextTable(TEXTS_MAX), new TextTable(LEASE_RECORDS_MAX + TEXTS_MAX)];
+    const texts = { ...newTexts(), values: new ValueTexts(this.#foreign), reasons, leases };
     this.operations = new Operations(texts);
     this.watchEvents = new WatchEvents(texts);
     this.#names = names;
     this.#members = names.members.map((name) => texts.members.code(name));
     this.#phases = names.phases.map((name) => texts.phases.code(name));
+    this.#watcherMembers = names.watchers.map((member) => this.#members[member] as number);
     this.#operationsMax = operationsMax;
+    this.#callsMaxBytes = callsMaxBytes;
   }
 
   /** Whether the operation limit is reached. The caller then counts further operations as dropped. */
@@ -112,6 +144,11 @@ export class Recorder {
     return -1 - this.#foreign.code(text);
   }
 
+  /** Exempts a value that a workload writes from the limit on distinct strings, so that it is recorded in events. */
+  admit(value: string): void {
+    this.#foreign.admit(value);
+  }
+
   /** The text that the history stores for a value code. */
   valueText(code: number): string {
     return this.operations.texts.values.text(code);
@@ -121,7 +158,7 @@ export class Recorder {
   begin(phase: number, client: number, kind: number, key: number, intendedNs: number, startNs: number): number {
     assert(!this.full, "the recorder is full");
     const traits = CLASSES[kind] as (typeof CLASSES)[number];
-    const [member, phaseCode] = [this.#memberOf(this.#names.clients, client), this.#phases[phase] as number];
+    const [member, phaseCode] = [this.#memberOfClient(client), this.#phases[phase] as number];
     const id = this.operations.begin(client, member, phaseCode, this.#key(key), intendedNs, startNs, traits);
     if (traits.request === "put") this.operations.value.set(id, id);
     return id;
@@ -171,6 +208,30 @@ export class Recorder {
     this.operations.key.set(id, this.#key(key));
   }
 
+  /** Sets the summary of the range read `id`. `from` and `to` are key codes. */
+  range(id: number, from: number, to: number, count: number, digest: number): void {
+    this.operations.setRange(id, this.#key(from), this.#key(to), count, digest);
+  }
+
+  /** Records the fields of the response to operation `id` that no correct store sends. */
+  unexpected(id: number, fields: readonly UnexpectedField[]): void {
+    if (this.#unexpectedResponses++ < UNEXPECTED_RESPONSES_MAX) this.operations.setUnexpected(id, fields);
+  }
+
+  /**
+   * Notes the header of a response from `member` that has just arrived. Adds an `IdentityRecord` if its ids or its term
+   * differ from those of the member's previous response.
+   */
+  identity(member: string, header: Responder, startNs: number, endNs: number): void {
+    const { clusterId, memberId, raftTerm: term } = header;
+    const last = this.#responders.get(member);
+    if (last?.raftTerm === term && last.memberId === memberId && last.clusterId === clusterId) return;
+    this.#responders.set(member, header);
+    if (this.#identities++ >= IDENTITY_RECORDS_MAX) return;
+    const ids = { clusterId: hex(clusterId), memberId: hex(memberId) };
+    this.otherRecords.push({ type: "identity", member, ...ids, term, startNs, endNs });
+  }
+
   /** Completes a get. If `present` is false the key did not exist, and the four parameters before it are ignored. */
   completeGet(
     id: number,
@@ -199,13 +260,23 @@ export class Recorder {
     this.operations.fail(id, endNs, outcome, reason);
   }
 
+  /** Adds a watcher on `member`, and returns its id. The ids continue after those of the plan's watchers. */
+  addWatcher(member: string): number {
+    return this.#watcherMembers.push(this.operations.texts.members.code(member)) - 1;
+  }
+
+  /** Whether watch records have used half of their limit. Workloads then stop, to leave room for other watchers. */
+  get watchesHalfFull(): boolean {
+    return this.watchers.length * 2 >= WATCHER_RECORDS_MAX || this.watchEvents.length * 2 >= EVENTS_MAX;
+  }
+
   /** Records a watch event. Its `key`, `value` and `previous.value` are numeric codes, not text. */
   event(watcher: number, atNs: number, event: DeliveredEvent): void {
     if (this.watchEvents.length >= EVENTS_MAX) {
       this.#eventsLost++;
       return;
     }
-    const member = this.#memberOf(this.#names.watchers, watcher);
+    const member = this.#memberOfWatcher(watcher);
     this.watchEvents.write(watcher, member, atNs, event, this.#key(event.key));
   }
 
@@ -221,7 +292,7 @@ export class Recorder {
       this.#eventsLost++;
       return;
     }
-    const member = this.operations.texts.members.text(this.#memberOf(this.#names.watchers, watcher));
+    const member = this.operations.texts.members.text(this.#memberOfWatcher(watcher));
     this.watchers.push({ type: "watcher", watcher, member, atNs, what, revision, reason, ...detail });
   }
 
@@ -234,9 +305,40 @@ export class Recorder {
 
   /** Records a finished list, compaction or lock request. Returns false if the limit is reached. */
   other(record: ListRecord | CompactionRecord | LockRecord): boolean {
-    if (this.otherRecords.length - this.#customRecords >= OTHER_RECORDS_MAX) return false;
+    if (this.#listedRecords >= OTHER_RECORDS_MAX) return false;
+    this.#listedRecords++;
     this.otherRecords.push(record);
     return true;
+  }
+
+  /** Records a call that has just ended. Returns false if the limit is reached. For a write, use `reserve`. */
+  call(record: CallRecord): boolean {
+    if (this.#callBytes >= this.#callsMaxBytes) return false;
+    this.#callBytes += bytesOf(record);
+    this.otherRecords.push(record);
+    return true;
+  }
+
+  /**
+   * Reserves the place of a request that starts now and can change the store, so that neither a limit nor a killed run
+   * can leave its effect in the history without it. Returns null at the limit; the request must then not be sent.
+   * Otherwise the caller must pass the finished record to the returned function, once.
+   */
+  reserve(startNs: number): ((record: WriteRecord) => void) | null {
+    if (this.#callBytes >= this.#callsMaxBytes) return null;
+    const reservation: Reservation = { startNs, record: null };
+    this.reserved.push(reservation);
+    return (record) => {
+      assert(reservation.record === null && record.startNs === startNs, "a reserved request ends once");
+      reservation.record = record;
+      this.#callBytes += bytesOf(record);
+    };
+  }
+
+  /** The finished records other than operations and watch events, as the checks receive them. */
+  lists(): RecordLists {
+    const reserved = this.reserved.flatMap(({ record }) => record ?? []);
+    return recordLists([...this.watchers, ...this.leases, ...this.otherRecords, ...reserved]);
   }
 
   /** Records a plugin's entry. Returns false if the limit is reached. Throws `TypeError` for an invalid entry. */
@@ -270,9 +372,15 @@ export class Recorder {
     return this.#keys[code] as number;
   }
 
-  #memberOf(memberIndexes: readonly number[], index: number): number {
-    const member = this.#members[memberIndexes[index] ?? -1];
-    assert(member !== undefined, "every client and watcher belongs to a member", { index });
+  #memberOfClient(client: number): number {
+    const member = this.#members[this.#names.clients[client] ?? -1];
+    assert(member !== undefined, "every client belongs to a member", { client });
+    return member;
+  }
+
+  #memberOfWatcher(watcher: number): number {
+    const member = this.#watcherMembers[watcher];
+    assert(member !== undefined, "every watcher belongs to a member", { watcher });
     return member;
   }
 }

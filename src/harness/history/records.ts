@@ -7,6 +7,7 @@ import type {
   Condition,
   HistoryHeader,
   HistoryRecord,
+  IdentityRecord,
   LeaseRecord,
   ListRecord,
   LockRecord,
@@ -15,20 +16,34 @@ import type {
   OperationRecord,
   OperationRequest,
   OperationResponse,
+  ResponseDetails,
+  UnexpectedField,
   WatchEventRecord,
   WatcherRecord,
   WatchSelection,
 } from "../model/history.ts";
 import { GET_FORMS, PUT_FORMS } from "../model/operations.ts";
-
-/** A line is valid JSON but not a valid record. The message names the field and what was expected. */
-export class RecordError extends Error {
-  override readonly name = "RecordError";
-}
+import { readCallRecord } from "./call-records.ts";
+import {
+  boolean,
+  type Fields,
+  integer,
+  invalidField,
+  listOf,
+  nonNegative,
+  object,
+  oneOf,
+  optional,
+  RecordError,
+  readKeyedValue,
+  readKeyValue,
+  readTimes,
+  readUnsuccessful,
+  show,
+  text,
+} from "./fields.ts";
 
 const SHORTEST_HEADER = '{"type":"history","initialRevision":1}';
-
-type Fields = Readonly<Record<string, unknown>>;
 
 /**
  * Validates the header line. Only `type` and `initialRevision` are required, so that histories are easy to write by
@@ -61,6 +76,10 @@ export function readRecord(input: unknown, line = 0): HistoryRecord {
   switch (fields["type"]) {
     case "operation":
       return readOperation(fields, line);
+    case "call":
+      return readCallRecord(fields);
+    case "identity":
+      return readIdentity(fields);
     case "event":
       return readEvent(fields);
     case "watcher":
@@ -79,7 +98,7 @@ export function readRecord(input: unknown, line = 0): HistoryRecord {
       throw invalidField(
         fields,
         "type",
-        '"operation", "event", "watcher", "lease", "list", "compaction", "lock" or "custom"',
+        '"operation", "call", "identity", "event", "watcher", "lease", "list", "compaction", "lock" or "custom"',
       );
   }
 }
@@ -121,7 +140,8 @@ function readRequest(fields: Fields): OperationRequest {
       };
     case "put": {
       const at = fields["at"] === undefined ? {} : { at: nonNegative(fields, "at") };
-      return { kind: "put", key, value: text(fields, "value"), ...compared, ...readForm(fields, PUT_FORMS), ...at };
+      const put = { kind: "put", key, value: text(fields, "value") } as const;
+      return { ...put, ...optional(fields, "lease", text), ...compared, ...readForm(fields, PUT_FORMS), ...at };
     }
     case "delete":
       return { kind: "delete", key, ...compared };
@@ -147,15 +167,11 @@ function readCondition(fields: Fields): Condition {
 }
 
 function readOutcome(fields: Fields): OperationOutcome {
-  switch (fields["kind"]) {
-    case "ok":
-      return { kind: "ok", response: readResponse(object(fields["response"], "response")) };
-    case "failed":
-    case "unknown":
-      return { kind: fields["kind"], reason: text(fields, "reason", "") };
-    default:
-      throw invalidField(fields, "kind", '"ok", "failed" or "unknown"');
-  }
+  if (fields["kind"] !== "ok") return readUnsuccessful(fields);
+  const input = object(fields["response"], "response");
+  const response = readResponse(input);
+  const isPlain = input["unexpected"] === undefined && input["range"] === undefined;
+  return { kind: "ok", response: isPlain ? response : { ...response, ...readDetails(input) } };
 }
 
 function readResponse(fields: Fields): OperationResponse {
@@ -172,12 +188,30 @@ function readResponse(fields: Fields): OperationResponse {
   }
 }
 
-function readKeyValue(fields: Fields): ObservedKeyValue {
+function readDetails(fields: Fields): ResponseDetails {
   return {
-    value: text(fields, "value"),
-    createRevision: integer(fields, "createRevision"),
-    modRevision: integer(fields, "modRevision"),
-    version: integer(fields, "version"),
+    ...optional(fields, "unexpected", (_, name) => listOf(fields, name, readUnexpected)),
+    ...optional(fields, "range", (_, name) => readRangeSummary(object(fields[name], name))),
+  };
+}
+
+function readUnexpected(fields: Fields): UnexpectedField {
+  return { field: text(fields, "field"), got: text(fields, "got"), expected: text(fields, "expected") };
+}
+
+function readRangeSummary(fields: Fields): NonNullable<ResponseDetails["range"]> {
+  const [from, to] = [text(fields, "from"), text(fields, "to")];
+  return { from, to, count: integer(fields, "count"), digest: integer(fields, "digest") };
+}
+
+function readIdentity(fields: Fields): IdentityRecord {
+  return {
+    type: "identity",
+    member: text(fields, "member"),
+    clusterId: text(fields, "clusterId"),
+    memberId: text(fields, "memberId"),
+    term: nonNegative(fields, "term"),
+    ...readTimes(fields),
   };
 }
 
@@ -195,6 +229,7 @@ function readEvent(fields: Fields): WatchEventRecord {
     revision: integer(fields, "revision"),
     version: integer(fields, "version"),
     ...(fields["createRevision"] === undefined ? {} : { createRevision: integer(fields, "createRevision") }),
+    ...optional(fields, "lease", text),
     ...(fields["previous"] === undefined ? {} : { previous: readPrevious(fields["previous"]) }),
     ...(boolean(fields, "anew", false) ? { anew: true } : {}),
     ...(fields["response"] === undefined ? {} : { response: nonNegative(fields, "response") }),
@@ -206,9 +241,7 @@ function readPrevious(input: unknown): ObservedKeyValue | null {
 }
 
 function readWatcher(fields: Fields): WatcherRecord {
-  const what = fields["what"];
-  if (what !== "opened" && what !== "progress" && what !== "closed")
-    throw invalidField(fields, "what", '"opened", "progress" or "closed"');
+  const what = oneOf(fields, "what", ["opened", "progress-requested", "progress", "unexpected", "closed"]);
   return {
     type: "watcher",
     watcher: nonNegative(fields, "watcher"),
@@ -219,6 +252,10 @@ function readWatcher(fields: Fields): WatcherRecord {
     reason: text(fields, "reason", ""),
     ...(fields["response"] === undefined ? {} : { response: nonNegative(fields, "response") }),
     ...(fields["selects"] === undefined ? {} : { selects: readSelection(object(fields["selects"], "selects")) }),
+    ...optional(fields, "watchId", integer),
+    ...optional(fields, "stream", nonNegative),
+    ...(boolean(fields, "fromNow", false) ? { fromNow: true } : {}),
+    ...optional(fields, "compactRevision", integer),
   };
 }
 
@@ -230,9 +267,7 @@ function readSelection(fields: Fields): WatchSelection {
 }
 
 function readLease(fields: Fields): LeaseRecord {
-  const action = fields["action"];
-  if (action !== "grant" && action !== "keepalive" && action !== "time-to-live")
-    throw invalidField(fields, "action", '"grant", "keepalive" or "time-to-live"');
+  const action = oneOf(fields, "action", ["grant", "keepalive", "time-to-live", "revoke"]);
   return {
     type: "lease",
     lease: text(fields, "lease"),
@@ -244,15 +279,8 @@ function readLease(fields: Fields): LeaseRecord {
 }
 
 function readLeaseOutcome(fields: Fields): LeaseRecord["outcome"] {
-  switch (fields["kind"]) {
-    case "ok":
-      return { kind: "ok", ttlSeconds: integer(fields, "ttlSeconds") };
-    case "failed":
-    case "unknown":
-      return { kind: fields["kind"], reason: text(fields, "reason", "") };
-    default:
-      throw invalidField(fields, "kind", '"ok", "failed" or "unknown"');
-  }
+  if (fields["kind"] !== "ok") return readUnsuccessful(fields);
+  return { kind: "ok", ttlSeconds: integer(fields, "ttlSeconds"), ...optional(fields, "revision", integer) };
 }
 
 function readList(fields: Fields): ListRecord {
@@ -274,40 +302,20 @@ function readList(fields: Fields): ListRecord {
 }
 
 function readListOutcome(fields: Fields): ListRecord["outcome"] {
-  switch (fields["kind"]) {
-    case "ok": {
-      const kvs = fields["kvs"];
-      if (!Array.isArray(kvs)) throw invalidField(fields, "kvs", "a list");
-      return {
-        kind: "ok",
-        revision: integer(fields, "revision"),
-        count: integer(fields, "count"),
-        more: boolean(fields, "more"),
-        kvs: kvs.map((input) => {
-          const kv = object(input, "kvs");
-          return { key: text(kv, "key"), ...readKeyValue(kv) };
-        }),
-      };
-    }
-    case "failed":
-    case "unknown":
-      return { kind: fields["kind"], reason: text(fields, "reason", "") };
-    default:
-      throw invalidField(fields, "kind", '"ok", "failed" or "unknown"');
-  }
+  if (fields["kind"] !== "ok") return readUnsuccessful(fields);
+  const kvs = listOf(fields, "kvs", readKeyedValue, true);
+  const revision = integer(fields, "revision");
+  return { kind: "ok", revision, count: integer(fields, "count"), more: boolean(fields, "more"), kvs };
 }
 
 function readCompaction(fields: Fields): CompactionRecord {
   const outcome = object(fields["outcome"], "outcome");
-  const kind = outcome["kind"];
-  if (kind !== "ok" && kind !== "failed" && kind !== "unknown")
-    throw invalidField(outcome, "kind", '"ok", "failed" or "unknown"');
   return {
     type: "compaction",
     member: text(fields, "member"),
     revision: nonNegative(fields, "revision"),
     ...readTimes(fields),
-    outcome: kind === "ok" ? { kind } : { kind, reason: text(outcome, "reason", "") },
+    outcome: outcome["kind"] === "ok" ? { kind: "ok" } : readUnsuccessful(outcome),
   };
 }
 
@@ -336,67 +344,7 @@ function readLockOutcome(fields: Fields, action: LockRecord["action"]): LockReco
         throw invalidField(fields, "line", "a list of leases");
       return { kind: "ok", revision, line };
     }
-    case "failed":
-    case "unknown":
-      return { kind: fields["kind"], reason: text(fields, "reason", "") };
     default:
-      throw invalidField(fields, "kind", '"ok", "failed" or "unknown"');
+      return readUnsuccessful(fields);
   }
-}
-
-function readTimes(fields: Fields): { readonly startNs: number; readonly endNs: number } {
-  const startNs = nonNegative(fields, "startNs");
-  const endNs = nonNegative(fields, "endNs");
-  if (endNs < startNs) throw new RecordError("endNs: must not be before startNs");
-  return { startNs, endNs };
-}
-
-// Reads a boolean field. Here and in the other field readers, `fallback` is the default of an optional field.
-
-function boolean(fields: Fields, name: string, fallback?: boolean): boolean {
-  const value = fields[name] ?? fallback;
-  if (typeof value !== "boolean") throw invalidField(fields, name, "true or false");
-  return value;
-}
-
-function object(input: unknown, what: string): Fields {
-  if (typeof input !== "object" || input === null || Array.isArray(input))
-    throw new RecordError(`${what}: expected an object, got ${show(input)}`);
-  return input as Fields;
-}
-
-function text(fields: Fields, name: string, fallback?: string): string {
-  const value = fields[name] ?? fallback;
-  if (typeof value !== "string") throw invalidField(fields, name, "a string");
-  return value;
-}
-
-/**
- * Reads an integer field. Negative numbers are accepted: a store may return nonsense, and the checks need to see it.
- */
-function integer(fields: Fields, name: string, fallback?: number): number {
-  const value = fields[name] ?? fallback;
-  if (!Number.isSafeInteger(value))
-    throw Number.isInteger(value)
-      ? new RecordError(
-          `${name}: ${value} is too large to represent exactly; times must be relative to the start of the run`,
-        )
-      : invalidField(fields, name, "an integer");
-  return value as number;
-}
-
-function nonNegative(fields: Fields, name: string, fallback?: number): number {
-  const value = integer(fields, name, fallback);
-  if (value < 0) throw invalidField(fields, name, "a non-negative integer");
-  return value;
-}
-
-function invalidField(fields: Fields, name: string, expected: string): RecordError {
-  return new RecordError(`${name}: expected ${expected}, got ${show(fields[name])}`);
-}
-
-function show(value: unknown): string {
-  if (value === undefined) return "nothing";
-  const shown = JSON.stringify(value);
-  return shown.length > 60 ? `${shown.slice(0, 60)}...` : shown;
 }

@@ -1,4 +1,5 @@
 /** String interning for the columnar history. */
+import { IntColumn } from "./numbers.ts";
 
 /** A two-way mapping between strings and the numeric codes that columns store. */
 export interface Texts {
@@ -10,7 +11,7 @@ export interface Texts {
 export class TextTable implements Texts {
   readonly #codes = new Map<string, number>();
   readonly #texts: string[] = ["(too many distinct strings)"];
-  readonly #limit: number;
+  #limit: number;
 
   constructor(limit: number = Number.POSITIVE_INFINITY) {
     this.#limit = limit;
@@ -24,9 +25,41 @@ export class TextTable implements Texts {
     return this.#texts.push(text) - 1;
   }
 
+  /** Adds a string that does not count against the limit. The caller must bound their number. */
+  admit(text: string): void {
+    if (this.#codes.has(text)) return;
+    this.#limit++;
+    this.code(text);
+  }
+
   text(code: number): string {
     return this.#texts[code] as string;
   }
+}
+
+/** A column of lease ids, which takes no memory while no row has one. A row without a lease has "". */
+export class LeaseColumn {
+  readonly #codes = new IntColumn({ sparse: true });
+  readonly #texts: Texts;
+
+  constructor(texts: Texts) {
+    this.#texts = texts;
+  }
+
+  get(row: number): string {
+    const code = this.#codes.get(row);
+    return code === 0 ? "" : this.#texts.text(code - 1);
+  }
+
+  set(row: number, lease: string): void {
+    if (lease !== "") this.#codes.set(row, this.#texts.code(lease) + 1);
+    else if (this.#codes.get(row) !== 0) this.#codes.set(row, 0);
+  }
+}
+
+/** Adds the field `lease` to a key-value pair or a request, unless the lease is "". */
+export function withLease<Fields extends object>(fields: Fields, lease: string): Fields & { readonly lease?: string } {
+  return lease === "" ? fields : { ...fields, lease };
 }
 
 const NUMBER_MAX = 0x7fffffff;

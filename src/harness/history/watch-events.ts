@@ -2,10 +2,11 @@
 import type { ObservedKeyValue, WatchEventRecord } from "../model/history.ts";
 import { IntColumn } from "./numbers.ts";
 import { newTexts, type OperationTexts } from "./operations.ts";
+import { LeaseColumn, withLease } from "./texts.ts";
 
 /** An event that a watcher received, with its key and values as numeric codes. */
 export interface DeliveredEvent
-  extends Pick<WatchEventRecord, "kind" | "revision" | "version" | "createRevision" | "response" | "anew"> {
+  extends Pick<WatchEventRecord, "kind" | "revision" | "version" | "createRevision" | "lease" | "response" | "anew"> {
   readonly key: number;
   /** The event's value; ignored for a delete. */
   readonly value: number;
@@ -38,10 +39,14 @@ export class WatchEvents {
   readonly #previousCreateRevision = new IntColumn();
   readonly #previousModRevision = new IntColumn();
   readonly #previousVersion = new IntColumn();
+  readonly #lease: LeaseColumn;
+  readonly #previousLease: LeaseColumn;
   #length = 0;
 
   constructor(texts: OperationTexts = newTexts()) {
     this.texts = texts;
+    this.#lease = new LeaseColumn(texts.leases);
+    this.#previousLease = new LeaseColumn(texts.leases);
   }
 
   /**
@@ -72,6 +77,11 @@ export class WatchEvents {
     return (this.#flags.get(row) & HAS_CREATE_REVISION) === 0 ? undefined : this.#createRevision.get(row);
   }
 
+  /** The key's lease in hex; "" for none. */
+  lease(row: number): string {
+    return this.#lease.get(row);
+  }
+
   response(row: number): number | undefined {
     return (this.#flags.get(row) & HAS_RESPONSE) === 0 ? undefined : this.#response.get(row);
   }
@@ -85,12 +95,13 @@ export class WatchEvents {
   previous(row: number): DeliveredEvent["previous"] {
     if ((this.#flags.get(row) & REQUESTED_PREVIOUS) === 0) return undefined;
     if (!this.hasPrevious(row)) return null;
-    return {
+    const previous = {
       value: this.#previousValue.get(row),
       createRevision: this.#previousCreateRevision.get(row),
       modRevision: this.#previousModRevision.get(row),
       version: this.#previousVersion.get(row),
     };
+    return withLease(previous, this.#previousLease.get(row));
   }
 
   /** Appends an event. `key` is its key's column code, if that differs from `event.key`. */
@@ -104,6 +115,7 @@ export class WatchEvents {
     if (kind === "put") this.value.set(row, event.value);
     this.revision.set(row, event.revision);
     this.version.set(row, event.version);
+    if (event.lease !== undefined) this.#lease.set(row, event.lease);
     let flags = (kind === "delete" ? DELETION : 0) | (event.anew === true ? RECREATED : 0);
     if (createRevision !== undefined) {
       this.#createRevision.set(row, createRevision);
@@ -119,6 +131,7 @@ export class WatchEvents {
       this.#previousCreateRevision.set(row, previous.createRevision);
       this.#previousModRevision.set(row, previous.modRevision);
       this.#previousVersion.set(row, previous.version);
+      if (previous.lease !== undefined) this.#previousLease.set(row, previous.lease);
       flags |= HAS_PREVIOUS;
     }
     this.#flags.set(row, flags);
@@ -135,7 +148,7 @@ export class WatchEvents {
   /** The row as a history record. */
   record(row: number): WatchEventRecord {
     const { keys, values, members } = this.texts;
-    const isDelete = this.isDelete(row);
+    const [isDelete, lease] = [this.isDelete(row), this.lease(row)];
     const [createRevision, response, previous] = [this.createRevision(row), this.response(row), this.previous(row)];
     const decoded = previous == null ? previous : { ...previous, value: values.text(previous.value) };
     return {
@@ -149,6 +162,7 @@ export class WatchEvents {
       revision: this.revision.get(row),
       version: this.version.get(row),
       ...(createRevision === undefined ? {} : { createRevision }),
+      ...(lease === "" ? {} : { lease }),
       ...(response === undefined ? {} : { response }),
       ...(decoded === undefined ? {} : { previous: decoded }),
       ...(this.recreatesKey(row) ? { anew: true } : {}),

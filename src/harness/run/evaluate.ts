@@ -55,19 +55,8 @@ async function checkUnfinished(folder: string, registry: Registry): Promise<Verd
 
 /** Checks a run that has just ended from its in-memory recording, so the verdict does not depend on its files. */
 export function checkRecorded(run: RunFacts, header: HistoryHeader, recorder: Recorder): Verdict {
-  const { operations, watchEvents, watchers, leases, otherRecords } = recorder;
-  return checkTables(run, {
-    header,
-    operations,
-    watchEvents,
-    watchers,
-    leases,
-    events: run.events,
-    lists: otherRecords.filter((record) => record.type === "list"),
-    compactions: otherRecords.filter((record) => record.type === "compaction"),
-    locks: otherRecords.filter((record) => record.type === "lock"),
-    custom: otherRecords.filter((record) => record.type === "custom"),
-  });
+  const { operations, watchEvents } = recorder;
+  return checkTables(run, { header, operations, watchEvents, events: run.events, ...recorder.lists() });
 }
 
 /** Derives the liveness check's options from `plan`. Errors are counted per interval of `intervals`. */

@@ -102,7 +102,7 @@ test("an invalid record is reported with its file, line and field", async () => 
   assert.match(await errorOf(HEADER, good, "{nonsense"), /^FILE:3: not JSON: /);
   assert.equal(
     await errorOf(HEADER, broken({ type: "oops" })),
-    'FILE:2: type: expected "operation", "event", "watcher", "lease", "list", "compaction", "lock" or "custom", got "oops"',
+    'FILE:2: type: expected "operation", "call", "identity", "event", "watcher", "lease", "list", "compaction", "lock" or "custom", got "oops"',
   );
   assert.equal(await errorOf(HEADER, broken({ startNs: 1.5 })), "FILE:2: startNs: expected an integer, got 1.5");
   assert.equal(

@@ -1,8 +1,9 @@
 /** Transactions, lists, compactions and lock requests round-trip through the history format. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { RecordError } from "../../../src/harness/history/fields.ts";
 import { Recorder } from "../../../src/harness/history/recorder.ts";
-import { RecordError, readRecord } from "../../../src/harness/history/records.ts";
+import { readRecord } from "../../../src/harness/history/records.ts";
 import type { HistoryRecord, LockRecord } from "../../../src/harness/model/history.ts";
 import { OPERATION_CLASSES } from "../../../src/harness/model/operations.ts";
 

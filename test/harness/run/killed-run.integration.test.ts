@@ -36,6 +36,7 @@ function linesOf({ header, operations: records, watchEvents, watchers }: Simulat
     watchers: watcherRecords,
     leases: [],
     otherRecords: [],
+    reserved: [],
   });
   return [header, ...cursor.take()].map((record) => `${JSON.stringify(record)}\n`);
 }
