@@ -19,6 +19,14 @@ interface Reply {
   readonly sessionId?: string;
 }
 
+export interface Screen {
+  readonly width: number;
+  readonly height: number;
+  readonly dark: boolean;
+  /** Whether the page's own scripts run. Default: true. */
+  readonly scripts?: boolean;
+}
+
 /**
  * One page in headless Chromium, driven over the DevTools protocol's pipe. `close` kills the browser and removes its
  * profile.
@@ -57,11 +65,20 @@ export class Page {
     this.#output.on("data", (text: string) => this.#read(text));
   }
 
-  /** Opens a URL and waits until it has loaded. */
-  async open(
-    url: string,
-    size: { readonly width: number; readonly height: number; readonly dark: boolean },
-  ): Promise<void> {
+  /** Opens a URL and waits until it has loaded. A page can open several in turn. */
+  async open(url: string, { width, height, dark, scripts = true }: Screen): Promise<void> {
+    if (this.#session === null) await this.#attach();
+    await this.#call("Emulation.setDeviceMetricsOverride", { width, height, deviceScaleFactor: 1, mobile: false });
+    await this.#call("Emulation.setEmulatedMedia", {
+      features: [{ name: "prefers-color-scheme", value: dark ? "dark" : "light" }],
+    });
+    await this.#call("Emulation.setScriptExecutionDisabled", { value: !scripts });
+    await this.evaluate("window.isPrevious = true");
+    await this.#call("Page.navigate", { url });
+    await this.until("document.readyState === 'complete' && !window.isPrevious");
+  }
+
+  async #attach(): Promise<void> {
     const { targetInfos } = (await this.#call("Target.getTargets")) as {
       targetInfos: { targetId: string; type: string }[];
     };
@@ -69,12 +86,6 @@ export class Page {
     const attached = await this.#call("Target.attachToTarget", { targetId: target?.targetId, flatten: true });
     this.#session = attached["sessionId"] as string;
     for (const domain of ["Page", "Runtime", "Log", "Network"]) await this.#call(`${domain}.enable`);
-    await this.#call("Emulation.setDeviceMetricsOverride", { ...size, deviceScaleFactor: 1, mobile: false });
-    await this.#call("Emulation.setEmulatedMedia", {
-      features: [{ name: "prefers-color-scheme", value: size.dark ? "dark" : "light" }],
-    });
-    await this.#call("Page.navigate", { url });
-    await this.until("document.readyState === 'complete' && location.href !== 'about:blank'");
   }
 
   /** Evaluates an expression in the page and returns its value, awaiting it if it is a promise. */
@@ -90,6 +101,23 @@ export class Page {
 
   async movePointer(x: number, y: number): Promise<void> {
     await this.#call("Input.dispatchMouseEvent", { type: "mouseMoved", x, y });
+  }
+
+  /** Presses the left button at one point and releases it at another; at the same point, that is a click. */
+  async drag([x, y]: readonly [number, number], [toX, toY]: readonly [number, number] = [x, y]): Promise<void> {
+    const left = { button: "left", clickCount: 1 };
+    await this.#call("Input.dispatchMouseEvent", { type: "mousePressed", x, y, ...left });
+    await this.#call("Input.dispatchMouseEvent", { type: "mouseMoved", x: toX, y: toY, button: "left" });
+    await this.#call("Input.dispatchMouseEvent", { type: "mouseReleased", x: toX, y: toY, ...left });
+  }
+
+  /** Presses and releases a key, named as in `KeyboardEvent.key`. */
+  async press(key: string, { shift = false } = {}): Promise<void> {
+    const event = { key, modifiers: shift ? 8 : 0 };
+    // Chromium moves the focus and activates buttons by key code and text, not by name.
+    const native = { Tab: { windowsVirtualKeyCode: 9 }, Enter: { windowsVirtualKeyCode: 13, text: "\r" } }[key];
+    await this.#call("Input.dispatchKeyEvent", { type: "keyDown", ...event, ...native });
+    await this.#call("Input.dispatchKeyEvent", { type: "keyUp", ...event });
   }
 
   /** Takes a screenshot of the whole page or of the viewport. */

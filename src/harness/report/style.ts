@@ -66,6 +66,24 @@ code { overflow-wrap: anywhere; }
 details { margin: 8px 0; } summary { cursor: pointer; }
 ul { margin: 4px 0 12px; padding-left: 20px; }
 :focus-visible { outline: 3px solid var(--get-linearizable); outline-offset: 2px; }
+a { color: var(--get-linearizable); }
+.contents { display: flex; flex-wrap: wrap; gap: 4px 18px; margin-top: 20px; padding: 10px 0; font-size: 14px;
+  border: solid var(--line); border-width: 1px 0; }
+.contents a { text-decoration: none; } .contents a:hover { text-decoration: underline; }
+.facts td, .data .text { overflow-wrap: anywhere; } .data td { vertical-align: top; } .data td.name { white-space: normal; }
+.data .heading th { text-align: left; white-space: normal; color: var(--ink); font-size: 14px; background: var(--page); }
+.data .heading .soft { font-weight: 400; }
+@media screen and (max-width: 820px) {
+  .data, .data tbody { display: block; } .data thead, .data td:empty { display: none; }
+  .data tr { display: grid; grid-template-columns: repeat(auto-fill, minmax(78px, 1fr)); gap: 4px 8px; padding: 8px 10px; border-bottom: 1px solid var(--line); }
+  .data tr:last-child { border: 0; } .data .heading { background: var(--page); }
+  .data td, .data th, .data td.text { padding: 0; border: 0; min-width: 0; text-align: left; white-space: normal; overflow-wrap: anywhere; }
+  .data .name, .data .text, .data th { grid-column: 1 / -1; } .data td.name { font-weight: 600; }
+  .data [data-label] { display: flex; flex-direction: column; justify-content: end; }
+  .data [data-label]:empty { display: none; }
+  .data [data-label]::before { content: attr(data-label); font-size: 12px; line-height: 1.25; color: var(--soft); }
+}
+@media screen and (max-width: 500px) { body { padding: 14px 10px 40px; } h1 { font-size: 20px; } }
 @media print {
   body { max-width: none; padding: 0; font-size: 12px; background: none; print-color-adjust: exact; }
   figure, tr, .tile { break-inside: avoid; } h2, h3 { break-after: avoid; }

@@ -1,0 +1,81 @@
+/** Draws a line plot. */
+import { partitionPoint } from "../../../base/partition-point.ts";
+import { html } from "../html.ts";
+import { extent, type Layer, overlaps, type Stop, verticalAxis, WIDTH, yOf } from "./layer.ts";
+import type { LinePlot, Series } from "./model.ts";
+import { fittedScale, positionOf, type Scale, valueText } from "./scale.ts";
+
+const HEIGHT = 150;
+
+type Points = Series["points"];
+
+/** The series that have a value to draw. */
+export function drawnSeries(plot: LinePlot): readonly Series[] {
+  return plot.series.filter(({ points }) => points.some(([, y]) => isDrawn(plot, y)));
+}
+
+function isDrawn({ log }: LinePlot, y: number | null): y is number {
+  return y !== null && Number.isFinite(y) && (log !== true || y > 0);
+}
+
+export function lineLayer(plot: LinePlot, view: Scale, hidden: ReadonlySet<string>): Layer {
+  const { height = HEIGHT, unit } = plot;
+  const series = drawnSeries(plot)
+    .filter(({ label }) => !hidden.has(label))
+    .map((one) => ({ ...one, points: visible(one.points, view) }));
+  const limits = (plot.limits ?? []).filter((limit) => overlaps(limit, view) && isDrawn(plot, limit.value));
+  const values = series.flatMap(({ points }) => points.flatMap(([, y]) => (isDrawn(plot, y) ? [y] : [])));
+  const scale = fittedScale([...values, ...limits.map(({ value }) => value)], plot.log === true);
+  const axis = verticalAxis(scale, unit, height);
+  const paths = series.flatMap(({ points, colour, dashed }) => {
+    const places = points.map(([x, y]) =>
+      isDrawn(plot, y) ? `${Math.round(WIDTH * positionOf(view, x))} ${yOf(scale, height, y)}` : null,
+    );
+    const line = places.map((place, i) => (place === null ? "" : `${places[i - 1] ? " " : "M"}${place}`)).join("");
+    // A point without a neighbour would otherwise be invisible.
+    const dots = places.filter((place, i) => place !== null && (plot.dots || !(places[i - 1] || places[i + 1])));
+    return [
+      html`<path class="curve${dashed ? " dashed" : ""}" stroke="${colour}" d="${line}"/>`,
+      ...(dots.length === 0 ? [] : [html`<path class="dots" stroke="${colour}" d="M${dots.join("h0M")}h0"/>`]),
+    ];
+  });
+  const limitLabels = limits.map(
+    (limit) =>
+      html`<span class="limit" style="${extent(view, limit)};top:${yOf(scale, height, limit.value)}px">${limit.label}</span>`,
+  );
+  return {
+    height,
+    shapes: [...axis.shapes, ...paths],
+    labels: [...axis.labels, ...limitLabels],
+    stops: () => stopsOf(plot, series, view),
+  };
+}
+
+/** The points in view and one more on each side, so that the line reaches the edges. */
+function visible(points: Points, { from, to }: Scale): Points {
+  const first = partitionPoint(points, ([x]) => x < from);
+  return points.slice(Math.max(0, first - 1), partitionPoint(points, ([x]) => x <= to) + 1);
+}
+
+/** A stop at every point. Series need not share their x values, so each contributes its nearest point. */
+function stopsOf(plot: LinePlot, series: readonly Series[], view: Scale): readonly Stop[] {
+  const xs = new Set(series.flatMap(({ points }) => points.flatMap(([x, y]) => (isDrawn(plot, y) ? [x] : []))));
+  return [...xs]
+    .filter((x) => x >= view.from && x <= view.to)
+    .map((x) => ({
+      from: x,
+      to: x,
+      lines: series.flatMap((key) => {
+        const y = nearest(key.points, x, plot.dots === true);
+        return isDrawn(plot, y) ? [{ key, text: key.label, value: valueText(plot.unit, y) }] : [];
+      }),
+    }));
+}
+
+function nearest(points: Points, x: number, isExact: boolean): number | null {
+  const next = partitionPoint(points, ([at]) => at < x);
+  const [before, after] = [points[next - 1], points[next]];
+  if (after?.[0] === x) return after[1];
+  if (isExact || before === undefined || after === undefined || before[1] === null || after[1] === null) return null;
+  return x - before[0] <= after[0] - x ? before[1] : after[1];
+}

@@ -1,0 +1,143 @@
+/**
+ * Plots as data. `plotGroup` (figure.ts) turns them into HTML, and the page's script redraws them with the same code
+ * when the reader zooms. Values are in the base unit of their `Unit`; colours are CSS, such as `seriesColour(0)`.
+ *
+ *   plotGroup(timeAxis(run), [{ id: "memory", title: "Memory", kind: "lines", unit: "bytes", series }])
+ */
+import type { MetricUnit } from "../../model/metric.ts";
+
+export type Unit = MetricUnit | "count";
+
+/** The horizontal axis. All plots on a page whose axes have the same `id` share one zoom and one cursor. */
+export interface Axis {
+  readonly id: string;
+  /** `time` is nanoseconds since the start of the run. */
+  readonly unit: Unit | "time";
+  readonly from: number;
+  readonly to: number;
+  /** A logarithmic scale, which needs `from` above 0. */
+  readonly log?: boolean;
+  /** Shown under the axis, if the unit does not explain it. */
+  readonly title?: string;
+  /** The range that is shown first. Default: all. */
+  readonly initial?: Range;
+  readonly bands?: readonly Band[];
+  readonly marks?: readonly Mark[];
+}
+
+export interface Range {
+  readonly from: number;
+  readonly to: number;
+}
+
+/** A shaded and labelled range behind every plot: a fault. */
+export interface Band extends Range {
+  readonly label: string;
+}
+
+/** A vertical line through every plot. */
+export interface Mark {
+  readonly at: number;
+  /** A `note`, such as a leader change, is dashed. An `alert`, such as a violation, is red. */
+  readonly kind: "note" | "alert";
+  readonly label: string;
+  /** The id of the element that an alert links to. */
+  readonly target?: string;
+}
+
+export type Plot = LinePlot | BarPlot | HeatPlot | LanePlot;
+
+interface Titled {
+  /** The id of the `<figure>`. */
+  readonly id: string;
+  readonly title: string;
+  readonly caption?: string;
+}
+
+/** A colour and its name, for a legend. */
+export interface Key {
+  readonly label: string;
+  readonly colour: string;
+  readonly dashed?: boolean;
+}
+
+/** Lines over a vertical axis that fits the visible values. */
+export interface LinePlot extends Titled {
+  readonly kind: "lines";
+  readonly unit: Unit;
+  /** A logarithmic scale, which omits values of 0. */
+  readonly log?: boolean;
+  /** In pixels. Default: 150. */
+  readonly height?: number;
+  /** Whether to draw a dot at each point, for a few separate measurements. */
+  readonly dots?: boolean;
+  readonly series: readonly Series[];
+  readonly limits?: readonly Limit[];
+}
+
+export interface Series extends Key {
+  /** In ascending order of x. A null breaks the line. */
+  readonly points: readonly (readonly [x: number, y: number | null])[];
+}
+
+/** A horizontal line over a range of the axis: a threshold. */
+export interface Limit extends Range {
+  readonly label: string;
+  readonly value: number;
+}
+
+/** Stacked bars. */
+export interface BarPlot extends Titled {
+  readonly kind: "bars";
+  readonly unit: Unit;
+  readonly keys: readonly Key[];
+  /** Each column has one value per key. */
+  readonly columns: readonly (Range & { readonly values: readonly number[] })[];
+}
+
+/** A heat map on a logarithmic scale. A cell's shade is its share of its column. */
+export interface HeatPlot extends Titled {
+  readonly kind: "heat";
+  readonly unit: Unit;
+  /** Row i covers [edges[i], edges[i + 1]). */
+  readonly edges: readonly number[];
+  /** Each column has one count per row. `errors` have no value, and get a row of their own. */
+  readonly columns: readonly (Range & { readonly counts: readonly number[]; readonly errors: number })[];
+}
+
+/** Labelled bars in lanes: phases, roles, a client's operations. */
+export interface LanePlot extends Titled {
+  readonly kind: "lanes";
+  readonly keys: readonly Key[];
+  readonly lanes: readonly Lane[];
+}
+
+export interface Lane {
+  readonly label: string;
+  /** Each row's spans in ascending order of `from`. Spans that overlap in a row are drawn over each other. */
+  readonly rows: readonly (readonly Span[])[];
+}
+
+export interface Span extends Range {
+  /** An index into the plot's `keys`. */
+  readonly key: number;
+  /** Shown in the bar if it fits, and in the tooltip. */
+  readonly label: string;
+  /** A further line for the tooltip. */
+  readonly detail?: string;
+  /** One or two characters that are shown however narrow the bar is. */
+  readonly badge?: string;
+}
+
+/** What the page's script needs to redraw one `plotGroup`. */
+export interface PlotData {
+  readonly axis: Axis;
+  readonly plots: readonly Plot[];
+}
+
+export const SERIES_COLOURS = 7;
+
+/** The colour of the i-th member, or of any other series without a colour of its own. */
+export function seriesColour(i: number): string {
+  return `var(--series-${i % SERIES_COLOURS})`;
+}

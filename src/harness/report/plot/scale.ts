@@ -1,0 +1,88 @@
+/** Maps values to positions, and chooses and formats the ticks of an axis. */
+import { formatCount, formatMetric, formatTimestamp } from "../format.ts";
+import type { Axis, Range, Unit } from "./model.ts";
+
+export interface Scale extends Range {
+  readonly log: boolean;
+}
+
+/** The position of a value: 0 at the scale's start, 1 at its end. */
+export function positionOf({ from, to, log }: Scale, value: number): number {
+  return log ? Math.log(value / from) / Math.log(to / from) : (value - from) / (to - from);
+}
+
+/** The inverse of `positionOf`. */
+export function valueAt({ from, to, log }: Scale, position: number): number {
+  return log ? from * (to / from) ** position : from + position * (to - from);
+}
+
+export function clamp(value: number, min = 0, max = 1): number {
+  return Math.min(max, Math.max(min, value));
+}
+
+/** A position as a CSS length. */
+export function percent(position: number): string {
+  return `${Number((100 * position).toFixed(2))}%`;
+}
+
+/** A vertical scale with round ends that holds all `values`. A linear one starts at 0. */
+export function fittedScale(values: readonly number[], log: boolean): Scale {
+  const max = values.reduce((a, b) => Math.max(a, b), 0);
+  if (!log) {
+    const step = roundStep((max || 1) / 4);
+    return { from: 0, to: Math.ceil((max || 1) / step) * step, log };
+  }
+  const min = values.reduce((a, b) => (b > 0 ? Math.min(a, b) : a), max || 1);
+  const from = 10 ** Math.floor(Math.log10(min));
+  return { from, to: Math.max(10 * from, 10 ** Math.ceil(Math.log10(max || 1))), log };
+}
+
+/** The smallest of 1, 2 and 5 times a power of ten that is at least `size`. */
+function roundStep(size: number): number {
+  const power = 10 ** Math.floor(Math.log10(size));
+  return power * ([1, 2, 5].find((factor) => factor * power >= size * (1 - 1e-9)) ?? 10);
+}
+
+/** Round values within the scale, at most `count` steps apart from first to last. */
+export function ticksOf({ from, to, log }: Scale, count: number): readonly number[] {
+  if (!log || to < 9 * from) return multiples(from, to, roundStep((to - from) / count));
+  const [low, high] = [Math.log10(from), Math.log10(to)];
+  if (3 * (high - low) > count)
+    return multiples(low, high, Math.ceil((high - low) / count)).map((exponent) => 10 ** exponent);
+  return multiples(Math.floor(low), high, 1)
+    .flatMap((exponent) => [1, 2, 5].map((factor) => factor * 10 ** exponent))
+    .filter((value) => value >= from * (1 - 1e-9) && value <= to * (1 + 1e-9));
+}
+
+function multiples(from: number, to: number, step: number): readonly number[] {
+  const first = Math.ceil(from / step - 1e-9);
+  return Array.from({ length: Math.floor(to / step + 1e-9) - first + 1 }, (_, i) => (first + i) * step + 0);
+}
+
+const SUFFIXES: Readonly<Record<Exclude<Unit, "share">, readonly string[]>> = {
+  ns: [" ns", " µs", " ms", " s"],
+  bytes: [" B", " KB", " MB", " GB"],
+  "per-second": ["/s", "k/s", "M/s"],
+  count: ["", "k", "M"],
+};
+
+/** A round value in few characters: "10 ms", "1.5k/s", "14.25 s". */
+export function tickText(unit: Axis["unit"], value: number): string {
+  const short = (number: number): number => Number(number.toPrecision(12));
+  if (unit === "time") return `${short(value / 1e9)} s`;
+  if (unit === "share") return `${short(100 * value)} %`;
+  if (value === 0) return "0";
+  const suffixes = SUFFIXES[unit];
+  const thousands = clamp(Math.floor(Math.log10(short(value)) / 3), 0, suffixes.length - 1);
+  return `${short(value / 1000 ** thousands)}${suffixes[thousands]}`;
+}
+
+/** A measured value, as the tables show it. */
+export function valueText(unit: Axis["unit"], value: number): string {
+  if (unit === "time") return formatTimestamp(value);
+  return unit === "count" ? formatCount(Number(value.toFixed(2))) : formatMetric({ value, unit });
+}
+
+export function rangeText(unit: Axis["unit"], { from, to }: Range): string {
+  return `${valueText(unit, from)} to ${valueText(unit, to)}`;
+}

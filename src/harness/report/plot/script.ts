@@ -1,0 +1,28 @@
+/** Bundles the page's script from the compiled modules of browser/main.ts. */
+import { readFileSync } from "node:fs";
+
+const IMPORT = /^import \{([^}]*)\} from "([^"]+)";$/gm;
+const EXPORT = /^export (?=(?:const|function|class) (\w+))/gm;
+const COMMENT_OR_INDENT = /^ *(?:\/\*\*[\s\S]*?\*\/|\/\/.*)\n?|^ +/gm;
+
+/** The script that makes plots interactive. Its modules may use only named imports and exported declarations. */
+export function plotScript(): string {
+  const names = new Map<string, string>();
+  let script = "";
+  const add = (url: URL): string => {
+    const known = names.get(url.href);
+    if (known !== undefined) return known;
+    const name = `module${names.size}`;
+    names.set(url.href, name);
+    const source = readFileSync(url, "utf8").replace(COMMENT_OR_INDENT, "");
+    const exported = [...source.matchAll(EXPORT)].map((match) => match[1]);
+    const body = source
+      .replace(EXPORT, "")
+      .replace(IMPORT, (_, imported, path) => `const {${imported}} = ${add(new URL(path, url))};`);
+    if (/^(import|export)\b/m.test(body)) throw new Error(`cannot bundle ${url.pathname}: unsupported module syntax`);
+    script += `const ${name} = (() => {\n${body}return { ${exported.join(", ")} };\n})();\n`;
+    return name;
+  };
+  add(new URL("./browser/main.js", import.meta.url));
+  return `"use strict";\n(() => {\n${script}})();\n`;
+}

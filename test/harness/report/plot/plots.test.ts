@@ -1,0 +1,124 @@
+/** Plots as static HTML: scales, legends, labels and escaping. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { reportPage } from "../../../../src/harness/report/frame.ts";
+import { html } from "../../../../src/harness/report/html.ts";
+import { layerOf, viewOf } from "../../../../src/harness/report/plot/draw.ts";
+import { plotGroup } from "../../../../src/harness/report/plot/figure.ts";
+import type { Axis, HeatPlot, LinePlot, Plot } from "../../../../src/harness/report/plot/model.ts";
+import { fittedScale, ticksOf, tickText } from "../../../../src/harness/report/plot/scale.ts";
+import { dataTable } from "../../../../src/harness/report/table.ts";
+import { timeAxis } from "../../../../src/harness/report/time-axis.ts";
+import { exampleRun, HOSTILE } from "../example.ts";
+import { onlyOwnScripts } from "../scripts-of-page.ts";
+
+const AXIS: Axis = { id: "time", unit: "time", from: 0, to: 10e9 };
+
+function lines(series: Record<string, readonly (number | null)[]>, log = false): LinePlot {
+  return {
+    id: "lines",
+    title: "Lines",
+    kind: "lines",
+    unit: "ns",
+    log,
+    height: 100,
+    series: Object.entries(series).map(([label, ys]) => ({
+      label,
+      colour: "red",
+      points: ys.map((y, i) => [i * 1e9, y] as const),
+    })),
+  };
+}
+
+function markupOf(plot: Plot, axis = AXIS): string {
+  return plotGroup(axis, [plot])?.markup ?? "";
+}
+
+function matches(markup: string, pattern: RegExp): readonly (string | undefined)[] {
+  return [...markup.matchAll(pattern)].map((match) => match[1]);
+}
+
+test("ticks are round, and precise enough to differ at any zoom", () => {
+  const texts = (unit: Axis["unit"], from: number, to: number, log = false): string =>
+    ticksOf({ from, to, log }, 5)
+      .map((value) => tickText(unit, value))
+      .join(", ");
+  assert.equal(texts("time", 2.3e9, 16e9), "5 s, 10 s, 15 s");
+  assert.equal(texts("time", 3600e9, 3600.00003e9), "3600 s, 3600.00001 s, 3600.00002 s, 3600.00003 s");
+  assert.equal(texts("per-second", 0, 2000), "0, 500/s, 1k/s, 1.5k/s, 2k/s");
+  assert.equal(texts("ns", 1e5, 1e9, true), "100 µs, 1 ms, 10 ms, 100 ms, 1 s");
+  assert.equal(texts("ns", 1e6, 1e7, true), "1 ms, 2 ms, 5 ms, 10 ms");
+  assert.equal(texts("share", 1e-4, 1, true), "0.01 %, 0.1 %, 1 %, 10 %, 100 %");
+});
+
+test("a vertical scale has a positive length whatever its values", () => {
+  for (const log of [false, true])
+    for (const values of [[], [0], [1000], [0, 0.003, 7e12]]) {
+      const { from, to } = fittedScale(values, log);
+      assert.ok(from < to && to >= Math.max(...values) && (!log || from > 0), `${values}: ${from} to ${to}`);
+    }
+});
+
+test("a null breaks a line, and a point between two nulls is a dot", () => {
+  const markup = markupOf(lines({ a: [0, 40, null, 20, null] }));
+  assert.deepEqual(matches(markup, /class="curve"[^>]* d="([^"]*)"/g), ["M0 100 200 0M600 50"]);
+  assert.deepEqual(matches(markup, /class="dots"[^>]* d="([^"]*)"/g), ["M600 50h0"]);
+});
+
+test("a legend names only what is drawn, and a plot without values is left out", () => {
+  const markup = markupOf(lines({ drawn: [1, 2], missing: [null], zero: [0, 0], broken: [Number.NaN] }, true));
+  assert.deepEqual(matches(markup, /<li>.*?<\/i>(.*?)</g), ["drawn"]);
+  assert.equal(plotGroup(AXIS, [lines({ missing: [null] })]), null);
+});
+
+test("the vertical axis fits the visible values of the series that are not hidden", () => {
+  const plot = lines({ small: [1, 1, 1, 1, 8, 1], large: [800, 1, 1, 1, 1, 1] });
+  const top = (from: number, ...hidden: string[]): string | undefined => {
+    const { labels } = layerOf(plot, viewOf(AXIS, { from, to: 5e9 }), new Set(hidden));
+    return /top:0px">([^<]*)/.exec(html`${labels}`.markup)?.[1];
+  };
+  assert.deepEqual([top(0), top(3e9), top(0, "large")], ["800 ns", "8 ns", "8 ns"]);
+});
+
+test("a heat map shades a cell by its share of its column, errors included", () => {
+  const columns = [
+    { from: 0, to: 1e9, counts: [995, 5], errors: 0 },
+    { from: 1e9, to: 2e9, counts: [4, 0], errors: 6 },
+  ];
+  const plot: HeatPlot = { id: "heat", title: "Heat", kind: "heat", unit: "ns", edges: [1e5, 1e6, 1e7], columns };
+  assert.deepEqual(matches(markupOf(plot), /<path fill="(.*?)"\/>/g), [
+    'var(--heat)" opacity="0.16" d="M0 18h200v90h-200z',
+    'var(--heat)" opacity="1" d="M0 108h400v90h-400z',
+    'var(--invalid)" opacity="1" d="M200 0h200v10h-200z',
+  ]);
+});
+
+test("every plot on a run's time axis has its faults labelled and its violations linked", () => {
+  const run = exampleRun();
+  const findings = [{ text: "stale", class: "stale read", operations: [], atNs: 18e9 }];
+  const check = { check: "linearizable", verdict: "invalid", summary: "", findingsTotal: 1, tookMs: 0 } as const;
+  const markup = markupOf(lines({ a: [1, 2] }), timeAxis({ ...run, verdict: { checks: [{ ...check, findings }] } }));
+  assert.match(markup, /of-bands"><span[^>]*>partition \(n2\)</);
+  assert.match(markup, /of-notes"><span[^>]*>n3 leads term 3</);
+  assert.match(markup, /<a href="#incident-1">1\. stale read</);
+});
+
+test("hostile labels stay text in plots, tables and the frame", () => {
+  const range = { from: 0, to: 9e9, label: HOSTILE };
+  const axis: Axis = { ...AXIS, title: HOSTILE, bands: [range], marks: [{ at: 1, kind: "alert", label: HOSTILE }] };
+  const keys = [{ label: HOSTILE, colour: "red" }];
+  const plots: Plot[] = [
+    { ...lines({ [HOSTILE]: [1, 2] }), title: HOSTILE, caption: HOSTILE, limits: [{ ...range, value: 1 }] },
+    { id: "l", title: "", kind: "lanes", keys, lanes: [{ label: HOSTILE, rows: [[{ ...range, key: 0 }]] }] },
+  ];
+  const page = reportPage({
+    title: HOSTILE,
+    header: dataTable([HOSTILE], [[HOSTILE], { heading: HOSTILE }]),
+    sections: [
+      { id: "plots", title: HOSTILE, body: plotGroup(axis, plots) },
+      { id: "absent", title: "Absent", body: null },
+    ],
+  });
+  onlyOwnScripts(page);
+  assert.equal(/<script>alert|<b>bold|Absent/.test(page), false);
+});
