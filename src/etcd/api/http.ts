@@ -11,10 +11,11 @@ type Endpoints = ReadonlyMap<string, Endpoint>;
 
 /** The endpoints for monitoring: `/metrics` and the health probes. */
 export function monitoringEndpoints(member: MemberBackend, requests: RequestBackend, metrics: Metrics): Endpoints {
-  const endpoint: Endpoint = async () => ({
+  const endpoint: Endpoint = async ({ query }) => ({
     status: 200,
     headers: { "content-type": metrics.contentType },
-    body: await metrics.text(),
+    // Prometheus's client libraries take the same filter. Rendering every series blocks the event loop for several ms.
+    body: await metrics.text(query.getAll("name[]")),
   });
   return new Map([
     ...probeEndpoints(member, requests, (isHealthy) => metrics.countHealthCheck(isHealthy)),

@@ -81,8 +81,12 @@ export class Metrics {
     return this.#registry.contentType;
   }
 
-  text(): Promise<string> {
-    return this.#registry.metrics();
+  /** The metrics with the given names, or all if there are none. Unknown names are ignored. */
+  async text(names: readonly string[] = []): Promise<string> {
+    if (names.length === 0) return await this.#registry.metrics();
+    const named = this.#registry.getMetricsAsArray().filter(({ name }) => names.includes(name));
+    const texts = await Promise.all(named.map(({ name }) => this.#registry.getSingleMetricAsString(name)));
+    return texts.map((text) => `${text}\n`).join("");
   }
 
   /** Counts one `/health` request by its result. */

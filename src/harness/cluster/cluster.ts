@@ -1,7 +1,9 @@
 /** The interfaces of a running cluster: what every cluster can be asked, and what can be done to a launched one. */
 import type { ProcessExit } from "../host/managed-process.ts";
+import type { ProcessUsage } from "../host/pid.ts";
 import type { Logins } from "./credentials.ts";
 import type { DiskFaultType, MemberDisks } from "./disk-faults.ts";
+import type { Scrape } from "./scrape.ts";
 import type { ServerBuild } from "./targets/target.ts";
 
 /** The cluster could not be started. The message includes the end of the failed process's log. */
@@ -29,13 +31,6 @@ export interface MemberExit extends ProcessExit {
   readonly planned: boolean;
   /** The process failed on its own, with an error code or a signal such as SIGSEGV. It stays down. */
   readonly crashed: boolean;
-}
-
-/** Resource usage from a member's /metrics. A field is null if the member does not report it. */
-export interface MemberUsage {
-  /** User and system time since the process started. */
-  readonly cpuSeconds: number | null;
-  readonly residentBytes: number | null;
 }
 
 /** A member that a fault may add to the cluster. It is in `members` from `prepareToJoin` until `removeSpare`. */
@@ -91,8 +86,10 @@ export interface Cluster {
   servesUnauthenticated(): Promise<Readonly<Record<string, boolean | null>>>;
   /** Each member's HashKV at `revision` and its compact revision, as one string; null if the request fails. */
   hashes(revision: number): Promise<Readonly<Record<string, string | null>>>;
-  /** The CPU time and memory of each member's process. */
-  usage(): Promise<Readonly<Record<string, MemberUsage>>>;
+  /** Reads the member's /metrics. Resolves with null on failure or timeout, and when `signal` aborts. */
+  scrape(member: string, timeoutMs: number, signal?: AbortSignal): Promise<Scrape | null>;
+  /** The member's CPU time and memory, from the OS. Null while it is down, or unless it runs on this Linux host. */
+  processUsage(member: string): ProcessUsage | null;
   /** Reports each exit of a member, or of a helper such as "toxiproxy". A helper's exit before `stop` is a crash. */
   onExit(listener: (exit: MemberExit) => void): void;
   /** Reports each start of a member's process after the launch. */

@@ -58,6 +58,8 @@ export interface MemberConfig<Server> {
 export interface MemberSupervisor {
   /** The member's process ID. Null while the member is down. */
   readonly pid: number | null;
+  /** The same, but also null if the process is not on this host, as with a remote container engine. */
+  readonly localPid: number | null;
   /** The member has crashed since its last start, and stays down. */
   readonly hasCrashed: boolean;
   /** While true, a crash counts as planned. See `LaunchedCluster.allowCrash`. */

@@ -155,6 +155,10 @@ export class ExternalCluster extends ProbedCluster implements Cluster {
     }));
   }
 
+  processUsage(): null {
+    return null;
+  }
+
   /** Exits and starts of external processes cannot be observed. */
   onExit(): void {}
 

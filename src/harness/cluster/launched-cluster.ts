@@ -1,6 +1,7 @@
 /** The launched cluster: its roster, member configurations and listeners, and the order of launch and shutdown. */
 import { setTimeout as delay } from "node:timers/promises";
 import { Prng } from "../../base/prng.ts";
+import { type ProcessUsage, processUsage } from "../host/pid.ts";
 import type { LogLevel } from "../model/plan.ts";
 import type { ClusterBuilds, ClusterMember, LaunchedCluster, MemberExit, SpareMember } from "./cluster.ts";
 import type { Logins } from "./credentials.ts";
@@ -150,6 +151,11 @@ export class DrivenCluster<Server extends ServerBuild & BuildName, D extends Dri
         hasCrashed: member.supervisor.hasCrashed,
         dataDir: memberDataDir(this.#options.runDir, member.name),
       }));
+  }
+
+  processUsage(member: string): ProcessUsage | null {
+    const { localPid } = this.#member(member).supervisor;
+    return localPid === null ? null : processUsage(localPid);
   }
 
   onExit(listener: (exit: MemberExit) => void): void {

@@ -1,13 +1,11 @@
-/** Status, health and usage queries to a single member. */
-import { request as requestHttp } from "node:http";
-import { type RequestOptions, request as requestHttps } from "node:https";
+/** Status, health and metrics queries to a single member. */
 import type { Prng } from "../../base/prng.ts";
 import { EtcdClient } from "../../client/client.ts";
 import type { Login } from "../../client/login.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import { nodeStreams } from "../../env/node/streams.ts";
-import { contextOptions, type TlsOptions, tlsStreams } from "../../env/node/streams-tls.ts";
-import type { MemberUsage } from "./cluster.ts";
+import { type TlsOptions, tlsStreams } from "../../env/node/streams-tls.ts";
+import { type Scrape, Scraper } from "./scrape.ts";
 
 const STATUS_TIMEOUT_MS = 1000;
 /** Timeout for HashKV, which reads the whole store. */
@@ -16,8 +14,6 @@ const UNAUTHENTICATED_TIMEOUT_MS = 5000;
 /** etcd's error for an unauthenticated request while authentication is enabled. */
 const USER_EMPTY_ERROR = "etcdserver: user name is empty";
 const PROBE_READ = { key: new TextEncoder().encode("faultline/probe"), serializable: false };
-const METRICS_TIMEOUT_MS = 2000;
-const METRICS_MAX_BYTES: number = 16 * 1024 * 1024;
 
 export interface MemberStatus {
   readonly memberId: bigint;
@@ -47,12 +43,14 @@ export class MemberProbe {
   readonly #tls: TlsOptions;
   readonly #prng: Prng;
   readonly #client: EtcdClient;
+  readonly #scraper: Scraper;
 
   constructor(endpoint: string, prng: Prng, { tls = {}, login }: ProbeOptions = {}) {
     this.#endpoint = endpoint;
     this.#tls = tls;
     this.#prng = prng;
     this.#client = this.#connect(login);
+    this.#scraper = new Scraper(endpoint, tls);
   }
 
   async status(): Promise<MemberStatus | null> {
@@ -125,18 +123,13 @@ export class MemberProbe {
     }
   }
 
-  /** Reads the standard Prometheus process metrics. */
-  async usage(): Promise<MemberUsage> {
-    const text = (await httpGet(`${this.#endpoint}/metrics`, this.#tls)) ?? "";
-    const read = (metric: string): number | null => {
-      const value = Number(new RegExp(`^${metric}(?:\\{[^}]*\\})?\\s+(\\S+)`, "m").exec(text)?.[1]);
-      return Number.isFinite(value) ? value : null;
-    };
-    return { cpuSeconds: read("process_cpu_seconds_total"), residentBytes: read("process_resident_memory_bytes") };
+  scrape(timeoutMs: number, signal?: AbortSignal): Promise<Scrape | null> {
+    return this.#scraper.scrape(timeoutMs, signal);
   }
 
   close(): void {
     this.#client.close();
+    this.#scraper.close();
   }
 
   #connect(login: Login | undefined): EtcdClient {
@@ -150,25 +143,4 @@ export class MemberProbe {
       user: login,
     });
   }
-}
-
-/** Resolves with the body, or with null on any failure. */
-function httpGet(url: string, tls: TlsOptions): Promise<string | null> {
-  return new Promise((resolve) => {
-    const failed = (): void => resolve(null);
-    const options: RequestOptions = { agent: false, timeout: METRICS_TIMEOUT_MS, ...contextOptions(tls) };
-    const outgoing = (url.startsWith("https:") ? requestHttps : requestHttp)(url, options, (incoming) => {
-      let text = "";
-      incoming.setEncoding("utf8");
-      incoming.on("data", (part: string) => {
-        text += part;
-        if (text.length > METRICS_MAX_BYTES) outgoing.destroy();
-      });
-      incoming.on("end", () => resolve(incoming.statusCode === 200 ? text : null));
-      incoming.on("close", failed);
-    });
-    outgoing.on("timeout", () => outgoing.destroy());
-    outgoing.on("error", failed);
-    outgoing.end();
-  });
 }

@@ -1,7 +1,7 @@
 /** The queries of `Cluster`, which are the same for launched and external clusters. */
 import type { Prng } from "../../base/prng.ts";
-import type { MemberUsage } from "./cluster.ts";
 import { MemberProbe, type MemberStatus, type ProbeOptions } from "./probe.ts";
+import type { Scrape } from "./scrape.ts";
 
 type ByMember<T> = Readonly<Record<string, T>>;
 
@@ -45,8 +45,8 @@ export abstract class ProbedCluster {
     return this.#probeAll((probe) => probe.hash(revision));
   }
 
-  usage(): Promise<ByMember<MemberUsage>> {
-    return this.#probeAll((probe) => probe.usage());
+  scrape(member: string, timeoutMs: number, signal?: AbortSignal): Promise<Scrape | null> {
+    return this.#probeOf(member).scrape(timeoutMs, signal);
   }
 
   protected closeProbes(): void {

@@ -7,6 +7,7 @@ import { withNames } from "../model/fault-names.ts";
 import { decideOutcome, kindOfExitCode, type Outcome } from "../model/outcome.ts";
 import type { Plan } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";
+import type { ServerSamples } from "../model/server.ts";
 import { RUN_SUBJECT, type Verdict } from "../model/verdict.ts";
 
 /** The names of the files in a run folder, from which every stage after the load can be repeated. */
@@ -17,6 +18,7 @@ export const RUN_FILES = {
   events: "events.jsonl",
   history: "history.jsonl.gz",
   samples: "samples.json",
+  server: "server.json",
   verdict: "verdict.json",
   report: "report.html",
   logs: "logs",
@@ -46,6 +48,11 @@ export function writeSamples(folder: string, samples: Samples): void {
   writeJson(folder, RUN_FILES.samples, samples);
 }
 
+/** Written without indentation, which would triple its size. */
+export function writeServer(folder: string, server: ServerSamples): void {
+  writeFileSync(join(folder, RUN_FILES.server), `${JSON.stringify(server)}\n`);
+}
+
 export function writeVerdict(folder: string, verdict: Verdict): void {
   writeJson(folder, RUN_FILES.verdict, verdict);
 }
@@ -66,6 +73,11 @@ export function readEvents(folder: string): readonly RunEvent[] {
 
 export function readSamples(folder: string): Samples {
   return readJson<Samples>(folder, RUN_FILES.samples);
+}
+
+/** Returns null for a run of release 2d1094b or earlier, which did not sample the server. */
+export function readServer(folder: string): ServerSamples | null {
+  return existsSync(join(folder, RUN_FILES.server)) ? readJson<ServerSamples>(folder, RUN_FILES.server) : null;
 }
 
 export function readVerdict(folder: string): Verdict {

@@ -9,8 +9,21 @@ export interface ProcessIdentity {
   readonly start: string;
 }
 
+/** The resources that a process and its descendants use. */
+export interface ProcessUsage {
+  /** Identifies the process. CPU times can be subtracted only if it is equal. */
+  readonly process: string;
+  /** User and system time since the process started. */
+  readonly cpuSeconds: number;
+  readonly residentBytes: number;
+}
+
 const STATE_FIELD = 3;
 const START_FIELD = 22;
+/** User and system time of the process, and of the children that it has waited for. */
+const CPU_FIELDS = [14, 15, 16, 17];
+/** USER_HZ, which is the same on every architecture that Node runs on. */
+const TICKS_PER_SECOND = 100;
 
 /**
  * The start time of a process as an opaque string: clock ticks since boot plus the boot ID on Linux, the output of `ps`
@@ -31,6 +44,29 @@ export function isStopped(pid: number): boolean {
   return state?.startsWith("T") ?? false;
 }
 
+/**
+ * Reads a process's usage. Descendants count, because a target may start its server from a script. Returns null if the
+ * process has exited, and on systems without /proc.
+ */
+export function processUsage(pid: number): ProcessUsage | null {
+  const field = procFields(pid);
+  const kilobytes = /^VmRSS:\s*(\d+)/m.exec(procFile(pid, "status"))?.[1];
+  if (field(START_FIELD) === "" || kilobytes === undefined) return null;
+  let cpuSeconds = CPU_FIELDS.reduce((ticks, number) => ticks + Number(field(number)), 0) / TICKS_PER_SECOND;
+  let residentBytes = Number(kilobytes) * 1024;
+  for (const child of procFile(pid, `task/${pid}/children`).match(/\d+/g) ?? []) {
+    const usage = processUsage(Number(child));
+    cpuSeconds += usage?.cpuSeconds ?? 0;
+    residentBytes += usage?.residentBytes ?? 0;
+  }
+  return { process: `${pid}@${field(START_FIELD)}`, cpuSeconds, residentBytes };
+}
+
+/** Whether the process with this pid on this host runs in the container. It does not if the engine is on another. */
+export function isInContainer(pid: number, containerId: string): boolean {
+  return procFile(pid, "cgroup").includes(containerId);
+}
+
 function startFromProc(pid: number): string | null {
   const field = procFields(pid);
   if (field(STATE_FIELD) === "Z" || field(START_FIELD) === "") return null;
@@ -41,15 +77,19 @@ function startFromProc(pid: number): string | null {
  * Returns an accessor for the fields of /proc/PID/stat, numbered as in proc(5). All are "" if there is no such process.
  */
 function procFields(pid: number): (number: number) => string {
-  let stat: string;
-  try {
-    stat = readFileSync(`/proc/${pid}/stat`, "latin1");
-  } catch {
-    return () => "";
-  }
+  const stat = procFile(pid, "stat");
   // Field 2, the command name, is in parentheses and may contain any character, so split after it.
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
   return (number) => fields[number - 3] ?? "";
+}
+
+/** A file in /proc/PID; empty if it cannot be read. */
+function procFile(pid: number, name: string): string {
+  try {
+    return readFileSync(`/proc/${pid}/${name}`, "latin1");
+  } catch {
+    return "";
+  }
 }
 
 function bootId(): string {

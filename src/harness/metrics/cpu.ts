@@ -3,7 +3,8 @@ import type { IntervalSummary } from "../model/samples.ts";
 import type { Span } from "./intervals.ts";
 
 /**
- * Cumulative CPU time (user and system) and current memory, read at each interval boundary and periodically in between.
+ * Cumulative CPU time (user and system) and current memory, read at each interval boundary. Between two boundaries, one
+ * reading without CPU times has the peak memory.
  */
 export interface CpuReading {
   /** The time of the reading. At an interval boundary, it is exactly the time of the boundary's event. */

@@ -12,16 +12,15 @@ import { watchSnapshots } from "../faults/members/snapshots.ts";
 import { LoadDriver, type PhaseRun } from "../load/driver.ts";
 import type { LoadMember } from "../load/kind.ts";
 import { saturationWarnings } from "../load/saturation.ts";
-import type { CpuReading } from "../metrics/cpu.ts";
 import type { RunEvent } from "../model/events.ts";
 import { isExternal, type Plan, SNAPSHOT } from "../model/plan.ts";
 import type { Starvation } from "../model/samples.ts";
 import type { Registry } from "../registry.ts";
 import { formatCount, formatRate } from "../report/format.ts";
-import { CpuMeter } from "./cpu-meter.ts";
 import type { Progress } from "./hooks.ts";
 import type { Journal } from "./journal.ts";
 import { recoveryMsOf } from "./recovery.ts";
+import { ServerMeter, type ServerReadings } from "./server-meter.ts";
 import { lateWrites, settle } from "./settle.ts";
 import { StarvationMeter } from "./starvation-meter.ts";
 
@@ -39,13 +38,14 @@ export interface LoadContext {
   readonly progress: Progress;
   /** A folder on the members' disk, used to detect disk stalls. If absent, stalls are not detected. */
   readonly diskFolder?: string | undefined;
+  /** The interval between scrapes of each member's /metrics. Default: 2 s. */
+  readonly scrapeEveryMs?: number;
   /** Called once all clients are connected, before the first request. */
   readonly opened?: (driver: LoadDriver) => void;
 }
 
-export interface LoadResult {
+export interface LoadResult extends ServerReadings {
   readonly driver: LoadDriver;
-  readonly cpu: readonly CpuReading[];
   readonly unsent: number;
   readonly starvation: readonly Starvation[];
   /** Warnings that the load generator was saturated, which limits what the metrics say about the store. */
@@ -59,10 +59,10 @@ export interface LoadResult {
 export async function runLoad(context: LoadContext): Promise<LoadResult> {
   const { plan, cluster, prng, signal, journal } = context;
   const { originMs, nowNs } = journal;
-  const cpu = new CpuMeter(cluster);
+  const meter = new ServerMeter({ cluster, clock: nodeClock, nowNs, scrapeEveryMs: context.scrapeEveryMs });
   const record = (event: RunEvent): void => {
     journal.record(event);
-    cpu.happened(event);
+    meter.happened(event);
     controller?.onEvent(event);
   };
   let driver: LoadDriver | null = null;
@@ -101,10 +101,7 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
     });
     const opened = driver;
     context.opened?.(opened);
-    display = setInterval(() => {
-      cpu.tick(nowNs());
-      showProgress(opened, context.progress);
-    }, STATUS_INTERVAL_MS);
+    display = setInterval(() => showProgress(opened, context.progress), STATUS_INTERVAL_MS);
     for (const phase of plan.phases) {
       if (signal.aborted) break;
       const load = async (): Promise<void> => void runs.push(await opened.runPhase(phase));
@@ -120,11 +117,12 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
     if (sharesStore(plan) && driver.progress().unknown > 0) await lateWrites(context.progress);
     const unsent = runs.reduce((sum, run) => sum + run.unsent, 0);
     const starvation = await host.stop();
-    return { driver, cpu: await cpu.readings(), unsent, starvation, warnings: saturationWarnings(plan.phases, runs) };
+    return { driver, ...(await meter.stop()), unsent, starvation, warnings: saturationWarnings(plan.phases, runs) };
   } finally {
     clearInterval(display);
     leadersEnd.abort();
     await host.stop();
+    await meter.stop();
     await leaders;
     await snapshots;
     driver?.close();

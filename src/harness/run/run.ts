@@ -6,13 +6,22 @@ import { Prng } from "../../base/prng.ts";
 import { count } from "../checks/findings.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { HistoryError } from "../history/reader.ts";
-import { RUN_FILES, writeEvents, writePlan, writePlanText, writeSamples, writeVerdict } from "../history/run-files.ts";
+import {
+  RUN_FILES,
+  writeEvents,
+  writePlan,
+  writePlanText,
+  writeSamples,
+  writeServer,
+  writeVerdict,
+} from "../history/run-files.ts";
 import { faultlineVersion } from "../host/package.ts";
 import { sweep } from "../host/sweep.ts";
 import { EXIT } from "../model/exit.ts";
 import type { LaunchedTarget, Plan } from "../model/plan.ts";
 import { isExternal } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";
+import type { ServerSamples } from "../model/server.ts";
 import type { Verdict } from "../model/verdict.ts";
 import { planText } from "../plan/plan.ts";
 import type { Registry } from "../registry.ts";
@@ -54,6 +63,7 @@ export interface RunOptions {
 
 export interface RunResult {
   readonly samples: Samples;
+  readonly server: ServerSamples;
   readonly verdict: Verdict;
   /** Evidence of prematurely expired leases, or null if there were none. */
   readonly leases: LeaseEvidence | null;
@@ -172,6 +182,7 @@ class Run {
       try {
         writeEvents(folder, events);
         writeSamples(folder, samples);
+        writeServer(folder, load.server);
       } catch (error) {
         writeErrors.push(error);
       }
@@ -182,7 +193,7 @@ class Run {
       const needsReport = verdict.exitCode !== EXIT.pass || this.#options.noPageOfPass !== true;
       const reportPath = needsReport ? await this.#writeReport(leases) : join(folder, RUN_FILES.report);
       if (verdict.exitCode === EXIT.pass && !this.#options.keep) this.#removeData();
-      return { samples, verdict, leases, reportPath };
+      return { samples, server: load.server, verdict, leases, reportPath };
     } catch (error) {
       throw this.#toWriteError(error, verdict);
     }

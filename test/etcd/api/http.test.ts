@@ -175,4 +175,6 @@ test("/version, /debug/vars, /metrics, and unknown paths and methods", async (co
   assert.match(metrics, /\nprocess_cpu_seconds_total \d/);
   assert.match(metrics, /\nprocess_resident_memory_bytes \d/);
   assert.match(metrics, /\netcd_disk_wal_fsync_duration_seconds_bucket\{le="0.001"\} 0\n/);
+  const filtered = await served.http("GET /metrics?name[]=etcd_server_has_leader&name%5B%5D=process_open_fds&name[]=x");
+  assert.deepEqual(filtered.match(/^(etcd|process|grpc)_.*$/gm), ["process_open_fds 5", "etcd_server_has_leader 1"]);
 });

@@ -70,8 +70,7 @@ for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[])
     );
     assert.match(cluster.version, /^3\.\d+\.\d+$/);
     assert.ok(["a", "b", "c"].includes((await cluster.leader())?.member ?? ""));
-    for (const { cpuSeconds: seconds } of Object.values(await cluster.usage()))
-      assert.ok(seconds !== null && seconds > 0);
+    for (const { name } of cluster.members) assert.ok(((await cluster.scrape(name, 60_000))?.cpuSeconds ?? 0) > 0);
     assert.equal(await cluster.servesLinearizable("b", 5000), true);
 
     const client = clientOf(t, ...servers.map((server) => server.clientUrl));

@@ -1,4 +1,5 @@
 /** Helpers for tests that launch clusters or processes. */
+import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -8,6 +9,7 @@ import { Prng } from "../../../src/base/prng.ts";
 import { EtcdClient } from "../../../src/client/client.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
+import type { Cluster } from "../../../src/harness/cluster/cluster.ts";
 
 /** Creates a directory that is removed after the test, once `endUsers` has stopped whatever writes to it. */
 export function temporaryDirectory(t: TestContext, endUsers: () => unknown = () => undefined): string {
@@ -39,4 +41,22 @@ export function clientOf(t: TestContext, endpoint: string): EtcdClient {
   });
   t.after(() => client.close());
   return client;
+}
+
+/** Asserts that every member exports all the metrics that a run records, and that the OS agrees with them. */
+export async function assertSampled(cluster: Cluster): Promise<void> {
+  for (const { name } of cluster.members) {
+    const before = cluster.processUsage(name);
+    const scrape = await cluster.scrape(name, 60_000);
+    const after = cluster.processUsage(name);
+    assert.ok(scrape !== null, `${name} serves /metrics`);
+    for (const [field, value] of Object.entries(scrape)) assert.notEqual(value, undefined, `${name} reports ${field}`);
+    const { cpuSeconds = 0, residentBytes = 0, walFsync } = scrape;
+    assert.ok(cpuSeconds > 0 && residentBytes > 1e6 && (walFsync?.count ?? 0) > 0);
+    if (process.platform !== "linux") continue;
+    assert.ok(before !== null && after !== null);
+    // The OS rounds user time and system time down to a tick each.
+    assert.ok(before.cpuSeconds <= cpuSeconds + 1e-9 && cpuSeconds <= after.cpuSeconds + 0.02);
+    assert.ok(after.residentBytes > residentBytes / 2 && after.residentBytes < residentBytes * 2);
+  }
 }

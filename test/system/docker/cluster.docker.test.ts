@@ -68,7 +68,7 @@ test("a cluster in containers: labels, ports, isolation, faults and cleanup", {
     const { filesystem, fsyncP99Ns } = await cluster.driver.storage();
     assert.notEqual(filesystem, "unknown");
     assert.ok(fsyncP99Ns === null || fsyncP99Ns > 0);
-    for (const { cpuSeconds: seconds } of Object.values(await cluster.usage())) assert.ok((seconds ?? 0) > 0);
+    for (const { name } of cluster.members) assert.ok(((await cluster.scrape(name, 60_000))?.cpuSeconds ?? 0) > 0);
   });
 
   const exits: MemberExit[] = [];

@@ -1,6 +1,7 @@
 /** Supervises one member that runs as a container. */
 import type { Clock, Timer } from "../../../env/clock.ts";
 import type { ProcessExit } from "../../host/managed-process.ts";
+import { isInContainer } from "../../host/pid.ts";
 import type { MemberExit } from "../cluster.ts";
 import { isCrash, type MemberSupervisor, RESTART_DELAY_MS } from "../driver.ts";
 import { CrashReasons, foundNoCluster } from "../targets/crash-signature.ts";
@@ -47,6 +48,7 @@ export class MemberContainer implements MemberSupervisor {
   readonly #options: MemberContainerOptions;
   readonly #reasons = new CrashReasons();
   #pid: number | null = null;
+  #containerId = "";
   #up = false;
   #paused = false;
   /** The harness has requested the next exit. */
@@ -68,6 +70,10 @@ export class MemberContainer implements MemberSupervisor {
   /** The process ID on the engine's host. Null while the member is down. */
   get pid(): number | null {
     return this.#pid;
+  }
+
+  get localPid(): number | null {
+    return this.#pid !== null && isInContainer(this.#pid, this.#containerId) ? this.#pid : null;
   }
 
   get hasCrashed(): boolean {
@@ -218,10 +224,11 @@ export class MemberContainer implements MemberSupervisor {
       throw error;
     }
     log.follow();
-    const { State } = await container.inspect(withTimeout());
+    const { Id, State } = await container.inspect(withTimeout());
     // The container may have exited meanwhile.
     if (!this.#up || !State.Running) return;
     this.#pid = State.Pid;
+    this.#containerId = Id;
     started(State.Pid);
   }
 

@@ -47,6 +47,10 @@ export class Supervisor implements MemberSupervisor {
     return this.#process?.pid ?? null;
   }
 
+  get localPid(): number | null {
+    return this.pid;
+  }
+
   get hasCrashed(): boolean {
     return this.#crashed;
   }

@@ -92,6 +92,8 @@ export class Bench {
       progress: statusOnly(status),
       registry: this.#registry,
       diskFolder: this.folder,
+      // Builds differ in what a scrape costs them, which must not show in their CPU per request.
+      scrapeEveryMs: 10_000,
     };
     let load: LoadResult;
     try {

@@ -18,7 +18,7 @@ import { processStart } from "../../../../src/harness/host/pid.ts";
 import { readRegistry } from "../../../../src/harness/host/pid-registry.ts";
 import { ToxiproxyClient } from "../../../../src/toxiproxy/client.ts";
 import { begin } from "../../faults/support.ts";
-import { eventually, temporaryDirectory } from "../support.ts";
+import { assertSampled, eventually, temporaryDirectory } from "../support.ts";
 
 const timeout = 90_000;
 
@@ -58,11 +58,7 @@ for (const { title, binary, hint } of TARGETS) {
     assert.ok(leader !== null && leader.term > 0 && ["n1", "n2", "n3"].includes(leader.member));
     for (const { name } of cluster.members) assert.equal(await cluster.servesLinearizable(name, 5000), true, name);
     await eventually(async () => new Set(Object.values(await cluster.revisions())).size === 1);
-    const usage = await cluster.usage();
-    for (const { name } of cluster.members) {
-      assert.ok((usage[name]?.cpuSeconds ?? 0) > 0, `${name} reports its CPU time`);
-      assert.ok((usage[name]?.residentBytes ?? 0) > 1e6, `${name} reports its memory`);
-    }
+    await assertSampled(cluster);
     const processes = readRegistry(runDir)?.processes ?? [];
     assert.deepEqual(processes.map(({ name }) => name).sort(), ["n1", "n2", "n3", "peer-dialer", "toxiproxy"]);
     await cluster.kill("n2");

@@ -17,7 +17,7 @@ import { readRegistry } from "../../../../src/harness/host/pid-registry.ts";
 import { ToxiproxyClient } from "../../../../src/toxiproxy/client.ts";
 import { begin } from "../../faults/support.ts";
 import { ETCD_TS } from "../programs.ts";
-import { clientOf, eventually, temporaryDirectory } from "../support.ts";
+import { assertSampled, clientOf, eventually, temporaryDirectory } from "../support.ts";
 
 const timeout = 90_000;
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
@@ -62,11 +62,7 @@ test("a cluster starts behind its proxies, serves, and stops cleanly", { timeout
   const probe = new MemberProbe(cluster.members[0]?.directClientEndpoint as string, new Prng(1));
   assert.equal(await probe.servesWrites(60_000).finally(() => probe.close()), true);
   assert.deepEqual(await cluster.revisions(), revisions, "the write probe leaves no trace");
-  const usage = await cluster.usage();
-  for (const { name } of cluster.members) {
-    assert.ok((usage[name]?.cpuSeconds ?? 0) > 0, `${name} reports its CPU time`);
-    assert.ok((usage[name]?.residentBytes ?? 0) > 1e6, `${name} reports its memory`);
-  }
+  await assertSampled(cluster);
   const processes = readRegistry(runDir)?.processes ?? [];
   assert.deepEqual(processes.map(({ name }) => name).sort(), ["n1", "n2", "n3", "toxiproxy"]);
   const exits: MemberExit[] = [];
