@@ -30,7 +30,7 @@ const EVENTS_MAX = 25_000_000;
  * The limit on watcher records, which take about 150 bytes each. An idle watcher requests progress a few times per
  * second.
  */
-const WATCHER_RECORDS_MAX = 1_000_000;
+const WATCHER_RECORDS_MAX = 2_000_000;
 /**
  * The limit on lease records, which take about 150 bytes each. A run sends at most a few thousand lease requests per
  * second.
@@ -230,6 +230,12 @@ export class Recorder {
     if (this.#identities++ >= IDENTITY_RECORDS_MAX) return;
     const ids = { clusterId: hex(clusterId), memberId: hex(memberId) };
     this.otherRecords.push({ type: "identity", member, ...ids, term, startNs, endNs });
+  }
+
+  /** Like `identity`, for the response to operation `id`. */
+  operationIdentity(id: number, header: Responder, endNs: number): void {
+    const { texts, member, startNs } = this.operations;
+    this.identity(texts.members.text(member.get(id)), header, startNs.get(id), endNs);
   }
 
   /** Completes a get. If `present` is false the key did not exist, and the four parameters before it are ignored. */

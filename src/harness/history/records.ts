@@ -182,7 +182,7 @@ function readResponse(fields: Fields): OperationResponse {
     case "put":
       return { kind: "put", revision };
     case "delete":
-      return { kind: "delete", revision, deleted: nonNegative(fields, "deleted") };
+      return { kind: "delete", revision, deleted: integer(fields, "deleted") };
     default:
       throw invalidField(fields, "kind", '"get", "put" or "delete"');
   }

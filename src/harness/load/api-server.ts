@@ -4,17 +4,19 @@ import type { Clock } from "../../env/clock.ts";
 import { pollUntil } from "../../env/poll.ts";
 import { GrpcError, StatusCode } from "../../grpc/status.ts";
 import {
-  CompactionRequest,
   LeaseGrantRequest,
+  type LeaseGrantResponse,
   RangeRequest,
   type RangeResponse,
   type TxnResponse,
 } from "../../proto/gen/etcdserverpb.ts";
 import { KV, Lease } from "../../proto/gen/rpc.ts";
 import type { Recorder } from "../history/recorder.ts";
-import type { CompactionRecord, ListRecord } from "../model/history.ts";
+import type { ListRecord } from "../model/history.ts";
+import { compact } from "./compact.ts";
 import type { Keys } from "./keys.ts";
 import { type KvWorkload, UPDATE } from "./kv.ts";
+import { leaseName } from "./leases.ts";
 import { type Connection, Link, type LinkOptions } from "./link.ts";
 import { outcomeOf, reasonOf } from "./outcomes.ts";
 import type { Watcher } from "./watch.ts";
@@ -188,6 +190,8 @@ export class ApiServer {
     });
     const result = await (query.stream ? this.#stream(connection, message) : this.#unary(connection, message));
     const outcome = this.#outcome(result);
+    if (!(result instanceof GrpcError) && result.header !== null)
+      recorder.identity(member, result.header, startNs, nowNs());
     if (outcome.kind === "ok") this.#newest = Math.max(this.#newest, outcome.revision);
     if (result instanceof GrpcError && query.stream && result.code === StatusCode.UNIMPLEMENTED) {
       if (!this.#lacksRangeStream)
@@ -201,14 +205,7 @@ export class ApiServer {
 
   #outcome(result: RangeResponse | GrpcError): ListRecord["outcome"] {
     if (result instanceof GrpcError) return { kind: outcomeOf(result), reason: reasonOf(result) };
-    const { kv, recorder } = this.#options;
-    const kvs = result.kvs.map(({ key, value, createRevision, modRevision, version }) => ({
-      key: decoder.decode(key),
-      value: recorder.valueText(kv.valueCode(value)),
-      createRevision,
-      modRevision,
-      version,
-    }));
+    const kvs = result.kvs.map((kv) => ({ key: decoder.decode(kv.key), ...this.#options.kv.observed(kv) }));
     return { kind: "ok", revision: result.header?.revision ?? 0, count: result.count, more: result.more, kvs };
   }
 
@@ -268,34 +265,26 @@ export class ApiServer {
     kv.record(UPDATE, key, id, nowNs(), result);
     const revision = this.#nextCompaction;
     this.#nextCompaction = result.header?.revision ?? 0;
-    if (result.succeeded && revision > this.#compacted) await this.#compactTo(connection, revision);
+    if (!result.succeeded || revision <= this.#compacted) return;
+    if (await compact(connection, this.#options.member, revision, this.#options)) this.#compacted = revision;
   }
 
-  async #compactTo(connection: Connection, revision: number): Promise<void> {
-    const { nowNs, recorder, member, deadlineMs } = this.#options;
-    const startNs = nowNs();
-    const outcome = await new Promise<CompactionRecord["outcome"]>((resolve) => {
-      connection.unary(KV.Compact, CompactionRequest.create({ revision }), { timeoutMs: deadlineMs }, (error) =>
-        resolve(error === null ? { kind: "ok" } : { kind: outcomeOf(error), reason: reasonOf(error) }),
-      );
-    });
-    if (outcome.kind === "ok") this.#compacted = revision;
-    recorder.other({ type: "compaction", member, revision, startNs, endNs: nowNs(), outcome });
-  }
-
-  /** Grants a new lease once the current one has `keysPerLease` keys. */
+  /**
+   * Grants a new lease once the current one has `keysPerLease` keys. The member chooses the id, as it does for
+   * Kubernetes, so only an acknowledged grant can be recorded; no other lease ever gets a key.
+   */
   async #renewLease(connection: Connection): Promise<void> {
-    const { plan, kv, deadlineMs } = this.#options;
+    const { plan, kv, deadlineMs, recorder, member, nowNs } = this.#options;
     if (kv.lease !== 0n && kv.leased < plan.keysPerLease) return;
     const request = LeaseGrantRequest.create({ ttl: LEASE_SECONDS });
-    await new Promise<void>((resolve) => {
-      connection.unary(Lease.LeaseGrant, request, { timeoutMs: deadlineMs }, (error, response) => {
-        if (error === null && response !== null) {
-          kv.lease = response.id;
-          kv.leased = 0;
-        }
-        resolve();
-      });
+    const startNs = nowNs();
+    const granted = await new Promise<LeaseGrantResponse | null>((resolve) => {
+      connection.unary(Lease.LeaseGrant, request, { timeoutMs: deadlineMs }, (_, response) => resolve(response));
     });
+    if (granted === null) return;
+    const [lease, outcome] = [leaseName(granted.id), { kind: "ok", ttlSeconds: granted.ttl } as const];
+    if (!recorder.lease({ type: "lease", lease, action: "grant", member, startNs, endNs: nowNs(), outcome })) return;
+    kv.lease = granted.id;
+    kv.leased = 0;
   }
 }

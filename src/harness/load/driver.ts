@@ -420,10 +420,11 @@ export class LoadDriver {
     }
     this.#initialRevision = await this.#readInitialRevision(left);
     for (let watcher = 0; watcher < plan.clients.watchersPerMember * members.length; watcher++) {
-      const { address, scheme = "http" } = members[watcher % members.length] as LoadMember;
+      const { name: member, address, scheme = "http" } = members[watcher % members.length] as LoadMember;
       this.#watchers.push(
         new Watcher({
           watcher,
+          member,
           link: { network, address, scheme, clock, prng: this.#linkPrng.fork(), login: this.#loginOf(watcher) },
           clock,
           nowNs: this.#nowNs,

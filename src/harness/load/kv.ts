@@ -21,8 +21,10 @@ import type { Recorder } from "../history/recorder.ts";
 import type { Condition, ObservedKeyValue } from "../model/history.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
 import type { Keys } from "./keys.ts";
+import { leaseName } from "./leases.ts";
 import type { Connection } from "./link.ts";
 import { Ranges } from "./ranges.ts";
+import { UnexpectedFields } from "./unexpected.ts";
 import { foreignText, type Values } from "./values.ts";
 
 /**
@@ -54,6 +56,11 @@ export interface KvOptions {
   readonly prng: Prng;
 }
 
+/** Adds the lease of `kv`, if it has one, to the fields that are recorded for it. */
+export function withLeaseOf<Fields extends object>(kv: KeyValue, fields: Fields): Fields & { readonly lease?: string } {
+  return kv.lease === 0n ? fields : { ...fields, lease: leaseName(kv.lease) };
+}
+
 export interface CallHandle {
   cancel(): void;
 }
@@ -75,6 +82,9 @@ export class KvWorkload {
   readonly #recorder: Recorder;
   readonly #ranges: Ranges;
   readonly #prng: Prng;
+  readonly #unexpected: UnexpectedFields;
+  /** The recorder's code for the end of the key prefix. */
+  readonly #prefixEnd: number;
   #newestChange = 0;
   #newestInHalf = 0;
 
@@ -83,6 +93,8 @@ export class KvWorkload {
     this.#values = values;
     this.#recorder = recorder;
     this.#prng = prng;
+    this.#unexpected = new UnexpectedFields(keys);
+    this.#prefixEnd = recorder.foreign(new TextDecoder().decode(keys.rangeEnd()));
     this.#ranges = new Ranges(keys, values, perRange);
     this.#seenRevisions = new Float64Array(keys.count);
     this.#seenVersions = new Float64Array(keys.count);
@@ -188,6 +200,7 @@ export class KvWorkload {
   #write(kind: number, key: Uint8Array, id: number): RequestOp {
     if (BY_NUMBER[kind]?.request !== "put") return op.deleteRange({ key });
     this.leased++;
+    if (this.lease !== 0n) this.#recorder.operations.setLease(id, leaseName(this.lease));
     return op.put({ key, value: this.#values.write(id), lease: this.lease });
   }
 
@@ -195,70 +208,72 @@ export class KvWorkload {
   record(kind: number, key: number, id: number, endNs: number, response: KvResponse): void {
     const { request, conditional, form } = BY_NUMBER[kind] as (typeof BY_NUMBER)[number];
     const revision = response.header?.revision ?? 0;
+    const unexpected = this.#unexpected;
     if (form === "range") this.#recordRange(key, id, endNs, revision, response as RangeResponse);
-    else if (form === "look-back") this.#recordLookBack(key, id, endNs, response as TxnResponse);
-    else if (conditional) this.#recordTxn(key, id, endNs, response as TxnResponse);
-    else if (request === "get") this.#recordRead(key, id, endNs, revision, (response as RangeResponse).kvs[0]);
-    else if (request === "delete")
+    else if (form === "look-back") this.#recordLookBack(key, id, endNs, revision, response as TxnResponse);
+    else if (conditional) this.#recordTxn(key, id, endNs, request === "put", response as TxnResponse);
+    else if (request === "get") {
+      unexpected.get(key, response as RangeResponse);
+      this.#recordRead(key, id, endNs, revision, (response as RangeResponse).kvs[0]);
+    } else if (request === "delete") {
+      unexpected.delete(response as DeleteRangeResponse);
       this.#recordDelete(key, id, endNs, revision, (response as DeleteRangeResponse).deleted);
-    else this.#recordPut(key, id, endNs, revision);
+    } else {
+      if (form === "rewrite")
+        unexpected.txn(key, response as TxnResponse, true, ["responseDeleteRange", "responsePut"]);
+      else unexpected.put(response as PutResponse);
+      this.#recordPut(key, id, endNs, revision);
+    }
+    const fields = unexpected.take();
+    if (fields !== null) this.#recorder.unexpected(id, fields);
+    if (response.header !== null) this.#recorder.operationIdentity(id, response.header, endNs);
   }
 
-  #recordTxn(key: number, id: number, endNs: number, { header, succeeded, responses }: TxnResponse): void {
-    const revision = header?.revision ?? 0;
-    const response = responses[0]?.response ?? null;
-    switch (response?.kind) {
-      case "responsePut":
-        this.#seenRevisions[key] = revision;
-        this.#seenVersions[key] = (this.#seenVersions[key] as number) + 1;
-        this.#recordPut(key, id, endNs, revision);
-        return;
-      case "responseDeleteRange":
-        this.#seenRevisions[key] = 0;
-        this.#seenVersions[key] = 0;
-        this.#recordDelete(key, id, endNs, revision, response.value.deleted);
-        return;
-      case "responseRange": {
-        const [kv] = response.value.kvs;
-        this.#seenRevisions[key] = kv?.modRevision ?? 0;
-        this.#seenVersions[key] = kv?.version ?? 0;
-        this.#recorder.failComparison(id);
-        this.#recordRead(key, id, endNs, revision, kv);
-        return;
-      }
-      default:
-        this.#recorder.fail(
-          id,
-          endNs,
-          "unknown",
-          `txn response (succeeded: ${succeeded}) without its operation's result`,
-        );
+  /** Records the branch whose result the response has. If it has neither's, `succeeded` decides. */
+  #recordTxn(key: number, id: number, endNs: number, isPut: boolean, response: TxnResponse): void {
+    const revision = response.header?.revision ?? 0;
+    const result = response.responses[0]?.response ?? null;
+    const written = isPut ? "responsePut" : "responseDeleteRange";
+    const succeeded = result?.kind === written || (result?.kind !== "responseRange" && response.succeeded);
+    this.#unexpected.txn(key, response, succeeded, [succeeded ? written : "responseRange"]);
+    if (!succeeded) {
+      const kv = result?.kind === "responseRange" ? result.value.kvs[0] : undefined;
+      this.#seenRevisions[key] = kv?.modRevision ?? 0;
+      this.#seenVersions[key] = kv?.version ?? 0;
+      this.#recorder.failComparison(id);
+      this.#recordRead(key, id, endNs, revision, kv);
+    } else if (isPut) {
+      this.#seenRevisions[key] = revision;
+      this.#seenVersions[key] = (this.#seenVersions[key] as number) + 1;
+      this.#recordPut(key, id, endNs, revision);
+    } else {
+      const existed = this.#recorder.operations.condition(id)?.equals !== 0;
+      this.#seenRevisions[key] = 0;
+      this.#seenVersions[key] = 0;
+      const deleted = result?.kind === "responseDeleteRange" ? result.value.deleted : Number(existed);
+      this.#recordDelete(key, id, endNs, revision, deleted);
     }
   }
 
-  #recordLookBack(key: number, id: number, endNs: number, { header, responses }: TxnResponse): void {
-    const revision = header?.revision ?? 0;
-    const past = responses[1]?.response ?? null;
-    if (past?.kind !== "responseRange") {
-      this.#recorder.fail(id, endNs, "unknown", "txn response without its range result");
-      return;
+  #recordLookBack(key: number, id: number, endNs: number, revision: number, response: TxnResponse): void {
+    this.#unexpected.txn(key, response, true, ["responsePut", "responseRange"]);
+    const past = response.responses[1]?.response ?? null;
+    if (past?.kind === "responseRange") {
+      const [kv] = past.value.kvs;
+      const observed = kv === undefined ? null : this.observed(kv, this.#valueOf(key, kv));
+      this.#recorder.lookBackResult(id, endNs, revision, observed);
     }
-    const [kv] = past.value.kvs;
-    this.#recorder.lookBackResult(id, endNs, revision, kv === undefined ? null : this.#observed(key, kv));
     this.#recordPut(key, id, endNs, revision);
   }
 
   #recordRange(firstKey: number, id: number, endNs: number, revision: number, response: RangeResponse): void {
-    const { key, kv, malformed } = this.#ranges.sampleOf(this.#ranges.from(firstKey), response);
+    const from = this.#ranges.from(firstKey);
+    const { key, kv, digest, stray } = this.#ranges.summaryOf(from, response);
+    const end = this.#ranges.end(from);
+    this.#unexpected.range(response, stray);
+    this.#recorder.range(id, from, end === this.#keys.count ? this.#prefixEnd : end, response.count, digest);
     this.#recorder.setKey(id, key);
-    if (malformed === null) {
-      this.#recordRead(key, id, endNs, revision, kv ?? undefined);
-      return;
-    }
-    const { createRevision = revision, modRevision = revision, version = 1 } = kv ?? {};
-    const text = `${malformed}${kv === null ? "" : `: ${foreignText(kv.key)}`}`;
-    const value = this.#recorder.foreign(text);
-    this.#recorder.completeGet(id, endNs, revision, value, createRevision, modRevision, version, true);
+    this.#recordRead(key, id, endNs, revision, kv ?? undefined);
   }
 
   #recordPut(key: number, id: number, endNs: number, revision: number): void {
@@ -279,6 +294,7 @@ export class KvWorkload {
     if (this.#keys.indexOf(kv.key) === key) this.#changed(key, kv.modRevision, false);
     const value = this.#valueOf(key, kv);
     this.#recorder.completeGet(id, endNs, revision, value, kv.createRevision, kv.modRevision, kv.version, true);
+    if (kv.lease !== 0n) this.#recorder.operations.setLease(id, leaseName(kv.lease));
   }
 
   /** The recorder's code for a returned value. If the response names another key, the value is recorded as foreign. */
@@ -287,9 +303,10 @@ export class KvWorkload {
     return this.#recorder.foreign(`${foreignText(kv.key)} returned instead`);
   }
 
-  #observed(key: number, kv: KeyValue): ObservedKeyValue {
+  /** A key-value pair as the history records it. `value` is its value's code. */
+  observed(kv: KeyValue, value: number = this.valueCode(kv.value)): ObservedKeyValue {
     const { createRevision, modRevision, version } = kv;
-    return { value: this.#recorder.valueText(this.#valueOf(key, kv)), createRevision, modRevision, version };
+    return withLeaseOf(kv, { value: this.#recorder.valueText(value), createRevision, modRevision, version });
   }
 
   #changed(key: number, revision: number, isDeletion: boolean): void {

@@ -1,23 +1,27 @@
-/** Reduces the response of a `range` operation to the one key that is most likely to reveal an anomaly. */
+/** Reduces the response of a `range` operation to a digest and the key most likely to reveal an anomaly. */
 import type { RangeResponse } from "../../proto/gen/etcdserverpb.ts";
 import type { KeyValue } from "../../proto/gen/mvccpb.ts";
+import { addToDigest } from "../model/calls.ts";
 import type { Keys } from "./keys.ts";
 import type { Values } from "./values.ts";
 
-/** The key that represents a range response in the history. */
-export interface RangeSample {
+/** What the history keeps of a range response. */
+export interface RangeSummary {
+  /** The key that represents the response. */
   readonly key: number;
   /** Null if the response did not contain the key. */
   readonly kv: KeyValue | null;
-  /** Why the response is malformed regardless of the store's state, or null if it is well-formed. */
-  readonly malformed: string | null;
+  /** The digest of all keys before `stray`. */
+  readonly digest: number;
+  /** The first key that is out of order or out of range, or null if there is none. */
+  readonly stray: KeyValue | null;
 }
 
 /**
- * Recording thousands of keys per response would make the history too large, so each range is recorded and checked as a
- * read of one key. The key is chosen when the response arrives: the one that lacks the oldest known change, since newer
- * changes may have been concurrent with the read. If no key lacks a change, the response may still be torn by a
- * concurrent write, so the key with the most recently sent write is chosen.
+ * Recording thousands of keys per response would make the history too large, so each range is recorded as a digest and
+ * a read of one key. The key is chosen when the response arrives: the one that lacks the oldest known change, since
+ * newer changes may have been concurrent with the read. If no key lacks a change, the response may still be torn by
+ * a concurrent write, so the key with the most recently sent write is chosen.
  */
 export class Ranges {
   readonly #keys: Keys;
@@ -44,9 +48,14 @@ export class Ranges {
     return Math.min(key, this.#keys.count - this.#perRange);
   }
 
+  /** The index after the last key of the range that starts at `from`. */
+  end(from: number): number {
+    return from + this.#perRange;
+  }
+
   /** The `range_end` of the range that starts at `from`. */
   endBytes(from: number): Uint8Array {
-    const end = from + this.#perRange;
+    const end = this.end(from);
     return end === this.#keys.count ? this.#keys.rangeEnd() : this.#keys.bytes(end);
   }
 
@@ -64,33 +73,33 @@ export class Ranges {
     return this.#changes.subarray(first, first + count).reduce((newest, each) => Math.max(newest, Math.abs(each)), 0);
   }
 
-  sampleOf(from: number, { kvs, count, more, header }: RangeResponse): RangeSample {
+  summaryOf(from: number, { kvs, header }: RangeResponse): RangeSummary {
     let oldest = Number.POSITIVE_INFINITY;
     let latest = -1;
-    let chosen: RangeSample = { key: from, kv: null, malformed: null };
+    let chosen = from;
+    let chosenKv: KeyValue | null = null;
+    let digest = 0;
     let next = 0;
     for (let key = from; key < from + this.#perRange; key++) {
       const kv = kvs[next] ?? null;
       const shown = kv !== null && this.#keys.indexOf(kv.key) === key ? kv : null;
-      if (shown !== null) next++;
-      if (shown !== null && (shown.modRevision > (header?.revision ?? 0) || this.#values.read(shown.value) < 0))
-        return { key, kv: shown, malformed: null };
-      const missed = this.#missed(key, shown);
+      let missed = this.#missed(key, shown);
+      if (shown !== null) {
+        next++;
+        const value = this.#values.read(shown.value);
+        digest = addToDigest(digest, value, shown.createRevision, shown.modRevision, shown.version);
+        // A foreign value or a revision above the header's is certainly wrong, so it outranks every missing change.
+        if (value < 0 || shown.modRevision > (header?.revision ?? 0)) missed = 0;
+      }
       const sent = this.#sent[key] as number;
-      if (missed < oldest || (oldest === Number.POSITIVE_INFINITY && sent > latest))
-        chosen = { key, kv: shown, malformed: null };
+      if (missed < oldest || (oldest === Number.POSITIVE_INFINITY && sent > latest)) {
+        chosen = key;
+        chosenKv = shown;
+      }
       oldest = Math.min(oldest, missed);
       latest = Math.max(latest, sent);
     }
-    const unexpected = kvs[next];
-    if (unexpected !== undefined) return { key: from, kv: unexpected, malformed: "a key out of order or out of range" };
-    if (count !== kvs.length || more)
-      return {
-        key: from,
-        kv: kvs[0] ?? null,
-        malformed: `${kvs.length} keys of ${count} and ${more ? "" : "no "}more`,
-      };
-    return chosen;
+    return { key: chosen, kv: chosenKv, digest, stray: kvs[next] ?? null };
   }
 
   /** The revision of an observed change that the response lacks, or infinity if it lacks none. */

@@ -5,14 +5,15 @@ import type { GrpcError } from "../../grpc/status.ts";
 import { WatchCreateRequest, WatchRequest, type WatchResponse } from "../../proto/gen/etcdserverpb.ts";
 import { type Event, EventType, type KeyValue } from "../../proto/gen/mvccpb.ts";
 import { Watch } from "../../proto/gen/rpc.ts";
-import type { Recorder } from "../history/recorder.ts";
+import type { Recorder, WatcherDetail } from "../history/recorder.ts";
 import type { DeliveredEvent } from "../history/watch-events.ts";
 import type { WatchSelection } from "../model/history.ts";
 import type { WatchStart } from "../model/plan.ts";
 import type { Keys } from "./keys.ts";
-import type { KvWorkload } from "./kv.ts";
+import { type KvWorkload, withLeaseOf } from "./kv.ts";
 import { type Connection, Link, type LinkOptions } from "./link.ts";
 import { reasonOf } from "./outcomes.ts";
+import { watchAnomaly, watchNumber } from "./unexpected.ts";
 
 /** A contiguous range of keys, by index. */
 export interface WatchedKeys {
@@ -27,6 +28,7 @@ const decoder = new TextDecoder();
 
 export interface WatcherOptions {
   readonly watcher: number;
+  readonly member: string;
   readonly link: Omit<LinkOptions, "opened">;
   readonly clock: Clock;
   readonly nowNs: () => number;
@@ -62,6 +64,9 @@ export class Watcher {
   #rewatchTimer: Timer | null = null;
   /** The number of responses on the current stream, recorded as `response` in the history. */
   #responses = 0;
+  /** The id that the member gave to the current watch; null until it has. */
+  #watchId: bigint | null = null;
+  #streamStartNs = 0;
   #nextRevision: number;
   /** The oldest revision that is not known to be compacted. */
   #oldestRevision: number;
@@ -109,8 +114,10 @@ export class Watcher {
 
   /** Sends a progress request, if the plan enables them. The response is handled like any progress notification. */
   requestProgress(): void {
-    if (this.#open && this.#options.progressEveryMs !== null)
-      this.#stream?.send(WatchRequest.create({ requestUnion: { kind: "progressRequest", value: {} } }));
+    const { recorder, watcher, nowNs, progressEveryMs } = this.#options;
+    if (!this.#open || progressEveryMs === null) return;
+    recorder.watcher(watcher, nowNs(), "progress-requested", this.seenRevision, "");
+    this.#stream?.send(WatchRequest.create({ requestUnion: { kind: "progressRequest", value: {} } }));
   }
 
   /** Stops the periodic recreation of the watch, so that it can catch up at the end of the run. */
@@ -150,6 +157,8 @@ export class Watcher {
     );
     this.#stream = stream;
     this.#responses = 0;
+    this.#watchId = null;
+    this.#streamStartNs = this.#options.nowNs();
     const value = WatchCreateRequest.create({ ...this.#range(), startRevision, prevKv });
     stream.send(WatchRequest.create({ requestUnion: { kind: "createRequest", value } }));
     this.#scheduleProgress(stream);
@@ -199,16 +208,21 @@ export class Watcher {
 
   #received(stream: ClientStream<WatchRequest>, startRevision: number, response: WatchResponse): void {
     if (this.#closed || this.#stream !== stream) return;
-    const { recorder, watcher, nowNs } = this.#options;
+    const { recorder, watcher, member, nowNs, prevKv } = this.#options;
     const atNs = nowNs();
     const revision = response.header?.revision ?? 0;
     const place = { response: this.#responses++ };
-    if (response.created && !response.canceled) {
+    const anomaly = watchAnomaly(response, { watchId: this.#watchId, prevKv });
+    if (response.header !== null) recorder.identity(member, response.header, this.#streamStartNs, atNs);
+    if (response.created && !response.canceled && this.#watchId === null) {
+      this.#watchId = response.watchId;
       this.#open = true;
       this.#nextRevision = startRevision;
       this.#isRestarting = false;
-      recorder.watcher(watcher, atNs, "opened", this.#nextRevision, "", { ...place, selects: this.#selects() });
+      const detail = { ...place, selects: this.#selects(), watchId: watchNumber(response.watchId) };
+      recorder.watcher(watcher, atNs, "opened", this.#nextRevision, "", detail);
     }
+    if (anomaly !== null) recorder.watcher(watcher, atNs, "unexpected", revision, anomaly, place);
     for (const [i, event] of response.events.entries()) {
       const [before, after] = [response.events[i - 1], response.events[i + 1]];
       // A transaction may delete a key and put it again; the pair is recorded as one change.
@@ -217,11 +231,12 @@ export class Watcher {
       this.#event(atNs, event, event.kv, place.response, deletion);
     }
     if (response.canceled) {
+      const { compactRevision, cancelReason } = response;
+      this.#broken(`canceled: ${cancelReason}`, compactRevision === 0 ? place : { ...place, compactRevision });
       // Compacted revisions cannot be watched. The next watch starts after them, so the gap shows in the history.
       this.#isRestarting = true;
-      this.#nextRevision = Math.max(this.#nextRevision, response.compactRevision);
-      this.#oldestRevision = Math.max(this.#oldestRevision, response.compactRevision);
-      this.#broken(`canceled: ${response.cancelReason}`);
+      this.#nextRevision = Math.max(this.#nextRevision, compactRevision);
+      this.#oldestRevision = Math.max(this.#oldestRevision, compactRevision);
       stream.cancel();
     } else if (!response.created && response.events.length === 0) {
       recorder.watcher(watcher, atNs, "progress", revision, "", place);
@@ -242,15 +257,16 @@ export class Watcher {
       createRevision: kv.createRevision,
       response,
     } as const;
-    const whole = deleted === null ? event : ({ ...event, anew: true } as const);
+    const whole = withLeaseOf(kv, deleted === null ? event : ({ ...event, anew: true } as const));
     const shown = deleted?.prevKv ?? prevKv;
     const { prevKv: wantsPrevious } = this.#options;
     recorder.event(watcher, atNs, wantsPrevious ? { ...whole, previous: shown && this.#previous(shown) } : whole);
     this.#nextRevision = Math.max(this.#nextRevision, kv.modRevision + 1);
   }
 
-  #previous({ value, createRevision, modRevision, version }: KeyValue): NonNullable<DeliveredEvent["previous"]> {
-    return { value: this.#options.workload.valueCode(value), createRevision, modRevision, version };
+  #previous(kv: KeyValue): NonNullable<DeliveredEvent["previous"]> {
+    const { value, createRevision, modRevision, version } = kv;
+    return withLeaseOf(kv, { value: this.#options.workload.valueCode(value), createRevision, modRevision, version });
   }
 
   #selects(): WatchSelection {
@@ -260,9 +276,9 @@ export class Watcher {
   }
 
   /** Records the end of the watch and schedules a new one. If the connection broke too, the link redials. */
-  #broken(reason: string): void {
+  #broken(reason: string, detail: WatcherDetail = {}): void {
     this.#stream = null;
-    this.#ended(reason);
+    this.#ended(reason, detail);
     if (this.#closed) return;
     this.#reopen?.cancel();
     this.#reopen = this.#options.clock.after(REOPEN_MS, () => {
@@ -271,11 +287,11 @@ export class Watcher {
     });
   }
 
-  #ended(reason: string): void {
+  #ended(reason: string, detail: WatcherDetail = {}): void {
     if (!this.#open) return;
     this.#open = false;
     const { recorder, watcher, nowNs } = this.#options;
-    recorder.watcher(watcher, nowNs(), "closed", this.seenRevision, reason);
+    recorder.watcher(watcher, nowNs(), "closed", this.seenRevision, reason, detail);
   }
 }
 

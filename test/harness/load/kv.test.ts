@@ -71,12 +71,14 @@ test("a look-back is recorded as a put and a list of the key at the requested re
   const id = recorder.begin(0, 0, LOOK_BACK, 3, 0, 0);
   recorder.lookBack(id, 7);
   const kv = KeyValue.create({ key: keys.bytes(3), value: values.write(77), createRevision: 5, modRevision: 6 });
+  const header = ResponseHeader.create({ revision: 12 });
+  const past = RangeResponse.create({ header, kvs: [kv], count: 1 });
   const answer = TxnResponse.create({
-    header: ResponseHeader.create({ revision: 12 }),
+    header,
     succeeded: true,
     responses: [
-      ResponseOp.create({ response: { kind: "responsePut", value: PutResponse.create({}) } }),
-      ResponseOp.create({ response: { kind: "responseRange", value: RangeResponse.create({ kvs: [kv] }) } }),
+      ResponseOp.create({ response: { kind: "responsePut", value: PutResponse.create({ header }) } }),
+      ResponseOp.create({ response: { kind: "responseRange", value: past } }),
     ],
   });
   workload.record(LOOK_BACK, 3, id, 1, answer);

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { Keys } from "../../../src/harness/load/keys.ts";
 import { Ranges } from "../../../src/harness/load/ranges.ts";
 import { Values } from "../../../src/harness/load/values.ts";
+import { addToDigest } from "../../../src/harness/model/calls.ts";
 import { RangeResponse } from "../../../src/proto/gen/etcdserverpb.ts";
 import { KeyValue } from "../../../src/proto/gen/mvccpb.ts";
 
@@ -30,12 +31,12 @@ test("every range reads the same number of keys, and the last range ends at the 
 test("the key that lacks the oldest known change is chosen, whether it is stale, missing or not deleted", () => {
   const ranges = new Ranges(keys, values, 10);
   for (const [key, revision] of [5, 6, 7, 8].entries()) ranges.changed(key, revision, false);
-  const keyOf = (shown: Readonly<Record<number, number>>): number => ranges.sampleOf(0, responseWith(shown)).key;
+  const keyOf = (shown: Readonly<Record<number, number>>): number => ranges.summaryOf(0, responseWith(shown)).key;
   assert.equal(keyOf({ 0: 5, 1: 4, 2: 4, 3: 8 }), 1);
   assert.equal(keyOf({ 0: 5, 1: 6, 3: 8 }), 2);
   ranges.changed(3, 20, true);
   ranges.changed(3, 19, false);
-  assert.deepEqual(ranges.sampleOf(0, responseWith({ 0: 5, 1: 6, 2: 7, 3: 19 })).kv?.modRevision, 19);
+  assert.deepEqual(ranges.summaryOf(0, responseWith({ 0: 5, 1: 6, 2: 7, 3: 19 })).kv?.modRevision, 19);
 });
 
 test("if no change is missing, the key written last is chosen, since the response may be torn", () => {
@@ -43,25 +44,29 @@ test("if no change is missing, the key written last is chosen, since the respons
   ranges.sent(4, 11);
   ranges.sent(8, 12);
   ranges.sent(2, 10);
-  assert.deepEqual(ranges.sampleOf(0, responseWith({ 8: 3 })).key, 8);
-  assert.deepEqual(ranges.sampleOf(0, responseWith({ 1: 3 })), { key: 8, kv: null, malformed: null });
+  assert.deepEqual(ranges.summaryOf(0, responseWith({ 8: 3 })).key, 8);
+  const { key, kv } = ranges.summaryOf(0, responseWith({ 1: 3 }));
+  assert.deepEqual([key, kv], [8, null]);
   ranges.changed(1, 9, false);
-  assert.equal(ranges.sampleOf(0, responseWith({ 1: 3 })).key, 1);
+  assert.equal(ranges.summaryOf(0, responseWith({ 1: 3 })).key, 1);
 });
 
-test("a malformed response is recorded as such", () => {
+test("the digest covers every key in order", () => {
+  const { digest } = new Ranges(keys, values, 4).summaryOf(2, responseWith({ 2: 3, 5: 4 }));
+  assert.equal(digest, addToDigest(addToDigest(0, 7, 0, 3, 1), 7, 0, 4, 1));
+});
+
+test("a key out of order or out of range is found", () => {
   const ranges = new Ranges(keys, values, 4);
-  const wrong = (response: RangeResponse): string | null => ranges.sampleOf(2, response).malformed;
-  assert.equal(wrong(responseWith({ 2: 3, 3: 3, 5: 3 })), null);
-  assert.match(wrong(responseWith({ 2: 3, 7: 3 })) ?? "", /out of order or out of range/);
+  const stray = (response: RangeResponse): Uint8Array | undefined => ranges.summaryOf(2, response).stray?.key;
+  assert.equal(stray(responseWith({ 2: 3, 3: 3, 5: 3 })), undefined);
+  assert.deepEqual(stray(responseWith({ 2: 3, 7: 3 })), keys.bytes(7));
   const { kvs } = responseWith({ 2: 3, 3: 3 });
-  assert.match(wrong(responseWith({}, { kvs: kvs.toReversed(), count: 2 })) ?? "", /out of order or out of range/);
-  assert.match(wrong(responseWith({ 2: 3 }, { count: 4 })) ?? "", /1 keys of 4 and no more/);
-  assert.match(wrong(responseWith({ 2: 3 }, { more: true })) ?? "", /and more/);
+  assert.deepEqual(stray(responseWith({}, { kvs: kvs.toReversed(), count: 2 })), keys.bytes(2));
   // A key with a foreign value, or with a revision above the header's, is always the one recorded.
   const [first, second] = responseWith({ 2: 3, 3: 3 }).kvs as [KeyValue, KeyValue];
   const foreignValue = { ...second, value: Buffer.from("something else!!") };
   const foreign = responseWith({}, { kvs: [first, foreignValue], count: 2 });
-  assert.equal(ranges.sampleOf(2, foreign).key, 3);
-  assert.equal(ranges.sampleOf(2, responseWith({ 2: 3, 3: 101 })).key, 3);
+  assert.equal(ranges.summaryOf(2, foreign).key, 3);
+  assert.equal(ranges.summaryOf(2, responseWith({ 2: 3, 3: 101 })).key, 3);
 });

@@ -118,8 +118,10 @@ export class TinyServer {
     const deleted = isRewrite && this.#store.delete(text(put.key));
     const kv = KeyValue.create({ key: put.key.slice(), modRevision: this.revision + 1 });
     this.#put(put.key, put.value, deleted ? [Event.create({ type: EventType.DELETE, kv })] : []);
-    const answers: ResponseOp["response"][] = [{ kind: "responsePut", value: PutResponse.create({}) }];
-    if (isRewrite) answers.unshift({ kind: "responseDeleteRange", value: DeleteRangeResponse.create({}) });
+    const header = this.#header();
+    const answers: ResponseOp["response"][] = [{ kind: "responsePut", value: PutResponse.create({ header }) }];
+    const deletion = deleted ? { header, deleted: 1 } : { header: { ...header, revision: this.revision - 1 } };
+    if (isRewrite) answers.unshift({ kind: "responseDeleteRange", value: DeleteRangeResponse.create(deletion) });
     if (second?.kind === "requestRange") answers.push({ kind: "responseRange", value: this.#at(second.value) });
     const responses = answers.map((response) => ResponseOp.create({ response }));
     return TxnResponse.create({ header: this.#header(), succeeded: true, responses });
@@ -129,7 +131,8 @@ export class TinyServer {
     const last = this.#log.findLast(({ kv }) => {
       return kv !== null && text(kv.key) === text(key) && (revision === 0 || kv.modRevision <= revision);
     });
-    return RangeResponse.create({ kvs: last?.type === EventType.PUT && last.kv !== null ? [last.kv] : [] });
+    const kvs = last?.type === EventType.PUT && last.kv !== null ? [last.kv] : [];
+    return RangeResponse.create({ header: this.#header(), kvs, count: kvs.length });
   }
 
   /** `before` holds earlier events of the same revision. */

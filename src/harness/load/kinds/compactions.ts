@@ -1,12 +1,9 @@
 /** The workload `compactions`: a client that compacts at random intervals. */
 import { z } from "zod";
-import { CompactionRequest } from "../../../proto/gen/etcdserverpb.ts";
-import { KV } from "../../../proto/gen/rpc.ts";
-import type { CompactionRecord } from "../../model/history.ts";
 import { duration } from "../../plan/duration.ts";
+import { compact } from "../compact.ts";
 import type { LoadMember, WorkloadContext, WorkloadKind } from "../kind.ts";
 import { Link } from "../link.ts";
-import { outcomeOf, reasonOf } from "../outcomes.ts";
 import { Pauses } from "../pause.ts";
 
 interface Compactions {
@@ -69,17 +66,8 @@ class Compactor {
   }
 
   async #compact(index: number, revision: number): Promise<void> {
-    const { members, nowNs, recorder, deadlineMs } = this.#context;
     const connection = this.#links[index]?.connection ?? null;
-    if (connection === null) return;
-    const startNs = nowNs();
-    const outcome = await new Promise<CompactionRecord["outcome"]>((resolve) => {
-      connection.unary(KV.Compact, CompactionRequest.create({ revision }), { timeoutMs: deadlineMs }, (error) =>
-        resolve(error === null ? { kind: "ok" } : { kind: outcomeOf(error), reason: reasonOf(error) }),
-      );
-    });
-    if (outcome.kind === "ok") this.#compacted = revision;
-    const { name: member } = members[index] as LoadMember;
-    recorder.other({ type: "compaction", member, revision, startNs, endNs: nowNs(), outcome });
+    const { name } = this.#context.members[index] as LoadMember;
+    if (connection !== null && (await compact(connection, name, revision, this.#context))) this.#compacted = revision;
   }
 }
