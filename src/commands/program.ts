@@ -98,8 +98,8 @@ const COMMANDS: readonly CommandEntry[] = [
   },
   {
     usage: "bench <what>",
-    description: "benchmark linearizable against serializable reads: bench read-modes",
-    load: async () => (await import("./bench.ts")).addBench,
+    description: "run a benchmark: capacity (the highest sustainable rate), read-modes, http or disk",
+    load: async () => (await import("./bench/bench.ts")).addBench,
   },
   {
     usage: "doctor [options]",

@@ -14,6 +14,7 @@ import { type AccessOptions, accessArguments, accessOf, targetOf } from "../../h
 import { loadPlanFile } from "../../harness/run/plan-file.ts";
 import { type RunResult, runPlan } from "../../harness/run/run.ts";
 import { repeatRuns } from "../../harness/series/repeat.ts";
+import { addAccessOptions } from "../shared/access-options.ts";
 import { Interrupt } from "../shared/interrupt.ts";
 import { addTo, labelOption, parseCount, parseSeed } from "../shared/option-values.ts";
 import { addOutputOptions, type CommandResult, type OutputOptions, publishResult } from "../shared/outputs.ts";
@@ -44,7 +45,7 @@ const DEFAULT_OUT = "reports";
 const REPEAT_MAX = 1000;
 
 export function addRun(program: Command, exit: (code: number) => void): void {
-  addPluginOptions(addOutputOptions(addScaleOptions(program.command("run"))))
+  addPluginOptions(addAccessOptions(addOutputOptions(addScaleOptions(program.command("run")))))
     .argument("[plan]", "a plan file, a run folder, - for standard input, or a built-in plan such as quickstart")
     .option("--target <target>", `the store to test (overrides the plan): ${TARGET_FORMS}`)
     .option("--upgrade-to <target>", "the build that the plan's upgrade fault upgrades to (overrides the plan)")
@@ -59,11 +60,6 @@ export function addRun(program: Command, exit: (code: number) => void): void {
     .addOption(labelOption())
     .option("--out <dir>", "directory in which to create the run folder", DEFAULT_OUT)
     .option("--keep", "keep the members' data directories even if the run passes")
-    .option("--cacert <file>", "CA bundle for verifying https endpoints")
-    .option("--cert <file>", "client certificate for https endpoints")
-    .option("--key <file>", "private key of the client certificate")
-    .option("--user <name[:password]>", "user for endpoints with auth enabled (default password: $ETCDCTL_PASSWORD)")
-    .option("--yes", "confirm sending load to endpoints on other machines")
     .option("--json", "print the metrics and verdict as JSON instead of the summary")
     .action(async (planArgument: string | undefined, options: RunOptions) =>
       exit(await run(planArgument ?? "", options)),

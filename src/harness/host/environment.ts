@@ -35,9 +35,14 @@ export function inspectMachine(): Omit<MachineEnvironment, keyof StorageEnvironm
   };
 }
 
+/** Whether a file system of this type keeps its data only in memory. */
+export function isInMemory(filesystem: string): boolean {
+  return filesystem === "tmpfs" || filesystem === "ramfs";
+}
+
 export function storageEnvironment(filesystem: string, fsyncP99Ns: number | null): StorageEnvironment {
   const warnings: string[] = [];
-  if (filesystem === "tmpfs" || filesystem === "ramfs")
+  if (isInMemory(filesystem))
     warnings.push(
       `the data is in memory (${filesystem}): syncs cost nothing, so metrics are not comparable with runs on a disk`,
     );

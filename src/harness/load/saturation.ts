@@ -3,7 +3,7 @@ import type { Phase } from "../model/plan.ts";
 import type { PhaseRun } from "./driver.ts";
 
 /** The event loop utilization at which the load generator counts as saturated. */
-const BUSY_SHARE = 0.95;
+export const BUSY_SHARE = 0.95;
 
 /** Returns a warning for each measured phase in which the load generator was saturated. */
 export function saturationWarnings(

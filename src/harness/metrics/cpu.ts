@@ -33,7 +33,7 @@ export function cpuIn(spans: readonly Span[], readings: readonly CpuReading[]): 
     const start = readings.find(({ atNs }) => atNs === startNs);
     const end = readings.find(({ atNs }) => atNs === endNs);
     if (start === undefined || end === undefined) return null;
-    const server = start.starts === end.starts ? membersBetween(start.members, end.members) : null;
+    const server = start.starts === end.starts ? membersCpuMicros(start.members, end.members) : null;
     serverMicros = serverMicros === null || server === null ? null : serverMicros + server;
     clientMicros += end.clientMicros - start.clientMicros;
   }
@@ -51,7 +51,8 @@ export function memoryIn(
   return sizes.length === 0 ? null : { peakBytes: sizes.reduce((a, b) => Math.max(a, b)), readings: sizes.length };
 }
 
-function membersBetween(before: CpuReading["members"], after: CpuReading["members"]): number | null {
+/** The CPU time of all members between two readings; null if one has no value or was restarted. */
+export function membersCpuMicros(before: CpuReading["members"], after: CpuReading["members"]): number | null {
   let seconds = 0;
   for (const member of Object.keys({ ...before, ...after })) {
     const [start, end] = [before[member] ?? null, after[member] ?? null];

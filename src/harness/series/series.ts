@@ -132,8 +132,13 @@ export function evidenceOfRun(
   { result, error, tookMs }: RunEnd<{ readonly verdict: Verdict }>,
   command: string | null,
 ): readonly Evidence[] {
-  const [cause, ...rest] = error?.text.split("\n") ?? [];
-  const part = { subject, details: command === null ? rest : [`repeat: ${command}`], durationMs: tookMs };
+  const part = { subject, ...(command === null ? {} : { details: [`repeat: ${command}`] }), durationMs: tookMs };
   if (error === null) return evidenceOfPart({ ...part, summary: result.verdict.headline }, result.verdict.outcome);
-  return [{ ...part, kind: kindOfExitCode(error.exitCode), summary: `${subject}: ${cause}` }];
+  return [{ ...evidenceOfFailure(subject, error), ...part }];
+}
+
+/** Evidence that `subject` has no result: the first line of the error, with the other lines as details. */
+export function evidenceOfFailure(subject: string, { exitCode, text }: RunFailure): Evidence {
+  const [cause, ...details] = text.split("\n");
+  return { subject, kind: kindOfExitCode(exitCode), summary: `${subject}: ${cause}`, details };
 }

@@ -43,6 +43,11 @@ test("the package has the docs and the licence, and no tests", () => {
   assert.deepEqual(["docs/extending.md", "LICENSE", "dist/test"].map(has), [true, true, false]);
 });
 
+test("bench http finds autocannon, and measures a launched cluster", () => {
+  const output = faultline(0, "bench http --members 1 --connections 2 --duration 100ms");
+  assert.match(output, /PASS {2}ts: .*\/s serializable, .*\/s linearizable/);
+});
+
 test("the plugin's fault, workload and check run from the command line, and appear in the report", () => {
   assert.match(faultline(64, "run counter.yaml"), /names a plugin.*--plugin .*counter\.mjs or --trust\n$/);
   assert.match(faultline(0, "run counter.yaml --plugin counter.mjs --seed 1 --out passed"), /n\d responds 50 ms late/);

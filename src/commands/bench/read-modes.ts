@@ -1,22 +1,22 @@
 /** `faultline bench read-modes`: its options and its output. */
 
 import { type Command, InvalidArgumentError, Option } from "commander";
-import { headlineOf } from "../harness/model/outcome.ts";
-import { MEMBERS_MAX } from "../harness/model/plan.ts";
-import { readLaunchedTarget } from "../harness/plan/target.ts";
-import { plain, table } from "../harness/report/markdown.ts";
-import { benchmarkReadModes } from "../harness/series/read-modes/benchmark.ts";
-import { conclusionsOf } from "../harness/series/read-modes/conclusions.ts";
-import type { ReadModesResult } from "../harness/series/read-modes/series.ts";
-import { PAIR_LEGEND, tableOf } from "../harness/series/read-modes/table.ts";
-import { withinBudget } from "../harness/series/read-modes/time.ts";
-import { parseTime } from "./shared/option-values.ts";
-import { evidenceLines, statusLine } from "./shared/outcome-text.ts";
-import { addOutputOptions, type OutputOptions, publishResult } from "./shared/outputs.ts";
-import { registryOf } from "./shared/plugin-options.ts";
-import { commandText } from "./shared/program-text.ts";
-import { withSeriesContext } from "./shared/series-context.ts";
-import { formatTable, paint } from "./shared/table.ts";
+import { headlineOf } from "../../harness/model/outcome.ts";
+import { MEMBERS_MAX } from "../../harness/model/plan.ts";
+import { readLaunchedTarget } from "../../harness/plan/target.ts";
+import { plain, table } from "../../harness/report/markdown.ts";
+import { benchmarkReadModes } from "../../harness/series/read-modes/benchmark.ts";
+import { conclusionsOf } from "../../harness/series/read-modes/conclusions.ts";
+import type { ReadModesResult } from "../../harness/series/read-modes/series.ts";
+import { PAIR_LEGEND, tableOf } from "../../harness/series/read-modes/table.ts";
+import { withinBudget } from "../../harness/series/read-modes/time.ts";
+import { evidenceLines, statusLine } from "../shared/outcome-text.ts";
+import { addOutputOptions, type OutputOptions, publishResult } from "../shared/outputs.ts";
+import { registryOf } from "../shared/plugin-options.ts";
+import { commandText } from "../shared/program-text.ts";
+import { withSeriesContext } from "../shared/series-context.ts";
+import { formatTable, paint } from "../shared/table.ts";
+import { DEFAULT_OUT, parseBudget } from "./options.ts";
 
 interface ReadModesOptions extends OutputOptions {
   readonly targets: readonly string[];
@@ -30,12 +30,9 @@ interface ReadModesOptions extends OutputOptions {
 const DELAY_MAX_MS = 100;
 /** Each delay adds eight phases, and a plan can have at most 50. */
 const DELAYS_MAX = 6;
-const DEFAULT_OUT = "reports";
-const BUDGET_MAX_MS = 24 * 3_600_000;
 
 /** `faultline bench read-modes`: measures what each read mode costs, and shows it in one table and one chart. */
-export function addBench(program: Command, exit: (code: number) => void): void {
-  const bench = program.command("bench");
+export function addReadModes(bench: Command, exit: (code: number) => void): void {
   addOutputOptions(bench.command("read-modes"))
     .description("compare serializable and linearizable reads: throughput, latency, CPU and staleness")
     .addOption(list("--targets", "targets to compare", readTargets, "ts,etcd@3.7.3"))
@@ -44,7 +41,7 @@ export function addBench(program: Command, exit: (code: number) => void): void {
     .option(
       "--budget <time>",
       "lengthen the measurements to fill this time, such as 20m (default: the minimum)",
-      (text) => parseTime(text, 0, BUDGET_MAX_MS, "must be at most 24h"),
+      parseBudget,
     )
     .option("--out <dir>", "directory for the report, the JSON result and the runs' folders", DEFAULT_OUT)
     .option("--json", "print the metrics as JSON instead of the table")
