@@ -1,9 +1,23 @@
-/** Checks that no lease expires before its acknowledged TTL has passed. */
+/** Checks that no lease expires before its acknowledged TTL has passed, returns after its end, or has a wrong TTL. */
+import { groupBy } from "../../base/group-by.ts";
 import type { LeaseRecord } from "../model/history.ts";
-import type { CheckResult } from "../model/verdict.ts";
+import type { CheckResult, Finding } from "../model/verdict.ts";
 import { lacksWorkload } from "../plan/checks.ts";
 import { count, duration, Findings, timestamp } from "./findings.ts";
 import type { CheckKind } from "./kind.ts";
+import { anomaly } from "./record-finding.ts";
+import { Terms } from "./terms.ts";
+
+/** A new leader extends every lease by its election timeout, which etcd limits to 50 s. */
+const EXTENSION_MAX_SECONDS = 50;
+/** A new leader also delays expiries, so that no more than this many fall into one second. */
+export const EXPIRIES_PER_SECOND = 750;
+/** The remaining TTL that etcd 3.4 reports from a member that is not the primary lessor: Go's longest duration. */
+const NO_EXPIRY_SECONDS = 9_223_372_036;
+
+const premature = anomaly("Expiry", "premature expiry");
+const revived = anomaly("Revocation", "revived lease");
+const wrongTtl = anomaly("TTL", "wrong TTL");
 
 /** A lease that the store reported as not found before its acknowledged TTL had passed. */
 export interface EarlyExpiry {
@@ -14,98 +28,162 @@ export interface EarlyExpiry {
   readonly gone: LeaseRecord;
 }
 
-/** The acknowledged grant and keepalives of one lease, and the first response that did not find it. */
-interface LeaseHistory {
-  readonly acknowledged: LeaseRecord[];
-  gone: LeaseRecord | null;
-}
-
 export const LEASE: CheckKind = {
   name: "lease",
   label: "Leases",
-  description: "No lease expires within its TTL of the start of its last acknowledged keepalive.",
+  description:
+    "No lease expires within its TTL of the start of its last acknowledged keepalive, returns after its end, or reports an impossible TTL.",
   whenEmpty: "No keepalive was acknowledged",
   whyNotApplicable: (plan) => lacksWorkload(plan, "leases"),
-  check: ({ leases }, { leases: planned }) => checkLease(leases, { planned }),
+  check: (run, { leases: planned }) => checkLease(run.leases, { planned, terms: new Terms(run) }),
 };
+
+/**
+ * Times are the client's; the store's clock is assumed to run at the same rate. Inconclusive if fewer leases were
+ * granted than planned, or no keepalive was acknowledged.
+ */
+export function checkLease(
+  records: readonly LeaseRecord[],
+  { planned, terms = new Terms() }: { readonly planned: number; readonly terms?: Terms },
+): CheckResult {
+  const findings = new Findings();
+  const leases = groupBy(records, ({ lease }) => lease);
+  let [expired, early] = [0, 0];
+  for (const own of leases.values()) {
+    const gone = endOf(own, terms);
+    if (gone !== undefined && !mayBeRevoked(own, gone)) expired++;
+    const broken = earlyExpiry(own, terms);
+    if (broken !== null) early++;
+    const ended = broken === null ? revival(own, gone, terms) : prematureFinding(broken);
+    for (const finding of [ended, ttlAnomaly(own, terms, leases.size)]) if (finding) findings.addFinding(finding);
+  }
+  const renewals = records.filter(isRenewal);
+  const granted = renewals.filter(({ action }) => action === "grant").length;
+  const others = findings.total === early ? "" : `; ${count(findings.total - early, "other violation")}`;
+  const summary =
+    `${count(granted, "lease")} granted, ${count(renewals.length - granted, "keepalive")} acknowledged; ` +
+    `${count(expired, "lease")} expired, ${early === 0 ? "none" : early.toLocaleString("en-US")} of them early${others}.`;
+  return findings.result(LEASE, renewals.length - granted, granted < planned ? "unknown" : "valid", summary);
+}
+
+/** The leases that expired early, in order of expiry. */
+export function earlyExpiries(records: readonly LeaseRecord[], terms: Terms = new Terms()): readonly EarlyExpiry[] {
+  return [...groupBy(records, ({ lease }) => lease).values()]
+    .flatMap((own) => earlyExpiry(own, terms) ?? [])
+    .sort((a, b) => a.gone.endNs - b.gone.endNs);
+}
+
+/** The time until which an acknowledged grant or keepalive guarantees that the lease is alive. */
+export function untilNs(record: LeaseRecord): number {
+  return record.startNs + ttlOf(record) * 1e9;
+}
+
+/** Whether the response shows that the lease existed. */
+export function isAlive(record: LeaseRecord): boolean {
+  return record.outcome.kind === "ok" && ttlOf(record) >= (record.action === "time-to-live" ? 0 : Number.MIN_VALUE);
+}
+
+/** Whether the record is an acknowledged grant or keepalive. */
+export function isRenewal(record: LeaseRecord): boolean {
+  return record.action !== "time-to-live" && isAlive(record);
+}
+
+export function ttlOf({ outcome }: LeaseRecord): number {
+  return outcome.kind === "ok" ? outcome.ttlSeconds : 0;
+}
+
+/**
+ * The first acknowledged revocation or definite "not found" of a lease. Go etcd's leader answers without a quorum, so a
+ * deposed one does not find the leases that its successor granted. A new one answers time-to-live requests even before
+ * it has applied its predecessor's last grants.
+ */
+function endOf(own: readonly LeaseRecord[], terms: Terms): LeaseRecord | undefined {
+  const grantedNs = own.find(({ action }) => action === "grant")?.endNs ?? 0;
+  const isDefinite = (record: LeaseRecord): boolean =>
+    record.action === "revoke" || !terms.mayBeStale(record, record.action === "keepalive" ? grantedNs : undefined);
+  const isGone = (record: LeaseRecord): boolean =>
+    record.outcome.kind === "ok"
+      ? !isAlive(record) && isDefinite(record)
+      : record.action === "revoke" && record.outcome.reason.endsWith("requested lease not found");
+  return best(own.filter(isGone), ({ endNs }) => -endNs);
+}
+
+function mayBeRevoked(own: readonly LeaseRecord[], { endNs }: LeaseRecord): boolean {
+  return own.some(
+    ({ action, outcome, startNs }) => action === "revoke" && outcome.kind !== "failed" && startNs <= endNs,
+  );
+}
 
 /**
  * The store renews a lease at some time after the request starts, and an expired lease never returns. So a "not found"
  * response must come later than the start of every acknowledged grant or keepalive plus its TTL, however the requests
  * overlapped.
- *
- * Times are the client's; the store's clock is assumed to run at the same rate. A run never revokes its leases. The
- * remaining TTL that a time-to-live request reports guarantees nothing, since it may be any member's view. Inconclusive
- * if fewer leases were granted than planned, or no keepalive was acknowledged.
  */
-export function checkLease(records: readonly LeaseRecord[], options: { readonly planned: number }): CheckResult {
-  const findings = new Findings();
-  const histories = historiesOf(records);
-  for (const broken of earlyExpiries(records)) findings.add(findingText(broken), [], broken.gone.endNs);
-  let granted = 0;
-  let keepalives = 0;
-  let gone = 0;
-  for (const history of histories.values()) {
-    if (history.gone !== null) gone++;
-    for (const { action } of history.acknowledged)
-      if (action === "grant") granted++;
-      else keepalives++;
-  }
-  const early = findings.total === 0 ? "none" : findings.total.toLocaleString("en-US");
-  const summary =
-    `${count(granted, "lease")} granted, ${count(keepalives, "keepalive")} acknowledged; ` +
-    `${count(gone, "lease")} expired, ${early} of them early.`;
-  return findings.result(LEASE, keepalives, granted < options.planned ? "unknown" : "valid", summary);
+function earlyExpiry(own: readonly LeaseRecord[], terms: Terms): EarlyExpiry | null {
+  const gone = endOf(own, terms);
+  if (gone === undefined || mayBeRevoked(own, gone)) return null;
+  const broken = own.filter((record) => isRenewal(record) && gone.endNs < untilNs(record));
+  const before = broken.filter(({ endNs }) => endNs <= gone.endNs);
+  const acknowledged = best(before.length > 0 ? before : broken, untilNs);
+  return acknowledged === undefined ? null : { lease: gone.lease, acknowledged, gone };
 }
 
-/** The leases that expired early, in order of expiry. */
-export function earlyExpiries(records: readonly LeaseRecord[]): readonly EarlyExpiry[] {
-  const broken: EarlyExpiry[] = [];
-  for (const [lease, { acknowledged, gone }] of historiesOf(records)) {
-    if (gone === null) continue;
-    const before = latest(acknowledged.filter((record) => record.endNs <= gone.endNs));
-    const renewal = before !== null && gone.endNs < untilNs(before) ? before : latest(acknowledged);
-    if (renewal !== null && gone.endNs < untilNs(renewal)) broken.push({ lease, acknowledged: renewal, gone });
-  }
-  return broken.sort((a, b) => a.gone.endNs - b.gone.endNs);
-}
-
-/** The time until which an acknowledged grant or keepalive guarantees that the lease is alive. */
-export function untilNs({ startNs, outcome }: LeaseRecord): number {
-  return startNs + (outcome.kind === "ok" ? outcome.ttlSeconds * 1e9 : 0);
-}
-
-function historiesOf(records: readonly LeaseRecord[]): ReadonlyMap<string, LeaseHistory> {
-  const histories = new Map<string, LeaseHistory>();
-  for (const record of records) {
-    if (record.outcome.kind !== "ok") continue;
-    let history = histories.get(record.lease);
-    if (history === undefined) {
-      history = { acknowledged: [], gone: null };
-      histories.set(record.lease, history);
-    }
-    const { ttlSeconds } = record.outcome;
-    const isQuery = record.action === "time-to-live";
-    if (isQuery ? ttlSeconds < 0 : ttlSeconds <= 0) {
-      if (history.gone === null || record.endNs < history.gone.endNs) history.gone = record;
-    } else if (!isQuery) history.acknowledged.push(record);
-  }
-  return histories;
-}
-
-function latest(records: readonly LeaseRecord[]): LeaseRecord | null {
-  return records.reduce<LeaseRecord | null>((a, b) => (a === null || untilNs(b) > untilNs(a) ? b : a), null);
+function prematureFinding({ lease, acknowledged, gone }: EarlyExpiry): Finding {
+  const text =
+    `lease ${lease} was gone at ${timestamp(gone.endNs)} (${gone.member}), ${duration(untilNs(acknowledged) - gone.endNs)} early: ` +
+    `${acknowledged.member} acknowledged its ${acknowledged.action} called at ${timestamp(acknowledged.startNs)} with a TTL of ${ttlOf(acknowledged)} s`;
+  return premature(text, gone, acknowledged);
 }
 
 /**
- * For example: "lease 7d27 was gone at 29.402 s (n3), 2.7 s early: n2 acknowledged its keepalive called at 29.112 s
- * with a TTL of 3 s".
+ * A lease that is reported alive after its end. Go etcd allows two exceptions: a deposed leader, and a keepalive that
+ * 3.7's leader serves before it has applied a revocation that another member has acknowledged (FastLeaseKeepAlive).
  */
-function findingText({ lease, acknowledged, gone }: EarlyExpiry): string {
-  const early = duration(untilNs(acknowledged) - gone.endNs);
-  const ttl = acknowledged.outcome.kind === "ok" ? acknowledged.outcome.ttlSeconds : 0;
-  return (
-    `lease ${lease} was gone at ${timestamp(gone.endNs)} (${gone.member}), ${early} early: ${acknowledged.member} ` +
-    `acknowledged its ${acknowledged.action} called at ${timestamp(acknowledged.startNs)} with a TTL of ${ttl} s`
+function revival(own: readonly LeaseRecord[], gone: LeaseRecord | undefined, terms: Terms): Finding | undefined {
+  if (gone === undefined) return undefined;
+  const alive = own.find(
+    (one) =>
+      one.startNs > gone.endNs &&
+      isAlive(one) &&
+      (one.action === "time-to-live" || one.member === gone.member) &&
+      !terms.mayBeStale(one),
   );
+  if (alive === undefined) return undefined;
+  const how = gone.action === "revoke" && gone.outcome.kind === "ok" ? "revoked it" : "reported it as not found";
+  const text = `lease ${gone.lease} was alive for a ${alive.action} request called at ${timestamp(alive.startNs)} (${alive.member}), after ${gone.member} had ${how} at ${timestamp(gone.endNs)}`;
+  return revived(text, alive, gone);
+}
+
+/**
+ * A keepalive returns the granted TTL. Under one leader, the remaining TTL is at most that, and at least what the
+ * renewals before it guarantee, rounded down. A new leader may extend it, or not know of the last renewal.
+ */
+function ttlAnomaly(own: readonly LeaseRecord[], terms: Terms, leases: number): Finding | undefined {
+  const grant = own.find((record) => record.action === "grant" && isAlive(record));
+  if (grant === undefined) return undefined;
+  const granted = ttlOf(grant);
+  for (const record of own.filter(isAlive)) {
+    const ttl = ttlOf(record);
+    const report = (bound: string, against: LeaseRecord): Finding => {
+      const said = `${record.member} returned a TTL of ${ttl} s for a ${record.action} request at ${timestamp(record.endNs)}`;
+      return wrongTtl(`${said}, but lease ${record.lease} ${bound}`, record, against);
+    };
+    const isStable = terms.isStable(grant.startNs, record.endNs);
+    const extension = isStable ? 0 : EXTENSION_MAX_SECONDS + leases / EXPIRIES_PER_SECOND;
+    const isAbove = ttl > granted + extension && (isStable || ttl !== NO_EXPIRY_SECONDS);
+    if (isRenewal(record) ? ttl !== granted : isAbove) return report(`was granted for ${granted} s`, grant);
+    if (isRenewal(record) || !isStable) continue;
+    // The 1 % allows for the store's clock running faster than the client's.
+    const isLonger = (one: LeaseRecord): boolean =>
+      one.endNs < record.startNs &&
+      isRenewal(one) &&
+      untilNs(one) - (record.endNs - one.startNs) * 0.01 > record.endNs + (ttl + 1) * 1e9;
+    const renewal = own.findLast(isLonger);
+    if (renewal !== undefined) return report(`was valid until ${timestamp(untilNs(renewal))}`, renewal);
+  }
+  return undefined;
+}
+
+function best(records: readonly LeaseRecord[], score: (record: LeaseRecord) => number): LeaseRecord | undefined {
+  return records.reduce<LeaseRecord | undefined>((a, b) => (a === undefined || score(b) > score(a) ? b : a), undefined);
 }

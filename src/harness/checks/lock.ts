@@ -1,89 +1,194 @@
-/** Checks mutual exclusion and FIFO order in etcd's Lock service. */
-import type { LeaseRecord, LockRecord } from "../model/history.ts";
-import type { CheckResult } from "../model/verdict.ts";
+/** Checks mutual exclusion and order in etcd's Lock and Election services. A leader is the holder of an election. */
+import { groupBy } from "../../base/group-by.ts";
+import { partitionPoint } from "../../base/partition-point.ts";
+import type { LeaseRecord, LockRecord, QueueHead } from "../model/history.ts";
+import type { CheckResult, Finding } from "../model/verdict.ts";
 import { lacksWorkload } from "../plan/checks.ts";
 import { anomalies, count, Findings, timestamp } from "./findings.ts";
 import type { CheckKind } from "./kind.ts";
-import { untilNs } from "./lease.ts";
+import { isRenewal, untilNs } from "./lease.ts";
+import { anomaly } from "./record-finding.ts";
 
 export const LOCK: CheckKind = {
   name: "lock",
   label: "Locks",
   description:
-    "A lock is granted only to the first waiter, only while its lease is alive, and never to two holders with live leases.",
+    "Locks and elections go to the first waiter, never have two holders with live leases, and end with their release. Only a leader's values are proclaimed and observed, in order.",
   whenEmpty: "No granted lock's wait queue could be read",
-  whyNotApplicable: (plan) => lacksWorkload(plan, "locks"),
+  whyNotApplicable: (plan) =>
+    lacksWorkload(plan, "locks") && lacksWorkload(plan, "campaigns") && "requires the locks or the campaigns workload",
   check: ({ locks = [], leases }) => checkLocks(locks, leases),
 };
 
-/**
- * An etcd lock is a key attached to the requester's lease, and is held by the oldest key under the lock's name. So at
- * the revision of a successful response, the requester's key must exist and be first in the wait queue. If it is
- * missing, its lease had expired, since nothing else deletes it. This rule needs no clock.
- *
- * Two simultaneous holders are also a violation, whatever the queue showed. A client certainly holds the lock from the
- * response until it starts to unlock, or until one TTL after the start of its last acknowledged keepalive. Times are
- * the client's; the store's clock is assumed to run at the same rate. Nothing is reported for a queue that could not be
- * read or a lease that may have expired.
- */
-export function checkLocks(records: readonly LockRecord[], leases: readonly LeaseRecord[]): CheckResult {
-  const findings = new Findings();
-  const granted = records.filter(({ action, outcome }) => action === "lock" && outcome.kind === "ok");
-  const queues = new Map(records.filter(({ action }) => action === "line").map((record) => [record.lease, record]));
-  let checked = 0;
-  for (const lock of granted) {
-    const outcome = queues.get(lock.lease)?.outcome;
-    if (outcome?.kind !== "ok") continue;
-    checked++;
-    const problem = problemOf(lock.lease, outcome.line ?? []);
-    if (problem !== null) findings.add(`${nameOf(lock)} at rev ${outcome.revision}, ${problem}`, [], lock.endNs);
-  }
-  for (const [first, second] of heldTogether(granted, records, leases))
-    findings.add(
-      `${nameOf(second.lock)}, while lease ${first.lock.lease} still held it and was alive until at least ${timestamp(first.untilNs)}`,
-      [],
-      second.lock.endNs,
-    );
-  const result = findings.total === 0 ? "each to the first waiter" : anomalies(findings.total);
-  return findings.result(LOCK, checked, "valid", `${count(granted.length, "lock")} granted: ${result}.`);
-}
-
-function problemOf(lease: string, line: readonly string[]): string | null {
-  if (!line.includes(lease)) return "where it was no longer in the wait queue: its lease had expired";
-  return line[0] === lease ? null : `where lease ${line[0]} was ahead of it in the wait queue`;
-}
-
-/** Describes an acquisition: "locks/k/0 was granted to lease a1 by n2 at 14.203 s". */
-function nameOf({ name, lease, member, endNs }: LockRecord): string {
-  return `${name} was granted to lease ${lease} by ${member} at ${timestamp(endNs)}`;
-}
-
-/** A lock that was certainly held from its response until `untilNs`. */
-interface Hold {
-  readonly lock: LockRecord;
+/** The requests of one lease, which makes one attempt to take a lock or to lead. */
+interface Attempt {
+  readonly records: readonly LockRecord[];
+  readonly acquire: LockRecord | undefined;
+  readonly release: LockRecord | undefined;
+  /** After a successful `acquire`, the attempt certainly holds until it starts to release or its lease may expire. */
   readonly untilNs: number;
 }
 
-/** Pairs of overlapping holds of the same lock, the earlier one first. */
-function heldTogether(
-  granted: readonly LockRecord[],
-  records: readonly LockRecord[],
-  leases: readonly LeaseRecord[],
-): readonly (readonly [Hold, Hold])[] {
-  const ends = new Map<string, number>();
-  for (const record of leases)
-    if (record.action !== "time-to-live" && record.outcome.kind === "ok" && record.outcome.ttlSeconds > 0)
-      ends.set(record.lease, Math.max(ends.get(record.lease) ?? 0, untilNs(record)));
-  for (const { action, lease, startNs } of records)
-    if (action === "unlock") ends.set(lease, Math.min(ends.get(lease) ?? 0, startNs));
-  const longest = new Map<string, Hold>();
-  return [...granted]
-    .sort((a, b) => a.endNs - b.endNs)
-    .flatMap((lock) => {
-      const hold = { lock, untilNs: ends.get(lock.lease) ?? 0 };
-      if (hold.untilNs <= lock.endNs) return [];
-      const before = longest.get(lock.name);
-      if (before === undefined || before.untilNs < hold.untilNs) longest.set(lock.name, hold);
-      return before !== undefined && before.untilNs > lock.endNs ? [[before, hold] as const] : [];
-    });
+/**
+ * A lock or an election is a queue of keys, each attached to a requester's lease, and is held by the oldest key. Times
+ * are the client's; the store's clock is assumed to run at the same rate. Nothing is reported for a queue that could
+ * not be read, or for losing a lease that may have expired.
+ */
+export function checkLocks(records: readonly LockRecord[], leases: readonly LeaseRecord[]): CheckResult {
+  const aliveNs = new Map<string, number>();
+  for (const one of leases.filter(isRenewal))
+    aliveNs.set(one.lease, Math.max(aliveNs.get(one.lease) ?? 0, untilNs(one)));
+  const findings = new Findings();
+  for (const queue of groupBy(records, ({ name }) => name).values()) {
+    const attempts = new Map<string, Attempt>();
+    for (const [lease, own] of groupBy(queue, (record) => record.lease)) {
+      const release = own.find(({ action }) => action === "unlock" || action === "resign");
+      const untilNs = Math.min(aliveNs.get(lease) ?? 0, release?.startNs ?? Number.POSITIVE_INFINITY);
+      attempts.set(lease, { records: own, acquire: own.find(isAcquire), release, untilNs });
+    }
+    for (const rule of [firstWaiter, oneHolder, holderStatus, proclaimedValues, succession])
+      for (const finding of rule(attempts, queue)) findings.addFinding(finding);
+  }
+  const done = (action: string): number => records.filter((one) => one.action === action && isOk(one)).length;
+  const [locks, elections] = [`${count(done("lock"), "lock")} granted`, `${count(done("campaign"), "leader")} elected`];
+  const what = done("campaign") === 0 ? locks : done("lock") === 0 ? elections : `${locks}, ${elections}`;
+  const result = findings.total === 0 ? "each to the first waiter" : anomalies(findings.total);
+  return findings.result(LOCK, done("line"), "valid", `${what}: ${result}.`);
+}
+
+export function isAcquire({ action }: LockRecord): boolean {
+  return action === "lock" || action === "campaign";
+}
+
+/** The first key of the wait queue, if the record is a read that returned one. */
+export function headOf({ outcome }: LockRecord): QueueHead | undefined {
+  return outcome.kind === "ok" ? outcome.leader : undefined;
+}
+
+type Attempts = ReadonlyMap<string, Attempt>;
+
+/**
+ * At the revision of a Lock or Proclaim response, the requester's key is first in the wait queue. If it is missing, its
+ * lease had expired. Campaign is exempt: in every Go etcd it succeeds for a candidate whose lease expired as it waited.
+ */
+function* firstWaiter(attempts: Attempts): Iterable<Finding> {
+  for (const [lease, { records }] of attempts) {
+    const granted = records.find((one) => (one.action === "lock" || one.action === "proclaim") && isOk(one));
+    const read = records.find(({ action }) => action === "line");
+    if (granted === undefined || read?.outcome.kind !== "ok") continue;
+    const { line = [], revision } = read.outcome;
+    if (line[0] === lease) continue;
+    const [name, problem] = line.includes(lease)
+      ? ["holder out of turn", `lease ${line[0]} was ahead of it in the wait queue`]
+      : ["holder without a lease", "it was no longer in the wait queue: its lease had expired"];
+    yield anomaly("FirstWaiter", name)(`${told(granted)} at rev ${revision}, where ${problem}`, granted, read);
+  }
+}
+
+/** Two simultaneous holders are a violation, whatever the queue showed. */
+function* oneHolder(attempts: Attempts): Iterable<Finding> {
+  const holds = [...attempts.values()].flatMap(({ acquire, untilNs }) =>
+    isOk(acquire) && untilNs > acquire.endNs ? [{ acquire, untilNs }] : [],
+  );
+  let longest: (typeof holds)[number] | undefined;
+  for (const hold of holds.sort((a, b) => a.acquire.endNs - b.acquire.endNs)) {
+    if (longest !== undefined && longest.untilNs > hold.acquire.endNs) {
+      const text = `${told(hold.acquire)}, while lease ${longest.acquire.lease} still held it and was alive until at least ${timestamp(longest.untilNs)}`;
+      const name = hold.acquire.action === "lock" ? "two lock holders" : "two leaders";
+      yield anomaly("MutualExclusion", name)(text, hold.acquire, longest.acquire);
+    }
+    if (longest === undefined || longest.untilNs < hold.untilNs) longest = hold;
+  }
+}
+
+/** A holder is treated as one for as long as it certainly holds, and never after its acknowledged release. */
+function* holderStatus(attempts: Attempts, queue: readonly LockRecord[]): Iterable<Finding> {
+  for (const record of queue) {
+    const { action, outcome, lease, startNs, endNs } = record;
+    const holder = action === "proclaim" && isOk(record) ? lease : headOf(record)?.lease;
+    const release = holder === undefined ? undefined : attempts.get(holder)?.release;
+    if (isOk(release) && release.endNs < startNs)
+      yield anomaly("Release", "ineffective release")(`${told(record)}, after ${told(release)}`, record, release);
+    const { acquire, untilNs = 0 } = attempts.get(lease) ?? {};
+    const isDenied =
+      outcome.kind === "ok" ? action === "leader" && holder !== lease : outcome.reason.endsWith("election: not leader");
+    if (isDenied && isOk(acquire) && acquire.endNs <= startNs && endNs < untilNs) {
+      const text = `${told(record)}, while lease ${lease} held it and was alive until at least ${timestamp(untilNs)}`;
+      yield anomaly("MutualExclusion", "deposed leader")(text, record, acquire);
+    }
+  }
+}
+
+/**
+ * Leader and Observe return what that candidate wrote; values are unique. A candidate that has not resigned may have a
+ * request in flight when the history ends, and an unknown one may be left from an earlier run.
+ */
+function* proclaimedValues(attempts: Attempts, queue: readonly LockRecord[]): Iterable<Finding> {
+  const writes = new Map(queue.flatMap((one) => (one.value === undefined ? [] : [[one.value, one] as const])));
+  for (const record of queue) {
+    const head = headOf(record);
+    if (head === undefined) continue;
+    const [write, attempt] = [writes.get(head.value), attempts.get(head.lease)];
+    const isRight =
+      write === undefined
+        ? attempt?.release?.action !== "resign"
+        : write.lease === head.lease &&
+          write.outcome.kind !== "failed" &&
+          write.startNs <= record.endNs &&
+          (revisionOf(write) ?? head.modRevision) === head.modRevision &&
+          (revisionOf(attempt?.acquire) ?? head.createRevision) === head.createRevision;
+    if (isRight) continue;
+    const text = `${told(record)} with the value "${head.value}" of rev ${head.modRevision}, which it had not proclaimed so`;
+    yield anomaly("Proclaimed", "wrong leader value")(text, record, write);
+  }
+}
+
+/**
+ * Holders succeed each other in order of their keys' create revisions, and one holder's values in order of their mod
+ * revisions. That order agrees with real time, and with the order of each Observe stream.
+ */
+function* succession(attempts: Attempts, queue: readonly LockRecord[]): Iterable<Finding> {
+  const positions = queue.flatMap((record) => {
+    const own = record.value === undefined ? undefined : revisionOf(record);
+    const create = headOf(record)?.createRevision ?? (own && revisionOf(attempts.get(record.lease)?.acquire));
+    return create === undefined ? [] : [{ record, create, mod: headOf(record)?.modRevision ?? own ?? 0 }];
+  });
+  type Position = (typeof positions)[number];
+  const isBefore = (a: Position, b: Position): boolean => (a.create - b.create || a.mod - b.mod) < 0;
+  /** For each response, the latest position up to it. */
+  const latest: Position[] = [];
+  const streams = new Map<string, Position>();
+  for (const position of positions.sort((a, b) => a.record.endNs - b.record.endNs)) {
+    const { record } = position;
+    const stream = `${record.member} ${record.startNs}`;
+    const earlier = [latest[partitionPoint(positions, (one) => one.record.endNs < record.startNs) - 1]];
+    if (record.action === "observe") earlier.push(streams.get(stream));
+    const newer = earlier.find((one) => one !== undefined && isBefore(position, one))?.record;
+    if (newer !== undefined && record.action !== "campaign") {
+      const text = `${told(record)} as of rev ${position.mod}, which was outdated once ${told(newer)}`;
+      yield anomaly("Succession", "stale leader")(text, record, newer);
+    }
+    if (record.action === "observe") streams.set(stream, position);
+    const top = latest.at(-1) ?? position;
+    latest.push(isBefore(top, position) ? position : top);
+  }
+}
+
+function isOk(record: LockRecord | undefined): record is LockRecord & { outcome: { kind: "ok" } } {
+  return record?.outcome.kind === "ok";
+}
+
+function revisionOf(record: LockRecord | undefined): number | undefined {
+  return isOk(record) ? record.outcome.revision : undefined;
+}
+
+/** Describes a response: "locks/k/0 was granted to lease a1 by n2 at 14.203 s". */
+function told(record: LockRecord): string {
+  const { name, lease, action, member, endNs } = record;
+  const at = `by ${member} at ${timestamp(endNs)}`;
+  if (isAcquire(record)) return `${name} was granted to lease ${lease} ${at}`;
+  if (action !== "leader" && action !== "observe")
+    return `lease ${lease}'s ${action} on ${name} was ${record.outcome.kind === "ok" ? "acknowledged" : "rejected"} ${at}`;
+  const head = headOf(record);
+  return `${head === undefined ? "no lease" : `lease ${head.lease}`} was reported to hold ${name} ${at}`;
 }

@@ -36,7 +36,9 @@ const WATCHER_RECORDS_MAX = 2_000_000;
  * second.
  */
 const LEASE_RECORDS_MAX = 1_000_000;
-/** Limit on list, compaction and lock records together. A list record holds all the keys that it returned. */
+/** The limit on lock records. One election records about 60 per second, so this lasts over two hours. */
+const LOCK_RECORDS_MAX = 500_000;
+/** Limit on list and compaction records together. A list record holds all the keys that it returned. */
 const OTHER_RECORDS_MAX = 100_000;
 /** The limit on the estimated size of all calls and reserved requests: about 600,000 of the `api` workload. */
 const CALLS_MAX_BYTES = 768 * 1024 * 1024;
@@ -94,6 +96,7 @@ export class Recorder {
   /** The requests that `reserve` was called for, in the order in which they started. */
   readonly reserved: Reservation[] = [];
   #listedRecords = 0;
+  #lockRecords = 0;
   #callBytes = 0;
   #identities = 0;
   #unexpectedResponses = 0;
@@ -311,8 +314,9 @@ export class Recorder {
 
   /** Records a finished list, compaction or lock request. Returns false if the limit is reached. */
   other(record: ListRecord | CompactionRecord | LockRecord): boolean {
-    if (this.#listedRecords >= OTHER_RECORDS_MAX) return false;
-    this.#listedRecords++;
+    const isFull =
+      record.type === "lock" ? this.#lockRecords++ >= LOCK_RECORDS_MAX : this.#listedRecords++ >= OTHER_RECORDS_MAX;
+    if (isFull) return false;
     this.otherRecords.push(record);
     return true;
   }

@@ -16,12 +16,14 @@ import type {
   OperationRecord,
   OperationRequest,
   OperationResponse,
+  QueueHead,
   ResponseDetails,
   UnexpectedField,
   WatchEventRecord,
   WatcherRecord,
   WatchSelection,
 } from "../model/history.ts";
+import { LOCK_ACTIONS } from "../model/history.ts";
 import { GET_FORMS, PUT_FORMS } from "../model/operations.ts";
 import { readCallRecord } from "./call-records.ts";
 import {
@@ -320,25 +322,30 @@ function readCompaction(fields: Fields): CompactionRecord {
 }
 
 function readLock(fields: Fields): LockRecord {
-  const action = fields["action"];
-  if (action !== "lock" && action !== "line" && action !== "unlock")
-    throw invalidField(fields, "action", '"lock", "line" or "unlock"');
+  const action = oneOf(fields, "action", LOCK_ACTIONS);
   return {
     type: "lock",
     name: text(fields, "name"),
     lease: text(fields, "lease"),
     action,
+    ...optional(fields, "value", text),
     member: text(fields, "member"),
     ...readTimes(fields),
     outcome: readLockOutcome(object(fields["outcome"], "outcome"), action),
   };
 }
 
+function readQueueHead(outcome: Fields, name: string): QueueHead {
+  const fields = object(outcome[name], name);
+  const [createRevision, modRevision] = [integer(fields, "createRevision"), integer(fields, "modRevision")];
+  return { lease: text(fields, "lease"), value: text(fields, "value"), createRevision, modRevision };
+}
+
 function readLockOutcome(fields: Fields, action: LockRecord["action"]): LockRecord["outcome"] {
   switch (fields["kind"]) {
     case "ok": {
       const revision = integer(fields, "revision");
-      if (action !== "line") return { kind: "ok", revision };
+      if (action !== "line") return { kind: "ok", revision, ...optional(fields, "leader", readQueueHead) };
       const line = fields["line"];
       if (!Array.isArray(line) || !line.every((lease) => typeof lease === "string"))
         throw invalidField(fields, "line", "a list of leases");

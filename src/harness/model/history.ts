@@ -283,29 +283,44 @@ export interface CompactionRecord {
   readonly outcome: { readonly kind: "ok" } | Unsuccessful;
 }
 
+/** The first key of a wait queue: a lock's holder, or an election's leader. */
+export interface QueueHead {
+  readonly lease: string;
+  readonly value: string;
+  readonly createRevision: number;
+  readonly modRevision: number;
+}
+
+export const LOCK_ACTIONS = ["lock", "unlock", "campaign", "proclaim", "resign", "observe", "leader", "line"] as const;
+
 /**
- * One request of one acquisition of a lock in etcd's Lock service. Each acquisition has its own lease. The action
- * `line` reads the lock's wait queue at the revision of the `lock` response.
+ * One request of one attempt to take a lock or to lead an election. Each attempt has its own lease. `line` reads the
+ * wait queue at the revision of the `lock` or `proclaim` response, and `leader` reads its current first key. `observe`
+ * is one response of an Observe stream: its `startNs` is when the stream was opened, and its `lease` is empty.
  */
 export interface LockRecord {
   readonly type: "lock";
   readonly name: string;
   /** The lease id in hex, as in `LeaseRecord`. */
   readonly lease: string;
-  readonly action: "lock" | "line" | "unlock";
+  readonly action: (typeof LOCK_ACTIONS)[number];
+  /** The value of a `campaign` or `proclaim`, which is unique in the history. */
+  readonly value?: string;
   readonly member: string;
   readonly startNs: number;
   readonly endNs: number;
   readonly outcome:
     | {
         readonly kind: "ok";
-        /** The header revision; for a read of the wait queue (action `line`), the revision that was read. */
+        /** The header revision. For `line`, the revision that was read; for `campaign`, the key's create revision. */
         readonly revision: number;
         /**
          * For a read of the wait queue (action `line`): its leases in order of arrival, up to and including this
          * acquisition's.
          */
         readonly line?: readonly string[];
+        /** For `leader` and `observe`. Absent if the wait queue was empty. */
+        readonly leader?: QueueHead;
       }
     | Unsuccessful;
 }

@@ -3,10 +3,11 @@
  */
 import { join } from "node:path";
 import { type EarlyExpiry, earlyExpiries, untilNs } from "../checks/lease.ts";
+import { Terms } from "../checks/terms.ts";
 import { openHistory } from "../history/reader.ts";
 import { historyOf, RUN_FILES, readEvents, readSamples, readVerdict } from "../history/run-files.ts";
 import type { RunEvent } from "../model/events.ts";
-import type { LeaseRecord } from "../model/history.ts";
+import type { IdentityRecord, LeaseRecord } from "../model/history.ts";
 import { type LogLine, type MemberLog, readMemberLog } from "./member-log.ts";
 
 const LOST_MAX = 1000;
@@ -106,37 +107,44 @@ export interface LeaseEvidence {
 export interface LeaseHistory {
   readonly members: readonly string[];
   readonly leases: readonly LeaseRecord[];
+  readonly identities: readonly IdentityRecord[];
 }
 
 /**
- * Reads the evidence from a run folder; null unless the lease check failed. Pass `history` if it is still in memory, to
- * avoid reading it again. Throws if a file is missing or invalid.
+ * Reads the evidence from a run folder; null unless the lease check found early expiries. Pass `history` if it is still
+ * in memory, to avoid reading it again. Throws if a file is missing or invalid.
  */
 export async function readLeaseEvidence(folder: string, history?: LeaseHistory): Promise<LeaseEvidence | null> {
   const { checks } = readVerdict(folder);
   if (!checks.some(({ check, verdict }) => check === "lease" && verdict === "invalid")) return null;
-  const { members, leases } = history ?? (await readLeases(folder));
+  const { members, leases, identities } = history ?? (await readLeases(folder));
+  const events = readEvents(folder);
+  const expiries = earlyExpiries(leases, new Terms({ identities, events }));
+  if (expiries.length === 0) return null;
   const startedMs = Date.parse(readSamples(folder).startedAt);
   const logs = new Map<string, MemberLog>();
   for (const member of members)
     logs.set(member, await readMemberLog(join(folder, RUN_FILES.logs, `${member}.log`), startedMs, RELEVANT_LINE));
-  return leaseEvidence(leases, readEvents(folder), logs);
+  return leaseEvidence(leases, expiries, events, logs);
 }
 
 async function readLeases(folder: string): Promise<LeaseHistory> {
   const { header, records } = await openHistory(historyOf(folder));
   const leases: LeaseRecord[] = [];
-  for await (const record of records) if (record.type === "lease") leases.push(record);
-  return { members: header.members, leases };
+  const identities: IdentityRecord[] = [];
+  for await (const record of records)
+    if (record.type === "lease") leases.push(record);
+    else if (record.type === "identity") identities.push(record);
+  return { members: header.members, leases, identities };
 }
 
 /** Builds the evidence. The keys of `logs` give the members and their order. */
-export function leaseEvidence(
+function leaseEvidence(
   leases: readonly LeaseRecord[],
+  expiries: readonly EarlyExpiry[],
   events: readonly RunEvent[],
   logs: ReadonlyMap<string, MemberLog>,
 ): LeaseEvidence {
-  const expiries = earlyExpiries(leases);
   const faults = faultSpans(events);
   const counters = events.find((event) => event.kind === "leases-revoked");
   return {

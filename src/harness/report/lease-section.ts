@@ -27,7 +27,7 @@ export function leaseSection(evidence: LeaseEvidence): Html {
     ...Object.entries(ids).map(([member, id]) => [`member id of ${member}`, id] as const),
   ];
   return html`<p>The store acknowledged a grant or keepalive for each of these leases, then reported the lease as not found
-less than one TTL after that request started. No client revoked any lease.</p>
+less than one TTL after that request started. No client revoked them.</p>
 <div class="scroll"><table class="facts"><tbody>
 ${facts.map(
   ([name, value]) => html`<tr><td>${name}</td><td>${value}</td></tr>

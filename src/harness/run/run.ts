@@ -189,7 +189,7 @@ class Run {
       verdict = checkRecorded({ plan, registry, events, samples }, this.#history.header, recorder);
       if (writeErrors.length > 0) throw writeErrors[0];
       writeVerdict(folder, verdict);
-      const leases = await readLeaseEvidence(folder, { ...this.#history.header, leases: recorder.lists().leases });
+      const leases = await readLeaseEvidence(folder, { ...this.#history.header, ...recorder.lists() });
       const needsReport = verdict.exitCode !== EXIT.pass || this.#options.noPageOfPass !== true;
       const reportPath = needsReport ? await this.#writeReport(leases) : join(folder, RUN_FILES.report);
       if (verdict.exitCode === EXIT.pass && !this.#options.keep) this.#removeData();

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checkLease, earlyExpiries } from "../../../src/harness/checks/lease.ts";
+import { Terms } from "../../../src/harness/checks/terms.ts";
 import type { LeaseRecord } from "../../../src/harness/model/history.ts";
 import fc from "../../support/fast-check.ts";
 import { leaseRecord as record, leaseScene as scene, simulateLease } from "./simulated-leases.ts";
@@ -115,4 +116,74 @@ test("a store that drops a live lease is reported whenever the client sees the l
     }),
     { numRuns: 1000 },
   );
+});
+
+/** The terms that members reported: [member, term, second]. */
+function termsOf(...seen: readonly (readonly [string, number, number])[]): Terms {
+  const identities = seen.map(([member, term, second]) => {
+    const times = { startNs: second * S, endNs: second * S };
+    return { type: "identity", member, clusterId: "c", memberId: member, term, ...times } as const;
+  });
+  return new Terms({ identities });
+}
+const STABLE = termsOf(["n1", 2, 0], ["n2", 2, 0]);
+/** n2 reports a new term at 1 s, and n1 never does. */
+const N1_DEPOSED = termsOf(["n1", 2, 0], ["n2", 2, 0], ["n2", 3, 1]);
+const viaN2 = (one: LeaseRecord): LeaseRecord => ({ ...one, member: "n2" });
+
+function classes(terms: Terms, ...records: readonly LeaseRecord[]): (string | undefined)[] {
+  return checkLease([granted, ...records], { planned: 1, terms }).findings.map((finding) => finding.class);
+}
+
+test("a lease may disappear once a revocation may have reached the store", () => {
+  const gone = record("time-to-live", 2, 2.1, -1);
+  assert.deepEqual(classes(STABLE, record("revoke", 1, 1.1, 0), gone), []);
+  assert.deepEqual(classes(STABLE, gone, record("revoke", 2.05, 3, "unknown")), []);
+  assert.deepEqual(classes(STABLE, record("revoke", 1, 1.1, "failed"), gone), ["premature expiry"]);
+  assert.deepEqual(classes(STABLE, gone, record("revoke", 2.2, 3, "unknown")), ["premature expiry"]);
+  const outcome = { kind: "failed", reason: "not found: etcdserver: requested lease not found" } as const;
+  assert.deepEqual(classes(STABLE, { ...record("revoke", 1, 1.1, 0), outcome }), ["premature expiry"]);
+});
+
+test("a lease stays gone after an acknowledged revocation or a not-found response", () => {
+  const revoked = record("revoke", 1, 1.1, 0);
+  const { findings } = checkLease([granted, revoked, viaN2(record("time-to-live", 2, 2.1, 1))], { planned: 1 });
+  assert.deepEqual(
+    findings[0]?.counterexample?.steps.map(({ member, request, response }) => [member, request, response]),
+    [
+      ["n1", "revoke a1", "revoked"],
+      ["n2", "time-to-live a1", "TTL 1 s"],
+    ],
+  );
+  assert.deepEqual(classes(STABLE, revoked, record("keepalive", 2, 2.1, 4)), ["revived lease"]);
+  assert.deepEqual(classes(STABLE, record("time-to-live", 5, 5.1, -1), record("time-to-live", 6, 6.1, 0)), [
+    "revived lease",
+  ]);
+  assert.deepEqual(classes(STABLE, revoked, record("keepalive", 1.05, 2.1, 4)), []);
+  assert.deepEqual(classes(STABLE, record("revoke", 1, 1.1, "unknown"), record("keepalive", 2, 2.1, 4)), []);
+});
+
+test("Go etcd's stale views are excused: a deposed leader's, and a keepalive that overtakes the leader's apply", () => {
+  const revoked = viaN2(record("revoke", 2, 2.1, 0));
+  assert.deepEqual(classes(N1_DEPOSED, revoked, record("time-to-live", 3, 3.1, 1)), []);
+  assert.deepEqual(classes(N1_DEPOSED, revoked, viaN2(record("time-to-live", 3, 3.1, 1))), ["revived lease"]);
+  assert.deepEqual(classes(N1_DEPOSED, record("time-to-live", 2, 2.1, -1)), []);
+  assert.deepEqual(classes(N1_DEPOSED, record("keepalive", 2, 2.1, 0)), ["premature expiry"]);
+  const unseen = [viaN2(record("grant", 1.5, 1.6, 4, "b2")), record("keepalive", 2, 2.1, 0, "b2")];
+  assert.deepEqual(classes(N1_DEPOSED, ...unseen), []);
+  assert.deepEqual(classes(N1_DEPOSED, ...unseen.map(viaN2)), ["premature expiry"]);
+  assert.deepEqual(classes(STABLE, revoked, record("keepalive", 2.2, 2.3, 4)), []);
+});
+
+test("a TTL lies within exact bounds under one leader, and may be extended by a new one", () => {
+  const left = (terms: Terms, ttl: number): number => classes(terms, record("time-to-live", 1.5, 1.6, ttl)).length;
+  assert.deepEqual(
+    [1, 2, 4, 5].map((ttl) => left(STABLE, ttl)),
+    [1, 0, 0, 1],
+  );
+  assert.deepEqual(
+    [0, 5, 55, 9_223_372_036].map((ttl) => left(N1_DEPOSED, ttl)),
+    [0, 0, 1, 0],
+  );
+  assert.deepEqual(classes(N1_DEPOSED, record("keepalive", 1, 1.1, 5)), ["wrong TTL"]);
 });

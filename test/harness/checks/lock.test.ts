@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checkLocks } from "../../../src/harness/checks/lock.ts";
-import type { LeaseRecord, LockRecord } from "../../../src/harness/model/history.ts";
+import type { LeaseRecord, LockRecord, QueueHead } from "../../../src/harness/model/history.ts";
 import fc, { runs } from "../../support/fast-check.ts";
 import { leaseRecord } from "./simulated-leases.ts";
 
@@ -11,7 +11,7 @@ function record(
   lease: string,
   startS: number,
   endS: number,
-  more: { readonly revision?: number; readonly line?: readonly string[] } = {},
+  more: { readonly revision?: number; readonly line?: readonly string[]; readonly leader?: QueueHead } = {},
 ): LockRecord {
   const times = { startNs: Math.round(startS * 1e9), endNs: Math.round(endS * 1e9) };
   const outcome = { kind: "ok", revision: 7, ...more } as const;
@@ -136,3 +136,78 @@ for (const bug of ["grants to an expired lease", "grants out of turn", "expires 
     assert.ok(planted > runs(100) / 4, `planted in ${planted}`);
   });
 }
+
+const classes = (locks: readonly LockRecord[], ...alive: readonly string[]): (string | undefined)[] => {
+  const leases = alive.map((lease) => leaseRecord("grant", 0, 0, 60, lease));
+  return checkLocks(locks, leases).findings.map((finding) => finding.class);
+};
+
+/** Two leaders in turn: a1 campaigns at revision 2, proclaims at 4 and resigns; b2, which campaigned at 3, follows. */
+const HEADS = {
+  "a1/0": { lease: "a1", value: "a1/0", createRevision: 2, modRevision: 2 },
+  "a1/1": { lease: "a1", value: "a1/1", createRevision: 2, modRevision: 4 },
+  "b2/0": { lease: "b2", value: "b2/0", createRevision: 3, modRevision: 3 },
+} as const;
+const ELECTION: readonly LockRecord[] = [
+  { ...record("campaign", "a1", 1, 2, { revision: 2 }), value: "a1/0" },
+  { ...record("proclaim", "a1", 3, 4, { revision: 4 }), value: "a1/1" },
+  record("line", "a1", 4, 5, { revision: 4, line: ["a1"] }),
+  record("resign", "a1", 10, 11, { revision: 5 }),
+  { ...record("campaign", "b2", 1.5, 12, { revision: 3 }), value: "b2/0" },
+];
+const asked = (lease: string, second: number, leader?: QueueHead): LockRecord =>
+  record("leader", lease, second, second + 0.1, leader === undefined ? {} : { leader });
+const observed = (second: number, leader: QueueHead): LockRecord => record("observe", "", 0, second, { leader });
+const rejected = (second: number): LockRecord => ({
+  ...record("proclaim", "a1", second, second + 0.1),
+  value: "a1/2",
+  outcome: { kind: "failed", reason: "unknown: election: not leader" },
+});
+const inElection = (...more: readonly LockRecord[]) => classes([...ELECTION, ...more], "a1", "b2");
+
+test("a correct election passes, however late its observers are", () => {
+  const seen = Object.values(HEADS).map((head, i) => observed(20 + i, head));
+  const locks = [...ELECTION, asked("a1", 6, HEADS["a1/1"]), asked("a1", 11.5, HEADS["b2/0"]), rejected(11.5), ...seen];
+  assert.deepEqual(classes(locks, "a1", "b2"), []);
+  assert.equal(checkLocks(locks, []).summary, "2 leaders elected: each to the first waiter.");
+});
+
+test("a second leader is a violation unless a lease may have expired, as when Go etcd elects a dead candidate", () => {
+  const locks = [...ELECTION, record("campaign", "c3", 5, 6, { revision: 6 })];
+  assert.deepEqual(classes(locks, "a1", "c3"), ["two leaders"]);
+  assert.deepEqual(classes(locks, "a1"), []);
+});
+
+test("an acknowledged unlock or resignation takes effect", () => {
+  const lock = [record("lock", "a1", 1, 2), record("unlock", "a1", 3, 4)];
+  const head = { ...HEADS["a1/0"], value: "" };
+  assert.deepEqual(classes([...lock, asked("a1", 5, head)]), ["ineffective release"]);
+  assert.deepEqual(classes([...lock, asked("a1", 3.5, head)]), []);
+  assert.deepEqual(inElection(asked("a1", 11.5, HEADS["a1/1"])), ["ineffective release"]);
+  assert.deepEqual(inElection({ ...record("proclaim", "a1", 11.5, 11.6), value: "a1/2" }), ["ineffective release"]);
+});
+
+test("a leader with a live lease may proclaim, and is the one that Leader returns", () => {
+  for (const wrong of [rejected(6), asked("a1", 6), asked("a1", 6, HEADS["b2/0"])]) {
+    assert.deepEqual(inElection(wrong), ["deposed leader"]);
+    assert.deepEqual(classes([...ELECTION, wrong]), []);
+  }
+});
+
+test("a reported value is one that its candidate proclaimed, at that revision", () => {
+  const head = HEADS["a1/1"];
+  for (const change of [{ value: "x" }, { lease: "b2" }, { modRevision: 9 }, { createRevision: 1 }, { value: "a1/2" }])
+    assert.deepEqual(inElection(rejected(11.5), observed(20, { ...head, ...change })), ["wrong leader value"]);
+  assert.deepEqual(inElection(observed(2.5, head)), ["wrong leader value"]);
+  // A candidate of an earlier run, and one whose Proclaim was in flight when the history ended.
+  assert.deepEqual(inElection(observed(0.5, { ...head, lease: "ff", value: "ff/1", createRevision: 1 })), []);
+  assert.deepEqual(inElection(observed(20, { ...HEADS["b2/0"], value: "b2/1", modRevision: 6 })), []);
+});
+
+test("leaders and their values are reported in order", () => {
+  assert.deepEqual(inElection(asked("a1", 6, HEADS["a1/0"])), ["stale leader"]);
+  assert.deepEqual(inElection(observed(20, HEADS["b2/0"]), observed(21, HEADS["a1/1"])), ["stale leader"]);
+  assert.deepEqual(inElection(observed(20, HEADS["b2/0"]), { ...observed(21, HEADS["a1/1"]), member: "n2" }), []);
+  // A waiter was observed as the leader before the real one proclaimed.
+  assert.deepEqual(inElection(observed(2.5, HEADS["b2/0"])), ["stale leader"]);
+});

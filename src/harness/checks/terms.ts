@@ -1,0 +1,48 @@
+/** What a run shows of Raft terms. etcd serves leases from the leader's memory, so their checks depend on the term. */
+import { partitionPoint } from "../../base/partition-point.ts";
+import type { LeaseRecord } from "../model/history.ts";
+import type { RunRecords } from "./kind.ts";
+
+/** How long after an election its term may first show in the run. */
+const DETECTION_NS = 5e9;
+
+type Seen = { readonly term: number; readonly atNs: number };
+
+export class Terms {
+  /** When each term was first seen, in order. Empty if the run does not show its terms. */
+  readonly firstSeen: readonly Seen[];
+  /** The same for each member's response headers. */
+  readonly #members = new Map<string, Seen[]>();
+
+  constructor({ identities = [], events = [] }: Partial<Pick<RunRecords, "identities" | "events">> = {}) {
+    const headers = identities.map(({ member, term, endNs }) => ({ member, term, atNs: endNs, kind: "header" }));
+    const all: Seen[] = [];
+    for (const seen of [...headers, ...events.filter((one) => one.kind === "leader")].sort((a, b) => a.atNs - b.atNs)) {
+      if (seen.term > (all.at(-1)?.term ?? -1)) all.push(seen);
+      if (seen.kind !== "header") continue;
+      const own = this.#members.get(seen.member) ?? [];
+      this.#members.set(seen.member, own);
+      if (seen.term > (own.at(-1)?.term ?? 0)) own.push(seen);
+    }
+    this.firstSeen = all;
+  }
+
+  /** Whether one leader is known to have led from `startNs` to `endNs`. */
+  isStable(startNs: number, endNs: number): boolean {
+    const { firstSeen } = this;
+    return firstSeen.length > 0 && this.#at(firstSeen, startNs) === this.#at(firstSeen, endNs + DETECTION_NS);
+  }
+
+  /**
+   * Whether a request may have been served by a deposed leader, or by one that had yet to commit an entry: its member
+   * had not yet responded in the term that was the newest at `asOfNs`. False if no headers were recorded.
+   */
+  mayBeStale({ member, startNs, endNs }: LeaseRecord, asOfNs: number = endNs + DETECTION_NS): boolean {
+    const own = this.#members.get(member) ?? [];
+    return this.#members.size > 0 && this.#at(own, startNs) < this.#at(this.firstSeen, asOfNs);
+  }
+
+  #at(seen: readonly Seen[], atNs: number): number {
+    return (seen[partitionPoint(seen, (one) => one.atNs <= atNs) - 1] ?? this.firstSeen[0])?.term ?? 0;
+  }
+}
