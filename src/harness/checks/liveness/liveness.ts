@@ -1,6 +1,6 @@
 /**
- * Liveness: while no fault is active the store serves its requests, and after the last fault every member serves again.
- * Every run is checked; a failure is exit code 1, since no safety guarantee was violated.
+ * Liveness: while no fault is active the store serves its requests and does what is due, and after the last fault every
+ * member serves again. Every run is checked; a failure is exit code 1, since no safety guarantee was violated.
  */
 import type { Interval } from "../../metrics/intervals.ts";
 import type { RunEvent } from "../../model/events.ts";
@@ -11,9 +11,10 @@ import type { PlannedFault } from "../../model/plan.ts";
 import type { Starvation } from "../../model/samples.ts";
 import type { Threshold } from "../../model/threshold.ts";
 import { count } from "../findings.ts";
-import type { RunHistory } from "../kind.ts";
+import { Terms } from "../terms.ts";
 import { type Disruptions, disruptionsOf } from "./disruptions.ts";
 import { type ClassTotal, classTotals, type ErrorRate, errorRates } from "./error-rates.ts";
+import { type Overdue, overdue, type Run } from "./overdue.ts";
 import { SpanSet } from "./span-set.ts";
 
 /** Number of election timeouts that the cluster has to recover after a fault. */
@@ -25,6 +26,8 @@ const ERRORS_MIN = 10;
 const BACKLOG_FACTOR = 5;
 /** An election can lose requests within this many election timeouts of the time at which the new leader was seen. */
 const ELECTION_REACH = 3;
+/** What is due may take this long plus two election timeouts, which is etcd's own request timeout. */
+const GRACE_NS = 5e9;
 const DETAILS_MAX = 20;
 const SUBJECT = "liveness";
 
@@ -41,8 +44,6 @@ export interface LivenessOptions {
   readonly starvation: readonly Starvation[];
 }
 
-type Run = Pick<RunHistory, "header" | "operations" | "events">;
-
 /** Returns failures and inconclusive evidence, or else one pass and its warnings. An interrupted run gets no pass. */
 export function checkLiveness(run: Run, options: LivenessOptions): readonly Evidence[] {
   const { header, operations, events } = run;
@@ -57,20 +58,28 @@ export function checkLiveness(run: Run, options: LivenessOptions): readonly Evid
     startNs,
     endNs: endNs + Math.min(recoveryNs, BACKLOG_FACTOR * (endNs - startNs)),
   }));
-  const elections = events
-    .filter(({ kind }) => kind === "leader")
+  const elections = new Terms(run).firstSeen
     .slice(1)
     .map(({ atNs }) => ({ startNs: atNs - ELECTION_REACH * electionNs, endNs: atNs + ELECTION_REACH * electionNs }));
+  const starved = new SpanSet(withBacklog);
   const rates = errorRates(operations, {
     intervals: options.intervals,
     disruptions,
     members: header.members,
     deadlineNs: options.deadlineMs * 1e6,
     hasQuota: options.hasQuota,
-    starved: new SpanSet(withBacklog),
+    starved,
     elections: new SpanSet(elections),
   });
-  const found = [...checkMembers(run, disruptions, options.starvation), ...checkRates(rates, options)];
+  const overloaded = rates.filter(
+    ({ errors, overload, requests }) => errors + overload >= Math.max(ERRORS_MIN, requests * ERROR_RATE_MAX),
+  );
+  const unhealthy = new SpanSet([...disruptions.spans.spans, ...elections, ...overloaded]);
+  const found = [
+    ...checkMembers(run, disruptions, options.starvation),
+    ...checkRates(rates, options),
+    ...checkOverdue(overdue(run, { unhealthy, graceNs: GRACE_NS + 2 * electionNs }), starved, options.starvation),
+  ];
   if (found.length > 0 || events.some(({ kind }) => kind === "interrupted")) return found;
   if (!events.some(({ kind }) => kind === "converged"))
     return [evidence("inconclusive", "Liveness is inconclusive: the members were not probed after the load")];
@@ -133,12 +142,31 @@ function checkRates(rates: readonly ErrorRate[], { thresholds, starvation }: Liv
   const [worst] = failed.length > 0 ? failed : over;
   if (worst === undefined) return [];
   const text = (rate: ErrorRate): string => rateText(rate, limitOf(rate, thresholds));
-  const details = over.filter((rate) => rate !== worst).slice(0, DETAILS_MAX);
-  const summary =
-    failed.length > 0
-      ? `Liveness failure: ${text(worst)}`
-      : `The host starved the run (${starvationText(starvation)}), so liveness is inconclusive: ${text(worst)}`;
-  return [{ ...evidence(failed.length > 0 ? "liveness" : "inconclusive", summary), details: details.map(text) }];
+  return [failure(worst, over, text, failed.length > 0 ? null : starvation)];
+}
+
+function checkOverdue(all: readonly Overdue[], starved: SpanSet, starvation: readonly Starvation[]): Evidence[] {
+  const failed = all.find((one) => starved.freeNs(one) > one.limitNs);
+  const first = failed ?? all[0];
+  return first === undefined ? [] : [failure(first, all, ({ text }) => text, failed ? null : starvation)];
+}
+
+/** Reports `main`, with the rest of `all` as details: a failure, or inconclusive if `excuse` explains it. */
+function failure<One>(
+  main: One,
+  all: readonly One[],
+  text: (one: One) => string,
+  excuse: readonly Starvation[] | null,
+): Evidence {
+  const details = all.filter((one) => one !== main).slice(0, DETAILS_MAX);
+  const cause =
+    excuse === null
+      ? "Liveness failure"
+      : `The host starved the run (${starvationText(excuse)}), so liveness is inconclusive`;
+  return {
+    ...evidence(excuse === null ? "liveness" : "inconclusive", `${cause}: ${text(main)}`),
+    details: details.map(text),
+  };
 }
 
 /**
@@ -177,8 +205,7 @@ function checkMembers(
   ];
   if (disruptions.unhealed.length > 0) return inconclusive(`Fault ${disruptions.unhealed.join(", ")} was not healed`);
   if (final.progressing === true) return inconclusive("The members were still catching up");
-  const free = new SpanSet(starvation).gapsIn({ startNs: atNs - waitedNs, endNs: atNs });
-  if (free.reduce((sum, { startNs, endNs }) => sum + endNs - startNs, 0) < waitedNs / 2)
+  if (new SpanSet(starvation).freeNs({ startNs: atNs - waitedNs, endNs: atNs }) < waitedNs / 2)
     return inconclusive(`The host starved the run (${starvationText(starvation)})`);
   return [evidence("liveness", `Liveness failure: ${symptom}`)];
 }

@@ -4,28 +4,33 @@ import type { Span } from "../../metrics/intervals.ts";
 
 export class SpanSet {
   /** The set's time ranges, disjoint and sorted. */
-  readonly #spans: Span[] = [];
+  readonly spans: Span[] = [];
 
   /** The union of `spans`, which may overlap and come in any order. */
   constructor(spans: readonly Span[]) {
     for (const { startNs, endNs } of [...spans].sort((a, b) => a.startNs - b.startNs)) {
-      const last = this.#spans.at(-1);
-      if (last === undefined || startNs > last.endNs) this.#spans.push({ startNs, endNs });
-      else this.#spans[this.#spans.length - 1] = { startNs: last.startNs, endNs: Math.max(last.endNs, endNs) };
+      const last = this.spans.at(-1);
+      if (last === undefined || startNs > last.endNs) this.spans.push({ startNs, endNs });
+      else this.spans[this.spans.length - 1] = { startNs: last.startNs, endNs: Math.max(last.endNs, endNs) };
     }
   }
 
   /** Whether any instant from `startNs` to `endNs`, both included, is in the set. Logarithmic time. */
   touches(startNs: number, endNs: number): boolean {
-    const next = this.#spans[partitionPoint(this.#spans, (span) => span.endNs <= startNs)];
+    const next = this.spans[partitionPoint(this.spans, (span) => span.endNs <= startNs)];
     return next !== undefined && next.startNs <= endNs;
+  }
+
+  /** How much of `span` is not in the set. */
+  freeNs(span: Span): number {
+    return this.gapsIn(span).reduce((sum, { startNs, endNs }) => sum + endNs - startNs, 0);
   }
 
   /** The parts of `span` that are not in the set. */
   gapsIn(span: Span): readonly Span[] {
     const gaps: Span[] = [];
     let startNs = span.startNs;
-    for (const taken of this.#spans) {
+    for (const taken of this.spans) {
       if (taken.startNs >= span.endNs) break;
       if (taken.startNs > startNs) gaps.push({ startNs, endNs: taken.startNs });
       startNs = Math.max(startNs, taken.endNs);

@@ -10,6 +10,7 @@ import { readThresholds } from "../../../../src/harness/metrics/thresholds.ts";
 import type { RunEvent } from "../../../../src/harness/model/events.ts";
 import { DEADLINE_REASON, FINAL_PHASE, type OperationRecord } from "../../../../src/harness/model/history.ts";
 import type { Phase } from "../../../../src/harness/model/plan.ts";
+import { leaseRecord } from "../simulated-leases.ts";
 
 const S = 1e9;
 const MEMBERS = ["n1", "n2", "n3"];
@@ -235,6 +236,15 @@ test("requests that later ones overtook were lost by the store, however slow the
   assert.equal(kindOf(scenario), "liveness");
   const leaders = [0, 12].map((at, term): RunEvent => ({ atNs: at * S, kind: "leader", member: "n1", term }));
   assert.equal(kindOf({ ...scenario, events: [...fault(25, 40), ...leaders] }), "inconclusive");
+});
+
+test("a late expiry is excused in an interval that the plan allows to be overloaded", () => {
+  const leases = [leaseRecord("grant", 0, 0, 2), leaseRecord("time-to-live", 20, 20, 0)];
+  const kinds = [() => false as const, between(0, 10, NO_LEADER)].map((put) => {
+    const { records, events, liveness } = runOf({ put, thresholds: ["request.run.errors <= 100%"] });
+    return checkLiveness({ header: HEADER, operations: Operations.of(records), events, leases }, liveness)[0]?.kind;
+  });
+  assert.deepEqual(kinds, ["liveness", "pass"]);
 });
 
 test("a member that never serves again fails the run, unless something else explains it", () => {

@@ -1,0 +1,169 @@
+/** What a healthy cluster must do in time: expire leases, answer progress requests and hand locks over. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { checkLiveness } from "../../../../src/harness/checks/liveness/liveness.ts";
+import type { Run } from "../../../../src/harness/checks/liveness/overdue.ts";
+import { Operations } from "../../../../src/harness/history/operations.ts";
+import type { Call, CallResult } from "../../../../src/harness/model/calls.ts";
+import type { RunEvent } from "../../../../src/harness/model/events.ts";
+import type { LockRecord, OperationRecord, WatcherRecord } from "../../../../src/harness/model/history.ts";
+import type { Starvation } from "../../../../src/harness/model/samples.ts";
+import { leaseRecord } from "../simulated-leases.ts";
+
+const S = 1e9;
+const HEADER = {
+  type: "history",
+  version: 1,
+  run: "r",
+  members: ["n1"],
+  initialRevision: 5,
+  watchers: 0,
+  watchEventsLost: 0,
+} as const;
+
+/** The evidence for a run with the default election timeout, so that what is due may take 7 s. */
+function evidenceOf({ events = [], ...records }: Partial<Run>, starvation: readonly Starvation[] = []) {
+  const end = { atNs: 99 * S, kind: "converged", converged: true, revisions: {}, unserved: {} } as const;
+  const [evidence] = checkLiveness(
+    { header: HEADER, operations: new Operations(), ...records, events: [...events, end] },
+    {
+      intervals: [],
+      faults: [],
+      thresholds: [],
+      electionTimeoutMs: 1000,
+      deadlineMs: 2000,
+      hasQuota: false,
+      starvation,
+    },
+  );
+  return evidence;
+}
+const kindOf = (run: Partial<Run>, starvation?: readonly Starvation[]) => evidenceOf(run, starvation)?.kind;
+const at = (second: number) => ({ member: "n1", startNs: second * S, endNs: second * S });
+const fault = (from: number, to: number): RunEvent[] => [
+  { atNs: from * S, kind: "fault-injected", fault: "cut", members: ["n1"], description: "" },
+  { atNs: to * S, kind: "fault-healed", fault: "cut" },
+];
+
+const GRANT = leaseRecord("grant", 0, 0, 2);
+const aliveAt = (second: number) => [GRANT, leaseRecord("time-to-live", second, second, 0)];
+
+test("a lease that outlives its TTL by more than the request timeout is a liveness failure", () => {
+  assert.equal(
+    evidenceOf({ leases: aliveAt(10) })?.summary,
+    "Liveness failure: lease a1 (TTL 2 s, not renewed) did not expire in 10.0 s with no fault or election (0.000 s to 10.000 s, limit 9.0 s)",
+  );
+  assert.equal(kindOf({ leases: aliveAt(8.9) }), "pass");
+  assert.equal(kindOf({ leases: [GRANT, leaseRecord("time-to-live", 10, 10, -1)] }), "pass");
+  assert.equal(kindOf({ leases: [GRANT, leaseRecord("keepalive", 10, 10, 2)] }), "liveness");
+  assert.equal(kindOf({ leases: aliveAt(10) }, [{ startNs: 3 * S, endNs: 4 * S, resource: "cpu" }]), "inconclusive");
+  assert.equal(kindOf({ leases: aliveAt(20) }, [{ startNs: 3 * S, endNs: 4 * S, resource: "cpu" }]), "liveness");
+});
+
+test("the deadline restarts with each keepalive that may have arrived, each term and each recovery", () => {
+  assert.equal(kindOf({ leases: [...aliveAt(10), leaseRecord("keepalive", 0.5, 2, "unknown")] }), "pass");
+  assert.equal(kindOf({ leases: [...aliveAt(10), leaseRecord("keepalive", 0.5, 2, "failed")] }), "liveness");
+  const events = [2, 3].map((term, i) => ({ atNs: i * 5 * S, kind: "leader", member: "n1", term }) as const);
+  const identities = [2, 3].map(
+    (term, i) => ({ type: "identity", clusterId: "c", memberId: "a", term, ...at(i * 5) }) as const,
+  );
+  for (const [run, deadline] of [
+    [{ events }, 17],
+    [{ identities }, 17],
+    [{ events: fault(1, 3) }, 22],
+  ] as const) {
+    assert.equal(kindOf({ ...run, leases: aliveAt(deadline - 0.1) }), "pass");
+    assert.equal(kindOf({ ...run, leases: aliveAt(deadline + 0.1) }), "liveness");
+  }
+});
+
+test("a backlog of expiries extends the deadline", () => {
+  const others = Array.from({ length: 1500 }, (_, i) => leaseRecord("grant", 0, 0, 2, `b${i}`));
+  assert.equal(kindOf({ leases: [...aliveAt(10), ...others] }), "pass");
+});
+
+const KV = { key: "k", value: "v", createRevision: 2, modRevision: 2, version: 1, lease: "a1" };
+function get(second: number, revision: number, serializable = false): OperationRecord {
+  const outcome = { kind: "ok", response: { kind: "get", revision, kv: KV } } as const;
+  const request = { kind: "get", key: "k", serializable } as const;
+  return { type: "operation", id: 0, client: 0, phase: "p", request, intendedNs: second * S, ...at(second), outcome };
+}
+
+test("a lease's keys show it alive in puts and current linearizable reads, but not in stale or historical ones", () => {
+  const kind = (run: Partial<Run>) => kindOf({ leases: [GRANT], ...run });
+  assert.equal(kind({ operations: Operations.of([get(10, 2)]) }), "liveness");
+  assert.equal(kind({ operations: Operations.of([get(10, 2, true)]) }), "pass");
+  const found = { kvs: [KV], count: 1, more: false };
+  const list = (revision: number) => {
+    const request = { from: "a", to: "z", limit: 0, revision, countOnly: false, stream: false };
+    return kind({ lists: [{ type: "list", request, ...at(10), outcome: { kind: "ok", revision: 2, ...found } }] });
+  };
+  assert.deepEqual([list(0), list(2)], ["liveness", "pass"]);
+  const inElse = (call: Call, result: CallResult) => {
+    const request = { kind: "txn", compare: [], success: [], failure: [call] } as const;
+    const response = { kind: "txn", succeeded: false, responses: [result], revision: 2 } as const;
+    return kind({ calls: [{ type: "call", client: 0, request, ...at(10), outcome: { kind: "ok", response } }] });
+  };
+  assert.equal(inElse({ kind: "put", key: "k", value: "v", lease: "a1" }, { kind: "put" }), "liveness");
+  const read = (more: object) => inElse({ kind: "range", key: "k", ...more }, { kind: "range", ...found });
+  assert.deepEqual([{}, { revision: 2 }, { serializable: true }].map(read), ["liveness", "pass", "pass"]);
+});
+
+function watcher(
+  what: WatcherRecord["what"],
+  second: number,
+  revision: number,
+  more: Partial<WatcherRecord> = {},
+): WatcherRecord {
+  return { type: "watcher", watcher: 0, member: "n1", atNs: second * S, what, revision, reason: "", ...more };
+}
+/** One progress request per second, from 1 s to 10 s. */
+const requests = (delivered: (second: number) => number = () => 5) =>
+  Array.from({ length: 10 }, (_, i) => watcher("progress-requested", i + 1, delivered(i + 1)));
+const watching = (...records: readonly WatcherRecord[]) => ({ watchers: records.toSorted((a, b) => a.atNs - b.atNs) });
+
+test("repeated progress requests on a caught-up stream must be answered", () => {
+  const opened = watcher("opened", 0, 5);
+  assert.match(
+    evidenceOf(watching(opened, ...requests()))?.summary ?? "",
+    /^Liveness failure: watcher 0 on n1 had caught up, but none of 10 progress requests was answered in 9\.0 s/,
+  );
+  assert.equal(kindOf(watching(opened, ...requests(), watcher("closed", 11, 5))), "liveness");
+  assert.equal(kindOf(watching(opened, ...requests(), watcher("progress", 5.5, 5))), "pass");
+  assert.equal(kindOf(watching(opened, ...requests().filter((_, i) => i % 9 === 0))), "pass");
+  assert.equal(kindOf({ ...watching(opened, ...requests()), events: fault(5, 6) }), "pass");
+  const operations = Operations.of(Array.from({ length: 10 }, (_, i) => get(i + 0.5, 101 + i)));
+  assert.equal(kindOf({ ...watching(opened, ...requests((second) => 100 + second)), operations }), "liveness");
+  assert.equal(kindOf({ ...watching(opened, ...requests((second) => 50 + second)), operations }), "pass");
+});
+
+test("a stream need not answer while one of its watches starts in the future or was cancelled as compacted", () => {
+  assert.equal(kindOf(watching(watcher("opened", 0, 6), ...requests())), "pass");
+  const second = { watcher: 1, stream: 7 };
+  const both = [watcher("opened", 0, 5, { stream: 7 }), watcher("opened", 0, 900, second), ...requests()];
+  assert.equal(kindOf(watching(...both, ...requests(() => 899).map((one) => ({ ...one, watcher: 1 })))), "pass");
+  assert.equal(kindOf(watching(...both, watcher("closed", 0.5, 899, second))), "liveness");
+  assert.equal(kindOf(watching(...both, watcher("closed", 0.5, 899, { ...second, compactRevision: 3 }))), "pass");
+});
+
+test("the first waiter must get the lock", () => {
+  const leader = { lease: "b2", value: "", createRevision: 3, modRevision: 3 };
+  const waitsUntil = (second: number): LockRecord[] => [
+    { type: "lock", name: "l", lease: "a1", action: "leader", ...at(20), outcome: { kind: "ok", revision: 4, leader } },
+    {
+      type: "lock",
+      name: "l",
+      lease: "b2",
+      action: "lock",
+      ...at(second),
+      startNs: 0,
+      outcome: { kind: "unknown", reason: "cancelled" },
+    },
+  ];
+  assert.match(
+    evidenceOf({ locks: waitsUntil(28) })?.summary ?? "",
+    /^Liveness failure: lease b2 was first in the wait queue of l, but n1 did not answer its lock call in 8\.0 s/,
+  );
+  assert.equal(kindOf({ locks: waitsUntil(26) }), "pass");
+  assert.equal(kindOf({ locks: waitsUntil(35), events: fault(21, 22) }), "pass");
+});
