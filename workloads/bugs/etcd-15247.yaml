@@ -20,8 +20,9 @@ clients:
   deadline: 1s                # also bounds how long a keepalive that waits for a paused leader blocks its stream
   watchersPerMember: 0
 
-# Each lease is kept alive through each member, so that no single pause interrupts its keepalives.
-leases: { count: 64, ttl: 3s, keepAliveEvery: 400ms, via: every }
+# Each lease is kept alive through each member, so that no single pause interrupts its keepalives. None is abandoned,
+# so that the members' counters of expired leases show who revoked the lost ones.
+leases: { count: 64, ttl: 3s, keepAliveEvery: 400ms, via: every, abandon: false }
 
 phases:
   - name: leases held

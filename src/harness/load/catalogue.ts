@@ -3,6 +3,6 @@ import type { WorkloadKind } from "./kind.ts";
 import { COMPACTIONS } from "./kinds/compactions.ts";
 import { KUBERNETES } from "./kinds/kubernetes.ts";
 import { LEASES } from "./kinds/leases.ts";
-import { LOCKS } from "./kinds/locks.ts";
+import { CAMPAIGNS, LOCKS } from "./kinds/locks.ts";
 
-export const WORKLOAD_KINDS: readonly WorkloadKind[] = [LEASES, KUBERNETES, COMPACTIONS, LOCKS];
+export const WORKLOAD_KINDS: readonly WorkloadKind[] = [LEASES, KUBERNETES, COMPACTIONS, LOCKS, CAMPAIGNS];

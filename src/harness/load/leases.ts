@@ -1,4 +1,4 @@
-/** Grants leases, keeps them alive, optionally replaces them, and records every lease request. */
+/** Grants leases, keeps them alive, optionally replaces them, lets others expire, and records every lease request. */
 import { assert } from "../../base/assert.ts";
 import type { Prng } from "../../base/prng.ts";
 import type { Login } from "../../client/login.ts";
@@ -6,7 +6,12 @@ import type { Clock, Timer } from "../../env/clock.ts";
 import { pollUntil } from "../../env/poll.ts";
 import type { StreamNetwork } from "../../env/streams.ts";
 import { type GrpcError, StatusCode } from "../../grpc/status.ts";
-import { LeaseGrantRequest, LeaseRevokeRequest, LeaseTimeToLiveRequest } from "../../proto/gen/etcdserverpb.ts";
+import {
+  LeaseGrantRequest,
+  LeaseRevokeRequest,
+  LeaseTimeToLiveRequest,
+  type ResponseHeader,
+} from "../../proto/gen/etcdserverpb.ts";
 import { Lease } from "../../proto/gen/rpc.ts";
 import type { Recorder } from "../history/recorder.ts";
 import type { LeaseRecord } from "../model/history.ts";
@@ -14,6 +19,7 @@ import { KeepAliveStream } from "./keepalive.ts";
 import { LoadError, type LoadMember } from "./kind.ts";
 import { Link } from "./link.ts";
 import { outcomeOf, reasonOf } from "./outcomes.ts";
+import { Pauses } from "./pause.ts";
 
 /** Leases are spread over several streams, so that a stuck keepalive blocks only one stream's share. */
 const STREAMS_PER_MEMBER = 8;
@@ -21,6 +27,11 @@ const STREAMS_PER_MEMBER = 8;
 const LANES = 64;
 const TICK_MS = 10;
 const RETRY_MS = 50;
+/** The TTL of an abandoned lease. etcd raises it to its minimum of 1.5 election timeouts. */
+const ABANDONED_TTL_SECONDS = 1;
+const ABANDONED_POLL_MS = 500;
+/** How long `end` waits for a first expiry: longer than liveness allows by default, even right after a fault. */
+const FIRST_EXPIRY_TIMEOUT_MS = 25_000;
 /** Timeout for revoking all leases. */
 const REVOKE_TIMEOUT_MS = 10_000;
 
@@ -36,6 +47,8 @@ export interface LeasePlan {
   readonly through: "any" | "followers" | "every";
   /** Each lease is revoked and replaced after this long, staggered evenly. Default: never. */
   readonly replaceEveryMs?: number;
+  /** Whether to grant extra leases, one at a time, that are left to expire. Default: true. */
+  readonly abandon?: boolean;
 }
 
 export interface LeasesOptions {
@@ -65,6 +78,13 @@ interface Keep {
   dueNs: number;
 }
 
+interface Result {
+  readonly startNs: number;
+  readonly error: GrpcError | "not connected" | null;
+  readonly lease: bigint;
+  readonly ttlSeconds: number;
+}
+
 type OnResult = (error: GrpcError | null, lease: bigint, ttlSeconds: number) => void;
 
 /** Grants the leases, keeps them alive until `end`, and then queries each one's remaining TTL. */
@@ -86,6 +106,13 @@ export class Leases {
   #oldest = 0;
   #replaceNs: number = Number.POSITIVE_INFINITY;
   readonly #replacing = new Set<Promise<void>>();
+  /** The lease that is left to expire. It is not in `#leases`. */
+  #abandoned: bigint | null = null;
+  #abandoning: Promise<void> = Promise.resolve();
+  readonly #stopped = new AbortController();
+  #hasSeenExpiry = false;
+  /** Whether the abandoned lease was alive at its last query, which came after its TTL. */
+  #isExpiryPending = false;
   #timer: Timer | null = null;
   #full = false;
   #closed = false;
@@ -99,6 +126,7 @@ export class Leases {
     try {
       await leases.#grantAll(options.openMs ?? 10_000 + options.plan.count);
       leases.#replaceNs = leases.#nowNs();
+      if (options.plan.abandon !== false) leases.#abandoning = leases.#abandonLeases();
     } catch (error) {
       await leases.revoke();
       leases.close();
@@ -139,10 +167,16 @@ export class Leases {
     this.#timer = clock.after(TICK_MS, this.#tick);
   }
 
-  /** Stops the keepalives and queries each lease's remaining TTL once, through the members in turn. */
+  /**
+   * Stops the keepalives and queries each lease's remaining TTL once, through the members in turn. If an abandoned
+   * lease is overdue and none has expired yet, it first waits for that, so that a short run shows it too.
+   */
   async end(): Promise<void> {
+    const { clock, signal } = this.#options;
+    const polling = { clock, intervalMs: RETRY_MS, timeoutMs: FIRST_EXPIRY_TIMEOUT_MS, signal };
+    await pollUntil(() => this.#hasSeenExpiry || !this.#isExpiryPending || this.#full, polling);
     this.#stopKeeping();
-    await Promise.all(this.#replacing);
+    await Promise.all([...this.#replacing, this.#abandoning]);
     const held = this.#leases.filter((lease) => !this.#replaced.has(lease));
     let next = 0;
     await this.#lanes(async () => {
@@ -161,8 +195,9 @@ export class Leases {
     this.#stopKeeping();
     const { clock } = this.#options;
     const untilMs = clock.monotonicMs() + REVOKE_TIMEOUT_MS;
-    await Promise.all(this.#replacing);
+    await Promise.all([...this.#replacing, this.#abandoning]);
     const left = this.#leases.filter((lease) => !this.#gone.has(lease));
+    if (this.#abandoned !== null) left.push(this.#abandoned);
     let kept = 0;
     const lane = async (): Promise<void> => {
       while (clock.monotonicMs() < untilMs) {
@@ -185,6 +220,7 @@ export class Leases {
   #nowNs = (): number => Math.round((this.#options.clock.monotonicMs() - this.#options.originMs) * 1e6);
 
   #stopKeeping(): void {
+    this.#stopped.abort();
     this.#timer?.cancel();
     this.#timer = null;
     this.#keeps = [];
@@ -224,9 +260,31 @@ export class Leases {
     }
   }
 
+  /** Grants one short lease after another, never renews it, and queries it from the end of its TTL until it is gone. */
+  async #abandonLeases(): Promise<void> {
+    const pauses = new Pauses(this.#options.clock, this.#stopped.signal);
+    for (let turn = 0; !pauses.over && !this.#full; turn++) {
+      const member = turn % this.#members.length;
+      if (this.#abandoned === null) {
+        const { error, lease, ttlSeconds } = await this.#requestLease(
+          member,
+          ABANDONED_TTL_SECONDS,
+          this.#options.deadlineMs,
+        );
+        if (error === null) this.#abandoned = lease;
+        await pauses.wait(Math.min(Math.max(ttlSeconds * 1000, ABANDONED_POLL_MS), 2 ** 31 - 1));
+        continue;
+      }
+      const left = await this.#queryTtl(member, this.#abandoned);
+      this.#isExpiryPending = left !== null && left >= 0;
+      if (left === -1) [this.#abandoned, this.#hasSeenExpiry] = [null, true];
+      else await pauses.wait(ABANDONED_POLL_MS);
+    }
+  }
+
   /**
-   * Revokes a lease and grants a new one. It first waits for the lease's requests in flight, so that the client never
-   * causes a "lease not found" in the history.
+   * Revokes a lease, verifies that it is gone, and grants a new one. It first waits for the lease's keepalives in
+   * flight, so that each one's response counts as evidence.
    */
   async #replace(lease: bigint, member: number): Promise<void> {
     const { clock, deadlineMs } = this.#options;
@@ -234,7 +292,11 @@ export class Leases {
     const isIdle = (): boolean => !this.#streams.flat().some((stream) => stream.isInFlight(lease));
     await pollUntil(isIdle, { clock, intervalMs: TICK_MS });
     await this.#queryTtl(member, lease);
-    if (await this.#revokeOne(lease, clock.monotonicMs() + deadlineMs, member)) this.#gone.add(lease);
+    if (await this.#revokeOne(lease, clock.monotonicMs() + deadlineMs, member)) {
+      this.#gone.add(lease);
+      this.#streams[member]?.[0]?.keep(lease);
+      await this.#queryTtl((member + 1) % this.#members.length, lease);
+    }
     const isGrantedOrStopped = async (): Promise<boolean> =>
       this.#timer === null || (await this.#grant(member, deadlineMs)) === null;
     await pollUntil(isGrantedOrStopped, { clock, intervalMs: RETRY_MS });
@@ -268,18 +330,25 @@ export class Leases {
 
   /** Grants a lease and schedules its keepalives. Returns null on success, otherwise the error. */
   async #grant(member: number, timeoutMs: number): Promise<GrpcError | "not connected" | null> {
-    const { plan } = this.#options;
-    const request = LeaseGrantRequest.create({ ttl: plan.ttlSeconds });
-    const { startNs, error, lease, ttlSeconds } = await this.#call(member, timeoutMs, (connection, options, done) =>
-      connection.unary(Lease.LeaseGrant, request, options, (failure, response) =>
-        done(failure, response?.id ?? 0n, response?.ttl ?? 0),
-      ),
+    const { error, lease } = await this.#requestLease(member, this.#options.plan.ttlSeconds, timeoutMs);
+    if (error === null) this.#keep(lease);
+    return error;
+  }
+
+  async #requestLease(member: number, ttl: number, timeoutMs: number): Promise<Result> {
+    const name = this.#nameOf(member);
+    let header: ResponseHeader | null | undefined;
+    const result = await this.#call(member, timeoutMs, (connection, options, done) =>
+      connection.unary(Lease.LeaseGrant, LeaseGrantRequest.create({ ttl }), options, (failure, response) => {
+        header = response?.header;
+        done(failure, response?.id ?? 0n, response?.ttl ?? 0);
+      }),
     );
-    if (error !== null) return error;
-    const name = (this.#members[member] as LoadMember).name;
-    this.#record("grant", lease, name, startNs, this.#nowNs(), { kind: "ok", ttlSeconds });
-    this.#keep(lease);
-    return null;
+    const [{ startNs, error, lease }, endNs] = [result, this.#nowNs()];
+    // The term of the grant tells the lease check which members may follow a leader that never saw it.
+    if (header) this.#options.recorder.identity(name, header, startNs, endNs);
+    if (error === null) this.#record("grant", lease, name, startNs, endNs, outcomeFrom(result));
+    return result;
   }
 
   #keep(lease: bigint): void {
@@ -294,39 +363,59 @@ export class Leases {
     }
   }
 
-  async #queryTtl(member: number, lease: bigint): Promise<void> {
+  /** Returns the lease's remaining TTL in seconds, -1 if it was not found, or null after an error. */
+  async #queryTtl(member: number, lease: bigint): Promise<number | null> {
     const request = LeaseTimeToLiveRequest.create({ id: lease });
-    const { startNs, error, ttlSeconds } = await this.#call(
-      member,
-      this.#options.deadlineMs,
-      (connection, options, done) =>
-        connection.unary(Lease.LeaseTimeToLive, request, options, (failure, response) => {
-          // A lease that has expired but is not yet revoked has a negative TTL. It still exists, so record 0.
-          const left = response === null || response.grantedTtl === 0 ? -1 : Math.max(0, response.ttl);
-          done(failure, lease, left);
-        }),
+    const result = await this.#call(member, this.#options.deadlineMs, (connection, options, done) =>
+      connection.unary(Lease.LeaseTimeToLive, request, options, (failure, response) => {
+        // A lease that has expired but is not yet revoked has a negative TTL. It still exists, so record 0.
+        const left = response === null || response.grantedTtl === 0 ? -1 : Math.max(0, response.ttl);
+        done(failure, lease, left);
+      }),
     );
-    const outcome: LeaseRecord["outcome"] =
-      error === null
-        ? { kind: "ok", ttlSeconds }
-        : error === "not connected"
-          ? { kind: "failed", reason: error }
-          : { kind: outcomeOf(error), reason: reasonOf(error) };
-    this.#record("time-to-live", lease, (this.#members[member] as LoadMember).name, startNs, this.#nowNs(), outcome);
+    this.#record("time-to-live", lease, this.#nameOf(member), result.startNs, this.#nowNs(), outcomeFrom(result));
+    return result.error === null ? result.ttlSeconds : null;
   }
 
-  /** Revokes a lease, trying each member once. Returns whether the lease is gone. */
-  async #revokeOne(lease: bigint, untilMs: number, first = 0): Promise<boolean> {
+  /**
+   * Revokes a lease, trying each member once. Returns whether the lease is gone. With `first`, the member to start
+   * with, the requests are part of the load and recorded; the clean-up's come after the history has ended.
+   */
+  async #revokeOne(lease: bigint, untilMs: number, first?: number): Promise<boolean> {
+    const { recorder, clock, deadlineMs } = this.#options;
     const request = LeaseRevokeRequest.create({ id: lease });
     for (let turn = 0; turn < this.#members.length; turn++) {
-      const member = (first + turn) % this.#members.length;
-      const timeoutMs = Math.min(this.#options.deadlineMs, untilMs - this.#options.clock.monotonicMs());
-      const { error } = await this.#call(member, timeoutMs, (connection, options, done) =>
-        connection.unary(Lease.LeaseRevoke, request, options, (failure) => done(failure, lease, 0)),
+      const [member, startNs] = [((first ?? 0) + turn) % this.#members.length, this.#nowNs()];
+      const record = first === undefined ? () => {} : recorder.reserve(startNs);
+      if (record === null) return false;
+      let revision = 0;
+      const result = await this.#call(
+        member,
+        Math.min(deadlineMs, untilMs - clock.monotonicMs()),
+        (connection, options, done) =>
+          connection.unary(Lease.LeaseRevoke, request, options, (failure, response) => {
+            revision = response?.header?.revision ?? 0;
+            done(failure, lease, 0);
+          }),
       );
+      const { error } = result;
+      const outcome = error === null ? ({ kind: "ok", ttlSeconds: 0, revision } as const) : outcomeFrom(result);
+      const times = { startNs, endNs: this.#nowNs() };
+      record({
+        type: "lease",
+        lease: leaseName(lease),
+        action: "revoke",
+        member: this.#nameOf(member),
+        ...times,
+        outcome,
+      });
       if (error === null || (error !== "not connected" && error.code === StatusCode.NOT_FOUND)) return true;
     }
     return false;
+  }
+
+  #nameOf(member: number): string {
+    return (this.#members[member] as LoadMember).name;
   }
 
   async #call(
@@ -337,7 +426,7 @@ export class Leases {
       options: { readonly timeoutMs: number },
       done: OnResult,
     ) => void,
-  ): Promise<{ startNs: number; error: GrpcError | "not connected" | null; lease: bigint; ttlSeconds: number }> {
+  ): Promise<Result> {
     const startNs = this.#nowNs();
     const connection = this.#links[member]?.connection ?? null;
     if (connection === null) return { startNs, error: "not connected", lease: 0n, ttlSeconds: 0 };
@@ -386,6 +475,13 @@ export class Leases {
 /** Formats a lease id as etcdctl does: 16 hex digits. */
 export function leaseName(lease: bigint): string {
   return BigInt.asUintN(64, lease).toString(16).padStart(16, "0");
+}
+
+function outcomeFrom({ error, ttlSeconds }: Result): LeaseRecord["outcome"] {
+  if (error === null) return { kind: "ok", ttlSeconds };
+  return error === "not connected"
+    ? { kind: "failed", reason: error }
+    : { kind: outcomeOf(error), reason: reasonOf(error) };
 }
 
 function chosen({ plan, members, leader }: LeasesOptions): readonly LoadMember[] {

@@ -16,6 +16,7 @@ const CERTAINLY_WITHOUT_EFFECT: readonly { code: number; text: string | null; be
     because: "checked before it is proposed and again when it is applied",
   },
   { code: StatusCode.NOT_FOUND, text: "requested lease not found", because: "applying it changes nothing" },
+  { code: StatusCode.UNKNOWN, text: "election: not leader", because: "the guard of the Proclaim failed" },
   // etcd declares this error as RESOURCE_EXHAUSTED but sends it as UNKNOWN.
   { code: StatusCode.RESOURCE_EXHAUSTED, text: "too many requests", because: "refused before it is proposed" },
   { code: StatusCode.UNKNOWN, text: "too many requests", because: "refused before it is proposed" },

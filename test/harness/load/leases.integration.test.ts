@@ -21,13 +21,14 @@ import {
 } from "../../../src/proto/gen/etcdserverpb.ts";
 import { Lease } from "../../../src/proto/gen/rpc.ts";
 
-const PLAN: LeasePlan = { count: 6, ttlSeconds: 5, keepAliveEveryMs: 10, through: "any" };
+const PLAN: LeasePlan = { count: 6, ttlSeconds: 5, keepAliveEveryMs: 10, through: "any", abandon: false };
 /** Close to the largest signed 64-bit id. */
 const FIRST_LEASE = 0x7fff_ffff_ffff_fff0n;
 
 /** A fake Lease service on one address. */
 class LeaseServer {
-  readonly gone = new Set<bigint>();
+  /** Shared by the servers of one cluster. */
+  readonly gone: Set<bigint>;
   readonly revoked: bigint[] = [];
   /** While set, keepalives get no response. */
   silent = false;
@@ -39,7 +40,8 @@ class LeaseServer {
   readonly #sockets = new Set<ByteStream>();
   #listener: StreamListener | null = null;
 
-  constructor(grants = true, first = FIRST_LEASE) {
+  constructor(grants: boolean, first: bigint, gone: Set<bigint>) {
+    this.gone = gone;
     this.#next = first;
     if (!grants) return;
     this.#grpc.unary(Lease.LeaseGrant, ({ ttl }) => LeaseGrantResponse.create({ id: this.#next++, ttl }));
@@ -103,10 +105,10 @@ interface Changes {
 
 async function withLeases(changes: Changes, use: (scene: Fixture) => Promise<void>): Promise<void> {
   const { plan, leader = "n1", deadlineMs = 60_000, openMs, grants = true } = changes;
-  const servers = Array.from({ length: 3 }, (_, i) => new LeaseServer(grants, FIRST_LEASE - BigInt(1000 * i)));
+  const gone = new Set<bigint>();
+  const servers = Array.from({ length: 3 }, (_, i) => new LeaseServer(grants, FIRST_LEASE - BigInt(1000 * i), gone));
   const recorder = new Recorder({ members: [], clients: [], watchers: [], phases: [], keyText: String });
-  const records = (): readonly LeaseRecord[] =>
-    [...recorder.records()].filter((record): record is LeaseRecord => record.type === "lease");
+  const records = (): readonly LeaseRecord[] => recorder.lists().leases;
   try {
     const addresses = await Promise.all(servers.map((server) => server.listen()));
     const options: LeasesOptions = {
@@ -194,7 +196,7 @@ test("a lease that the store has lost is recorded once and gets no more keepaliv
   });
 });
 
-test("replaced leases are revoked oldest first, and get no requests afterwards", async () => {
+test("replaced leases are revoked oldest first, and then queried to verify that they are gone", async () => {
   await withLeases({ plan: { count: 3, replaceEveryMs: 60 } }, async ({ servers, leases, records, until }) => {
     await until((all) => all.filter(({ action, member }) => action === "grant" && member === "n1").length > 4);
     await leases.end();
@@ -205,9 +207,28 @@ test("replaced leases are revoked oldest first, and get no requests afterwards",
     assert.deepEqual(revoked.toSorted(), granted.slice(0, revoked.length).toSorted());
     assert.deepEqual(earlyExpiries(records()), []);
     for (const lease of revoked) {
-      const last = records().findLast((record) => record.lease === lease);
-      assert.deepEqual([last?.action, last?.outcome], ["time-to-live", { kind: "ok", ttlSeconds: 4 }]);
+      const own = records().filter((record) => record.lease === lease && record.action !== "keepalive");
+      assert.deepEqual(
+        own.map(({ action, outcome }) => `${action} ${outcome.kind === "ok" && outcome.ttlSeconds}`),
+        ["grant 5", "time-to-live 4", "revoke 0", "time-to-live -1"],
+      );
     }
+  });
+});
+
+test("an abandoned lease gets no keepalives, and the load ends only once one has expired", async () => {
+  await withLeases({ plan: { count: 1, abandon: true } }, async ({ servers, leases, records, until }) => {
+    await until((all) => all.some(({ action }) => action === "time-to-live"));
+    const lease = records().find(({ action }) => action === "time-to-live")?.lease;
+    const ending = leases.end();
+    servers[0]?.gone.add(BigInt(`0x${lease}`));
+    await ending;
+    const own = records().filter((record) => record.lease === lease);
+    assert.deepEqual(
+      own.filter(({ action }) => action === "keepalive"),
+      [],
+    );
+    assert.deepEqual(own.at(-1)?.outcome, { kind: "ok", ttlSeconds: -1 });
   });
 });
 

@@ -6,8 +6,9 @@ import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
 import { checkLocks } from "../../../src/harness/checks/lock.ts";
 import { Recorder } from "../../../src/harness/history/recorder.ts";
+import { type LockPlan, lockName } from "../../../src/harness/load/contenders.ts";
 import { Keys } from "../../../src/harness/load/keys.ts";
-import { type LockPlan, Locks, lockName } from "../../../src/harness/load/locks.ts";
+import { Locks } from "../../../src/harness/load/locks.ts";
 import type { LockRecord } from "../../../src/harness/model/history.ts";
 import {
   LeaseGrantResponse,
@@ -33,6 +34,8 @@ interface Waiter {
 class LockServer {
   /** Injected bug: every request gets the lock immediately. */
   givesAll = false;
+  /** Injected bug: Unlock is acknowledged without effect. */
+  ignoresUnlock = false;
   /** While set, no lock is granted. */
   silent = false;
   readonly queue: Waiter[] = [];
@@ -62,6 +65,7 @@ class LockServer {
         return LockResponse.create({ header: this.#header(), key: Buffer.from(`${textOf(name)}/${lease}`) });
       });
       server.unary(Lock.Unlock, ({ key }) => {
+        if (this.ignoresUnlock) return UnlockResponse.create({ header: this.#header() });
         this.queue.splice(
           this.queue.findIndex(({ name, lease }) => `${name}/${lease}` === textOf(key)),
           1,
@@ -70,7 +74,7 @@ class LockServer {
         return UnlockResponse.create({ header: this.#header() });
       });
       server.unary(KV.Range, ({ key, revision }) => {
-        const line = (this.#holders[revision] ?? []).filter(({ name }) => `${name}/` === textOf(key));
+        const line = (this.#holders.at(revision || -1) ?? []).filter(({ name }) => `${name}/` === textOf(key));
         return RangeResponse.create({ kvs: line.map(({ lease }) => KeyValue.create({ lease })) });
       });
     });
@@ -119,7 +123,7 @@ test("clients acquire every lock, read its wait queue, and release it by the end
     const done = (action: string): number =>
       records().filter((record) => record.action === action && record.outcome.kind === "ok").length;
     assert.ok(done("lock") > 50);
-    assert.deepEqual([done("line"), done("unlock")], [done("lock"), done("lock")]);
+    assert.deepEqual(["line", "unlock", "leader"].map(done), Array(3).fill(done("lock")));
     assert.deepEqual(new Set(records().map(({ name }) => name)), new Set([lockName("k/", 0), lockName("k/", 1)]));
     assert.equal(checkLocks(records(), []).verdict, "valid");
   });
@@ -132,6 +136,18 @@ test("a lock that is granted to several clients at once is a violation", async (
     const phase = new AbortController();
     const running = locks.run(phase.signal);
     await eventually(async () => checkLocks(records(), []).verdict === "invalid", "a violation");
+    phase.abort();
+    await running;
+  });
+});
+
+test("an unlock without effect is a violation", async () => {
+  const server = new LockServer();
+  server.ignoresUnlock = true;
+  await server.withLocks({ names: 1 }, async (locks, records) => {
+    const phase = new AbortController();
+    const running = locks.run(phase.signal);
+    await eventually(async () => checkLocks(records(), []).findings[0]?.class === "ineffective release", "a violation");
     phase.abort();
     await running;
   });

@@ -39,7 +39,9 @@ seed: 1
 const read = (text: string): Plan => parsePlan(text, "p", () => 7, BUILT_IN);
 
 test("both spellings give the plan that the release stored, including generated fault names", () => {
-  for (const text of [RELEASED, STANDARD, STORED]) assert.deepEqual(read(text), JSON.parse(STORED));
+  const laterWorkloads = { campaigns: null };
+  for (const text of [RELEASED, STANDARD, STORED])
+    assert.deepEqual(read(text), { ...JSON.parse(STORED), ...laterWorkloads });
 });
 
 test("a written plan uses the standard spellings", () => {

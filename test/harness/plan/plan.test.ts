@@ -71,7 +71,13 @@ test("each validation error is one line with file, line and column", () => {
 test("a plan with leases and pauses parses, and invalid lease settings are rejected", () => {
   const text = readFileSync("workloads/bugs/etcd-15247.yaml", "utf8");
   const plan = parsePlan(text, "b.yaml", () => 7, BUILT_IN);
-  assert.deepEqual(plan["leases"], { count: 64, ttlSeconds: 3, keepAliveEveryMs: 400, through: "every" });
+  assert.deepEqual(plan["leases"], {
+    count: 64,
+    ttlSeconds: 3,
+    keepAliveEveryMs: 400,
+    through: "every",
+    abandon: false,
+  });
   assert.deepEqual(plan.faults[0]?.fault, { kind: "pause", member: "leader" });
   assert.equal(plan.logLevel, "debug");
   const load = plan.phases.reduce((sum, { durationMs }) => sum + durationMs, 0);

@@ -54,7 +54,7 @@ target: etcd
 logLevel: debug
 keys: { prefix: etcd-15247/ }
 clients: { deadline: 1s, watchersPerMember: 0 }
-leases: { count: 64, ttl: 3s, keepAliveEvery: 400ms, via: every }
+leases: { count: 64, ttl: 3s, keepAliveEvery: 400ms, via: every, abandon: false }
 phases:
   - { name: leases held, open: { ratePerSecond: 20 }, duration: 43s, mix: { put: 1, get-linearizable: 1 } }
 faults:

@@ -11,7 +11,7 @@ const LEASES_MAX = 100_000;
 const KEEPALIVE_MIN_MS = 10;
 /** The most keepalives that a plan may send. Each adds one record to the history. */
 const KEEPALIVES_MAX = 500_000;
-/** The most lease replacements that a plan may make. Each adds two records to the history. */
+/** The most lease replacements that a plan may make. Each adds five records to the history. */
 const REPLACEMENTS_MAX = 100_000;
 
 const settings: z.ZodType<LeasePlan> = withKeyAliases(
@@ -28,9 +28,13 @@ const settings: z.ZodType<LeasePlan> = withKeyAliases(
     replaceEvery: duration
       .describe("Revoke each lease after this long and grant a new one. Default: never.")
       .optional(),
+    abandon: z
+      .boolean()
+      .describe("Also grant short leases, one at a time, that get no keepalives and must expire. Default: true.")
+      .optional(),
   }),
   { via: "through" },
-).transform(({ count, ttl, keepAliveEvery, through, replaceEvery }, context): LeasePlan => {
+).transform(({ count, ttl, keepAliveEvery, through, replaceEvery, abandon }, context): LeasePlan => {
   if (ttl < 1000 || ttl % 1000 !== 0)
     context.addIssue({ code: "custom", path: ["ttl"], message: "must be whole seconds, at least 1s" });
   if (keepAliveEvery >= ttl || keepAliveEvery < KEEPALIVE_MIN_MS)
@@ -40,7 +44,14 @@ const settings: z.ZodType<LeasePlan> = withKeyAliases(
       message: `must be at least ${KEEPALIVE_MIN_MS}ms and less than the ttl`,
     });
   const replaced = replaceEvery === undefined ? {} : { replaceEveryMs: replaceEvery };
-  return { count, ttlSeconds: ttl / 1000, keepAliveEveryMs: keepAliveEvery, through, ...replaced };
+  return {
+    count,
+    ttlSeconds: ttl / 1000,
+    keepAliveEveryMs: keepAliveEvery,
+    through,
+    ...replaced,
+    ...(abandon === undefined ? {} : { abandon }),
+  };
 });
 
 /**

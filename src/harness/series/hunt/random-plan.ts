@@ -59,7 +59,7 @@ export interface RandomKinds {
 }
 
 /** The workloads for which `generatePlan` has settings of its own. */
-const TUNED_WORKLOADS = ["kubernetes", "leases", "compactions", "locks"];
+const TUNED_WORKLOADS = ["kubernetes", "leases", "compactions", "locks", "campaigns"];
 
 /** Selects the kinds for random plans. Faults that need other builds, which may be missing, are left out silently. */
 export function randomKinds({ faults, workloads }: Registry): RandomKinds {
@@ -165,6 +165,7 @@ export function generatePlan(prng: Prng, name: string, known: Avoided, kinds: Ra
     ...Object.fromEntries(
       kinds.workloads.flatMap((kind) => (withPercent(50) ? [[kind.name, randomSettings(prng, kind)]] : [])),
     ),
+    ...(withPercent(25) && !hasOperation(phases, "rewrite") ? { campaigns: randomLocks(prng) } : {}),
   };
 }
 
