@@ -98,13 +98,16 @@ export function ttlOf({ outcome }: LeaseRecord): number {
  * it has applied its predecessor's last grants.
  */
 function endOf(own: readonly LeaseRecord[], terms: Terms): LeaseRecord | undefined {
-  const grantedNs = own.find(({ action }) => action === "grant")?.endNs ?? 0;
-  const isDefinite = (record: LeaseRecord): boolean =>
-    record.action === "revoke" || !terms.mayBeStale(record, record.action === "keepalive" ? grantedNs : undefined);
-  const isGone = (record: LeaseRecord): boolean =>
-    record.outcome.kind === "ok"
-      ? !isAlive(record) && isDefinite(record)
-      : record.action === "revoke" && record.outcome.reason.endsWith("requested lease not found");
+  // A grant of unknown outcome may take effect at any time, so the lease must first have been seen alive.
+  const seenNs = best(own.filter(isAlive), ({ endNs }) => -endNs)?.endNs ?? Number.POSITIVE_INFINITY;
+  const grantedNs = own.some(({ action }) => action === "grant") ? seenNs : 0;
+  const isGone = (record: LeaseRecord): boolean => {
+    const { action, outcome, startNs } = record;
+    if (action === "revoke" && outcome.kind === "ok") return true;
+    if (startNs < grantedNs || isAlive(record)) return false;
+    if (outcome.kind !== "ok") return action === "revoke" && outcome.reason.endsWith("requested lease not found");
+    return !terms.mayBeStale(record, action === "keepalive" ? grantedNs : undefined);
+  };
   return best(own.filter(isGone), ({ endNs }) => -endNs);
 }
 

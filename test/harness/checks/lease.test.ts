@@ -163,6 +163,15 @@ test("a lease stays gone after an acknowledged revocation or a not-found respons
   assert.deepEqual(classes(STABLE, record("revoke", 1, 1.1, "unknown"), record("keepalive", 2, 2.1, 4)), []);
 });
 
+test("a lease whose grant timed out may appear after it was not found, but only once", () => {
+  const ttls = (...values: readonly number[]): LeaseRecord[] => [
+    record("grant", 0, 1, "unknown", "b2"),
+    ...values.map((ttl, i) => record("time-to-live", 2 + i, 2.1 + i, ttl, "b2")),
+  ];
+  assert.deepEqual(classes(STABLE, ...ttls(-1, 3)), []);
+  assert.deepEqual(classes(STABLE, ...ttls(-1, 3, -1, 1)), ["revived lease"]);
+});
+
 test("Go etcd's stale views are excused: a deposed leader's, and a keepalive that overtakes the leader's apply", () => {
   const revoked = viaN2(record("revoke", 2, 2.1, 0));
   assert.deepEqual(classes(N1_DEPOSED, revoked, record("time-to-live", 3, 3.1, 1)), []);
