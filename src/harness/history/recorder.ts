@@ -42,6 +42,7 @@ const LOCK_RECORDS_MAX = 500_000;
 const OTHER_RECORDS_MAX = 100_000;
 /** The limit on the estimated size of all calls and reserved requests: about 600,000 of the `api` workload. */
 const CALLS_MAX_BYTES = 768 * 1024 * 1024;
+const WORKLOADS_SHARE = 0.8;
 /** Limits on what a correct store causes rarely or never. Long before either, the checks have their evidence. */
 const IDENTITY_RECORDS_MAX = 100_000;
 const UNEXPECTED_RESPONSES_MAX = 10_000;
@@ -98,6 +99,7 @@ export class Recorder {
   #listedRecords = 0;
   #lockRecords = 0;
   #callBytes = 0;
+  #addedClients = 0;
   #identities = 0;
   #unexpectedResponses = 0;
   /** The header of each member's latest response. */
@@ -274,9 +276,23 @@ export class Recorder {
     return this.#watcherMembers.push(this.operations.texts.members.code(member)) - 1;
   }
 
-  /** Whether watch records have used half of their limit. Workloads then stop, to leave room for other watchers. */
-  get watchesHalfFull(): boolean {
-    return this.watchers.length * 2 >= WATCHER_RECORDS_MAX || this.watchEvents.length * 2 >= EVENTS_MAX;
+  /** Returns the number of a new client that sends calls. The numbers continue after those of the plan's clients. */
+  addClient(): number {
+    return this.#names.clients.length + this.#addedClients++;
+  }
+
+  /**
+   * Whether a workload may go on sending calls and lease requests and opening watches. The rest of each limit is left
+   * for its final reads, for compactions, and for the plan's own watchers and leases.
+   */
+  get hasRoomForWorkloads(): boolean {
+    const shares = [
+      this.#callBytes / this.#callsMaxBytes,
+      this.watchers.length / WATCHER_RECORDS_MAX,
+      this.watchEvents.length / EVENTS_MAX,
+      this.leases.length / LEASE_RECORDS_MAX,
+    ];
+    return Math.max(...shares) < WORKLOADS_SHARE;
   }
 
   /** Records a watch event. Its `key`, `value` and `previous.value` are numeric codes, not text. */

@@ -1,8 +1,9 @@
 /** The built-in kinds of workload, which run alongside the phases' operation mix. */
 import type { WorkloadKind } from "./kind.ts";
+import { API } from "./kinds/api.ts";
 import { COMPACTIONS } from "./kinds/compactions.ts";
 import { KUBERNETES } from "./kinds/kubernetes.ts";
 import { LEASES } from "./kinds/leases.ts";
 import { CAMPAIGNS, LOCKS } from "./kinds/locks.ts";
 
-export const WORKLOAD_KINDS: readonly WorkloadKind[] = [LEASES, KUBERNETES, COMPACTIONS, LOCKS, CAMPAIGNS];
+export const WORKLOAD_KINDS: readonly WorkloadKind[] = [LEASES, KUBERNETES, COMPACTIONS, LOCKS, CAMPAIGNS, API];

@@ -2,6 +2,7 @@
 import { OPERATION_CLASSES, OPERATIONS, type Operation, type OperationClass } from "../model/operations.ts";
 import type { Plan } from "../model/plan.ts";
 import type { ValidationError } from "./text.ts";
+import { settingsOf, type WorkloadSpec } from "./workloads.ts";
 
 /** What the plan parser needs to know about a check. */
 export interface CheckSpec {
@@ -15,17 +16,31 @@ export interface CheckSpec {
   isIdle?(plan: Plan): boolean;
 }
 
-/** The default for a plan's `checks`: all that apply to it. */
-export function defaultChecks(plan: Plan, kinds: readonly CheckSpec[]): readonly string[] {
-  return kinds
-    .filter((kind) => (kind.whyNotApplicable?.(plan) ?? null) === null && kind.isIdle?.(plan) !== true)
-    .map(({ name }) => name);
+interface Kinds {
+  readonly checks: readonly CheckSpec[];
+  readonly workloads: readonly WorkloadSpec[];
 }
 
-export function checkErrors(plan: Plan, kinds: readonly CheckSpec[]): readonly ValidationError[] {
+/** The default for a plan's `checks`: all that apply to it. */
+export function defaultChecks(plan: Plan, kinds: Kinds): readonly string[] {
+  const exercised = exercisedChecks(plan, kinds);
+  const applies = (kind: CheckSpec): boolean =>
+    (kind.whyNotApplicable?.(plan) ?? null) === null && kind.isIdle?.(plan) !== true;
+  return kinds.checks.filter((kind) => exercised.includes(kind.name) || applies(kind)).map(({ name }) => name);
+}
+
+export function checkErrors(plan: Plan, kinds: Kinds): readonly ValidationError[] {
+  const exercised = exercisedChecks(plan, kinds);
   return plan.checks.flatMap((name, i) => {
-    const reason = kinds.find((kind) => kind.name === name)?.whyNotApplicable?.(plan) ?? null;
-    return reason === null ? [] : [{ path: ["checks", i], message: reason }];
+    const reason = kinds.checks.find((kind) => kind.name === name)?.whyNotApplicable?.(plan) ?? null;
+    return reason === null || exercised.includes(name) ? [] : [{ path: ["checks", i], message: reason }];
+  });
+}
+
+function exercisedChecks(plan: Plan, { workloads }: Kinds): readonly string[] {
+  return workloads.flatMap((kind) => {
+    const settings = settingsOf(plan, kind);
+    return settings === null ? [] : (kind.exercises?.(settings) ?? []);
   });
 }
 

@@ -49,7 +49,7 @@ export function parsePlan(text: string, file: string, randomSeed: () => number, 
     seed: seed ?? randomSeed(),
     checks: [],
   };
-  const plan: Plan = { ...withoutChecks, checks: checks ?? defaultChecks(withoutChecks, kinds.checks) };
+  const plan: Plan = { ...withoutChecks, checks: checks ?? defaultChecks(withoutChecks, kinds) };
   const errors = [...validatePlan(plan, kinds), ...storageErrors(plan, kinds)];
   if (errors.length > 0) throw failure(errors);
   return plan;
@@ -60,7 +60,7 @@ export function validatePlan(plan: Plan, kinds: PlanKinds): readonly ValidationE
   return [
     ...crossChecks(plan),
     ...workloadErrors(plan, kinds.workloads),
-    ...checkErrors(plan, kinds.checks),
+    ...checkErrors(plan, kinds),
     ...faultErrors(plan, kinds.faults),
     ...faultTargetErrors(plan, kinds),
   ];
@@ -131,6 +131,6 @@ export function planJsonSchema(kinds: PlanKinds): object {
 
 /** The plan as concise YAML in standard spellings, which parses back to the same plan. */
 export function planText(plan: Plan, kinds: PlanKinds, options?: PlanYamlOptions): string {
-  const hasDefaultChecks = isDeepStrictEqual(plan.checks, defaultChecks(plan, kinds.checks));
+  const hasDefaultChecks = isDeepStrictEqual(plan.checks, defaultChecks(plan, kinds));
   return planYaml(hasDefaultChecks ? { ...plan, checks: [] } : plan, planSchemas(kinds).json, kinds.targets, options);
 }

@@ -16,6 +16,8 @@ export interface WorkloadSpec<Settings = unknown> {
   readonly settings: z.ZodType<Settings>;
   /** Checks the settings against the rest of the plan. Error paths start at the plan's top level. */
   validate?(settings: Settings, plan: Plan): readonly ValidationError[];
+  /** The names of checks that apply to a plan because it has this workload, whatever its phases send. */
+  exercises?(settings: Settings): readonly string[];
 }
 
 /** The plan's settings for this workload, or null if it is off. */

@@ -86,7 +86,7 @@ function guardActive(active: ActiveFault, note: (error: unknown) => void): Parti
 export function guardWorkload(kind: WorkloadKind): WorkloadKind {
   const what = `workload ${kind.name}`;
   return {
-    ...withHooks(kind, what, ["validate"]),
+    ...withHooks(kind, what, ["validate", "exercises"]),
     async open(settings, context) {
       const workload = await settle("open", async (): Promise<Workload> => {
         const opened = await kind.open(settings, context);

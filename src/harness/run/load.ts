@@ -112,9 +112,9 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
     await driver.finish();
     const settling = { ...context, checks: plan.checks, recoveryMs: recoveryMsOf(plan, context.registry) };
     if (!signal.aborted) runs.push(await settle(settling, driver, sharesStore(plan)));
-    if (sharesStore(plan)) await driver.cleanUp();
     // A write of unknown outcome could still take effect after the cleanup, and would leave a key behind.
-    if (sharesStore(plan) && driver.progress().unknown > 0) await lateWrites(context.progress);
+    if (sharesStore(plan) && hasUnknownOutcome(driver)) await lateWrites(context.progress);
+    if (sharesStore(plan)) await driver.cleanUp();
     const unsent = runs.reduce((sum, run) => sum + run.unsent, 0);
     const starvation = await host.stop();
     return { driver, ...(await meter.stop()), unsent, starvation, warnings: saturationWarnings(plan.phases, runs) };
@@ -128,6 +128,11 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
     driver?.close();
     context.progress.end();
   }
+}
+
+function hasUnknownOutcome(driver: LoadDriver): boolean {
+  const { reserved } = driver.recorder;
+  return driver.progress().unknown > 0 || reserved.some(({ record }) => record?.outcome.kind === "unknown");
 }
 
 function loadMember({

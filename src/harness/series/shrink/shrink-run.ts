@@ -65,7 +65,7 @@ export function shrinkWith(
     log: (text) => series.context.progress.log(text),
     isValid: (candidate) => isValid(candidate, registry),
     workloads: registry.workloads.map(({ name }) => name),
-    checksOf: (candidate) => defaultChecks(candidate, registry.checks),
+    checksOf: (candidate) => defaultChecks(candidate, registry),
     ...options,
   });
 }

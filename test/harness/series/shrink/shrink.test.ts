@@ -45,7 +45,7 @@ async function shrunkOn(probability: (plan: Plan) => number, runsMax = 200): Pro
     },
     isValid: (candidate) => validatePlan(candidate, BUILT_IN).length === 0,
     workloads: ["kubernetes", "leases"],
-    checksOf: (candidate) => defaultChecks(candidate, BUILT_IN.checks),
+    checksOf: (candidate) => defaultChecks(candidate, BUILT_IN),
     runsMax,
     stopped: () => false,
     log: () => {},
