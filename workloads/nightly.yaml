@@ -26,6 +26,9 @@ plans:
     thresholds: [put.run.outage < 15s]
   - plan: kubernetes
     metrics: [update.steady.p99, update.run.outage]
+  # The whole API under faults. Old releases of Go etcd have known bugs in the watches that it opens.
+  - plan: api
+    targets: [ts, etcd@3.7.3]
   # The leader is paused for longer than the lease TTL.
   - bugs/etcd-15247
 

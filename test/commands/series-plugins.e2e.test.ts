@@ -39,8 +39,8 @@ mustFail: null
 plans: [{ plan: small.yaml, name: alarmed }]
 known: [{ target: ts, plan: alarmed, check: quiet }]
 `;
-/** With the plugin, this seed's plan is short, has one member and no fault, and enables `alarm`. */
-const HUNT_SEED = "188";
+/** With the plugin, this seed's plan is short, has one member and no fault, and enables `alarm` but not `api`. */
+const HUNT_SEED = "1651";
 
 function setUp(t: TestContext, plan: string): { place: Workspace; plugin: string; flags: readonly string[] } {
   const place = new Workspace(plan);

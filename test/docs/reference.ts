@@ -91,7 +91,9 @@ function valuesOf(schema: Schema): string {
       .map((word) => `\`${word}\``)
       .join(", ")
       .replace(/`n1`, .*, (`n\d`)/, "`n1` to $1");
-  return { integer: "a whole number", number: "a number", string: "a duration" }[type ?? ""] ?? type ?? "";
+  return (
+    { integer: "a whole number", number: "a number", string: "a duration", object: "a map" }[type ?? ""] ?? type ?? ""
+  );
 }
 
 /** The enum values of a setting, without aliases. */
@@ -101,6 +103,7 @@ function wordsOf({ enum: words = [], anyOf = [], deprecated }: Schema): readonly
 
 function defaultOf({ default: value }: Schema, isRequired: boolean): string {
   if (isRequired) return "required";
+  if (typeof value === "object" && value !== null && !Array.isArray(value)) return "see below";
   return value === undefined || value === null ? "" : `\`${value}\``;
 }
 

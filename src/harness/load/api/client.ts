@@ -109,7 +109,9 @@ export class ApiClient {
 
   async #kv(call: Call): Promise<CallRecord["outcome"]> {
     const recorded = <Response>(sent: Outcome<Response>, resultOf: (response: Response) => CallResult) =>
-      sent.kind === "ok" ? { kind: sent.kind, response: { ...resultOf(sent.response), revision: sent.revision } } : sent;
+      sent.kind === "ok"
+        ? { kind: sent.kind, response: { ...resultOf(sent.response), revision: sent.revision } }
+        : sent;
     switch (call.kind) {
       case "range":
         return recorded(await this.#unary(KV.Range, rangeRequest(call)), rangeResult);

@@ -88,7 +88,10 @@ export class Generator {
     // These flags fail a whole transaction on a missing key, so they are added only if the key seems to exist.
     const isIgnoring = step === "ignore" || (this.#space.seen(key) !== null && this.#uses("ignore"));
     const ignored = isIgnoring ? this.#prng.pick(step === "lease" ? ["value"] : ["value", "lease", "both"]) : null;
-    const [ignoreValue, ignoreLease] = [ignored === "value" || ignored === "both", ignored === "lease" || ignored === "both"];
+    const [ignoreValue, ignoreLease] = [
+      ignored === "value" || ignored === "both",
+      ignored === "lease" || ignored === "both",
+    ];
     const lease = !ignoreLease && this.#uses("lease", step) ? this.#lease() : undefined;
     return {
       kind: "put",
@@ -156,7 +159,8 @@ export class Generator {
     const share = this.#prng.float();
     if (share < 0.05) return newestRevision + FAR_FUTURE_REVISIONS;
     if (share < 0.15) return newestRevision + 1 + this.#prng.below(3);
-    const back = share < 0.35 ? this.#prng.float() * (newestRevision - firstRevision + 1) : this.#prng.below(RECENT_REVISIONS);
+    const back =
+      share < 0.35 ? this.#prng.float() * (newestRevision - firstRevision + 1) : this.#prng.below(RECENT_REVISIONS);
     return Math.max(1, firstRevision, newestRevision - Math.floor(back));
   }
 

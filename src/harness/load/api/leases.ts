@@ -30,6 +30,8 @@ export class ApiLeases {
   readonly #ids: Prng;
   /** The lease of each fate, from its grant until it is known to be gone. It carries over to the next phase. */
   readonly #held = new Map<Fate, string>();
+  /** Held leases whose grant may still take effect. One is never renewed: it could be missing first and alive later. */
+  readonly #uncertain = new Set<string>();
 
   constructor(clients: readonly ApiClient[], space: ApiSpace, ttlMs: number, prng: Prng) {
     this.#clients = clients;
@@ -62,7 +64,8 @@ export class ApiLeases {
     if (fate === "abandoned") return await this.#awaitExpiry(lease, pauses);
     if (fate === "revoked") await pauses.wait(this.#prng.float() * REVOKE_WITHIN_MS);
     // About half of the kept leases outlive their first TTL.
-    const keepalives = fate === "kept" ? 1 + this.#prng.below(2 * KEEPALIVES_PER_TTL) : 0;
+    const keepalives =
+      fate === "kept" && !this.#uncertain.has(lease) ? 1 + this.#prng.below(2 * KEEPALIVES_PER_TTL) : 0;
     for (let i = 0; i < keepalives && !pauses.over; i++) {
       await this.#client().keepAlive(lease);
       await pauses.wait(this.#ttlMs / KEEPALIVES_PER_TTL);
@@ -74,7 +77,9 @@ export class ApiLeases {
   async #grant(fate: Fate): Promise<string | null> {
     const lease = leaseName((BigInt(this.#ids.uint32() >>> 1) << 32n) | BigInt(this.#ids.uint32()) | 1n);
     const ttl = fate === "abandoned" ? ABANDONED_TTL_SECONDS : this.#ttlMs / 1000;
-    if ((await this.#client().grant(lease, ttl)).kind === "failed") return null;
+    const { kind } = await this.#client().grant(lease, ttl);
+    if (kind === "failed") return null;
+    if (kind === "unknown") this.#uncertain.add(lease);
     this.#held.set(fate, lease);
     this.#space.liveLeases.push(lease);
     return lease;
@@ -96,6 +101,7 @@ export class ApiLeases {
 
   #release(fate: Fate, lease: string): void {
     this.#held.delete(fate);
+    this.#uncertain.delete(lease);
     this.#space.retire(lease);
   }
 

@@ -90,7 +90,11 @@ function compareOf(comparison: Comparison): Compare {
 function comparedOf({ target, operand }: Comparison): Compared {
   if (target === "value") return { value: operand };
   if (target === "lease") return { lease: leaseId(operand) };
-  return target === "version" ? { version: operand as number } : target === "mod" ? { modRevision: operand as number } : { createRevision: operand as number };
+  return target === "version"
+    ? { version: operand as number }
+    : target === "mod"
+      ? { modRevision: operand as number }
+      : { createRevision: operand as number };
 }
 
 export function rangeResult({ header, kvs, count, more }: RangeResponse): CallResult {

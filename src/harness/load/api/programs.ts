@@ -40,7 +40,12 @@ export async function transfer(send: Send, space: ApiSpace, prng: Prng): Promise
   const { kvs } = result;
   if (kvs.length < 2) {
     const compare = [{ ...space.bank, result: "=", target: "create", operand: 0 }] as const;
-    await send({ kind: "txn", compare, success: space.accounts.map((key) => put(key, OPENING_BALANCE)), failure: [read] });
+    await send({
+      kind: "txn",
+      compare,
+      success: space.accounts.map((key) => put(key, OPENING_BALANCE)),
+      failure: [read],
+    });
     return;
   }
   const from = prng.pick(kvs);

@@ -1,11 +1,6 @@
 /** One watch stream of the `api` workload. It carries several watches, each recorded as a watcher of its own. */
 import type { ClientStream } from "../../../grpc/connection.ts";
-import {
-  FilterType,
-  WatchCreateRequest,
-  WatchRequest,
-  type WatchResponse,
-} from "../../../proto/gen/etcdserverpb.ts";
+import { FilterType, WatchCreateRequest, WatchRequest, type WatchResponse } from "../../../proto/gen/etcdserverpb.ts";
 import { type Event, EventType } from "../../../proto/gen/mvccpb.ts";
 import { Watch } from "../../../proto/gen/rpc.ts";
 import type { WatcherDetail } from "../../history/recorder.ts";
@@ -227,7 +222,14 @@ export class WatchStream {
     const detail = compactRevision === 0 ? place : { ...place, compactRevision };
     watch.isClosed = true;
     this.resumeRevision = Math.max(this.resumeRevision, compactRevision);
-    this.#record(watch, atNs, "closed", watch.revision, isOwn ? "cancelled by the client" : `canceled: ${cancelReason}`, detail);
+    this.#record(
+      watch,
+      atNs,
+      "closed",
+      watch.revision,
+      isOwn ? "cancelled by the client" : `canceled: ${cancelReason}`,
+      detail,
+    );
     // Until its client cancels it, Go etcd counts a compacted watch as lagging, and answers no progress request.
     if (!watch.isCancelling) this.#cancel(watch);
   }

@@ -40,7 +40,11 @@ export class ApiWatches {
       const last = this.#whole.get(client);
       const stream = (last?.stream.active ?? 0) === 0 ? this.#replace(client, last?.stream) : null;
       if (stream === null) continue;
-      const startRevision = Math.max(this.#space.firstRevision + 1, last?.startRevision ?? 0, last?.stream.resumeRevision ?? 0);
+      const startRevision = Math.max(
+        this.#space.firstRevision + 1,
+        last?.startRevision ?? 0,
+        last?.stream.resumeRevision ?? 0,
+      );
       this.#whole.set(client, { stream, startRevision });
       stream.create({ ...this.#space.whole, kinds: "all", prevKv: true, startRevision });
     }

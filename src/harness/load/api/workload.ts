@@ -74,7 +74,9 @@ export class ApiWorkload implements Workload {
       await Promise.all(this.#observers.map((observer) => this.#finalReads(observer)));
     }
     const sum = (outcome: "ok" | "failed" | "unknown"): string =>
-      [...this.#clients, ...this.#observers].reduce((all, { tally }) => all + tally[outcome], 0).toLocaleString("en-US");
+      [...this.#clients, ...this.#observers]
+        .reduce((all, { tally }) => all + tally[outcome], 0)
+        .toLocaleString("en-US");
     const watches = this.#watches.confirmed.toLocaleString("en-US");
     this.#note(`requests: ${sum("ok")} ok, ${sum("failed")} failed, ${sum("unknown")} unknown; watches: ${watches}`);
   }
@@ -94,15 +96,16 @@ export class ApiWorkload implements Workload {
   async #start(): Promise<void> {
     const { whole } = this.#space;
     const observer = this.#observers[0] as ApiClient;
-    let reason = "no connection";
+    let reason = "not every client could connect";
     const response = await this.#retry(async () => {
-      if (observer.connection === null) return null;
+      if ([...this.#clients, ...this.#observers].some(({ connection }) => connection === null)) return null;
       const outcome = await observer.call({ kind: "range", ...whole, countOnly: true });
       if (outcome.kind !== "ok") reason = outcome.reason;
       return outcome.kind === "ok" && outcome.response.kind === "range" ? outcome.response : null;
     });
     if (response === null) throw new LoadError(`the workload api cannot read its keys under ${whole.key}: ${reason}`);
-    if (response.count > 0) throw new LoadError(`${response.count} keys already exist under ${whole.key}, which must be empty`);
+    if (response.count > 0)
+      throw new LoadError(`${response.count} keys already exist under ${whole.key}, which must be empty`);
     this.#space.firstRevision = response.revision;
     this.#space.newestRevision = response.revision;
     if (this.#plan.watchAll) this.#watches.watchAll(this.#observers);

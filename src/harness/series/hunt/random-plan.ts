@@ -5,6 +5,7 @@ import type { ClusterBuilds } from "../../cluster/cluster.ts";
 import type { FaultKind } from "../../faults/fault.ts";
 import { CORRUPT } from "../../faults/kinds/corrupt.ts";
 import { randomSettings } from "../../faults/random-settings.ts";
+import { DEFAULT_MIX, STEP_KINDS, type StepKind } from "../../load/api/plan.ts";
 import { OPERATION_CLASSES, type OperationClass } from "../../model/operations.ts";
 import type { Plan } from "../../model/plan.ts";
 import { parsePlan } from "../../plan/plan.ts";
@@ -59,7 +60,7 @@ export interface RandomKinds {
 }
 
 /** The workloads for which `generatePlan` has settings of its own. */
-const TUNED_WORKLOADS = ["kubernetes", "leases", "compactions", "locks", "campaigns"];
+const TUNED_WORKLOADS = ["kubernetes", "leases", "compactions", "locks", "campaigns", "api"];
 
 /** Selects the kinds for random plans. Faults that need other builds, which may be missing, are left out silently. */
 export function randomKinds({ faults, workloads }: Registry): RandomKinds {
@@ -157,7 +158,7 @@ export function generatePlan(prng: Prng, name: string, known: Avoided, kinds: Ra
   // A short deadline and mixed value sizes are meant to provoke timeouts, so any error rate is allowed. Members must
   // still recover afterwards.
   const mayOverload = plan.clients.deadline === "200ms" || typeof plan.keys.valueBytes === "object";
-  return {
+  const whole = {
     ...plan,
     clients: { ...plan.clients, users },
     ...(mayOverload ? { thresholds: ["request.run.errors <= 100%"] } : {}),
@@ -166,6 +167,30 @@ export function generatePlan(prng: Prng, name: string, known: Avoided, kinds: Ra
       kinds.workloads.flatMap((kind) => (withPercent(50) ? [[kind.name, randomSettings(prng, kind)]] : [])),
     ),
     ...(withPercent(25) && !hasOperation(phases, "rewrite") ? { campaigns: randomLocks(prng) } : {}),
+  };
+  // Most plans have a `rewrite`, which would delete the keys of `api`, so it gives way.
+  return withPercent(50) ? { ...whole, api: randomApi(prng, avoided), phases: phases.map(withoutRewrite) } : whole;
+}
+
+function withoutRewrite(phase: WrittenPhase): WrittenPhase {
+  const { rewrite, ...mix } = phase.mix;
+  return rewrite === undefined ? phase : { ...phase, mix: { ...mix, put: (mix.put ?? 0) + rewrite } };
+}
+
+/** Each kind of step other than `put` is missing from a quarter of the mixes, so that rare combinations get a turn. */
+function randomApi(prng: Prng, { progress, starts }: Avoided): object {
+  const weights = STEP_KINDS.map(
+    (kind) => [kind, DEFAULT_MIX[kind] * prng.pick([kind === "put" ? 1 : 0, 1, 1, 4])] as const,
+  );
+  const isAvoided = (kind: StepKind): boolean =>
+    (kind === "watch-progress" && progress) || (kind === "watch-past" && starts);
+  return {
+    clients: prng.pick([2, 6, 20]),
+    ratePerSecond: prng.pick([100, 300, 600]),
+    keys: prng.pick([1, 3, 12, 40]),
+    mix: Object.fromEntries(weights.filter(([kind, weight]) => weight > 0 && !isAvoided(kind))),
+    leaseTtl: `${LEASE_SECONDS}s`,
+    watchAll: prng.below(5) > 0,
   };
 }
 

@@ -16,6 +16,12 @@ export interface Amount {
 /** Returns the plan with one feature removed or reset. */
 export type Simplify = (plan: Plan) => Plan;
 
+interface WithMix {
+  readonly mix: Readonly<Record<string, number | undefined>>;
+}
+
+/** The settings that say how large a workload is. */
+const WORKLOAD_SIZES = ["count", "clients", "ratePerSecond", "keys"];
 /** The time that is left after the last fault for a failure to show. */
 const AFTERWARDS_MS = 1000;
 const PHASE_MIN_MS = 1000;
@@ -59,6 +65,7 @@ function everySimplification(plan: Plan, workloads: readonly string[]): readonly
       (name): Simplify =>
         (from) => ({ ...from, [name]: null }),
     ),
+    ...workloads.flatMap((name) => simplerMixes(plan, name)),
     (from) => ({ ...from, clients: { ...from.clients, users: 0 } }),
     (from) => ({ ...from, clients: { ...from.clients, progressEveryMs: null } }),
     (from) => ({ ...from, clients: { ...from.clients, watchedKeys: null } }),
@@ -85,17 +92,32 @@ function everySimplification(plan: Plan, workloads: readonly string[]): readonly
 
 /** Removes a phase's choice of member, its rate ramp, or one of its operations. The last operation is never removed. */
 function simplerPhases({ mix }: Phase): readonly ((phase: Phase) => Phase)[] {
-  const operations = Object.keys(mix).filter((name) => mix[name as keyof typeof mix]);
-  // Few failures occur without a put, so it is removed last.
-  const putLast = operations.toSorted((one, other) => Number(one === "put") - Number(other === "put"));
   return [
     ({ ask: _, ...phase }) => phase,
     (phase) => (phase.loop.kind === "open" ? { ...phase, loop: withoutRamp(phase.loop) } : phase),
-    ...putLast.map((name) => (phase: Phase) => {
-      const left = Object.entries(phase.mix).filter(([other, weight]) => other !== name && weight > 0);
-      return left.length === 0 ? phase : { ...phase, mix: Object.fromEntries(left) };
-    }),
+    ...putLast(mix).map((name) => (phase: Phase) => withoutWeight(phase, name)),
   ];
+}
+
+/** Removes one kind of step from the `mix` of a workload that has one. */
+function simplerMixes(plan: Plan, workload: string): readonly Simplify[] {
+  const settingsIn = (from: Plan): WithMix | null => (from[workload] ?? null) as WithMix | null;
+  const mix = settingsIn(plan)?.mix;
+  return putLast(typeof mix === "object" && mix !== null ? mix : {}).map((name) => (from) => {
+    const settings = settingsIn(from);
+    return settings === null ? from : { ...from, [workload]: withoutWeight(settings, name) };
+  });
+}
+
+/** The names in a mix. Few failures occur without a put, so it is removed last. */
+function putLast(mix: WithMix["mix"]): readonly string[] {
+  const names = Object.keys(mix).filter((name) => mix[name]);
+  return names.toSorted((one, other) => Number(one === "put") - Number(other === "put"));
+}
+
+function withoutWeight<Owner extends WithMix>(owner: Owner, name: string): Owner {
+  const left = Object.entries(owner.mix).filter(([other, weight = 0]) => other !== name && weight > 0);
+  return left.length === 0 ? owner : { ...owner, mix: Object.fromEntries(left) };
 }
 
 function withoutRamp({ to: _, steps: __, ...loop }: Extract<Phase["loop"], { kind: "open" }>): Phase["loop"] {
@@ -132,7 +154,9 @@ export function amountsOf(plan: Plan, workloads: readonly string[]): readonly Am
   return [
     ...ofFaults,
     ...ofPhases,
-    ...workloads.flatMap((name) => (countOf(plan, name) === null ? [] : [ofLoad(name)])),
+    ...workloads.flatMap((name) =>
+      WORKLOAD_SIZES.flatMap((setting) => (sizeOf(plan, name, setting) === null ? [] : [ofLoad(name, setting)])),
+    ),
     ofClients("connections", "connectionsPerMember", 1),
     // Watchers and keys are reduced only to their defaults: a smaller value would add a line to the plan file.
     ofClients("watchers", "watchersPerMember", 1),
@@ -163,17 +187,17 @@ function ofFault(name: string, index: number, setting: "atMs" | "durationMs"): O
   };
 }
 
-function countOf(plan: Plan, load: string): number | null {
-  const { count } = (plan[load] ?? {}) as { readonly count?: unknown };
-  return typeof count === "number" ? count : null;
+function sizeOf(plan: Plan, load: string, setting: string): number | null {
+  const size = ((plan[load] ?? {}) as Readonly<Record<string, unknown>>)[setting];
+  return typeof size === "number" ? Math.ceil(size) : null;
 }
 
-function ofLoad(name: string): Amount {
+function ofLoad(name: string, setting: string): Amount {
   return {
-    name,
+    name: setting === "count" ? name : `${setting} of ${name}`,
     min: 1,
-    read: (plan) => countOf(plan, name) ?? 0,
-    write: (from, count) => ({ ...from, [name]: { ...(from[name] as object), count } }),
+    read: (plan) => sizeOf(plan, name, setting) ?? 0,
+    write: (from, size) => ({ ...from, [name]: { ...(from[name] as object), [setting]: size } }),
   };
 }
 

@@ -4,7 +4,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { z } from "zod";
 import { CHECK_NAMES } from "../../../../src/harness/checks/catalogue.ts";
+import { hasStep } from "../../../../src/harness/load/api/plan.ts";
 import { WORKLOAD_KINDS } from "../../../../src/harness/load/catalogue.ts";
+import { API } from "../../../../src/harness/load/kinds/api.ts";
 import { LEASES } from "../../../../src/harness/load/kinds/leases.ts";
 import { LOCKS } from "../../../../src/harness/load/kinds/locks.ts";
 import { OPERATION_CLASSES } from "../../../../src/harness/model/operations.ts";
@@ -49,6 +51,7 @@ test("features that trigger a target's known bugs are avoided", () => {
     assert.equal(settingsOf(plan, LOCKS), null);
     assert.equal(clients.progressEveryMs ?? null, null);
     assert.equal(clients.watchFrom ?? "next", "next");
+    assert.equal(hasStep(settingsOf(plan, API)?.mix ?? {}, "watch-progress", "watch-past"), false);
     for (const { mix } of phases) assert.equal(mix["look-back"], undefined);
   }
 });

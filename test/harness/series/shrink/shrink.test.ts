@@ -3,9 +3,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../../src/base/prng.ts";
+import { hasStep } from "../../../../src/harness/load/api/plan.ts";
+import { API } from "../../../../src/harness/load/kinds/api.ts";
 import { DEFAULT_KEYS, type Plan } from "../../../../src/harness/model/plan.ts";
 import { defaultChecks } from "../../../../src/harness/plan/checks.ts";
 import { parsePlan, validatePlan } from "../../../../src/harness/plan/plan.ts";
+import { settingsOf } from "../../../../src/harness/plan/workloads.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { type ShrunkPlan, shrinkPlan } from "../../../../src/harness/series/shrink/shrink.ts";
 import { shrunkText } from "../../../../src/harness/series/shrink/shrink-run.ts";
@@ -34,17 +37,17 @@ thresholds: ["put.steady.p99 < 50ms"]
 const plan = parsePlan(TEXT, "hurt", () => 1, BUILT_IN);
 const pauses = ({ faults }: Plan): number => faults.filter(({ fault }) => fault.kind === "pause").length;
 
-async function shrunkOn(probability: (plan: Plan) => number, runsMax = 200): Promise<ShrunkPlan | null> {
+async function shrunkOn(probability: (plan: Plan) => number, runsMax = 200, from = plan): Promise<ShrunkPlan | null> {
   const prng = new Prng(3);
   return await shrinkPlan({
-    plan,
+    plan: from,
     failure: "lease",
     run: async (candidate) => {
       const fails = prng.float() < probability(candidate);
       return { broken: fails ? ["lease"] : prng.below(10) === 0 ? ["watch (Ordered)"] : [], passed: !fails };
     },
     isValid: (candidate) => validatePlan(candidate, BUILT_IN).length === 0,
-    workloads: ["kubernetes", "leases"],
+    workloads: ["kubernetes", "leases", "api"],
     checksOf: (candidate) => defaultChecks(candidate, BUILT_IN),
     runsMax,
     stopped: () => false,
@@ -70,6 +73,14 @@ test("the result keeps what the failure needs, and nothing else", async () => {
   const text = shrunkText(shrunk, "lease", BUILT_IN);
   assert.ok(text.split("\n").filter((line) => line !== "" && !line.startsWith("#")).length <= 10, text);
   assert.deepEqual({ ...parsePlan(text, "small", () => 1, BUILT_IN), seed: 1 }, { ...small, seed: 1 });
+});
+
+test("a workload's mix and size are reduced to what the failure needs", async () => {
+  const phases = "phases: [{ name: p, open: { ratePerSecond: 1 }, duration: 1s, mix: { put: 1 } }]";
+  const from = parsePlan(`name: a\napi: {}\n${phases}`, "a", () => 1, BUILT_IN);
+  const fails = (candidate: Plan): number => Number(hasStep(settingsOf(candidate, API)?.mix ?? {}, "lease"));
+  const { mix, clients, keys } = settingsOf((await shrunkOn(fails, 200, from))?.plan ?? {}, API) ?? {};
+  assert.deepEqual([mix, clients, keys], [{ lease: 6 }, 1, 1]);
 });
 
 test("a fault that must not start at 0 has its start time halved, not reduced to a few milliseconds", async () => {
