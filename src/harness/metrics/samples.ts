@@ -14,6 +14,7 @@ import type {
   IntervalSummary,
   NamedIntervalSummary,
   Outage,
+  Overview,
   Samples,
   SeriesPoint,
   WindowSummary,
@@ -24,6 +25,7 @@ import { type Interval, idleNs, type Span, splitIntoIntervals, type TimedPhase, 
 import { Acknowledgements } from "./outages.ts";
 import { summaryOf } from "./percentiles.ts";
 import { classesOf, PeriodTally, quantile } from "./tally.ts";
+import { timelineOf } from "./timeline.ts";
 
 /** Minimum samples for the p99 of a chart bucket. Lower than for a metric, because a chart only shows the trend. */
 const SERIES_P99_SAMPLES_MIN = 100;
@@ -62,6 +64,7 @@ class SamplesBuilder {
   readonly #input: SamplesInput;
   readonly #operations: Operations;
   readonly #classOf: (row: number) => OperationClass;
+  readonly #measured: readonly TimedPhase[];
   readonly #open: readonly TimedPhase[];
   readonly #closed: readonly TimedPhase[];
   readonly #fault: Span | null;
@@ -91,6 +94,7 @@ class SamplesBuilder {
     this.#classOf = classesOf(operations);
     const { phases, events, durationNs } = input;
     const measured = timedPhases(phases, events, durationNs).filter(({ phase }) => phase.measured);
+    this.#measured = measured;
     this.#open = measured.filter(({ phase }) => phase.loop.kind === "open");
     this.#closed = measured.filter(({ phase }) => phase.loop.kind === "closed");
     this.#fault = faultSpan(events, Math.max(0, ...this.#open.map(({ endNs }) => endNs)));
@@ -168,6 +172,8 @@ class SamplesBuilder {
       environment,
       stretches: this.#summaries(),
       total: this.#summarize(this.#intervals),
+      ...(this.#charted.length === 0 ? {} : { overview: this.#overview() }),
+      timeline: timelineOf(this.#measured, bucketFor(this.#measured), this.#operations),
       capacity: this.#closed.map((timed) => this.#capacity(timed)),
       windows: windows.map(({ name, startNs, endNs, tally }) => ({
         name,
@@ -221,6 +227,16 @@ class SamplesBuilder {
       const [{ phase, faults, startNs }] = spans as [Interval];
       return { name, phase: phase.name, loop: phase.loop.kind, faults, startNs, ...this.#summarize(spans) };
     });
+  }
+
+  #overview(): Overview {
+    const loop = this.#open.length > 0 ? "open" : "closed";
+    return {
+      loop,
+      phases: this.#charted.map(({ phase }) => phase.name),
+      ...this.#summarize(this.#intervals.filter(({ phase }) => phase.loop.kind === loop)),
+      writeOutage: this.#acknowledged.outage(WRITES, this.#open, this.#open),
+    };
   }
 
   #summarize(spans: readonly Interval[]): IntervalSummary {

@@ -123,6 +123,56 @@ export interface SeriesPoint {
   readonly p99Ns: number | null;
 }
 
+/** The requests of one class, or to one member, in a `TimeBucket`. */
+export interface BucketSummary {
+  readonly ok: number;
+  /** Requests that failed or have an unknown outcome. */
+  readonly errors: number;
+  /** Null if no request succeeded. With under 100 successes, the p99 is their maximum. */
+  readonly p50Ns: number | null;
+  readonly p99Ns: number | null;
+}
+
+/** Row i of a latency heat map starts at 10^(i / LATENCY_ROWS_PER_DECADE) nanoseconds. */
+export const LATENCY_ROWS_PER_DECADE = 6;
+
+/** The operations that were scheduled to start in one slice of a measured phase. */
+export interface TimeBucket {
+  readonly startNs: number;
+  readonly endNs: number;
+  readonly phase: string;
+  readonly loop: "open" | "closed";
+  /** Every class of the phase's mix. */
+  readonly classes: Readonly<Partial<Record<OperationClass, BucketSummary>>>;
+  /** One summary for each of `Timeline.members`. */
+  readonly members: readonly BucketSummary[];
+  /** The number of errors for each of `Timeline.reasons`. */
+  readonly errors: readonly number[];
+  /** The number of successful requests in each row of the heat map, starting with the row `latencyRow`. */
+  readonly latencies: readonly number[];
+  readonly latencyRow: number;
+}
+
+/** All measured phases over time, open-loop and closed-loop. No bucket spans two phases. */
+export interface Timeline {
+  /** The members that received requests. */
+  readonly members: readonly string[];
+  /** The recorded errors, most frequent first. If there are many, the last entry stands for all others. */
+  readonly reasons: readonly string[];
+  readonly buckets: readonly TimeBucket[];
+}
+
+/**
+ * The measured open-loop phases together, or the closed-loop ones if there are none. Unlike `Samples.total` it never
+ * mixes the two, whose rates can differ a hundredfold.
+ */
+export interface Overview extends IntervalSummary {
+  readonly loop: "open" | "closed";
+  readonly phases: readonly string[];
+  /** The longest time without an acknowledged write, whether or not there were faults. Null if no write was sent. */
+  readonly writeOutage: Outage | null;
+}
+
 /** Log-spaced latency distribution of one class in one window: `counts[i]` lies in [edgesNs[i], edgesNs[i + 1]). */
 export interface Distribution {
   readonly window: WindowSummary["name"];
@@ -179,6 +229,10 @@ export interface Samples {
   readonly stretches?: readonly NamedIntervalSummary[];
   /** All measured phases together. Absent in runs of earlier versions. */
   readonly total?: IntervalSummary;
+  /** Absent if no phase was measured, and in runs of earlier versions. */
+  readonly overview?: Overview;
+  /** Absent in runs of earlier versions. */
+  readonly timeline?: Timeline;
   readonly capacity: readonly CapacitySummary[];
   readonly windows: readonly WindowSummary[];
   readonly bucketNs: number;

@@ -86,6 +86,10 @@ export interface CheckResult {
    * is `unknown`. Absent if the check did not finish, and in verdicts of release 0.1.0.
    */
   readonly judged?: number;
+  /** The rules that nothing in the run exercised, so that the verdict says nothing about them. */
+  readonly notExercised?: readonly string[];
+  /** Sentences on what could not be checked, and why. */
+  readonly unchecked?: readonly string[];
   readonly tookMs: number;
 }
 

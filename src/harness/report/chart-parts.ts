@@ -1,13 +1,8 @@
 /** Vega-Lite fragments and data helpers that the charts of the run report and the pair report share. */
 import type { TopLevelSpec } from "vega-lite";
 import type { RunEvent } from "../model/events.ts";
-import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
+import { OPERATIONS } from "../model/operations.ts";
 import type { Distribution, Samples, SeriesPoint } from "../model/samples.ts";
-
-const COLOUR = {
-  domain: OPERATION_CLASSES.map((name) => OPERATIONS[name].label),
-  range: OPERATION_CLASSES.map((name) => `var(--${name})`),
-};
 
 /** One chart of a report: its title, caption and Vega-Lite specification. */
 export interface Chart {
@@ -86,24 +81,4 @@ export function slowerThan(one: Distribution): { class: string; ms: number; shar
     left -= count;
     return [{ class: OPERATIONS[one.class].label, ms: Math.max((one.edgesNs[i] as number) / 1e6, 0.001), share }];
   });
-}
-
-/** The labels of the operation classes that occur in the run. */
-export function labelsOf(samples: Samples): readonly string[] {
-  const present = new Set(samples.series.map((point) => point.class));
-  return OPERATION_CLASSES.filter((name) => present.has(name)).map((name) => OPERATIONS[name].label);
-}
-
-/** Colour encoding that gives each class the same colour in every chart and run. The legend lists only `values`. */
-export function colour(
-  symbolType: "stroke" | "square",
-  values: readonly string[],
-  legendColumns: number = values.length,
-): object {
-  return {
-    field: "class",
-    type: "nominal",
-    scale: COLOUR,
-    legend: { title: null, orient: "top", symbolType, columns: legendColumns, values },
-  };
 }

@@ -1,36 +1,6 @@
 /** Latency distribution charts (complementary CDFs). */
 import type { TopLevelSpec } from "vega-lite";
-import type { Samples, WindowSummary } from "../model/samples.ts";
-import { type Chart, colour, HOVER_TARGETS, labelsOf, slowerThan, ZOOM } from "./chart-parts.ts";
-
-const WINDOW_TITLES: Readonly<Record<WindowSummary["name"], string>> = {
-  before: "before the fault",
-  during: "during the fault",
-  after: "after the fault",
-};
-
-/** One chart each for before, during and after the faults. */
-export function distributions(samples: Samples): readonly Chart[] {
-  const edges = samples.distributions.flatMap((one) => one.edgesNs.filter((_, i) => (one.counts[i] ?? 0) > 0));
-  if (edges.length === 0) return [];
-  const domain = [edges.reduce((a, b) => Math.min(a, b)) / 1e6, (edges.reduce((a, b) => Math.max(a, b)) * 1.1) / 1e6];
-  return samples.windows.flatMap((window) => {
-    const values = samples.distributions.filter((one) => one.window === window.name).flatMap(slowerThan);
-    if (values.length === 0) return [];
-    return [
-      distributionChart({
-        id: `distribution-${window.name}`,
-        title: `Latency distribution, ${samples.windows.length === 1 ? "whole phase" : WINDOW_TITLES[window.name]}`,
-        width: 330,
-        height: 230,
-        values,
-        domain,
-        colour: colour("stroke", labelsOf(samples), 2),
-        seriesTooltip: { field: "class", title: "request" },
-      }),
-    ];
-  });
-}
+import { type Chart, HOVER_TARGETS, ZOOM } from "./chart-parts.ts";
 
 interface DistributionChart extends Pick<Chart, "id" | "title"> {
   readonly width: number;

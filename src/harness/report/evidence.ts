@@ -8,6 +8,7 @@ import type { OperationRecord } from "../model/history.ts";
 import { eventText } from "./event-text.ts";
 import { formatTimestamp } from "./format.ts";
 import { readMemberLog } from "./member-log.ts";
+import { stepOf } from "./step-text.ts";
 
 /** The evidence section of a pack, which also holds the plan. The field names are part of the pack format. */
 export interface PackEvidence {
@@ -86,18 +87,9 @@ function nearest<Item extends { readonly atNs: number }>(
   return items.filter((item) => kept.has(item));
 }
 
-/** Formats an operation: "14.203 s to 14.209 s  client 7 at n1: put k12 = v9: rev 812". */
-function operationText({ client, member, request, startNs, endNs, outcome }: OperationRecord): string {
-  const value = request.kind === "put" ? ` = ${request.value}` : "";
-  const mode = request.kind === "get" && request.serializable ? " (serializable)" : "";
-  const requestText = `${request.kind} ${request.key}${value}${mode}`;
-  return `${formatTimestamp(startNs)} to ${formatTimestamp(endNs)}  client ${client} at ${member}: ${requestText}: ${outcomeText(outcome)}`;
-}
-
-function outcomeText(outcome: OperationRecord["outcome"]): string {
-  if (outcome.kind !== "ok") return `${outcome.kind}, ${outcome.reason}`;
-  const { response } = outcome;
-  if (response.kind !== "get") return `rev ${response.revision}`;
-  const { kv } = response;
-  return `${kv === null ? "not found" : `${kv.value} (mod rev ${kv.modRevision})`}, at rev ${response.revision}`;
+/** Formats an operation: "14.203 s to 14.209 s  client 7 at n1: put k12 = v9: revision 812". */
+function operationText(record: OperationRecord): string {
+  const { actor, member, startNs, endNs, request, outcome, response } = stepOf(record);
+  const result = outcome === "ok" ? response : `${outcome}, ${response}`;
+  return `${formatTimestamp(startNs)} to ${formatTimestamp(endNs)}  ${actor} at ${member}: ${request}: ${result}`;
 }

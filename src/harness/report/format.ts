@@ -98,6 +98,11 @@ export function changeKind(ratio: number, better: Metric["better"]): "worse" | "
   return ratio > 1 === (better === "lower") ? "worse" : "better";
 }
 
+/** Shortens a text of unbounded length, such as a key or a store's error, to `max` characters and an ellipsis. */
+export function clip(text: string, max: number): string {
+  return text.length > max ? `${text.slice(0, max)}…` : text;
+}
+
 function significant(value: number): string {
   if (value >= 100) return formatCount(Math.round(value));
   return value >= 10 ? value.toFixed(1) : value.toFixed(2);

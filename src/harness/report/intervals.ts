@@ -1,8 +1,10 @@
 /** The report's tables of metrics per interval. */
+import { WHOLE_RUN } from "../model/metric.ts";
 import { OPERATIONS, type OperationClass } from "../model/operations.ts";
 import type { ClassSummary, LatencySummary, NamedIntervalSummary, Samples } from "../model/samples.ts";
 import { formatCount, formatDuration, formatMicros, formatRate, formatShare } from "./format.ts";
-import { type Html, html, raw } from "./html.ts";
+import { type Html, html } from "./html.ts";
+import { dataTable, type Row } from "./table.ts";
 
 /** One interval as the report and the terminal display it. */
 export type IntervalRow = Omit<NamedIntervalSummary, "startNs">;
@@ -33,72 +35,72 @@ export function intervalDetails({ loop, durationNs }: IntervalRow): string {
   return [...(loop === "closed" ? ["closed loop"] : []), ...duration].join(", ");
 }
 
-function label(row: IntervalRow): Html {
-  return html`${row.name}<br><span class="soft">${intervalDetails(row)}</span>`;
-}
-
 export function classIn({ classes }: IntervalRow, name: OperationClass): ClassSummary | undefined {
   return classes.find((summary) => summary.class === name);
 }
 
-/** Compares linearizable and serializable reads, with a row for each interval that has either. */
-export function readModes(samples: Samples): Html {
-  const rows = intervalRows(samples).filter(
-    (row) => classIn(row, "get-linearizable") !== undefined || classIn(row, "get-serializable") !== undefined,
+function heading(row: IntervalRow): Row {
+  const cpu = row.serverCpuMicrosPerOperation;
+  const details = [intervalDetails(row), cpu === null ? "" : `server CPU per request ${formatMicros(cpu)}`];
+  return { heading: html`${row.name} <span class="soft">${details.filter((text) => text !== "").join(", ")}</span>` };
+}
+
+/** The dot that shows a class's colour in the charts. */
+export function classDot(name: OperationClass): Html {
+  return html`<span class="dot" style="background:var(--${name})"></span>`;
+}
+
+/** Every interval, with a row for each operation class and one for watch delivery; null if no phase was measured. */
+export function intervalsTable(samples: Samples): Html | null {
+  const rows = [...intervalRows(samples), ...sumRow(samples)];
+  if (rows.length === 0) return null;
+  const table = dataTable(
+    [
+      { title: "request", kind: "name" },
+      "ok/s",
+      "ok",
+      "failed",
+      "unknown",
+      "error rate",
+      "p50",
+      "p99",
+      "p99.9",
+      "max",
+      "longest gap",
+    ],
+    rows.flatMap((row) => [heading(row), ...row.classes.map((summary) => classRow(row, summary)), ...watchRow(row)]),
   );
-  if (rows.length === 0) return html`<p>No reads in any measured phase.</p>`;
-  const mode = (summary: ClassSummary | undefined): Html =>
-    summary === undefined
-      ? html`<td></td><td></td><td></td>`
-      : html`<td>${formatRate(summary.perSecond)}</td><td>${successRate(summary)}</td><td>${quantiles(summary.latency)}</td>`;
-  return html`<p>Closed-loop rows show maximum throughput. The others are open-loop, with latency measured from each request's scheduled start.
+  return html`<p class="soft after">A new interval starts with each phase, fault injection and heal. Metric names include the interval, as in <code>put.steady.p99</code>.
+The longest gap (the metric <code>outage</code>) is between two successes of that request type, and may extend beyond the interval.
 CPU is summed over all members. A dash (–) means too few samples.</p>
-<div class="scroll"><table><thead>
-<tr><th></th><th colspan="3">${dot("get-linearizable")}linearizable</th><th colspan="3">${dot("get-serializable")}serializable</th><th></th></tr>
-<tr><th class="name">interval</th><th>ok/s</th><th>success rate</th><th>p50 / p99</th><th>ok/s</th><th>success rate</th><th>p50 / p99</th><th>CPU per request</th></tr>
-</thead><tbody>
-${rows.map(
-  (
-    row,
-  ) => html`<tr><td class="name">${label(row)}</td>${mode(classIn(row, "get-linearizable"))}${mode(classIn(row, "get-serializable"))}<td>${formatMicros(row.serverCpuMicrosPerOperation)}</td></tr>
-`,
-)}</tbody></table></div>`;
+${table}`;
 }
 
-function quantiles({ p50Ns, p99Ns }: LatencySummary): string {
-  return `${formatDuration(p50Ns)} / ${formatDuration(p99Ns)}`;
+/** The intervals that the first screen covers, together; none if that is a single interval. */
+function sumRow({ overview, stretches = [] }: Samples): readonly IntervalRow[] {
+  const parts = stretches.filter(({ loop }) => loop === overview?.loop);
+  if (overview === undefined || parts.length < 2) return [];
+  const name = parts.length === stretches.length ? WHOLE_RUN : "all open-loop intervals";
+  return [{ ...overview, name, phase: "", faults: [] }];
 }
 
-function successRate({ ok, failed, unknown }: ClassSummary): string {
-  return formatShare(ok, ok + failed + unknown);
+function classRow(row: IntervalRow, { class: name, perSecond, ok, failed, unknown, latency }: ClassSummary): Row {
+  const gapNs = row.outagesNs[name];
+  return [
+    html`${classDot(name)}${OPERATIONS[name].label}`,
+    formatRate(perSecond),
+    ...[ok, failed, unknown].map(formatCount),
+    formatShare(failed + unknown, ok + failed + unknown),
+    ...times(latency),
+    gapNs === undefined ? null : formatDuration(gapNs),
+  ];
 }
 
-function dot(one: OperationClass): Html {
-  return raw(`<span class="dot" style="background:var(--${one})"></span>`);
+function watchRow({ watchDelivery }: IntervalRow): readonly Row[] {
+  if (watchDelivery.count === 0) return [];
+  return [["watch delivery", null, formatCount(watchDelivery.count), null, null, null, ...times(watchDelivery)]];
 }
 
-/** Every interval, with a row for each operation class and one for watch delivery. */
-export function intervalsTable(samples: Samples): Html {
-  const rows = intervalRows(samples);
-  if (rows.length === 0) return html`<p>No phase was measured.</p>`;
-  return html`<p>The outage is the longest gap between successful requests that overlaps the interval.</p>
-<div class="scroll"><table><thead><tr><th>interval</th><th class="name">request</th><th>ok/s</th><th>ok</th><th>failed</th><th>unknown</th><th>p50</th><th>p99</th><th>p99.9</th><th>max</th><th>outage</th></tr></thead><tbody>
-${rows.flatMap((row) => [...row.classes.map((summary, i) => classRow(row, summary, i)), watchRow(row)])}</tbody></table></div>`;
-}
-
-function classRow(row: IntervalRow, summary: ClassSummary, i: number): Html {
-  const first = i === 0;
-  const { class: name, perSecond, ok, failed, unknown, latency } = summary;
-  return html`<tr class="${first ? "group" : ""}"><td>${first ? row.name : i === 1 ? html`<span class="soft">${intervalDetails(row)}</span>` : null}</td><td class="name">${dot(name)}${OPERATIONS[name].label}</td><td>${formatRate(perSecond)}</td><td>${formatCount(ok)}</td><td>${formatCount(failed)}</td><td>${formatCount(unknown)}</td>${times(latency)}<td>${formatDuration(row.outagesNs[name] ?? null)}</td></tr>
-`;
-}
-
-function watchRow({ watchDelivery }: IntervalRow): Html {
-  if (watchDelivery.count === 0) return html``;
-  return html`<tr><td></td><td class="name">watch delivery</td><td></td><td>${formatCount(watchDelivery.count)}</td><td></td><td></td>${times(watchDelivery)}<td></td></tr>
-`;
-}
-
-function times({ p50Ns, p99Ns, p999Ns, maxNs }: LatencySummary): Html {
-  return html`${[p50Ns, p99Ns, p999Ns, maxNs].map((ns) => html`<td>${formatDuration(ns)}</td>`)}`;
+function times({ p50Ns, p99Ns, p999Ns, maxNs }: LatencySummary): readonly string[] {
+  return [p50Ns, p99Ns, p999Ns, maxNs].map(formatDuration);
 }

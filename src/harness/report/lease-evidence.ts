@@ -9,6 +9,7 @@ import { historyOf, RUN_FILES, readEvents, readSamples, readVerdict } from "../h
 import type { RunEvent } from "../model/events.ts";
 import type { IdentityRecord, LeaseRecord } from "../model/history.ts";
 import { type LogLine, type MemberLog, readMemberLog } from "./member-log.ts";
+import { shapeOf } from "./text-shape.ts";
 
 const LOST_MAX = 1000;
 const EPISODES_MAX = 10;
@@ -266,7 +267,7 @@ function revocationOf(text: string): { readonly proposer: bigint; readonly lease
 function excerpt(member: string, lines: readonly LogLine[]): Excerpt {
   const alike = new Map<string, number>();
   const shown = lines.filter(({ text }) => {
-    const shape = text.replace(/[0-9a-f]{8,}|\d+/g, "0");
+    const shape = shapeOf(text);
     const seen = (alike.get(shape) ?? 0) + 1;
     alike.set(shape, seen);
     return seen <= ALIKE_MAX;

@@ -2,16 +2,19 @@
 import { formatCount, formatCounts, formatDuration, formatTimestamp } from "./format.ts";
 import { type Html, html } from "./html.ts";
 import { type LeaseEvidence, type LossEpisode, type LostLease, whenLost } from "./lease-evidence.ts";
-import { leaseTimeline } from "./lease-timeline.ts";
+import { plotGroup } from "./plot/figure.ts";
+import type { Axis, Plot } from "./plot/model.ts";
+import { dataTable, factTable } from "./table.ts";
 
 /** Number of rows that are shown expanded; the rest are collapsed. */
 const ROWS_EXPANDED = 8;
+const COLUMNS = 120;
 
 /**
  * Shows which leases were lost, the leaders and faults at the time, who proposed the revocations, and the relevant
  * logs.
  */
-export function leaseSection(evidence: LeaseEvidence): Html {
+export function leaseSection(evidence: LeaseEvidence, axis: Axis): Html {
   const { lost, lostTotal, granted, revoked, episodes, ids, leaders } = evidence;
   const proposed = totals(episodes);
   const facts: readonly (readonly [string, string])[] = [
@@ -28,17 +31,28 @@ export function leaseSection(evidence: LeaseEvidence): Html {
   ];
   return html`<p>The store acknowledged a grant or keepalive for each of these leases, then reported the lease as not found
 less than one TTL after that request started. No client revoked them.</p>
-<div class="scroll"><table class="facts"><tbody>
-${facts.map(
-  ([name, value]) => html`<tr><td>${name}</td><td>${value}</td></tr>
-`,
-)}</tbody></table></div>
-<figure id="lease-timeline"><h3>Leaders, faults and lost leases</h3><figcaption>Bars: the leader, as the members reported it.
-Shaded: a fault on that member. Marks: leases reported as not found; taller means more.</figcaption>
-<div class="chart">${leaseTimeline(evidence)}</div></figure>
+${factTable(facts)}
+${plotGroup(axis, [lossesPlot(lost, axis)])}
 ${leaseTable(lost.slice(0, ROWS_EXPANDED))}
 ${more(lost, lostTotal)}
 ${episodes.map(episodeHtml)}`;
+}
+
+function lossesPlot(lost: readonly LostLease[], { from, to }: Axis): Plot {
+  const width = (to - from) / COLUMNS;
+  const counts = new Map<number, number>();
+  for (const { goneNs } of lost) {
+    const column = Math.min(COLUMNS - 1, Math.floor((goneNs - from) / width));
+    counts.set(column, (counts.get(column) ?? 0) + 1);
+  }
+  return {
+    id: "lease-timeline",
+    title: "Lost leases over time",
+    kind: "bars",
+    unit: "count",
+    keys: [{ label: "first reported as not found", colour: "var(--invalid)" }],
+    columns: [...counts].map(([i, count]) => ({ from: from + i * width, to: from + (i + 1) * width, values: [count] })),
+  };
 }
 
 function totals(episodes: readonly LossEpisode[]): Readonly<Record<string, number>> {
@@ -57,12 +71,24 @@ ${leaseTable(rest)}${unlisted > 0 ? html`<p class="soft">and ${formatCount(unlis
 }
 
 function leaseTable(lost: readonly LostLease[]): Html {
-  return html`<div class="scroll"><table><thead><tr><th>lease</th><th class="name">last acknowledged</th><th>called at</th><th>valid until</th><th>not found at</th><th>reported by</th><th>early by</th></tr></thead><tbody>
-${lost.map(
-  (one) =>
-    html`<tr><td><code>${one.lease}</code></td><td class="name">${one.action} by ${one.keptBy}</td><td>${formatTimestamp(one.calledNs)}</td><td>${formatTimestamp(one.untilNs)}</td><td>${formatTimestamp(one.goneNs)}</td><td>${one.toldBy}</td><td>${formatDuration(one.untilNs - one.goneNs)}</td></tr>
-`,
-)}</tbody></table></div>`;
+  return dataTable(
+    [
+      { title: "lease", kind: "name" },
+      "last acknowledged",
+      "called at",
+      "valid until",
+      "not found at",
+      "reported by",
+      "early by",
+    ],
+    lost.map((one) => [
+      html`<code>${one.lease}</code>`,
+      `${one.action} by ${one.keptBy}`,
+      ...[one.calledNs, one.untilNs, one.goneNs].map(formatTimestamp),
+      one.toldBy,
+      formatDuration(one.untilNs - one.goneNs),
+    ]),
+  );
 }
 
 function episodeHtml(episode: LossEpisode): Html {

@@ -31,23 +31,50 @@ export async function readMemberLog(
   pattern: RegExp,
   isNear: (atNs: number) => boolean = () => true,
 ): Promise<MemberLog> {
-  if (!existsSync(file)) return { id: null, lines: [] };
   let id: string | null = null;
   const lines: LogLine[] = [];
+  for await (const line of linesOf(file)) {
+    id ??= memberIdOf(line);
+    if (lines.length >= LINES_MAX || !pattern.test(line)) continue;
+    const atNs = runTimeOf(line, startedMs);
+    if (atNs !== null && isNear(atNs)) lines.push({ atNs, text: printable(line) });
+  }
+  return { id, lines };
+}
+
+/** Every timestamped line, unshortened so that `readableLine` can parse it. A missing log has no lines. */
+export async function* timedLines(file: string, startedMs: number): AsyncGenerator<LogLine> {
+  for await (const text of linesOf(file)) {
+    const atNs = runTimeOf(text, startedMs);
+    if (atNs !== null) yield { atNs, text };
+  }
+}
+
+async function* linesOf(file: string): AsyncGenerator<string> {
+  if (!existsSync(file)) return;
   const stream = createReadStream(file, { end: READ_MAX_BYTES });
   try {
-    for await (const line of createInterface({ input: stream, crlfDelay: Number.POSITIVE_INFINITY })) {
-      id ??= memberIdOf(line);
-      if (lines.length >= LINES_MAX || !pattern.test(line)) continue;
-      const wallMs = timeOf(line);
-      if (wallMs === null) continue;
-      const atNs = Math.round((wallMs - startedMs) * 1e6);
-      if (isNear(atNs)) lines.push({ atNs, text: printable(line) });
-    }
+    yield* createInterface({ input: stream, crlfDelay: Number.POSITIVE_INFINITY });
   } finally {
     stream.destroy();
   }
-  return { id, lines };
+}
+
+/** A JSON line as its level, message and other fields: "warn lost connection to peer address=...". */
+export function readableLine(line: string): string {
+  try {
+    const { level, msg, ts: _ts, time: _time, caller: _caller, "local-member-id": _id, ...rest } = JSON.parse(line);
+    if (typeof msg !== "string") return printable(line);
+    const fields = Object.entries(rest).map(([name, value]) => `${name}=${JSON.stringify(value)}`);
+    return printable([...(typeof level === "string" ? [level] : []), msg, ...fields].join("  "));
+  } catch {
+    return printable(line);
+  }
+}
+
+function runTimeOf(line: string, startedMs: number): number | null {
+  const wallMs = timeOf(line);
+  return wallMs === null ? null : Math.round((wallMs - startedMs) * 1e6);
 }
 
 /** Extracts the logging member's id from a line, in the format of either of Go etcd's loggers. */

@@ -2,6 +2,7 @@
 import type { RunEvent } from "../model/events.ts";
 import { formatDuration } from "./format.ts";
 import { type Html, html } from "./html.ts";
+import { dataTable, type Row } from "./table.ts";
 
 const WHEN = ["before", "during", "after"] as const;
 
@@ -15,18 +16,13 @@ export function roundTrips(events: readonly RunEvent[]): Html | null {
     return members.size === 0 ? [] : [{ ...event, measured, members: [...members] }];
   });
   if (faults.length === 0) return null;
-  return html`<h2 id="round-trips">Round-trip times</h2>
-<p>The measured effect of each latency or bandwidth fault: the fastest of several reads from each member, or their mean under a bandwidth limit.
+  return html`<p class="soft after">The measured effect of each latency or bandwidth fault: the fastest of several reads from each member, or their mean under a bandwidth limit.
 Peer links are probed with linearizable reads, client links with serializable ones. A response faster than the injected delay would mean that the fault had no effect.</p>
-<div class="scroll"><table><thead><tr><th>member</th>${WHEN.map((when) => html`<th>${when}</th>`)}</tr></thead><tbody>
-${faults.map(
-  ({ fault, description, measured, members }) => html`<tr class="group"><td class="text" colspan="4">${fault}
-<span class="soft">${description}</span></td></tr>
-${members.map(
-  (member) => html`<tr><td>${member}</td>${measured.map(
-    (each) => html`<td>${formatDuration(each?.membersNs[member] ?? null)}</td>`,
-  )}</tr>
-`,
-)}`,
-)}</tbody></table></div>`;
+${dataTable(
+  [{ title: "member", kind: "name" }, ...WHEN],
+  faults.flatMap(({ fault, description, measured, members }): Row[] => [
+    { heading: html`${fault} <span class="soft">${description}</span>` },
+    ...members.map((member) => [member, ...measured.map((each) => formatDuration(each?.membersNs[member] ?? null))]),
+  ]),
+)}`;
 }

@@ -1,53 +1,23 @@
 /** The text and table sections of the run report. */
-import { CHECK_KINDS } from "../checks/catalogue.ts";
 import { isIndicativeOnly } from "../metrics/indicative.ts";
+import { metricsOf } from "../metrics/metrics.ts";
 import { labelledBuildText } from "../model/build.ts";
 import type { RunEvent } from "../model/events.ts";
-import { OPERATIONS } from "../model/operations.ts";
-import { type Status, statusOf } from "../model/outcome.ts";
+import { standardName } from "../model/metric.ts";
+import type { Status } from "../model/outcome.ts";
+import type { Plan } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";
 import { THRESHOLD_STATUS, type ThresholdResult } from "../model/threshold.ts";
-import {
-  CHECK_STATUS,
-  type CheckResult,
-  type StalenessSummary,
-  type Verdict,
-  type VerdictKind,
-} from "../model/verdict.ts";
+import { CHECK_STATUS, type Verdict, type VerdictKind } from "../model/verdict.ts";
 import { eventText } from "./event-text.ts";
-import { formatCount, formatDuration, formatShare, formatTimestamp } from "./format.ts";
+import { formatCount, formatDuration, formatMetric, formatShare, formatTimestamp } from "./format.ts";
 import { type Html, html } from "./html.ts";
-import { indicativeText } from "./indicative-text.ts";
-import type { RunFiles } from "./page.ts";
+import { dataTable, factTable } from "./table.ts";
 import { measuredText } from "./threshold-text.ts";
-import { unresponsiveText } from "./unresponsive-text.ts";
-
-export function headline({ samples, verdict }: RunFiles): Html {
-  const indicative = indicativeText(samples);
-  const warnings = [
-    ...verdict.outcome.notes.flatMap(({ kind, summary }) => (kind === "warning" ? [summary] : [])),
-    ...samples.environment.warnings,
-  ];
-  return html`<header>
-${statusBadge(verdict.outcome.status)} ${indicativeBadge(samples)}<span class="soft">${samples.run} · ${samples.environment.target} · ${samples.startedAt}</span>
-<h1>${verdict.headline}</h1>
-${reasons(verdict)}
-${(verdict.silentPhases ?? []).map((phase) => html`<p class="warning">${unresponsiveText(phase)}</p>`)}
-${verdict.interrupted ? html`<p class="warning">This run was interrupted, so its results are partial.</p>` : null}
-${indicative === null ? null : html`<p class="warning">These metrics are ${indicative}.</p>`}
-${warnings.map((text) => html`<p class="warning">${text}</p>`)}
-</header>`;
-}
 
 /** A badge for a run on a noisy host; otherwise null. */
 export function indicativeBadge(samples: Samples): Html | null {
   return isIndicativeOnly(samples) ? html`<span class="badge unknown">indicative only</span> ` : null;
-}
-
-/** Lists every reason for the outcome, unless the headline already shows the only one. */
-function reasons({ outcome, headline: title }: Verdict): Html | null {
-  if (outcome.reasons.every(({ summary }) => summary === title)) return null;
-  return html`${outcome.reasons.map(({ kind, summary }) => html`<p>${statusBadge(statusOf(kind))} ${summary}</p>`)}`;
 }
 
 const BADGE_CLASSES = { PASS: "valid", FAIL: "invalid", INCONCLUSIVE: "unknown" } as const;
@@ -61,50 +31,35 @@ export function badge(verdict: VerdictKind): Html {
   return statusBadge(CHECK_STATUS[verdict]);
 }
 
-function tile(value: string, label: string): Html {
-  return html`<div class="tile"><b>${value}</b><span>${label}</span></div>`;
-}
-
-/** The longest write outage. Omitted if no write was ever acknowledged, since there is then nothing to measure. */
-function outageTile({ outage, windows }: Samples, faults: number): Html | null {
-  if (outage !== null)
-    return tile(formatDuration(outage.endNs - outage.startNs), "longest write outage during or after the faults");
-  const wrote = windows.some(({ classes }) =>
-    classes.some((one) => OPERATIONS[one.class].request !== "get" && one.ok > 0),
-  );
-  return wrote ? tile("none", `write outage (faults injected: ${faults})`) : null;
-}
-
-export function tiles({ samples, verdict, events: log }: RunFiles): Html {
-  const passed = verdict.checks.filter((check) => check.verdict === "valid").length;
-  const worst = verdict.staleness.reduce<StalenessSummary | null>(
-    (a, b) => (a === null || b.worstNs > a.worstNs ? b : a),
-    null,
-  );
-  const faults = log.filter((event) => event.kind === "fault-injected").length;
-  return html`<div class="tiles">
-${tile(`${passed} of ${verdict.checks.length}`, "consistency checks passed")}
-${outageTile(samples, faults)}
-${worst === null ? null : tile(formatDuration(worst.worstNs), `worst staleness of a serializable read (${formatCount(worst.worstRevisions)} revisions)`)}
-${tile(formatDuration(samples.startLag.p99Ns), "scheduling delay of the load generator (p99)")}
-</div>`;
-}
-
 export function thresholdBadge({ verdict }: Pick<ThresholdResult, "verdict">): Html {
   return statusBadge(THRESHOLD_STATUS[verdict]);
 }
 
-/** The table of thresholds; null if the plan has none. */
-export function thresholds({ thresholds: results = [] }: Verdict): Html | null {
+/** The table of thresholds, the missed ones first; null if the plan has none. */
+export function thresholds(samples: Samples, verdict: Verdict): Html | null {
+  const { thresholds: results = [] } = verdict;
   if (results.length === 0) return null;
-  const rows = results.map(
-    (one) =>
-      html`<tr><td class="name">${thresholdBadge(one)}</td><td class="name"><code>${one.text}</code></td><td>${measuredText(one)}</td></tr>
-`,
+  const metrics = metricsOf(samples, verdict);
+  const rank = ({ verdict: result }: ThresholdResult): number => ["missed", "inconclusive", "met"].indexOf(result);
+  const rows = results
+    .toSorted((a, b) => rank(a) - rank(b))
+    .map((one) => {
+      // A threshold ranks timeouts as the slowest requests, so its value can differ from the one in the other tables.
+      const metric = metrics.find(({ name }) => name === standardName(one.figure));
+      const countsTimeouts = metric?.unit === "ns" && one.value !== null && one.samples > metric.samples;
+      const note = countsTimeouts ? ` with timeouts; ${formatMetric(metric)} without` : "";
+      return [
+        html`${thresholdBadge(one)} <code>${one.text}</code>`,
+        html`${measuredText(one)}<span class="soft">${note}</span>`,
+      ];
+    });
+  return dataTable(
+    [
+      { title: "threshold", kind: "name" },
+      { title: "measured", kind: "text" },
+    ],
+    rows,
   );
-  return html`<h2 id="thresholds">Thresholds</h2>
-<div class="scroll"><table class="wrap"><thead><tr><th></th><th class="name">threshold</th><th>measured</th></tr></thead><tbody>
-${rows}</tbody></table></div>`;
 }
 
 /**
@@ -116,50 +71,39 @@ const AS_LINEARIZABLE: Readonly<Record<VerdictKind, string>> = {
   unknown: "Whether they were linearizable in this run is inconclusive.",
 };
 
-export function staleness(verdict: Verdict): Html {
-  if (verdict.staleness.length === 0) return html`<p>The run had no serializable reads.</p>`;
-  const rows = verdict.staleness.map(
-    (one) =>
-      html`<tr><td>${one.window}</td><td>${one.member}</td><td>${formatCount(one.reads)}</td><td>${formatCount(one.stale)}</td><td>${formatShare(one.stale, one.reads)}</td><td>${formatDuration(one.stale === 0 ? null : one.worstNs)}</td><td>${formatCount(one.worstRevisions)}</td></tr>
-`,
+/** Null if the run had no serializable reads. */
+export function staleness(verdict: Verdict): Html | null {
+  if (verdict.staleness.length === 0) return null;
+  const table = dataTable(
+    [
+      { title: "window and member", kind: "name" },
+      "reads",
+      "stale",
+      "% stale",
+      "max staleness",
+      "max revisions behind",
+    ],
+    verdict.staleness.map((one) => [
+      `${one.window}, ${one.member}`,
+      formatCount(one.reads),
+      formatCount(one.stale),
+      formatShare(one.stale, one.reads),
+      formatDuration(one.stale === 0 ? null : one.worstNs),
+      formatCount(one.worstRevisions),
+    ]),
   );
-  return html`<p>A read is stale if any client had seen a newer revision before the read started. That is not a violation:
+  return html`<p class="soft after">A serializable read is stale if any client had seen a newer revision before it started. That is not a violation:
 serializable reads trade freshness for not needing a quorum. ${AS_LINEARIZABLE[verdict.serializableAsLinearizable]}</p>
-<div class="scroll"><table><thead><tr><th>window</th><th>member</th><th>reads</th><th>stale</th><th>% stale</th><th>max staleness</th><th>max revisions behind</th></tr></thead><tbody>
-${rows}</tbody></table></div>`;
+${table}`;
 }
 
-export function checks(verdict: Verdict): Html {
-  return html`${verdict.checks.map(
-    (
-      check,
-    ) => html`<h3>${badge(check.verdict)} ${CHECK_KINDS.find(({ name }) => name === check.check)?.label ?? check.label ?? check.check}</h3>
-<p>${check.summary} <span class="soft">(${formatDuration(check.tookMs * 1e6)})</span></p>
-${findings(check)}`,
-  )}`;
-}
-
-function findings(check: CheckResult): Html | null {
-  if (check.findings.length === 0) return null;
-  const hidden = check.findingsTotal - check.findings.length;
-  return html`<ul>${check.findings.map(
-    (
-      finding,
-    ) => html`<li>${finding.text}${finding.operations.length > 0 ? html` <span class="soft">operations ${finding.operations.join(", ")} in history.jsonl.gz</span>` : null}</li>
-`,
-  )}${hidden > 0 ? html`<li class="soft">and ${formatCount(hidden)} more</li>` : null}</ul>`;
-}
-
+/** Every event but the measurements of faults, which have tables of their own. */
 export function events(log: readonly RunEvent[]): Html {
-  const rows = log.map(
-    (event) => html`<tr><td>${formatTimestamp(event.atNs)}</td><td class="text">${eventText(event)}</td></tr>
-`,
-  );
-  return html`<div class="scroll"><table><thead><tr><th>time</th><th class="text">event</th></tr></thead><tbody>
-${rows}</tbody></table></div>`;
+  const listed = log.filter(({ kind }) => kind !== "fault-measured" && kind !== "round-trips");
+  return html`<div class="events">${factTable(listed.map((event) => [formatTimestamp(event.atNs), eventText(event)]))}</div>`;
 }
 
-export function environment({ plan, samples }: RunFiles): Html {
+export function environment(plan: Plan, samples: Samples): Html {
   const { environment } = samples;
   const build = labelledBuildText(environment);
   const rows: readonly (readonly [string, string])[] = [
@@ -178,11 +122,7 @@ export function environment({ plan, samples }: RunFiles): Html {
     ["dropped requests", formatCount(samples.unsent)],
     ["seed", String(plan.seed)],
   ];
-  return html`<div class="scroll"><table><tbody>
-${rows.map(
-  ([name, value]) => html`<tr><td>${name}</td><td class="text">${value}</td></tr>
-`,
-)}</tbody></table></div>
-<p>To reproduce this run:</p><pre>${samples.command}</pre>
+  return html`${factTable(rows)}
+<p class="after">To reproduce this run:</p><pre>${samples.command}</pre>
 <details><summary>Plan</summary><pre>${JSON.stringify(plan, null, 2)}</pre></details>`;
 }

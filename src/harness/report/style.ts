@@ -60,8 +60,6 @@ code, pre { font: 13px/1.5 ui-monospace, SFMono-Regular, Menlo, Consolas, monosp
 pre { background: var(--card); border: 1px solid var(--line); border-radius: 8px; padding: 10px 12px; overflow-x: auto; }
 pre.log { white-space: pre-wrap; overflow-wrap: anywhere; font-size: 12px; max-height: 480px; overflow-y: auto; }
 pre.log b { font-weight: 600; color: var(--soft); }
-.lanes text { font-size: 11px; fill: currentColor; } .lanes .grid { stroke: currentColor; opacity: .12; }
-.lanes .led { fill: var(--get-linearizable); } .lanes .hit { fill: var(--fault); opacity: .22; } .lanes .loss { fill: var(--fault); }
 code { overflow-wrap: anywhere; }
 details { margin: 8px 0; } summary { cursor: pointer; }
 ul { margin: 4px 0 12px; padding-left: 20px; }

@@ -4,6 +4,7 @@ import { FINAL_PHASE } from "../model/history.ts";
 import type { Samples } from "../model/samples.ts";
 import type { Verdict } from "../model/verdict.ts";
 import { faultSpans } from "./chart-parts.ts";
+import { clip } from "./format.ts";
 import { incidentsOf } from "./incidents/incidents.ts";
 import type { Axis, Band, Mark } from "./plot/model.ts";
 
@@ -15,8 +16,10 @@ interface TimedRun {
 
 /** The axis covers the load, and every violation and crash after it. */
 export function timeAxis({ events, samples, verdict }: TimedRun): Axis {
-  const alerts = incidentsOf(verdict, events).flatMap(({ id, number, title, atNs }): Mark[] =>
-    atNs === null ? [] : [{ at: atNs, kind: "alert", label: `${number}. ${title}`, target: id }],
+  const alerts = incidentsOf(verdict, events).flatMap(({ id, number, title, finding, similar }) =>
+    [finding, ...similar].flatMap(({ atNs }): Mark[] =>
+      atNs === null ? [] : [{ at: atNs, kind: "alert", label: `${number}. ${clip(title, 60)}`, target: id }],
+    ),
   );
   const load = events.filter((event) => "phase" in event && event.phase !== FINAL_PHASE);
   const last = load.at(-1);

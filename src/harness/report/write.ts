@@ -2,11 +2,9 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { RUN_FILES, readEvents, readPlan, readSamples, readVerdict } from "../history/run-files.ts";
-import { charts } from "./charts.ts";
+import { readIncidents } from "./incidents/details.ts";
 import { type LeaseEvidence, readLeaseEvidence } from "./lease-evidence.ts";
 import { page } from "./page.ts";
-import { renderChart } from "./render.ts";
-import { pageScripts } from "./scripts.ts";
 
 /**
  * Writes report.html from the files in `folder`, and returns its path. Pass `leases` if `readLeaseEvidence` has already
@@ -20,8 +18,7 @@ export async function writeReport(folder: string, leases?: LeaseEvidence | null)
     verdict: readVerdict(folder),
     leases: leases === undefined ? await readLeaseEvidence(folder) : leases,
   };
-  const rendered = await Promise.all(charts(run.samples, run.events).map(renderChart));
   const path = join(folder, RUN_FILES.report);
-  writeFileSync(path, page(run, rendered, pageScripts()));
+  writeFileSync(path, page({ ...run, incidents: await readIncidents(folder, run) }));
   return path;
 }

@@ -551,3 +551,41 @@ test("a distribution's buckets are contiguous and count every latency", () => {
     assert.equal(count, inside.length);
   }
 });
+
+test("the timeline has every measured operation once, in a bucket of its own phase", () => {
+  const on = (member: string, record: HistoryRecord): HistoryRecord => ({ ...record, member }) as HistoryRecord;
+  const { timeline, overview, total } = samplesOf(input(FAULT), [
+    on("n10", operation("most", 0, MS, get(true))),
+    // A closed loop can start a request just after its phase has ended.
+    on("n2", operation("most", 2.001 * SECOND, 10 * MS, get(true))),
+    operation("warm-up", 3 * SECOND, MS, get(false), "failed"),
+    ...puts(() => false),
+    on("n2", operation("steady", 8 * SECOND, 2 * SECOND, get(false), "timeout")),
+  ]);
+  const { members, reasons, buckets = [] } = timeline ?? {};
+  assert.deepEqual([members, reasons], [["n1", "n2", "n10"], [DEADLINE_REASON]]);
+  assert.deepEqual([buckets.length, buckets[7]?.endNs, buckets[8]?.startNs], [48, 2 * SECOND, 4 * SECOND]);
+  const { classes, latencyRow, latencies } = buckets[7] ?? {};
+  assert.deepEqual(classes, { "get-serializable": { ok: 1, errors: 0, p50Ns: 10 * MS, p99Ns: 10 * MS } });
+  assert.deepEqual([latencyRow, latencies], [42, [1]]);
+  const sum = (of: (bucket: (typeof buckets)[number]) => readonly number[]): number =>
+    buckets.flatMap(of).reduce((a, b) => a + b, 0);
+  assert.deepEqual(
+    [sum((one) => one.latencies), sum((one) => one.members.map(({ ok }) => ok)), sum((one) => one.errors)],
+    [total?.requests?.ok, 102, 1],
+  );
+  assert.deepEqual([buckets[24]?.errors, buckets[24]?.members[1]?.errors], [[1], 1]);
+  assert.deepEqual([overview?.phases, overview?.requests?.ok, overview?.requests?.perSecond], [["steady"], 100, 10]);
+});
+
+test("the timeline keeps the most frequent reasons, and counts the rest together", () => {
+  const failures = Array.from({ length: 9 }, (_, kind) => kind).flatMap((kind) =>
+    Array.from({ length: kind + 1 }, () => {
+      const outcome = { kind: "failed", reason: `error ${kind}` };
+      return { ...operation("steady", 4 * SECOND, MS, get(false)), outcome } as HistoryRecord;
+    }),
+  );
+  const { reasons, buckets } = samplesOf(input([]), failures).timeline ?? {};
+  assert.deepEqual(reasons, ["error 8", "error 7", "error 6", "error 5", "error 4", "other errors"]);
+  assert.deepEqual(buckets?.[8]?.errors, [9, 8, 7, 6, 5, 10]);
+});

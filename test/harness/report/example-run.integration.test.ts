@@ -24,12 +24,12 @@ test("re-checking and re-rendering the example run reproduces its stored verdict
   assert.ok(first < 0 && now.length === then.length, `the report differs: ${ADVICE}\n${difference}`);
 });
 
-/** The report's lines with its scripts decompressed, since gzip output differs between Node versions. */
+/** The report's lines with its plots' data decompressed, since gzip output differs between Node versions. */
 function linesOfPage(run: string): string[] {
   const page = readFileSync(join(run, RUN_FILES.report), "utf8");
-  const unpacked = page.replace(/(?<=id="packed-scripts">)\[.*?\](?=<)/, (list) =>
-    (JSON.parse(list) as string[]).map((script) => gunzipSync(Buffer.from(script, "base64")).toString()).join("\n"),
+  const unpacked = page.replace(/(?<=data-plots=")[^"]+/g, (data) =>
+    gunzipSync(Buffer.from(data, "base64")).toString(),
   );
-  assert.notEqual(unpacked, page, "the report embeds its scripts");
+  assert.notEqual(unpacked, page, "the report embeds its plots' data");
   return unpacked.split("\n");
 }

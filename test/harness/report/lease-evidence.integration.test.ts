@@ -176,7 +176,11 @@ test("losses without a fault, a leader or a log are shown as well", async () => 
   const evidence = await readLeaseEvidence(folder);
   assert.ok(evidence !== null);
   assert.deepEqual([evidence.lostTotal, evidence.episodes[0]?.fault, evidence.revoked], [1, null, null]);
-  assert.ok(leaseSection(evidence).markup.includes("1 lost before any fault"));
+  assert.ok(
+    leaseSection(evidence, { id: "time", unit: "time", from: 0, to: 20 * S }).markup.includes(
+      "1 lost before any fault",
+    ),
+  );
   assert.match(leaseLines(evidence).join("\n"), /lost {5}1 before any fault/);
 });
 

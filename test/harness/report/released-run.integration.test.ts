@@ -12,6 +12,7 @@ import { readVerdict } from "../../../src/harness/history/run-files.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { writeReport } from "../../../src/harness/report/write.ts";
 import { checkRunFolder } from "../../../src/harness/run/evaluate.ts";
+import { legendOf, textOf } from "./pages.ts";
 
 const RELEASED = "test/harness/report/released-run";
 const folder = mkdtempSync(join(tmpdir(), "faultline-released-"));
@@ -24,7 +25,8 @@ test("a released run's report is rendered from its unmodified files", async () =
   assert.equal(verdict.checks.length, 6);
   for (const text of [verdict.headline, ...verdict.checks.map((check) => check.summary)])
     assert.ok(page.includes(text), `the report contains: ${text}`);
-  for (const id of ["throughput", "latency", "errors"]) assert.ok(page.includes(`data-chart="${id}"><svg`), id);
+  for (const id of ["throughput", "latency-p50", "errors"]) assert.notDeepEqual(legendOf(page, id), [], id);
+  assert.match(textOf(page), /Throughput [\d,.]+\/s .* Error rate [\d.]+ % .* by an earlier release/);
 });
 
 test("re-checking a released run gives the same verdict for every check", async () => {

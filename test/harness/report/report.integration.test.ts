@@ -1,39 +1,25 @@
-/** The HTML report of a run: escaping, content, order of sections, and interactive charts in Chromium. */
+/** The HTML report of a run: escaping, the first screen, charts and tables. */
 import assert from "node:assert/strict";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { amendVerdict } from "../../../src/harness/checks/verdict.ts";
-import { writeEvents, writePlan, writeSamples, writeVerdict } from "../../../src/harness/history/run-files.ts";
+import { evaluateRunThresholds, readThresholds } from "../../../src/harness/metrics/thresholds.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
-import type { OperationClass } from "../../../src/harness/model/operations.ts";
-import { charts } from "../../../src/harness/report/charts.ts";
+import type { Samples } from "../../../src/harness/model/samples.ts";
 import { formatDuration, formatRate, formatShare } from "../../../src/harness/report/format.ts";
 import { embeddedJson, html } from "../../../src/harness/report/html.ts";
-import { tiles } from "../../../src/harness/report/sections.ts";
-import { writeReport } from "../../../src/harness/report/write.ts";
 import { exampleRun, HOSTILE } from "./example.ts";
-import { inBrowser, NO_BROWSER } from "./in-browser.ts";
+import { legendOf, pageOf, plotsOf, sectionOf, textOf } from "./pages.ts";
+import { failedCheck, partitionedRun, S } from "./partitioned-run.ts";
 import { onlyOwnScripts } from "./scripts-of-page.ts";
 
-const folders: string[] = [];
-after(() => {
-  for (const folder of folders) rmSync(folder, { recursive: true, force: true });
-});
+const CAVEATS = { notExercised: ["Bookmarkable", "Resumable"], unchecked: ["Key k3 timed out."] };
+const { records: _, ...RUN } = partitionedRun([
+  failedCheck("watch", [], { verdict: "valid", summary: "In order.", ...CAVEATS }),
+]);
+const PAGE = await pageOf(RUN);
 
-async function report(text = exampleRun().verdict.headline): Promise<string> {
-  return await render(exampleRun(text));
-}
-
-async function render(run: ReturnType<typeof exampleRun>): Promise<string> {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-report-"));
-  folders.push(folder);
-  writePlan(folder, run.plan);
-  writeEvents(folder, run.events);
-  writeSamples(folder, run.samples);
-  writeVerdict(folder, run.verdict);
-  return await writeReport(folder);
+function headerOf(page: string): string {
+  return textOf(/<header>[\s\S]*<\/header>/.exec(page)?.[0] ?? "");
 }
 
 test("a template escapes every value that is not Html", () => {
@@ -44,7 +30,7 @@ test("a template escapes every value that is not Html", () => {
 });
 
 test("hostile keys, values and log lines are escaped, and cannot add or close a script element", async () => {
-  const page = readFileSync(await report(HOSTILE), "utf8");
+  const page = await pageOf(exampleRun(HOSTILE));
   onlyOwnScripts(page);
   assert.equal(/<script>alert|<b>bold/.test(page), false);
 });
@@ -52,26 +38,87 @@ test("hostile keys, values and log lines are escaped, and cannot add or close a 
 test("a warning of the outcome is in the page's header", async () => {
   const run = exampleRun();
   const verdict = amendVerdict(run.verdict, [{ subject: "error rate of put", kind: "warning", summary: "unchecked" }]);
-  const [header = ""] = readFileSync(await render({ ...run, verdict }), "utf8").split("</header>");
+  const [header = ""] = (await pageOf({ ...run, verdict })).split("</header>");
   assert.ok(header.includes('<p class="warning">unchecked</p>'));
 });
 
-test("every chart is embedded as static SVG that uses the page's colours", async () => {
-  const page = readFileSync(await report(), "utf8");
-  const run = exampleRun();
-  const all = charts(run.samples, run.events);
-  assert.deepEqual(
-    all.map((chart) => chart.id),
-    ["throughput", "latency", "errors", "distribution-before", "distribution-during", "distribution-after"],
+test("the first screen has the outcome, the open loop's metrics and both read modes", () => {
+  assert.match(
+    headerOf(PAGE),
+    new RegExp(
+      [
+        "^PASS .* All checks passed: watch",
+        "Throughput 371/s 3,712 succeeded p99 latency 9.00 ms p50 1.92 ms",
+        "Error rate 7.20 % 128 failed, 160 unknown Longest outage 1.21 s no write from 4.999 s",
+        "reads linearizable serializable throughput 160/s 80/s p50 .* max staleness – 1.77 s closed-loop max – 600/s",
+        "Measured over phase steady .open loop, 10.0 s, faults included",
+      ].join(" "),
+    ),
   );
-  for (const { id } of all) {
-    const svg = new RegExp(`data-chart="${id}"><svg[\\s\\S]*?</svg>`).exec(page)?.[0] ?? "";
-    assert.ok(svg.includes("var(--get-serializable)"), `${id} plots its classes`);
-    assert.ok(svg.includes("currentColor"), `${id} inherits the page's text colour`);
-    assert.equal(/="(black|#000|#000000)"/.test(svg), false, `${id} has no hard-coded black`);
-    assert.ok(page.includes(`id="spec-${id}"`));
-  }
-  assert.ok(page.length < 900_000, `the page stays small (${page.length})`);
+});
+
+test("the longest outage has one value on the page, although the fault also measured it", () => {
+  const values = [...textOf(PAGE).matchAll(/longest (?:write )?outage ([\d.]+ s)/gi)].map((match) => match[1]);
+  assert.deepEqual(values, ["1.21 s", "1.21 s"]);
+});
+
+test("without faults the outage is still measured, and a run that only reads makes no claim about writes", async () => {
+  const tileWith = async (changes: Partial<NonNullable<Samples["overview"]>>): Promise<string | undefined> => {
+    const overview = { ...(RUN.samples.overview as NonNullable<Samples["overview"]>), ...changes };
+    const header = headerOf(await pageOf({ ...RUN, samples: { ...RUN.samples, outage: null, overview } }));
+    return /Longest outage (.*?) reads? /.exec(header)?.[1];
+  };
+  assert.equal(await tileWith({}), "1.21 s no write from 4.999 s");
+  const classes = RUN.samples.overview?.classes.filter((one) => one.class !== "put") ?? [];
+  assert.equal(await tileWith({ classes, writeOutage: null, outageNs: 8e6 }), "8.00 ms no successful");
+});
+
+test("the table of contents lists exactly the sections that the run has", () => {
+  const links = [...(/<nav.*<\/nav>/.exec(PAGE)?.[0] ?? "").matchAll(/href="#([^"]+)"/g)].map((match) => match[1]);
+  assert.deepEqual(
+    links,
+    [...PAGE.matchAll(/<h2 id="([^"]+)"/g)].map((match) => match[1]),
+  );
+  assert.ok(links.includes("members") && !links.includes("violations") && !links.includes("thresholds"));
+  const ids = [...PAGE.matchAll(/ id="([^"]+)"/g)].map((match) => match[1]);
+  assert.equal(new Set(ids).size, ids.length, "ids are unique");
+});
+
+test("the checks say what they did not cover, and which ones the run did not use", () => {
+  const text = textOf(sectionOf(PAGE, "checks"));
+  assert.match(text, /Not exercised: Bookmarkable, Resumable Not checked: Key k3 timed out\./);
+  assert.match(text, /Not used in this run: linearizable , serializable , (?!watch)/);
+});
+
+test("charts show errors by reason, closed-loop phases and members, and their legends only what they draw", () => {
+  assert.deepEqual(legendOf(PAGE, "errors"), ["client timeout", "unavailable: etcdserver: no leader"]);
+  assert.deepEqual(legendOf(PAGE, "throughput"), ["linearizable get", "serializable get", "put"]);
+  assert.deepEqual(legendOf(PAGE, "throughput-closed"), ["serializable get"]);
+  const plot = plotsOf(PAGE).find(({ id }) => id === "member-errors");
+  assert.equal(plot?.kind, "lines");
+  const failing = plot.series.filter(({ points }) => points.some(([ns, share]) => ns > 6.5 * S && share));
+  assert.deepEqual(
+    failing.map(({ label }) => label),
+    ["n1"],
+  );
+  assert.ok(PAGE.length < 200_000, `the page stays small (${PAGE.length})`);
+});
+
+test("a missed latency threshold is drawn in its chart, and says why it differs from the table", async () => {
+  const { thresholds: parsed } = readThresholds({
+    ...RUN.plan,
+    thresholds: ["put.run.p50 < 1ms", "put.steady.p50 < 1s"],
+  });
+  const page = await pageOf({
+    ...RUN,
+    verdict: { ...RUN.verdict, thresholds: evaluateRunThresholds(parsed, RUN.samples, RUN.verdict) },
+  });
+  const limits = plotsOf(page).flatMap((plot) => (plot.kind === "lines" ? (plot.limits ?? []) : []));
+  assert.deepEqual(limits, [{ from: S, to: 12 * S, label: "put.run.p50 < 1ms", value: 1e6 }]);
+  assert.match(
+    textOf(sectionOf(page, "thresholds")),
+    /FAIL put.run.p50 < 1ms 6.60 ms \(n = 1,472\) with timeouts; 6.01 ms without PASS put.steady.p50 < 1s [^w]*$/,
+  );
 });
 
 test("if no request succeeded the report warns at the top, and its charts still have axis labels", async () => {
@@ -79,15 +126,13 @@ test("if no request succeeded the report warns at the top, and its charts still 
   const refused = { ok: 0, failed: 50, p50Ns: null, p99Ns: null };
   const samples = { ...run.samples, series: run.samples.series.map((point) => ({ ...point, ...refused })) };
   const silentPhases = [{ phase: "steady", requests: 900, answered: 0, reason: "no space" }];
-  const page = readFileSync(await render({ ...run, samples, verdict: { ...run.verdict, silentPhases } }), "utf8");
+  const page = await pageOf({ ...run, samples, verdict: { ...run.verdict, silentPhases } });
   const warning = page.indexOf(
     "None of 900 requests succeeded in phase &quot;steady&quot;; most frequent error: no space",
   );
   assert.ok(warning > 0 && warning < page.indexOf('class="tiles"'), "before any metric");
-  const axes = [...page.matchAll(/aria-label="Y-axis titled '([^']*)'[^"]* from (\S+) to (\S+)"/g)];
-  assert.equal(axes.length, 6);
-  const number = (text = ""): number => Number.parseFloat(text.replaceAll(",", ""));
-  for (const [, title, from, to] of axes) assert.ok(number(to) > number(from), `${title}: ${from} to ${to}`);
+  assert.match(textOf(sectionOf(page, "time")), / 0 0\.2\/s .* 1\/s /);
+  assert.doesNotMatch(sectionOf(page, "time"), /NaN|Infinity|id="latency"/);
 });
 
 test("thresholds come first, then checks, charts, fault effects and intervals", async () => {
@@ -103,16 +148,13 @@ test("thresholds come first, then checks, charts, fault effects and intervals", 
       { name: "new leader after", value: 1.4e9, unit: "ns" },
     ],
   };
-  const page = readFileSync(
-    await render({ ...run, events: [...run.events, measured], verdict: { ...run.verdict, thresholds } }),
-    "utf8",
-  );
+  const page = await pageOf({ ...run, events: [...run.events, measured], verdict: { ...run.verdict, thresholds } });
   const places = ["thresholds", "checks", "throughput", "faults", "intervals"].map((id) => page.indexOf(`id="${id}"`));
   assert.ok(
     places.every((place, i) => place > (places[i - 1] ?? 0)),
     `${places}`,
   );
-  assert.match(page, /<td>partition<\/td><td>16\.000 s<\/td><td>5\.00 s<\/td>/);
+  assert.match(textOf(sectionOf(page, "faults")), /partition 16\.000 s 5\.00 s/);
   assert.match(page, /blocked <b>1\.25 MB<\/b> · new leader after <b>1\.40 s<\/b>/);
 });
 
@@ -120,10 +162,7 @@ test("metrics from a noisy host are marked indicative only, and stale serializab
   const run = exampleRun();
   const pageWith = async (p99Ns: number): Promise<string> => {
     const samples = { ...run.samples, startLag: { ...run.samples.startLag, p99Ns } };
-    return readFileSync(
-      await render({ ...run, samples, verdict: { ...run.verdict, verdict: "valid", checks: [] } }),
-      "utf8",
-    );
+    return await pageOf({ ...run, samples, verdict: { ...run.verdict, verdict: "valid", checks: [] } });
   };
   const busy = await pageWith(13e6);
   assert.match(busy, /indicative only<\/span>/);
@@ -135,19 +174,6 @@ test("metrics from a noisy host are marked indicative only, and stale serializab
   assert.match(quiet, /some of them were not linearizable/);
 });
 
-test("a run that only reads ranges makes no claim about write outages", () => {
-  const run = { ...exampleRun(), leases: null };
-  const tilesOf = (name: OperationClass): string => {
-    const windows = run.samples.windows.map((window) => ({
-      ...window,
-      classes: window.classes.filter((one) => one.class === name),
-    }));
-    return tiles({ ...run, samples: { ...run.samples, windows, outage: null } }).markup;
-  };
-  assert.match(tilesOf("put"), /write outage/);
-  assert.doesNotMatch(tilesOf("range"), /write outage/);
-});
-
 test("numbers are rounded for display, and absent ones shown as a dash", () => {
   assert.equal(formatDuration(null), "–");
   assert.equal(formatDuration(312_400), "312 µs");
@@ -156,38 +182,4 @@ test("numbers are rounded for display, and absent ones shown as a dash", () => {
   assert.equal(formatRate(12345.6), "12,346/s");
   assert.equal(formatShare(1, 1_000_000), "<0.01 %");
   assert.equal(formatShare(0, 0), "–");
-});
-
-test("Chromium opens the report from disk without errors, and a chart becomes interactive on hover", {
-  skip: NO_BROWSER,
-}, async () => {
-  await inBrowser(await report(HOSTILE), { width: 1280, dark: false }, async (page) => {
-    assert.equal(await page.evaluate("document.querySelectorAll('.chart svg').length"), 6);
-    await page.evaluate("document.querySelector('#throughput .chart').scrollIntoView({ block: 'center' })");
-    const hover = async (selector: string): Promise<void> => {
-      const [x, y] = (await page.evaluate(
-        `(({ x, y, width, height }) => [x + width / 2, y + height / 2])(document.querySelector("${selector}").getBoundingClientRect())`,
-      )) as [number, number];
-      await page.movePointer(x, y);
-    };
-    await hover("#throughput .chart");
-    await page.until("document.querySelector('#throughput [data-live=true] svg') !== null");
-    // The fault's band, whose position depends on the width of the legend.
-    await hover("#throughput .mark-rect path");
-    await page.until("document.querySelector('.tip') !== null");
-    const shots = process.env["FAULTLINE_SCREENSHOTS"];
-    if (shots !== undefined) writeFileSync(join(shots, "report-live.png"), await page.screenshot());
-  });
-});
-
-test("labels of leader changes in quick succession are shortened to fit", async () => {
-  const run = exampleRun();
-  const [startNs, endNs] = [run.samples.windows[0]?.startNs ?? 0, run.samples.windows.at(-1)?.endNs ?? 0];
-  const leaders = [0.1, 0.3, 0.35, 0.351].map((share, i): RunEvent => {
-    return { atNs: Math.round(startNs + share * (endNs - startNs)), kind: "leader", member: `m${i}`, term: i };
-  });
-  const events = [...run.events.filter(({ kind }) => kind !== "leader"), ...leaders];
-  const page = readFileSync(await render({ ...run, events }), "utf8");
-  const svg = /data-chart="throughput"><svg[\s\S]*?<\/svg>/.exec(page)?.[0] ?? "";
-  assert.deepEqual(svg.match(/(?<=>)m\d[^<]*(?=<\/text>)/g), ["m0 leads term 0", "m1", "m3 leads term 3"]);
 });

@@ -1,6 +1,8 @@
 /** Lists what went wrong in a run at some moment: one incident per class of anomaly, and one per crash signature. */
+import { CHECK_KINDS } from "../../checks/catalogue.ts";
 import type { RunEvent } from "../../model/events.ts";
 import type { CheckResult, Finding, Verdict } from "../../model/verdict.ts";
+import { shapeOf } from "../text-shape.ts";
 
 export interface Incident {
   /** The id of its element in the report. */
@@ -14,7 +16,7 @@ export interface Incident {
   readonly check: CheckResult | null;
   /** The earliest occurrence. */
   readonly finding: Finding;
-  /** Further findings that differ from `finding` only in their numbers. */
+  /** Further crashes with the same signature, or further findings of a check that does not classify them. */
   readonly similar: readonly Finding[];
 }
 
@@ -22,36 +24,50 @@ export interface Incident {
 export function incidentsOf({ checks }: Pick<Verdict, "checks">, events: readonly RunEvent[]): readonly Incident[] {
   const violations = checks
     .filter(({ verdict }) => verdict === "invalid")
-    .flatMap((check) =>
-      groups(check.findings).map(([finding, ...similar]) => {
-        return { title: finding.class ?? `${check.label ?? check.check} violation`, check, finding, similar };
-      }),
-    );
+    .flatMap((check) => {
+      // A finding with a class already stands for all of its kind. The others are grouped by the rule that they name.
+      const ruleOf = ({ rule, text }: Finding): string | undefined =>
+        rule ?? check.rules?.find((one) => text.startsWith(one));
+      return groupBy(check.findings, (one) => (one.class === undefined ? ruleOf(one) : one)).map(
+        ([first, ...similar]) => {
+          const rule = ruleOf(first);
+          const finding = rule === undefined ? first : { ...first, rule };
+          return { title: finding.class ?? `${check.check} violation`, check, finding, similar };
+        },
+      );
+    });
   const exits = events.flatMap((event) => (event.kind === "member-exited" && event.crashed ? [event] : []));
-  const crashes = groups(
-    exits.map(({ member, reason, atNs }) => {
-      return { member, atNs, operations: [], text: `${member} crashed${reason === undefined ? "" : `: ${reason}`}` };
-    }),
-  ).map(([finding, ...similar]) => ({ title: `${finding.member} crashed`, check: null, finding, similar }));
+  const crashes = groupBy(exits, ({ reason }) => shapeOf(reason ?? "")).map(([first, ...rest]) => {
+    const findingOf = ({ member, reason, atNs }: typeof first): Finding => {
+      return { text: `${member} crashed${reason === undefined ? "" : `: ${reason}`}`, operations: [], atNs };
+    };
+    return {
+      title: rest.length === 0 ? `${first.member} crashed` : "crash",
+      check: null,
+      finding: findingOf(first),
+      similar: rest.map(findingOf),
+    };
+  });
   const time = ({ atNs }: Finding): number => atNs ?? Number.MAX_SAFE_INTEGER;
   return [...violations, ...crashes]
     .sort((a, b) => time(a.finding) - time(b.finding))
     .map((one, i) => ({ ...one, id: `incident-${i + 1}`, number: i + 1, atNs: one.finding.atNs }));
 }
 
-/** A finding with a class already stands for all of its kind. Others, such as a plugin's, are grouped by their text. */
-function groups<Item extends Finding>(findings: readonly Item[]): readonly (readonly [Item, ...Item[]])[] {
-  const byShape = new Map<string | Item, [Item, ...Item[]]>();
-  for (const finding of findings) {
-    const shape = finding.class === undefined ? shapeOf(finding.text) : finding;
-    const group = byShape.get(shape);
-    if (group === undefined) byShape.set(shape, [finding]);
-    else group.push(finding);
+function groupBy<Item>(
+  items: readonly Item[],
+  keyOf: (item: Item) => unknown,
+): readonly (readonly [Item, ...Item[]])[] {
+  const groups = new Map<unknown, [Item, ...Item[]]>();
+  for (const item of items) {
+    const group = groups.get(keyOf(item));
+    if (group === undefined) groups.set(keyOf(item), [item]);
+    else group.push(item);
   }
-  return [...byShape.values()];
+  return [...groups.values()];
 }
 
-/** The text without its numbers, ids and units of time. */
-function shapeOf(text: string): string {
-  return text.replace(/\b[0-9a-f]{8,}\b|\d[\d.,]*(?: [mµ]?s\b)?/g, "0");
+/** A check's heading. That of a plugin's check is stored in its result. */
+export function checkLabel({ check, label }: CheckResult): string {
+  return CHECK_KINDS.find(({ name }) => name === check)?.label ?? label ?? check;
 }

@@ -47,7 +47,8 @@ export function overlaps(a: Range, b: Range): boolean {
 
 /** The path data of a rectangle over `range`. */
 export function box(view: Scale, range: Range, top: number, height: number): string {
-  const [left, right] = [xOf(view, range.from), xOf(view, range.to)];
+  const left = xOf(view, range.from);
+  const right = Math.max(left + 1, xOf(view, range.to));
   return `M${left} ${Number(top.toFixed(1))}H${right}v${Number(height.toFixed(1))}H${left}z`;
 }
 

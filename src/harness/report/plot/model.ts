@@ -114,7 +114,7 @@ export interface LanePlot extends Titled {
 
 export interface Lane {
   readonly label: string;
-  /** Each row's spans in ascending order of `from`. Spans that overlap in a row are drawn over each other. */
+  /** Each row's spans in ascending order of `from`. Those that overlap in the view are stacked. */
   readonly rows: readonly (readonly Span[])[];
 }
 

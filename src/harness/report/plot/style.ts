@@ -22,7 +22,7 @@ export const PLOT_STYLE: string = `
 }
 .plots { background: var(--card); border: 1px solid var(--line); border-radius: 8px; margin: 12px 0; }
 .plots.compact { display: grid; grid-template-columns: repeat(auto-fit, minmax(min(100%, 300px), 1fr)); }
-.plot { margin: 0; padding: 12px 24px 8px 16px; border: 0; border-radius: 0; background: none; --gutter: 60px; }
+.plot { margin: 0; padding: 12px 24px 8px 16px; border: 0; border-radius: 0; background: none; --gutter: 60px; scroll-margin-top: 40px; overflow-x: clip; }
 .plot + .plot { border-top: 1px solid var(--line); } .compact .plot { border: 0; }
 .plot figcaption { margin: 0; } .plot h3 { display: inline; color: var(--ink); margin-right: 6px; }
 .keys { display: flex; flex-wrap: wrap; gap: 0 16px; list-style: none; margin: 2px 0 10px; padding: 0; font-size: 13px; overflow-wrap: anywhere; }
@@ -41,7 +41,7 @@ export const PLOT_STYLE: string = `
 .canvas .curve, .canvas .dots { fill: none; stroke-width: 1.6; stroke-linejoin: round; stroke-linecap: round; }
 .canvas .dots { stroke-width: 5; } .canvas .dashed { stroke-dasharray: 3 4; }
 .of-bars path, .of-heat path { shape-rendering: crispEdges; }
-.canvas .spans { fill: currentColor; fill-opacity: .2; stroke: currentColor; stroke-width: 1; stroke-linecap: square; } .canvas .spans.dashed { fill-opacity: .05; }
+.canvas .spans { fill: currentColor; fill-opacity: .2; stroke: currentColor; stroke-width: 1; } .canvas .spans.dashed { fill-opacity: .05; }
 .canvas .span { padding-left: 4px; overflow: hidden; text-overflow: ellipsis; color: var(--ink); } .canvas .badged { padding-left: 12px; }
 .canvas .number { min-width: 16px; margin-left: -8px; border-radius: 8px; text-align: center; color: var(--badge-ink); }
 .canvas .y { right: 100%; max-width: calc(var(--gutter) + 10px); padding-right: 6px; margin-top: -8px; overflow: hidden; text-overflow: ellipsis; }
@@ -49,7 +49,7 @@ export const PLOT_STYLE: string = `
 .canvas .limit { transform: translateY(-100%); border-bottom: 1px dashed; color: var(--invalid); text-align: right; overflow: hidden; text-overflow: ellipsis; }
 .canvas .band { background: var(--band); min-width: 2px; }
 .canvas .note { border-left: 1px dashed var(--soft); } .canvas .alert { border-left: 2px solid var(--invalid); margin-left: -1px; z-index: 1; }
-.canvas .labels { height: 16px; } .canvas .labels > * { overflow: hidden; text-overflow: ellipsis; }
+.canvas .labels { height: 16px; } .canvas .labels > * { z-index: 2; padding-left: 4px; overflow: hidden; text-overflow: ellipsis; }
 .of-bands { color: var(--band-ink); font-weight: 600; } .of-alerts, .of-alerts a { color: var(--invalid); font-weight: 600; }
 .canvas .cursor { border-left: 1px solid var(--ink); opacity: .5; } .canvas .selection { background: var(--ink); opacity: .12; }
 .canvas .area > .focus { outline: 2px solid var(--ink); height: 10px; margin-top: -5px; min-width: 2px; }
@@ -62,7 +62,7 @@ export const PLOT_STYLE: string = `
   border: 1px solid var(--line); box-shadow: 0 2px 10px rgb(0 0 0 / 15%); }
 .tip.readout:empty { padding: 0; border: 0; } .readout b { float: right; margin-left: 16px; }
 @media (max-width: 700px) {
-  .plot { padding: 10px 14px 6px 8px; --gutter: 48px; } .zoom { padding: 6px 8px; font-size: 12px; } .zoom span { display: none; }
+  .plot { padding: 10px 18px 6px 8px; --gutter: 48px; } .zoom { padding: 6px 8px; font-size: 12px; } .zoom span { display: none; }
   .canvas .x > :nth-child(even):not(:first-child:nth-last-child(-n+4) ~ *) { display: none; }
 }
 @media print { .scripted .zoom { display: none; } }

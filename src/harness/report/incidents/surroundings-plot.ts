@@ -1,0 +1,129 @@
+/** Plots the steps of a counterexample to scale, among the operations around them. */
+import { clip, formatCount, formatDuration } from "../format.ts";
+import { type Html, html } from "../html.ts";
+import { plotGroup } from "../plot/figure.ts";
+import type { Axis, Key, Lane, Span } from "../plot/model.ts";
+import { type Step, stepOf } from "../step-text.ts";
+import { laneOf, roleOf, stepText } from "./counterexample.ts";
+import type { Proof } from "./details.ts";
+import { OTHERS_MAX, RELATED_MAX, type Surroundings } from "./surroundings.ts";
+
+const LANES_MAX = 16;
+
+/** In the order of drawing, so that the steps are on top. */
+const KINDS = ["elsewhere", "unsuccessful", "related", "doubtful", "other", "against", "wrong"] as const;
+const KEYS: Readonly<Record<(typeof KINDS)[number], Key>> = {
+  elsewhere: { label: "other keys", colour: "var(--quiet)" },
+  unsuccessful: { label: "other keys, error", colour: "var(--quiet-error)" },
+  related: { label: "same key", colour: "var(--put)" },
+  doubtful: { label: "same key, error", colour: "var(--put)", dashed: true },
+  other: { label: "step", colour: "var(--ink)" },
+  against: { label: "contradicted step", colour: "var(--get-linearizable)" },
+  wrong: { label: "anomaly", colour: "var(--invalid)" },
+};
+
+interface Entry {
+  readonly step: Step;
+  readonly lane: string;
+  readonly kind: (typeof KINDS)[number];
+  readonly badge?: string;
+}
+
+/**
+ * The plot in a `<details>` element, with `share` of the operations that were read; null if there are none. `around`
+ * has the run's faults and leader changes.
+ */
+export function surroundingsPlot(
+  id: string,
+  proof: Proof,
+  surroundings: Surroundings,
+  around: Pick<Axis, "bands" | "marks">,
+  share: number,
+): Html | null {
+  const related = surroundings.related.take(Math.floor(share * RELATED_MAX));
+  const others = surroundings.others.take(Math.floor(share * OTHERS_MAX));
+  const steps = proof.steps.map(
+    (step, i): Entry => ({ step, lane: laneOf(step), kind: roleOf(proof, i), badge: String(i + 1) }),
+  );
+  const entries = [
+    ...related.items.map(stepOf).map((step) => entryOf(step, "related")),
+    ...others.items.map(stepOf).map((step) => entryOf(step, "elsewhere")),
+  ];
+  const names = [...new Set([...steps, ...entries].map(({ lane }) => lane))];
+  const lanes = names.slice(0, LANES_MAX).sort((a, b) => a.localeCompare(b, "en", { numeric: true }));
+  const shown = entries.filter(({ lane }) => lanes.includes(lane));
+  if (shown.length === 0) return null;
+  const scope =
+    proof.keys.length === 0
+      ? `Every operation within ${formatDuration(others.reach)}`
+      : `Every operation on ${clip(proof.keys.join(", "), 120)} within ${formatDuration(related.reach)}, and every other within ${formatDuration(others.reach)},`;
+  const hidden = names.length > lanes.length ? ` ${names.length - lanes.length} more clients are not shown.` : "";
+  const plot = plotGroup(axisOf(id, proof.steps, shown, around), [
+    {
+      id,
+      title: "To scale",
+      caption: `${scope} of a step's call or return.${hidden}`,
+      kind: "lanes",
+      keys: KINDS.map((kind) => KEYS[kind]),
+      lanes: lanes.map((name) => laneWith(name, [...steps, ...shown])),
+    },
+  ]);
+  return html`<details class="surroundings"><summary>Zoom out to ${formatCount(shown.length)} surrounding operations</summary>
+${plot}</details>`;
+}
+
+function entryOf(step: Step, kind: "related" | "elsewhere"): Entry {
+  // An unknown write of the same key can explain a read, so it must not blend in with the other errors.
+  const error = kind === "related" ? "doubtful" : "unsuccessful";
+  return { step, lane: laneOf(step), kind: step.outcome === "ok" ? kind : error };
+}
+
+/** The axis holds every operation, and first shows the steps with as much time again around them. */
+function axisOf(
+  id: string,
+  steps: readonly Step[],
+  entries: readonly Entry[],
+  { bands = [], marks = [] }: Pick<Axis, "bands" | "marks">,
+): Axis {
+  const hull = (all: readonly Step[]): readonly [number, number] => [
+    Math.min(...all.map(({ startNs }) => startNs)),
+    Math.max(...all.map(({ endNs }) => endNs)),
+  ];
+  const [first, last] = hull(steps);
+  const marginNs = Math.max((last - first) / 2, 2e6);
+  const initial = { from: Math.max(0, first - marginNs), to: last + marginNs };
+  const [earliest, latest] = hull(entries.map(({ step }) => step));
+  const [from, to] = [Math.min(initial.from, earliest), Math.max(initial.to, latest)];
+  return {
+    id,
+    unit: "time",
+    from,
+    to,
+    initial,
+    bands: bands.filter((band) => band.from <= to && band.to >= from),
+    marks: marks.filter(({ at }) => at >= from && at <= to),
+  };
+}
+
+/** Each step gets a row of its own, and so does each kind of surrounding operation. */
+function laneWith(label: string, entries: readonly Entry[]): Lane {
+  const own = entries.filter(({ lane }) => lane === label).sort((a, b) => a.step.startNs - b.step.startNs);
+  const ofKind = (wanted: Entry["kind"]): readonly Span[] => own.filter(({ kind }) => kind === wanted).map(spanOf);
+  const steps = own.filter(({ badge }) => badge !== undefined).map((entry) => [spanOf(entry)]);
+  const rest = (["related", "doubtful", "elsewhere", "unsuccessful"] as const).map(ofKind);
+  return { label, rows: [...steps, ...rest] };
+}
+
+function spanOf({ step, kind, badge }: Entry): Span {
+  const { startNs, endNs, operation } = step;
+  const took = endNs > startNs ? [`took ${formatDuration(endNs - startNs)}`] : [];
+  const detail = [...(operation === undefined ? [] : [`operation ${operation}`]), ...took].join(", ");
+  return {
+    from: startNs,
+    to: endNs,
+    key: KINDS.indexOf(kind),
+    label: stepText(step),
+    ...(detail === "" ? {} : { detail }),
+    ...(badge === undefined ? {} : { badge }),
+  };
+}

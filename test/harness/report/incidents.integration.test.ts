@@ -1,0 +1,260 @@
+/** Violations and crashes in the report: counterexamples, their surroundings, logs, commands and size. */
+import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
+import { readFileSync, truncateSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import type { RunEvent } from "../../../src/harness/model/events.ts";
+import type { HistoryRecord } from "../../../src/harness/model/history.ts";
+import type { Finding } from "../../../src/harness/model/verdict.ts";
+import { INCIDENT_STYLE } from "../../../src/harness/report/incidents/style.ts";
+import type { Span } from "../../../src/harness/report/plot/model.ts";
+import { plotScript } from "../../../src/harness/report/plot/script.ts";
+import { PLOT_STYLE } from "../../../src/harness/report/plot/style.ts";
+import { writeReport } from "../../../src/harness/report/write.ts";
+import { HOSTILE } from "./example.ts";
+import { folderOf, pageOf, plotsOf, sectionOf, textOf } from "./pages.ts";
+import { failedCheck, MS, partitionedRun, S, STALE_READ, step } from "./partitioned-run.ts";
+import { onlyOwnScripts } from "./scripts-of-page.ts";
+
+const RUN = partitionedRun([failedCheck("linearizable", [STALE_READ])]);
+const PAGE = await pageOf(RUN, {
+  n1: [
+    [0.1, "far away"],
+    ...Array.from({ length: 200 }, (_, i) => [6.9 + i / 1000, `dropped message ${i}`] as const),
+    [6, "stepped down"],
+  ],
+  n2: [
+    [6.2, "became leader"],
+    [7.5, HOSTILE],
+  ],
+});
+
+function withChecks(...checks: ReturnType<typeof failedCheck>[]): typeof RUN {
+  return { ...RUN, verdict: { ...RUN.verdict, checks } };
+}
+
+/** The class of each row of the first counterexample, with its bar's start and end in percent. */
+function rowsOf(page: string): readonly { kind: string; from: number; to: number }[] {
+  const figure = /<figure class="proof">[\s\S]*?<\/figure>/.exec(page)?.[0] ?? "";
+  return [...figure.matchAll(/<div class="(?:row (\w+)|reason)(.*)/g)].map(([, kind = "reason", rest = ""]) => {
+    const [, from, width] = /margin-left:([\d.]+)%;width:([\d.]+)%/.exec(rest) ?? [];
+    return { kind, from: Number(from), to: Number(from) + Number(width) };
+  });
+}
+
+function surroundingsOf(page: string): readonly (Span & { lane: string })[] {
+  const [plot] = plotsOf(sectionOf(page, "violations"));
+  assert.equal(plot?.kind, "lanes");
+  return plot.lanes.flatMap(({ label, rows }) => rows.flat().map((span) => ({ ...span, lane: label })));
+}
+
+test("a counterexample has a lane per client, the reason between the conflicting steps, and the fault behind", () => {
+  const [first, against, reason, wrong] = rowsOf(PAGE);
+  assert.deepEqual([first?.kind, against?.kind, reason?.kind, wrong?.kind], ["other", "against", "reason", "wrong"]);
+  const edges = [first, against, wrong].flatMap((row) => [row?.from ?? 0, row?.to ?? 0]);
+  assert.ok(
+    edges.every((edge, i) => edge > (edges[i - 1] ?? 0) + 5 || i === 0),
+    `a bar of 0.4 ms is as visible as a gap of 700 ms: ${edges}`,
+  );
+  const text = textOf(sectionOf(PAGE, "violations"));
+  for (const part of [
+    "1. stale read Linearizability · rule Linearizable · at 7.000 s",
+    "By fault: partition 300, outside faults 13.",
+    "partition (n1) n2 leads term 3 client 3 · n1 put k3 = 7 → revision 9",
+    "client 1 · n2 put k3 = 41 → revision 52 2 The read returns revision 9",
+    "starts at 4.900 s, when n1 leads term 2",
+  ])
+    assert.ok(text.includes(part), part);
+});
+
+test("overlapping steps overlap in the timeline, and a step that contradicts nothing has its reason under it", async () => {
+  const steps = [
+    step("client 1", "n1", 3 * S, 9 * MS),
+    step("client 2", "n1", 3.001 * S, MS),
+    step("watcher 0", "n2", 3.5 * S, 0),
+  ];
+  const counterexample = { steps, conflict: { wrong: 1, against: null, reason: "never written" } };
+  const rows = rowsOf(await pageOf(withChecks(failedCheck("watch", [{ ...STALE_READ, counterexample }]))));
+  assert.deepEqual(
+    rows.map(({ kind }) => kind),
+    ["other", "wrong", "reason", "other"],
+  );
+  const [outer, inner, , event] = rows;
+  assert.ok(outer && inner && outer.from < inner.from && inner.to < outer.to && event?.from === event?.to);
+});
+
+test("the surroundings hold every operation that their caption claims", () => {
+  const [, related, others] =
+    /Every operation on k3 within ([\d.]+) s, and every other within (\d+) ms/.exec(PAGE) ?? [];
+  const times = STALE_READ.counterexample?.steps.flatMap(({ startNs, endNs }) => [startNs, endNs]) ?? [];
+  const shown = new Set(surroundingsOf(PAGE).map(({ from, lane }) => `${lane} ${from}`));
+  const claimed = RUN.records
+    .filter((one) => one.type === "operation")
+    .filter(({ request, startNs, endNs }) => {
+      // The caption rounds to three digits.
+      const reachNs = 0.995 * (request.key === "k3" ? Number(related) * S : Number(others) * MS);
+      return times.some((ns) => Math.min(Math.abs(ns - startNs), Math.abs(ns - endNs)) < reachNs);
+    });
+  assert.ok(claimed.length > 1000 && claimed.length < RUN.records.length / 2, `${claimed.length}`);
+  assert.deepEqual(
+    claimed.filter(({ client, member, startNs }) => !shown.has(`client ${client} · ${member} ${startNs}`)),
+    [],
+  );
+});
+
+test("calls, lists and watch events surround a counterexample too, and a step is not shown twice", async () => {
+  const times = { member: "n1", startNs: 7.1 * S, endNs: 7.2 * S };
+  const put = { kind: "put", key: "k3", value: "8" } as const;
+  const records: HistoryRecord[] = [
+    {
+      type: "call",
+      client: 0,
+      ...times,
+      startNs: 7.0001 * S,
+      endNs: 7.0001 * S + 0.4 * MS,
+      request: { kind: "range", key: "k3" },
+      outcome: { kind: "failed", reason: "the step" },
+    },
+    {
+      type: "call",
+      client: 4,
+      ...times,
+      request: {
+        kind: "txn",
+        compare: [{ key: "k1", target: "version", result: "=", operand: 0 }],
+        success: [put],
+        failure: [],
+      },
+      outcome: { kind: "ok", response: { kind: "txn", succeeded: false, responses: [], revision: 9 } },
+    },
+    {
+      type: "list",
+      ...times,
+      request: { from: "k4", to: "k5", limit: 0, revision: 0, countOnly: false, stream: false },
+      outcome: { kind: "ok", revision: 9, count: 0, more: false, kvs: [] },
+    },
+    { type: "event", watcher: 2, member: "n2", atNs: 7.3 * S, ...put, revision: 10, version: 3 },
+  ];
+  const spans = surroundingsOf(await pageOf({ ...RUN, records })).filter(({ badge }) => badge === undefined);
+  assert.deepEqual(
+    spans.map(({ lane, label, key }) => [lane, label, key]),
+    [
+      ["client 4 · n1", "txn if version(k1) = 0 {put k3 = 8} → comparison failed, revision 9", 2],
+      ["lists · n1", "get [k4, k5) → count 0, at revision 9", 0],
+      ["watcher 2 · n2", "watch → put k3 = 8 (revision 10)", 2],
+    ],
+  );
+});
+
+test("every time chart marks the violation, also one that the final reads found after the load", async () => {
+  const late = { ...STALE_READ, class: "lost write", atNs: 12.7 * S };
+  const page = await pageOf(withChecks(failedCheck("converged", [late]), failedCheck("linearizable", [STALE_READ])));
+  const figures = (sectionOf(page, "time") + sectionOf(page, "members")).split("<figure").slice(1);
+  assert.equal(figures.length, 10);
+  for (const figure of figures)
+    assert.match(figure, /href="#incident-1">1\. stale read<.*href="#incident-2">2\. lost write</);
+});
+
+test("the nearest log lines surround the moment, and a flood of similar ones hides nothing", () => {
+  const lines = (/<ol class="logs">[\s\S]*?<\/ol>/.exec(PAGE)?.[0] ?? "").split("</li>").slice(0, -1).map(textOf);
+  assert.deepEqual(lines, [
+    "6.000 s n1 info stepped down term=3",
+    "6.200 s n2 info became leader term=3",
+    "7.000 s n1 info dropped message 100 term=3",
+    "7.000 s stale read",
+    "7.001 s n1 info dropped message 101 term=3",
+    `7.500 s n2 info ${HOSTILE} term=3`,
+  ]);
+});
+
+test("the commands start faultline as the run did, and name the failure to shrink", async () => {
+  const exit = { kind: "member-exited", code: 2, signal: null, planned: false, crashed: true } as const;
+  const crashes = ["n2", "n3"].map(
+    (member, i): RunEvent => ({ ...exit, member, atNs: (9 + i) * S, reason: `panic at ${i}` }),
+  );
+  const watch = failedCheck("watch", [{ ...STALE_READ, rule: "Reliable" }], { rules: ["Reliable"] });
+  const run = {
+    ...withChecks(watch),
+    events: [...RUN.events, ...crashes],
+    plan: { ...RUN.plan, plugins: ["/my plugin.js"] },
+  };
+  const text = textOf(sectionOf(await pageOf(run), "violations"));
+  assert.match(text, /^Violations and crashes .* 2\. crash at 9\.000 s n2 crashed: panic at 0 1 more n3 crashed/);
+  assert.match(text, /Repeat the run node main\.js run steady --seed 7 /);
+  assert.match(text, /node main\.js shrink \S+run-\w+ --check 'watch \(Reliable\)' --plugin '\/my plugin\.js' /);
+  assert.match(text, /node main\.js shrink \S+ --check crash .* node main\.js pack \S+ > run\.yaml/);
+  const external = { ...RUN, plan: { ...RUN.plan, target: { kind: "endpoints", endpoints: [] } as const } };
+  assert.doesNotMatch(sectionOf(await pageOf(external), "violations"), /shrink/);
+});
+
+test("findings without a counterexample become one entry, drawn from their operations in the history", async () => {
+  const findings = [0, 1, 2].map(
+    (i): Finding => ({ text: `finding ${i}`, operations: [1000, 1003 + i], atNs: (3 + i) * S }),
+  );
+  const imported = { text: "imported", operations: [1000], atNs: null, sources: [{ file: "history.edn", line: 1000 }] };
+  const page = await pageOf(
+    withChecks(
+      failedCheck("linearizable", findings, { findingsTotal: 296 }),
+      failedCheck("own", [imported], { label: "My check" }),
+    ),
+  );
+  assert.deepEqual(
+    rowsOf(page).map(({ kind }) => kind),
+    ["other", "other"],
+  );
+  const text = textOf(sectionOf(page, "violations"));
+  assert.match(text, /client 4 · n2 put k11 = 1000 → revision 1000 .* 2 more finding 1 operations 1000, 1004 in/);
+  assert.match(text, /zgrep -E '"type":"operation","id":\(1000\|1003\),'/);
+  assert.match(text, /2\. own violation My check imported history\.edn:1000 Repeat/);
+  assert.match(textOf(sectionOf(page, "checks")), /293 more findings/);
+});
+
+test("without a readable history the counterexample is still drawn, and the report says what is missing", async () => {
+  const { records: _, ...withoutHistory } = RUN;
+  const folder = await folderOf(RUN);
+  truncateSync(join(folder, "history.jsonl.gz"), 2000);
+  const pages = {
+    "the file is missing": await pageOf(withoutHistory),
+    truncated: readFileSync(await writeReport(folder), "utf8"),
+  };
+  for (const [problem, page] of Object.entries(pages)) {
+    assert.match(page, new RegExp(`Cannot read the history: [^<]*${problem}`));
+    assert.equal(rowsOf(page).length, 4);
+    assert.doesNotMatch(page, /Zoom out to/);
+  }
+});
+
+test("the section stays under 200 KB with many long, incompressible and hostile findings, which stay text", async () => {
+  const noise = (id: number): string => createHash("sha512").update(String(id)).digest("base64");
+  const long = HOSTILE.repeat(50);
+  const steps = Array.from({ length: 40 }, (_, i) =>
+    step(`${i}${long}`, long, 6 * S + i * MS, MS, { request: long, response: long }),
+  );
+  const counterexample = { steps, conflict: { wrong: 39, against: 20, reason: long } };
+  const huge = { ...STALE_READ, text: long, class: long, rule: long, byMember: { [long]: 1 }, counterexample };
+  for (const findings of [[STALE_READ], Array(8).fill(STALE_READ), Array(100).fill(huge)]) {
+    const page = await pageOf(
+      partitionedRun(
+        [
+          failedCheck(
+            "linearizable",
+            findings.map((one) => ({ ...one })),
+          ),
+        ],
+        (id) => HOSTILE + noise(id),
+      ),
+    );
+    const bytes = Buffer.byteLength(sectionOf(page, "violations") + plotScript() + PLOT_STYLE + INCIDENT_STYLE);
+    assert.ok(bytes < 200_000, `${bytes} bytes for ${findings.length} findings`);
+    assert.deepEqual(
+      rowsOf(page)
+        .slice(-2)
+        .map(({ kind }) => kind),
+      ["reason", "wrong"],
+    );
+    if (findings.length < 100) assert.match(page, /Zoom out to/);
+    onlyOwnScripts(page);
+    assert.equal(/<script>alert|<b>bold/.test(page), false);
+  }
+});

@@ -1,0 +1,50 @@
+/** Writes reports into temporary folders, and extracts text and plot data from them. */
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after } from "node:test";
+import { gunzipSync } from "node:zlib";
+import type { Plot, PlotData } from "../../../src/harness/report/plot/model.ts";
+import { writeReport } from "../../../src/harness/report/write.ts";
+import { writeRun } from "./partitioned-run.ts";
+
+const root = mkdtempSync(join(tmpdir(), "faultline-report-"));
+after(() => rmSync(root, { recursive: true, force: true }));
+
+type Run = Parameters<typeof writeRun>[1];
+type Logs = Parameters<typeof writeRun>[2];
+
+export function folderOf(run: Run, logs?: Logs): Promise<string> {
+  return writeRun(mkdtempSync(join(root, "run-")), run, logs);
+}
+
+export async function pageOf(run: Run, logs?: Logs): Promise<string> {
+  return readFileSync(await writeReport(await folderOf(run, logs)), "utf8");
+}
+
+/** The section whose heading has this id; empty if there is none. */
+export function sectionOf(page: string, id: string): string {
+  return new RegExp(`<section><h2 id="${id}">[\\s\\S]*?</section>`).exec(page)?.[0] ?? "";
+}
+
+/** Markup as a reader sees it, with one space for any tags and white space. */
+export function textOf(markup: string): string {
+  const entities: Record<string, string> = { lt: "<", gt: ">", quot: '"', "#39": "'", amp: "&" };
+  return markup
+    .replace(/(<[^>]*>|\s)+/g, " ")
+    .replace(/&(#?\w+);/g, (_, name: string) => entities[name] ?? "")
+    .trim();
+}
+
+export function plotsOf(markup: string): readonly (Plot & Pick<PlotData, "axis">)[] {
+  return [...markup.matchAll(/data-plots="([^"]*)"/g)].flatMap(([, packed = ""]) => {
+    const { axis, plots } = JSON.parse(gunzipSync(Buffer.from(packed, "base64")).toString()) as PlotData;
+    return plots.map((plot) => ({ ...plot, axis }));
+  });
+}
+
+/** The labels in the legend of one figure. */
+export function legendOf(page: string, id: string): readonly string[] {
+  const list = new RegExp(`<figure [^>]*id="${id}">[\\s\\S]*?<ul class="keys">(.*?)</ul>`).exec(page)?.[1] ?? "";
+  return list.split("</li>").slice(0, -1).map(textOf);
+}
