@@ -45,6 +45,8 @@ export interface LoadPlanOptions extends ClusterSettings, TrustOptions {
 export interface RunOptions extends LoadPlanOptions, OutputOptions {
   /** A name for the build under test, recorded with the run. */
   readonly label?: string | undefined;
+  /** Keeps the members' CPU profiles in the run folder, as `--profile` does. */
+  readonly profile?: boolean | undefined;
   /**
    * Aborting this ends the load early. Faults are still healed and the run is checked and written, but it cannot pass.
    */
@@ -83,6 +85,7 @@ const text = z.string();
 const RUN_FIELDS: z.ZodRawShape = {
   ...OUTPUT_FIELDS,
   label: z.string().min(1).max(100),
+  profile: z.boolean(),
   signal: z.instanceof(AbortSignal),
   access: z.strictObject({ cacert: text, cert: text, key: text, user: text, yes: z.literal(true) }).partial(),
 };
@@ -119,6 +122,7 @@ export async function run(source: PlanSource | LoadedPlan, options: RunOptions =
       label: options.label,
       reportsDir: options.out ?? "reports",
       keep: options.keep === true,
+      profile: options.profile,
       environment: process.env,
       progress: { log, status: () => undefined, end: () => undefined },
       interruption: interruptionOf(signal),

@@ -39,6 +39,7 @@ interface RunOptions extends AccessOptions, OutputOptions, PluginOptions, ScaleO
   readonly label?: string;
   readonly out: string;
   readonly keep?: true;
+  readonly profile?: true;
 }
 
 const DEFAULT_OUT = "reports";
@@ -60,6 +61,7 @@ export function addRun(program: Command, exit: (code: number) => void): void {
     .addOption(labelOption())
     .option("--out <dir>", "directory in which to create the run folder", DEFAULT_OUT)
     .option("--keep", "keep the members' data directories even if the run passes")
+    .option("--profile", "keep the members' CPU profiles, and list their top functions in the report")
     .option("--json", "print the metrics and verdict as JSON instead of the summary")
     .action(async (planArgument: string | undefined, options: RunOptions) =>
       exit(await run(planArgument ?? "", options)),
@@ -95,6 +97,7 @@ async function run(planArgument: string, options: RunOptions): Promise<number> {
       label: options.label,
       reportsDir: options.out,
       keep: options.keep === true,
+      profile: options.profile,
       environment: process.env,
       progress,
       interruption: interrupt,
@@ -157,6 +160,7 @@ function commandLine(planArgument: string, options: RunOptions, seed: number): s
     ...(options.label === undefined ? [] : ["--label", options.label]),
     ...(options.out === DEFAULT_OUT ? [] : ["--out", options.out]),
     ...(options.keep === true ? ["--keep"] : []),
+    ...(options.profile === true ? ["--profile"] : []),
     ...accessArguments(options),
     ...pluginArguments(options),
   ]);

@@ -42,6 +42,8 @@ export interface Config extends ClusterConfig {
   readonly electionMs: number;
   /** Whether client call durations are measured (--metrics=extensive). */
   readonly extensiveMetrics: boolean;
+  /** Whether CPU profiles are served on the client port (--enable-pprof). */
+  readonly servesProfiles: boolean;
   readonly logLevel: LogLevel;
   /** "stderr", "stdout", or a file to append to. */
   readonly logOutputs: readonly string[];
@@ -179,6 +181,7 @@ function buildConfig(values: Values): Config {
     heartbeatMs,
     electionMs: electionMs(values, heartbeatMs),
     extensiveMetrics: values.oneOf("metrics", ["basic", "extensive"], "basic") === "extensive",
+    servesProfiles: values.bool("enable-pprof", false),
     logLevel: values.oneOf("log-level", LOG_LEVELS, "info"),
     logOutputs: outputs,
     logRotation: logRotation(values, outputs),

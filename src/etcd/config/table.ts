@@ -231,7 +231,7 @@ export const TABLE: Readonly<Record<string, FlagRow>> = {
   ),
   debug: ignoredIfOn("use --log-level=debug"),
   metrics: supported("basic|extensive", "extensive adds gRPC latency histograms (default: basic)"),
-  "enable-pprof": ignoredIfOn("use Node's --cpu-prof or --inspect for profiling"),
+  "enable-pprof": switched(supported("BOOL", "serve V8 CPU profiles at /debug/pprof/cpuprofile (default: false)")),
   "enable-distributed-tracing": ignoredIfOn(NO_TRACES),
   "distributed-tracing-address": ignored(NO_TRACES),
   "distributed-tracing-service-name": ignored(NO_TRACES),

@@ -29,6 +29,7 @@ import type { KvService } from "../service/kv.ts";
 import { LeaseService } from "../service/lease.ts";
 import { makeAuth } from "./auth.ts";
 import { ownProcess } from "./process-stats.ts";
+import { CpuProfiler } from "./profiler.ts";
 
 /** Allowance for gRPC overhead on top of --max-request-bytes, as in etcd. */
 const GRPC_OVERHEAD_BYTES = 512 * 1024;
@@ -97,7 +98,10 @@ export function makeServices(config: Config, served: ServiceBackends, trace: Tra
   durations.initMethods(clients.calls.map(({ method }) => method));
   const endpoints = monitoringEndpoints(member, requests, metrics);
   monitoring.http1(routeEndpoints(endpoints));
-  const router = routeEndpoints(clientEndpoints(endpoints, member, ownProcess));
+  const profiler = config.servesProfiles ? new CpuProfiler(nodeClock) : null;
+  const router = routeEndpoints(
+    new Map([...clientEndpoints(endpoints, member, ownProcess), ...(profiler?.endpoints ?? [])]),
+  );
   const usesCertAuth = (): boolean => config.auth.usesClientCertAuth && member.users.isEnabled;
   http.http1(
     withAccessControl(config.hasGateway ? withGateway(clients, router, usesCertAuth) : router, {
@@ -114,6 +118,7 @@ export function makeServices(config: Config, served: ServiceBackends, trace: Tra
     monitoring,
     async stop() {
       compaction?.stop();
+      profiler?.close();
       watchApi.close();
       leaseService.close();
       await Promise.all([...new Set([clients, http, monitoring])].map((server) => server.close(STOP_GRACE_MS)));

@@ -3,6 +3,7 @@ import type { ProcessExit } from "../host/managed-process.ts";
 import type { ProcessUsage } from "../host/pid.ts";
 import type { Logins } from "./credentials.ts";
 import type { DiskFaultType, MemberDisks } from "./disk-faults.ts";
+import type { HttpResponse } from "./member-http.ts";
 import type { Scrape } from "./scrape.ts";
 import type { ServerBuild } from "./targets/target.ts";
 
@@ -88,6 +89,8 @@ export interface Cluster {
   hashes(revision: number): Promise<Readonly<Record<string, string | null>>>;
   /** Reads the member's /metrics. Resolves with null on failure or timeout, and when `signal` aborts. */
   scrape(member: string, timeoutMs: number, signal?: AbortSignal): Promise<Scrape | null>;
+  /** Requests a path from the member's client port. Resolves with null if no response arrives. */
+  httpGet(member: string, path: string, timeoutMs: number, signal?: AbortSignal): Promise<HttpResponse | null>;
   /** The member's CPU time and memory, from the OS. Null while it is down, or unless it runs on this Linux host. */
   processUsage(member: string): ProcessUsage | null;
   /** Reports each exit of a member, or of a helper such as "toxiproxy". A helper's exit before `stop` is a crash. */

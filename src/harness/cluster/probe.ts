@@ -5,7 +5,8 @@ import type { Login } from "../../client/login.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import { nodeStreams } from "../../env/node/streams.ts";
 import { type TlsOptions, tlsStreams } from "../../env/node/streams-tls.ts";
-import { type Scrape, Scraper } from "./scrape.ts";
+import { MemberHttp } from "./member-http.ts";
+import { parseScrape, SCRAPE_PATH, type Scrape } from "./scrape.ts";
 
 const STATUS_TIMEOUT_MS = 1000;
 /** Timeout for HashKV, which reads the whole store. */
@@ -39,18 +40,18 @@ export interface ProbeOptions {
  * false and never rejects.
  */
 export class MemberProbe {
+  readonly http: MemberHttp;
   readonly #endpoint: string;
   readonly #tls: TlsOptions;
   readonly #prng: Prng;
   readonly #client: EtcdClient;
-  readonly #scraper: Scraper;
 
   constructor(endpoint: string, prng: Prng, { tls = {}, login }: ProbeOptions = {}) {
     this.#endpoint = endpoint;
     this.#tls = tls;
     this.#prng = prng;
     this.#client = this.#connect(login);
-    this.#scraper = new Scraper(endpoint, tls);
+    this.http = new MemberHttp(endpoint, tls);
   }
 
   async status(): Promise<MemberStatus | null> {
@@ -123,13 +124,14 @@ export class MemberProbe {
     }
   }
 
-  scrape(timeoutMs: number, signal?: AbortSignal): Promise<Scrape | null> {
-    return this.#scraper.scrape(timeoutMs, signal);
+  async scrape(timeoutMs: number, signal?: AbortSignal): Promise<Scrape | null> {
+    const response = await this.http.get(SCRAPE_PATH, timeoutMs, signal);
+    return response?.status === 200 ? parseScrape(response.body.toString("latin1")) : null;
   }
 
   close(): void {
     this.#client.close();
-    this.#scraper.close();
+    this.http.close();
   }
 
   #connect(login: Login | undefined): EtcdClient {

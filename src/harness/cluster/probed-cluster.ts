@@ -1,5 +1,6 @@
 /** The queries of `Cluster`, which are the same for launched and external clusters. */
 import type { Prng } from "../../base/prng.ts";
+import type { HttpResponse } from "./member-http.ts";
 import { MemberProbe, type MemberStatus, type ProbeOptions } from "./probe.ts";
 import type { Scrape } from "./scrape.ts";
 
@@ -47,6 +48,10 @@ export abstract class ProbedCluster {
 
   scrape(member: string, timeoutMs: number, signal?: AbortSignal): Promise<Scrape | null> {
     return this.#probeOf(member).scrape(timeoutMs, signal);
+  }
+
+  httpGet(member: string, path: string, timeoutMs: number, signal?: AbortSignal): Promise<HttpResponse | null> {
+    return this.#probeOf(member).http.get(path, timeoutMs, signal);
   }
 
   protected closeProbes(): void {

@@ -1,10 +1,5 @@
-/** Fetches a member's /metrics, and extracts the few series that a run records. */
-import { Agent as HttpAgent, request as requestHttp } from "node:http";
-import { Agent as HttpsAgent, request as requestHttps } from "node:https";
-import { contextOptions, type TlsOptions } from "../../env/node/streams-tls.ts";
+/** Extracts the few series that a run records from a member's /metrics. */
 import type { Durations, Role } from "../model/server.ts";
-
-const BODY_MAX_BYTES: number = 16 * 1024 * 1024;
 
 /** The recorded metrics, under the names that Go etcd has used since 3.4. */
 const NAMES = {
@@ -21,7 +16,9 @@ const NAMES = {
   backendCommit: "etcd_disk_backend_commit_duration_seconds",
 } as const;
 /** Asks for only these metrics. Servers without the filter ignore it, and send about 150 KB. */
-const QUERY = new URLSearchParams(Object.values(NAMES).map((name): [string, string] => ["name[]", name]));
+export const SCRAPE_PATH: string = `/metrics?${Object.values(NAMES)
+  .map((name) => `name%5B%5D=${name}`)
+  .join("&")}`;
 /** Matches a line of one of these metrics, and captures its name, labels and value. */
 const SERIES = new RegExp(`\\n((?:${Object.values(NAMES).join("|")})\\w*)(?:\\{(.*)\\})? +(\\S+)`, "g");
 
@@ -37,59 +34,6 @@ export interface Scrape {
   readonly pendingProposals: number | undefined;
   readonly walFsync: Durations | undefined;
   readonly backendCommit: Durations | undefined;
-}
-
-/** Scrapes one member. The owner must call `close`. */
-export class Scraper {
-  readonly #url: string;
-  readonly #agent: HttpAgent;
-
-  constructor(endpoint: string, tls: TlsOptions) {
-    const { serverName: servername, verifyServer: rejectUnauthorized = true } = tls;
-    this.#url = `${endpoint}/metrics?${QUERY}`;
-    // A TLS connection is kept, because a handshake costs as much as a scrape. A plain one is not, so that no idle
-    // connection outlives a member that a fault restarts or disconnects.
-    this.#agent = endpoint.startsWith("https:")
-      ? new HttpsAgent({
-          ...contextOptions(tls),
-          rejectUnauthorized,
-          keepAlive: true,
-          ...(servername && { servername }),
-        })
-      : new HttpAgent();
-  }
-
-  /** Resolves with null on any failure, and when `timeoutMs` have passed or `signal` aborts. Never rejects. */
-  scrape(timeoutMs: number, signal?: AbortSignal): Promise<Scrape | null> {
-    return new Promise((resolve) => {
-      const request = this.#agent instanceof HttpsAgent ? requestHttps : requestHttp;
-      const outgoing = request(this.#url, { agent: this.#agent, signal }, (incoming) => {
-        const parts: Buffer[] = [];
-        let bytes = 0;
-        incoming.on("data", (part: Buffer) => {
-          parts.push(part);
-          bytes += part.length;
-          if (bytes > BODY_MAX_BYTES) end(null);
-        });
-        incoming.on("end", () =>
-          end(incoming.statusCode === 200 ? parseScrape(Buffer.concat(parts).toString("latin1")) : null),
-        );
-        incoming.on("error", () => end(null));
-      });
-      const timer = setTimeout(() => end(null), timeoutMs);
-      const end = (scrape: Scrape | null): void => {
-        clearTimeout(timer);
-        if (scrape === null) outgoing.destroy();
-        resolve(scrape);
-      };
-      outgoing.on("error", () => end(null));
-      outgoing.end();
-    });
-  }
-
-  close(): void {
-    this.#agent.destroy();
-  }
 }
 
 /** Parses Prometheus's text format. Skips all other series in one pass, to spare the load generator. */

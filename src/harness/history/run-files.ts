@@ -22,6 +22,7 @@ export const RUN_FILES = {
   verdict: "verdict.json",
   report: "report.html",
   logs: "logs",
+  profiles: "profiles",
   data: "data",
 } as const;
 

@@ -6,7 +6,7 @@ import type { MemberFlags } from "../cluster/targets/target.ts";
 import type { FaultKind } from "../faults/fault.ts";
 import { mergeDiskNeeds, mergeFlags } from "../faults/members/requirements.ts";
 import type { LaunchedTarget, Plan } from "../model/plan.ts";
-import { readLaunchedTarget } from "../plan/target.ts";
+import { formatTarget, readLaunchedTarget } from "../plan/target.ts";
 import type { Registry } from "../registry.ts";
 import { RunError } from "./error.ts";
 
@@ -49,6 +49,13 @@ export function refuseBuilds({ faults }: Plan, registry: Registry, builds: Clust
     const reason = kindOf(fault.kind, registry)?.refuse?.(fault, builds) ?? null;
     if (reason !== null) throw new RunError(`fault ${name}: ${reason}`, "usage");
   }
+}
+
+/** Throws `RunError` unless every build that the plan runs can be profiled. */
+export function refuseProfiling(plan: Plan, registry: Registry, target: LaunchedTarget): void {
+  for (const one of [target, ...otherTargets(plan, registry).values()])
+    if (!describeTarget(one, registry.targets).capabilities.includes("cpu-profiles"))
+      throw new RunError(`--profile: ${formatTarget(one, registry.targets)} does not serve CPU profiles`, "usage");
 }
 
 function kindOf(name: string, registry: Registry): FaultKind | undefined {

@@ -40,6 +40,8 @@ export interface LoadContext {
   readonly diskFolder?: string | undefined;
   /** The interval between scrapes of each member's /metrics. Default: 2 s. */
   readonly scrapeEveryMs?: number;
+  /** Receives every event of the load as it happens. */
+  readonly onEvent?: ((event: RunEvent) => void) | undefined;
   /** Called once all clients are connected, before the first request. */
   readonly opened?: (driver: LoadDriver) => void;
 }
@@ -63,6 +65,7 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
   const record = (event: RunEvent): void => {
     journal.record(event);
     meter.happened(event);
+    context.onEvent?.(event);
     controller?.onEvent(event);
   };
   let driver: LoadDriver | null = null;

@@ -1,6 +1,14 @@
 /** Resolves everything needed to launch a plan's cluster, including the member settings that its faults require. */
 import { makeLogins } from "../cluster/credentials.ts";
-import { diskNeeds, memberFlags, otherTargets, refuseBuilds, refuseTargets, spareCount } from "./extra-targets.ts";
+import {
+  diskNeeds,
+  memberFlags,
+  otherTargets,
+  refuseBuilds,
+  refuseProfiling,
+  refuseTargets,
+  spareCount,
+} from "./extra-targets.ts";
 import type { LoadedPlan } from "./plan-file.ts";
 import { findRuntime, type Runtime, type RuntimeOptions } from "./runtime.ts";
 
@@ -9,6 +17,8 @@ export interface PlanRuntimeOptions
     Pick<RuntimeOptions, "target" | "keep" | "environment" | "log" | "signal"> {
   /** The parent of the run folders. Leftovers of killed runs in it are cleaned up first. */
   readonly reportsDir: string;
+  /** Makes the members serve CPU profiles. Default: false. */
+  readonly profile?: boolean | undefined;
 }
 
 /**
@@ -16,8 +26,9 @@ export interface PlanRuntimeOptions
  * faults, and with the errors of `findRuntime`.
  */
 export async function runtimeOfPlan(options: PlanRuntimeOptions): Promise<Runtime> {
-  const { plan, registry, target, keep, environment, log, signal } = options;
+  const { plan, registry, target, keep, environment, log, signal, profile = false } = options;
   refuseTargets(plan, registry, target);
+  if (profile) refuseProfiling(plan, registry, target);
   const { users = 0 } = plan.clients;
   const runtime = await findRuntime(
     {
@@ -28,7 +39,7 @@ export async function runtimeOfPlan(options: PlanRuntimeOptions): Promise<Runtim
       registry,
       target,
       others: otherTargets(plan, registry),
-      flags: memberFlags(plan, registry),
+      flags: { ...memberFlags(plan, registry), ...(profile && { "--enable-pprof": true }) },
       disks: diskNeeds(plan, registry),
       spares: spareCount(plan, registry),
       logins: users > 0 ? makeLogins(users) : undefined,

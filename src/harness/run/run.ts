@@ -3,8 +3,10 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { assert } from "../../base/assert.ts";
 import { Prng } from "../../base/prng.ts";
+import { nodeClock } from "../../env/node/clock.ts";
 import { count } from "../checks/findings.ts";
 import type { Cluster } from "../cluster/cluster.ts";
+import { type MemberProfile, writeProfiles } from "../history/profiles/files.ts";
 import { HistoryError } from "../history/reader.ts";
 import {
   RUN_FILES,
@@ -35,6 +37,7 @@ import { Journal } from "./journal.ts";
 import { type Access, connectMembers, launchMembers, type SystemUnderTest } from "./launch.ts";
 import { type LoadResult, runLoad } from "./load.ts";
 import { runtimeOfPlan } from "./plan-runtime.ts";
+import { Profiler, requireProfiledPhase } from "./profiler.ts";
 import { partsRequiring } from "./requirements.ts";
 import { isEnvironmentError, type Runtime } from "./runtime.ts";
 import { headerOf, samplesOfRun } from "./write.ts";
@@ -52,6 +55,8 @@ export interface RunOptions {
   readonly reportsDir: string;
   /** Whether to keep the members' data directories after a pass. */
   readonly keep: boolean;
+  /** Whether to keep the members' CPU profiles. Default: false. */
+  readonly profile?: boolean | undefined;
   /**
    * Skip the HTML report if the run passes. Writing it takes as long as everything else after the load. Default: false.
    */
@@ -92,6 +97,7 @@ class Run {
   #folder = "";
   #cluster: Cluster | null = null;
   #history: HistoryLog | null = null;
+  #profiles: readonly MemberProfile[] = [];
 
   constructor(options: RunOptions) {
     this.#options = options;
@@ -99,9 +105,10 @@ class Run {
   }
 
   async execute(): Promise<RunResult> {
-    const { plan, registry, progress, reportsDir, interruption } = this.#options;
+    const { plan, registry, progress, reportsDir, interruption, profile = false } = this.#options;
     const journal = this.#journal;
     checkReportsDir(reportsDir);
+    if (profile) requireProfiledPhase(plan.phases);
     const runtime = isExternal(plan.target) ? await this.#sweepOnly() : await this.#findRuntime(plan.target);
     const run = makeRunFolder(reportsDir, `${plan.name}-${plan.seed}`, journal.startedAt);
     this.#folder = join(reportsDir, run);
@@ -109,12 +116,16 @@ class Run {
     progress.log(`${run}: ${runtime === null ? "connecting to" : "launching"} ${members}, seed ${plan.seed}`);
     let subject: SystemUnderTest;
     let load: LoadResult;
+    let profiler: Profiler | null = null;
     try {
       writePlan(this.#folder, plan);
       writePlanText(this.#folder, planText(plan, registry));
       const prng = new Prng(plan.seed);
       subject = await this.#open(runtime, run, prng);
       this.#cluster = subject.cluster;
+      const note = (text: string): void => journal.note(text);
+      if (profile)
+        profiler = await Profiler.open({ cluster: subject.cluster, phases: plan.phases, clock: nodeClock, note });
       load = await runLoad({
         ...subject,
         registry,
@@ -123,6 +134,7 @@ class Run {
         signal: interruption.signal,
         progress,
         diskFolder: runtime === null ? undefined : this.#folder,
+        onEvent: (event) => profiler?.happened(event),
         opened: (driver) => {
           const header = headerOf(run, plan, registry, driver, subject);
           this.#history = new HistoryLog(this.#folder, header, driver.recorder, ({ message }) =>
@@ -135,6 +147,7 @@ class Run {
       await this.#history?.end().catch(() => undefined);
       throw this.#toRunError(error);
     } finally {
+      this.#profiles = (await profiler?.stop()) ?? [];
       await this.#cluster?.stop();
     }
     if (interruption.by !== null)
@@ -183,6 +196,7 @@ class Run {
         writeEvents(folder, events);
         writeSamples(folder, samples);
         writeServer(folder, load.server);
+        writeProfiles(folder, this.#profiles);
       } catch (error) {
         writeErrors.push(error);
       }

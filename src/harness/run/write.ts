@@ -11,11 +11,14 @@ import type { Journal } from "./journal.ts";
 import type { SystemUnderTest } from "./launch.ts";
 import { type LoadResult, sharesStore } from "./load.ts";
 
+const PROFILED = "the members ran under a CPU profiler, which adds to their CPU time and latency";
+
 export interface Recorded {
   readonly plan: Plan;
   readonly command: string;
   readonly version: string;
   readonly label?: string | undefined;
+  readonly profile?: boolean | undefined;
   readonly subject: SystemUnderTest;
   readonly load: LoadResult;
   readonly journal: Journal;
@@ -57,7 +60,7 @@ export function samplesOfRun(run: string, recorded: Recorded): Samples {
       durationNs: journal.nowNs(),
       environment: {
         ...machine,
-        warnings: [...machine.warnings, ...load.warnings],
+        warnings: [...machine.warnings, ...load.warnings, ...(recorded.profile === true ? [PROFILED] : [])],
         faultlineVersion: version,
         target: description,
         build,

@@ -203,12 +203,12 @@ function warningsOf(argv: readonly string[], env: Readonly<Record<string, string
 }
 
 test("an ignored flag is accepted with a warning, unless its value is harmless", () => {
-  assert.deepEqual(warningsOf(["--max-wals=5", "--pre-vote=0"], { ETCD_ENABLE_PPROF: "true" }), [
+  assert.deepEqual(warningsOf(["--max-wals=5", "--pre-vote=0"], { ETCD_DEBUG: "true" }), [
     "--max-wals has no effect: files are deleted as soon as they are no longer needed",
     "--pre-vote has no effect: pre-vote is always enabled",
-    "--enable-pprof has no effect: use Node's --cpu-prof or --inspect for profiling",
+    "--debug has no effect: use --log-level=debug",
   ]);
-  const harmless = ["--logger=zap", "--pre-vote", "--enable-pprof=f", "--log-format=json", "--feature-gates="];
+  const harmless = ["--logger=zap", "--pre-vote", "--debug=f", "--log-format=json", "--feature-gates="];
   assert.deepEqual(warningsOf(harmless), []);
 });
 

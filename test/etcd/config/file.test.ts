@@ -71,9 +71,9 @@ test("JSON is accepted, and an empty file gives etcd's defaults", () => {
 });
 
 test("ignored keys cause warnings and ineffective security keys cause errors, also in sections", () => {
-  assert.deepEqual(read("enable-pprof: true\nnmae: a").warnings, [
+  assert.deepEqual(read("debug: true\nnmae: a").warnings, [
     '"nmae" in the configuration file is not an etcd flag; ignoring it',
-    "--enable-pprof has no effect: use Node's --cpu-prof or --inspect for profiling",
+    "--debug has no effect: use --log-level=debug",
   ]);
   assert.match(
     errorOf("peer-transport-security:\n  auto-tls: true"),

@@ -35,7 +35,7 @@ const NODE = [process.execPath, ...MEMBER_NODE_OPTIONS];
 
 const ANY_PACKAGE = {
   dataFormat: "etcd-ts",
-  capabilities: ["membership", "disk-faults"],
+  capabilities: ["membership", "disk-faults", "cpu-profiles"],
   peerDialing: "routes",
   flags: etcdTsFlags,
 } as const satisfies Partial<ServerBuild>;

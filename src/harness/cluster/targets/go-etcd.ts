@@ -56,7 +56,7 @@ export const GO_ETCD: TargetKind<GoEtcdTarget> = {
   describe({ source }, identity) {
     const version = identity?.version ?? (source.kind === "version" ? source.version : undefined);
     const [, minor = 0, patch = 0] = (version ?? "").split(".").map(Number);
-    const capabilities: ServerCapability[] = ["membership", "disk-faults", "disk-throttling"];
+    const capabilities: ServerCapability[] = ["membership", "disk-faults", "disk-throttling", "cpu-profiles"];
     if (minor >= 6) capabilities.push("catch-up-entries");
     return {
       dataFormat: "Go etcd",

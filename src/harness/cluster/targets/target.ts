@@ -73,7 +73,9 @@ export type ServerCapability =
   /** The server delays its syncs and drops unsynced writes on request (disks/disk-hooks.ts). */
   | "disk-hooks"
   /** The server accepts `--snapshot-catchup-entries`. */
-  | "catch-up-entries";
+  | "catch-up-entries"
+  /** With `--enable-pprof`, the server serves CPU profiles on its client port, for `--profile`. */
+  | "cpu-profiles";
 
 /** Known bugs, which `faultline hunt` avoids so that it does not keep finding them. Numbers are etcd-io/etcd issues. */
 export type KnownIssue =

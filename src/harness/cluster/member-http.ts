@@ -1,0 +1,56 @@
+/** Plain HTTP requests to a member's client port, for its metrics and profiles. */
+import { Agent as HttpAgent, request as requestHttp } from "node:http";
+import { Agent as HttpsAgent, request as requestHttps } from "node:https";
+import { contextOptions, type TlsOptions } from "../../env/node/streams-tls.ts";
+
+const BODY_MAX_BYTES: number = 16 * 1024 * 1024;
+
+export interface HttpResponse {
+  readonly status: number;
+  readonly body: Buffer;
+}
+
+/** An HTTP client for one member. The owner must call `close`. */
+export class MemberHttp {
+  readonly #endpoint: string;
+  readonly #agent: HttpAgent;
+
+  constructor(endpoint: string, tls: TlsOptions) {
+    this.#endpoint = endpoint;
+    // A TLS connection is kept, because a handshake costs as much as a scrape. A plain one is not, so that no idle
+    // connection outlives a member that a fault restarts or disconnects.
+    this.#agent = endpoint.startsWith("https:")
+      ? new HttpsAgent({ ...contextOptions(tls), keepAlive: true })
+      : new HttpAgent();
+  }
+
+  /** Resolves with null if there is no complete response within `timeoutMs`, or once `signal` aborts. Never rejects. */
+  get(path: string, timeoutMs: number, signal?: AbortSignal): Promise<HttpResponse | null> {
+    return new Promise((resolve) => {
+      const request = this.#agent instanceof HttpsAgent ? requestHttps : requestHttp;
+      const outgoing = request(`${this.#endpoint}${path}`, { agent: this.#agent, signal }, (incoming) => {
+        const parts: Buffer[] = [];
+        let bytes = 0;
+        incoming.on("data", (part: Buffer) => {
+          parts.push(part);
+          bytes += part.length;
+          if (bytes > BODY_MAX_BYTES) end(null);
+        });
+        incoming.on("end", () => end({ status: incoming.statusCode ?? 0, body: Buffer.concat(parts) }));
+        incoming.on("error", () => end(null));
+      });
+      const timer = setTimeout(() => end(null), timeoutMs);
+      const end = (response: HttpResponse | null): void => {
+        clearTimeout(timer);
+        if (response === null) outgoing.destroy();
+        resolve(response);
+      };
+      outgoing.on("error", () => end(null));
+      outgoing.end();
+    });
+  }
+
+  close(): void {
+    this.#agent.destroy();
+  }
+}
