@@ -1,17 +1,15 @@
 /** Ends a long wait early, on a deadline or an abort signal. */
 import type { Clock, Timer } from "../env/clock.ts";
 import { GrpcError, StatusCode } from "../grpc/status.ts";
+import { onAbort, type Signal } from "./callbacks.ts";
+import { cancelled } from "./errors.ts";
 import { TIMEOUT_MAX_MS, toTimeoutMs } from "./request.ts";
 
 export interface WaitOptions {
   /** How long to wait, in milliseconds. Default: no limit. */
-  readonly timeoutMs?: number;
-  /** An `AbortSignal`, typed so that it needs neither Node's nor the DOM's declarations. */
-  readonly signal?: {
-    readonly aborted: boolean;
-    addEventListener(type: "abort", listener: () => void): void;
-    removeEventListener(type: "abort", listener: () => void): void;
-  };
+  readonly timeoutMs?: number | undefined;
+  /** Ends the wait. */
+  readonly signal?: Signal | undefined;
 }
 
 /**
@@ -20,7 +18,8 @@ export interface WaitOptions {
  */
 export class Cancellation {
   readonly #timer: Timer | null;
-  readonly #signal: WaitOptions["signal"];
+  readonly #clock: Clock;
+  readonly #unlisten: (() => void) | null;
   readonly #racing = new Set<(reason: GrpcError) => void>();
   #reason: GrpcError | null = null;
 
@@ -28,16 +27,16 @@ export class Cancellation {
     const timeoutMs = toTimeoutMs(given ?? TIMEOUT_MAX_MS);
     const expire = (): void => this.#end(new GrpcError(StatusCode.DEADLINE_EXCEEDED, "deadline exceeded"));
     this.#timer = timeoutMs < TIMEOUT_MAX_MS ? clock.after(Math.max(0, timeoutMs), expire) : null;
-    this.#signal = signal;
+    this.#clock = clock;
+    this.#unlisten = signal === undefined ? null : onAbort(signal, this.cancel);
     if (signal?.aborted) this.cancel();
-    else signal?.addEventListener("abort", this.cancel);
   }
 
   get isCancelled(): boolean {
     return this.#reason !== null;
   }
 
-  readonly cancel = (): void => this.#end(new GrpcError(StatusCode.CANCELLED, "cancelled by the caller"));
+  readonly cancel = (): void => this.#end(cancelled());
 
   throwIfCancelled(): void {
     if (this.#reason !== null) throw this.#reason;
@@ -54,9 +53,23 @@ export class Cancellation {
     });
   }
 
+  /** Resolves after `ms`, or rejects on cancellation. */
+  async pause(ms: number): Promise<void> {
+    let timer: Timer | undefined;
+    try {
+      await this.race(
+        new Promise<void>((resume) => {
+          timer = this.#clock.after(ms, resume);
+        }),
+      );
+    } finally {
+      timer?.cancel();
+    }
+  }
+
   dispose(): void {
     this.#timer?.cancel();
-    this.#signal?.removeEventListener("abort", this.cancel);
+    this.#unlisten?.();
   }
 
   #end(reason: GrpcError): void {

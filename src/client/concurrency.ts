@@ -15,11 +15,12 @@ import {
   type ResignResponse,
 } from "../proto/gen/v3electionpb.ts";
 import type { LockResponse, UnlockResponse } from "../proto/gen/v3lockpb.ts";
+import { isolated } from "./callbacks.ts";
 import { Cancellation, type WaitOptions } from "./cancellation.ts";
 import { type Bytes, type Input, toBytes, toMessage } from "./request.ts";
 import type { CallOptions } from "./retry.ts";
 import { compare, op } from "./txn.ts";
-import { type QueueOptions, release, WaitQueue } from "./wait-queue.ts";
+import { follow, type QueueOptions, release, WaitQueue } from "./wait-queue.ts";
 
 /** TTL of the lease granted to a caller that passes none, as in etcd's Lock RPC. That lease is not renewed. */
 const DEFAULT_TTL_SECONDS = 60;
@@ -49,7 +50,7 @@ export class LockClient {
 
   /** Releases a lock, given the key that `lock` returned. */
   async unlock(key: Bytes, options?: CallOptions): Promise<UnlockResponse> {
-    return { header: await release(this.#options.caller, toBytes(key, "unlock", "key"), null, options) };
+    return { header: await release(this.#options.caller, toBytes(key, "unlock", "key"), () => true, options) };
   }
 }
 
@@ -92,7 +93,7 @@ export class ElectionClient {
   /** Gives up leadership, given the `leader` that `campaign` returned. */
   async resign(leader: Input<LeaderKey>, options?: CallOptions): Promise<ResignResponse> {
     const { key, rev } = leaderKeyOf(leader, "resign");
-    return { header: await release(this.#options.caller, key, rev, options) };
+    return { header: await release(this.#options.caller, key, (kv) => kv.createRevision === rev, options) };
   }
 
   /** The current leader's key and value. Rejects with "election: no leader" if there is none. */
@@ -106,7 +107,7 @@ export class ElectionClient {
   observe(name: Bytes, handler: LeaderHandler): { cancel(): void } {
     const queue = new WaitQueue(this.#options, toBytes(name, "observe", "name"));
     const cancellation = new Cancellation(this.#options.clock);
-    observe(queue, handler, cancellation).catch((error: unknown) => {
+    observe(this.#options, queue, handler, cancellation).catch((error: unknown) => {
       if (!(error instanceof GrpcError)) throw error;
       handler.closed(cancellation.isCancelled || error.code === StatusCode.CANCELLED ? null : error);
     });
@@ -131,18 +132,23 @@ async function acquire(
 }
 
 /** Reports each leader and each value that it proclaims. Ends only by rejecting. */
-async function observe(queue: WaitQueue, handler: LeaderHandler, cancellation: Cancellation): Promise<never> {
+async function observe(
+  options: QueueOptions,
+  queue: WaitQueue,
+  handler: LeaderHandler,
+  cancellation: Cancellation,
+): Promise<never> {
   let reportedRevision = 0;
   const report = ({ header, kv }: LeaderResponse): void => {
     if (kv === null || kv.modRevision === reportedRevision || cancellation.isCancelled) return;
     reportedRevision = kv.modRevision;
-    handler.leader({ header, kv });
+    isolated(() => handler.leader({ header, kv }));
   };
   for (let wasReached = false; ; wasReached = true) {
     const first = await queue.awaitFirst(cancellation, wasReached);
     report(first);
     const keys = first.kv === null ? queue.keys : { key: first.kv.key };
-    await queue.follow([keys], first.header, cancellation, (events, header) => {
+    await follow(options, [keys], first.header, cancellation, (events, header) => {
       for (const { type, kv } of events) {
         if (first.kv === null || type === EventType.DELETE) return true;
         report({ header, kv });

@@ -1,6 +1,7 @@
 /** A gRPC stream that can be used before it is open, such as while a login is pending. */
 import type { ClientStream, ClientStreamHandler } from "../grpc/connection.ts";
-import { GrpcError, StatusCode } from "../grpc/status.ts";
+import type { GrpcError } from "../grpc/status.ts";
+import { cancelled } from "./errors.ts";
 
 type Operation<Request> = (stream: ClientStream<Request>) => void;
 
@@ -69,7 +70,7 @@ export class DeferredStream<Request> implements ClientStream<Request> {
 
   cancel(): void {
     if (this.#stream !== null) this.#stream.cancel();
-    else this.fail(new GrpcError(StatusCode.CANCELLED, "cancelled by the caller", false));
+    else this.fail(cancelled(false));
   }
 
   #apply(operation: Operation<Request>): void {

@@ -10,6 +10,20 @@ export interface Endpoint {
   readonly secure: boolean;
 }
 
+/** What a client last observed of an endpoint. */
+export interface EndpointHealth {
+  readonly endpoint: string;
+  /**
+   * - `unknown`: not contacted yet.
+   * - `healthy`: it served a request that needs a quorum.
+   * - `degraded`: it responds, but has no leader, is stalled, or is a learner. It may serve serializable reads.
+   * - `unreachable`: it refuses connections or does not respond.
+   */
+  readonly state: "unknown" | "healthy" | "degraded" | "unreachable";
+  /** Why it is degraded or unreachable; otherwise empty. */
+  readonly reason: string;
+}
+
 export class EndpointError extends Error {
   override readonly name = "EndpointError";
 }

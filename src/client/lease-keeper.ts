@@ -6,6 +6,7 @@
 import type { Clock, Timer } from "../env/clock.ts";
 import { type GrpcError, StatusCode } from "../grpc/status.ts";
 import { LeaseKeepAliveRequest, type LeaseKeepAliveResponse } from "../proto/gen/etcdserverpb.ts";
+import { isolated } from "./callbacks.ts";
 
 /** A LeaseKeepAlive stream to one member. */
 export interface KeepAliveStream {
@@ -23,8 +24,8 @@ export interface KeepAliveStreamHandler {
 }
 
 export interface LeaseHandler {
-  /** Called for each acknowledged keepalive. */
-  renewed?(response: LeaseKeepAliveResponse): void;
+  /** Called for each acknowledged keepalive. The server cannot expire the lease within `validForMs` from now. */
+  renewed?(response: LeaseKeepAliveResponse, validForMs: number): void;
   /** Called at most once, and not after `stop`. From then on, assume that the lease has expired. */
   lost(reason: LeaseLost): void;
 }
@@ -134,8 +135,10 @@ export class LeaseKeeper {
   /** Runs every `TICK_MS` while there are leases to keep alive. */
   readonly #tick = (): void => {
     const nowMs = this.#options.clock.monotonicMs();
+    // The next tick would be too late for a lease that expires before it.
     for (const kept of [...this.#kept.values()])
-      if (kept.deadlineMs <= nowMs) this.#lose(kept, new LeaseLost("late", "no keepalive was acknowledged in time"));
+      if (kept.deadlineMs < nowMs + TICK_MS)
+        this.#lose(kept, new LeaseLost("late", "no keepalive was acknowledged in time"));
     this.#timer = null;
     if (this.#isClosed) return;
     if (this.#kept.size === 0) {
@@ -192,7 +195,8 @@ export class LeaseKeeper {
     kept.deadlineMs = kept.sentMs + kept.ttlMs;
     kept.dueMs = kept.sentMs + kept.ttlMs / 3;
     kept.sentMs = null;
-    for (const handler of [...kept.handlers]) handler.renewed?.(response);
+    const validForMs = kept.deadlineMs - this.#options.clock.monotonicMs();
+    for (const handler of [...kept.handlers]) isolated(() => handler.renewed?.(response, validForMs));
   }
 
   /** Drops the stream and schedules the keepalives in flight to be resent. A duplicate keepalive is harmless. */
@@ -221,6 +225,6 @@ export class LeaseKeeper {
     this.#kept.delete(kept.id);
     const handlers = [...kept.handlers];
     kept.handlers.clear();
-    for (const handler of handlers) handler.lost(reason);
+    for (const handler of handlers) isolated(() => handler.lost(reason));
   }
 }

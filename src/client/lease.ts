@@ -1,5 +1,6 @@
 /** `client.lease`: etcd's Lease service. */
 import type { Clock } from "../env/clock.ts";
+import type { ClientStreamHandler } from "../grpc/connection.ts";
 import { GrpcError, StatusCode } from "../grpc/status.ts";
 import {
   type LeaseGrantRequest,
@@ -13,6 +14,7 @@ import {
 } from "../proto/gen/etcdserverpb.ts";
 import { Lease } from "../proto/gen/rpc.ts";
 import type { Balancer } from "./balancer.ts";
+import { isRetriable } from "./errors.ts";
 import {
   type KeepAliveStream,
   type KeepAliveStreamHandler,
@@ -21,7 +23,7 @@ import {
   LeaseKeeper,
 } from "./lease-keeper.ts";
 import { type Input, toId } from "./request.ts";
-import { type Caller, type CallOptions, isRetriable, ROUND_PAUSE_MS } from "./retry.ts";
+import { type Caller, type CallOptions, ROUND_PAUSE_MS } from "./retry.ts";
 
 /** @internal */
 export interface LeaseClientOptions {
@@ -84,7 +86,7 @@ export class LeaseClient {
       const result = await this.#renew(id, Math.max(1, Math.ceil(deadlineMs - clock.monotonicMs())));
       if (!(result instanceof GrpcError)) return result;
       const late = clock.monotonicMs() + ROUND_PAUSE_MS >= deadlineMs;
-      if (late || balancer.closed || !isRetriable(result, "read")) throw result;
+      if (late || balancer.closed || !(isRetriable(result, "read") || balancer.canAvoid(result))) throw result;
       await new Promise<void>((resume) => clock.after(ROUND_PAUSE_MS, resume));
     }
   }
@@ -95,43 +97,31 @@ export class LeaseClient {
   }
 
   #renew(id: bigint, timeoutMs: number): Promise<LeaseKeepAliveResponse | GrpcError> {
-    const { balancer } = this.#options;
-    const route = balancer.pick();
+    const { balancer, clock } = this.#options;
     return new Promise((settle) => {
-      const stream = route.channel.stream(
-        Lease.LeaseKeepAlive,
-        { timeoutMs },
-        {
-          message: (response) => {
-            settle(response);
-            stream.cancel();
-          },
-          closed: (error) => {
-            if (error?.code === StatusCode.UNAVAILABLE) balancer.failed(route);
-            settle(error ?? new GrpcError(StatusCode.UNAVAILABLE, "the member closed the keepalive stream"));
-          },
+      const route = balancer.pickAny(clock.monotonicMs());
+      const handler: ClientStreamHandler<LeaseKeepAliveResponse> = {
+        message: (response) => {
+          settle(response);
+          stream.cancel();
         },
-      );
+        closed: (error) =>
+          settle(error ?? new GrpcError(StatusCode.UNAVAILABLE, "the member closed the keepalive stream")),
+      };
+      const stream = balancer.stream(route, Lease.LeaseKeepAlive, handler, { timeoutMs });
       stream.send(LeaseKeepAliveRequest.create({ id }));
     });
   }
 
+  /** Does not wait for a healthy endpoint: a member that is too slow for a probe may still renew a lease. */
   #open(handler: KeepAliveStreamHandler): KeepAliveStream {
-    const { balancer } = this.#options;
-    const route = balancer.pick();
-    const stream = route.channel.stream(
-      Lease.LeaseKeepAlive,
-      {},
-      {
-        message: (response) => handler.message(response),
-        drained: () => handler.drained(),
-        closed: (error) => handler.closed(error),
-      },
-    );
+    const { balancer, clock } = this.#options;
+    const route = balancer.pickAny(clock.monotonicMs());
+    const stream = balancer.stream(route, Lease.LeaseKeepAlive, handler);
     return {
       send: (request) => stream.send(request),
       close(isFault) {
-        if (isFault) balancer.failed(route);
+        if (isFault) route.suspect();
         stream.cancel();
       },
     };

@@ -7,10 +7,12 @@ import type { Method } from "../base/codec.ts";
 import type { Clock } from "../env/clock.ts";
 import type { GrpcChannel } from "../grpc/channel.ts";
 import type { CallOptions, ClientCall, ClientStream, ClientStreamHandler, UnaryDone } from "../grpc/connection.ts";
+import { isMetadata } from "../grpc/heads.ts";
 import { GrpcError, StatusCode } from "../grpc/status.ts";
 import { Auth } from "../proto/gen/rpc.ts";
 import type { Credentials, Password, SharedLogin } from "./credentials.ts";
 import { DeferredStream } from "./deferred-stream.ts";
+import { cancelled, isTransient } from "./errors.ts";
 
 /** The part of a channel that the client makes calls through. */
 export type Calls = Pick<GrpcChannel, "unary" | "stream" | "close">;
@@ -28,6 +30,7 @@ const NOT_ENABLED = "etcdserver: authentication is not enabled";
  * etcd's error when the auth store changed between authenticating a request and applying it. The request had no effect.
  */
 export const OLD_REVISION = "etcdserver: revision of auth store is old";
+export const LOGIN_LATE = "deadline exceeded while logging in";
 /** The errors that mean a token is no longer valid. */
 const STALE = ["etcdserver: user name is empty", "etcdserver: invalid auth token", OLD_REVISION] as const;
 
@@ -39,6 +42,7 @@ export class Login implements SharedLogin {
   /** Undefined until a login has succeeded. */
   #token: Token | undefined;
   #pending: Promise<Token | GrpcError> | null = null;
+  #inFlight: { readonly channel: Calls; readonly call: ClientCall } | null = null;
 
   /** Returns `user` if it is a shared login, and otherwise a new login for these credentials. */
   static of(user: Credentials | SharedLogin): Login {
@@ -49,7 +53,10 @@ export class Login implements SharedLogin {
 
   constructor(credentials: Credentials) {
     this.#password = "password" in credentials ? credentials : null;
-    if ("token" in credentials) this.#token = credentials.token;
+    if (!("token" in credentials)) return;
+    if (!isMetadata("token", credentials.token))
+      throw new TypeError("the token must be printable ASCII, without surrounding whitespace");
+    this.#token = credentials.token;
   }
 
   get token(): Token | undefined {
@@ -81,20 +88,27 @@ export class Login implements SharedLogin {
     }
   }
 
+  /** Fails the login in progress if it is on `channel`, so that its callers try another member. */
+  interrupt(channel: Calls): void {
+    if (this.#inFlight?.channel === channel) this.#inFlight.call.cancel();
+  }
+
   #authenticate(channel: Calls): Promise<Token | GrpcError> {
     assert(this.#password !== null, "a fixed token is never renewed");
     const { username: name, password } = this.#password;
     return new Promise((settle) => {
-      channel.unary(Auth.Authenticate, { name, password }, { timeoutMs: LOGIN_TIMEOUT_MS }, (error, response) => {
+      const options = { timeoutMs: LOGIN_TIMEOUT_MS };
+      const call = channel.unary(Auth.Authenticate, { name, password }, options, (error, response) => {
+        this.#inFlight = null;
         const isAuthDisabled = error?.message === NOT_ENABLED;
         if (error !== null && !isAuthDisabled) {
-          // Report the request as not sent (`reached` false): only the login went out, so the caller may safely retry.
-          settle(new GrpcError(error.code, error.message, false));
+          settle(loginFailure(error));
           return;
         }
         this.#token = response?.token ?? null;
         settle(this.#token);
       });
+      this.#inFlight = { channel, call };
     });
   }
 }
@@ -123,7 +137,7 @@ export class LoggedInChannel implements Calls {
     const attempt = (renewalsLeft: number): void => {
       const { token } = this.#login;
       if (isCancelled) {
-        done(new GrpcError(StatusCode.CANCELLED, "cancelled by the caller", false), null);
+        done(cancelled(false), null);
       } else if (token === undefined) {
         void this.#loggedInBy(deadlineMs).then((found) => {
           if (found instanceof GrpcError) done(found, null);
@@ -206,7 +220,7 @@ export class LoggedInChannel implements Calls {
     const pending = this.#login.begin(this.#channel);
     if (deadlineMs === Number.POSITIVE_INFINITY) return pending;
     return new Promise((resolve) => {
-      const late = new GrpcError(StatusCode.DEADLINE_EXCEEDED, "deadline exceeded while logging in", false);
+      const late = new GrpcError(StatusCode.DEADLINE_EXCEEDED, LOGIN_LATE, false);
       const timer = this.#clock.after(Math.max(0, deadlineMs - this.#clock.monotonicMs()), () => resolve(late));
       void pending.then((found) => {
         timer.cancel();
@@ -216,6 +230,17 @@ export class LoggedInChannel implements Calls {
   }
 }
 
-function withToken(options: CallOptions, token: Token): CallOptions {
+/** The error for a call whose login failed. `reached` is false: only the login went out, so a retry is safe. */
+function loginFailure(error: GrpcError): GrpcError {
+  const { code, message, cause } = error;
+  if (code === StatusCode.CANCELLED) return new GrpcError(StatusCode.UNAVAILABLE, "no response to the login", false);
+  const isOutage = code === StatusCode.UNKNOWN && isTransient(error);
+  const failure = new GrpcError(isOutage ? StatusCode.UNAVAILABLE : code, message, false);
+  if (cause !== undefined) failure.cause = cause;
+  return failure;
+}
+
+/** Adds the token, if there is one, to the metadata of a call. */
+export function withToken(options: CallOptions, token: Token): CallOptions {
   return token === null ? options : { ...options, metadata: new Map([...(options.metadata ?? []), ["token", token]]) };
 }

@@ -1,5 +1,4 @@
 /** `client.maintenance`: etcd's Maintenance service. */
-import { StatusCode } from "../grpc/status.ts";
 import {
   type AlarmRequest,
   type AlarmResponse,
@@ -72,7 +71,7 @@ export class MaintenanceClient {
    * resolved; if `take` rejects, so does this call. There is no timeout and no retry.
    */
   snapshot(take: (bytes: Uint8Array) => Promise<void>): Promise<void> {
-    const route = this.#balancer.pick();
+    const route = this.#balancer.pickAny(this.#caller.options.clock.monotonicMs());
     return new Promise((resolve, reject) => {
       let taken: Promise<void> = Promise.resolve();
       const stream = route.channel.stream(
@@ -91,7 +90,7 @@ export class MaintenanceClient {
             );
           },
           closed: (error) => {
-            if (error?.code === StatusCode.UNAVAILABLE) this.#balancer.failed(route);
+            this.#balancer.report(route, error);
             if (error === null) taken.then(resolve, reject);
             else reject(error);
           },

@@ -1,28 +1,23 @@
 /** Unary calls with retries across endpoints. */
 import type { Method } from "../base/codec.ts";
 import type { Prng } from "../base/prng.ts";
-import type { Clock } from "../env/clock.ts";
+import type { Clock, Timer } from "../env/clock.ts";
+import type { ClientCall } from "../grpc/connection.ts";
 import { GrpcError, StatusCode } from "../grpc/status.ts";
 import type { MessageCodec } from "../proto/wire.ts";
 import type { Balancer } from "./balancer.ts";
-import { OLD_REVISION } from "./login.ts";
+import { onAbort, type Signal } from "./callbacks.ts";
+import { cancelled, clientClosed, type Effect, hadNoEffect, isFromEtcd, isRetriable } from "./errors.ts";
+import { LOGIN_LATE, OLD_REVISION } from "./login.ts";
+import { needsLeader } from "./needs-leader.ts";
 import { type Input, toMessage, toTimeoutMs } from "./request.ts";
+import type { Route, RouteUser } from "./route.ts";
 
-/** A read is always safe to retry; a write only if it definitely was not applied. */
-export type Effect = "read" | "write";
-
-/**
- * etcd's retry policy: only UNAVAILABLE is retried, for reads always, and for writes only if the request never reached
- * a member.
- */
-export function isRetriable(error: GrpcError, effect: Effect): boolean {
-  return error.code === StatusCode.UNAVAILABLE && (effect === "read" || !error.reached);
-}
-
-/** The pause after trying every endpoint once. As in etcd's client, 10% jitter is applied to it. */
+/** The first pause after trying every endpoint once. It doubles with each round, and has 10% jitter. */
 export const ROUND_PAUSE_MS = 25;
-/** Maximum number of attempts per call, including the first. */
-export const ATTEMPTS_MAX = 100;
+const ROUND_PAUSE_MAX_MS = 200;
+/** How often a call is repeated after "revision of auth store is old", which a member may return for good. */
+const AUTH_RETRIES_MAX = 100;
 
 /** @internal */
 export interface CallerOptions {
@@ -31,13 +26,20 @@ export interface CallerOptions {
   readonly prng: Prng;
   /** Default timeout for a call, including retries. */
   readonly timeoutMs: number;
-  /** Maximum number of attempts per call; 1 disables retries. */
-  readonly attemptsMax: number;
+  /** Make one attempt per call, and report its error unchanged. */
+  readonly pinned: boolean;
 }
 
 export interface CallOptions {
   /** Timeout for this call, including retries, in milliseconds. Default: the client's `timeoutMs`. */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
+  /** Cancels the call. A write that has been sent may still be applied. */
+  readonly signal?: Signal | undefined;
+  /**
+   * Called for each attempt that the server may still apply, although the call no longer waits for it.
+   * @internal
+   */
+  readonly abandoned?: () => void;
 }
 
 /**
@@ -45,49 +47,241 @@ export interface CallOptions {
  * @internal
  */
 export class Caller {
-  readonly #options: CallerOptions;
+  readonly options: CallerOptions;
+  /** The calls that are between two attempts. */
+  readonly paused: Set<{ abort(error: GrpcError): void }> = new Set();
 
   constructor(options: CallerOptions) {
-    this.#options = options;
+    this.options = options;
   }
 
   /**
-   * Resolves with the response, or rejects with the last attempt's GrpcError. If its `reached` is false, no attempt had
-   * an effect, because only writes without effect are retried. Rejects with TypeError if `input` has a value of the
-   * wrong type.
+   * Resolves with the response, or rejects with a GrpcError. If its `reached` is false, no attempt had an effect.
+   * Rejects with TypeError if `input` has a value of the wrong type.
    */
-  async call<Q, S>(
+  call<Q, S>(
     method: Method<Q, S>,
     input: Input<NoInfer<Q>>,
     effectOf: Effect | ((request: Q) => Effect),
     options: CallOptions = {},
   ): Promise<S> {
-    const request = toMessage(method.request as MessageCodec<Q>, input, method.path);
-    const effect = typeof effectOf === "function" ? effectOf(request) : effectOf;
-    const { balancer, clock, attemptsMax } = this.#options;
-    const totalMs = toTimeoutMs(options.timeoutMs ?? this.#options.timeoutMs);
-    const deadlineMs = clock.monotonicMs() + totalMs;
-    for (let attempt = 1; ; attempt++) {
-      const route = balancer.pick();
-      // A constant timeout on the first attempt lets the channel reuse its encoded header block.
-      const timeoutMs = attempt === 1 ? totalMs : Math.max(1, Math.ceil(deadlineMs - clock.monotonicMs()));
-      const result = await new Promise<S | GrpcError>((settle) => {
-        route.channel.unary(method, request, { timeoutMs }, (error, response) => settle(error ?? (response as S)));
-      });
-      if (!(result instanceof GrpcError)) return result;
-      if (result.code === StatusCode.UNAVAILABLE) balancer.failed(route);
-      const pauseMs = attempt % balancer.size === 0 ? ROUND_PAUSE_MS * (0.9 + 0.2 * this.#options.prng.float()) : 0;
-      const late = clock.monotonicMs() + pauseMs >= deadlineMs;
-      // Retry "revision of auth store is old" here only without credentials: with them, `LoggedInChannel` logs in
-      // again.
-      const isAuthRevisionOld = !balancer.hasCredentials && result.message === OLD_REVISION;
+    return new Promise((resolve, reject) => {
+      const request = toMessage(method.request as MessageCodec<Q>, input, method.path);
+      const effect = typeof effectOf === "function" ? effectOf(request) : effectOf;
+      new PendingCall(this, method, request, effect, options, resolve, reject).start();
+    });
+  }
+
+  /** Fails the calls that wait to be retried. */
+  close(): void {
+    for (const call of [...this.paused]) call.abort(clientClosed());
+  }
+}
+
+interface Attempt {
+  readonly route: Route;
+  call: ClientCall | null;
+}
+
+/**
+ * One call, from its first attempt to its result. A write has at most one attempt in flight. A read whose member stops
+ * responding is hedged: it is also sent to a better one, and the first attempt goes on, since it may just be slow.
+ */
+class PendingCall<Q, S> implements RouteUser {
+  readonly #caller: Caller;
+  readonly #method: Method<Q, S>;
+  readonly #request: Q;
+  readonly #effect: Effect;
+  readonly #needsLeader: boolean;
+  readonly #options: CallOptions;
+  readonly #resolve: (response: S) => void;
+  readonly #reject: (error: GrpcError) => void;
+  readonly #timeoutMs: number;
+  #deadlineMs = 0;
+  #attempts: Attempt[] = [];
+  #failures = 0;
+  #lastError: GrpcError | null = null;
+  /** Whether an earlier attempt may have had an effect. */
+  #hasReached = false;
+  #timers: readonly Timer[] | null = null;
+  #unlisten: (() => void) | null = null;
+  #isOver = false;
+
+  constructor(
+    caller: Caller,
+    method: Method<Q, S>,
+    request: Q,
+    effect: Effect,
+    options: CallOptions,
+    resolve: (response: S) => void,
+    reject: (error: GrpcError) => void,
+  ) {
+    this.#caller = caller;
+    this.#method = method;
+    this.#request = request;
+    this.#effect = effect;
+    this.#needsLeader = needsLeader(method.path, request);
+    this.#options = options;
+    this.#resolve = resolve;
+    this.#reject = reject;
+    this.#timeoutMs = toTimeoutMs(options.timeoutMs ?? caller.options.timeoutMs);
+  }
+
+  start(): void {
+    const { signal } = this.#options;
+    if (signal?.aborted) {
+      this.#reject(cancelled(false));
+      return;
+    }
+    if (signal !== undefined) this.#unlisten = onAbort(signal, () => this.abort(cancelled()));
+    const nowMs = this.#caller.options.clock.monotonicMs();
+    this.#deadlineMs = nowMs + this.#timeoutMs;
+    // A constant timeout on the first attempt lets the channel reuse its encoded header block.
+    this.#attempt(nowMs, this.#timeoutMs);
+  }
+
+  failOver(): void {
+    const last = this.#attempts.at(-1)?.route;
+    if (this.#effect === "write" || last === undefined || !last.isFaulty) return;
+    const { balancer, clock } = this.#caller.options;
+    const better = balancer.pickBetter(last, this.#needsLeader);
+    if (better !== null && !this.#attempts.some(({ route }) => route === better))
+      this.#send(better, this.#leftMs(clock.monotonicMs()));
+  }
+
+  abort({ code, message }: GrpcError): void {
+    this.#end();
+    this.#reject(new GrpcError(code, message, this.#hasReached));
+  }
+
+  #leftMs(nowMs: number): number {
+    return Math.max(1, Math.ceil(this.#deadlineMs - nowMs));
+  }
+
+  #attempt(nowMs: number, timeoutMs: number): void {
+    const { balancer, clock } = this.#caller.options;
+    const route = this.#needsLeader ? balancer.pickHealthy(nowMs) : balancer.pickAny(nowMs);
+    if (route !== null) this.#send(route, timeoutMs);
+    else this.#pause([balancer.wait(() => this.#resume()), clock.after(timeoutMs, () => this.#resume())]);
+  }
+
+  #pause(timers: readonly Timer[]): void {
+    this.#timers = timers;
+    this.#caller.paused.add(this);
+  }
+
+  #unpause(): void {
+    if (this.#timers === null) return;
+    for (const timer of this.#timers) timer.cancel();
+    this.#timers = null;
+    this.#caller.paused.delete(this);
+  }
+
+  #resume(): void {
+    this.#unpause();
+    const nowMs = this.#caller.options.clock.monotonicMs();
+    if (nowMs < this.#deadlineMs) this.#attempt(nowMs, this.#leftMs(nowMs));
+    else this.#timeOut();
+  }
+
+  #send(route: Route, timeoutMs: number): void {
+    const attempt: Attempt = { route, call: null };
+    this.#attempts.push(attempt);
+    this.#caller.options.balancer.use(route, this);
+    attempt.call = route.channel.unary(this.#method, this.#request, { timeoutMs }, (error, response) => {
+      attempt.call = null;
+      if (this.#isOver) {
+        // `#end` has cancelled the attempt, and assumes the worst unless it is told otherwise.
+        if (error?.reached === false) this.#attempts = this.#attempts.filter((each) => each !== attempt);
+        return;
+      }
+      route.users.delete(this);
+      if (this.#attempts.length === 1) this.#attempts.pop();
+      else this.#attempts.splice(this.#attempts.indexOf(attempt), 1);
+      if (error !== null) {
+        this.#failed(route, error);
+        return;
+      }
+      if (this.#needsLeader) route.confirm(this.#caller.options.clock.monotonicMs());
+      this.#end();
+      this.#resolve(response as S);
+    });
+  }
+
+  #failed(route: Route, error: GrpcError): void {
+    const { balancer, clock, prng, pinned } = this.#caller.options;
+    balancer.report(route, error);
+    if (!hadNoEffect(error)) this.#abandon();
+    if (pinned || balancer.closed) {
+      this.#end();
       // A channel that is waiting to reconnect fails calls without I/O. A pinned client has no retry pause, so a caller
       // that loops on it would block the event loop.
-      if (attemptsMax === 1 && !result.reached && !balancer.closed)
-        await new Promise<void>((resume) => clock.after(0, resume));
-      if (attempt >= attemptsMax || late || balancer.closed || !(isAuthRevisionOld || isRetriable(result, effect)))
-        throw result;
-      if (pauseMs > 0) await new Promise<void>((resume) => clock.after(pauseMs, resume));
+      if (error.reached || balancer.closed) this.#reject(this.#hasReached ? asReached(error) : error);
+      else clock.after(0, () => this.#reject(error));
+      return;
     }
+    if (!this.#mayRetry(error)) {
+      this.#end();
+      this.#reject(located(this.#hasReached ? asReached(error) : error, route));
+      return;
+    }
+    // `#timeOut` has a better text for an attempt that never got a connection.
+    this.#lastError = error.reached || error.message === LOGIN_LATE ? located(error, route) : null;
+    if (this.#attempts.length > 0) return;
+    const rounds = ++this.#failures / balancer.routes.length;
+    if (!Number.isInteger(rounds)) {
+      this.#resume();
+      return;
+    }
+    const pauseMs = Math.min(ROUND_PAUSE_MAX_MS, ROUND_PAUSE_MS * 2 ** (rounds - 1)) * (0.9 + 0.2 * prng.float());
+    const leftMs = Math.max(0, this.#deadlineMs - clock.monotonicMs());
+    this.#pause([clock.after(Math.min(pauseMs, leftMs), () => this.#resume())]);
   }
+
+  #mayRetry(error: GrpcError): boolean {
+    const { balancer } = this.#caller.options;
+    if (isRetriable(error, this.#effect) || balancer.canAvoid(error)) return true;
+    // The time ran out while connecting or logging in. If the call's own has too, `#timeOut` names the cause.
+    if (error.code === StatusCode.DEADLINE_EXCEEDED) return !error.reached;
+    // With credentials, `LoggedInChannel` has already logged in again.
+    return !balancer.hasCredentials && error.message === OLD_REVISION && this.#failures < AUTH_RETRIES_MAX;
+  }
+
+  /** Fails a call whose time ran out between attempts: with the last member's error, or with each endpoint's fault. */
+  #timeOut(): void {
+    const { routes } = this.#caller.options.balancer;
+    const code = routes.some(({ hasFailed }) => hasFailed) ? StatusCode.UNAVAILABLE : StatusCode.DEADLINE_EXCEEDED;
+    const causes = routes.map(({ endpoint, reason }) => `${endpoint.text}: ${reason || "no response"}`).join("; ");
+    const text = `no endpoint was available within ${this.#timeoutMs} ms: ${causes}`;
+    this.#end();
+    this.#reject(this.#lastError ?? new GrpcError(code, text, this.#hasReached));
+  }
+
+  #abandon(): void {
+    this.#hasReached = true;
+    this.#options.abandoned?.();
+  }
+
+  #end(): void {
+    this.#isOver = true;
+    this.#unpause();
+    this.#unlisten?.();
+    if (this.#attempts.length === 0) return;
+    for (const { route, call } of this.#attempts) {
+      route.users.delete(this);
+      call?.cancel();
+    }
+    if (this.#attempts.length > 0) this.#abandon();
+  }
+}
+
+function asReached(error: GrpcError): GrpcError {
+  return error.reached ? error : new GrpcError(error.code, error.message, true);
+}
+
+/** Adds the endpoint to a transport error. etcd's own messages stay as they are, because programs match on them. */
+function located(error: GrpcError, { endpoint }: Route): GrpcError {
+  const isTransport = error.code === StatusCode.UNAVAILABLE || error.code === StatusCode.DEADLINE_EXCEEDED;
+  if (!isTransport || isFromEtcd(error)) return error;
+  return new GrpcError(error.code, `${error.message} (${endpoint.text})`, error.reached);
 }

@@ -23,6 +23,7 @@ import {
 import type { KeyValue } from "../proto/gen/mvccpb.ts";
 import { KV } from "../proto/gen/rpc.ts";
 import type { Cancellation } from "./cancellation.ts";
+import { isTransient } from "./errors.ts";
 import type { Input } from "./request.ts";
 import type { Caller, CallOptions } from "./retry.ts";
 import { compare, op } from "./txn.ts";
@@ -30,11 +31,19 @@ import type { WatchClient } from "./watch.ts";
 
 /** @internal */
 export interface QueueOptions {
-  readonly caller: Caller;
+  readonly caller: Pick<Caller, "call">;
   readonly watch: WatchClient;
   readonly clock: Clock;
   /** Whether failed requests may be retried: false if the client is closed, or `pinned` to one endpoint. */
   readonly mayRetry: () => boolean;
+}
+
+/** @internal */
+export interface WaitBehaviour {
+  /** Keep trying although the cluster has not been reached yet. Default: false. */
+  readonly isPatient?: boolean;
+  /** Called when another key is ahead, before waiting for it. */
+  readonly blocked?: (() => void) | undefined;
 }
 
 /** A key, or null if there is none, as of the revision in `header`. */
@@ -53,9 +62,11 @@ interface Position extends Found {
 
 type KeyRange = Pick<RangeRequest, "key" | "rangeEnd">;
 
-/** A watch at a frozen or partitioned member stays silent, so waiters also read the queue at this interval. */
+/** Waiters also read the queue at this interval: without health checks, a watch at a frozen member stays silent. */
 const RECHECK_MS = 10_000;
-const RETRY_PAUSE_MS = 100;
+export const RETRY_PAUSE_MS = 100;
+/** The error text of etcd's `concurrency` package for a waiter whose lease has ended. */
+export const SESSION_EXPIRED = "mutex: session is expired";
 
 /** @internal */
 export class WaitQueue {
@@ -69,26 +80,36 @@ export class WaitQueue {
     this.keys = { key: Buffer.concat([name, Buffer.from("/")]), rangeEnd: Buffer.concat([name, Buffer.from("0")]) };
   }
 
+  keyOf(lease: bigint): Uint8Array {
+    return Buffer.concat([this.keys.key, Buffer.from(BigInt.asIntN(64, lease).toString(16))]);
+  }
+
   /**
    * Resolves when the key of `lease` is the oldest. After a cancellation or an error the key is withdrawn and the call
    * rejects with that GrpcError, unless the key has become the oldest: then the caller holds the lock, and the call
    * resolves.
    */
-  async acquire(lease: bigint, value: Uint8Array, cancellation: Cancellation): Promise<Found & { kv: KeyValue }> {
+  async acquire(
+    lease: bigint,
+    value: Uint8Array,
+    cancellation: Cancellation,
+    { isPatient = false, blocked }: WaitBehaviour = {},
+  ): Promise<Found & { kv: KeyValue }> {
     cancellation.throwIfCancelled();
-    const key = Buffer.concat([this.keys.key, Buffer.from(BigInt.asIntN(64, lease).toString(16))]);
+    const key = this.keyOf(lease);
     const put = op.put({ key, value, lease });
     let wasQueued = false;
     try {
       for (;;) {
         // Let the enqueue finish even after a cancellation, so that `#withdraw` runs after it and finds the key.
-        let position = await this.#retrying(() => this.#enqueue(key, put), cancellation, wasQueued);
+        let position = await this.#retrying(() => this.#enqueue(key, put), cancellation, wasQueued || isPatient);
         wasQueued = true;
         while (position.kv !== null) {
           const { header, kv, ahead } = position;
           if (ahead === null) return { header, kv };
+          blocked?.();
           const deletions = [ahead.key, key].map((each) => ({ key: each, filters: [FilterType.NOPUT] }));
-          await this.follow(deletions, header, cancellation, () => true);
+          await follow(this.#options, deletions, header, cancellation, () => true);
           position = await this.#retrying(() => cancellation.race(this.#locate(kv)), cancellation, true);
         }
         // The key was deleted. Either its lease expired and the next put fails, or another caller on that lease left
@@ -97,8 +118,7 @@ export class WaitQueue {
       }
     } catch (error) {
       if (!(error instanceof GrpcError)) throw error;
-      if (wasQueued && error.code === StatusCode.NOT_FOUND)
-        throw new GrpcError(StatusCode.UNKNOWN, "mutex: session is expired");
+      if (wasQueued && error.code === StatusCode.NOT_FOUND) throw new GrpcError(StatusCode.UNKNOWN, SESSION_EXPIRED);
       const held = await this.#withdraw(key).catch(() => null);
       // The caller got the lock after all, unless the key still has the value of an earlier call on the same lease.
       if (held?.kv && Buffer.compare(held.kv.value, value) === 0) return { header: held.header, kv: held.kv };
@@ -115,51 +135,6 @@ export class WaitQueue {
   /** Like `first`, but retries through an outage once the cluster has been reached. */
   awaitFirst(cancellation: Cancellation, wasReached: boolean): Promise<Found> {
     return this.#retrying(() => cancellation.race(this.first()), cancellation, wasReached);
-  }
-
-  /**
-   * Watches from the revision after `header`. Resolves when the queue should be read again: `isDone` returned true, a
-   * watch ended (as after a compaction), or the recheck is due. Rejects on cancellation.
-   */
-  async follow(
-    watches: readonly Input<WatchCreateRequest>[],
-    header: ResponseHeader | null,
-    cancellation: Cancellation,
-    isDone: (events: WatchResponse["events"], header: ResponseHeader | null) => boolean,
-  ): Promise<void> {
-    cancellation.throwIfCancelled();
-    const { watch, clock } = this.#options;
-    const owned: { cancel(): void }[] = [];
-    let isOver = false;
-    const ended = new Promise<void>((resolve) => {
-      const end = (): void => {
-        isOver = true;
-        resolve();
-      };
-      owned.push(clock.after(RECHECK_MS, end));
-      for (const request of watches) {
-        const watching = watch.watch(
-          { ...request, startRevision: (header?.revision ?? 0) + 1 },
-          {
-            events: (events, response) => {
-              if (!isOver && isDone(events, response.header)) end();
-            },
-            closed: (error) => {
-              // The pause keeps a watch that is always refused from becoming a busy loop.
-              if (error === null) end();
-              else if (!isOver) owned.push(clock.after(RETRY_PAUSE_MS, end));
-            },
-          },
-        );
-        owned.push(watching);
-      }
-    });
-    try {
-      await cancellation.race(ended);
-    } finally {
-      isOver = true;
-      for (const each of owned) each.cancel();
-    }
   }
 
   /** Creates the key, or adopts the one that the lease has already. Safe to repeat after an unknown outcome. */
@@ -220,18 +195,15 @@ export class WaitQueue {
     cancellation: Cancellation,
     wasReached: boolean,
   ): Promise<Result> {
-    const { clock, mayRetry } = this.#options;
+    const { mayRetry } = this.#options;
     for (;;) {
       try {
         return await step();
       } catch (error) {
         if (!(error instanceof GrpcError)) throw error;
-        const isTransient = error.code === StatusCode.UNAVAILABLE || error.code === StatusCode.DEADLINE_EXCEEDED;
-        if (!isTransient || !mayRetry() || !(wasReached || error.reached)) throw error;
+        if (!isTransient(error) || !mayRetry() || !(wasReached || error.reached)) throw error;
       }
-      cancellation.throwIfCancelled();
-      await new Promise<void>((resume) => clock.after(RETRY_PAUSE_MS, resume));
-      cancellation.throwIfCancelled();
+      await cancellation.pause(RETRY_PAUSE_MS);
     }
   }
 
@@ -241,20 +213,70 @@ export class WaitQueue {
 }
 
 /**
- * Deletes a key of a wait queue; with `createRevision`, only that incarnation of it. The delete is guarded by the key's
- * modRevision, so a delayed copy cannot remove a lock that the same lease has acquired again. Rejects with GrpcError.
+ * Watches from the revision after `header`. Resolves when the keys should be read again: `isDone` returned true, a
+ * watch ended (as after a compaction), or the recheck is due. Rejects on cancellation.
+ * @internal
+ */
+export async function follow(
+  { watch, clock }: QueueOptions,
+  watches: readonly Input<WatchCreateRequest>[],
+  header: ResponseHeader | null,
+  cancellation: Cancellation,
+  isDone: (events: WatchResponse["events"], header: ResponseHeader | null) => boolean,
+): Promise<void> {
+  cancellation.throwIfCancelled();
+  const owned: { cancel(): void }[] = [];
+  let isOver = false;
+  const ended = new Promise<void>((resolve) => {
+    const end = (): void => {
+      isOver = true;
+      resolve();
+    };
+    owned.push(clock.after(RECHECK_MS, end));
+    for (const request of watches) {
+      const watching = watch.watch(
+        { ...request, startRevision: (header?.revision ?? 0) + 1 },
+        {
+          events: (events, response) => {
+            if (!isOver && isDone(events, response.header)) end();
+          },
+          closed: (error) => {
+            // The pause keeps a watch that is always refused from becoming a busy loop.
+            if (error === null) end();
+            else if (!isOver) owned.push(clock.after(RETRY_PAUSE_MS, end));
+          },
+        },
+      );
+      owned.push(watching);
+    }
+  });
+  try {
+    await cancellation.race(ended);
+  } finally {
+    isOver = true;
+    for (const each of owned) each.cancel();
+  }
+}
+
+/**
+ * Deletes `key` if `isOwn` accepts it. The delete is guarded by the key's modRevision, so a delayed copy cannot remove
+ * a lock that the same lease has acquired again. Rejects with GrpcError.
  * @internal
  */
 export async function release(
-  caller: Caller,
+  caller: QueueOptions["caller"],
   key: Uint8Array,
-  createRevision: number | null,
+  isOwn: (kv: KeyValue) => boolean,
   options?: CallOptions,
 ): Promise<ResponseHeader | null> {
   const read = [op.range({ key })];
   let response = await guardedTxn(caller, { success: read }, options);
-  const incarnation = createRevision ?? keyAt(response, 0)?.createRevision;
-  for (let kv = keyAt(response, 0); kv !== null && kv.createRevision === incarnation; kv = keyAt(response, 0)) {
+  const incarnation = keyAt(response, 0)?.createRevision;
+  for (
+    let kv = keyAt(response, 0);
+    kv !== null && kv.createRevision === incarnation && isOwn(kv);
+    kv = keyAt(response, 0)
+  ) {
     const guard = compare(key, { modRevision: kv.modRevision });
     response = await guardedTxn(
       caller,
@@ -268,7 +290,11 @@ export async function release(
 /**
  * Runs a transaction with the retry policy of a read: every write in this file is guarded, so repeating it is harmless.
  */
-function guardedTxn(caller: Caller, request: Input<TxnRequest>, options?: CallOptions): Promise<TxnResponse> {
+function guardedTxn(
+  caller: QueueOptions["caller"],
+  request: Input<TxnRequest>,
+  options?: CallOptions,
+): Promise<TxnResponse> {
   return caller.call(KV.Txn, request, "read", options);
 }
 

@@ -6,10 +6,14 @@ import { type GrpcError, StatusCode } from "../grpc/status.ts";
 import { WatchCreateRequest, WatchRequest, type WatchResponse } from "../proto/gen/etcdserverpb.ts";
 import type { Event } from "../proto/gen/mvccpb.ts";
 import { Watch } from "../proto/gen/rpc.ts";
-import type { Balancer, Route } from "./balancer.ts";
+import type { Balancer } from "./balancer.ts";
+import { isolated, rethrowLater } from "./callbacks.ts";
+import { isTransient, messageOf } from "./errors.ts";
 import type { Login } from "./login.ts";
 import { type Input, toMessage } from "./request.ts";
+import type { Route } from "./route.ts";
 
+/** If `created`, `events` or `progress` throws, this watch ends with a WatchError whose `cause` is the exception. */
 export interface WatchHandler {
   /**
    * Called when the server has created the watch, with the store's current revision, and again after each reconnect.
@@ -45,13 +49,15 @@ export interface Watching {
 }
 
 interface Watcher {
-  readonly id: bigint;
+  /** The ID that the client proposes. */
+  readonly proposedId: bigint;
   readonly request: WatchCreateRequest;
   readonly handler: WatchHandler;
+  readonly overlaps: boolean;
   /** The revision to resume from; 0 until the server has reported the current revision. */
   nextRevision: number;
-  /** Whether the server has confirmed the watch on the current stream. */
-  live: boolean;
+  /** The watch's ID on the current stream; null until the server has confirmed it. */
+  id: bigint | null;
   /** The events received so far of a fragmented response. */
   fragments: Event[];
 }
@@ -60,25 +66,39 @@ interface Watcher {
  * etcd's error text for a compacted watch. The client supplies it, since the server sends only the compact revision.
  */
 const COMPACTED = "etcdserver: mvcc: required revision has been compacted";
+/** kine's reason for refusing a watch with a proposed ID. */
+const UNSUPPORTED = "unsupported options in watch request";
+/** Far above the IDs that servers assign, so that an assigned ID is never mistaken for an accepted one. */
+const FIRST_ID = 2n ** 40n;
 const RESUME_PAUSE_MS = 25;
 const RESUME_PAUSE_MAX_MS = 1000;
 
 /**
  * Watches keys. All watches share one stream; when it breaks, each resumes on a new one after the last revision it saw,
- * so no event is lost or repeated. The client assigns the watch IDs, which needs etcd 3.4 or later.
+ * so no event is lost or repeated.
+ *
+ * The client proposes the watch IDs, which lets it create many watches in one round trip. If the server refuses them
+ * (kine) or ignores them (etcd's gRPC proxy), it creates one watch at a time, since only the order of the responses
+ * then tells which watch an ID belongs to.
  */
 export class WatchClient {
   readonly #balancer: Balancer;
   readonly #clock: Clock;
   readonly #prng: Prng;
   readonly #login: Login | null;
-  readonly #watchers = new Map<bigint, Watcher>();
-  /** IDs of the pending create requests, in order, because a rejection may arrive without an ID. */
-  #pendingCreates: bigint[] = [];
+  readonly #watchers = new Set<Watcher>();
+  /** The watchers whose create request has not been sent on the current stream. */
+  #unsent = new Set<Watcher>();
+  /** The watchers whose create request has had no response, in order, because a rejection arrives without an ID. */
+  readonly #creating = new Set<Watcher>();
+  /** The watchers that the server has confirmed on the current stream, by ID. */
+  readonly #live = new Map<bigint, Watcher>();
+  #proposesIds = true;
+  #wantsProgress = false;
   #stream: ClientStream<WatchRequest> | null = null;
   #resumption: Timer | null = null;
   #failures = 0;
-  #nextId = 1n;
+  #nextId = FIRST_ID;
   #closed = false;
 
   /** @internal */
@@ -98,29 +118,22 @@ export class WatchClient {
    * Starts a watch. The request's `watchId` is ignored. The handler is never called synchronously. Throws TypeError.
    */
   watch(request: Input<WatchCreateRequest>, handler: WatchHandler): Watching {
-    const id = this.#nextId++;
-    const full = { ...toMessage(WatchCreateRequest, request, "watch"), watchId: id };
-    const watcher: Watcher = {
-      id,
-      request: full,
-      handler,
-      nextRevision: full.startRevision,
-      live: false,
-      fragments: [],
-    };
-    if (this.#closed) {
-      this.#clock.after(0, () => handler.closed(new WatchError("the client is closed")));
-      return { cancel() {} };
-    }
-    this.#watchers.set(id, watcher);
-    if (this.#stream !== null) this.#create(this.#stream, watcher);
-    else if (this.#resumption === null) this.#open();
-    return { cancel: () => this.#cancel(watcher) };
+    return this.#add(request, handler, false);
+  }
+
+  /**
+   * Like `watch`, but asks for one revision more than it delivers. etcd before 3.5.16 silently skips a deletion at the
+   * compact revision; this watch ends as compacted instead.
+   * @internal
+   */
+  watchOverlapping(request: Input<WatchCreateRequest>, handler: WatchHandler): Watching {
+    return this.#add(request, handler, true);
   }
 
   /** Requests a progress notification for every watch. Needs etcd 3.4 or later. */
   requestProgress(): void {
-    this.#stream?.send(WatchRequest.create({ requestUnion: { kind: "progressRequest", value: {} } }));
+    this.#wantsProgress = this.#stream !== null || this.#watchers.size > 0;
+    this.#flush();
   }
 
   /** Ends all watches. `EtcdClient.close` calls this. */
@@ -128,133 +141,201 @@ export class WatchClient {
     this.#closed = true;
     this.#resumption?.cancel();
     this.#resumption = null;
+    this.#drop();
+    for (const watcher of [...this.#watchers]) this.#end(watcher, null);
+  }
+
+  #add(input: Input<WatchCreateRequest>, handler: WatchHandler, overlaps: boolean): Watching {
+    const request = toMessage(WatchCreateRequest, input, "watch");
+    if (this.#closed) {
+      this.#clock.after(0, () => handler.closed(new WatchError("the client is closed")));
+      return { cancel() {} };
+    }
+    const [proposedId, nextRevision] = [this.#nextId++, request.startRevision];
+    const watcher: Watcher = { proposedId, request, handler, overlaps, nextRevision, id: null, fragments: [] };
+    this.#watchers.add(watcher);
+    this.#unsent.add(watcher);
+    if (this.#stream !== null) this.#flush();
+    else if (this.#resumption === null) this.#open();
+    return { cancel: () => this.#cancel(watcher, null) };
+  }
+
+  readonly #open = (): void => {
+    this.#resumption = null;
+    if (this.#watchers.size === 0) return;
+    const route = this.#balancer.pickHealthy(this.#clock.monotonicMs());
+    if (route === null) {
+      this.#resumption = this.#balancer.wait(this.#open);
+      return;
+    }
+    const token = this.#login?.token;
+    const stream: ClientStream<WatchRequest> = this.#balancer.stream(route, Watch.Watch, {
+      message: (response) => {
+        if (this.#stream !== stream) return;
+        if (response.created && response.canceled && this.#login?.isStale(response.cancelReason)) {
+          // A stream keeps the token it was opened with, so a new login needs a new stream.
+          this.#login.forget(token ?? this.#login.token);
+          this.#resume();
+        } else this.#receive(response);
+      },
+      closed: (error) => {
+        if (this.#stream === stream) this.#broken(route, error);
+      },
+    });
+    this.#stream = stream;
+    this.#flush();
+  };
+
+  /** Sends the create requests that may be sent, and after them a progress request if one is due. */
+  #flush(): void {
+    if (this.#stream === null) return;
+    for (const watcher of this.#unsent) {
+      if (!this.#proposesIds && this.#creating.size > 0) return;
+      this.#unsent.delete(watcher);
+      this.#creating.add(watcher);
+      const { request, proposedId, nextRevision, overlaps } = watcher;
+      const startRevision = overlaps && nextRevision > 1 ? nextRevision - 1 : nextRevision;
+      const value = { ...request, startRevision, watchId: this.#proposesIds ? proposedId : 0n };
+      this.#send({ kind: "createRequest", value });
+    }
+    if (this.#wantsProgress) this.#send({ kind: "progressRequest", value: {} });
+    this.#wantsProgress = false;
+  }
+
+  #send(requestUnion: WatchRequest["requestUnion"]): void {
+    this.#stream?.send(WatchRequest.create({ requestUnion }));
+  }
+
+  #cancel(watcher: Watcher, error: WatchError | null): void {
+    if (!this.#watchers.has(watcher)) return;
+    // A watch whose ID the server has yet to assign is cancelled when its confirmation arrives.
+    const watchId = watcher.id ?? (this.#proposesIds && this.#creating.has(watcher) ? watcher.proposedId : null);
+    if (watchId !== null) this.#send({ kind: "cancelRequest", value: { watchId } });
+    this.#end(watcher, error);
+  }
+
+  #end(watcher: Watcher, error: WatchError | null): void {
+    if (!this.#watchers.delete(watcher)) return;
+    this.#unsent.delete(watcher);
+    if (watcher.id !== null) this.#live.delete(watcher.id);
+    isolated(() => watcher.handler.closed(error));
+  }
+
+  /** Gives up the stream. All watches will have to be created again. */
+  #drop(): void {
     const stream = this.#stream;
     this.#stream = null; // Clear the field first: `cancel` may call the handler synchronously.
     stream?.cancel();
-    this.#endAll(null);
-  }
-
-  #open(): void {
-    const route = this.#balancer.pick();
-    const stream: ClientStream<WatchRequest> = route.channel.stream(
-      Watch.Watch,
-      {},
-      {
-        message: (response) => {
-          if (this.#stream !== stream) return;
-          if (response.created && response.canceled && this.#login?.isStale(response.cancelReason))
-            this.#logInAgain(stream, this.#login);
-          else this.#receive(response);
-        },
-        closed: (error) => {
-          if (this.#stream === stream) this.#broken(route, error);
-        },
-      },
-    );
-    this.#stream = stream;
-    this.#pendingCreates = [];
-    for (const watcher of this.#watchers.values()) this.#create(stream, watcher);
-  }
-
-  #create(stream: ClientStream<WatchRequest>, watcher: Watcher): void {
-    watcher.live = false;
-    watcher.fragments = [];
-    this.#pendingCreates.push(watcher.id);
-    const value: WatchCreateRequest = { ...watcher.request, startRevision: watcher.nextRevision };
-    stream.send(WatchRequest.create({ requestUnion: { kind: "createRequest", value } }));
-  }
-
-  #cancel(watcher: Watcher): void {
-    if (!this.#watchers.delete(watcher.id)) return;
-    const value = { watchId: watcher.id };
-    this.#stream?.send(WatchRequest.create({ requestUnion: { kind: "cancelRequest", value } }));
-    watcher.handler.closed(null);
-  }
-
-  /** A stream keeps the token it was opened with, so a new login needs a new stream. */
-  #logInAgain(stream: ClientStream<WatchRequest>, login: Login): void {
-    login.forget(login.token);
-    this.#stream = null;
-    stream.cancel();
-    this.#resume();
+    this.#creating.clear();
+    this.#live.clear();
+    this.#unsent = new Set(this.#watchers);
+    for (const watcher of this.#watchers) {
+      watcher.id = null;
+      watcher.fragments = [];
+    }
   }
 
   #broken(route: Route, error: GrpcError | null): void {
-    this.#stream = null;
-    const transient = error === null || error.code === StatusCode.UNAVAILABLE || error.code === StatusCode.INTERNAL;
-    if (!transient) {
-      this.#endAll(new WatchError(error.message));
+    // CANCELLED is not this client's doing here, but that of a member or proxy that shuts down.
+    if (error === null || isTransient(error) || error.code === StatusCode.CANCELLED || this.#balancer.canAvoid(error)) {
+      if (!route.isFaulty) route.suspect();
+      this.#resume();
       return;
     }
-    this.#balancer.failed(route);
-    this.#resume();
+    this.#drop();
+    for (const watcher of [...this.#watchers]) this.#end(watcher, causedBy(error.message, error));
   }
 
   #resume(): void {
+    this.#drop();
     const pauseMs = Math.min(RESUME_PAUSE_MAX_MS, RESUME_PAUSE_MS * 2 ** Math.min(this.#failures++, 10));
-    this.#resumption = this.#clock.after(pauseMs * (0.5 + 0.5 * this.#prng.float()), () => {
-      this.#resumption = null;
-      if (this.#watchers.size > 0) this.#open();
-    });
+    this.#resumption = this.#clock.after(pauseMs * (0.5 + 0.5 * this.#prng.float()), this.#open);
   }
 
   #receive(response: WatchResponse): void {
     this.#failures = 0;
     if (response.created) {
-      const id = this.#pendingCreates.shift();
-      if (response.canceled) {
-        this.#refused(this.#watchers.get(id ?? response.watchId), response);
-        return;
-      }
-    }
-    if (response.watchId === -1n) {
+      this.#created(response);
+      this.#flush();
+    } else if (response.watchId === -1n) {
       // A stream-wide progress notification says nothing about watches that the server has not confirmed yet.
-      for (const watcher of [...this.#watchers.values()]) if (watcher.live) this.#deliver(watcher, response);
-      return;
+      for (const watcher of [...this.#live.values()]) this.#deliver(watcher, response);
+    } else {
+      const watcher = this.#live.get(response.watchId);
+      // The watch was cancelled locally, and the server has not seen the cancellation yet.
+      if (watcher === undefined) return;
+      if (response.canceled) this.#end(watcher, refusal(response));
+      else this.#deliver(watcher, response);
     }
-    const watcher = this.#watchers.get(response.watchId);
-    // The watch was cancelled locally, and the server has not seen the cancellation yet.
+  }
+
+  #created(response: WatchResponse): void {
+    const [watcher] = this.#creating;
     if (watcher === undefined) return;
-    if (response.canceled) this.#refused(watcher, response);
-    else this.#deliver(watcher, response);
+    this.#creating.delete(watcher);
+    const { canceled, cancelReason, watchId } = response;
+    if (this.#proposesIds && (canceled ? cancelReason.includes(UNSUPPORTED) : watchId !== watcher.proposedId)) {
+      this.#proposesIds = false;
+      this.#resume();
+    } else if (canceled) {
+      this.#end(watcher, refusal(response));
+    } else if (this.#watchers.has(watcher)) {
+      watcher.id = watchId;
+      this.#live.set(watchId, watcher);
+      this.#deliver(watcher, response);
+    } else if (!this.#proposesIds) {
+      this.#send({ kind: "cancelRequest", value: { watchId } });
+    }
   }
 
   #deliver(watcher: Watcher, response: WatchResponse): void {
-    const revision = response.header?.revision ?? 0;
-    if (response.created) {
-      watcher.live = true;
-      if (watcher.nextRevision === 0) watcher.nextRevision = revision + 1;
-      watcher.handler.created?.(revision);
-      return;
+    // Another watcher's handler may have cancelled this one.
+    if (!this.#watchers.has(watcher)) return;
+    try {
+      deliver(watcher, response);
+    } catch (error) {
+      const failure = causedBy(`the watch's handler threw: ${messageOf(error)}`, error);
+      // A handler that has cancelled its watch has no `closed` left through which to learn of the exception.
+      if (this.#watchers.has(watcher)) this.#cancel(watcher, failure);
+      else rethrowLater(error);
     }
-    if (response.events.length === 0) {
-      // Ignore a progress notification in the middle of a fragmented response, whose events must be delivered first.
-      if (watcher.fragments.length > 0) return;
-      watcher.nextRevision = Math.max(watcher.nextRevision, revision + 1);
-      watcher.handler.progress?.(revision);
-      return;
-    }
-    const events = watcher.fragments.length === 0 ? response.events : [...watcher.fragments, ...response.events];
-    if (response.fragment) {
-      watcher.fragments = [...events];
-      return;
-    }
-    watcher.fragments = [];
-    const last = events.at(-1)?.kv?.modRevision ?? 0;
-    watcher.nextRevision = Math.max(watcher.nextRevision, last + 1);
-    watcher.handler.events(events, response);
   }
+}
 
-  #refused(watcher: Watcher | undefined, response: WatchResponse): void {
-    if (watcher === undefined || !this.#watchers.delete(watcher.id)) return;
-    const reason =
-      response.compactRevision !== 0 ? COMPACTED : response.cancelReason || "watch cancelled by the server";
-    watcher.handler.closed(new WatchError(reason, response));
+/** Passes a response to the handler, and notes where to resume. */
+function deliver(watcher: Watcher, response: WatchResponse): void {
+  const revision = response.header?.revision ?? 0;
+  if (response.created) {
+    if (watcher.nextRevision === 0) watcher.nextRevision = revision + 1;
+    watcher.handler.created?.(revision);
+    return;
   }
+  if (response.events.length === 0) {
+    // Ignore a progress notification in the middle of a fragmented response, whose events must be delivered first.
+    if (watcher.fragments.length > 0) return;
+    watcher.nextRevision = Math.max(watcher.nextRevision, revision + 1);
+    watcher.handler.progress?.(revision);
+    return;
+  }
+  const all = watcher.fragments.length === 0 ? response.events : [...watcher.fragments, ...response.events];
+  if (response.fragment) {
+    watcher.fragments = [...all];
+    return;
+  }
+  watcher.fragments = [];
+  const events = watcher.overlaps ? all.filter(({ kv }) => (kv?.modRevision ?? 0) >= watcher.nextRevision) : all;
+  if (events.length === 0) return;
+  watcher.nextRevision = Math.max(watcher.nextRevision, (events.at(-1)?.kv?.modRevision ?? 0) + 1);
+  watcher.handler.events(events, response);
+}
 
-  #endAll(error: WatchError | null): void {
-    const watchers = [...this.#watchers.values()];
-    this.#watchers.clear();
-    for (const watcher of watchers) watcher.handler.closed(error);
-  }
+function refusal(response: WatchResponse): WatchError {
+  const reason = response.compactRevision !== 0 ? COMPACTED : response.cancelReason || "watch cancelled by the server";
+  return new WatchError(reason, response);
+}
+
+function causedBy(message: string, cause: unknown): WatchError {
+  const error = new WatchError(message);
+  error.cause = cause;
+  return error;
 }

@@ -90,7 +90,8 @@ export class Context {
     const { commandTimeoutMs: timeoutMs, dialTimeoutMs, tls } = this.flags;
     const urls = endpoints.map((text) => (tls === null ? text : withDefaultScheme(text, "https")));
     const secure = urls.some((url) => /^https:/i.test(url)) && { secureNetwork: this.#secureNetwork() };
-    const limits = { timeoutMs, dialTimeoutMs };
+    // Like etcdctl, send a command to a member whatever its health, so that the user sees that member's response.
+    const limits = { timeoutMs, dialTimeoutMs, healthChecks: false };
     const client = new EtcdClient({ endpoints: urls, network, ...secure, clock, prng, ...limits, ...this.#user });
     this.#clients.push(client);
     return client;

@@ -23,6 +23,8 @@ export interface ChannelOptions {
   readonly scheme?: "http" | "https";
   /** Timeout for connecting and receiving the server's SETTINGS. Default: 5 s. */
   readonly dialTimeoutMs?: number;
+  /** See `ConnectionOptions`. */
+  readonly lingerMs?: number;
 }
 
 const BACKOFF_FIRST_MS = 50;
@@ -44,6 +46,7 @@ export class GrpcChannel {
    * retries reports only its last error.
    */
   #cause: Error | null = null;
+  #hasDialTimedOut = false;
   #closed = false;
 
   constructor(options: ChannelOptions) {
@@ -102,6 +105,11 @@ export class GrpcChannel {
     return this.#connection;
   }
 
+  /** Whether the last dial got no response within `dialTimeoutMs`. */
+  get hasDialTimedOut(): boolean {
+    return this.#hasDialTimedOut;
+  }
+
   close(): void {
     this.#closed = true;
     this.#dialTimer?.cancel();
@@ -124,15 +132,20 @@ export class GrpcChannel {
   }
 
   #dial(): GrpcConnection {
-    const { network, address, clock, prng, authority, scheme } = this.#options;
+    const { network, address, clock, prng, authority, scheme, lingerMs } = this.#options;
     const connection = new GrpcConnection(network.connect(address), {
       clock,
+      lingerMs,
       ...(authority === undefined ? {} : { authority }),
       ...(scheme === undefined ? {} : { scheme }),
     });
     this.#connection = connection;
+    this.#hasDialTimedOut = false;
     this.#dialTimer?.cancel();
-    const timer = clock.after(this.#options.dialTimeoutMs ?? 5_000, () => connection.close());
+    const timer = clock.after(this.#options.dialTimeoutMs ?? 5_000, () => {
+      this.#hasDialTimedOut = true;
+      connection.close();
+    });
     this.#dialTimer = timer;
     connection.onReady(() => {
       timer.cancel();

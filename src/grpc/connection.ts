@@ -34,6 +34,8 @@ export interface ConnectionOptions {
   readonly maxWaitingCalls?: number;
   /** Unsent bytes above which a stream's `send` returns false. Default: 1 MiB. */
   readonly streamQueueBytes?: number;
+  /** How long the socket stays open after `close`, until the server closes its side. Default: the stream's own. */
+  readonly lingerMs?: number | undefined;
 }
 
 const PINGS_MAX = 64;
@@ -66,6 +68,7 @@ export class GrpcConnection implements Http2Owner<ClientRpc, ResponseHead>, Clie
       clock: options.clock,
       role: "client",
       maxConcurrentStreams: 0,
+      lingerMs: options.lingerMs,
       streamQueueBytes: options.streamQueueBytes ?? 1024 * 1024,
     });
     const http2 = this.#http2;

@@ -17,6 +17,8 @@ export interface Http2Options {
    * ACKs.
    */
   readonly pingWhileReceivingMs?: number | undefined;
+  /** Passed to `ByteStream.end` when the connection closes. */
+  readonly lingerMs?: number | undefined;
 }
 
 /** The layer above HTTP/2: the calls of a gRPC server or client. `Head` is its interpretation of a header block. */

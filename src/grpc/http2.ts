@@ -209,7 +209,7 @@ export class Http2Connection<S extends Http2Stream, Head> implements FrameSink, 
     this.#closed = true;
     this.#ackTimer?.cancel();
     this.output.close();
-    this.#stream.end();
+    this.#stream.end(this.#options.lingerMs);
     this.#owner.closed(error);
   }
 

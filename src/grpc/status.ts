@@ -21,7 +21,7 @@ export const StatusCode = {
 
 /** A non-OK gRPC status. Server handlers throw it, and client callbacks receive it. */
 export class GrpcError extends Error {
-  override readonly name = "GrpcError";
+  override readonly name: string = "GrpcError";
   readonly code: number;
   /**
    * False if the request definitely did not reach the server's handler: it was never written, its stream was refused,

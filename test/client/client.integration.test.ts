@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EndpointError, parseEndpoint, splitEndpoints } from "../../src/client/endpoints.ts";
-import { isRetriable } from "../../src/client/retry.ts";
+import { isRetriable } from "../../src/client/errors.ts";
 import { compare } from "../../src/client/txn.ts";
 import { GrpcError, StatusCode } from "../../src/grpc/status.ts";
 import {

@@ -66,6 +66,7 @@ export async function connectEndpoints(options: EndpointsOptions): Promise<Exter
     clock: nodeClock,
     prng: prng.fork(),
     timeoutMs: STATUS_TIMEOUT_MS,
+    healthChecks: false,
     user: login,
   });
   try {

@@ -20,7 +20,9 @@ export class Filler {
   readonly putLarge = (): boolean => {
     if (this.#isBusy) return false;
     this.#isBusy = true;
-    this.#client ??= new EtcdClient({ endpoints: this.#cluster.members.map((member) => member.directClientEndpoint) });
+    const endpoints = this.#cluster.members.map((member) => member.directClientEndpoint);
+    // Probes would add requests to the measured load.
+    this.#client ??= new EtcdClient({ endpoints, healthChecks: false });
     void this.#client.kv
       .put({ key: KEY, value: new Uint8Array(VALUE_BYTES) })
       // Errors are expected: the goal is to fill the store.

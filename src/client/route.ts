@@ -1,0 +1,169 @@
+/**
+ * One endpoint of a client: its channel, and what calls and probes have shown about its health.
+ *
+ * The probe is a linearizable MemberList that requires a leader. It succeeds only on a voting member that can reach a
+ * quorum, needs no permission on any key, and is served by kine too. HTTP/2 pings would not show a partition between
+ * members, and Go etcd disconnects a client that pings more often than every 5 s.
+ */
+import type { Prng } from "../base/prng.ts";
+import type { Clock } from "../env/clock.ts";
+import type { StreamNetwork } from "../env/streams.ts";
+import { GrpcChannel } from "../grpc/channel.ts";
+import { type GrpcError, StatusCode } from "../grpc/status.ts";
+import { Cluster, Health } from "../proto/gen/rpc.ts";
+import type { Endpoint, EndpointHealth } from "./endpoints.ts";
+import { isFromEtcd, isFromLearner } from "./errors.ts";
+import { InterceptedChannel } from "./intercepted-channel.ts";
+import type { Interceptor } from "./interceptor.ts";
+import { type Calls, LoggedInChannel, type Login, withToken } from "./login.ts";
+
+/** The metadata with which a member without a leader refuses a call, and ends a stream. */
+export const REQUIRE_LEADER: ReadonlyMap<string, string> = new Map([["hasleader", "true"]]);
+
+/** The period of `Route.tick`. Silence is counted in ticks, so a stall of this process is not blamed on a member. */
+export const TICK_MS = 250;
+/** A probe without a response for this many ticks makes the endpoint faulty. */
+const OVERDUE_TICKS = 4;
+/** A connection that has delivered no byte during a whole probe is replaced: the network may have dropped it. */
+const PROBE_TIMEOUT_MS = 10_000;
+const DEAD_TICKS = PROBE_TIMEOUT_MS / TICK_MS / 2;
+const NO_RESPONSE = "no response";
+
+export interface RouteOptions {
+  readonly networkOf: (endpoint: Endpoint) => StreamNetwork;
+  readonly clock: Clock;
+  readonly prng: Prng;
+  /** Timeout for establishing a connection. */
+  readonly dialTimeoutMs: number;
+  /** The auth token state that all channels share; null for a client without credentials. */
+  readonly login: Login | null;
+  readonly interceptors: readonly Interceptor[];
+}
+
+/** A call or stream in flight on a route. */
+export interface RouteUser {
+  /** Called repeatedly while the route is faulty, so that the user can turn to another one. */
+  failOver(): void;
+}
+
+export class Route {
+  readonly endpoint: Endpoint;
+  readonly channel: Calls;
+  readonly users: Set<RouteUser> = new Set();
+  state: EndpointHealth["state"] = "unknown";
+  /** Why the route is faulty; empty if it is not. */
+  reason = "";
+  isLearner = false;
+  /** When `state` was last observed. */
+  observedAtMs: number = Number.NEGATIVE_INFINITY;
+  isProbing = false;
+  readonly #options: RouteOptions;
+  readonly #raw: GrpcChannel;
+  readonly #intercepted: Calls;
+  readonly #probed: () => void;
+  #silentTicks = 0;
+
+  /** `probed` is called after a probe has ended. Throws EndpointError. */
+  constructor(endpoint: Endpoint, options: RouteOptions, probed: () => void) {
+    const { clock, dialTimeoutMs, login, interceptors } = options;
+    this.endpoint = endpoint;
+    this.#options = options;
+    this.#probed = probed;
+    this.#raw = new GrpcChannel({
+      network: options.networkOf(endpoint),
+      address: endpoint.address,
+      clock,
+      prng: options.prng.fork(),
+      dialTimeoutMs,
+      scheme: endpoint.secure ? "https" : "http",
+      // A frozen member never closes its side, and the socket would keep the process alive.
+      lingerMs: 0,
+    });
+    this.#intercepted =
+      interceptors.length === 0 ? this.#raw : new InterceptedChannel(this.#raw, endpoint.text, interceptors, clock);
+    this.channel = login === null ? this.#intercepted : new LoggedInChannel(this.#intercepted, login, clock);
+  }
+
+  get isFaulty(): boolean {
+    return this.state === "degraded" || this.state === "unreachable";
+  }
+
+  /** Whether the route has failed with an error, rather than by staying silent. */
+  get hasFailed(): boolean {
+    return this.isFaulty && this.reason !== NO_RESPONSE;
+  }
+
+  get isIdle(): boolean {
+    return (this.#raw.connection?.activeCalls ?? 0) === 0;
+  }
+
+  /** Records a response that needed a quorum. */
+  confirm(nowMs: number): void {
+    this.state = "healthy";
+    this.reason = "";
+    this.isLearner = false;
+    this.observedAtMs = nowMs;
+    this.#silentTicks = 0;
+  }
+
+  /** Records that the member could not serve a call; without an error, that it has not responded. */
+  fail(error: GrpcError | null): void {
+    const isSilent = error === null || error.code === StatusCode.DEADLINE_EXCEEDED || this.#raw.hasDialTimedOut;
+    this.state = !isSilent && isFromEtcd(error) ? "degraded" : "unreachable";
+    this.reason = isSilent ? NO_RESPONSE : causeOf(error);
+    this.isLearner = error !== null && isFromLearner(error);
+    this.observedAtMs = this.#options.clock.monotonicMs();
+  }
+
+  /** Records that a stream has stalled or ended without a cause. Keeps the reason if one is known. */
+  suspect(): void {
+    if (this.isFaulty) this.observedAtMs = this.#options.clock.monotonicMs();
+    else this.fail(null);
+  }
+
+  /** Cancels a login in progress on this route, for which the calls on all routes are waiting. */
+  interruptLogin(): void {
+    this.#options.login?.interrupt(this.#intercepted);
+  }
+
+  /** Sends a probe, unless one is in flight or the state was observed less than `intervalMs` ago. */
+  check(nowMs: number, intervalMs: number): void {
+    if (this.isProbing || nowMs - this.observedAtMs < intervalMs) return;
+    this.isProbing = true;
+    this.#silentTicks = 0;
+    this.#raw.connection?.takeReceived();
+    // A probe never logs in: a rejection of its token is a response like any other.
+    const { login, clock } = this.#options;
+    const token = login?.token;
+    const options = withToken({ timeoutMs: PROBE_TIMEOUT_MS, metadata: REQUIRE_LEADER }, token ?? null);
+    this.#raw.unary(Cluster.MemberList, { linearizable: true }, options, (error) => {
+      this.isProbing = false;
+      if (error !== null && login?.isStale(error.message)) login.forget(token);
+      if (error === null || !isUnavailable(error)) this.confirm(clock.monotonicMs());
+      else if (error.code !== StatusCode.DEADLINE_EXCEEDED) this.fail(error);
+      else if (this.#silentTicks >= DEAD_TICKS && !this.#raw.connection?.takeReceived()) this.#raw.connection?.close();
+      this.#probed();
+    });
+  }
+
+  tick(): void {
+    if (!this.isProbing || ++this.#silentTicks !== OVERDUE_TICKS) return;
+    this.fail(null);
+    // The health service responds without a quorum, which tells a member that waits for one from a frozen member.
+    this.#raw.unary(Health.Check, { service: "" }, { timeoutMs: PROBE_TIMEOUT_MS }, (error) => {
+      if (this.state === "unreachable" && (error === null || !isUnavailable(error))) this.state = "degraded";
+    });
+  }
+}
+
+/** Whether the error says that the member cannot serve. Any other, such as "unimplemented", shows that it responds. */
+function isUnavailable(error: GrpcError): boolean {
+  const { code, reached } = error;
+  return !reached || code === StatusCode.UNAVAILABLE || code === StatusCode.DEADLINE_EXCEEDED || isFromLearner(error);
+}
+
+/** The error's message. A channel reports a failed dial in two forms, during it and while backing off. */
+function causeOf({ message, reached }: GrpcError): string {
+  if (reached) return message;
+  return message.replace(/^connection failed: (.*)$/s, "cannot connect ($1)").replace(/; backing off$/, "");
+}
