@@ -1,13 +1,35 @@
 /**
- * `faultline/client`: the etcd client for Node programs. It supplies client.ts with the real clock, network and PRNG.
+ * `faultline/client`: the etcd client for Node programs. It supplies client.ts and app/etcd.ts with the real clock,
+ * network and PRNG.
  */
+// biome-ignore-all lint/performance/noBarrelFile: this is the client's public API.
 
 import { nodeClock } from "../env/node/clock.ts";
 import { randomPrng } from "../env/node/random-prng.ts";
 import { nodeStreams } from "../env/node/streams.ts";
 import { tlsStreams } from "../env/node/streams-tls.ts";
+import { Etcd as PureEtcd } from "./app/etcd.ts";
 import { EtcdClient as PureClient, type ClientOptions as PureOptions } from "./client.ts";
 import { withDefaultScheme } from "./endpoints.ts";
+
+export { GrpcError, StatusCode } from "../grpc/status.ts";
+export type { Entry, RequestOptions, WatchEvent } from "./app/entries.ts";
+export { OutcomeUnknown, OwnershipLost, TransactionConflict } from "./app/errors.ts";
+export type { Keyspace, ListOptions, PutOptions, ReadOptions } from "./app/keyspace.ts";
+export type { Leader, LeaderObserver } from "./app/leaders.ts";
+export type { Held, Leadership, Lock } from "./app/lock.ts";
+export type { Mirror, MirrorChange } from "./app/mirror.ts";
+export type { Service, ServiceRecord } from "./app/services.ts";
+export type { AcquireOptions, RegisterOptions, Session, SessionOptions } from "./app/session.ts";
+export type { Transaction, TransactOptions } from "./app/transaction.ts";
+export type { Watcher, WatchOptions } from "./app/watcher.ts";
+export type { Credentials } from "./credentials.ts";
+export { EndpointError, type EndpointHealth } from "./endpoints.ts";
+export type { InterceptedCall, Interceptor } from "./interceptor.ts";
+export { type LeaseHandler, LeaseLost } from "./lease-keeper.ts";
+export type { Bytes } from "./request.ts";
+export type { CallOptions } from "./retry.ts";
+export { WatchError, type WatchHandler } from "./watch.ts";
 
 /** TLS settings. Each is PEM text, not a file name. */
 export interface ClientTls {
@@ -22,17 +44,28 @@ export interface ClientTls {
 /** Only `endpoints` is required. With `tls`, an endpoint without a scheme uses https. */
 export type ClientOptions = Pick<PureOptions, "endpoints"> & Partial<PureOptions> & { readonly tls?: ClientTls };
 
-/** An etcd v3 client. It connects on first use; call `close` when done. */
+/** An etcd client for applications. It connects on first use; call `close` when done. */
+export class Etcd extends PureEtcd {
+  /** Throws as the constructor of `EtcdClient` does. */
+  constructor(options: ClientOptions) {
+    super(onNode(options));
+  }
+}
+
+/** An etcd v3 client with etcd's own messages. It connects on first use; call `close` when done. */
 export class EtcdClient extends PureClient {
   /**
-   * Throws EndpointError, or an Error when `tls` holds a malformed key or certificate, or a `ca` without a certificate.
+   * Throws EndpointError, TypeError for another invalid option, or an Error when `tls` holds a malformed key or
+   * certificate, or a `ca` without a certificate.
    */
   constructor(options: ClientOptions) {
-    const { network = nodeStreams, secureNetwork = tlsStreams(options.tls ?? {}), clock = nodeClock } = options;
-    const { prng = randomPrng() } = options;
-    const endpoints = options.tls
-      ? options.endpoints.map((text) => withDefaultScheme(text, "https"))
-      : options.endpoints;
-    super({ ...options, endpoints, network, secureNetwork, clock, prng });
+    super(onNode(options));
   }
+}
+
+function onNode(options: ClientOptions): PureOptions {
+  const { network = nodeStreams, secureNetwork = tlsStreams(options.tls ?? {}), clock = nodeClock } = options;
+  const { prng = randomPrng(), tls, endpoints: given } = options;
+  const endpoints = tls && Array.isArray(given) ? given.map((text) => withDefaultScheme(text, "https")) : given;
+  return { ...options, endpoints, network, secureNetwork, clock, prng };
 }

@@ -1,0 +1,140 @@
+/** Keeps a local copy of a key range current by listing and watching it, like a Kubernetes reflector. */
+import { GrpcError } from "../../grpc/status.ts";
+import { type Event, EventType, type KeyValue } from "../../proto/gen/mvccpb.ts";
+import { onAbort } from "../callbacks.ts";
+import { Cancellation } from "../cancellation.ts";
+import { clientClosed, isTransient } from "../errors.ts";
+import type { Watching } from "../watch.ts";
+import type { RequestOptions } from "./entries.ts";
+import { readAll } from "./pages.ts";
+import { isCompacted, type KeyRange, type Root, readFailure } from "./scope.ts";
+
+/** @internal */
+export interface ReplicaHandler {
+  /** Replaces the whole copy. */
+  reset(kvs: readonly KeyValue[], revision: number): void;
+  /** Applies the changes of one revision. */
+  apply(changes: readonly { readonly kv: KeyValue; readonly isDeleted: boolean }[], revision: number): void;
+  /** The last call: the replica was closed (`error` is null), or has failed for good. */
+  ended(error: unknown): void;
+}
+
+const RELIST_PAUSE_MS = 250;
+
+/** @internal */
+export class Replica {
+  readonly #root: Root;
+  readonly #range: KeyRange;
+  readonly #handler: ReplicaHandler;
+  readonly #cancellation: Cancellation;
+  readonly #stopped = new AbortController();
+  #watching: Watching | null = null;
+  #unlisten: (() => void) | null = null;
+  #revision = 0;
+
+  constructor(root: Root, range: KeyRange, handler: ReplicaHandler) {
+    this.#root = root;
+    this.#range = range;
+    this.#handler = handler;
+    this.#cancellation = new Cancellation(root.clock);
+  }
+
+  /** Resolves after the first `reset`. If that listing fails, ends the replica and rejects. `signal` closes it. */
+  async start({ signal, timeoutMs }: RequestOptions): Promise<void> {
+    if (signal !== undefined) this.#unlisten = onAbort(signal, () => this.close());
+    if (signal?.aborted) this.close();
+    try {
+      await this.#list(timeoutMs);
+    } catch (error) {
+      const failure = this.#root.isClosing ? clientClosed() : readFailure(error, signal);
+      this.#end(failure);
+      throw failure;
+    }
+    this.#follow().catch((error: unknown) => this.#end(error));
+  }
+
+  close(): void {
+    this.#end(null);
+  }
+
+  #end(error: unknown): void {
+    if (this.#cancellation.isCancelled) return;
+    this.#cancellation.cancel();
+    this.#unlisten?.();
+    this.#stopped.abort();
+    this.#watching?.cancel();
+    this.#handler.ended(error);
+  }
+
+  async #list(timeoutMs?: number): Promise<void> {
+    const options = { signal: this.#stopped.signal, timeoutMs };
+    const { items, revision } = await readAll(this.#root.client.kv, this.#range, options, (kv) => kv);
+    this.#cancellation.throwIfCancelled();
+    this.#revision = revision;
+    this.#handler.reset(items, revision);
+  }
+
+  /** Ends only by rejecting. */
+  async #follow(): Promise<never> {
+    for (;;) {
+      await this.#watch();
+      for (let isListed = false; !isListed; ) {
+        // The jitter spreads the listings of many clients that one compaction has overtaken.
+        await this.#cancellation.pause(RELIST_PAUSE_MS * this.#root.prng.float());
+        try {
+          await this.#list();
+          isListed = true;
+        } catch (error) {
+          const mayRetry = error instanceof GrpcError && (isTransient(error) || isCompacted(error));
+          if (!mayRetry || !this.#root.client.queues.mayRetry()) throw error;
+        }
+      }
+    }
+  }
+
+  /** Applies changes. Resolves when the range must be listed again, and rejects when the watch has ended for good. */
+  #watch(): Promise<void> {
+    this.#cancellation.throwIfCancelled();
+    return new Promise((relist, reject) => {
+      const request = { ...this.#range, startRevision: this.#revision + 1, progressNotify: true };
+      const watching = this.#root.client.watch.watchOverlapping(request, {
+        created: async (revision) => {
+          if (revision >= this.#revision || !(await this.#mayBeRewound())) return;
+          relist();
+          watching.cancel();
+        },
+        events: (events) => this.#apply(events),
+        closed: (error) => {
+          if (error !== null && error.compactRevision !== 0) relist();
+          else reject(error ?? clientClosed());
+        },
+      });
+      this.#watching = watching;
+    });
+  }
+
+  /**
+   * A member that is behind the copy usually just lags. If a linearizable read is behind too, the store was restored
+   * from a backup, and the watch would wait silently for revisions that now hold other changes.
+   */
+  async #mayBeRewound(): Promise<boolean> {
+    const known = this.#revision;
+    const reading = this.#root.client.kv.range({ key: this.#range.key }, { signal: this.#stopped.signal });
+    return reading.then(
+      ({ header }) => (header?.revision ?? 0) < known,
+      () => true,
+    );
+  }
+
+  #apply(events: readonly Event[]): void {
+    let changes: { kv: KeyValue; isDeleted: boolean }[] = [];
+    for (const [i, { type, kv }] of events.entries()) {
+      if (kv === null || this.#cancellation.isCancelled) continue;
+      changes.push({ kv, isDeleted: type === EventType.DELETE });
+      if (events[i + 1]?.kv?.modRevision === kv.modRevision) continue;
+      this.#revision = kv.modRevision;
+      this.#handler.apply(changes, kv.modRevision);
+      changes = [];
+    }
+  }
+}
