@@ -40,7 +40,7 @@ const LEASE_RECORDS_MAX = 1_000_000;
 const LOCK_RECORDS_MAX = 500_000;
 /** Limit on list and compaction records together. A list record holds all the keys that it returned. */
 const OTHER_RECORDS_MAX = 100_000;
-/** The limit on the estimated size of all calls and reserved requests: about 600,000 of the `api` workload. */
+/** The limit on the estimated size of all calls and reserved requests: about 500,000 of the `api` workload. */
 const CALLS_MAX_BYTES = 768 * 1024 * 1024;
 const WORKLOADS_SHARE = 0.8;
 /** Limits on what a correct store causes rarely or never. Long before either, the checks have their evidence. */
