@@ -31,11 +31,13 @@ export interface HistoryFile {
 /**
  * Opens a history file, or standard input for "-". Accepts gzip or plain text in any encoding that `TextReader`
  * supports, blank lines, and a missing final newline. Throws `HistoryError`, or a system error if the file cannot be
- * read. `bytes` is the file's content, if the caller has already opened it.
+ * read. `bytes` is the file's content, if the caller has already opened it. Records whose line `isWanted` rejects are
+ * skipped without being parsed.
  */
 export async function openHistory(
   file: string,
   bytes: AsyncIterable<Uint8Array> = readBytes(file),
+  isWanted: (line: string) => boolean = () => true,
 ): Promise<HistoryFile> {
   const name = displayName(file);
   const pieces = linesOf(bytes, name, (last, linesBefore) => {
@@ -49,7 +51,7 @@ export async function openHistory(
       if (at < 0) number += lines.length;
       else {
         const header = parse(name, number + at, lines[at] as string, readHeader);
-        return { header, records: recordsOf(name, number + at + 1, lines.slice(at + 1), pieces) };
+        return { header, records: recordsOf(name, number + at + 1, lines.slice(at + 1), pieces, isWanted) };
       }
     }
     throw new HistoryError(`${name}: empty file, expected a history`);
@@ -64,12 +66,13 @@ async function* recordsOf(
   number: number,
   first: readonly string[],
   pieces: AsyncGenerator<readonly string[]>,
+  isWanted: (line: string) => boolean,
 ): AsyncGenerator<HistoryRecord> {
   // The `finally` also closes the file when the consumer stops early.
   try {
     for (let lines = first; ; ) {
       for (const line of lines) {
-        if (!isBlank(line)) yield parse(name, number, line, readRecord);
+        if (!isBlank(line) && isWanted(line)) yield parse(name, number, line, readRecord);
         number++;
       }
       const next = await pieces.next();

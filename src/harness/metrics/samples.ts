@@ -231,11 +231,17 @@ class SamplesBuilder {
 
   #overview(): Overview {
     const loop = this.#open.length > 0 ? "open" : "closed";
+    const intervals = this.#intervals.filter(({ phase }) => phase.loop.kind === loop);
+    const outageIn = (spans: readonly Span[]): Outage | null => this.#acknowledged.outage(WRITES, spans, this.#open);
     return {
       loop,
       phases: this.#charted.map(({ phase }) => phase.name),
-      ...this.#summarize(this.#intervals.filter(({ phase }) => phase.loop.kind === loop)),
-      writeOutage: this.#acknowledged.outage(WRITES, this.#open, this.#open),
+      ...this.#summarize(intervals),
+      writeOutage: outageIn(this.#open),
+      faultOutages: [...new Set(intervals.flatMap(({ faults }) => faults))].flatMap((fault) => {
+        const outage = outageIn(intervals.filter(({ faults }) => faults.includes(fault)));
+        return outage === null ? [] : [{ fault, ...outage }];
+      }),
     };
   }
 

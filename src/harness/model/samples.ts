@@ -171,6 +171,8 @@ export interface Overview extends IntervalSummary {
   readonly phases: readonly string[];
   /** The longest time without an acknowledged write, whether or not there were faults. Null if no write was sent. */
   readonly writeOutage: Outage | null;
+  /** The longest of those times that overlaps each fault. */
+  readonly faultOutages: readonly (Outage & { readonly fault: string })[];
 }
 
 /** Log-spaced latency distribution of one class in one window: `counts[i]` lies in [edgesNs[i], edgesNs[i + 1]). */

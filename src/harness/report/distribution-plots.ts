@@ -21,6 +21,7 @@ export function distributionPlots({ windows, distributions }: Samples): Html | n
     points: slowerThan(one).map(({ ms, share }) => [Math.round(ms * 1e6), Number(share.toPrecision(3))] as const),
   }));
   const xs = lines.flatMap(({ points }) => points.map(([ns]) => ns));
+  const smallest = Math.min(...lines.flatMap(({ points }) => points.map(([, share]) => share)));
   const plots = windows.map(
     ({ name }): Plot => ({
       id: `distribution-${name}`,
@@ -28,6 +29,7 @@ export function distributionPlots({ windows, distributions }: Samples): Html | n
       kind: "lines",
       unit: "share",
       log: true,
+      covers: [smallest],
       series: lines.filter(({ window }) => window === name),
     }),
   );

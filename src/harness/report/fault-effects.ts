@@ -1,11 +1,11 @@
 /** The report's table of faults and their measured effects. */
 import type { FaultMetric, RunEvent } from "../model/events.ts";
-import type { Samples } from "../model/samples.ts";
+import type { Outage, Samples } from "../model/samples.ts";
 import { type FaultSpan, faultSpans } from "./chart-parts.ts";
 import { faultMetricLabel } from "./fault-metric-labels.ts";
 import { formatDuration, formatFaultMetric, formatTimestamp } from "./format.ts";
 import { type Html, html } from "./html.ts";
-import { dataTable } from "./table.ts";
+import { dataTable, folded } from "./table.ts";
 
 /** The name in events.jsonl of the write outage that is measured during a fault. */
 const OUTAGE_METRIC = "longest without a write";
@@ -14,25 +14,31 @@ const OUTAGE_METRIC = "longest without a write";
 export function faultEffects(events: readonly RunEvent[], samples: Samples): Html | null {
   const spans = faultSpans(events, samples.durationNs);
   if (spans.length === 0) return null;
-  return dataTable(
-    [{ title: "fault", kind: "name" }, "start", "duration", { title: "effect", kind: "text" }],
-    spans.map((span) => [
-      span.fault,
-      formatTimestamp(span.start * 1e9),
-      formatDuration((span.end - span.start) * 1e9),
-      effect(span, events, samples),
-    ]),
+  const rows = spans.map((span) => [
+    span.fault,
+    formatTimestamp(span.start * 1e9),
+    formatDuration((span.end - span.start) * 1e9),
+    effect(span.fault, events, outageDuring(span, samples)),
+  ]);
+  return folded(rows, 12, "faults", (some) =>
+    dataTable([{ title: "fault", kind: "name" }, "start", "duration", { title: "effect", kind: "text" }], some),
   );
 }
 
-function effect({ fault, start, end }: FaultSpan, events: readonly RunEvent[], { outage }: Samples): Html {
+/** The fault's write outage according to the history. For earlier releases, only the run's longest is known. */
+function outageDuring({ fault, start, end }: FaultSpan, { overview, outage }: Samples): Outage | null {
+  const own = overview?.faultOutages.find((one) => one.fault === fault);
+  return own ?? (outage !== null && outage.startNs < end * 1e9 && outage.endNs > start * 1e9 ? outage : null);
+}
+
+function effect(fault: string, events: readonly RunEvent[], outage: Outage | null): Html {
   const own = events.filter((event) => "fault" in event && event.fault === fault);
-  // A fault's outage is polled during the run. The longest one is also computed exactly from the history, and the page
-  // must not show two values for it.
-  const hasLongest = outage !== null && outage.startNs < end * 1e9 && outage.endNs > start * 1e9;
+  // The outage that was polled during the run is up to 10 ms off, and would be a second value for the same quantity.
   const metrics = own
     .flatMap((event) => (event.kind === "fault-measured" ? event.figures : []))
-    .map((one) => (hasLongest && one.name === OUTAGE_METRIC ? { ...one, value: outage.endNs - outage.startNs } : one));
+    .map((one) =>
+      outage !== null && one.name === OUTAGE_METRIC ? { ...one, value: outage.endNs - outage.startNs } : one,
+    );
   return html`${own.map((event) => {
     if (event.kind === "fault-injected") return html`${event.description}`;
     return event.kind === "fault-unproven"

@@ -4,7 +4,7 @@ import { OPERATIONS, type OperationClass } from "../model/operations.ts";
 import type { ClassSummary, LatencySummary, NamedIntervalSummary, Samples } from "../model/samples.ts";
 import { formatCount, formatDuration, formatMicros, formatRate, formatShare } from "./format.ts";
 import { type Html, html } from "./html.ts";
-import { dataTable, type Row } from "./table.ts";
+import { dataTable, folded, type Row } from "./table.ts";
 
 /** One interval as the report and the terminal display it. */
 export type IntervalRow = Omit<NamedIntervalSummary, "startNs">;
@@ -52,28 +52,29 @@ export function classDot(name: OperationClass): Html {
 
 /** Every interval, with a row for each operation class and one for watch delivery; null if no phase was measured. */
 export function intervalsTable(samples: Samples): Html | null {
-  const rows = [...intervalRows(samples), ...sumRow(samples)];
+  const rows = [...sumRow(samples), ...intervalRows(samples)].filter(({ classes }) => classes.length > 0);
   if (rows.length === 0) return null;
-  const table = dataTable(
-    [
-      { title: "request", kind: "name" },
-      "ok/s",
-      "ok",
-      "failed",
-      "unknown",
-      "error rate",
-      "p50",
-      "p99",
-      "p99.9",
-      "max",
-      "longest gap",
-    ],
-    rows.flatMap((row) => [heading(row), ...row.classes.map((summary) => classRow(row, summary)), ...watchRow(row)]),
-  );
+  const table = (some: readonly IntervalRow[]): Html =>
+    dataTable(
+      [
+        { title: "request", kind: "name" },
+        "ok/s",
+        "ok",
+        "failed",
+        "unknown",
+        "error rate",
+        "p50",
+        "p99",
+        "p99.9",
+        "max",
+        "longest gap",
+      ],
+      some.flatMap((row) => [heading(row), ...row.classes.map((summary) => classRow(row, summary)), ...watchRow(row)]),
+    );
   return html`<p class="soft after">A new interval starts with each phase, fault injection and heal. Metric names include the interval, as in <code>put.steady.p99</code>.
 The longest gap (the metric <code>outage</code>) is between two successes of that request type, and may extend beyond the interval.
 CPU is summed over all members. A dash (–) means too few samples.</p>
-${table}`;
+${folded(rows, 6, "intervals", table)}`;
 }
 
 /** The intervals that the first screen covers, together; none if that is a single interval. */

@@ -38,7 +38,7 @@ const CLASS_SOURCES: readonly Source[] = OPERATION_CLASSES.map((name) => ({
 /** The phases, then throughput, errors and latency by request type. */
 export function requestPlots(run: Run): readonly Plot[] {
   const { samples } = run;
-  const timeline = samples.timeline ?? releasedTimeline(samples);
+  const timeline = samples.timeline ?? releasedTimeline(run);
   const { buckets } = timeline;
   const throughput = (loop: TimeBucket["loop"]): readonly Series[] =>
     seriesOf(inLoop(buckets, loop), CLASS_SOURCES, ({ ok }, seconds) => ok / seconds);
@@ -255,9 +255,13 @@ function missedLimits({ plan, events, samples, verdict }: Run, measure: string):
 }
 
 /** The timeline of a run of an earlier release, which stored neither members, nor reasons, nor a heat map. */
-function releasedTimeline(samples: Samples): Timeline {
+function releasedTimeline({ plan, events, samples }: Run): Timeline {
   const loop = samples.windows.length > 0 ? "open" : "closed";
-  const points = loop === "open" ? completeBuckets(samples) : samples.series;
+  const phases = timedPhases(plan.phases, events, samples.durationNs);
+  // A bucket that is partly outside its phase would look like a dip.
+  const isWhole = (atNs: number): boolean =>
+    phases.some(({ startNs, endNs }) => atNs >= startNs && atNs + samples.bucketNs <= endNs);
+  const points = loop === "open" ? completeBuckets(samples) : samples.series.filter(({ atNs }) => isWhole(atNs));
   const buckets = [...new Set(points.map(({ atNs }) => atNs))].map((startNs): TimeBucket => {
     const own = points
       .filter(({ atNs }) => atNs === startNs)

@@ -12,7 +12,7 @@ import { CHECK_STATUS, type Verdict, type VerdictKind } from "../model/verdict.t
 import { eventText } from "./event-text.ts";
 import { formatCount, formatDuration, formatMetric, formatShare, formatTimestamp } from "./format.ts";
 import { type Html, html } from "./html.ts";
-import { dataTable, factTable } from "./table.ts";
+import { dataTable, factTable, folded } from "./table.ts";
 import { measuredText } from "./threshold-text.ts";
 
 /** A badge for a run on a noisy host; otherwise null. */
@@ -100,7 +100,8 @@ ${table}`;
 /** Every event but the measurements of faults, which have tables of their own. */
 export function events(log: readonly RunEvent[]): Html {
   const listed = log.filter(({ kind }) => kind !== "fault-measured" && kind !== "round-trips");
-  return html`<div class="events">${factTable(listed.map((event) => [formatTimestamp(event.atNs), eventText(event)]))}</div>`;
+  const rows = listed.map((event) => [formatTimestamp(event.atNs), eventText(event)] as const);
+  return html`<div class="events">${folded(rows, 24, "events", factTable)}</div>`;
 }
 
 export function environment(plan: Plan, samples: Samples): Html {

@@ -86,10 +86,11 @@ function requestText(record: Exclude<KeyRecord, WatchEventRecord>): string {
   const { request } = record;
   const value = request.kind === "put" ? ` = ${request.value}` : "";
   const mode = request.kind === "get" && request.serializable ? " (serializable)" : "";
+  const form = request.kind !== "delete" && request.form !== undefined ? ` (${request.form})` : "";
   const { condition } = request;
   const guard =
     condition === undefined ? "" : ` (txn: ${condition.wanted} if ${condition.target} = ${condition.equals})`;
-  return `${request.kind} ${request.key}${value}${mode}${guard}`;
+  return `${request.kind} ${request.key}${value}${mode}${form}${guard}`;
 }
 
 function callText(call: Call): string {

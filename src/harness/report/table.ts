@@ -43,3 +43,15 @@ ${facts.map(
 `,
 )}</tbody></table>`;
 }
+
+/** Shows the first `open` items, and the rest in a collapsed element unless they are few. `noun` is a plural. */
+export function folded<Item>(
+  items: readonly Item[],
+  open: number,
+  noun: string,
+  render: (items: readonly Item[]) => Html,
+): Html {
+  if (items.length <= 1.5 * open) return render(items);
+  return html`${render(items.slice(0, open))}
+<details><summary>${items.length - open} more ${noun}</summary>${render(items.slice(open))}</details>`;
+}

@@ -589,3 +589,22 @@ test("the timeline keeps the most frequent reasons, and counts the rest together
   assert.deepEqual(reasons, ["error 8", "error 7", "error 6", "error 5", "error 4", "other errors"]);
   assert.deepEqual(buckets?.[8]?.errors, [9, 8, 7, 6, 5, 10]);
 });
+
+test("each fault has its own write outage, and the run has one without any fault", () => {
+  const second: readonly RunEvent[] = [
+    { atNs: 11 * SECOND, kind: "fault-injected", fault: "f2", members: ["n1"], description: "cut" },
+    { atNs: 11.2 * SECOND, kind: "fault-healed", fault: "f2" },
+  ];
+  const acknowledged = [4.5, 7.1, 8.6, 9.1, 10.9, 11.7, 13.9].map((seconds) =>
+    operation("steady", Math.round(seconds * SECOND), 0, { kind: "put", key: "k", value: "v" }),
+  );
+  const outages = (events: readonly RunEvent[]): readonly (readonly number[])[] => {
+    const { writeOutage = null, faultOutages = [] } = samplesOf(input(events), acknowledged).overview ?? {};
+    return [writeOutage, ...faultOutages].map((one) => [(one?.startNs ?? 0) / SECOND, (one?.endNs ?? 0) / SECOND]);
+  };
+  assert.deepEqual(outages([]), [[4.5, 7.1]]);
+  assert.deepEqual(outages([...FAULT, ...second]).slice(1), [
+    [4.5, 7.1],
+    [10.9, 11.7],
+  ]);
+});

@@ -77,7 +77,7 @@ test("the report works in a browser, without errors or network requests", { skip
       assert.match(await text(".tip"), /client 0 · n1: get k3 → k3 = 7 .* took 400 µs/);
       for (let i = 0; i < 2; i++)
         await page.drag(await pointIn(".surroundings .area", 0.47), await pointIn(".surroundings .area", 0.53));
-      assert.match(await text(".surroundings output"), /^5\.9\d\d s to 5\.9\d\d s$/);
+      assert.match(await text(".surroundings output"), /^6\.64\d s to 6\.65\d s$/);
       assert.ok((await text(".surroundings .area")).includes(HOSTILE), "a hostile key is shown as text");
       assert.equal(await range(), WHOLE);
     });

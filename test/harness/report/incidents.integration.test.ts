@@ -84,6 +84,20 @@ test("overlapping steps overlap in the timeline, and a step that contradicts not
   assert.ok(outer && inner && outer.from < inner.from && inner.to < outer.to && event?.from === event?.to);
 });
 
+test("of many faults between the steps, only those during a step are drawn", async () => {
+  const faults = Array.from({ length: 30 }, (_, i) => 5.1 * S + i * 30 * MS).flatMap((atNs, i): RunEvent[] => [
+    { atNs, kind: "fault-injected", fault: `brief-${i}`, members: [], description: "" },
+    { atNs: atNs + MS, kind: "fault-healed", fault: `brief-${i}` },
+  ]);
+  const page = await pageOf({
+    ...RUN,
+    records: [],
+    events: [...RUN.events, ...faults].sort((a, b) => a.atNs - b.atNs),
+  });
+  const text = textOf(/<figure class="proof">[\s\S]*?<\/figure>/.exec(page)?.[0] ?? "");
+  assert.match(text, /^partition \(n1\) client 3 .* Not drawn between the steps: 30 faults and 1 leader change\.$/);
+});
+
 test("the surroundings hold every operation that their caption claims", () => {
   const [, related, others] =
     /Every operation on k3 within ([\d.]+) s, and every other within (\d+) ms/.exec(PAGE) ?? [];

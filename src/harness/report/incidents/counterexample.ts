@@ -3,6 +3,8 @@
  * distances, because a request of 200 µs often contradicts one from seconds earlier.
  */
 import { partitionPoint } from "../../../base/partition-point.ts";
+import { count } from "../../checks/findings.ts";
+import type { Span } from "../../metrics/intervals.ts";
 import { clip, formatDuration, formatTimestamp } from "../format.ts";
 import { type Html, html } from "../html.ts";
 import { annotations } from "../plot/annotations.ts";
@@ -11,13 +13,13 @@ import { clamp, percent } from "../plot/scale.ts";
 import type { Step } from "../step-text.ts";
 import type { Proof } from "./details.ts";
 
-/** Faults and leader changes get a place of their own on the axis, unless there are more than this. */
+/** With more starts, heals and leader changes than this between the steps, only those during a step are drawn. */
 const EVENTS_MAX = 8;
 /** The room before the first time and after the last, in units of the distance between two times. */
 const MARGIN = 0.3;
 const VIEW = { from: 0, to: 1, log: false };
 
-type Backdrop = Pick<Axis, "bands" | "marks">;
+export type Backdrop = Pick<Axis, "bands" | "marks">;
 export type Role = "wrong" | "against" | "other";
 
 export function roleOf({ conflict }: Proof, index: number): Role {
@@ -37,16 +39,19 @@ export function stepText({ request, response, outcome }: Step): string {
 
 /** The timeline, with the faults and leader changes of `around` behind it. `proof` must have a step. */
 export function counterexampleFigure(proof: Proof, around: Backdrop): Html {
-  const times = timesOf(proof.steps, around);
-  const [first, last] = [times[0] as number, times.at(-1) as number];
+  const own = proof.steps.flatMap(({ startNs, endNs }) => [startNs, endNs]);
+  const [first, last] = [Math.min(...own), Math.max(...own)];
+  const between = during(around, [{ startNs: first, endNs: last }]);
+  const eventsOf = ({ bands, marks }: Required<Backdrop>): readonly number[] =>
+    [...bands.flatMap(({ from, to }) => [from, to]), ...marks.map(({ at }) => at)].filter(
+      (ns) => ns > first && ns < last,
+    );
+  const drawn = eventsOf(between).length > EVENTS_MAX ? during(around, proof.steps) : between;
+  const times = [...new Set([...own, ...eventsOf(drawn).slice(0, EVENTS_MAX)])].sort((a, b) => a - b);
   const place = (ns: number): number => positionAmong(times, ns);
   const placed: Backdrop = {
-    bands: (around.bands ?? [])
-      .filter(({ from, to }) => from <= last && to >= first)
-      .map((band) => ({ ...band, from: place(band.from), to: place(band.to) })),
-    marks: (around.marks ?? [])
-      .filter(({ at }) => at >= first && at <= last)
-      .map((mark) => ({ ...mark, at: place(mark.at) })),
+    bands: drawn.bands.map((band) => ({ ...band, from: place(band.from), to: place(band.to) })),
+    marks: drawn.marks.map((mark) => ({ ...mark, at: place(mark.at) })),
   };
   const { above, behind } = annotations(placed, VIEW);
   const gaps = times.slice(1).map((ns, i) => {
@@ -55,19 +60,26 @@ export function counterexampleFigure(proof: Proof, around: Backdrop): Html {
     return html`<span style="${box}"><span>${formatDuration(ns - from)}</span></span>`;
   });
   const leader = around.marks?.findLast(({ at }) => at < first);
-  const omitted = proof.omitted === 0 ? "" : ` ${proof.omitted} more steps are in verdict.json.`;
+  const [faults, changes] = [between.bands.length - drawn.bands.length, between.marks.length - drawn.marks.length];
+  const omitted = [
+    faults + changes === 0
+      ? ""
+      : ` Not drawn between the steps: ${count(faults, "fault")} and ${count(changes, "leader change")}.`,
+    proof.omitted === 0 ? "" : ` verdict.json has ${count(proof.omitted, "more step")}.`,
+  ].join("");
   return html`<figure class="proof"><div class="canvas">${above}<div class="steps"><div class="area">${behind}</div>
 ${rowsOf(proof, place)}</div><div class="gaps">${gaps}</div></div>
 <figcaption>Each bar runs from call to return, in order but not to scale. The first step starts at ${formatTimestamp(first)}${leader === undefined ? "" : `, when ${leader.label}`}.${omitted}</figcaption></figure>`;
 }
 
-function timesOf(steps: readonly Step[], { bands = [], marks = [] }: Backdrop): readonly number[] {
-  const own = steps.flatMap(({ startNs, endNs }) => [startNs, endNs]);
-  const [first, last] = [Math.min(...own), Math.max(...own)];
-  const events = [...bands.flatMap(({ from, to }) => [from, to]), ...marks.map(({ at }) => at)].filter(
-    (ns) => ns > first && ns < last,
-  );
-  return [...new Set(events.length > EVENTS_MAX ? own : [...own, ...events])].sort((a, b) => a - b);
+/** The faults and leader changes during any of the spans. */
+export function during({ bands = [], marks = [] }: Backdrop, spans: readonly Span[]): Required<Backdrop> {
+  const overlaps = (from: number, to: number): boolean =>
+    spans.some(({ startNs, endNs }) => from <= endNs && to >= startNs);
+  return {
+    bands: bands.filter(({ from, to }) => overlaps(from, to)),
+    marks: marks.filter(({ at }) => overlaps(at, at)),
+  };
 }
 
 /** The position of a time on an axis that spaces the sorted `times` evenly: from 0 to 1. */

@@ -107,7 +107,7 @@ function logExcerpt({ members, lines }: LogExcerpt, atNs: number, { title }: Inc
     return html` <a href="${RUN_FILES.logs}/${encodeURIComponent(member)}.log">${member}.log</a>`;
   });
   if (lines.length === 0)
-    return html`<p class="soft">No member logged anything within ${LOG_REACH_NS / 1e9} s of it:${links}</p>`;
+    return html`<p class="soft">No timestamped line within ${LOG_REACH_NS / 1e9} s of it in${links}</p>`;
   const rows = lines.map(
     (line) => html`<li><time>${formatTimestamp(line.atNs)}</time> <b>${line.member}</b> <span>${line.text}</span></li>
 `,

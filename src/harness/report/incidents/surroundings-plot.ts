@@ -2,13 +2,16 @@
 import { clip, formatCount, formatDuration } from "../format.ts";
 import { type Html, html } from "../html.ts";
 import { plotGroup } from "../plot/figure.ts";
-import type { Axis, Key, Lane, Span } from "../plot/model.ts";
+import type { Axis, Key, Lane, Range, Span } from "../plot/model.ts";
+import { clamp } from "../plot/scale.ts";
 import { type Step, stepOf } from "../step-text.ts";
-import { laneOf, roleOf, stepText } from "./counterexample.ts";
+import { type Backdrop, during, laneOf, roleOf, stepText } from "./counterexample.ts";
 import type { Proof } from "./details.ts";
 import { OTHERS_MAX, RELATED_MAX, type Surroundings } from "./surroundings.ts";
 
 const LANES_MAX = 16;
+/** The least and the most time that the first view shows on each side of the steps. */
+const MARGIN_NS = [2e6, 1e9] as const;
 
 /** In the order of drawing, so that the steps are on top. */
 const KINDS = ["elsewhere", "unsuccessful", "related", "doubtful", "other", "against", "wrong"] as const;
@@ -37,7 +40,7 @@ export function surroundingsPlot(
   id: string,
   proof: Proof,
   surroundings: Surroundings,
-  around: Pick<Axis, "bands" | "marks">,
+  around: Backdrop,
   share: number,
 ): Html | null {
   const related = surroundings.related.take(Math.floor(share * RELATED_MAX));
@@ -58,7 +61,7 @@ export function surroundingsPlot(
       ? `Every operation within ${formatDuration(others.reach)}`
       : `Every operation on ${clip(proof.keys.join(", "), 120)} within ${formatDuration(related.reach)}, and every other within ${formatDuration(others.reach)},`;
   const hidden = names.length > lanes.length ? ` ${names.length - lanes.length} more clients are not shown.` : "";
-  const plot = plotGroup(axisOf(id, proof.steps, shown, around), [
+  const plot = plotGroup(axisOf(id, steps, shown, around), [
     {
       id,
       title: "To scale",
@@ -78,31 +81,18 @@ function entryOf(step: Step, kind: "related" | "elsewhere"): Entry {
   return { step, lane: laneOf(step), kind: step.outcome === "ok" ? kind : error };
 }
 
-/** The axis holds every operation, and first shows the steps with as much time again around them. */
-function axisOf(
-  id: string,
-  steps: readonly Step[],
-  entries: readonly Entry[],
-  { bands = [], marks = [] }: Pick<Axis, "bands" | "marks">,
-): Axis {
-  const hull = (all: readonly Step[]): readonly [number, number] => [
-    Math.min(...all.map(({ startNs }) => startNs)),
-    Math.max(...all.map(({ endNs }) => endNs)),
-  ];
-  const [first, last] = hull(steps);
-  const marginNs = Math.max((last - first) / 2, 2e6);
-  const initial = { from: Math.max(0, first - marginNs), to: last + marginNs };
-  const [earliest, latest] = hull(entries.map(({ step }) => step));
-  const [from, to] = [Math.min(initial.from, earliest), Math.max(initial.to, latest)];
-  return {
-    id,
-    unit: "time",
-    from,
-    to,
-    initial,
-    bands: bands.filter((band) => band.from <= to && band.to >= from),
-    marks: marks.filter(({ at }) => at >= from && at <= to),
-  };
+/** The axis holds every operation, and first shows the conflicting steps. */
+function axisOf(id: string, steps: readonly Entry[], others: readonly Entry[], around: Backdrop): Axis {
+  const hull = (entries: readonly Entry[]): Range => ({
+    from: Math.min(...entries.map(({ step }) => step.startNs)),
+    to: Math.max(...entries.map(({ step }) => step.endNs)),
+  });
+  const conflict = steps.filter(({ kind }) => kind !== "other");
+  const [focus, all] = [hull(conflict.length > 0 ? conflict : steps), hull([...steps, ...others])];
+  const marginNs = clamp((focus.to - focus.from) / 2, ...MARGIN_NS);
+  const initial = { from: Math.max(0, focus.from - marginNs), to: focus.to + marginNs };
+  const [from, to] = [Math.min(initial.from, all.from), Math.max(initial.to, all.to)];
+  return { id, unit: "time", from, to, initial, ...during(around, [{ startNs: from, endNs: to }]) };
 }
 
 /** Each step gets a row of its own, and so does each kind of surrounding operation. */

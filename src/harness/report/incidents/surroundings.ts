@@ -28,7 +28,11 @@ export async function readOperations(
 ): Promise<ReadonlyMap<number, OperationRecord>> {
   const found = new Map<number, OperationRecord>();
   if (ids.size === 0) return found;
-  for await (const record of (await openHistory(file)).records) {
+  const isWanted = (line: string): boolean => {
+    const id = /"id":(\d+),/.exec(line)?.[1];
+    return id === undefined || ids.has(Number(id));
+  };
+  for await (const record of (await openHistory(file, undefined, isWanted)).records) {
     if (record.type === "operation" && ids.has(record.id)) found.set(record.id, record);
     if (found.size === ids.size) break;
   }
@@ -47,7 +51,13 @@ export async function readSurroundings(file: string, subjects: readonly Subject[
   if (times.length === 0) return all;
   // Operations are stored in order of their call, but other records in order of their return: hence twice the reach.
   const untilNs = Math.max(...times) + 2 * REACH_NS;
-  for await (const record of (await openHistory(file)).records) {
+  // Parsing is most of the cost of reading, so lines that are far from every step are skipped by their text.
+  const isFar = (ns: number): boolean => ns <= untilNs && times.every((time) => Math.abs(ns - time) >= REACH_NS);
+  const isWanted = (line: string): boolean => {
+    const [, start, end = start] = /"startNs":(\d+),"endNs":(\d+),/.exec(line) ?? /"atNs":(\d+),/.exec(line) ?? [];
+    return start === undefined || !isFar(Number(start)) || !isFar(Number(end));
+  };
+  for await (const record of (await openHistory(file, undefined, isWanted)).records) {
     if (!isKeyRecord(record)) continue;
     const [startNs, endNs] = record.type === "event" ? [record.atNs, record.atNs] : [record.startNs, record.endNs];
     if (record.type === "operation" && startNs > untilNs) break;

@@ -9,8 +9,10 @@ const ROW_HEIGHT = 16;
 const BAND_ROWS_MAX = 3;
 /** The share of a plot's width that one character of a label takes on a desktop screen. */
 const CHARACTER = 0.007;
-/** Of several marks within this share of the width, only the first is labelled. */
-const MARK_SPACING = 0.02;
+/** A label that would leave the previous one less than this share of the width is dropped. */
+const LABEL_SPACING = 0.04;
+/** With more bands or notes in view, one label counts them, and the notes' lines are left out. */
+const LABELS_MAX = 20;
 
 interface Label {
   readonly position: number;
@@ -24,12 +26,26 @@ export function annotations(
   view: Scale,
 ): { readonly above: readonly Html[]; readonly behind: readonly Html[] } {
   const bands = (axis.bands ?? []).filter((band) => overlaps(band, view));
-  const marks = (axis.marks ?? []).filter(({ at }) => at >= view.from && at <= view.to);
-  const notes = labelRow("of-notes", markLabels(marks, "note", view));
-  const faults = bandRows(bands, view).flatMap((row) => labelRow("of-bands", row));
+  const inView = (axis.marks ?? []).filter(({ at }) => at >= view.from && at <= view.to);
+  const noteCount = inView.filter(({ kind }) => kind === "note").length;
+  const marks = noteCount > LABELS_MAX ? inView.filter(({ kind }) => kind === "alert") : inView;
+  const counted = (count: number, noun: string): readonly Label[] => [
+    { position: 0, label: `${count} ${noun}: zoom in to tell them apart` },
+  ];
+  const notes = labelRow(
+    "of-notes",
+    noteCount > LABELS_MAX ? counted(noteCount, "leader changes") : markLabels(marks, "note", view),
+  );
+  const faults = (bands.length > LABELS_MAX ? [counted(bands.length, "faults")] : bandRows(bands, view)).flatMap(
+    (row) => labelRow("of-bands", row),
+  );
   const alerts = labelRow("of-alerts", markLabels(marks, "alert", view));
   const above = [...alerts, ...faults, ...notes];
-  const rows = { note: notes.length, band: notes.length + faults.length, alert: above.length };
+  const rows = {
+    note: notes.length,
+    band: bands.length > LABELS_MAX ? 0 : notes.length + faults.length,
+    alert: above.length,
+  };
   const element = (kind: keyof typeof rows, place: string): Html =>
     html`<i class="${kind}" style="${place};top:-${rows[kind] * ROW_HEIGHT}px"></i>`;
   return {
@@ -50,7 +66,7 @@ function bandRows(bands: readonly Band[], view: Scale): readonly (readonly Label
     let row = rows.find((each) => free(each) <= position);
     if (row === undefined && rows.length >= BAND_ROWS_MAX) row = rows.reduce((a, b) => (free(a) <= free(b) ? a : b));
     if (row === undefined) rows.push([{ position, label }]);
-    else if (position - (row.at(-1) as Label).position >= MARK_SPACING) row.push({ position, label });
+    else if (position - (row.at(-1) as Label).position >= LABEL_SPACING) row.push({ position, label });
   }
   return rows;
 }
@@ -60,7 +76,7 @@ function markLabels(marks: readonly Mark[], kind: Mark["kind"], view: Scale): re
   const kept: Label[] = [];
   for (const { at, label, target } of marks.filter((mark) => mark.kind === kind)) {
     const [position, last] = [positionOf(view, at), kept.at(-1)];
-    if (last === undefined || (last.label !== label && position - last.position >= MARK_SPACING))
+    if (last === undefined || (last.label !== label && position - last.position >= LABEL_SPACING))
       kept.push({ position, label, target });
   }
   return kept;

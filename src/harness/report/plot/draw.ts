@@ -10,6 +10,8 @@ import type { Axis, Key, Plot, Range } from "./model.ts";
 import { percent, positionOf, type Scale, ticksOf, tickText } from "./scale.ts";
 
 const TICKS_MAX = 10;
+/** Fewer, because ticks at 1, 2 and 5 are not evenly spaced. */
+const LOG_TICKS_MAX = 5;
 
 /** The colours that a plot draws, for its legend. A plot without any is empty. */
 export function keysOf(plot: Plot): readonly Key[] {
@@ -46,7 +48,7 @@ export function viewOf(axis: Axis, range: Range = axis.initial ?? axis): Scale {
 
 /** The labels above the plot, its area, and the ticks under it. */
 export function drawPlot({ height, shapes, labels }: Layer, axis: Axis, view: Scale): Html {
-  const ticks = ticksOf(view, TICKS_MAX).map(
+  const ticks = ticksOf(view, view.log ? LOG_TICKS_MAX : TICKS_MAX).map(
     (value) => html`<span style="left:${percent(positionOf(view, value))}">${tickText(axis.unit, value)}</span>`,
   );
   const { above, behind } = annotations(axis, view);

@@ -25,7 +25,10 @@ export function lineLayer(plot: LinePlot, view: Scale, hidden: ReadonlySet<strin
     .map((one) => ({ ...one, points: visible(one.points, view) }));
   const limits = (plot.limits ?? []).filter((limit) => overlaps(limit, view) && isDrawn(plot, limit.value));
   const values = series.flatMap(({ points }) => points.flatMap(([, y]) => (isDrawn(plot, y) ? [y] : [])));
-  const scale = fittedScale([...values, ...limits.map(({ value }) => value)], plot.log === true);
+  const scale = fittedScale(
+    [...values, ...(plot.covers ?? []), ...limits.map(({ value }) => value)],
+    plot.log === true,
+  );
   const axis = verticalAxis(scale, unit, height);
   const paths = series.flatMap(({ points, colour, dashed }) => {
     const places = points.map(([x, y]) =>

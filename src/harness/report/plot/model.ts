@@ -38,7 +38,7 @@ export interface Band extends Range {
 /** A vertical line through every plot. */
 export interface Mark {
   readonly at: number;
-  /** A `note`, such as a leader change, is dashed. An `alert`, such as a violation, is red. */
+  /** A `note` is a leader change, drawn dashed. An `alert`, such as a violation or a crash, is red. */
   readonly kind: "note" | "alert";
   readonly label: string;
   /** The id of the element that an alert links to. */
@@ -67,6 +67,8 @@ export interface LinePlot extends Titled {
   readonly unit: Unit;
   /** A logarithmic scale, which omits values of 0. */
   readonly log?: boolean;
+  /** Values that the vertical axis always covers, so that adjacent plots can share a scale. */
+  readonly covers?: readonly number[];
   /** In pixels. Default: 150. */
   readonly height?: number;
   /** Whether to draw a dot at each point, for a few separate measurements. */

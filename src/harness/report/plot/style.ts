@@ -45,7 +45,7 @@ export const PLOT_STYLE: string = `
 .canvas .span { padding-left: 4px; overflow: hidden; text-overflow: ellipsis; color: var(--ink); } .canvas .badged { padding-left: 12px; }
 .canvas .number { min-width: 16px; margin-left: -8px; border-radius: 8px; text-align: center; color: var(--badge-ink); }
 .canvas .y { right: 100%; max-width: calc(var(--gutter) + 10px); padding-right: 6px; margin-top: -8px; overflow: hidden; text-overflow: ellipsis; }
-.canvas .x { height: 20px; } .canvas .x > * { top: 4px; transform: translateX(-50%); } .canvas .x-title { text-align: center; }
+.canvas .x { height: 20px; container-type: inline-size; } .canvas .x > * { top: 4px; transform: translateX(-50%); } .canvas .x-title { text-align: center; }
 .canvas .limit { transform: translateY(-100%); border-bottom: 1px dashed; color: var(--invalid); text-align: right; overflow: hidden; text-overflow: ellipsis; }
 .canvas .band { background: var(--band); min-width: 2px; }
 .canvas .note { border-left: 1px dashed var(--soft); } .canvas .alert { border-left: 2px solid var(--invalid); margin-left: -1px; z-index: 1; }
@@ -63,7 +63,7 @@ export const PLOT_STYLE: string = `
 .tip.readout:empty { padding: 0; border: 0; } .readout b { float: right; margin-left: 16px; }
 @media (max-width: 700px) {
   .plot { padding: 10px 18px 6px 8px; --gutter: 48px; } .zoom { padding: 6px 8px; font-size: 12px; } .zoom span { display: none; }
-  .canvas .x > :nth-child(even):not(:first-child:nth-last-child(-n+4) ~ *) { display: none; }
 }
+@container (max-width: 480px) { .canvas .x > :nth-child(even):not(:first-child:nth-last-child(-n+4) ~ *) { display: none; } }
 @media print { .scripted .zoom { display: none; } }
 `;

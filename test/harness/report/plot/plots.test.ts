@@ -5,7 +5,7 @@ import { reportPage } from "../../../../src/harness/report/frame.ts";
 import { html } from "../../../../src/harness/report/html.ts";
 import { layerOf, viewOf } from "../../../../src/harness/report/plot/draw.ts";
 import { plotGroup } from "../../../../src/harness/report/plot/figure.ts";
-import type { Axis, HeatPlot, LinePlot, Plot } from "../../../../src/harness/report/plot/model.ts";
+import type { Axis, HeatPlot, LinePlot, Plot, Range } from "../../../../src/harness/report/plot/model.ts";
 import { fittedScale, ticksOf, tickText } from "../../../../src/harness/report/plot/scale.ts";
 import { dataTable } from "../../../../src/harness/report/table.ts";
 import { timeAxis } from "../../../../src/harness/report/time-axis.ts";
@@ -101,6 +101,27 @@ test("every plot on a run's time axis has its faults labelled and its violations
   assert.match(markup, /of-bands"><span[^>]*>partition \(n2\)</);
   assert.match(markup, /of-notes"><span[^>]*>n3 leads term 3</);
   assert.match(markup, /<a href="#incident-1">1\. stale read</);
+});
+
+test("faults and leader changes that are too many to label are counted, until the view has room for them", () => {
+  const times = Array.from({ length: 50 }, (_, i) => i * 2e8);
+  const bands = times.map((from, i) => ({ from, to: from + 1e8, label: `f${i}` }));
+  const axis: Axis = { ...AXIS, bands, marks: times.map((at, i) => ({ at, kind: "note", label: `n${i}` })) };
+  const labels = (initial: Range): readonly (string | undefined)[] =>
+    matches(markupOf(lines({ a: [1] }), { ...axis, initial }), /right:calc[^>]*>([^<:]*)/g);
+  assert.deepEqual(labels(AXIS), ["50 faults", "50 leader changes"]);
+  assert.deepEqual(labels({ from: 0, to: 3e8 }), ["f0", "f1", "n0", "n1"]);
+});
+
+test("overlapping spans are stacked, and a high stack has no labels", () => {
+  const drawn = (count: number): string => {
+    const spans = Array.from({ length: count }, (_, i) => ({ from: i * 1e8, to: 9e9, key: 0, label: `s${i}` }));
+    const keys = [{ label: "key", colour: "red" }];
+    return markupOf({ id: "l", title: "", kind: "lanes", keys, lanes: [{ label: "lane", rows: [spans] }] });
+  };
+  assert.deepEqual(matches(drawn(3), /class="span" .*?top:([\d.]+)px/g), ["4.5", "23.5", "42.5"]);
+  assert.doesNotMatch(drawn(80), /class="span"/);
+  assert.match(drawn(80), /class="area" style="height:61px"/);
 });
 
 test("hostile labels stay text in plots, tables and the frame", () => {
