@@ -2,6 +2,7 @@
 import type { Command } from "commander";
 import { headlineOf } from "../../harness/model/outcome.ts";
 import type { Runtime } from "../../harness/model/plan.ts";
+import { VALUE_MAX_BYTES } from "../../harness/plan/schema.ts";
 import { formatCount, formatDuration, formatMicros, formatRate } from "../../harness/report/format.ts";
 import { table } from "../../harness/report/markdown.ts";
 import { type AccessOptions, accessArguments, targetOf } from "../../harness/run/access.ts";
@@ -33,7 +34,6 @@ interface HttpOptions extends AccessOptions, OutputOptions, PluginOptions {
 }
 
 const CONNECTIONS_MAX = 1000;
-const VALUE_MAX_BYTES = 1 << 20;
 const DEFAULT_DURATION_MS = 10_000;
 const COLUMNS = ["target", "read mode", "reads/s", "p50", "p99", "max", "errors", "server CPU per read"];
 

@@ -125,6 +125,8 @@ export function whyNoMembershipChange({ initial }: ClusterBuilds): string | null
 export interface LaunchedCluster extends Cluster {
   /** The HTTP API of the Toxiproxy between the members. `clientProxy` and `peerProxy` (proxies.ts) name its proxies. */
   readonly proxyUrl: string;
+  /** The proxy and the other helpers that run as processes on this host, if any do. */
+  readonly helperPids?: readonly number[] | undefined;
   readonly builds: ClusterBuilds;
   readonly disks: MemberDisks;
   readonly spares: readonly SpareMember[];

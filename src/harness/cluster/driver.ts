@@ -22,6 +22,8 @@ export interface Driver<Server> {
   readonly proxyUrl: string;
   readonly control: ProxyControl;
   readonly disks: MemberDisks;
+  /** See `LaunchedCluster.helperPids`. Default: none. */
+  readonly helperPids?: readonly number[];
   whyNoDiskFault(fault: DiskFaultType): string | null;
   /** Starts the proxy and the members in `configs`. Resolves with a description of the proxy, for the report. */
   start(configs: ReadonlyMap<string, MemberConfig<Server>>): Promise<string>;

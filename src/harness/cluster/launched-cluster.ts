@@ -153,6 +153,10 @@ export class DrivenCluster<Server extends ServerBuild & BuildName, D extends Dri
       }));
   }
 
+  get helperPids(): readonly number[] | undefined {
+    return this.driver.helperPids;
+  }
+
   processUsage(member: string): ProcessUsage | null {
     const { localPid } = this.#member(member).supervisor;
     return localPid === null ? null : processUsage(localPid);

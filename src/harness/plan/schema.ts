@@ -16,9 +16,10 @@ const PROGRESS_MIN_MS = 5;
 const REWATCH_MIN_MS = 20;
 const REVISIONS_AHEAD_MAX = 1_000_000_000;
 const KEYS_MAX = 10_000_000;
-const VALUE_MAX_BYTES = 1 << 20;
+export const CONNECTIONS_MAX = 100;
+export const VALUE_MAX_BYTES: number = 1 << 20;
 /** The smallest value size: large enough for the operation id that makes each value unique. */
-const VALUE_MIN_BYTES = 16;
+export const VALUE_MIN_BYTES = 16;
 const MEGABYTES_MAX = 1 << 20;
 const FLAG_MAX_LENGTH = 1000;
 /** The flags that faultline controls: a member's identity, directories, addresses, bootstrap and logging. */
@@ -144,7 +145,7 @@ const keysSchema = z.strictObject({
 });
 
 const clientFields = z.strictObject({
-  connectionsPerMember: count(100).default(1).describe("Connections to each member. They never fail over."),
+  connectionsPerMember: count(CONNECTIONS_MAX).default(1).describe("Connections to each member. They never fail over."),
   deadline: duration.prefault("2s").describe("The request timeout. A write that times out has an unknown outcome."),
   watchersPerMember: count(100, 0).default(1).describe("Watch streams on each member."),
   progressEvery: optionalInterval(PROGRESS_MIN_MS).describe(

@@ -41,7 +41,7 @@ export interface LoadContext {
   /** The interval between scrapes of each member's /metrics. Default: 2 s. */
   readonly scrapeEveryMs?: number;
   /** Receives every event of the load as it happens. */
-  readonly onEvent?: ((event: RunEvent) => void) | undefined;
+  readonly onEvent?: ((event: RunEvent, cluster: Cluster) => void) | undefined;
   /** Called once all clients are connected, before the first request. */
   readonly opened?: (driver: LoadDriver) => void;
 }
@@ -65,7 +65,7 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
   const record = (event: RunEvent): void => {
     journal.record(event);
     meter.happened(event);
-    context.onEvent?.(event);
+    context.onEvent?.(event, cluster);
     controller?.onEvent(event);
   };
   let driver: LoadDriver | null = null;

@@ -35,7 +35,7 @@ import { HistoryLog } from "./history-log.ts";
 import type { Interruption, Progress } from "./hooks.ts";
 import { Journal } from "./journal.ts";
 import { type Access, connectMembers, launchMembers, type SystemUnderTest } from "./launch.ts";
-import { type LoadResult, runLoad } from "./load.ts";
+import { type LoadContext, type LoadResult, runLoad } from "./load.ts";
 import { runtimeOfPlan } from "./plan-runtime.ts";
 import { Profiler, requireProfiledPhase } from "./profiler.ts";
 import { partsRequiring } from "./requirements.ts";
@@ -61,6 +61,9 @@ export interface RunOptions {
    * Skip the HTML report if the run passes. Writing it takes as long as everything else after the load. Default: false.
    */
   readonly noPageOfPass?: boolean;
+  /** Skip the HTML report whatever the outcome; `writeReport` can write it later. Default: false. */
+  readonly noPage?: boolean;
+  readonly onEvent?: LoadContext["onEvent"];
   readonly environment: NodeJS.ProcessEnv;
   readonly progress: Progress;
   readonly interruption: Interruption;
@@ -134,7 +137,10 @@ class Run {
         signal: interruption.signal,
         progress,
         diskFolder: runtime === null ? undefined : this.#folder,
-        onEvent: (event) => profiler?.happened(event),
+        onEvent: (event, cluster) => {
+          profiler?.happened(event);
+          this.#options.onEvent?.(event, cluster);
+        },
         opened: (driver) => {
           const header = headerOf(run, plan, registry, driver, subject);
           this.#history = new HistoryLog(this.#folder, header, driver.recorder, ({ message }) =>
@@ -204,7 +210,8 @@ class Run {
       if (writeErrors.length > 0) throw writeErrors[0];
       writeVerdict(folder, verdict);
       const leases = await readLeaseEvidence(folder, { ...this.#history.header, ...recorder.lists() });
-      const needsReport = verdict.exitCode !== EXIT.pass || this.#options.noPageOfPass !== true;
+      const { noPage = false, noPageOfPass = false } = this.#options;
+      const needsReport = !noPage && (verdict.exitCode !== EXIT.pass || !noPageOfPass);
       const reportPath = needsReport ? await this.#writeReport(leases) : join(folder, RUN_FILES.report);
       if (verdict.exitCode === EXIT.pass && !this.#options.keep) this.#removeData();
       return { samples, server: load.server, verdict, leases, reportPath };

@@ -76,6 +76,10 @@ export class ProcessDriver implements Driver<Program> {
     });
   }
 
+  get helperPids(): readonly number[] {
+    return this.#helpers.map(({ pid }) => pid);
+  }
+
   whyNoDiskFault(fault: DiskFaultType): string | null {
     return whyNoDiskFault(this.#options.target, fault);
   }

@@ -1,0 +1,184 @@
+/** Derives the steps of a search from a plan: which phase and thresholds apply, and how long a step takes. */
+import { knownMetrics } from "../../metrics/known.ts";
+import { samplesNeeded } from "../../metrics/percentiles.ts";
+import { parseThreshold, readThresholds } from "../../metrics/thresholds.ts";
+import { percentileOf, splitMetricName, standardName } from "../../model/metric.ts";
+import { OPERATION_CLASSES, OPERATIONS } from "../../model/operations.ts";
+import type { Phase, Plan, PlannedFault } from "../../model/plan.ts";
+import type { Threshold } from "../../model/threshold.ts";
+import { defaultChecks } from "../../plan/checks.ts";
+import { PlanError } from "../../plan/error.ts";
+import { validatePlan } from "../../plan/plan.ts";
+import type { PlanKinds } from "../../plan/schema.ts";
+import type { Load } from "./grid.ts";
+import type { RateRange } from "./search.ts";
+
+const DEFAULT_THRESHOLD = "request.run.p99 < 50ms";
+/** Errors have no latency, and timeouts hide behind a low percentile, so latency thresholds alone would miss both. */
+const ERROR_THRESHOLD = "request.run.errors < 1%";
+/** Lifts the liveness check's limit on errors, because a step may overload the store on purpose. */
+export const OVERLOAD_THRESHOLD = "request.run.errors <= 100%";
+
+const RATE_MIN = 10;
+/** Keeps a step's history, which is held in memory, well below the recorder's limit. */
+const REQUESTS_MAX = 10_000_000;
+/** Arrivals and the mix are random, so a step is planned with more requests than its percentiles need. */
+const SAMPLES_MARGIN = { factor: 1.2, extra: 30 } as const;
+/** A rate that suits small values would, with large ones, pile up gigabytes of requests in the load generator. */
+const START_BYTES_PER_SECOND_MAX = 20e6;
+const RAMP_PHASE = "capacity ramp-up";
+const RAMP_MAX_MS = 3000;
+
+export interface StepLimits {
+  /** The measured time of a step, and the most that it may be lengthened to for lack of samples. */
+  readonly stepMs: number;
+  readonly stepMaxMs: number;
+  readonly maxRate: number;
+}
+
+/** Whether a threshold demands a throughput. It cannot hold at low rates, so it applies to the search's result. */
+export function isRequirement({ figure, comparison }: Pick<Threshold, "figure" | "comparison">): boolean {
+  return comparison.startsWith(">") && standardName(figure).endsWith(".throughput");
+}
+
+/**
+ * Chooses the phase to search: the one with this name, or else the first measured open-loop phase that the most
+ * thresholds refer to. `given` are those from the command line, which take precedence. Throws `PlanError`.
+ */
+export function choosePhase(plan: Plan, name: string | undefined, given: readonly string[]): Phase {
+  const open = plan.phases.filter(({ loop, measured }) => measured && loop.kind === "open");
+  if (open.length === 0) throw new PlanError(`plan ${plan.name} has no measured open-loop phase; try the plan steady`);
+  const candidates = open.filter((phase) => name === undefined || phase.name === name);
+  if (candidates.length === 0)
+    throw new PlanError(`--phase: expected a measured open-loop phase: ${open.map((one) => one.name).join(", ")}`);
+  const count = (phase: Phase, thresholds: readonly string[]): number =>
+    readThresholds({ ...isolated({ plan, phase }), thresholds }).thresholds.length;
+  const own = plan.thresholds ?? [];
+  return candidates.toSorted((a, b) => count(b, given) - count(a, given) || count(b, own) - count(a, own))[0] as Phase;
+}
+
+/** The unmeasured phases before the searched one, which prepare the store for it. */
+export function warmUpsOf({ plan, phase }: Load): readonly Phase[] {
+  const index = plan.phases.findIndex(({ name }) => name === phase.name);
+  return plan.phases.slice(0, index).filter(({ measured }) => !measured);
+}
+
+/** The duration of the ramp that precedes a step's measurement. */
+export function rampMs(stepMs: number): number {
+  return Math.min(RAMP_MAX_MS, Math.round(stepMs / 4));
+}
+
+/** The phase and its warm-ups, with the faults that last for a whole phase: they are conditions, not incidents. */
+function isolated(load: Load): Pick<Plan, "phases" | "faults"> {
+  const phases = [...warmUpsOf(load), load.phase];
+  const isCondition = (fault: PlannedFault): boolean =>
+    fault.after === undefined &&
+    phases.some(({ name, durationMs }) => name === fault.phase && durationMs === fault.durationMs);
+  return { phases, faults: load.plan.faults.filter(isCondition) };
+}
+
+/** The plan of every step of one search. */
+export class Design {
+  /** The thresholds of a step, as written. */
+  readonly thresholds: readonly string[];
+  /** The plan's faults and thresholds for which a step has no place. */
+  readonly leftOut: readonly string[];
+  readonly range: RateRange;
+  readonly #load: Load;
+  readonly #kinds: PlanKinds;
+  readonly #stepMs: number;
+  readonly #requestsNeeded: number;
+
+  /** `given` are thresholds in addition to the plan's. Throws `PlanError` if a step could not evaluate one of them. */
+  constructor(load: Load, given: readonly string[], kinds: PlanKinds, { stepMs, stepMaxMs, maxRate }: StepLimits) {
+    const { plan, phase } = load;
+    const part = isolated(load);
+    const known = knownMetrics(part);
+    const own = plan.thresholds ?? [];
+    const usable = [...own, ...given].flatMap((text, index) => {
+      const threshold = parseThreshold(text, known);
+      if (typeof threshold !== "string") return threshold;
+      if (index < own.length) return [];
+      throw new PlanError(
+        `a step runs only the phase "${phase.name}", without faults that last for a part of it: ${threshold}`,
+      );
+    });
+    const limits = usable.filter((threshold) => !isRequirement(threshold));
+    const inverted = limits.find(({ comparison }) => comparison.startsWith(">"));
+    if (inverted !== undefined) throw new PlanError(`${inverted.text}: only a throughput can have a lower bound`);
+    const coversErrors = limits.some(({ figure }) => /^request\..+\.errors$/.test(standardName(figure)));
+    const added = [...(limits.length === 0 ? [DEFAULT_THRESHOLD] : []), ...(coversErrors ? [] : [ERROR_THRESHOLD])];
+    this.thresholds = [...new Set([...usable.map(({ text }) => text), ...added])];
+    this.leftOut = [
+      ...plan.faults.flatMap((fault) =>
+        fault.phase !== phase.name || part.faults.includes(fault) ? [] : `fault ${fault.name}`,
+      ),
+      ...own.flatMap((text) => (this.thresholds.includes(text.trim()) ? [] : `threshold ${text}`)),
+    ];
+    [this.#load, this.#kinds, this.#stepMs] = [load, kinds, stepMs];
+    const { thresholds } = readThresholds({ ...part, thresholds: this.thresholds });
+    this.#requestsNeeded = Math.max(...thresholds.map((threshold) => requestsFor(threshold, phase.mix)));
+    const min = Math.max(Math.min(RATE_MIN, maxRate), Math.ceil((this.#requestsNeeded * 1000) / stepMaxMs));
+    this.range = { min, max: Math.min(maxRate, Math.floor((REQUESTS_MAX * 1000) / stepMs)) };
+    if (min > this.range.max)
+      throw new PlanError(
+        `the thresholds need ${this.#requestsNeeded} requests in a step, which take too long at ${this.range.max}/s: raise --step or --max-rate`,
+      );
+    const [error] = validatePlan(this.planAt(min, plan.seed), kinds);
+    if (error !== undefined)
+      throw new PlanError(`plan ${plan.name}, as a step: ${error.path.join(".")}: ${error.message}`);
+  }
+
+  /** The rate of the first step: `guess`, or else the plan's own. */
+  startRate(guess: number | null): number {
+    const [{ valueBytes }, { loop }] = [this.#load.plan.keys, this.#load.phase];
+    const largest = typeof valueBytes === "number" ? valueBytes : Math.max(...Object.keys(valueBytes).map(Number));
+    return Math.min(guess ?? (loop.kind === "open" ? loop.ratePerSecond : 0), START_BYTES_PER_SECOND_MAX / largest);
+  }
+
+  /** The measured time of a step. At a low rate it is lengthened until every percentile has enough samples. */
+  durationMs(rate: number): number {
+    return Math.max(this.#stepMs, 100 * Math.ceil((this.#requestsNeeded * 10) / rate));
+  }
+
+  /** The plan's warm-ups, a ramp up to `rate`, and the searched phase at that rate. */
+  planAt(rate: number, seed: number): Plan {
+    const { plan, phase } = this.#load;
+    const { faults } = isolated(this.#load);
+    const durationMs = this.durationMs(rate);
+    const arrivals = phase.loop.kind === "open" ? phase.loop.arrivals : "poisson";
+    const ramp: Phase = {
+      ...phase,
+      name: RAMP_PHASE,
+      loop: { kind: "open", arrivals, ratePerSecond: rate / 2, to: rate },
+      durationMs: rampMs(this.#stepMs),
+      measured: false,
+    };
+    const step: Plan = {
+      ...plan,
+      seed,
+      phases: [
+        ...warmUpsOf(this.#load),
+        ramp,
+        { ...phase, loop: { kind: "open", arrivals, ratePerSecond: rate }, durationMs },
+      ],
+      faults: faults.map((fault) => (fault.phase === phase.name ? { ...fault, durationMs } : fault)),
+      thresholds: [...this.thresholds, OVERLOAD_THRESHOLD],
+    };
+    // A check of operations that only other phases send would be inconclusive in every step.
+    const applicable = defaultChecks(step, this.#kinds);
+    const checks = plan.checks.filter((name) => applicable.includes(name));
+    return { ...step, checks: checks.length > 0 ? checks : applicable };
+  }
+}
+
+/** The number of requests in a step that gives a threshold enough samples. */
+function requestsFor({ figure }: Threshold, mix: Phase["mix"]): number {
+  const { what = "", measure = "" } = splitMetricName(standardName(figure)) ?? {};
+  const weightOf = (names: readonly string[]): number =>
+    OPERATION_CLASSES.reduce((sum, name) => sum + (names.includes(name) ? (mix[name] ?? 0) : 0), 0);
+  const puts = OPERATION_CLASSES.filter((name) => OPERATIONS[name].request === "put");
+  const share = weightOf(what.startsWith("watch") ? puts : [what]) / weightOf(OPERATION_CLASSES) || 1;
+  const samples = percentileOf(measure) === null ? 0 : samplesNeeded(measure);
+  return Math.ceil((samples * SAMPLES_MARGIN.factor + SAMPLES_MARGIN.extra) / share);
+}

@@ -1,0 +1,77 @@
+/** Decides whether the store caused a step's miss, or the harness or the host that it runs on. */
+import { wasSaturated } from "../../load/saturation.ts";
+import { latenciesOf } from "../../metrics/percentiles.ts";
+import type { Limiter, Resources } from "../../model/capacity.ts";
+import { splitMetricName, standardName } from "../../model/metric.ts";
+import type { Samples } from "../../model/samples.ts";
+import type { ThresholdResult } from "../../model/threshold.ts";
+
+/** A single-threaded process that uses this many cores is saturated. */
+export const SATURATED_CORES = 0.9;
+/** The share of its cores from which a host or a container counts as saturated. */
+export const BUSY_SHARE = 0.85;
+/**
+ * The load generator is blamed for a missed latency if its scheduling delay is this large a share of both the limit and
+ * the measured value. It reads responses about as late as it sends requests, so its true share is about twice that.
+ */
+const DELAY_SHARE = { ofLimit: 0.25, ofValue: 0.1 } as const;
+
+export interface Host {
+  /** The number of cores of the load generator's host. */
+  readonly cores: number;
+  /** Whether the members are known to run on that host. */
+  readonly sharesHost: boolean;
+}
+
+export interface Miss {
+  readonly phase: string;
+  /** The request timeout. */
+  readonly timeoutNs: number;
+  readonly samples: Samples;
+  readonly resources: Resources;
+  readonly missed: readonly ThresholdResult[];
+  /** Requests were dropped, and nothing else was wrong. */
+  readonly onlyDropped: boolean;
+}
+
+export function limiterOf(miss: Miss, host: Host): Limiter {
+  const { proxyCores, generatorCores } = miss.resources;
+  if ((proxyCores ?? 0) >= SATURATED_CORES) return "proxy";
+  const crowdedBy = largestUser(miss.resources, host) ?? "server";
+  if (!hasGeneratorFallenBehind(miss)) return crowdedBy;
+  return crowdedBy === "server" || (generatorCores ?? 0) >= SATURATED_CORES ? "generator" : crowdedBy;
+}
+
+/** The cores that neither the members nor the harness used. */
+export function otherCores(resources: Resources, { sharesHost }: Host): number {
+  const { hostCores, generatorCores, proxyCores } = resources;
+  const known = (sharesHost ? serverCores(resources) : 0) + (generatorCores ?? 0) + (proxyCores ?? 0);
+  return Math.max(0, (hostCores ?? 0) - known);
+}
+
+/** What used the most CPU on a saturated host that the members share. Null for any other host. */
+export function largestUser(resources: Resources, host: Host): Limiter | null {
+  if (!host.sharesHost || (resources.hostCores ?? 0) < BUSY_SHARE * host.cores) return null;
+  const [generator, proxy] = [resources.generatorCores ?? 0, resources.proxyCores ?? 0];
+  const [server, others] = [serverCores(resources), otherCores(resources, host)];
+  if (server >= Math.max(generator + proxy, others)) return "server";
+  if (others > generator + proxy) return "host";
+  return generator >= proxy ? "generator" : "proxy";
+}
+
+function serverCores({ memberCores }: Resources): number {
+  return Object.values(memberCores).reduce((sum, used) => sum + used, 0);
+}
+
+function hasGeneratorFallenBehind({ phase, samples, missed, onlyDropped, timeoutNs }: Miss): boolean {
+  // Drops without any other symptom mean that the generator's limit on requests in flight was too low for the rate.
+  if (onlyDropped || wasSaturated(phase, samples.environment.warnings)) return true;
+  const delays = latenciesOf(samples.startLag);
+  return missed.some(({ figure, limit, value, unit }) => {
+    // A generator that stalls for a good part of the timeout expires requests whose responses it has not read yet.
+    if (unit === "share") return (delays.get("max") ?? 0) >= timeoutNs * DELAY_SHARE.ofLimit;
+    const delayNs = delays.get(splitMetricName(standardName(figure))?.measure ?? "") ?? 0;
+    // A percentile that fell on a timeout has no value, but took at least that long.
+    return delayNs >= limit * DELAY_SHARE.ofLimit && delayNs >= (value ?? timeoutNs) * DELAY_SHARE.ofValue;
+  });
+}

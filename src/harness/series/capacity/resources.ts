@@ -1,0 +1,67 @@
+/** Measures what a step uses: the members from the run's samples, and the host and the proxy from the OS. */
+import { cpus } from "node:os";
+import type { Cluster } from "../../cluster/cluster.ts";
+import { processUsage } from "../../host/pid.ts";
+import { serverUsageIn } from "../../metrics/server.ts";
+import type { DiskUse, Resources } from "../../model/capacity.ts";
+import type { RunEvent } from "../../model/events.ts";
+import type { ServerSamples } from "../../model/server.ts";
+
+/** Cumulative CPU seconds. */
+interface Reading {
+  readonly atNs: number;
+  readonly generator: number;
+  /** Null if the OS reports no CPUs. */
+  readonly host: number | null;
+  readonly helpers: readonly (number | undefined)[];
+}
+
+/** Reads CPU times at the start and the end of one phase. */
+export class ResourceMeter {
+  readonly #phase: string;
+  readonly #readings: Reading[] = [];
+
+  constructor(phase: string) {
+    this.#phase = phase;
+  }
+
+  readonly onEvent = (event: RunEvent, { launched }: Cluster): void => {
+    if ((event.kind !== "phase-started" && event.kind !== "phase-ended") || event.phase !== this.#phase) return;
+    const { user, system } = process.cpuUsage();
+    const busyMs = cpus().map(({ times }) => times.user + times.nice + times.sys + times.irq);
+    this.#readings.push({
+      atNs: event.atNs,
+      generator: (user + system) / 1e6,
+      host: busyMs.length === 0 ? null : busyMs.reduce((sum, ms) => sum + ms) / 1000,
+      helpers: (launched?.helperPids ?? []).map((pid) => processUsage(pid)?.cpuSeconds),
+    });
+  };
+
+  /** The phase's resources. All are unmeasured if it did not run. */
+  resources(server: ServerSamples): Resources {
+    const [start, end] = this.#readings;
+    const spans = start === undefined || end === undefined ? [] : [{ startNs: start.atNs, endNs: end.atNs }];
+    const seconds = ((end?.atNs ?? 0) - (start?.atNs ?? 0)) / 1e9;
+    const cores = (before: number | null | undefined, after: number | null | undefined): number | null =>
+      before == null || after == null || seconds <= 0 ? null : (after - before) / seconds;
+    const helpers = (end?.helpers ?? []).flatMap((after, i) => cores(start?.helpers[i], after) ?? []);
+    const members = serverUsageIn(server, spans);
+    const slowest = (name: "walFsync" | "backendCommit"): DiskUse | null => {
+      const all = members.flatMap(({ member, [name]: disk }) => (disk === null ? [] : { member, ...disk }));
+      const [worst] = all.sort((a, b) => b.p99BoundNs - a.p99BoundNs || b.meanNs - a.meanNs);
+      if (worst === undefined) return null;
+      const { member, meanNs, p99BoundNs } = worst;
+      return { member, meanNs, p99BoundNs: Number.isFinite(p99BoundNs) ? p99BoundNs : null };
+    };
+    return {
+      memberCores: Object.fromEntries(
+        members.flatMap(({ member, cpuCores }) => (cpuCores === null ? [] : [[member, cpuCores]])),
+      ),
+      generatorCores: cores(start?.generator, end?.generator),
+      proxyCores: helpers.length === 0 ? null : Math.max(...helpers),
+      hostCores: cores(start?.host, end?.host),
+      walFsync: slowest("walFsync"),
+      backendCommit: slowest("backendCommit"),
+    };
+  }
+}
