@@ -33,7 +33,7 @@ export interface HttpMeasurement extends RequestSummary {
   readonly mode: ReadMode;
   /** The number of errors by reason. */
   readonly errors: Readonly<Record<string, number>>;
-  /** User and system time of all members per successful read; null if a member does not report it. */
+  /** User and system time of all members per read; null if a member does not report it. */
   readonly serverCpuMicrosPerOperation: number | null;
   /** The load generator was saturated, so the gateway may be faster. */
   readonly generatorWasLimit: boolean;
@@ -124,12 +124,12 @@ async function measureModes(
       const used = membersCpuMicros(before, await cpuSeconds(cluster));
       total.cpuMicros = used === null || total.cpuMicros === null ? null : total.cpuMicros + used;
     }
-  return totals.map(({ mode, reads: { tally, reasons, elapsedMs, busyMs }, cpuMicros }) => ({
+  return totals.map(({ mode, reads: { tally, reasons, elapsedMs, busyMs, responses }, cpuMicros }) => ({
     target: target.name,
     mode,
     ...tally.summary(elapsedMs * 1e6, STANDARD_PERCENTILES),
     errors: Object.fromEntries([...reasons].sort(([, a], [, b]) => b - a)),
-    serverCpuMicrosPerOperation: cpuMicros === null || tally.ok === 0 ? null : cpuMicros / tally.ok,
+    serverCpuMicrosPerOperation: cpuMicros === null || tally.ok === 0 ? null : cpuMicros / responses,
     generatorWasLimit: elapsedMs > 0 && busyMs / elapsedMs >= BUSY_SHARE,
   }));
 }

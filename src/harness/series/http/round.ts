@@ -4,7 +4,7 @@
  * when it stops.
  */
 import type { EventEmitter } from "node:events";
-import type { TLSSocket } from "node:tls";
+import { type ConnectionOptions, createSecureContext, type TLSSocket } from "node:tls";
 import { contextOptions, type TlsOptions } from "../../../env/node/streams-tls.ts";
 import { Tally } from "../../metrics/tally.ts";
 
@@ -39,10 +39,12 @@ export class Reads {
   readonly tally: Tally = new Tally();
   /** The number of errors by reason. Reasons beyond the first twenty count as "other". */
   readonly reasons: Map<string, number> = new Map();
-  /** From the first request to the last response. */
+  /** From the start of the measurement to its last response. */
   elapsedMs = 0;
   /** The time for which the load generator's event loop was busy. */
   busyMs = 0;
+  /** All responses, including those before and after the measurement. The server's CPU time covers them too. */
+  responses = 0;
 
   /** Counts one request, which succeeded if `reason` is null. */
   add(reason: string | null, latencyNs: number): void {
@@ -54,14 +56,20 @@ export class Reads {
   }
 }
 
-/** Adds one round to `reads`. Resolves when every request that started within `durationMs` has an outcome. */
+/**
+ * Adds one round to `reads`. The measurement starts once every connection is open and has finished one request; before
+ * that, only errors count. Resolves when every request that started within `durationMs` has an outcome.
+ */
 export async function runRound(options: RoundOptions, reads: Reads): Promise<void> {
   const { default: autocannon } = await import("autocannon");
   const { endpoints, tls, token, key, value, serializable, connections, durationMs, timeoutMs, signal } = options;
-  const [startMs, before] = [performance.now(), performance.eventLoopUtilization()];
+  const secureContext = createSecureContext(contextOptions(tls));
+  const elapsedBeforeMs = reads.elapsedMs;
+  let [startMs, before] = [Infinity, performance.eventLoopUtilization()];
+  let opening = connections;
   let inFlight = 0;
   let lastReason: string | null = null;
-  const elapsedBeforeMs = reads.elapsedMs;
+  let stop = (): void => undefined;
   const observer: Observer = {
     started() {
       const counts = !signal.aborted && performance.now() - startMs < durationMs;
@@ -69,33 +77,38 @@ export async function runRound(options: RoundOptions, reads: Reads): Promise<voi
       else if (inFlight === 0) stop();
       return counts;
     },
-    ended(reason, latencyNs) {
+    ended(reason, sentMs, isFirst) {
+      const nowMs = performance.now();
       inFlight--;
-      reads.add(reason, latencyNs);
-      reads.elapsedMs = elapsedBeforeMs + performance.now() - startMs;
+      if (reason !== null || sentMs >= startMs) reads.add(reason, Math.round((nowMs - sentMs) * 1e6));
+      if (isFirst && --opening === 0) [startMs, before] = [nowMs, performance.eventLoopUtilization()];
+      reads.elapsedMs = elapsedBeforeMs + Math.max(0, nowMs - startMs);
     },
     responseError: () => lastReason,
   };
-  let stop = (): void => undefined;
   await new Promise<void>((resolve, reject) => {
     const onResponse = (status: number, body: string): void => {
+      reads.responses++;
       lastReason = whyNotRead(status, body, value);
     };
     const settings = {
       url: [...endpoints],
       connections,
       // Only a backstop: the observer stops the round.
-      duration: (durationMs + 2 * timeoutMs) / 1000,
+      duration: (durationMs + 3 * timeoutMs) / 1000,
       timeout: timeoutMs / 1000,
       sampleInt: STOP_POLL_MS,
       bailout: CONNECTION_ERRORS_MAX,
       skipAggregateResult: true,
-      tlsOptions: contextOptions(tls),
       headers: { "content-type": "application/json", ...(token === null ? {} : { authorization: token }) },
       requests: [{ method: "POST", path: "/v3/kv/range", body: JSON.stringify({ key, serializable }), onResponse }],
-      setupClient: (client: Client) => observe(client, observer),
+      setupClient(client: Client) {
+        // One context for all connections, because creating it is slow. It is set here, after autocannon's deep copy.
+        client.opts.tlsOptions = { secureContext };
+        observe(client, observer);
+      },
     };
-    // autocannon's type declarations lack a list of URLs and the client's socket.
+    // autocannon's type declarations lack a list of URLs and the client's internals.
     const instance = autocannon(settings as never, (error) => (error == null ? resolve() : reject(error)));
     stop = () => instance.stop();
   });
@@ -104,7 +117,7 @@ export async function runRound(options: RoundOptions, reads: Reads): Promise<voi
 }
 
 /** Returns null if the response is a successful read of `value`, and otherwise the error. */
-export function whyNotRead(status: number, body: string, value: string): string | null {
+function whyNotRead(status: number, body: string, value: string): string | null {
   let parsed: { readonly error?: unknown; readonly message?: unknown; readonly kvs?: readonly { value?: unknown }[] };
   try {
     parsed = JSON.parse(body) ?? {};
@@ -120,12 +133,13 @@ export function whyNotRead(status: number, body: string, value: string): string 
 /** One of autocannon's connections. It has one request in flight, and replaces `conn` when that closes. */
 interface Client extends EventEmitter {
   readonly conn: TLSSocket;
+  readonly opts: { tlsOptions: ConnectionOptions };
 }
 
 interface Observer {
   /** Returns whether the request that is starting counts. */
   started(): boolean;
-  ended(reason: string | null, latencyNs: number): void;
+  ended(reason: string | null, sentMs: number, isFirst: boolean): void;
   /** What was wrong with the response that has just arrived; null if nothing. */
   responseError(): string | null;
 }
@@ -133,9 +147,11 @@ interface Observer {
 function observe(client: Client, observer: Observer): void {
   let socket: TLSSocket | null = null;
   let sentMs: number | null = null;
+  let isFirst = true;
   const end = (reason: string | null): void => {
-    if (sentMs !== null) observer.ended(reason, Math.round((performance.now() - sentMs) * 1e6));
-    sentMs = null;
+    if (sentMs === null) return;
+    observer.ended(reason, sentMs, isFirst);
+    [sentMs, isFirst] = [null, false];
   };
   client.on("request", () => {
     // After a timeout autocannon destroys the socket and sends the next request, before it emits "timeout".

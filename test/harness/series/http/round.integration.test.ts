@@ -42,6 +42,8 @@ function respond(status: number, body: string): RequestListener {
 
 test("only a 200 with the key's value succeeds; error bodies and closed connections are errors", async (t) => {
   const { reads } = await roundOf(t, [
+    // The first request opens the connection, and is not measured.
+    respond(200, GOOD),
     respond(200, GOOD),
     respond(503, '{"error":"etcdserver: no leader","message":"etcdserver: no leader","code":14}'),
     respond(200, '{"error":{"grpc_code":2}}'),
@@ -91,7 +93,7 @@ test("the token is sent only to a server whose certificate is verified", async (
     token = request.headers.authorization;
     response.end(GOOD);
   };
-  const trusted = await roundOf(t, [record], { tls: { ca: ca.cert }, token: "secret" }, own);
+  const trusted = await roundOf(t, [record, record], { tls: { ca: ca.cert }, token: "secret" }, own);
   assert.deepEqual([trusted.reads.tally.ok, token], [1, "secret"]);
   const misnamed = issue("server", { by: ca, hosts: ["elsewhere.test"] });
   for (const [anchor, certificate] of [
