@@ -2,6 +2,7 @@
 import type { RunEvent } from "../model/events.ts";
 import type { Plan } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";
+import type { ServerSamples } from "../model/server.ts";
 import type { Verdict } from "../model/verdict.ts";
 import { checksSection } from "./checks-section.ts";
 import { distributionPlots } from "./distribution-plots.ts";
@@ -19,6 +20,8 @@ import { memberPlots, requestPlots } from "./request-plots.ts";
 import { roundTrips } from "./round-trips.ts";
 import { RUN_STYLE } from "./run-style.ts";
 import { environment, events, staleness, thresholds } from "./sections.ts";
+import { type PhaseProfiles, profilesSection } from "./server/profiles.ts";
+import { serverSection } from "./server/section.ts";
 import { timeAxis } from "./time-axis.ts";
 
 /** The contents of a run folder that the report displays. */
@@ -30,6 +33,9 @@ export interface RunFiles {
   /** The evidence on leases that expired early. Null unless the lease check failed. */
   readonly leases: LeaseEvidence | null;
   readonly incidents: Incidents;
+  /** Null for a run of an earlier release. */
+  readonly server: ServerSamples | null;
+  readonly profiles: readonly PhaseProfiles[];
 }
 
 /** The report as one self-contained page: what decided the outcome first, then the charts, then the tables. */
@@ -43,6 +49,8 @@ export function page(run: RunFiles): string {
     { id: "checks", title: "Checks", body: checksSection(verdict, incidents.all) },
     { id: "time", title: "Requests", body: plotGroup(axis, requestPlots(run)) },
     { id: "members", title: "By member", body: plotGroup(axis, memberPlots(samples)) },
+    { id: "server", title: "Server", body: serverSection(run, run.server, axis) },
+    { id: "profiles", title: "CPU profiles", body: profilesSection(run.profiles) },
     { id: "distribution", title: "Latency distribution", body: distributionPlots(samples) },
     { id: "faults", title: "Faults", body: faultEffects(run.events, samples) },
     { id: "round-trips", title: "Round-trip times", body: roundTrips(run.events) },

@@ -133,7 +133,7 @@ export function memberPlots({ timeline }: Samples): readonly Plot[] {
 }
 
 /** n1 has the first colour in every chart, also when another member got no requests. */
-function memberColour(name: string, index: number): string {
+export function memberColour(name: string, index: number): string {
   return seriesColour(/^n[1-9]\d*$/.test(name) ? Number(name.slice(1)) - 1 : index);
 }
 
@@ -169,7 +169,7 @@ function seriesOf(
 }
 
 /** Digits that no chart shows would double the size of its data. */
-function rounded(value: number): number {
+export function rounded(value: number): number {
   return Number(value.toPrecision(4));
 }
 

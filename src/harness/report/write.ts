@@ -1,10 +1,11 @@
 /** Writes the HTML report of a run folder. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { RUN_FILES, readEvents, readPlan, readSamples, readVerdict } from "../history/run-files.ts";
+import { RUN_FILES, readEvents, readPlan, readSamples, readServer, readVerdict } from "../history/run-files.ts";
 import { readIncidents } from "./incidents/details.ts";
 import { type LeaseEvidence, readLeaseEvidence } from "./lease-evidence.ts";
 import { page } from "./page.ts";
+import { readPhaseProfiles } from "./server/profiles.ts";
 
 /**
  * Writes report.html from the files in `folder`, and returns its path. Pass `leases` if `readLeaseEvidence` has already
@@ -15,10 +16,12 @@ export async function writeReport(folder: string, leases?: LeaseEvidence | null)
     plan: readPlan(folder),
     events: readEvents(folder),
     samples: readSamples(folder),
+    server: readServer(folder),
     verdict: readVerdict(folder),
     leases: leases === undefined ? await readLeaseEvidence(folder) : leases,
   };
   const path = join(folder, RUN_FILES.report);
-  writeFileSync(path, page({ ...run, incidents: await readIncidents(folder, run) }));
+  const profiles = readPhaseProfiles(folder, run.plan.phases, run.server);
+  writeFileSync(path, page({ ...run, profiles, incidents: await readIncidents(folder, run) }));
   return path;
 }

@@ -6,7 +6,7 @@ import type { Durations, MemberSamples, MetricsSample, ProcessSample, SampleSpan
 
 /** The most samples in a series. Beyond it, neighbours are merged, which halves the resolution of the whole run. */
 export const SAMPLES_MAX = 1000;
-/** A shorter sample is merged into the previous one: the OS counts CPU time in ticks of 10 ms. */
+/** A shorter sample is merged with its neighbour: the OS counts CPU time in ticks of 10 ms. */
 export const SAMPLE_MIN_NS = 400e6;
 
 /** The readings of one member. They must be added in time order. */
@@ -95,7 +95,8 @@ class BoundedSeries<Sample extends SampleSpan> {
 
   #belongTogether(a: Sample, b: Sample): boolean {
     const gapNs = b.startNs - a.endNs;
-    if (gapNs === 0 && b.endNs - b.startNs < SAMPLE_MIN_NS) return true;
+    const isShort = ({ startNs, endNs }: Sample): boolean => endNs > startNs && endNs - startNs < SAMPLE_MIN_NS;
+    if (gapNs === 0 && (isShort(a) || isShort(b))) return true;
     // A gap is given up only when it is too short to show at this resolution. Otherwise a member that restarts all the
     // time would defeat the limit.
     return b.endNs - a.startNs <= this.#widthNs && gapNs <= this.#widthNs / 4;

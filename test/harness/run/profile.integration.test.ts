@@ -1,5 +1,6 @@
 /** Runs a real member with `profile`, and reads its samples and CPU profile back from the run folder. */
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { readProfiles } from "../../../src/harness/history/profiles/files.ts";
 import { readServer } from "../../../src/harness/history/run-files.ts";
@@ -18,7 +19,7 @@ for (const [kind, target, extension, source] of [
     const unavailable = whyUnavailable(kind);
     if (unavailable !== null) return t.skip(unavailable);
     const plan = { name: "profiled", target, members: 1, seed: 1, phases: [PHASE], checks: ["converged"] };
-    const { folder, samples } = await run(plan, { out: temporaryDirectory(t), profile: true });
+    const { folder, samples, report } = await run(plan, { out: temporaryDirectory(t), profile: true });
     assert.match(samples.environment.warnings.join(), /ran under a CPU profiler/);
     const [usage] = serverUsageIn(readServer(folder) ?? { members: [] }, [{ startNs: 0, endNs: samples.durationNs }]);
     assert.ok(usage !== undefined);
@@ -28,4 +29,5 @@ for (const [kind, target, extension, source] of [
     assert.ok(one !== undefined && "profile" in one, JSON.stringify(one));
     assert.equal(one.format.extension, extension);
     assert.ok(one.profile.stacks().some(({ frames }) => frames.some(({ file }) => source.test(file))));
+    assert.match(readFileSync(report, "utf8"), /id="server-fsync"[\s\S]*id="profiles"[\s\S]*<th>self<\/th>/);
   });
