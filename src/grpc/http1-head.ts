@@ -1,6 +1,6 @@
 /** Parses the request line and headers of an HTTP/1.1 request (RFC 9112). Rejects malformed and ambiguous input. */
 
-const METHODS = new Set(["GET", "HEAD", "POST", "OPTIONS"]);
+const METHODS = new Set(["GET", "HEAD", "POST", "PUT", "DELETE", "OPTIONS"]);
 const FIELDS_MAX = 100;
 const TOKEN = /^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/;
 
@@ -46,7 +46,7 @@ export function parseRequestLine(line: string): RequestLine {
   if (match === null) throw new Http1Error(400, "malformed request line");
   const [, method, target, version] = match as unknown as [string, string, string, string];
   if (version !== "1.1" && version !== "1.0") throw new Http1Error(505, "unsupported HTTP version");
-  if (!METHODS.has(method)) throw new Http1Error(405, "method must be GET, HEAD, POST or OPTIONS");
+  if (!METHODS.has(method)) throw new Http1Error(405, "method must be GET, HEAD, POST, PUT, DELETE or OPTIONS");
   return { method, target: target.replace(/^http:\/\/[^/?]*/i, ""), version };
 }
 

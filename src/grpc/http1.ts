@@ -9,6 +9,8 @@ export interface Http1Request {
   /** The request path without the query string, not percent-decoded. */
   readonly path: string;
   readonly query: URLSearchParams;
+  /** The query string as it was sent, for parameters that need not be UTF-8. */
+  readonly rawQuery: string;
   /** Header fields by lower-case name. Repeated fields are joined with ", ". */
   readonly headers: ReadonlyMap<string, string>;
   readonly body: Uint8Array;
@@ -66,7 +68,9 @@ const UPLOAD_LINGER_MS = 60_000;
 
 const REASONS: Readonly<Record<number, string>> = {
   200: "OK",
+  201: "Created",
   204: "No Content",
+  301: "Moved Permanently",
   400: "Bad Request",
   401: "Unauthorized",
   403: "Forbidden",
@@ -74,6 +78,7 @@ const REASONS: Readonly<Record<number, string>> = {
   405: "Method Not Allowed",
   408: "Request Timeout",
   409: "Conflict",
+  410: "Gone",
   412: "Precondition Failed",
   413: "Content Too Large",
   415: "Unsupported Media Type",
@@ -89,8 +94,8 @@ const REASONS: Readonly<Record<number, string>> = {
 };
 
 /**
- * A minimal HTTP/1.1 server connection (RFC 9112) for health, metrics, version and the JSON gateway. Supports GET,
- * HEAD, POST and OPTIONS, keep-alive, and fixed-length or chunked bodies. Requests are handled one at a time.
+ * A minimal HTTP/1.1 server connection (RFC 9112) for health, metrics, version, the JSON gateway and the v2 API.
+ * Supports keep-alive, and fixed-length or chunked bodies. Requests are handled one at a time.
  */
 export class Http1Connection {
   readonly #stream: ByteStream;
@@ -189,10 +194,12 @@ export class Http1Connection {
   #serve({ head, body }: Http1Message): void {
     this.#options.received();
     const mark = head.target.indexOf("?");
+    const rawQuery = mark < 0 ? "" : head.target.slice(mark + 1);
     const request: Http1Request = {
       method: head.method,
       path: mark < 0 ? head.target : head.target.slice(0, mark),
-      query: new URLSearchParams(mark < 0 ? "" : head.target.slice(mark + 1)),
+      query: new URLSearchParams(rawQuery),
+      rawQuery,
       headers: head.headers,
       body,
       client: this.#stream,

@@ -134,10 +134,12 @@ export class PlainCalls {
 
 function requestOf(call: ServerRpc, head: RequestHead, client: ByteStream): Http1Request {
   const mark = head.path.indexOf("?");
+  const rawQuery = mark < 0 ? "" : head.path.slice(mark + 1);
   return {
     method: head.method,
     path: mark < 0 ? head.path : head.path.slice(0, mark),
-    query: new URLSearchParams(mark < 0 ? "" : head.path.slice(mark + 1)),
+    query: new URLSearchParams(rawQuery),
+    rawQuery,
     headers: head.headers,
     body: call.body?.take() ?? new Uint8Array(0),
     client,

@@ -87,7 +87,7 @@ describe("HTTP/1.1 on the same port", () => {
   });
 
   const refused: readonly (readonly [string, string, string[]])[] = [
-    ["another method", `DELETE / HTTP/1.1\r\n${CLOSE}`, ["405"]],
+    ["another method", `PATCH / HTTP/1.1\r\n${CLOSE}`, ["405"]],
     ["another version", `GET / HTTP/3.0\r\n${CLOSE}`, ["505"]],
     ["a missing host", "GET / HTTP/1.1\r\n\r\n", ["400"]],
     ["two hosts", "GET / HTTP/1.1\r\nhost: a\r\nhost: b\r\n\r\n", ["400"]],

@@ -677,7 +677,7 @@ describe("an idle connection", () => {
     ["a part of an HTTP/1.1 head", "GET /he"],
     ["a head without its end", HEAD],
     ["a head without its body", `${HEAD.replace("GET", "POST")}content-length: 9\r\n\r\nhalf`],
-    ["a refused request", "PUT / HTTP/1.1\r\n\r\n"],
+    ["a refused request", "PATCH / HTTP/1.1\r\n\r\n"],
     ["half of HTTP/2's preface", PREFACE_TEXT.slice(0, 9)],
     ["the preface without SETTINGS", PREFACE_TEXT],
   ];
@@ -688,7 +688,7 @@ describe("an idle connection", () => {
       clock.advance(9_000);
       await send(text.slice(-1));
       clock.advance(999);
-      if (!text.startsWith("PUT")) assert.equal(await closed(), false);
+      if (!text.startsWith("PATCH")) assert.equal(await closed(), false);
       clock.advance(20);
       assert.equal(await closed(), true);
     });

@@ -15,7 +15,13 @@ function requestOf(
   headers: Readonly<Record<string, string>>,
   client: StreamPeer = {},
 ): Parameters<Http1Handler>[0] {
-  const request = { method, path: "/", query: new URLSearchParams(), headers: new Map(Object.entries(headers)) };
+  const request = {
+    method,
+    path: "/",
+    query: new URLSearchParams(),
+    rawQuery: "",
+    headers: new Map(Object.entries(headers)),
+  };
   return { ...request, body: new Uint8Array(0), client, remote: "client:1", whenCancelled() {} };
 }
 
