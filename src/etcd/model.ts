@@ -289,6 +289,9 @@ export interface Identity {
   readonly member: MemberId;
 }
 
+/** Whether a peer applies v2 entries. "unknown" if it is not connected, since it may restart as an older release. */
+export type V2Support = "yes" | "no" | "unknown";
+
 /** A point-in-time view of the member, for the Status RPC and metrics. */
 export interface MemberStatus {
   readonly identity: Identity;

@@ -48,7 +48,8 @@ test("generating again gives exactly the committed files", () => {
 
 test("every field is etcd's: number, type, label, oneof", { skip }, () => {
   const facts = rows("etcd-proto-facts.tsv").filter(ours);
-  const known = new Map<string, number>();
+  // InternalRaftRequest has one field of ours, for the v2 API.
+  const known = new Map([[root.lookupType("etcdserverpb.InternalRaftRequest").fullName, 1]]);
   for (const fact of facts) {
     const type = root.lookupType(`${fact["package"]}.${fact["message"]}`);
     const where = `${type.fullName}.${fact["field"]}`;

@@ -105,12 +105,12 @@ export class ServerProcess {
     return this.#child;
   }
 
-  /** Starts the process. `extraFlags` apply to this start only. */
-  start(extraFlags: readonly string[] = []): void {
+  /** Starts the process. `extraFlags` apply to this start only, as does `main`, the program of an etcd-ts build. */
+  start(extraFlags: readonly string[] = [], main: string = MAIN): void {
     assert.equal(this.#child, null, "the server is not running");
     const { kind, binary = "etcd", nodeArgs } = this.#options;
     const [command, ...first] =
-      kind === "etcd" ? [binary] : [process.execPath, ...MEMBER_NODE_OPTIONS, ...(nodeArgs ?? []), MAIN];
+      kind === "etcd" ? [binary] : [process.execPath, ...MEMBER_NODE_OPTIONS, ...(nodeArgs ?? []), main];
     const child = spawn(command as string, [...first, ...this.#flags(), ...extraFlags], {
       // Modules preloaded through `nodeArgs` talk to the test over IPC.
       stdio: ["ignore", "ignore", "pipe", ...(nodeArgs === undefined ? [] : ["ipc" as const])],

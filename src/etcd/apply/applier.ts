@@ -25,6 +25,7 @@ import type {
   PutResponse,
   TxnResponse,
 } from "../../proto/gen/etcdserverpb.ts";
+import { V2Action } from "../../proto/gen/v2pb.ts";
 import type { Users } from "../auth/users.ts";
 import type { Alarms } from "../cluster/alarms.ts";
 import { type EtcdError, isEtcdError } from "../errors.ts";
@@ -32,6 +33,8 @@ import type { Leases } from "../lease/leases.ts";
 import type { StoreEvent } from "../model.ts";
 import { keyName } from "../mvcc/key.ts";
 import type { MvccStore } from "../mvcc/store.ts";
+import { AUTH_ENABLED, type V2Error, type V2Event } from "../v2/model.ts";
+import type { V2Store } from "../v2/store.ts";
 import { checkAlarms } from "./alarm.ts";
 import { applyAuth, applyLogin } from "./auth.ts";
 import { applyCompaction } from "./compaction.ts";
@@ -61,6 +64,7 @@ export type Outcome =
   /** Any change to users or roles. Their responses all consist of just a header. */
   | { readonly kind: "auth"; readonly response: AuthUserAddResponse }
   | { readonly kind: "authenticate"; readonly response: AuthenticateResponse }
+  | { readonly kind: "v2"; readonly result: V2Event | V2Error | null }
   | { readonly kind: "none" }
   | { readonly kind: "over-budget" }
   | { readonly kind: "refused"; readonly error: EtcdError };
@@ -76,6 +80,7 @@ export interface ApplierOptions {
   readonly alarms: Alarms;
   readonly users: Users;
   readonly cluster: ClusterState;
+  readonly v2: V2Store;
   /** Builds response headers, which are member-specific and never become part of the replicated state. */
   readonly makeHeader: MakeHeader;
 }
@@ -160,6 +165,11 @@ export class Applier {
       const { enabled, ver } = command.downgradeInfoSet;
       this.#options.cluster.setDowngrade(enabled ? ver : null);
       return { kind: "none" };
+    }
+    if (command.v2 !== null) {
+      // Authentication may have been enabled since the command was proposed. TTLs still expire.
+      const isDenied = this.#options.users.isEnabled && command.v2.action !== V2Action.EXPIRE;
+      return { kind: "v2", result: isDenied ? AUTH_ENABLED : this.#options.v2.apply(command.v2) };
     }
     return this.#runAuth(command, index);
   }

@@ -110,8 +110,11 @@ function compactedIn(view: BackendView): number {
 }
 
 function compactionRows(view: BackendView): readonly (readonly [string, Uint8Array])[] {
-  const rows = view.range("meta", {}).map(({ key, value }) => [Buffer.from(key).toString(), value] as const);
-  return rows.filter(([name]) => COMPACTION_ROWS.includes(name));
+  // Look up each row, because the bucket may also hold a large v2 store, which backups leave out as in etcd.
+  return COMPACTION_ROWS.flatMap((name) => {
+    const from = Buffer.from(name);
+    return view.range("meta", { from, to: bytesAfter(from) }).map(({ value }) => [name, value] as const);
+  });
 }
 
 function metaRows(view: BackendView, version: Uint8Array): Readonly<Record<string, Uint8Array>> {

@@ -34,6 +34,7 @@ export interface Config extends ClusterConfig {
   readonly peerTls: TlsConfig | null;
   readonly auth: AuthConfig;
   readonly hasGateway: boolean;
+  readonly servesV2: boolean;
   /** Allowed CORS origins, or null for any. `httpHosts` is the same for the Host header. */
   readonly httpOrigins: ReadonlySet<string> | null;
   readonly httpHosts: ReadonlySet<string> | null;
@@ -175,6 +176,7 @@ function buildConfig(values: Values): Config {
     peerTls: tlsConfig(values, "peer", listenPeerUrls, dataDir),
     auth: authConfig(values),
     hasGateway: values.bool("enable-grpc-gateway", true),
+    servesV2: values.bool("enable-v2", false),
     httpOrigins: allowed(values, "cors"),
     httpHosts: allowed(values, "host-whitelist"),
     advertiseClientUrls: parseUrls("advertise-client-urls", advertised).map((url) => url.text),

@@ -51,7 +51,7 @@ const NO_DISCOVERY = "discovery retries until it succeeds";
 const NO_PROXY = "etcd-ts has no proxy mode";
 const NO_DIALLING = "etcd-ts does not dial itself";
 const NO_TRACES = "etcd-ts does not support distributed tracing";
-const NO_V2 = "etcd-ts does not support the v2 API";
+const NO_V2 = "the v2 API is controlled by --enable-v2 alone";
 const PEERS = "peer timeouts are derived from --heartbeat-interval and --election-timeout";
 const PINGS = "dead connections are detected by the operating system";
 const COMPACTION = "compaction always deletes in small batches";
@@ -248,7 +248,7 @@ export const TABLE: Readonly<Record<string, FlagRow>> = {
     ignored("transactions do not use a shared buffer", "true"),
   ),
   "enable-grpc-gateway": switched(supported("BOOL", "serve the JSON gateway at /v3/... (default: true)")),
-  "enable-v2": ignoredIfOn(NO_V2),
+  "enable-v2": switched(supported("BOOL", "serve the v2 API at /v2/... (default: false)")),
   "experimental-enable-v2v3": ignored(NO_V2, ""),
   "v2-deprecation": ignored(NO_V2),
   proxy: rejected(NO_PROXY, "off"),

@@ -1,6 +1,6 @@
 /**
  * Applies committed entries to the state machine: in order, each exactly once. The state (store, leases, members,
- * alarms, users) sits behind one write buffer (docs/decisions.md, D5). While that buffer is full, entries queue up.
+ * alarms, users, v2) sits behind one write buffer (docs/decisions.md, D5). While that buffer is full, entries queue up.
  *
  *   load       at startup: reads the state from the buffer; later entries are replayed
  *   hold       a snapshot is about to replace the state: applying is suspended
@@ -23,6 +23,7 @@ import type { Change, ClusterMember, Configuration, Entry, Identity, StoreEvent 
 import { keyName } from "../mvcc/key.ts";
 import { MvccStore } from "../mvcc/store.ts";
 import { decodeConfigEntry } from "../raft/configuration.ts";
+import { V2Store } from "../v2/store.ts";
 import type { SnapshotRecord } from "../wal/record.ts";
 import type { MemberMutationPoints } from "./mutation-points.ts";
 import type { MemberStorage } from "./storage.ts";
@@ -71,6 +72,7 @@ export class ApplyLoop {
   readonly leases: Leases;
   readonly alarms: Alarms;
   readonly users: Users;
+  readonly v2: V2Store = new V2Store();
   /** The applied index at startup. Replay begins with the next entry. */
   readonly resumesAt: LogIndex;
   readonly #options: ApplyLoopOptions;
@@ -94,8 +96,8 @@ export class ApplyLoop {
     this.leases = new Leases(storage.buffer);
     this.alarms = new Alarms(storage.buffer);
     this.users = new Users(storage.buffer);
-    const { store, leases, alarms, users, members: cluster } = this;
-    this.#applier = new Applier({ store, leases, alarms, users, cluster, makeHeader });
+    const { store, leases, alarms, users, members: cluster, v2 } = this;
+    this.#applier = new Applier({ store, leases, alarms, users, cluster, v2, makeHeader });
     this.#noReads = new ReadBudget(store, NO_READS);
     this.resumesAt = mutationPoints.resumeAt(storage.buffer.appliedIndex);
   }
@@ -178,6 +180,7 @@ export class ApplyLoop {
     this.users.load(buffer);
     await this.leases.load(buffer, pause);
     await this.store.load(buffer, { pause, changed: (key, lease) => this.leases.attach(keyName(key), lease) });
+    await this.v2.load(buffer, pause);
   }
 
   #release(applied: LogIndex, released: () => void): void {

@@ -5,7 +5,7 @@ import type { ApplyLoop } from "./apply-loop.ts";
 import { CompactionWaiters } from "./compaction-waiters.ts";
 import type { MemberOptions } from "./options.ts";
 
-export interface MaintenanceOptions extends Pick<MemberOptions, "storage" | "clock" | "electionMs"> {
+export interface MaintenanceOptions extends Pick<MemberOptions, "storage" | "clock" | "electionMs" | "trace"> {
   readonly applyLoop: ApplyLoop;
   readonly hasLeader: () => boolean;
   /** Resolves once everything committed before the call is applied locally, or that has failed. Never rejects. */
@@ -26,7 +26,8 @@ export class Maintenance {
    * if a snapshot replaces the state, or once `isWanted` returns false.
    */
   async backup(isWanted: () => boolean): Promise<Backup> {
-    const { applyLoop, storage } = this.#options;
+    const { applyLoop, storage, trace } = this.#options;
+    if (applyLoop.v2.tree.bytes > 0) trace.warn("the backup does not include the v2 keys");
     const pause = async (): Promise<void> => {
       await applyLoop.pause();
       if (!isWanted()) throw new Error("the snapshot request was cancelled");

@@ -20,6 +20,7 @@ import {
   type Ready,
 } from "../model.ts";
 import type { MvccStore } from "../mvcc/store.ts";
+import type { V2Store } from "../v2/store.ts";
 import { WatchHub } from "../watch/hub.ts";
 import { ConfigChanges } from "./config-changes.ts";
 import { LeaderHooks, type LeaderListener, type PeerRequestHandler } from "./leader-hooks.ts";
@@ -99,6 +100,7 @@ export class Member {
       storage,
       clock,
       electionMs,
+      trace: options.trace,
       applyLoop: this.#loop.applyLoop,
       hasLeader: () => this.#leadership.leader !== NO_MEMBER,
       readBarrier: () => this.#readBarrier(),
@@ -193,6 +195,10 @@ export class Member {
     return this.#loop.applyLoop.members;
   }
 
+  get v2(): V2Store {
+    return this.#loop.applyLoop.v2;
+  }
+
   /** A learner serves only serializable ranges and status requests. Others fail with `notSupportedForLearner`. */
   get isLearner(): boolean {
     return this.members.get(this.#options.identity.member)?.isLearner === true;
@@ -201,6 +207,11 @@ export class Member {
   /** The current leader, or 0 if unknown. */
   get leader(): MemberId {
     return this.#leadership.leader;
+  }
+
+  /** The monotonic time at which the leader last changed; -Infinity before the first is known. */
+  get leaderChangedMs(): number {
+    return this.#leaderChangedMs;
   }
 
   get requestTimeoutMs(): number {

@@ -27,6 +27,7 @@ export function makeHello({ identity, peerUrls, initialState = "" }: HelloSender
     peerUrls,
     nestingMax: NESTING_MAX,
     initialState,
+    appliesV2: true,
   };
 }
 

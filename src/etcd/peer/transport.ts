@@ -12,7 +12,7 @@ import { GrpcError, StatusCode } from "../../grpc/status.ts";
 import { Frame, type Hello, Question, type Reply, SnapshotPart, Welcome } from "../../proto/gen/peerpb.ts";
 import { Peer } from "../../proto/gen/rpc.ts";
 import type { MessageCodec } from "../../proto/wire.ts";
-import type { Message } from "../model.ts";
+import type { Message, V2Support } from "../model.ts";
 import { PeerCounts } from "./counts.ts";
 import { type HelloSender, initialStateMismatch, makeHello, OLDEST_NESTING_MAX, whyRejected } from "./hello.ts";
 import { CONGESTED_HEARTBEATS, PeerSender, type PeerTiming } from "./sender.ts";
@@ -64,10 +64,10 @@ export class PeerTransport implements ClusterTransport<Message> {
   /** Each peer's inbound stream. A new stream replaces the previous one, which a partition may have left half-open. */
   readonly #incoming = new Map<MemberId, MessageStream>();
   /**
-   * The protobuf nesting limit from each peer's latest hello. Kept while the peer is down, so that deeply nested
-   * transactions need not wait for it.
+   * What each peer can apply, from its latest hello. Kept while the peer is down, so that deeply nested transactions
+   * need not wait for it.
    */
-  readonly #nestingMax = new Map<MemberId, number>();
+  readonly #abilities = new Map<MemberId, Pick<Hello, "nestingMax" | "appliesV2">>();
   readonly #snapshots = new Set<SnapshotSender>();
   readonly #receiver: SnapshotReceiver;
   #handler: ClusterTransportHandler<Message> | null = null;
@@ -144,7 +144,16 @@ export class PeerTransport implements ClusterTransport<Message> {
    */
   allDecode(nesting: number): boolean {
     if (nesting <= OLDEST_NESTING_MAX) return true;
-    return [...this.#peers.keys()].every((peer) => nesting <= (this.#nestingMax.get(peer) ?? 0));
+    return [...this.#peers.keys()].every((peer) => nesting <= (this.#abilities.get(peer)?.nestingMax ?? 0));
+  }
+
+  /** Whether each peer applies v2 entries. */
+  get v2Support(): ReadonlyMap<MemberId, V2Support> {
+    const supportOf = (peer: MemberId): V2Support => {
+      if (this.#abilities.get(peer)?.appliesV2 === false) return "no";
+      return this.#incoming.has(peer) && this.connectedSinceMs(peer) !== null ? "yes" : "unknown";
+    };
+    return new Map([...this.#peers.keys()].map((peer) => [peer, supportOf(peer)]));
   }
 
   /** Traffic counters per peer, for metrics. */
@@ -264,7 +273,7 @@ export class PeerTransport implements ClusterTransport<Message> {
     });
   }
 
-  #welcome(from: MemberId, { peerUrls, nestingMax }: Hello, stream: MessageStream): void {
+  #welcome(from: MemberId, { peerUrls, nestingMax, appliesV2 }: Hello, stream: MessageStream): void {
     const before = this.#incoming.get(from);
     this.#incoming.set(from, stream);
     before?.end(new GrpcError(StatusCode.ABORTED, "the peer has dialled again"));
@@ -273,8 +282,8 @@ export class PeerTransport implements ClusterTransport<Message> {
       this.#forgetUnlisted(from);
       this.#unlisted.set(from, this.#makePeer(from, peerUrls));
     }
-    this.#nestingMax.set(from, nestingMax);
-    for (const peer of this.#nestingMax.keys()) if (this.#known(peer) === undefined) this.#nestingMax.delete(peer);
+    this.#abilities.set(from, { nestingMax, appliesV2 });
+    for (const peer of this.#abilities.keys()) if (this.#known(peer) === undefined) this.#abilities.delete(peer);
     this.#known(from)?.sender?.peerDialled();
   }
 

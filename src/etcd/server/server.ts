@@ -26,6 +26,7 @@ import { PeerTransport, type PeerTransportOptions } from "../peer/transport.ts";
 import { CorruptionCheck } from "../service/corruption-check.ts";
 import { KvService } from "../service/kv.ts";
 import type { MutationHooks } from "../service/mutation-hooks.ts";
+import { Traffic } from "../v2/http/traffic.ts";
 import { resolveInitialCluster } from "./discovery.ts";
 import { listenAll } from "./listeners.ts";
 import { makeServices, type Services } from "./services.ts";
@@ -77,6 +78,7 @@ export async function startServer(
     initialState,
     mismatched: (reason) => missedRestore(initialState, member, storage) && onExit.refused(reason),
   });
+  const traffic = config.servesV2 ? new Traffic(nodeClock) : null;
   const options: MemberOptions = {
     identity,
     ...memberSettings(config),
@@ -84,7 +86,7 @@ export async function startServer(
     startNumber,
     storage,
     clock: nodeClock,
-    transport,
+    transport: traffic?.observe(transport) ?? transport,
     trace,
     prng: randomPrng(),
     soon: (turn) => setImmediate(turn),
@@ -112,6 +114,7 @@ export async function startServer(
     lessor: hooks.lessor?.(member) ?? member,
     transport,
     durations,
+    traffic,
   };
   const services = makeServices(config, served, trace);
   const peerListeners = await listenAll("listen-peer-urls", config.listenPeerUrls, peerNetwork, peerServer);

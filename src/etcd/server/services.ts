@@ -3,6 +3,7 @@ import { type MemberId, NO_MEMBER } from "../../base/ids.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import { gunzip } from "../../env/node/gzip.ts";
 import type { Trace } from "../../env/trace.ts";
+import type { Http1Handler } from "../../grpc/http1.ts";
 import { GrpcServer } from "../../grpc/server.ts";
 import { withAccessControl } from "../api/access.ts";
 import { serveAuth } from "../api/auth.ts";
@@ -27,6 +28,9 @@ import { AutoCompaction } from "../service/auto-compaction.ts";
 import { ClusterService } from "../service/cluster.ts";
 import type { KvService } from "../service/kv.ts";
 import { LeaseService } from "../service/lease.ts";
+import { withV2 } from "../v2/http/routes.ts";
+import type { Traffic } from "../v2/http/traffic.ts";
+import { V2Service } from "../v2/service.ts";
 import { makeAuth } from "./auth.ts";
 import { ownProcess } from "./process-stats.ts";
 import { CpuProfiler } from "./profiler.ts";
@@ -52,6 +56,8 @@ export interface ServiceBackends {
   readonly requests: KvService;
   readonly transport: PeerTransport;
   readonly durations: LatencyHistograms;
+  /** The measurements for `/v2/stats`. Null without --enable-v2. */
+  readonly traffic: Traffic | null;
 }
 
 export function makeServices(config: Config, served: ServiceBackends, trace: Trace): Services {
@@ -86,7 +92,8 @@ export function makeServices(config: Config, served: ServiceBackends, trace: Tra
   metrics.addPeers(() => transport.counts);
   metrics.addCalls(() => clients.calls);
   serveKv(clients, requests, callers);
-  serveCluster(clients, member, requests, membershipOf(config, member, transport));
+  const membership = membershipOf(config, member, transport);
+  serveCluster(clients, member, requests, membership);
   serveMaintenance(clients, member, requests, callers, { quotaBytes, clock: nodeClock });
   serveAuth(clients, auth, callers);
   const queueOptions = { requests, leases, watches: member.watches, callers };
@@ -99,8 +106,9 @@ export function makeServices(config: Config, served: ServiceBackends, trace: Tra
   const endpoints = monitoringEndpoints(member, requests, metrics);
   monitoring.http1(routeEndpoints(endpoints));
   const profiler = config.servesProfiles ? new CpuProfiler(nodeClock) : null;
-  const router = routeEndpoints(
-    new Map([...clientEndpoints(endpoints, member, ownProcess), ...(profiler?.endpoints ?? [])]),
+  const v2 = makeV2(config, served, membership);
+  const router = v2.before(
+    routeEndpoints(new Map([...clientEndpoints(endpoints, member, ownProcess), ...(profiler?.endpoints ?? [])])),
   );
   const usesCertAuth = (): boolean => config.auth.usesClientCertAuth && member.users.isEnabled;
   http.http1(
@@ -119,10 +127,27 @@ export function makeServices(config: Config, served: ServiceBackends, trace: Tra
     async stop() {
       compaction?.stop();
       profiler?.close();
+      v2.stop();
       watchApi.close();
       leaseService.close();
       await Promise.all([...new Set([clients, http, monitoring])].map((server) => server.close(STOP_GRACE_MS)));
     },
+  };
+}
+
+/** Every member expires v2 keys when it leads. `before` adds the v2 API to an HTTP handler, if it is enabled. */
+function makeV2({ name }: Config, served: ServiceBackends, membership: ClusterService) {
+  const { member, requests, transport, traffic } = served;
+  const service = new V2Service({
+    member,
+    clock: nodeClock,
+    peers: () => transport.v2Support,
+    checkQuota: (bytes) => requests.checkQuota(bytes),
+  });
+  const options = { name, member, membership, service, clock: nodeClock };
+  return {
+    before: (handler: Http1Handler) => (traffic === null ? handler : withV2({ ...options, traffic }, handler)),
+    stop: () => service.stop(),
   };
 }
 

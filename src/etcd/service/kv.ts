@@ -255,7 +255,12 @@ export class KvService {
 
   /** Returns null if one more lease fits the quota. Otherwise raises NOSPACE and resolves with the error. */
   checkLeaseQuota(): Promise<EtcdError> | null {
-    return this.#fits(LEASE_COST_BYTES) ? null : this.#raiseNoSpace();
+    return this.checkQuota(LEASE_COST_BYTES);
+  }
+
+  /** Like `checkLeaseQuota`, for a write of `bytes`. */
+  checkQuota(bytes: number): Promise<EtcdError> | null {
+    return this.#fits(bytes) ? null : this.#raiseNoSpace();
   }
 
   /**

@@ -22,6 +22,7 @@ import {
   writeDowngradeInfoSetRequest,
 } from "./membershippb.ts";
 import { Event, KeyValue, readEvent, readKeyValue, writeEvent, writeKeyValue } from "./mvccpb.ts";
+import { V2Command, readV2Command, writeV2Command } from "./v2pb.ts";
 export const AlarmType: { readonly NONE: 0; readonly NOSPACE: 1; readonly CORRUPT: 2 } = {
   NONE: 0,
   NOSPACE: 1,
@@ -5366,6 +5367,7 @@ export function writeRequestHeader(w: Writer, m: RequestHeader): void {
 
 export interface InternalRaftRequest {
   readonly id: bigint;
+  readonly v2: V2Command | null;
   readonly range: RangeRequest | null;
   readonly put: PutRequest | null;
   readonly deleteRange: DeleteRangeRequest | null;
@@ -5405,6 +5407,7 @@ export const InternalRaftRequest: MessageCodec<InternalRaftRequest> = messageCod
   createInternalRaftRequest,
   () => [
     { name: "ID", number: 1, key: "id", type: "uint64", big: true },
+    { name: "v2", number: 2, key: "v2", type: "message", message: V2Command },
     { name: "range", number: 3, key: "range", type: "message", message: RangeRequest },
     { name: "put", number: 4, key: "put", type: "message", message: PutRequest },
     { name: "delete_range", number: 5, key: "deleteRange", type: "message", message: DeleteRangeRequest },
@@ -5496,6 +5499,7 @@ export const InternalRaftRequest: MessageCodec<InternalRaftRequest> = messageCod
 function createInternalRaftRequest(partial: Partial<InternalRaftRequest> = {}): InternalRaftRequest {
   return {
     id: partial.id ?? 0n,
+    v2: partial.v2 ?? null,
     range: partial.range ?? null,
     put: partial.put ?? null,
     deleteRange: partial.deleteRange ?? null,
@@ -5532,6 +5536,7 @@ function createInternalRaftRequest(partial: Partial<InternalRaftRequest> = {}): 
 
 export function readInternalRaftRequest(r: Reader): InternalRaftRequest {
   let id: InternalRaftRequest["id"] = 0n;
+  let v2: InternalRaftRequest["v2"] = null;
   let range: InternalRaftRequest["range"] = null;
   let put: InternalRaftRequest["put"] = null;
   let deleteRange: InternalRaftRequest["deleteRange"] = null;
@@ -5569,6 +5574,12 @@ export function readInternalRaftRequest(r: Reader): InternalRaftRequest {
       case 8:
         id = r.uint64Id();
         break;
+      case 18: {
+        const outer = r.enter();
+        v2 = readV2Command(r);
+        r.leave(outer);
+        break;
+      }
       case 26: {
         const outer = r.enter();
         range = readRangeRequest(r);
@@ -5761,6 +5772,7 @@ export function readInternalRaftRequest(r: Reader): InternalRaftRequest {
   }
   return {
     id,
+    v2,
     range,
     put,
     deleteRange,
@@ -5950,6 +5962,11 @@ export function writeInternalRaftRequest(w: Writer, m: InternalRaftRequest): voi
     const before = w.length;
     writeRangeRequest(w, m.range);
     w.prefix(26, before);
+  }
+  if (m.v2 !== null) {
+    const before = w.length;
+    writeV2Command(w, m.v2);
+    w.prefix(18, before);
   }
   if (m.id !== 0n) {
     w.id(8, m.id);

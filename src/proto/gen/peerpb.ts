@@ -97,6 +97,7 @@ export interface Hello {
   readonly peerUrls: readonly string[];
   readonly nestingMax: number;
   readonly initialState: string;
+  readonly appliesV2: boolean;
 }
 
 export const Hello: MessageCodec<Hello> = messageCodec(readHello, writeHello, createHello, () => [
@@ -107,6 +108,7 @@ export const Hello: MessageCodec<Hello> = messageCodec(readHello, writeHello, cr
   { name: "peer_urls", number: 5, key: "peerUrls", type: "string", repeated: true },
   { name: "nesting_max", number: 6, key: "nestingMax", type: "uint32" },
   { name: "initial_state", number: 7, key: "initialState", type: "string" },
+  { name: "applies_v2", number: 8, key: "appliesV2", type: "bool" },
 ]);
 
 function createHello(partial: Partial<Hello> = {}): Hello {
@@ -118,6 +120,7 @@ function createHello(partial: Partial<Hello> = {}): Hello {
     peerUrls: partial.peerUrls ?? [],
     nestingMax: partial.nestingMax ?? 0,
     initialState: partial.initialState ?? "",
+    appliesV2: partial.appliesV2 ?? false,
   };
 }
 
@@ -129,6 +132,7 @@ export function readHello(r: Reader): Hello {
   const peerUrls: string[] = [];
   let nestingMax: Hello["nestingMax"] = 0;
   let initialState: Hello["initialState"] = "";
+  let appliesV2: Hello["appliesV2"] = false;
   while (r.more()) {
     const tag = r.tag();
     switch (tag) {
@@ -153,14 +157,20 @@ export function readHello(r: Reader): Hello {
       case 58:
         initialState = r.string();
         break;
+      case 64:
+        appliesV2 = r.bool();
+        break;
       default:
         r.skip(tag);
     }
   }
-  return { protocolVersion, clusterId, from, to, peerUrls, nestingMax, initialState };
+  return { protocolVersion, clusterId, from, to, peerUrls, nestingMax, initialState, appliesV2 };
 }
 
 export function writeHello(w: Writer, m: Hello): void {
+  if (m.appliesV2) {
+    w.bool(64, m.appliesV2);
+  }
   if (m.initialState.length !== 0) {
     w.string(58, m.initialState);
   }

@@ -15,6 +15,7 @@ import { Leases } from "../../../src/etcd/lease/leases.ts";
 import type { StoreEvent } from "../../../src/etcd/model.ts";
 import { MvccStore } from "../../../src/etcd/mvcc/store.ts";
 import { NEWEST } from "../../../src/etcd/mvcc/view.ts";
+import { V2Store } from "../../../src/etcd/v2/store.ts";
 import {
   type DeleteRangeResponse,
   InternalRaftRequest,
@@ -108,6 +109,7 @@ test("response headers do not affect the resulting state", () => {
         alarms: new Alarms(null),
         users: new Users(null),
         cluster: { setAttributes() {}, setDowngrade() {} },
+        v2: new V2Store(),
         makeHeader: (revision) => ({ clusterId: 1n, memberId: 2n, revision, raftTerm: 3 }),
       });
       for (const each of commands) {
@@ -128,6 +130,7 @@ test("a member's published attributes reach the cluster and make no revision", (
     alarms: new Alarms(null),
     users: new Users(null),
     cluster: { setAttributes: (...fields) => published.push(fields), setDowngrade() {} },
+    v2: new V2Store(),
     makeHeader: innerHeader,
   });
   const memberAttributes = { name: "n1", clientUrls: ["http://127.0.0.1:1"] };
@@ -159,7 +162,11 @@ function makeApplier(): { store: MvccStore; leases: Leases; applier: Applier } {
   const leases = new Leases(null);
   const cluster = { setAttributes() {}, setDowngrade() {} };
   const [alarms, users] = [new Alarms(null), new Users(null)];
-  return { store, leases, applier: new Applier({ store, leases, alarms, users, cluster, makeHeader: innerHeader }) };
+  return {
+    store,
+    leases,
+    applier: new Applier({ store, leases, alarms, users, cluster, v2: new V2Store(), makeHeader: innerHeader }),
+  };
 }
 
 function putOf(name: string, value: string): InternalRaftRequest {

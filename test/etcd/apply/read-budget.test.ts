@@ -15,6 +15,7 @@ import { Alarms } from "../../../src/etcd/cluster/alarms.ts";
 import { ETCD_ERRORS, isEtcdError } from "../../../src/etcd/errors.ts";
 import { Leases } from "../../../src/etcd/lease/leases.ts";
 import { MvccStore } from "../../../src/etcd/mvcc/store.ts";
+import { V2Store } from "../../../src/etcd/v2/store.ts";
 import { WatchHub } from "../../../src/etcd/watch/hub.ts";
 import { GrpcError } from "../../../src/grpc/status.ts";
 import { outcomeOf } from "../../../src/harness/load/outcomes.ts";
@@ -31,7 +32,7 @@ function stateWith(keys: number) {
   store.commit();
   const cluster = { setAttributes() {}, setDowngrade() {} };
   const [leases, alarms, users] = [new Leases(null), new Alarms(null), new Users(null)];
-  const applier = new Applier({ store, leases, alarms, users, cluster, makeHeader: innerHeader });
+  const applier = new Applier({ store, leases, alarms, users, cluster, v2: new V2Store(), makeHeader: innerHeader });
   const apply = (command: Partial<InternalRaftRequest>, maxBytes: number) =>
     applier.apply(InternalRaftRequest.create(command), 1 as LogIndex, new ReadBudget(store, maxBytes));
   return { store, leases, users, apply };

@@ -84,11 +84,25 @@ test("deeply nested entries are allowed only once every peer has announced that 
   assert.deepEqual(allowed(), [true, false, false], "the peer was rolled back to a release that announces no limit");
 });
 
+test("a peer counts as applying v2 entries only while connected, and as older until it says otherwise", async (context) => {
+  const [portA, portB] = (await freePorts(context, 2)) as [number, number];
+  const b = await startPeer(context, { id: B, port: portB, peers: [[A, portA]] });
+  const support = () => b.transport.v2Support.get(A);
+  assert.equal(support(), "unknown");
+  const a = await startPeer(context, { id: A, port: portA, peers: [[B, portB]] });
+  await eventually(() => support() === "yes", "connected in both directions");
+  await a.transport.close();
+  await eventually(() => support() === "unknown", "disconnected");
+  const older = await receiver(context);
+  await older.open(Frame.encode(Frame.create({ hello: { ...HELLO, appliesV2: false } })));
+  assert.equal(older.b.transport.v2Support.get(A), "no");
+});
+
 test("a frame with more than two million fields is rejected while it is decoded", async (context) => {
   const { open } = await receiver(context);
   const hello = Frame.encode(Frame.create({ hello: HELLO }));
-  // The hello accounts for six fields. The rest are unknown fields.
-  const frameOf = (fields: number) => Buffer.concat([hello, Buffer.alloc(2 * (fields - 6), Uint8Array.of(0x78, 0))]);
+  // The hello accounts for seven fields. The rest are unknown fields.
+  const frameOf = (fields: number) => Buffer.concat([hello, Buffer.alloc(2 * (fields - 7), Uint8Array.of(0x78, 0))]);
   assert.equal(await open(frameOf(2_000_000)), null);
   assert.match((await open(frameOf(2_000_001)))?.message ?? "", /too many fields/);
 });

@@ -9,6 +9,7 @@ import { Alarms } from "../../../src/etcd/cluster/alarms.ts";
 import { Leases } from "../../../src/etcd/lease/leases.ts";
 import { keyName, keyRange } from "../../../src/etcd/mvcc/key.ts";
 import { MvccStore } from "../../../src/etcd/mvcc/store.ts";
+import { V2Store } from "../../../src/etcd/v2/store.ts";
 import type { HistoryView } from "../../../src/etcd/watch/history.ts";
 import { WatchHub, type WatchLimits } from "../../../src/etcd/watch/hub.ts";
 import {
@@ -248,7 +249,7 @@ test("18667: a transaction that reads a compacted revision fails without effect 
     const store = new MvccStore(new MemoryBuckets());
     const cluster = { setAttributes() {}, setDowngrade() {} };
     const [leases, alarms, users] = [new Leases(null), new Alarms(null), new Users(null)];
-    const applier = new Applier({ store, leases, alarms, users, cluster, makeHeader });
+    const applier = new Applier({ store, leases, alarms, users, cluster, v2: new V2Store(), makeHeader });
     return { store, applier, removesAtOnce };
   });
   const put = PutRequest.create({ key: bytes("a"), value: bytes("1") });

@@ -1,0 +1,58 @@
+/** The v2 store's index and its latest events, from which a wait with `waitIndex` is served. */
+import { assert } from "../../base/assert.ts";
+import type { V2Event } from "./model.ts";
+
+/**
+ * The index of an unused store, as in a new single-member etcd, which counts its membership. It must not be 0: a client
+ * that reads index 0 and then waits after it is taken to wait from now on, and would miss the events in between.
+ */
+export const INITIAL_INDEX = 3;
+/** Both limits decide which records every member stores, so they cannot be flags. The count is etcd's. */
+const EVENTS_MAX = 1000;
+const HISTORY_MAX_BYTES = 64 * 1024 ** 2;
+
+export class V2History {
+  readonly #events = new Map<number, V2Event>();
+  #index = INITIAL_INDEX;
+  #bytes = 0;
+
+  /** The index of the latest change. */
+  get index(): number {
+    return this.#index;
+  }
+
+  /** The lowest index from which no event is missing. */
+  get oldestIndex(): number {
+    const first = this.#firstIndex;
+    return first > INITIAL_INDEX + 1 ? first : Math.max(1, this.#index - EVENTS_MAX + 1);
+  }
+
+  get #firstIndex(): number {
+    return this.#index - this.#events.size + 1;
+  }
+
+  at(index: number): V2Event | null {
+    return this.#events.get(index) ?? null;
+  }
+
+  /** Appends an event, and returns the indexes of those that were dropped for it. The latest is always kept. */
+  add(event: V2Event): readonly number[] {
+    const index = event.node.modifiedIndex;
+    assert(this.#events.size === 0 || index === this.#index + 1, "v2 events have consecutive indexes", { index });
+    this.#index = index;
+    this.#events.set(index, event);
+    this.#bytes += bytesOf(event);
+    const dropped: number[] = [];
+    while (this.#events.size > EVENTS_MAX || (this.#bytes > HISTORY_MAX_BYTES && this.#events.size > 1)) {
+      const first = this.#firstIndex;
+      this.#bytes -= bytesOf(this.#events.get(first) as V2Event);
+      this.#events.delete(first);
+      dropped.push(first);
+    }
+    return dropped;
+  }
+}
+
+function bytesOf({ node, previous }: V2Event): number {
+  return node.key.length + node.value.length + (previous?.value.length ?? 0);
+}
