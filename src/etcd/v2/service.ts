@@ -63,6 +63,11 @@ export const TREE_MAX_BYTES: number = 256 * 1024 ** 2;
 const WAITERS_MAX = 10_000;
 /** The interval at which the leader looks for expired nodes, as in etcd. */
 const SCAN_MS = 500;
+const NOT_CONNECTED = "is not connected, and may run a release without the v2 API";
+/** How long a write is held for a member to connect, how often it checks, and how many writes are held at most. */
+const CONNECT_TIMEOUT_MS = 5_000;
+const CONNECT_POLL_MS = 100;
+const HELD_WRITES_MAX = 1_000;
 
 export class V2Service {
   readonly waiters: V2Waiters;
@@ -70,6 +75,7 @@ export class V2Service {
   readonly #options: V2ServiceOptions;
   #timer: Timer;
   #isExpiring = false;
+  #heldWrites = 0;
 
   constructor(options: V2ServiceOptions) {
     this.#options = options;
@@ -125,8 +131,7 @@ export class V2Service {
   /** Resolves with the event once it is applied here. After error 300, the write may or may not have been applied. */
   async write({ ttlSeconds = null, ...fields }: V2Write): Promise<V2Event | V2Error> {
     const { member, clock, checkQuota } = this.#options;
-    // Without the read barrier, a lagging member could overlook an older release that has joined.
-    const recorded = await this.guarded(true, () => this.#checkMembers());
+    const recorded = await this.#awaitMembers();
     if (isV2Error(recorded)) return recorded;
     const timeMs = Math.floor(clock.wallMs());
     const expiresMs = ttlSeconds === null ? 0 : timeMs + 1000 * ttlSeconds;
@@ -153,6 +158,23 @@ export class V2Service {
     return { added, replaced: missing.length === 0 ? sizeOf(node) : 0 };
   }
 
+  /**
+   * Like `#checkMembers`, but first gives members that are not connected some time, since they may just be starting.
+   * Without the read barrier, a lagging member could overlook an older release that has joined.
+   */
+  async #awaitMembers(): Promise<Pick<V2Command, "members"> | V2Error> {
+    const { clock } = this.#options;
+    const deadlineMs = clock.monotonicMs() + CONNECT_TIMEOUT_MS;
+    for (;;) {
+      const checked = await this.guarded(true, () => this.#checkMembers());
+      const mayPass = isV2Error(checked) && checked.cause.endsWith(NOT_CONNECTED);
+      if (!mayPass || clock.monotonicMs() >= deadlineMs || this.#heldWrites >= HELD_WRITES_MAX) return checked;
+      this.#heldWrites++;
+      await new Promise<void>((resolve) => clock.after(CONNECT_POLL_MS, resolve));
+      this.#heldWrites--;
+    }
+  }
+
   /** Fails unless every member is known to apply v2 entries. Returns the members to record, if any is not yet. */
   #checkMembers(): Pick<V2Command, "members"> | V2Error {
     const { member, peers } = this.#options;
@@ -162,8 +184,8 @@ export class V2Service {
       const id = hex(peer);
       members.push(id);
       if (support === "yes" || (support === "unknown" && recorded.includes(id))) continue;
-      const why = support === "no" ? "runs a release without" : "is not connected, and may run a release without";
-      return v2Error("raftInternal", `${ETCD_ERRORS.notCapable.message}: member ${id} ${why} the v2 API`);
+      const why = support === "no" ? "runs a release without the v2 API" : NOT_CONNECTED;
+      return v2Error("raftInternal", `${ETCD_ERRORS.notCapable.message}: member ${id} ${why}`);
     }
     return { members: members.every((id) => recorded.includes(id)) ? [] : members };
   }

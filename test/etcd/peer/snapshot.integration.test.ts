@@ -234,6 +234,7 @@ function startPart(over: { cluster?: bigint; from?: bigint; bytes?: number }): P
     peerUrls: [],
     nestingMax: 0,
     initialState: "",
+    appliesV2: true,
   };
   return { kind: "start", value: { hello, header: Buffer.from("header"), bytes } };
 }

@@ -106,9 +106,12 @@ test("writes and expiries wait until every member is known to apply them", async
   assert.equal(await refusal(), `etcdserver: not capable: member ${hex(other.id)} runs a release without the v2 API`);
   cluster.support.set(other.id, "unknown");
   assert.match(await refusal(), /is not connected, and may run a release without the v2 API$/);
-  assert.equal(v2Entries(cluster), 0);
-  cluster.support.set(other.id, "yes");
-  assert.equal(await refusal(), undefined);
+  const held = refusal();
+  cluster.clock.after(4000, () => {
+    assert.equal(v2Entries(cluster), 0);
+    cluster.support.set(other.id, "yes");
+  });
+  assert.equal(await held, undefined, "a write waits for a member that is starting");
   // The member is now recorded, which outlasts a restart, and holds until the member says otherwise.
   cluster.support.set(other.id, "unknown");
   cluster.restart(follower);

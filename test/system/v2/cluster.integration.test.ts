@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { eventually } from "../../support/etcd-server.ts";
-import { clusterOf, firstWrite, isLeader } from "./three.ts";
+import { clusterOf, isLeader } from "./three.ts";
 
 const ETCDCTL = fileURLToPath(new URL("../../../src/etcdctl/main.js", import.meta.url));
 const TREE = "/v2/keys?recursive=true&sorted=true&quorum=true";
@@ -24,11 +24,9 @@ test("the tree and its history are the same on every member, whatever happened t
     assert.equal(spawnSync(process.execPath, [ETCDCTL, "--endpoints", c.server.endpoint, ...args]).status, 0);
 
   for (const { server } of [a, b]) server.start(["--enable-v2"]);
-  await a.server.ready();
-  assert.match((await a.client.put("/d/first", "")).body, /is not connected, and may run a release without/);
   c.server.start();
-  await c.server.ready();
-  await firstWrite(a, "/d/first");
+  await Promise.all([a, b, c].map(({ server }) => server.ready()));
+  assert.equal((await a.client.put("/d/first", "")).status, 201);
   assert.equal((await c.client.get("/v2/keys")).status, 404);
 
   await t.test("statistics count the appends", async () => {

@@ -11,7 +11,7 @@ import { test } from "node:test";
 import { eventually } from "../../support/etcd-server.ts";
 import { removeOnExit } from "../../support/resources.ts";
 import type { V2Server } from "./client.ts";
-import { clusterOf, firstWrite } from "./three.ts";
+import { clusterOf } from "./three.ts";
 
 const RELEASE = "2d1094b";
 
@@ -25,6 +25,15 @@ function buildRelease(): string {
   symlinkSync(resolve("node_modules"), join(folder, "node_modules"));
   execFileSync(resolve("node_modules/.bin/tsc"), ["--noCheck"], { cwd: folder });
   return join(folder, "dist/src/etcd/main.js");
+}
+
+/** Writes a key once the member has heard that the last older member was upgraded. */
+function writeAfterUpgrade({ client }: V2Server, key: string): Promise<void> {
+  return eventually(async () => {
+    const { status, body } = await client.put(key, "");
+    if (status !== 201) assert.match(body, /not capable/);
+    return status === 201;
+  }, "a v2 write");
 }
 
 test(`v2 writes are refused while a member of ${RELEASE} is in the cluster, or may be`, async (t) => {
@@ -71,7 +80,7 @@ test(`v2 writes are refused while a member of ${RELEASE} is in the cluster, or m
 
   await t.test("and succeed after the upgrade", async () => {
     for (const member of members) await restart(member);
-    await firstWrite(a, "/kept");
+    await writeAfterUpgrade(a, "/kept");
     assert.equal((await c.client.get("/v2/keys/kept?quorum=true")).status, 200);
   });
 
@@ -81,7 +90,7 @@ test(`v2 writes are refused while a member of ${RELEASE} is in the cluster, or m
     await v3(c, "put");
     await restart(c);
     assert.equal((await c.client.get("/v2/keys/kept")).status, 200);
-    await firstWrite(a, "/again");
+    await writeAfterUpgrade(a, "/again");
   });
 
   await t.test("if it missed a v2 write, it exits instead of skipping it, and recovers when upgraded", async () => {

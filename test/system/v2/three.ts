@@ -1,6 +1,5 @@
 /** Three real members with v2 clients, which a test starts one by one. */
-import assert from "node:assert/strict";
-import { eventually, freePorts, ServerProcess } from "../../support/etcd-server.ts";
+import { freePorts, ServerProcess } from "../../support/etcd-server.ts";
 import type { Owner } from "../../support/owner.ts";
 import { V2Client, type V2Server } from "./client.ts";
 
@@ -14,15 +13,6 @@ export async function clusterOf(owner: Owner, flags: readonly string[]): Promise
     return { server, client: new V2Client(owner, server.clientUrl) };
   };
   return [member("a", 0), member("b", 1), member("c", 2)];
-}
-
-/** Writes a key once the member is connected to all others, which a cluster's first v2 write requires. */
-export function firstWrite({ client }: V2Server, key: string): Promise<void> {
-  return eventually(async () => {
-    const { status, body } = await client.put(key, "");
-    if (status !== 201) assert.match(body, /not capable/);
-    return status === 201;
-  }, "the first v2 write");
 }
 
 export async function isLeader({ client }: V2Server): Promise<boolean> {
