@@ -8,6 +8,7 @@ import { LINEARIZABLE } from "./linearizable/linearizable.ts";
 import { LISTS } from "./lists.ts";
 import { LOCK } from "./lock.ts";
 import { SERIALIZABLE } from "./serializable.ts";
+import { V2_LINEARIZABLE } from "./v2.ts";
 import { WATCH } from "./watch/watch.ts";
 
 export const CHECK_KINDS: readonly CheckKind[] = [
@@ -20,6 +21,7 @@ export const CHECK_KINDS: readonly CheckKind[] = [
   LISTS,
   LOCK,
   AUTH,
+  V2_LINEARIZABLE,
 ];
 
 export const CHECK_NAMES: readonly string[] = CHECK_KINDS.map(({ name }) => name);

@@ -5,5 +5,14 @@ import { COMPACTIONS } from "./kinds/compactions.ts";
 import { KUBERNETES } from "./kinds/kubernetes.ts";
 import { LEASES } from "./kinds/leases.ts";
 import { CAMPAIGNS, LOCKS } from "./kinds/locks.ts";
+import { V2_REGISTERS } from "./kinds/v2.ts";
 
-export const WORKLOAD_KINDS: readonly WorkloadKind[] = [LEASES, KUBERNETES, COMPACTIONS, LOCKS, CAMPAIGNS, API];
+export const WORKLOAD_KINDS: readonly WorkloadKind[] = [
+  LEASES,
+  KUBERNETES,
+  COMPACTIONS,
+  LOCKS,
+  CAMPAIGNS,
+  API,
+  V2_REGISTERS,
+];

@@ -61,6 +61,8 @@ export interface RandomKinds {
 
 /** The workloads for which `generatePlan` has settings of its own. */
 const TUNED_WORKLOADS = ["kubernetes", "leases", "compactions", "locks", "campaigns", "api"];
+/** The workloads that most targets cannot run. */
+const SKIPPED_WORKLOADS = ["v2"];
 
 /** Selects the kinds for random plans. Faults that need other builds, which may be missing, are left out silently. */
 export function randomKinds({ faults, workloads }: Registry): RandomKinds {
@@ -76,7 +78,9 @@ export function randomKinds({ faults, workloads }: Registry): RandomKinds {
   };
   return {
     faults: faults.filter(({ programs }) => programs === undefined).filter(canGenerate("fault")),
-    workloads: workloads.filter(({ name }) => !TUNED_WORKLOADS.includes(name)).filter(canGenerate("workload")),
+    workloads: workloads
+      .filter(({ name }) => ![...TUNED_WORKLOADS, ...SKIPPED_WORKLOADS].includes(name))
+      .filter(canGenerate("workload")),
     notes,
   };
 }
