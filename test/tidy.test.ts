@@ -291,6 +291,7 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
   "src/harness/metrics": ["src/harness/stats", "src/base", "src/harness/model", "src/harness/history"],
   "src/harness/report": [
     "src/base",
+    "src/harness/stats",
     "src/harness/model",
     "src/harness/history",
     "src/harness/checks",

@@ -45,6 +45,34 @@ export interface Standing {
 /** Number of suite runs on each side of a regression's start over which the host's probes are compared. */
 const PROBED_RUNS = 10 * CONFIRMING_RUNS;
 
+/** One metric of one entry of a suite run, against its history. */
+export interface SeriesStanding extends Standing {
+  readonly run: SuiteEntry;
+  readonly series: Series;
+  /** False if there is no regression only for lack of a value or of a baseline. */
+  readonly isChecked: boolean;
+}
+
+/** The standing of every metric that `current` tracks. `history` holds every suite run of the reports directory. */
+export function standingsOf(
+  current: SeriesRun,
+  history: readonly SuiteRun[],
+  accepted: readonly Acceptance[],
+): readonly SeriesStanding[] {
+  const [earlier, hosts] = [comparableSuiteRuns(current, history), suiteRunsByHost(current, history)];
+  // Each run of a plan in the `search` list has different faults, so its metrics cannot be compared over time.
+  const runs = current.runs.filter(({ part }) => part !== "search");
+  return runs.flatMap((run) =>
+    [...run.figures.map(({ name }) => name), ...(run.unmeasured ?? [])].map((metric) => {
+      const series = { plan: run.plan, target: run.target, metric };
+      const { baseline, regression: own } = standingOf(series, current, earlier, accepted);
+      const regression = own ?? inheritedRegression(series, current, hosts, accepted);
+      const isChecked = regression !== null || (baseline.length >= BASELINE_MIN && !run.unmeasured?.includes(metric));
+      return { run, series, baseline, regression, isChecked };
+    }),
+  );
+}
+
 /**
  * The suite runs that `suiteRun` can be compared with, oldest first: earlier ones of the same suite on the same kind of
  * host. A shard counts only once it is merged.

@@ -2,6 +2,7 @@
 import type { Step, Trend } from "../../metrics/trends/trends.ts";
 import { formatChange, formatMetric } from "../format.ts";
 import { type Html, html } from "../html.ts";
+import { dataTable, type Row } from "../table.ts";
 import { dayOf } from "./text.ts";
 
 /** Number of changes that are shown expanded; the rest, up to CHANGES_MAX, are collapsed. */
@@ -27,7 +28,7 @@ export function stepsTable(trends: readonly Trend[]): Html {
   if (changes.length === 0)
     return html`<p>No change points. One needs a shift of at least 3 %, with at least 3 suite runs on each side.</p>`;
   const older = changes.slice(EXPANDED, CHANGES_MAX);
-  return html`<p>Change points: shifts of at least 3 % that lasted for at least 3 suite runs. Dates are approximate.</p>
+  return html`<p>Regressions and improvements, including past ones: shifts of at least 3 % that lasted for at least 3 suite runs. Dates are approximate.</p>
 ${table(changes.slice(0, EXPANDED))}
 ${older.length === 0 ? null : html`<details><summary>${older.length} earlier changes</summary>${table(older)}</details>`}`;
 }
@@ -66,25 +67,32 @@ export function causeOf({ versions, host }: Step): string {
 }
 
 function table(changes: readonly (readonly [Located, ...Located[]])[]): Html {
-  return html`<div class="scroll"><table class="changes"><thead><tr><th>metric</th><th class="name">run</th><th>before</th><th>after</th><th>change</th></tr></thead>
-${changes.map((located) => {
-  const largest = [...located].sort((a, b) => sizeOf(b) - sizeOf(a)).slice(0, METRICS_MAX);
-  const hidden = located.length - largest.length;
-  return html`<tbody><tr class="group"><th colspan="5" scope="rowgroup">${dayOf(located[0].step.first.suiteRun)}: ${titleOf(located[0])}</th></tr>
-${largest.map(row)}${hidden === 0 ? null : html`<tr><td colspan="5" class="soft">and ${hidden} more</td></tr>`}</tbody>
-`;
-})}</table></div>`;
+  const rows = changes.flatMap((located): Row[] => {
+    const largest = [...located].sort((a, b) => sizeOf(b) - sizeOf(a)).slice(0, METRICS_MAX);
+    const hidden = located.length - largest.length;
+    const more =
+      hidden === 0 ? null : html` <span class="soft">(the ${largest.length} largest of ${located.length})</span>`;
+    return [
+      { heading: html`${dayOf(located[0].step.first.suiteRun)}: ${titleOf(located[0])}${more}` },
+      ...largest.map(row),
+    ];
+  });
+  return dataTable([{ title: "metric", kind: "name" }, "before", "after", "change"], rows);
 }
 
 function sizeOf({ step }: Located): number {
   return Math.abs(Math.log(step.after / step.before));
 }
 
-function row({ trend, target, step }: Located): Html {
+function row({ trend, target, step }: Located): Row {
   const { unit, name } = trend.metric;
   const level = (value: number): string => formatMetric({ value, unit });
-  return html`<tr><td><code>${name}</code></td><td class="name">${trend.plan} on ${target}</td><td>${level(step.before)}</td><td>${level(step.after)}</td><td><b class="${stepKind(trend, step)}">${formatChange(step.after / step.before)}</b>${hostNote(step)}</td></tr>
-`;
+  return [
+    html`<code>${name}</code> ${trend.plan} on ${target}`,
+    level(step.before),
+    level(step.after),
+    html`<b class="${stepKind(trend, step)}">${formatChange(step.after / step.before)}</b>${hostNote(step)}`,
+  ];
 }
 
 /** Classifies a change point as caused by the host, or else as a regression or an improvement. */

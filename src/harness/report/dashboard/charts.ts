@@ -3,10 +3,8 @@ import { hostKind, type Trend, type TrendLine, type TrendPoint } from "../../met
 import { formatChange, formatMetric } from "../format.ts";
 import { type Html, html, raw } from "../html.ts";
 import { causeOf, stepKind } from "./change-points.ts";
-import { plottedTrends } from "./plotted.ts";
 import { dayOf, MONTHS } from "./text.ts";
 
-const CHARTS_MAX = 30;
 /** Number of line colours in the style sheet. Further targets reuse them. */
 const COLOURS = 6;
 const WIDTH = 720;
@@ -22,21 +20,26 @@ const TICKS = 4;
 const TIME_TICKS = 4;
 
 /** One chart per metric and plan, with a line for each target. */
-export function chartsOf(trends: readonly Trend[]): Html {
-  const plotted = plottedTrends(trends, CHARTS_MAX);
-  const hidden = trends.length - plotted.size;
+export function chartsOf(trends: readonly Trend[], plotted: readonly Trend[]): Html {
+  const hidden = trends.length - plotted.length;
   const targets = new Set(trends.flatMap(({ lines }) => lines.map(({ target }) => target)));
   const colours: Colours = new Map([...targets].map((target, i) => [target, `var(--line-${i % COLOURS})`]));
-  return html`<div class="charts">${trends.filter((trend) => plotted.has(trend)).map((trend) => chart(trend, colours))}</div>
+  return html`<div class="charts">${plotted.map((trend) => chart(trend, chartId(plotted, trend), colours))}</div>
 ${hidden === 0 ? null : html`<p class="soft">${hidden} more charts are omitted: the same metrics for other plans, and metrics no longer tracked. Select two runs to compare all their metrics.</p>`}`;
+}
+
+/** The id of a trend's chart; null if it is not plotted. */
+export function chartId(plotted: readonly Trend[], trend: Trend | undefined): string | null {
+  const index = plotted.indexOf(trend as Trend);
+  return index < 0 ? null : `chart-${index + 1}`;
 }
 
 /** The colour of each target, the same in every chart. */
 type Colours = ReadonlyMap<string, string>;
 
-function chart(trend: Trend, colours: Colours): Html {
+function chart(trend: Trend, id: string | null, colours: Colours): Html {
   const { metric, plan, lines } = trend;
-  return html`<figure><h3><code>${metric.name}</code> <span class="soft">${plan}</span></h3>
+  return html`<figure id="${id}"><h3><code>${metric.name}</code> <span class="soft">${plan}</span></h3>
 <figcaption>${lines.map(({ target, points }) => {
     const last = points.at(-1) as TrendPoint;
     return html`<span><i style="background:${colours.get(target) as string}"></i>${target} <b>${formatMetric({ ...metric, value: last.value })}</b></span> `;

@@ -1,11 +1,15 @@
 /** The data that the dashboard embeds for its script. */
 import { type SuiteEntry, type SuiteMetric, type SuiteRun, testedBuild } from "../../model/suite-run.ts";
+import { median } from "../../stats/median.ts";
 import type { ReportLinks } from "./links.ts";
 import type { RunRow, SuiteTable } from "./table.ts";
 import { startTimeOf } from "./text.ts";
 
 /** Significant digits kept of a metric's value: one more than is displayed. */
 const DIGITS = 4;
+const NOISE_VALUES_MIN = 6;
+/** The median difference of two normal values, times this, is three standard deviations of their difference. */
+const NOISE_DIFFERENCES = 3 / 0.6745;
 
 /**
  * All runs, so that the script can compare any two. Stored as one list per field, in suite-run order, which compresses
@@ -24,7 +28,13 @@ interface RowData {
   readonly commands: readonly (string | null)[];
   /** Report paths; null if the report no longer exists. */
   readonly reports: readonly (string | null)[];
-  readonly metrics: readonly (Omit<SuiteMetric, "value"> & { readonly values: readonly (number | null)[] })[];
+  readonly metrics: readonly MetricData[];
+}
+
+interface MetricData extends Omit<SuiteMetric, "value"> {
+  readonly values: readonly (number | null)[];
+  /** The largest logarithmic ratio of two values that counts as noise. Null if there are too few values to tell. */
+  readonly noise: number | null;
 }
 
 export function dashboardData(folder: string, tables: readonly SuiteTable[], links: ReportLinks): DashboardData {
@@ -59,6 +69,15 @@ function rowData({ label, runs }: RunRow, suiteRuns: readonly SuiteRun[], links:
       unit,
       better,
       values,
+      noise: noiseOf(values),
     })),
   };
+}
+
+/** Estimated from the differences between consecutive suite runs, whose median a few change points do not move. */
+function noiseOf(values: readonly (number | null)[]): number | null {
+  const logs = values.flatMap((value) => (value === null || value <= 0 ? [] : [Math.log(value)]));
+  if (logs.length < NOISE_VALUES_MIN) return null;
+  const differences = logs.slice(1).map((log, i) => Math.abs(log - (logs[i] as number)));
+  return Number((NOISE_DIFFERENCES * median(differences)).toPrecision(2));
 }

@@ -1,13 +1,19 @@
-/** The dashboard's header: the result of the latest suite run. */
+/** The dashboard's header: the open regressions, and the result of the latest suite run. */
 import { type Evidence, evidenceOf, statusOf } from "../../model/outcome.ts";
 import { runSubject, type SuiteEntry, type SuiteRun, testedBuild } from "../../model/suite-run.ts";
 import { type Html, html } from "../html.ts";
 import { type ReportLinks, reportLink } from "./links.ts";
+import { type ChartOf, regressionsCard, type SuiteStanding } from "./regressions.ts";
 import { type RunRow, type SuiteTable, streakOf } from "./table.ts";
 import { countsOf, dayOf, durationOf, hostNoise, startTimeOf, suiteRunBadge } from "./text.ts";
 
-/** What failed in the latest suite run, since when, and the commands that reproduce it. */
-export function latestSuiteRun({ suite, suiteRuns, rows }: SuiteTable, links: ReportLinks): Html {
+/** The open regressions, then what failed in the latest suite run, since when, and the commands that reproduce it. */
+export function latestSuiteRun(
+  { suite, suiteRuns, rows }: SuiteTable,
+  standing: SuiteStanding,
+  chartOf: ChartOf,
+  links: ReportLinks,
+): Html {
   const [suiteRun] = suiteRuns;
   const noise = hostNoise(suiteRun);
   const rowsWith = (outcome: SuiteEntry["outcome"]): readonly RunRow[] =>
@@ -17,8 +23,8 @@ export function latestSuiteRun({ suite, suiteRuns, rows }: SuiteTable, links: Re
 ${suiteRunBadge(suiteRun)} <span class="soft">${suite} · <time datetime="${suiteRun.startedAt}">${startTimeOf(suiteRun)}</time></span>
 <h1>${suiteRun.headline}</h1>
 <p class="soft">${countsOf(suiteRun)} · took ${durationOf(suiteRun)} · faultline ${suiteRun.faultlineVersion}</p>
-${noise === "" ? null : html`<p class="warning">Noisy host, compared with earlier suite runs: ${noise}. The metrics of this run are less reliable.</p>`}
-${findingsOf(suiteRun).map(findingCard)}${[...rowsWith("failed"), ...rowsWith("inconclusive")].map((row) => runCard(row, suiteRuns, links))}
+${regressionsCard(standing, chartOf)}${noise === "" ? null : html`<p class="warning">Noisy host, compared with earlier suite runs: ${noise}. The metrics of this run are less reliable.</p>`}
+${findingsOf(standing).map(findingCard)}${[...rowsWith("failed"), ...rowsWith("inconclusive")].map((row) => runCard(row, suiteRuns, links))}
 ${
   known.length === 0
     ? null
@@ -28,12 +34,13 @@ ${
 `;
 }
 
-/** The evidence that no run's card shows: regressions, baseline thresholds, missing shards and warnings. */
-function findingsOf({ outcome, runs }: SuiteRun): readonly Evidence[] {
+/** The evidence that no other card shows: baseline thresholds, missing shards and warnings. */
+function findingsOf({ latest: { outcome, runs }, open }: SuiteStanding): readonly Evidence[] {
   const subjects = new Set(runs.filter((run) => run.outcome !== "skipped").map(runSubject));
-  return (outcome === undefined ? [] : evidenceOf(outcome)).filter(
-    ({ kind, subject }) => kind === "warning" || (statusOf(kind) !== "PASS" && !subjects.has(subject)),
-  );
+  const regressions = new Set(open.map(({ run, series }) => `${series.metric} of ${runSubject(run)}`));
+  return (outcome === undefined ? [] : evidenceOf(outcome))
+    .filter(({ subject }) => !regressions.has(subject))
+    .filter(({ kind, subject }) => kind === "warning" || (statusOf(kind) !== "PASS" && !subjects.has(subject)));
 }
 
 function findingCard({ subject, kind, summary, details = [] }: Evidence): Html {

@@ -1,45 +1,64 @@
 /** Assembles the trend dashboard (index.html) from the suite history. */
-import { trendsOf } from "../../metrics/trends/trends.ts";
+import { type Trend, trendsOf } from "../../metrics/trends/trends.ts";
+import { standardName } from "../../model/metric.ts";
 import type { SuiteRun } from "../../model/suite-run.ts";
 import { htmlDocument } from "../document.ts";
 import { embeddedJson, type Html, html, raw } from "../html.ts";
 import { packed, policyFor } from "../scripts.ts";
 import { stepsTable } from "./change-points.ts";
-import { chartsOf } from "./charts.ts";
+import { chartId, chartsOf } from "./charts.ts";
 import { dashboardData } from "./data.ts";
 import { runsGrid } from "./grid.ts";
 import { latestSuiteRun } from "./latest.ts";
 import type { ReportLinks } from "./links.ts";
 import { suiteRunList } from "./list.ts";
+import { plottedTrends } from "./plotted.ts";
+import { type OpenRegression, type SuiteStanding, suiteStanding } from "./regressions.ts";
 import { dashboardScript } from "./script.ts";
 import { DASHBOARD_STYLE } from "./style.ts";
 import { suiteTables } from "./table.ts";
+
+const CHARTS_MAX = 30;
 
 export interface DashboardInput {
   /** The reports folder, for use in displayed commands. */
   readonly folder: string;
   /** The suite runs to show, oldest first. */
   readonly suiteRuns: readonly SuiteRun[];
+  /** The whole history as it is stored, from which the baselines are computed. */
+  readonly history: readonly SuiteRun[];
   /** Warnings about parts of the history that the dashboard omits. */
   readonly missing: readonly string[];
 }
 
 /** The dashboard as one self-contained HTML page. */
-export function dashboardPage({ folder, suiteRuns, missing }: DashboardInput, links: ReportLinks): string {
+export function dashboardPage({ folder, suiteRuns, history, missing }: DashboardInput, links: ReportLinks): string {
   const tables = suiteTables(suiteRuns);
   const trends = trendsOf(suiteRuns);
+  const standings = tables.map(({ suite }) =>
+    suiteStanding(history.findLast((one) => one.suite === suite) as SuiteRun, history),
+  );
+  const trendOf = (suite: string, { series }: OpenRegression): Trend | undefined =>
+    trends.find(
+      (one) => one.suite === suite && one.plan === series.plan && one.metric.name === standardName(series.metric),
+    );
+  const regressed = standings.flatMap(({ latest, open }) => open.flatMap((one) => trendOf(latest.suite, one) ?? []));
+  const plotted = plottedTrends(trends, regressed, CHARTS_MAX);
+  const headers = tables.map((table, i) =>
+    latestSuiteRun(table, standings[i] as SuiteStanding, (open) => chartId(plotted, trendOf(table.suite, open)), links),
+  );
   const script = dashboardScript();
-  const body = html`${tables.length === 0 ? html`<h1>No suite runs yet</h1>` : tables.map((table) => latestSuiteRun(table, links))}
+  const body = html`${tables.length === 0 ? html`<h1>No suite runs yet</h1>` : headers}
 <main>
 ${missing.map((text) => html`<p class="warning">${text}</p>`)}
-<h2 id="changes">Regressions and improvements</h2>
-${stepsTable(trends)}
 <h2 id="runs">All runs</h2>
-<p class="legend soft"><b class="p">✓</b>passed <b class="f">✗</b>failed <b class="k">k</b>known failure <b class="i">?</b>inconclusive <b class="s">–</b>skipped <b class="off">18</b>noisy host</p>
+<p class="legend soft"><span><b class="p">✓</b>passed</span> <span><b class="f">✗</b>failed</span> <span><b class="k">k</b>known failure</span> <span><b class="i">?</b>inconclusive</span> <span><b class="s">–</b>skipped</span> <span><b class="off">18</b>noisy host</span></p>
 <p class="hint">Select a run to see its result, and a second one to compare them.</p>
 ${tables.map((table, i) => html`${suiteHeading(tables.length, table.suite)}${runsGrid(table, i)}`)}
 <h2 id="metrics">Metrics over time</h2>
-${chartsOf(trends)}
+${chartsOf(trends, plotted)}
+<h2 id="changes">Change points</h2>
+${stepsTable(trends)}
 <h2 id="suite-runs">All suite runs</h2>
 ${suiteRunList([...suiteRuns].reverse(), links)}
 </main>

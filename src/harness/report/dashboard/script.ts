@@ -27,7 +27,8 @@ const SELECTION_SCRIPT = `
   };
   const change = (a, b) => {
     const ratio = b.value / a.value;
-    return element("td", formatChange(ratio), { className: changeKind(ratio, a.better) });
+    const isNoise = a.noise === null || b.noise === null || Math.abs(Math.log(ratio)) <= Math.max(a.noise, b.noise);
+    return element("td", formatChange(ratio), { className: isNoise ? "" : changeKind(ratio, a.better) });
   };
   const show = () => {
     for (const cell of document.querySelectorAll(".chosen")) cell.classList.remove("chosen");

@@ -22,12 +22,16 @@ pre { white-space: pre-wrap; overflow-wrap: anywhere; }
 .p { background: var(--pass); color: var(--valid); } .f { background: var(--invalid); color: var(--fail-ink); font-weight: 700; }
 .k, .i { color: var(--unknown); box-shadow: inset 0 0 0 1px var(--unknown); } .s { color: var(--soft); }
 .grid td:focus-visible, .grid td.chosen { outline: 3px solid var(--line-0); outline-offset: -2px; }
-.legend b { display: inline-block; width: 20px; text-align: center; margin: 0 4px 0 10px; }
+.legend { display: flex; flex-wrap: wrap; gap: 2px 14px; max-width: none; } .legend b { display: inline-block; width: 20px; text-align: center; margin-right: 4px; }
+.regressions { border-left: 4px solid var(--invalid); background: var(--card); padding: 10px 14px 4px; margin: 12px 0; }
+.regressions h2 { margin: 0 0 6px; } .regressions .data, .regressions p, .no-regression { max-width: none; }
+.data { max-width: 900px; } .data .name code { margin-right: 6px; } .data .heading th { overflow-wrap: anywhere; }
+header, .suite-runs { overflow-wrap: anywhere; } figure:target { outline: 3px solid var(--line-0); }
 .charts { display: grid; grid-template-columns: repeat(auto-fill, minmax(min(100%, 380px), 1fr)); gap: 12px; }
 .charts figure { margin: 0; } .charts svg { display: block; width: 100%; height: auto; } .charts text { fill: currentColor; font-size: 20px; }
 .charts figcaption span { margin-right: 12px; white-space: nowrap; } .charts b { color: var(--ink); }
 .charts i { display: inline-block; width: 10px; height: 10px; border-radius: 50%; margin-right: 5px; }
-.changes tbody th { text-align: left; color: var(--ink); white-space: normal; background: var(--page); } .charts .soft { font-size: 13px; font-weight: 400; margin-left: 6px; }
+.charts .soft { font-size: 13px; font-weight: 400; margin-left: 6px; }
 .rule { stroke: currentColor; opacity: .14; } .line { fill: none; stroke-width: 2; stroke-linejoin: round; stroke-linecap: round; opacity: .75; }
 .step path { fill: none; stroke: currentColor; stroke-width: 4; } .step.host path { stroke-width: 2; } .charts .step text { font-weight: 600; paint-order: stroke; stroke: var(--card); stroke-width: 6px; }
 .host { color: var(--soft); }
@@ -37,5 +41,14 @@ pre { white-space: pre-wrap; overflow-wrap: anywhere; }
 #chosen[hidden] { display: none; } #chosen h2 { margin: 4px 0; } #chosen button { float: right; font: inherit; padding: 4px 12px; }
 #chosen table { font-size: 13px; } #chosen th { text-align: left; white-space: normal; }
 #chosen td { padding: 4px 6px; } #chosen td.text { min-width: 8em; overflow-wrap: anywhere; }
+@media screen and (max-width: 500px) {
+  .regressions, .run { padding: 8px; } .data td.name { font-weight: 400; }
+  .grid th:first-child { min-width: 40vw; white-space: normal; overflow-wrap: anywhere; line-height: 1.2; padding: 4px 6px; }
+  .charts figcaption span { white-space: normal; display: inline-block; } .charts h3 { overflow-wrap: anywhere; }
+  #chosen { padding: 8px; } #chosen table, #chosen tbody { display: block; }
+  #chosen tr { display: flex; flex-wrap: wrap; padding: 4px 0; border-bottom: 1px solid var(--line); }
+  #chosen th, #chosen td { border: 0; padding: 0 6px; text-align: left; white-space: normal; overflow-wrap: anywhere; }
+  #chosen th { flex: 100%; } #chosen td, #chosen td.text { flex: 1; min-width: 0; } #chosen .text + td:empty { display: none; }
+}
 @media print { .grid { font-size: 8px; } #chosen { display: none; } }
 `;

@@ -22,7 +22,7 @@ export const MONTHS: readonly string[] = [
 ];
 
 /** The start date in UTC: "Fri 18 Dec". */
-export function dayOf({ startedAt }: SuiteRun): string {
+export function dayOf({ startedAt }: Pick<SuiteRun, "startedAt">): string {
   const date = new Date(startedAt);
   return `${DAYS[date.getUTCDay()]} ${date.getUTCDate()} ${MONTHS[date.getUTCMonth()]}`;
 }

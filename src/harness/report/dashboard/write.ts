@@ -29,7 +29,7 @@ export function writeDashboard(reportsDir: string): string {
         ]),
   ];
   const path = join(reportsDir, DASHBOARD_FILE);
-  writeFileSync(path, dashboardPage({ folder: reportsDir, suiteRuns, missing }, links));
+  writeFileSync(path, dashboardPage({ folder: reportsDir, suiteRuns, history: history.suiteRuns, missing }, links));
   return path;
 }
 

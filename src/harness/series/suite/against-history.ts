@@ -4,16 +4,13 @@ import {
   comparableSuiteRuns,
   evaluateAgainstBaseline,
   findMetric,
-  inheritedRegression,
   type Regression,
   type Series,
-  type SeriesPoint,
   type SeriesRun,
   type Standing,
   standingOf,
-  suiteRunsByHost,
+  standingsOf,
 } from "../../metrics/trends/standing.ts";
-import { FLOORS, hostKind } from "../../metrics/trends/trends.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import {
   type BaselineThreshold,
@@ -21,9 +18,9 @@ import {
   runSubject,
   type SuiteEntry,
   type SuiteRun,
-  testedBuild,
 } from "../../model/suite-run.ts";
 import { formatChange, formatMetric } from "../../report/format.ts";
+import { acceptanceText, doubtText, levelText, onsetText, regressionSize } from "../../report/regression-text.ts";
 import type { Attempt } from "./attempt.ts";
 
 /**
@@ -35,36 +32,17 @@ export function historyEvidence(
   gate: HistoryGate,
   history: readonly SuiteRun[],
 ): readonly Evidence[] {
-  const [earlier, hosts] = [comparableSuiteRuns(current, history), suiteRunsByHost(current, history)];
-  const tracked = current.runs
-    // Skip the plans in the `search` list: each of their runs has different faults, so its metrics cannot be compared
-    // over time.
-    .filter(({ part }) => part !== "search")
-    .flatMap((run) =>
-      [...run.figures.map(({ name }) => name), ...(run.unmeasured ?? [])].map((metric) => {
-        const series = { plan: run.plan, target: run.target, metric };
-        const { baseline, regression } = standingOf(series, current, earlier, gate.accepted);
-        return {
-          run,
-          series,
-          baseline,
-          regression: regression ?? inheritedRegression(series, current, hosts, gate.accepted),
-        };
-      }),
-    );
+  const tracked = standingsOf(current, history, gate.accepted);
   const regressions = tracked
     .flatMap(({ run, series, regression }) => (regression === null ? [] : [{ run, series, regression }]))
-    .sort((a, b) => sizeOf(b.regression) - sizeOf(a.regression))
+    .sort((a, b) => regressionSize(b.regression) - regressionSize(a.regression))
     .map(({ run, series, regression }) => regressionEvidence(run, series, regression, current, gate));
   const thresholds = tracked.flatMap(({ run, series, baseline }) =>
     gate.thresholds
       .filter(({ plan, metric }) => plan === series.plan && metric === series.metric)
       .map((threshold) => thresholdEvidence(threshold, run, current, baseline)),
   );
-  const unchecked = tracked.filter(
-    ({ run, series, baseline, regression }) =>
-      regression === null && (baseline.length < BASELINE_MIN || run.unmeasured?.includes(series.metric)),
-  );
+  const unchecked = tracked.filter(({ isChecked }) => !isChecked);
   return [
     ...regressions,
     ...thresholds,
@@ -88,10 +66,6 @@ export function missedAgainstBaseline(
   });
 }
 
-function sizeOf({ before, after }: Regression): number {
-  return Math.abs(Math.log(after / before));
-}
-
 function regressionEvidence(
   run: SuiteEntry,
   series: Series,
@@ -99,45 +73,17 @@ function regressionEvidence(
   current: SeriesRun,
   gate: HistoryGate,
 ): Evidence {
-  const { last, first, before, after } = regression;
-  const { unit } = first.measured;
-  // Tiny values, such as no errors at all, were raised to the unit's floor, so show them as "at most". The margin
-  // covers the logarithm's rounding.
-  const level = (value: number): string =>
-    `${value < FLOORS[unit] * 1.001 ? "at most " : ""}${formatMetric({ value, unit })}`;
-  const size = `${formatChange(after / before)} (${level(before)} to ${level(after)})`;
-  const [from, to] = [buildOf(last), buildOf(first)];
-  const builds = from === to ? `on the same build, ${to}` : `between ${from} and ${to}`;
+  const { first, before, after } = regression;
+  const size = `${formatChange(after / before)} (${levelText(regression, "before")} to ${levelText(regression, "after")})`;
   const doubt = doubtText(regression, current);
-  const [nodeBefore, nodeAfter] = [last.suiteRun.machine.node, first.suiteRun.machine.node];
-  const node = nodeBefore === nodeAfter ? "" : `; Node changed too, from ${nodeBefore} to ${nodeAfter}`;
   const day = first.suiteRun.startedAt.slice(0, 10);
   const failure = doubt === "" ? "regression" : "inconclusive";
   return {
     subject: `${series.metric} of ${runSubject(run)}`,
     kind: gate.failsOnRegression ? failure : "warning",
-    summary: `Regression in ${series.metric} of ${runSubject(run)}: ${size} since ${day}, ${builds}${node}${doubt}`,
+    summary: `Regression in ${series.metric} of ${runSubject(run)}: ${size} since ${day}, ${onsetText(regression)}${doubt}`,
     details: [acceptanceText(series, first.suiteRun), `repeat: ${run.command}`],
   };
-}
-
-/** Why it is uncertain that the build under test has this regression. Returns "" if it is certain. */
-function doubtText({ first, host }: Regression, current: SeriesRun): string {
-  const foundOn = hostKind(first.suiteRun.machine);
-  if (foundOn !== hostKind(current.machine))
-    return `; it is open on another kind of host (${foundOn}), and this host has no baseline from before the regression`;
-  return host?.isCause === true ? `; the host's ${host.probe} probe changed too, ${formatChange(host.ratio)}` : "";
-}
-
-function buildOf({ run, suiteRun }: SeriesPoint): string {
-  return testedBuild(run, suiteRun) ?? "an unknown build";
-}
-
-/** The hint with the `accepted` entry that starts a new baseline at the given suite run. */
-function acceptanceText({ plan, target, metric }: Series, { startedAt }: SeriesRun): string {
-  const fields = Object.entries({ plan, target, metric, since: startedAt.replace(/\.\d+Z$/, "Z") });
-  const yaml = (text: string): string => (/^\w[\w./@=:-]*\w$/.test(text) ? text : JSON.stringify(text));
-  return `to accept it, add to \`accepted\`: { ${fields.map(([key, value]) => `${key}: ${yaml(value)}`).join(", ")} }`;
 }
 
 function thresholdEvidence(

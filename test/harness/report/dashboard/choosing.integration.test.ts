@@ -45,6 +45,8 @@ test("clicking two runs compares them, with the change of each metric", { skip }
     const row = (name: string): string[] => rows.find(([first]) => first === name) ?? [];
     assert.deepEqual(row("suite run").slice(1, 3), ["Thu 19 Nov 2026, 02:00 UTC", "Fri 18 Dec 2026, 02:00 UTC"]);
     assert.match(row("put.steady.p50").join(" "), /^put.steady.p50 1\.\d+ ms 1\.\d+ ms [+-][\d.]+ %$/);
+    const coloured = `[...${PANEL}.querySelectorAll(".worse, .better")].map((one) => one.parentElement.cells[0].textContent)`;
+    assert.deepEqual(await page.evaluate(coloured), ["put.steady.p50", "put.steady.max", "put.steady.errors"]);
     const command = (await page.evaluate(`${PANEL}.querySelector("p code").textContent`)) as string;
     const [first, second] = command.split(folder).slice(1);
     assert.match(command, /^faultline report '\//, "a folder with a space is quoted");
@@ -69,6 +71,16 @@ test("the grid of runs supports keyboard navigation and selection", { skip }, as
   });
 });
 
-test("the dashboard fits a 400-pixel window; only tables scroll sideways", { skip }, async () => {
-  await withDashboard({ width: 400, dark: false }, fitsItsWindow);
+test("in a 400-pixel window only the grid scrolls sideways, to its older suite runs", { skip }, async () => {
+  await withDashboard({ width: 400, dark: false }, async (page) => {
+    await page.evaluate(
+      `document.querySelectorAll("details").forEach((one) => one.open = true); ${CELL(0, 30)}.click()`,
+    );
+    await page.until(`!${PANEL}.hidden`);
+    await page.evaluate(`${CELL(0, 1)}.click()`);
+    await page.until(`${PANEL}.querySelector("h2")?.textContent === "Two runs side by side"`);
+    await fitsItsWindow(page);
+    const scrolling = `[...document.querySelectorAll(".scroll, pre, #chosen")].filter((one) => one.scrollWidth > one.clientWidth)`;
+    assert.deepEqual(await page.evaluate(`${scrolling}.map((one) => one.firstElementChild?.className)`), ["grid"]);
+  });
 });

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, test } from "node:test";
 import { appendSuiteRun, SUITE_HISTORY_FILE } from "../../../../src/harness/history/suite-history.ts";
-import type { SuiteRun } from "../../../../src/harness/model/suite-run.ts";
+import type { SuiteEntry, SuiteRun } from "../../../../src/harness/model/suite-run.ts";
 import { writeDashboard } from "../../../../src/harness/report/dashboard/write.ts";
 import { HOSTILE } from "../example.ts";
 import { onlyOwnScripts } from "../scripts-of-page.ts";
@@ -66,6 +66,7 @@ test("suite runs are listed newest first, with the commands that reproduce their
 
 test("the header shows the latest failures, since when they fail, and the known ones", () => {
   const head = indexOf(MONTH).split("<main>")[0] as string;
+  assert.ok(/\d+ open regressions/.test(head) && head.indexOf("open regressions") < head.indexOf("<h2>writes"));
   assert.match(head, /<h2>writes on ts<\/h2>[\s\S]*?Failed in 3 suite runs, since Wed 16 Dec; last passed Tue 15 Dec/);
   assert.match(
     head,
@@ -73,9 +74,39 @@ test("the header shows the latest failures, since when they fail, and the known 
   );
 });
 
+/** Daily runs of one plan on three targets, in which the p50 of `ts` has these values in milliseconds. */
+function historyOf(values: readonly (number | "skipped")[]): SuiteRun[] {
+  const history = generatedHistory({ length: values.length, plans: 1, metrics: 1, seed: 7, failures: 0 });
+  return history.map((suiteRun, i) => {
+    const value = values[i] ?? "skipped";
+    const runs = suiteRun.runs.map((run): SuiteEntry => {
+      if (run.target !== "ts") return run;
+      if (value === "skipped") return { ...run, outcome: value, figures: [] };
+      return { ...run, figures: run.figures.map((metric) => ({ ...metric, value: value * 1e6 })) };
+    });
+    return { ...suiteRun, machine: (history[0] as SuiteRun).machine, runs };
+  });
+}
+
+test("the dashboard leads with a regression, and with its chart, until it is fixed or accepted", () => {
+  const regressed = [...new Array(10).fill(2), 6, 6, 6];
+  const headOf = (history: readonly SuiteRun[]): string => indexOf(history).split("<main>")[0] as string;
+  const page = indexOf(historyOf(regressed));
+  assert.match(page, /<h2>1 open regression<.*Since Wed 16 Dec, on the same build.*href="#chart-1".*<main>/s);
+  assert.match(page, /steady on ts<.*>2\.00 ms<.*>6\.00 ms<.*class="worse">3\.00 times</);
+  assert.match(page, /`accepted`: \{ plan: steady, target: ts, metric: put\.steady\.p50, since: 2026-12-16T/);
+  assert.match(headOf(historyOf([...regressed, "skipped"])), /1 open regression/);
+  assert.match(headOf(historyOf([...regressed, 2])), /<b>No open regression\.<\/b> <\/p>/);
+  const gate = { failsOnRegression: true, accepted: [{ since: "2026-12-16" }], thresholds: [] };
+  assert.doesNotMatch(headOf(historyOf(regressed).map((one) => ({ ...one, gate }))), /\d open regression/);
+  const young = headOf(historyOf([2, 6]));
+  assert.match(young, /3 of 3 metrics could not be checked/);
+  assert.doesNotMatch(young, /No open regression/);
+});
+
 test("a change point names the versions around it, or the host if its probes changed too", () => {
   const page = indexOf(MONTH);
-  const changes = page.slice(page.indexOf('id="changes"'), page.indexOf('id="runs"'));
+  const changes = page.slice(page.indexOf('id="changes"'), page.indexOf('id="suite-runs"'));
   assert.match(changes, /: ts, between etcd-ts 3\.7\.\d+ \(node v20\.19\.0\) and etcd-ts 3\.7\.\d+ /);
   assert.match(changes, /noisy host: its cpu probe changed too/);
 });

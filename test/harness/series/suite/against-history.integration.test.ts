@@ -56,7 +56,10 @@ test("a fivefold regression fails once it is confirmed, names its size and build
     "Regression in put.steady.p99 of steady on ts: 5.00 times (5.00 ms to 25.0 ms) since 2026-01-07, between 1.0 (aaaaaaa) and 1.0 (bbbbbbb)";
   assert.ok(suiteRunResult(confirmed, "").text.split("\n")[0]?.includes(sentence), confirmed.headline);
   assert.ok(annotationsOf(confirmed.outcome)[0]?.includes(sentence));
-  assert.match(readFileSync(join(fake.reports, "index.html"), "utf8"), /FAIL: put\.steady\.p99 of steady on ts/);
+  assert.match(
+    readFileSync(join(fake.reports, "index.html"), "utf8"),
+    /1 open regression<.*>put\.steady\.p99<.* steady on ts.*5\.00 times/s,
+  );
   const accepted = `${FAILING}${accepting(confirmed)}`;
   assert.deepEqual(exitCodes(await runEach(fake, accepted, [25, 25, 125, 125, 125])), [0, 0, 0, 0, 1]);
 });
@@ -128,7 +131,7 @@ test("a metric keeps its baseline and chart when its alias is replaced, and a le
   for (let i = 0; i < 2; i++) await runWith("put.steady.errors", 0.04);
   assert.match((await runWith("put.steady.errors", 0.04)).headline, /^Regression .* \(at most 0\.1 % to 4 %\)/);
   const page = readFileSync(join(fake.reports, "index.html"), "utf8");
-  assert.deepEqual(page.match(/(?<=<figure><h3><code>)[^<]+/g), ["put.steady.errors"]);
+  assert.deepEqual(page.match(/(?<=<figure id="chart-\d+"><h3><code>)[^<]+/g), ["put.steady.errors"]);
 });
 
 test("a suite that fails on regressions warns while it has no baseline", async (t) => {

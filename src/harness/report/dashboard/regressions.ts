@@ -1,0 +1,90 @@
+/** The dashboard's open regressions: confirmed by the suite's gate, and neither fixed nor accepted. */
+import { BASELINE_MIN, CONFIRMING_RUNS } from "../../metrics/trends/baseline.ts";
+import { type Regression, type SeriesStanding, standingsOf } from "../../metrics/trends/standing.ts";
+import { standardName } from "../../model/metric.ts";
+import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
+import { formatChange, formatCount } from "../format.ts";
+import { type Html, html } from "../html.ts";
+import { acceptanceText, doubtText, levelText, onsetText, regressionSize } from "../regression-text.ts";
+import { dataTable, type Row } from "../table.ts";
+import { dayOf } from "./text.ts";
+
+/** Number of regressions that are shown expanded; the rest, up to `LISTED_MAX`, are collapsed. */
+const EXPANDED = 5;
+const LISTED_MAX = 200;
+
+export interface OpenRegression extends SeriesStanding {
+  readonly regression: Regression;
+}
+
+/** How a suite's metrics stand after its latest run. */
+export interface SuiteStanding {
+  readonly latest: SuiteRun;
+  /** Certain regressions before doubtful ones, and the largest first. */
+  readonly open: readonly OpenRegression[];
+  readonly metrics: number;
+  /** Number of metrics in which a regression could not have been found. */
+  readonly unchecked: number;
+}
+
+/** `history` is the whole history, oldest first, so that the baselines are those of the gate. */
+export function suiteStanding(latest: SuiteRun, history: readonly SuiteRun[]): SuiteStanding {
+  const earlier = history.filter(({ suite }) => suite === latest.suite).flatMap(({ runs }) => runs);
+  // A regression stays open while its plan is skipped or fails to start, which leaves the entry without metrics.
+  const withNames = (run: SuiteEntry): SuiteEntry => {
+    if (run.figures.length > 0 || run.unmeasured !== undefined) return run;
+    const last = earlier.findLast((one) => runSubject(one) === runSubject(run) && one.figures.length > 0);
+    return { ...run, unmeasured: last?.figures.map(({ name }) => name) ?? [] };
+  };
+  const all = standingsOf({ ...latest, runs: latest.runs.map(withNames) }, history, latest.gate?.accepted ?? []);
+  const doubt = ({ regression }: OpenRegression): number => (doubtText(regression, latest) === "" ? 0 : 1);
+  const open = all
+    .filter((one): one is OpenRegression => one.regression !== null)
+    .sort((a, b) => doubt(a) - doubt(b) || regressionSize(b.regression) - regressionSize(a.regression));
+  return { latest, open, metrics: all.length, unchecked: all.filter(({ isChecked }) => !isChecked).length };
+}
+
+/** The id of the chart that shows a regression, or null if it has none. */
+export type ChartOf = (open: OpenRegression) => string | null;
+
+/** Null if the suite tracks no metrics. */
+export function regressionsCard(standing: SuiteStanding, chartOf: ChartOf): Html | null {
+  const { latest, open, metrics, unchecked } = standing;
+  if (metrics === 0) return null;
+  const caveat = html`<span class="soft">${formatCount(unchecked)} of ${formatCount(metrics)} metrics could not be checked for regressions: not measured, or fewer than ${BASELINE_MIN} earlier values on this kind of host.</span>`;
+  if (open.length === 0)
+    return html`<p class="no-regression">${unchecked === metrics ? null : html`<b>No open regression.</b> `}${unchecked === 0 ? null : caveat}</p>
+`;
+  const table = (some: readonly OpenRegression[]): Html => regressionsTable(some, latest, chartOf);
+  const listed = open.slice(0, LISTED_MAX);
+  const rest = listed.slice(EXPANDED);
+  const hints = listed.map(
+    ({ run, series, regression }) => `${acceptanceText(series, regression.first.suiteRun)}\nrepeat: ${run.command}`,
+  );
+  return html`<section class="regressions"><h2>${formatCount(open.length)} open ${open.length === 1 ? "regression" : "regressions"}</h2>
+${table(listed.slice(0, EXPANDED))}
+${rest.length === 0 ? null : html`<details><summary>${rest.length} more${listed.length < open.length ? ` of ${open.length - EXPANDED}` : ""}</summary>${table(rest)}</details>`}
+<details><summary>How to repeat or accept ${open.length === 1 ? "it" : "them"}</summary><pre>${hints.join("\n\n")}</pre></details>
+${unchecked === 0 ? null : html`<p>${caveat}</p>`}</section>
+`;
+}
+
+/** Regressions that began together share a heading. */
+function regressionsTable(open: readonly OpenRegression[], latest: SuiteRun, chartOf: ChartOf): Html {
+  const groups = new Map<string, Row[]>();
+  for (const one of open) {
+    const { run, series, regression } = one;
+    const doubt = doubtText(regression, latest);
+    const heading = `Since ${dayOf(regression.first.suiteRun)}, ${onsetText(regression)}${doubt}`;
+    const [name, chart] = [html`<code>${standardName(series.metric)}</code>`, chartOf(one)];
+    const row = [
+      html`${chart === null ? name : html`<a href="#${chart}">${name}</a>`} ${runSubject(run)}`,
+      levelText(regression, "before"),
+      levelText(regression, "after"),
+      html`<b class="${doubt === "" ? "worse" : "host"}">${formatChange(regression.after / regression.before)}</b>`,
+    ];
+    groups.set(heading, [...(groups.get(heading) ?? []), row]);
+  }
+  const rows = [...groups].flatMap(([heading, some]) => [{ heading }, ...some]);
+  return dataTable([{ title: "metric", kind: "name" }, "baseline", `last ${CONFIRMING_RUNS} runs`, "change"], rows);
+}
