@@ -33,6 +33,11 @@ export interface ClientOptions {
   readonly timeoutMs?: number;
   /** Timeout for establishing a connection, in milliseconds. Default: 2000. */
   readonly dialTimeoutMs?: number;
+  /** Limits in bytes for one unary request (default: none) and one response (default: 2 GiB). */
+  readonly messageLimits?: {
+    readonly maxSendBytes?: number | undefined;
+    readonly maxReceiveBytes?: number | undefined;
+  };
   /** Use exactly one endpoint and never retry, so that each outcome belongs to one attempt. Default: false. */
   readonly pinned?: boolean;
   /**
@@ -90,6 +95,7 @@ export class EtcdClient {
       clock,
       prng,
       dialTimeoutMs,
+      messageLimits: options.messageLimits,
       login,
       interceptors,
       healthChecks,

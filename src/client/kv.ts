@@ -1,18 +1,19 @@
 /** `client.kv`: etcd's KV service. */
-import type {
-  CompactionRequest,
-  CompactionResponse,
-  DeleteRangeRequest,
-  DeleteRangeResponse,
-  PutRequest,
-  PutResponse,
+import {
+  type CompactionRequest,
+  type CompactionResponse,
+  type DeleteRangeRequest,
+  type DeleteRangeResponse,
+  type PutRequest,
+  type PutResponse,
   RangeRequest,
-  RangeResponse,
-  TxnRequest,
-  TxnResponse,
+  type RangeResponse,
+  type TxnRequest,
+  type TxnResponse,
 } from "../proto/gen/etcdserverpb.ts";
 import { KV } from "../proto/gen/rpc.ts";
-import type { Input } from "./request.ts";
+import { streamRange } from "./range-stream.ts";
+import { type Input, toMessage, toTimeoutMs } from "./request.ts";
 import type { Caller, CallOptions } from "./retry.ts";
 
 /**
@@ -30,6 +31,20 @@ export class KvClient {
   /** Gets `key`, or all keys in [`key`, `rangeEnd`). Linearizable unless `serializable` is set. */
   range(request: Input<RangeRequest>, options?: CallOptions): Promise<RangeResponse> {
     return this.#caller.call(KV.Range, request, "read", options);
+  }
+
+  /**
+   * Like `range`, but passes the keys to `take` in chunks, all of one revision. Only the last chunk has `header`, `more`
+   * and `count`. The timeout is for the whole range. Needs etcd 3.7, and supports no sorting and no revision filters.
+   */
+  async rangeStream(
+    request: Input<RangeRequest>,
+    take: (chunk: RangeResponse) => void,
+    options: Pick<CallOptions, "timeoutMs"> = {},
+  ): Promise<void> {
+    const settings = this.#caller.options;
+    const message = toMessage(RangeRequest, request, KV.RangeStream.path);
+    return streamRange(settings, message, take, toTimeoutMs(options.timeoutMs ?? settings.timeoutMs));
   }
 
   put(request: Input<PutRequest>, options?: CallOptions): Promise<PutResponse> {

@@ -10,6 +10,7 @@ import {
   type HashResponse,
   type MoveLeaderResponse,
   SnapshotRequest,
+  type SnapshotResponse,
   type StatusResponse,
 } from "../proto/gen/etcdserverpb.ts";
 import { Maintenance } from "../proto/gen/rpc.ts";
@@ -70,7 +71,7 @@ export class MaintenanceClient {
    * Streams a backup: the database file in chunks, followed by its SHA-256. The next chunk is delivered once `take` has
    * resolved; if `take` rejects, so does this call. There is no timeout and no retry.
    */
-  snapshot(take: (bytes: Uint8Array) => Promise<void>): Promise<void> {
+  snapshot(take: (bytes: Uint8Array, response: SnapshotResponse) => Promise<void>): Promise<void> {
     const route = this.#balancer.pickAny(this.#caller.options.clock.monotonicMs());
     return new Promise((resolve, reject) => {
       let taken: Promise<void> = Promise.resolve();
@@ -78,9 +79,9 @@ export class MaintenanceClient {
         Maintenance.Snapshot,
         {},
         {
-          message: ({ blob }) => {
+          message: (response) => {
             stream.pause();
-            taken = taken.then(() => take(blob));
+            taken = taken.then(() => take(response.blob, response));
             taken.then(
               () => stream.resume(),
               (error: unknown) => {

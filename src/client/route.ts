@@ -9,6 +9,7 @@ import type { Prng } from "../base/prng.ts";
 import type { Clock } from "../env/clock.ts";
 import type { StreamNetwork } from "../env/streams.ts";
 import { GrpcChannel } from "../grpc/channel.ts";
+import type { MessageLimits } from "../grpc/messages.ts";
 import { type GrpcError, StatusCode } from "../grpc/status.ts";
 import { Cluster, Health } from "../proto/gen/rpc.ts";
 import type { Endpoint, EndpointHealth } from "./endpoints.ts";
@@ -35,6 +36,7 @@ export interface RouteOptions {
   readonly prng: Prng;
   /** Timeout for establishing a connection. */
   readonly dialTimeoutMs: number;
+  readonly messageLimits?: MessageLimits | undefined;
   /** The auth token state that all channels share; null for a client without credentials. */
   readonly login: Login | null;
   readonly interceptors: readonly Interceptor[];
@@ -75,6 +77,7 @@ export class Route {
       clock,
       prng: options.prng.fork(),
       dialTimeoutMs,
+      messageLimits: options.messageLimits,
       scheme: endpoint.secure ? "https" : "http",
       // A frozen member never closes its side, and the socket would keep the process alive.
       lingerMs: 0,

@@ -25,7 +25,7 @@ export interface WatchHandler {
    */
   events(events: readonly Event[], response: WatchResponse): void;
   /** A progress notification: every matching event up to `revision` has been delivered. */
-  progress?(revision: number): void;
+  progress?(revision: number, response: WatchResponse): void;
   /** The last callback, called exactly once. `error` is null after `cancel` or `close`. */
   closed(error: WatchError | null): void;
 }
@@ -314,7 +314,7 @@ function deliver(watcher: Watcher, response: WatchResponse): void {
     // Ignore a progress notification in the middle of a fragmented response, whose events must be delivered first.
     if (watcher.fragments.length > 0) return;
     watcher.nextRevision = Math.max(watcher.nextRevision, revision + 1);
-    watcher.handler.progress?.(revision);
+    watcher.handler.progress?.(revision, response);
     return;
   }
   const all = watcher.fragments.length === 0 ? response.events : [...watcher.fragments, ...response.events];

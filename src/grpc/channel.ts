@@ -11,6 +11,7 @@ import {
   GrpcConnection,
   type UnaryDone,
 } from "./connection.ts";
+import type { MessageLimits } from "./messages.ts";
 import { GrpcError, StatusCode } from "./status.ts";
 
 export interface ChannelOptions {
@@ -19,6 +20,7 @@ export interface ChannelOptions {
   readonly clock: Clock;
   readonly prng: Prng;
   readonly authority?: string;
+  readonly messageLimits?: MessageLimits | undefined;
   /** The `:scheme` of every request. Default: "http". */
   readonly scheme?: "http" | "https";
   /** Timeout for connecting and receiving the server's SETTINGS. Default: 5 s. */
@@ -136,6 +138,7 @@ export class GrpcChannel {
     const connection = new GrpcConnection(network.connect(address), {
       clock,
       lingerMs,
+      messageLimits: this.#options.messageLimits,
       ...(authority === undefined ? {} : { authority }),
       ...(scheme === undefined ? {} : { scheme }),
     });

@@ -17,6 +17,7 @@ import { ErrorCode } from "./frames.ts";
 import { type ResponseHead, readResponseHead } from "./heads.ts";
 import { Http2Connection } from "./http2.ts";
 import type { Http2Owner } from "./http2-owner.ts";
+import type { MessageLimits } from "./messages.ts";
 import { MESSAGE_PREFIX_BYTES } from "./output.ts";
 import { RequestBlocks } from "./request-blocks.ts";
 import { completeUnary, type ResponseSink, Responses } from "./responses.ts";
@@ -30,6 +31,7 @@ export interface ConnectionOptions {
   readonly authority?: string;
   /** The `:scheme` of every request: "https" over TLS. Default: "http". */
   readonly scheme?: "http" | "https";
+  readonly messageLimits?: MessageLimits | undefined;
   /** Maximum number of calls waiting for the connection or for a free stream. Further calls fail. Default: 10,000. */
   readonly maxWaitingCalls?: number;
   /** Unsent bytes above which a stream's `send` returns false. Default: 1 MiB. */
@@ -73,7 +75,7 @@ export class GrpcConnection implements Http2Owner<ClientRpc, ResponseHead>, Clie
     });
     const http2 = this.#http2;
     this.#blocks = new RequestBlocks(http2.encoder, options.scheme ?? "http", options.authority ?? stream.remote);
-    this.#responses = new Responses(this);
+    this.#responses = new Responses(this, options.messageLimits?.maxReceiveBytes);
     stream.handle({
       data: (bytes) => {
         this.#hasReceived = true;
@@ -127,7 +129,11 @@ export class GrpcConnection implements Http2Owner<ClientRpc, ResponseHead>, Clie
     const call = new ClientRpc(this, method as Method<unknown, unknown>, options, done as UnaryDone<unknown>, null);
     call.requestEnded = true;
     const bytes = method.request.encode(request);
-    if (this.#begin(call)) this.#http2.sender.send(call, bytes, true);
+    const maxBytes = this.#options.messageLimits?.maxSendBytes;
+    if (maxBytes !== undefined && bytes.length > maxBytes) {
+      const text = `trying to send message larger than max (${bytes.length} vs. ${maxBytes})`;
+      this.#failLater(call, new GrpcError(StatusCode.RESOURCE_EXHAUSTED, text, false));
+    } else if (this.#begin(call)) this.#http2.sender.send(call, bytes, true);
     else call.buffered = [bytes];
     return call;
   }

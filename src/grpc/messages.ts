@@ -8,6 +8,14 @@ import { GrpcError, StatusCode } from "./status.ts";
  */
 export const MESSAGE_MAX_BYTES: number = 2 ** 31 - 1;
 
+/** A client's limits on the size of one message, in bytes. A call that exceeds one fails with RESOURCE_EXHAUSTED. */
+export interface MessageLimits {
+  /** Applies to unary requests, which are then not sent. Default: no limit. */
+  readonly maxSendBytes?: number | undefined;
+  /** Default: 2 GiB. */
+  readonly maxReceiveBytes?: number | undefined;
+}
+
 /** Receives the complete messages of one stream, in order. Where possible they are views of the input, not copies. */
 export interface MessageSink {
   message(bytes: Uint8Array): void;

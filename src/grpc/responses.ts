@@ -14,9 +14,11 @@ export interface ResponseSink {
 /** Enforces the response grammar: headers, messages, then trailers with a status. Anything else fails the call. */
 export class Responses {
   readonly #sink: ResponseSink;
+  readonly #maxBytes: number;
 
-  constructor(sink: ResponseSink) {
+  constructor(sink: ResponseSink, maxBytes: number = MESSAGE_MAX_BYTES) {
     this.#sink = sink;
+    this.#maxBytes = Math.min(maxBytes, MESSAGE_MAX_BYTES);
   }
 
   /** Handles a header block: the response headers or the trailers. */
@@ -58,11 +60,11 @@ export class Responses {
     const length = end - start - MESSAGE_PREFIX_BYTES;
     const whole = call.reader === null && length >= 0 && bytes[start] === 0 && bytes.readUInt32BE(start + 1) === length;
     try {
-      if (whole && length <= MESSAGE_MAX_BYTES) {
+      if (whole && length <= this.#maxBytes) {
         this.received(call, bytes.subarray(start + MESSAGE_PREFIX_BYTES, end));
         return;
       }
-      call.reader ??= new MessageReader(MESSAGE_MAX_BYTES);
+      call.reader ??= new MessageReader(this.#maxBytes);
       call.reader.push(bytes, start, end, call);
     } catch (error) {
       if (!(error instanceof GrpcError)) throw error;
