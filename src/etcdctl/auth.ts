@@ -4,22 +4,20 @@ import { GrpcError } from "../grpc/status.ts";
 import { AuthStatusResponse } from "../proto/gen/etcdserverpb.ts";
 import type { AddCommand } from "./command.ts";
 import type { Context } from "./context.ts";
-import { badArguments } from "./errors.ts";
 import { print } from "./print.ts";
 
 const NO_ROOT_ROLE = "etcdserver: root user does not have root role";
 
 export function authGroup(add: AddCommand): Command {
   const group = new Command("auth").description("Enable or disable authentication");
-  const command = (name: string, about: string): Command => new Command(name).description(about).allowExcessArguments();
+  const command = (name: string, about: string): Command => new Command(name).description(about);
   add(group, command("enable", "Enables authentication"), enable);
   add(group, command("disable", "Disables authentication"), disable);
   add(group, command("status", "Returns authentication status"), status);
   return group;
 }
 
-async function enable(context: Context, args: readonly string[]): Promise<void> {
-  none(args, "enable");
+async function enable(context: Context): Promise<void> {
   const { auth } = context.client();
   try {
     await auth.enable();
@@ -33,20 +31,14 @@ async function enable(context: Context, args: readonly string[]): Promise<void> 
   context.line("Authentication Enabled");
 }
 
-async function disable(context: Context, args: readonly string[]): Promise<void> {
-  none(args, "disable");
+async function disable(context: Context): Promise<void> {
   await context.client().auth.disable();
   context.line("Authentication Disabled");
 }
 
-async function status(context: Context, args: readonly string[]): Promise<void> {
-  none(args, "status");
+async function status(context: Context): Promise<void> {
   print(context, AuthStatusResponse, await context.client().auth.status(), (_, { enabled, authRevision }) => {
     context.line(`Authentication Status: ${enabled}`);
     context.line(`AuthRevision: ${authRevision}`);
   });
-}
-
-function none(args: readonly string[], name: string): void {
-  if (args.length > 0) throw badArguments(`auth ${name} command does not accept any arguments`);
 }

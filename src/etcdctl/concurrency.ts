@@ -1,10 +1,11 @@
 /** The `lock` and `elect` commands. Both hold until the program is interrupted or its lease is lost. */
 import { Command } from "commander";
 import type { EtcdClient } from "../client/client.ts";
+import { RangeResponse } from "../proto/gen/etcdserverpb.ts";
 import type { AddCommand } from "./command.ts";
 import type { Context } from "./context.ts";
 import { badArguments, CommandError, ExitCode } from "./errors.ts";
-import { printKeyValue } from "./print.ts";
+import { print, printRange } from "./print.ts";
 import { bytesOf, parseInteger } from "./text.ts";
 
 /** The lease TTL for `elect`, as in Go's etcdctl. */
@@ -42,12 +43,12 @@ async function lock(context: Context, args: readonly string[], options: { ttl: s
       if (code !== 0) throw new CommandError(code, `exit status ${code}`);
       return;
     }
-    for (const each of (await kv.range({ key })).kvs) printKeyValue(context, each);
+    printHolder(context, await kv.range({ key }));
     await session.interrupted;
   });
 }
 
-async function elect(context: Context, args: readonly string[], { listen }: { listen?: true }): Promise<void> {
+async function elect(context: Context, args: readonly string[], { listen }: { listen: boolean }): Promise<void> {
   const [name, proposal] = args;
   if (name === undefined || args.length > 2)
     throw badArguments("elect takes one election name argument and an optional proposal argument");
@@ -60,7 +61,7 @@ async function elect(context: Context, args: readonly string[], { listen }: { li
   await session.during(async ({ elections, kv }) => {
     const campaign = elections.campaign(bytesOf(name), session.lease, bytesOf(proposal));
     const { leader } = await session.unlessEnded(campaign);
-    for (const each of (await kv.range({ key: leader?.key ?? new Uint8Array(0) })).kvs) printKeyValue(context, each);
+    printHolder(context, await kv.range({ key: leader?.key ?? new Uint8Array(0) }));
     await session.interrupted;
   });
 }
@@ -69,13 +70,19 @@ async function observe(context: Context, name: string): Promise<void> {
   const { elections } = context.client();
   await new Promise<void>((resolve, reject) => {
     const observing = elections.observe(bytesOf(name), {
-      leader: ({ kv }) => {
-        if (kv !== null) printKeyValue(context, kv);
+      leader: ({ header, kv }) => {
+        if (kv !== null) printHolder(context, RangeResponse.create({ header, kvs: [kv] }));
       },
       closed: (error) => (error === null ? resolve() : reject(error)),
     });
     void context.world.whenInterrupted().then(() => observing.cancel());
   });
+}
+
+/** Prints the key of the lock's holder or of the leader. Release 2d1094b ignored `--write-out` here. */
+function printHolder(context: Context, response: RangeResponse): void {
+  if (context.flags.compat === "3.7") print(context, RangeResponse, response, printRange);
+  else printRange(context, response);
 }
 
 /** A lease that is kept alive while a command runs. Revoking it removes the command's key from the wait queue. */

@@ -2,11 +2,13 @@
 import type { Prng } from "../base/prng.ts";
 import { EtcdClient } from "../client/client.ts";
 import type { Credentials } from "../client/credentials.ts";
-import { withDefaultScheme } from "../client/endpoints.ts";
+import { type Endpoint, withDefaultScheme } from "../client/endpoints.ts";
+import { Login } from "../client/login.ts";
 import type { Clock } from "../env/clock.ts";
 import type { StreamNetwork } from "../env/streams.ts";
-import { badArguments, CommandError, ExitCode } from "./errors.ts";
-import type { TlsFlags } from "./tls.ts";
+import type { MessageLimits } from "../grpc/messages.ts";
+import { badArguments } from "./errors.ts";
+import { DEFAULT_TLS, type TlsFlags } from "./tls.ts";
 
 /**
  * The result of `snapshot status`: etcd's hash, the latest revision, the number of keys at it, and the database size.
@@ -26,23 +28,35 @@ export interface RestoreOptions {
   readonly bumpRevision: number;
 }
 
+export interface SrvRecord {
+  readonly name: string;
+  readonly port: number;
+  readonly priority: number;
+}
+
 /** All I/O that commands use, except for the files named in their arguments. node.ts has the real one. */
 export interface World {
   /** The program name to show in help. */
   readonly name: string;
+  /** The name that the program is installed under, for completion scripts. Needs no quoting in a shell. */
+  readonly executable: string;
   readonly network: StreamNetwork;
   /**
    * The TLS network for these flags. Throws an error that names the file if a certificate, key or CA bundle is
    * unusable.
    */
   secureNetwork(tls: TlsFlags): StreamNetwork;
+  /** Queries the DNS. Rejects if the name has no SRV records. */
+  resolveSrv(name: string): Promise<readonly SrvRecord[]>;
+  /** Fetches an endpoint's /metrics page. Rejects with a message for the user. */
+  readMetrics(endpoint: Endpoint, tls: TlsFlags | null, timeoutMs: number): Promise<string>;
   readonly clock: Clock;
   readonly prng: Prng;
   readonly environment: Readonly<Record<string, string | undefined>>;
   readonly stdin: AsyncIterable<Uint8Array>;
   /** Prompts for a line without echoing it. */
   askPassword(prompt: string): Promise<string>;
-  /** Runs a program with additional environment variables, and resolves with its exit code. */
+  /** Runs a program, without a shell, with additional environment variables, and resolves with its exit code. */
   run(command: readonly string[], environment: Readonly<Record<string, string>>): Promise<number>;
   /** Resolves on SIGINT or SIGTERM. Calling this replaces the default handling, so the command must then exit. */
   whenInterrupted(): Promise<void>;
@@ -55,51 +69,87 @@ export interface World {
   ): Promise<{ readonly dataDir: string; readonly revision: number }>;
   out(data: string | Uint8Array): void;
   error(text: string): void;
+  /** Whether standard output and standard error are the same terminal, pipe or file. */
+  sharesOutput(): boolean;
 }
 
-export interface GlobalFlags {
+export const FORMATS = ["fields", "json", "protobuf", "simple", "table"] as const;
+export type Format = (typeof FORMATS)[number];
+
+/** How a client secures its connections and identifies itself. */
+export interface Access {
+  /** Null if no TLS flag was given, in which case only https endpoints use TLS. */
+  readonly tls: TlsFlags | null;
+  /** Null for anonymous requests. */
+  readonly user: Credentials | null;
+}
+
+export interface GlobalFlags extends Access {
   readonly endpoints: readonly string[];
   readonly commandTimeoutMs: number;
   readonly dialTimeoutMs: number;
+  readonly messageLimits: MessageLimits;
   /** The `--write-out` format, already checked to be one that the command supports. */
-  readonly format: "simple" | "json" | "fields" | "protobuf" | "table";
+  readonly format: Format;
   readonly hex: boolean;
-  /** The TLS flags; null if none was given, in which case only https endpoints use TLS. */
-  readonly tls: TlsFlags | null;
+  /** Where etcdctl's output has changed between releases, the one to follow. Release 2d1094b followed 3.4. */
+  readonly compat: "3.4" | "3.7";
 }
 
-const NO_FILES: TlsFlags = { cacert: "", cert: "", key: "", skipVerify: false };
+/** What the clients of one `Access` share, so that a thousand of them read the TLS files and log in only once. */
+interface Shared {
+  secureNetwork?: StreamNetwork;
+  readonly login: Login | undefined;
+}
 
 /** The state of one command invocation. */
 export class Context {
   readonly world: World;
   readonly flags: GlobalFlags;
-  readonly #user: { readonly user?: Credentials };
+  readonly #shared = new Map<Access, Shared>();
   readonly #clients: EtcdClient[] = [];
 
-  /** `user` is null for anonymous requests. */
-  constructor(world: World, flags: GlobalFlags, user: Credentials | null) {
+  constructor(world: World, flags: GlobalFlags) {
     this.world = world;
     this.flags = flags;
-    this.#user = user === null ? {} : { user };
   }
 
-  /** A client for `endpoints` (default: `--endpoints`). It is closed when the command ends. */
-  client(endpoints: readonly string[] = this.flags.endpoints): EtcdClient {
+  /**
+   * A client for `endpoints` (default: `--endpoints`). Like etcdctl, it sends a request to a member whatever its
+   * health, so that the user sees that member's response. It is closed when the command ends.
+   */
+  client(endpoints: readonly string[] = this.flags.endpoints, access: Access = this.flags): EtcdClient {
+    return this.#open(endpoints, access, false);
+  }
+
+  /** A client for a command that runs until it is stopped. It leaves an endpoint that is frozen or has no leader. */
+  lastingClient(): EtcdClient {
+    const { endpoints } = this.flags;
+    return this.#open(endpoints, this.flags, endpoints.length > 1);
+  }
+
+  /** The endpoint with the scheme https, if it has none and a TLS flag was given. */
+  urlOf(endpoint: string, { tls }: Access = this.flags): string {
+    return tls === null ? endpoint : withDefaultScheme(endpoint, "https");
+  }
+
+  #open(texts: readonly string[], access: Access, healthChecks: boolean): EtcdClient {
     const { network, clock, prng } = this.world;
-    const { commandTimeoutMs: timeoutMs, dialTimeoutMs, tls } = this.flags;
-    const urls = endpoints.map((text) => (tls === null ? text : withDefaultScheme(text, "https")));
-    const secure = urls.some((url) => /^https:/i.test(url)) && { secureNetwork: this.#secureNetwork() };
-    // Like etcdctl, send a command to a member whatever its health, so that the user sees that member's response.
-    const limits = { timeoutMs, dialTimeoutMs, healthChecks: false };
-    const client = new EtcdClient({ endpoints: urls, network, ...secure, clock, prng, ...limits, ...this.#user });
+    const { commandTimeoutMs: timeoutMs, dialTimeoutMs, messageLimits } = this.flags;
+    const endpoints = texts.map((text) => this.urlOf(text, access));
+    const shared = this.#shared.get(access) ?? { login: access.user === null ? undefined : new Login(access.user) };
+    this.#shared.set(access, shared);
+    if (endpoints.some((url) => /^https:/i.test(url))) shared.secureNetwork ??= this.#secureNetwork(access);
+    const { login: user, ...secure } = shared;
+    const settings = { timeoutMs, dialTimeoutMs, messageLimits, healthChecks };
+    const client = new EtcdClient({ endpoints, network, ...secure, clock, prng, user, ...settings });
     this.#clients.push(client);
     return client;
   }
 
-  #secureNetwork(): StreamNetwork {
+  #secureNetwork({ tls }: Access): StreamNetwork {
     try {
-      return this.world.secureNetwork(this.flags.tls ?? NO_FILES);
+      return this.world.secureNetwork(tls ?? DEFAULT_TLS);
     } catch (error) {
       throw badArguments((error as Error).message);
     }
@@ -110,46 +160,11 @@ export class Context {
     this.world.out("\n");
   }
 
+  lines(texts: readonly string[]): void {
+    for (const text of texts) this.world.out(`${text}\n`);
+  }
+
   close(): void {
     for (const client of this.#clients) client.close();
-  }
-}
-
-/** All of standard input as bytes. */
-export async function readAll(stdin: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
-  const chunks: Uint8Array[] = [];
-  for await (const chunk of stdin) chunks.push(chunk);
-  return new Uint8Array(Buffer.concat(chunks));
-}
-
-/** Reads standard input line by line. As in Go's etcdctl, reading past the end fails the command with "EOF". */
-export class Lines {
-  readonly #lines: AsyncIterator<string>;
-
-  constructor(stdin: AsyncIterable<Uint8Array>) {
-    this.#lines = splitLines(stdin);
-  }
-
-  async next(): Promise<string> {
-    const result = await this.#lines.next();
-    if (result.done) throw new CommandError(ExitCode.INVALID_INPUT, "EOF");
-    return result.value;
-  }
-}
-
-async function* splitLines(stdin: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
-  const decoder = new TextDecoder("utf-8", { fatal: true });
-  const decode = (chunk: Uint8Array): string => {
-    try {
-      return decoder.decode(chunk, { stream: true });
-    } catch {
-      throw new CommandError(ExitCode.INVALID_INPUT, "standard input is not UTF-8");
-    }
-  };
-  let rest = "";
-  for await (const chunk of stdin) {
-    const lines = (rest + decode(chunk)).split("\n");
-    rest = lines.pop() as string;
-    yield* lines;
   }
 }

@@ -23,8 +23,8 @@ export function downgradeGroup(add: AddCommand): Command {
 }
 
 function commandFor(name: Name): Command {
-  const command = new Command(name).description(DESCRIPTIONS[name]).allowExcessArguments();
-  return name === "cancel" ? command : command.argument("[TARGET_VERSION]");
+  const about = name === "cancel" ? "ignored" : "the previous minor version, such as 3.6";
+  return new Command(name).description(DESCRIPTIONS[name]).argument("[TARGET_VERSION]", about);
 }
 
 async function downgrade(name: Name, context: Context, args: readonly string[]): Promise<void> {

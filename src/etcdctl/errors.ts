@@ -1,4 +1,6 @@
-/** The exit codes of Go's etcdctl, and the error that carries one. */
+/** The exit codes of Go's etcdctl, the error that carries one, and the texts of failed requests. */
+import { GrpcError, StatusCode } from "../grpc/status.ts";
+
 export const ExitCode = {
   SUCCESS: 0,
   ERROR: 1,
@@ -22,4 +24,12 @@ export class CommandError extends Error {
 
 export function badArguments(message: string): CommandError {
   return new CommandError(ExitCode.BAD_ARGUMENTS, message);
+}
+
+/** The text of a failed request. Scripts match on Go's words for a timeout, which is also how a failed dial ends. */
+export function errorText(error: Error): string {
+  if (!(error instanceof GrpcError)) return error.message;
+  if (error.code === StatusCode.DEADLINE_EXCEEDED) return "context deadline exceeded";
+  const isUnsent = error.code === StatusCode.UNAVAILABLE && !error.reached;
+  return isUnsent ? `context deadline exceeded: ${error.message}` : error.message;
 }

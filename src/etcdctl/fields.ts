@@ -1,4 +1,5 @@
 /** The `-w fields` output format. */
+import { type Event, EventType, KeyValue } from "../proto/gen/mvccpb.ts";
 import { type FieldInfo, type MessageCodec, nameOfValue, valueIn } from "../proto/wire.ts";
 
 /** Repeated fields whose values are printed on one line. */
@@ -43,6 +44,15 @@ export function fieldLines<Message>(
   });
 }
 
+/** Formats a watch event. Unlike in the protobuf message, the previous value comes first. */
+export function watchEventLines({ type, kv, prevKv }: Event, hex: boolean): readonly string[] {
+  return [
+    `"Type" : ${nameOfValue(EventType, type)}`,
+    ...(prevKv === null ? [] : fieldLines(KeyValue, prevKv, hex, "Prev")),
+    ...(kv === null ? [] : fieldLines(KeyValue, kv, hex)),
+  ];
+}
+
 function nameOf({ name, repeated }: FieldInfo): string {
   const known = NAMES[name];
   if (known !== undefined) return known;
@@ -51,14 +61,15 @@ function nameOf({ name, repeated }: FieldInfo): string {
 }
 
 function valueText({ type, values }: FieldInfo, value: unknown, hex: boolean): string {
-  if (typeof value === "string" || value instanceof Uint8Array) return goQuoted(Buffer.from(value as Uint8Array));
+  if (typeof value === "string" || value instanceof Uint8Array) return goQuoted(value);
   // Lease IDs, the only signed IDs, are padded to 16 digits.
   if (typeof value === "bigint" && hex) return value.toString(16).padStart(type === "int64" ? 16 : 0, "0");
   return nameOfValue(values ?? {}, value) ?? String(value);
 }
 
 /** Quotes like Go's `%q`: printable characters as they are, and escapes for the rest, including invalid UTF-8. */
-export function goQuoted(bytes: Buffer): string {
+export function goQuoted(value: string | Uint8Array): string {
+  const bytes = Buffer.from(value);
   let text = "";
   for (let i = 0; i < bytes.length; ) {
     const lead = bytes[i] as number;

@@ -1,15 +1,23 @@
 /** The `-w json` output format. */
 import { type FieldInfo, type MessageCodec, valueIn } from "../proto/wire.ts";
 
+/** The variations of etcdctl 3.7. */
+export interface JsonStyle {
+  /** Names the member of a oneof as in the .proto file, instead of by its Go type. */
+  readonly protoNames?: boolean;
+  /** Prints member and cluster IDs as hexadecimal strings. */
+  readonly hexIds?: boolean;
+}
+
 /**
  * Formats a message as Go's encoding/json formats etcd's structs: the .proto field names, zero values omitted, bytes in
  * base64, 64-bit integers as plain numbers, and a oneof wrapped in Go's type names.
  */
-export function goJson<Message>(codec: MessageCodec<Message>, message: Message): string {
+export function goJson<Message>(codec: MessageCodec<Message>, message: Message, style: JsonStyle = {}): string {
   const parts: string[] = [];
   for (const field of codec.fields()) {
     const value = valueIn(field, message);
-    const text = field.oneof === undefined ? fieldJson(field, value) : memberJson(field, value);
+    const text = field.oneof === undefined ? fieldJson(field, value, style) : memberJson(field, value, style);
     if (text !== null) parts.push(text);
   }
   return `{${parts.join(",")}}`;
@@ -23,21 +31,25 @@ export function goString(text: string): string {
   );
 }
 
-function fieldJson(field: FieldInfo, value: unknown): string | null {
+function fieldJson(field: FieldInfo, value: unknown, style: JsonStyle): string | null {
   if (field.repeated) {
     const items = value as readonly unknown[];
-    return items.length === 0 ? null : `"${field.name}":[${items.map((item) => valueJson(field, item)).join(",")}]`;
+    return items.length === 0
+      ? null
+      : `"${field.name}":[${items.map((item) => valueJson(field, item, style)).join(",")}]`;
   }
-  return isZero(value) ? null : `"${field.name}":${valueJson(field, value)}`;
+  return isZero(value) ? null : `"${field.name}":${valueJson(field, value, style)}`;
 }
 
-function memberJson(field: FieldInfo, value: unknown): string | null {
+function memberJson(field: FieldInfo, value: unknown, style: JsonStyle): string | null {
   if (value === undefined) return null;
-  return `"${capitalized(field.oneof as string)}":{"${capitalized(field.key)}":${valueJson(field, value)}}`;
+  const name = style.protoNames ? field.name : capitalized(field.key);
+  return `"${capitalized(field.oneof as string)}":{"${name}":${valueJson(field, value, style)}}`;
 }
 
-function valueJson(field: FieldInfo, value: unknown): string {
-  if (field.message !== undefined) return goJson(field.message, value);
+function valueJson(field: FieldInfo, value: unknown, style: JsonStyle): string {
+  if (field.message !== undefined) return goJson(field.message, value, style);
+  if (typeof value === "bigint" && style.hexIds) return `"${value.toString(16)}"`;
   if (value instanceof Uint8Array) return `"${Buffer.from(value).toString("base64")}"`;
   return typeof value === "string" ? goString(value) : String(value);
 }

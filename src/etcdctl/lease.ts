@@ -1,7 +1,7 @@
 /** The `lease` commands: grant, revoke, timetolive, list and keep-alive. */
 import { Command } from "commander";
 import type { LeaseLost } from "../client/lease-keeper.ts";
-import { GrpcError, StatusCode } from "../grpc/status.ts";
+import { GrpcError } from "../grpc/status.ts";
 import {
   LeaseGrantResponse,
   LeaseKeepAliveResponse,
@@ -12,17 +12,17 @@ import {
   ResponseHeader,
 } from "../proto/gen/etcdserverpb.ts";
 import type { Context } from "./context.ts";
-import { badArguments, CommandError, ExitCode } from "./errors.ts";
+import { badArguments, CommandError, ExitCode, errorText } from "./errors.ts";
 import { goJson, goString } from "./json.ts";
 import { print } from "./print.ts";
 import { leaseName, parseInt64, parseLease } from "./text.ts";
 
 export interface TimeToLiveOptions {
-  readonly keys?: true;
+  readonly keys: boolean;
 }
 
 export interface KeepAliveOptions {
-  readonly once?: true;
+  readonly once: boolean;
 }
 
 export function leaseGrantCommand(): Command {
@@ -121,18 +121,14 @@ function leaseOf(args: readonly string[], usage: string): bigint {
 
 function explain(what: string): (error: unknown) => never {
   return (error) => {
-    if (error instanceof GrpcError) throw new CommandError(ExitCode.ERROR, `${what} (${textOf(error)})`);
+    if (error instanceof GrpcError) throw new CommandError(ExitCode.ERROR, `${what} (${errorText(error)})`);
     throw error;
   };
 }
 
 function connectionFailed(error: unknown): never {
-  if (error instanceof GrpcError) throw new CommandError(ExitCode.BAD_CONNECTION, textOf(error));
+  if (error instanceof GrpcError) throw new CommandError(ExitCode.BAD_CONNECTION, errorText(error));
   throw error;
-}
-
-function textOf(error: GrpcError): string {
-  return error.code === StatusCode.DEADLINE_EXCEEDED ? "context deadline exceeded" : error.message;
 }
 
 function timeToLiveText(

@@ -1,6 +1,6 @@
 /** The global flags `--user`, `--password` and `--auth-jwt-token`, and password prompts. */
 import { Option } from "commander";
-import type { Credentials, SignedToken } from "../client/credentials.ts";
+import type { Password } from "../client/credentials.ts";
 import type { World } from "./context.ts";
 import { badArguments } from "./errors.ts";
 
@@ -10,23 +10,17 @@ export const LOGIN_OPTIONS: readonly Option[] = [
   new Option("--auth-jwt-token <token>", "JWT token used for authentication, instead of --user and --password"),
 ];
 
-/** A null password means that the user must be prompted for it. */
-type LoginFlags = SignedToken | { readonly username: string; readonly password: string | null };
-
-/** The credentials in the flags, or null if there are none. `read` returns a flag's value. */
-export function loginFlags(read: (option: Option) => unknown): LoginFlags | null {
-  const [user, password, token] = LOGIN_OPTIONS.map(read) as (string | undefined)[];
-  if (token) return { token };
-  if (!user) return null;
-  if (password) return { username: user, password };
-  const [, username = user, inline = null] = /^([^:]*):(.*)$/s.exec(user) ?? [];
-  return { username, password: inline };
-}
-
-/** Prompts for the password if the flags did not give one. */
-export async function promptIfNeeded(login: LoginFlags | null, world: World): Promise<Credentials | null> {
-  if (login === null || "token" in login) return login;
-  return { username: login.username, password: login.password ?? (await world.askPassword("Password: ")) };
+/** The credentials in `--user` and `--password`, or null without a user. Prompts if neither has the password. */
+export async function credentials(
+  user: string,
+  password: string,
+  prompt: string,
+  world: World,
+): Promise<Password | null> {
+  if (user === "") return null;
+  if (password !== "") return { username: user, password };
+  const [, username = user, inline] = /^([^:]*):(.*)$/s.exec(user) ?? [];
+  return { username, password: inline ?? (await world.askPassword(prompt)) };
 }
 
 /** Prompts for a new password twice, since it is not echoed. */

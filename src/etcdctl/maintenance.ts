@@ -10,32 +10,35 @@ import {
 import { nameOfValue } from "../proto/wire.ts";
 import type { Context } from "./context.ts";
 import { clusterFlag, type EndpointOptions, endpointsOf } from "./endpoint.ts";
-import { badArguments, CommandError, ExitCode } from "./errors.ts";
+import { badArguments, CommandError, ExitCode, errorText } from "./errors.ts";
 import { print } from "./print.ts";
+import { formatDuration } from "./text.ts";
 
 interface CompactionOptions {
-  readonly physical?: boolean;
+  readonly physical: boolean;
 }
 
 export function compactionCommand(): Command {
   return new Command("compaction")
     .description("Compacts the event history in etcd")
     .argument("[revision]")
-    .option("--physical", "'true' to wait for compaction to physically remove all old revisions")
-    .allowExcessArguments();
+    .option("--physical", "'true' to wait for compaction to physically remove all old revisions");
 }
 
 export async function compaction(
   context: Context,
   args: readonly string[],
-  { physical = false }: CompactionOptions,
+  { physical }: CompactionOptions,
 ): Promise<void> {
   const [text] = args;
   if (text === undefined || args.length !== 1) throw badArguments("compaction command needs 1 argument");
   if (!/^[+-]?\d+$/.test(text))
     throw new CommandError(ExitCode.ERROR, `strconv.ParseInt: parsing ${JSON.stringify(text)}: invalid syntax`);
   const response = await context.client().kv.compact({ revision: Number(text), physical });
-  print(context, CompactionResponse, response, () => context.line(`compacted revision ${Number(text)}`));
+  const simple = (): void => context.line(`compacted revision ${Number(text)}`);
+  // etcdctl ignores `--write-out` here, and release 2d1094b did not.
+  if (context.flags.compat === "3.7") simple();
+  else print(context, CompactionResponse, response, simple);
 }
 
 export function alarmListCommand(): Command {
@@ -63,8 +66,9 @@ export async function alarmDisarm(context: Context): Promise<void> {
 }
 
 function printAlarms(context: Context, { alarms }: AlarmResponse): void {
+  const end = context.flags.compat === "3.7" ? "" : " ";
   for (const { memberId, alarm } of alarms)
-    context.line(`memberID:${memberId} alarm:${nameOfValue(AlarmType, alarm) ?? alarm} `);
+    context.line(`memberID:${memberId} alarm:${nameOfValue(AlarmType, alarm) ?? alarm}${end}`);
 }
 
 export function defragCommand(): Command {
@@ -74,14 +78,19 @@ export function defragCommand(): Command {
 }
 
 export async function defrag(context: Context, _args: readonly string[], options: EndpointOptions): Promise<void> {
+  const { clock } = context.world;
+  const isTimed = context.flags.compat === "3.7";
   let failed = false;
   for (const endpoint of await endpointsOf(context, options)) {
+    const startMs = clock.monotonicMs();
+    const took = (): string => `. took ${formatDuration(clock.monotonicMs() - startMs)}`;
     try {
       await context.client([endpoint]).maintenance.defragment();
-      context.line(`Finished defragmenting etcd member[${endpoint}]`);
+      context.line(`Finished defragmenting etcd member[${endpoint}]${isTimed ? took() : ""}`);
     } catch (error) {
       failed = true;
-      context.world.error(`Failed to defragment etcd member[${endpoint}] (${(error as Error).message})`);
+      const cause = errorText(error as Error);
+      context.world.error(`Failed to defragment etcd member[${endpoint}]${isTimed ? `${took()}.` : ""} (${cause})`);
     }
   }
   if (failed) throw new CommandError(ExitCode.ERROR, "");

@@ -9,9 +9,11 @@ import {
   MemberUpdateResponse,
   type ResponseHeader,
 } from "../proto/gen/etcdserverpb.ts";
+import type { MessageCodec } from "../proto/wire.ts";
 import type { Context } from "./context.ts";
 import { badArguments, CommandError, ExitCode } from "./errors.ts";
-import { goString } from "./json.ts";
+import { consistencyOption, isSerializable } from "./get.ts";
+import { goJson, goString } from "./json.ts";
 import { print } from "./print.ts";
 import { printTable } from "./table.ts";
 import { parseMemberId } from "./text.ts";
@@ -25,13 +27,17 @@ interface PeerUrls {
 const COLUMNS = ["ID", "STATUS", "NAME", "PEER ADDRS", "CLIENT ADDRS", "IS LEARNER"];
 
 export function memberListCommand(): Command {
-  return new Command("list").description("Lists all members in the cluster");
+  return new Command("list").description("Lists all members in the cluster").addOption(consistencyOption());
 }
 
-export async function memberList(context: Context): Promise<void> {
-  const response = await context.client().cluster.memberList();
+export async function memberList(
+  context: Context,
+  _args: readonly string[],
+  { consistency }: { consistency: string },
+): Promise<void> {
+  const response = await context.client().cluster.memberList({ linearizable: !isSerializable(consistency) });
   if (context.flags.format === "table") printTable(context, COLUMNS, rowsOf(response));
-  else print(context, MemberListResponse, response, printMembers);
+  else printResponse(context, MemberListResponse, response, printMembers);
 }
 
 function printMembers(context: Context, response: MemberListResponse): void {
@@ -50,7 +56,7 @@ function rowsOf({ members }: MemberListResponse): readonly (readonly string[])[]
 }
 
 interface AddOptions extends PeerUrls {
-  readonly learner?: true;
+  readonly learner: boolean;
 }
 
 export function memberAddCommand(): Command {
@@ -58,8 +64,7 @@ export function memberAddCommand(): Command {
     .description("Adds a member into the cluster")
     .argument("[memberName]")
     .option(...peerUrlsFlag)
-    .option("--learner", "indicates if the new member is raft learner")
-    .allowExcessArguments();
+    .option("--learner", "indicates if the new member is raft learner");
 }
 
 export async function memberAdd(context: Context, args: readonly string[], options: AddOptions): Promise<void> {
@@ -71,9 +76,10 @@ export async function memberAdd(context: Context, args: readonly string[], optio
   }
   const peerUrls = peerUrlsOf(options);
   for (const url of peerUrls) checkUrl(url);
-  const response = await context.client().cluster.memberAdd({ peerUrls, isLearner: options.learner === true });
+  const response = await context.client().cluster.memberAdd({ peerUrls, isLearner: options.learner });
   const id = response.member?.id ?? 0n;
-  print(context, MemberAddResponse, response, () => printChange(context, id, "added to", response.header));
+  const what = response.member?.isLearner && context.flags.compat === "3.7" ? "added as learner to" : "added to";
+  printResponse(context, MemberAddResponse, response, () => printChange(context, id, what, response.header));
   if (context.flags.format !== "simple") return;
   const cluster = response.members.flatMap((member) =>
     member.peerUrls.map((url) => `${member.id === id ? name : member.name}=${url}`),
@@ -99,43 +105,51 @@ function checkUrl(text: string): void {
 }
 
 export function memberRemoveCommand(): Command {
-  return new Command("remove")
-    .description("Removes a member from the cluster")
-    .argument("[memberID]")
-    .allowExcessArguments();
+  return new Command("remove").description("Removes a member from the cluster").argument("[memberID]");
 }
 
 export async function memberRemove(context: Context, args: readonly string[]): Promise<void> {
   const id = idOf(args);
   const response = await context.client().cluster.memberRemove(id);
-  print(context, MemberRemoveResponse, response, () => printChange(context, id, "removed from", response.header));
+  printResponse(context, MemberRemoveResponse, response, () =>
+    printChange(context, id, "removed from", response.header),
+  );
 }
 
 export function memberUpdateCommand(): Command {
   return new Command("update")
     .description("Updates a member in the cluster")
     .argument("[memberID]")
-    .option(...peerUrlsFlag)
-    .allowExcessArguments();
+    .option(...peerUrlsFlag);
 }
 
 export async function memberUpdate(context: Context, args: readonly string[], options: PeerUrls): Promise<void> {
   const id = idOf(args);
   const response = await context.client().cluster.memberUpdate(id, peerUrlsOf(options));
-  print(context, MemberUpdateResponse, response, () => printChange(context, id, "updated in", response.header));
+  printResponse(context, MemberUpdateResponse, response, () => printChange(context, id, "updated in", response.header));
 }
 
 export function memberPromoteCommand(): Command {
-  return new Command("promote")
-    .description("Promotes a non-voting member in the cluster")
-    .argument("[memberID]")
-    .allowExcessArguments();
+  return new Command("promote").description("Promotes a non-voting member in the cluster").argument("[memberID]");
 }
 
 export async function memberPromote(context: Context, args: readonly string[]): Promise<void> {
   const id = idOf(args);
   const response = await context.client().cluster.memberPromote(id);
-  print(context, MemberPromoteResponse, response, () => printChange(context, id, "promoted in", response.header));
+  printResponse(context, MemberPromoteResponse, response, () =>
+    printChange(context, id, "promoted in", response.header),
+  );
+}
+
+/** Like `print`, except that etcdctl 3.7 applies `--hex` to the IDs in the JSON of the member commands. */
+function printResponse<Message>(
+  context: Context,
+  codec: MessageCodec<Message>,
+  response: Message,
+  simple: (context: Context, response: Message) => void,
+): void {
+  const hexIds = context.flags.hex && context.flags.compat === "3.7";
+  print(context, codec, response, simple, () => goJson(codec, response, { hexIds }));
 }
 
 function printChange(context: Context, id: bigint, what: string, header: ResponseHeader | null): void {

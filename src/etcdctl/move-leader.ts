@@ -10,8 +10,7 @@ import { parseMemberId } from "./text.ts";
 export function moveLeaderCommand(): Command {
   return new Command("move-leader")
     .description("Transfers leadership to another etcd cluster member.")
-    .argument("[transferee-member-id]")
-    .allowExcessArguments();
+    .argument("[transferee-member-id]");
 }
 
 /** Finds the leader among the endpoints and sends the request to it. */

@@ -1,25 +1,34 @@
 /** Runs an etcdctl command line with real I/O. Used by `etcdctl-ts` and by `etcd-ts snapshot`. */
 
 import { spawn } from "node:child_process";
+import { resolveSrv } from "node:dns/promises";
+import { fstatSync } from "node:fs";
+import { basename } from "node:path";
 import { createInterface } from "node:readline";
 import { Writable } from "node:stream";
+import type { Endpoint } from "../client/endpoints.ts";
 import { nodeClock } from "../env/node/clock.ts";
 import { readClientFiles } from "../env/node/pem.ts";
 import { randomPrng } from "../env/node/random-prng.ts";
 import { nodeStreams } from "../env/node/streams.ts";
-import { tlsStreams } from "../env/node/streams-tls.ts";
+import { contextOptions, type TlsOptions, tlsStreams } from "../env/node/streams-tls.ts";
 import type { StreamNetwork } from "../env/streams.ts";
 import { summaryOfFile } from "../etcd/backup/file.ts";
 import { ExitCode } from "./errors.ts";
 import { run } from "./program.ts";
-import type { TlsFlags } from "./tls.ts";
+import { DEFAULT_TLS, type TlsFlags } from "./tls.ts";
+
+const METRICS_MAX_BYTES = 16 * 1024 * 1024;
 
 /** Runs `argv` as the program `name` and sets `process.exitCode`. */
 export async function runEtcdctl(name: string, argv: readonly string[]): Promise<void> {
   process.exitCode = await run(argv, {
     name,
+    executable: executableName(),
     network: nodeStreams,
     secureNetwork,
+    resolveSrv,
+    readMetrics,
     clock: nodeClock,
     prng: randomPrng(),
     environment: process.env,
@@ -35,28 +44,72 @@ export async function runEtcdctl(name: string, argv: readonly string[]): Promise
     },
     out: (data) => process.stdout.write(data),
     error: (text) => process.stderr.write(`${text}\n`),
+    sharesOutput,
   });
   // An open stdin would keep the process alive after a command failed partway through its input.
   process.stdin.destroy();
 }
 
-export function secureNetwork({ cacert, cert, key, skipVerify }: TlsFlags): StreamNetwork {
-  return tlsStreams({ ...readClientFiles(cacert, cert, key), verifyServer: !skipVerify });
+/** The name of the link that the program was started through, as an installed package has one. */
+function executableName(): string {
+  const name = basename(process.argv[1] ?? "");
+  return /^\w[\w-]*$/.test(name) ? name : "etcdctl-ts";
+}
+
+function sharesOutput(): boolean {
+  const [out, error] = [fstatSync(1, { bigint: true }), fstatSync(2, { bigint: true })];
+  return out.dev === error.dev && out.ino === error.ino;
+}
+
+function tlsOptions({ cacert, cert, key, skipVerify, serverName }: TlsFlags): TlsOptions {
+  return { ...readClientFiles(cacert, cert, key), verifyServer: !skipVerify, ...(serverName !== "" && { serverName }) };
+}
+
+export function secureNetwork(flags: TlsFlags): StreamNetwork {
+  return tlsStreams(tlsOptions(flags));
+}
+
+export async function readMetrics(endpoint: Endpoint, flags: TlsFlags | null, timeoutMs: number): Promise<string> {
+  // Imported lazily, since only one command needs them.
+  const { get } = endpoint.secure ? await import("node:https") : await import("node:http");
+  const tls = endpoint.secure ? tlsOptions(flags ?? DEFAULT_TLS) : null;
+  const secure = tls && { ...contextOptions(tls), rejectUnauthorized: tls.verifyServer, servername: tls.serverName };
+  const { host, port } = endpoint.address;
+  return new Promise<string>((resolve, reject) => {
+    const request = get({ host, port, path: "/metrics", agent: false, ...secure }, (response) => {
+      let text = "";
+      if (response.statusCode !== 200) fail(new Error(`HTTP status ${response.statusCode} from /metrics`));
+      response.setEncoding("latin1").on("error", fail);
+      response.on("end", () => resolve(text));
+      response.on("data", (part: string) => {
+        text += part;
+        if (text.length > METRICS_MAX_BYTES) fail(new Error("the /metrics page is larger than 16 MiB"));
+      });
+    });
+    const fail = (error: Error): void => {
+      reject(error);
+      request.destroy();
+    };
+    const timer = nodeClock.after(timeoutMs, () => fail(new Error("context deadline exceeded")));
+    request.on("error", fail).on("close", () => timer.cancel());
+  });
 }
 
 export function runProgram(
   [program = "", ...args]: readonly string[],
   environment: Readonly<Record<string, string>>,
 ): Promise<number> {
-  return new Promise((resolve) => {
+  const running = new Promise<number>((resolve, reject) => {
     const env = { ...process.env, ...environment };
     const child = spawn(program, args, { stdio: ["ignore", "inherit", "inherit"], env });
-    child.once("error", (error) => {
-      process.stderr.write(`${error.message}\n`);
-      resolve(ExitCode.ERROR);
-    });
+    child.once("error", reject);
     // Killed by a signal: report 128, the base of the shell's 128 + signal convention.
     child.once("exit", (code) => resolve(code ?? ExitCode.BAD_ARGUMENTS));
+  });
+  // `spawn` throws some errors, such as E2BIG for a large value in a variable, and emits the others.
+  return running.catch((error: Error) => {
+    process.stderr.write(`${error.message}\n`);
+    return ExitCode.ERROR;
   });
 }
 

@@ -22,12 +22,13 @@ export function print<Message>(
   codec: MessageCodec<Message>,
   response: Message,
   simple: (context: Context, response: Message) => void,
-  json: (response: Message) => string = (message) => goJson(codec, message),
+  json: (response: Message) => string = (message) =>
+    goJson(codec, message, { protoNames: context.flags.compat === "3.7" }),
 ): void {
   const { format, hex } = context.flags;
   if (format === "json") context.line(json(response));
   else if (format === "protobuf") context.world.out(codec.encode(response));
-  else if (format === "fields") for (const line of fieldLines(codec, response, hex)) context.line(line);
+  else if (format === "fields") context.lines(fieldLines(codec, response, hex));
   else simple(context, response);
 }
 

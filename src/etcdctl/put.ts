@@ -1,16 +1,17 @@
 /** The `put` command. `txn` reuses its flags and its request builder. */
 import { Command } from "commander";
 import { PutRequest, PutResponse } from "../proto/gen/etcdserverpb.ts";
-import { type Context, readAll } from "./context.ts";
+import type { Context } from "./context.ts";
 import { badArguments } from "./errors.ts";
 import { print, printPut } from "./print.ts";
+import { readAll } from "./stdin.ts";
 import { bytesOf, parseLease } from "./text.ts";
 
 export interface PutOptions {
   readonly lease: string;
-  readonly prevKv?: true;
-  readonly ignoreValue?: true;
-  readonly ignoreLease?: true;
+  readonly prevKv: boolean;
+  readonly ignoreValue: boolean;
+  readonly ignoreLease: boolean;
 }
 
 export function putCommand(): Command {
@@ -35,7 +36,7 @@ export async function putRequest(
   missingValue: () => Promise<Uint8Array>,
 ): Promise<PutRequest> {
   const [key, value] = args;
-  const { ignoreValue = false } = options;
+  const { ignoreValue } = options;
   if (key === undefined) throw badArguments("put command needs 1 argument and input from stdin or 2 arguments");
   if (ignoreValue && args.length > 1)
     throw badArguments("put command needs only 1 argument when 'ignore-value' is set");
@@ -46,8 +47,8 @@ export async function putRequest(
     key: bytesOf(key),
     value: given,
     lease,
-    prevKv: options.prevKv ?? false,
+    prevKv: options.prevKv,
     ignoreValue,
-    ignoreLease: options.ignoreLease ?? false,
+    ignoreLease: options.ignoreLease,
   });
 }

@@ -19,9 +19,9 @@ const IGNORED_OPTIONS: readonly Option[] = [
 ];
 
 interface Options {
-  readonly skipHashCheck?: true;
+  readonly skipHashCheck: boolean;
   readonly bumpRevision: string;
-  readonly markCompacted?: true;
+  readonly markCompacted: boolean;
   readonly [serverOption: string]: unknown;
 }
 
@@ -29,7 +29,6 @@ export function snapshotRestoreCommand(): Command {
   const command = new Command("restore")
     .description("Restores an etcd member snapshot to an etcd-ts data directory")
     .argument("[filename]")
-    .allowExcessArguments()
     .option("--skip-hash-check", "Skip the SHA-256 check (required for a file copied from a data directory)")
     .option("--bump-revision <count>", "How much to increase the latest revision after restore", "0")
     .option("--mark-compacted", "Mark that revision as compacted (must be used together with --bump-revision)");
@@ -45,14 +44,14 @@ export async function snapshotRestore(context: Context, args: readonly string[],
     throw badArguments(
       `invalid argument "${options.bumpRevision}" for "--bump-revision" flag: expected a non-negative integer`,
     );
-  if (bumpRevision > 0 !== (options.markCompacted === true))
+  if (bumpRevision > 0 !== options.markCompacted)
     throw badArguments("--mark-compacted required if --bump-revision > 0, and not allowed otherwise");
   const flags = new Map<string, readonly string[]>();
   for (const option of SERVER_OPTIONS) {
     const value = options[option.attributeName()];
     if (typeof value === "string") flags.set(option.name(), [value]);
   }
-  const skipHashCheck = options.skipHashCheck === true;
+  const { skipHashCheck } = options;
   const restoring = context.world.restoreBackup(path, { flags, skipHashCheck, bumpRevision });
   const { dataDir, revision } = await restoring.catch((error: Error) => {
     throw new CommandError(ExitCode.ERROR, error.message);

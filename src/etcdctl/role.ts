@@ -14,12 +14,13 @@ import {
 import type { AddCommand } from "./command.ts";
 import type { Context } from "./context.ts";
 import { badArguments } from "./errors.ts";
+import { fieldLines } from "./fields.ts";
 import { print } from "./print.ts";
 import { bytesOf } from "./text.ts";
 
 interface RangeOptions {
-  readonly prefix?: true;
-  readonly fromKey?: true;
+  readonly prefix: boolean;
+  readonly fromKey: boolean;
 }
 
 const TYPES: Readonly<Record<string, PermissionType>> = {
@@ -116,6 +117,15 @@ function rangeOf([key = "", end]: readonly string[], { prefix, fromKey }: RangeO
 }
 
 export function printRole(context: Context, name: string, response: AuthRoleGetResponse): void {
+  const { format, compat, hex } = context.flags;
+  if (format === "fields" && compat === "3.7") {
+    // etcdctl has two spaces in this one line.
+    context.lines(fieldLines(AuthRoleGetResponse, response, hex).map((line) => line.replace(/^"PermType" :/, "$& ")));
+    return;
+  }
+  // The root role may access all keys without being granted any.
+  const isImplicit = compat === "3.7" && name === "root" && response.perm.length === 0;
+  const everything = { permType: PermissionType.READWRITE, key: new Uint8Array(0), rangeEnd: new Uint8Array(1) };
   print(context, AuthRoleGetResponse, response, () => {
     context.line(`Role ${name}`);
     for (const [title, type] of [
@@ -123,7 +133,7 @@ export function printRole(context: Context, name: string, response: AuthRoleGetR
       ["KV Write:", PermissionType.WRITE],
     ] as const) {
       context.line(title);
-      for (const { permType, ...range } of response.perm)
+      for (const { permType, ...range } of isImplicit ? [everything] : response.perm)
         if (permType === type || permType === PermissionType.READWRITE)
           context.line(
             "\t",

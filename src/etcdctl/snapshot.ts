@@ -4,7 +4,7 @@ import { dirname } from "node:path";
 import { Command } from "commander";
 import { hasSum, TrailingSum } from "../etcd/backup/sum.ts";
 import type { Context } from "./context.ts";
-import { badArguments, CommandError, ExitCode } from "./errors.ts";
+import { badArguments, CommandError, ExitCode, errorText } from "./errors.ts";
 import { printTable } from "./table.ts";
 import { formatSize } from "./text.ts";
 
@@ -12,10 +12,7 @@ import { formatSize } from "./text.ts";
 const FILE_MODE = 0o600;
 
 export function snapshotSaveCommand(): Command {
-  return new Command("save")
-    .description("Stores an etcd node backend snapshot to a given file")
-    .argument("[filename]")
-    .allowExcessArguments();
+  return new Command("save").description("Stores an etcd node backend snapshot to a given file").argument("[filename]");
 }
 
 /**
@@ -29,23 +26,28 @@ export async function snapshotSave(context: Context, args: readonly string[]): P
   if (endpoints.length !== 1)
     throw failed(`snapshot must be requested to one selected node, not multiple [${endpoints.join(" ")}]`);
   const part = `${path}.part`;
+  let version: string;
   try {
     const file = await open(part, "w", FILE_MODE);
-    await receive(context, file).finally(() => file.close());
+    version = await receive(context, file).finally(() => file.close());
     await rename(part, path);
     await syncFolder(dirname(path));
   } catch (error) {
-    throw failed((error as Error).message);
+    throw failed(errorText(error as Error));
   } finally {
     await rm(part, { force: true });
   }
   context.line(`Snapshot saved at ${path}`);
+  if (version !== "" && context.flags.compat === "3.7") context.line(`Server version ${version}`);
 }
 
-async function receive(context: Context, file: FileHandle): Promise<void> {
+/** Returns the snapshot's storage version; "" from a server before 3.6. */
+async function receive(context: Context, file: FileHandle): Promise<string> {
+  let version = "";
   const sha256 = new TrailingSum();
   let size = 0;
-  await context.client().maintenance.snapshot(async (bytes) => {
+  await context.client().maintenance.snapshot(async (bytes, response) => {
+    version = response.version;
     await file.writeFile(bytes);
     sha256.add(bytes);
     size += bytes.length;
@@ -53,6 +55,7 @@ async function receive(context: Context, file: FileHandle): Promise<void> {
   if (!hasSum(size)) throw new Error(`sha256 checksum not found [bytes: ${size}]`);
   if (!sha256.matches()) throw new Error("the snapshot was corrupted in transit: sha256 mismatch");
   await file.sync();
+  return version;
 }
 
 async function syncFolder(path: string): Promise<void> {
@@ -61,10 +64,7 @@ async function syncFolder(path: string): Promise<void> {
 }
 
 export function snapshotStatusCommand(): Command {
-  return new Command("status")
-    .description("Gets backend snapshot status of a given file")
-    .argument("[filename]")
-    .allowExcessArguments();
+  return new Command("status").description("Gets backend snapshot status of a given file").argument("[filename]");
 }
 
 /** Reads a snapshot from this or an earlier version, or the database of a stopped member, from Go etcd or etcd-ts. */

@@ -13,11 +13,14 @@ export function printable(bytes: Uint8Array, hex: boolean): Uint8Array {
   return bytesOf(Array.from(bytes, (byte) => `\\x${byte.toString(16).padStart(2, "0")}`).join(""));
 }
 
-/** Formats a duration under a minute like Go's `time.Duration`. */
+/** Formats a duration like Go's `time.Duration`. */
 export function formatDuration(ms: number): string {
   const digits = (value: number): string => String(Number(value.toFixed(6)));
   if (ms < 1) return `${digits(ms * 1000)}µs`;
-  return ms < 1000 ? `${digits(ms)}ms` : `${digits(ms / 1000)}s`;
+  if (ms < 1000) return `${digits(ms)}ms`;
+  const minutes = Math.floor(ms / 60_000);
+  const hours = minutes < 60 ? "" : `${Math.floor(minutes / 60)}h`;
+  return `${hours}${minutes === 0 ? "" : `${minutes % 60}m`}${digits((ms % 60_000) / 1000)}s`;
 }
 
 /** Formats a size in decimal units, as Go's etcdctl does: "20 kB", "1.2 MB". */
@@ -37,6 +40,13 @@ export function parseInteger(text: string, what: string): number {
   const value = Number(text);
   if (!/^-?\d+$/.test(text) || !Number.isSafeInteger(value))
     throw badArguments(`invalid argument "${text}" for "--${what}" flag: expected an integer`);
+  return value;
+}
+
+/** Parses a flag that is a count or a size. `what` is the flag's name, for the error. */
+export function parseCount(text: string, what: string): number {
+  const value = parseInteger(text, what);
+  if (value < 0) throw badArguments(`invalid argument "${text}" for "--${what}" flag: must not be negative`);
   return value;
 }
 

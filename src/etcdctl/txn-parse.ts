@@ -2,6 +2,7 @@
 import type { Command } from "commander";
 import { type Compared, compare, type Operator, op } from "../client/txn.ts";
 import type { Compare, RequestOp } from "../proto/gen/etcdserverpb.ts";
+import { optionValues, parseWords } from "./command-line.ts";
 import { type DelOptions, delCommand, delRequest } from "./del.ts";
 import { CommandError, ExitCode } from "./errors.ts";
 import { type GetOptions, getCommand, getRequest } from "./get.ts";
@@ -63,14 +64,17 @@ export async function parseOperation(line: string): Promise<RequestOp> {
   }
 }
 
-function parseFlags<Options>(command: Command, words: readonly string[]): { args: string[]; options: Options } {
-  command.exitOverride().configureOutput({ writeErr() {}, writeOut() {} });
+function parseFlags<Options>(
+  command: Command,
+  words: readonly string[],
+): { args: readonly string[]; options: Options } {
   try {
-    command.parse(words, { from: "user" });
+    const line = parseWords(command, words);
+    if (line.wantsHelp) throw invalid("unknown flag: --help");
+    return { args: line.args, options: optionValues<Options>(command, line) };
   } catch (error) {
-    throw invalid(`invalid txn request: ${(error as Error).message.replace(/^error: /, "")}`);
+    throw invalid(`invalid txn request: ${(error as Error).message}`);
   }
-  return { args: command.args, options: command.opts() as Options };
 }
 
 /** Splits a line at spaces. Double quotes allow escapes; single quotes are literal. */

@@ -1,19 +1,19 @@
 /** The `txn` command. */
-import { Command, Option } from "commander";
+import { Command } from "commander";
 import { type Compare, type RequestOp, TxnResponse } from "../proto/gen/etcdserverpb.ts";
-import { type Context, Lines } from "./context.ts";
+import type { Context } from "./context.ts";
 import { print, printTxn } from "./print.ts";
+import { Lines } from "./stdin.ts";
 import { parseCompare, parseOperation } from "./txn-parse.ts";
 
 export interface TxnOptions {
-  readonly interactive?: boolean;
+  readonly interactive: boolean;
 }
 
 export function txnCommand(): Command {
   return new Command("txn")
     .description("Txn processes all the requests in one transaction")
-    .option("-i, --interactive", "Input transaction in interactive mode")
-    .addOption(new Option("--no-interactive").hideHelp());
+    .option("-i, --interactive", "Input transaction in interactive mode");
 }
 
 /**

@@ -1,5 +1,5 @@
 /** The `user` commands. */
-import { Command, Option } from "commander";
+import { Command } from "commander";
 import {
   AuthUserAddResponse,
   AuthUserChangePasswordResponse,
@@ -10,24 +10,21 @@ import {
   AuthUserRevokeRoleResponse,
 } from "../proto/gen/etcdserverpb.ts";
 import type { AddCommand } from "./command.ts";
-import { type Context, readAll } from "./context.ts";
+import type { Context } from "./context.ts";
 import { badArguments } from "./errors.ts";
 import { newPassword } from "./login.ts";
 import { print } from "./print.ts";
 import { printRole } from "./role.ts";
+import { readLine } from "./stdin.ts";
 
 interface PasswordOptions {
-  /** If false, the password is the first word of standard input. */
-  readonly interactive?: boolean;
+  /** If false, the password is the first word of standard input's first line. */
+  readonly interactive: boolean;
 }
 
 interface AddOptions extends PasswordOptions {
   readonly newUserPassword?: string;
-  /**
-   * False with `--no-password`. Any other value comes from the global `--password` flag and is not the new user's
-   * password.
-   */
-  readonly password: unknown;
+  readonly noPassword: boolean;
 }
 
 export function userGroup(add: AddCommand): Command {
@@ -35,9 +32,11 @@ export function userGroup(add: AddCommand): Command {
   const command = (name: string, about: string, usage: string): Command =>
     new Command(name).description(about).argument("[arguments...]", usage);
   const withPasswordFlags = (made: Command): Command =>
-    made
-      .addOption(new Option("--interactive").hideHelp())
-      .option("--no-interactive", "read the password from standard input; the same as --interactive=false");
+    made.option(
+      "--interactive",
+      "prompt for the password; with --interactive=false, read it from standard input",
+      true,
+    );
   add(
     group,
     withPasswordFlags(command("add", "Adds a new user", "<user name or user:password>"))
@@ -63,8 +62,7 @@ export function userGroup(add: AddCommand): Command {
 
 async function addUser(context: Context, args: readonly string[], options: AddOptions): Promise<void> {
   const argument = nameOf(args, "add");
-  const { newUserPassword } = options;
-  const hasNone = options.password === false;
+  const { newUserPassword, noPassword: hasNone } = options;
   const [, user, inline] = /^([^:]*):(.*)$/s.exec(argument) ?? [];
   const name = hasNone || newUserPassword || user === undefined ? argument : user;
   if (name === "") throw badArguments("empty user name is not allowed");
@@ -79,7 +77,7 @@ async function deleteUser(context: Context, args: readonly string[]): Promise<vo
   print(context, AuthUserDeleteResponse, response, () => context.line(`User ${name} deleted`));
 }
 
-async function getUser(context: Context, args: readonly string[], options: { detail?: true }): Promise<void> {
+async function getUser(context: Context, args: readonly string[], options: { detail: boolean }): Promise<void> {
   const name = nameOf(args, "get");
   const { auth } = context.client();
   const response = await auth.user(name);
@@ -124,14 +122,8 @@ async function revokeRole(context: Context, args: readonly string[]): Promise<vo
 }
 
 async function passwordFor({ world }: Context, name: string, { interactive }: PasswordOptions): Promise<string> {
-  if (interactive !== false) return newPassword(name, world);
-  return (
-    /\S*/.exec(
-      Buffer.from(await readAll(world.stdin))
-        .toString()
-        .trimStart(),
-    )?.[0] ?? ""
-  );
+  if (interactive) return newPassword(name, world);
+  return /\S+/.exec(await readLine(world.stdin))?.[0] ?? "";
 }
 
 function nameOf(args: readonly string[], command: string): string {

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { Readable } from "node:stream";
 import { test } from "node:test";
-import { Lines } from "../../src/etcdctl/context.ts";
 import { goString } from "../../src/etcdctl/json.ts";
+import { Lines } from "../../src/etcdctl/stdin.ts";
 import { bytesOf, formatDuration, formatSize, leaseName, parseLease } from "../../src/etcdctl/text.ts";
 import { parseCompare, parseOperation, splitWords } from "../../src/etcdctl/txn-parse.ts";
 

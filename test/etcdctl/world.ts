@@ -1,12 +1,13 @@
 /** Runs etcdctl in the test's process, with captured I/O. */
 import { spawnSync } from "node:child_process";
+import { PassThrough } from "node:stream";
 import { Prng } from "../../src/base/prng.ts";
 import { nodeClock } from "../../src/env/node/clock.ts";
 import { nodeStreams } from "../../src/env/node/streams.ts";
 import { summaryOfFile } from "../../src/etcd/backup/file.ts";
 import { restore } from "../../src/etcd/restore/restore.ts";
 import type { World } from "../../src/etcdctl/context.ts";
-import { secureNetwork } from "../../src/etcdctl/node.ts";
+import { readMetrics, secureNetwork } from "../../src/etcdctl/node.ts";
 import { run } from "../../src/etcdctl/program.ts";
 import { GrpcError } from "../../src/grpc/status.ts";
 
@@ -16,8 +17,66 @@ export interface Result {
   readonly stderr: string;
 }
 
+/** A command that has been started. */
+export interface Running {
+  readonly result: Promise<Result>;
+  /** What it has printed so far. */
+  stdout(): Buffer;
+  /** Its standard input, which stays open until the test ends it. */
+  readonly stdin: PassThrough;
+  /** Has the effect of SIGINT. */
+  interrupt(): void;
+}
+
+/** Starts a command line. The DNS is never queried: without an override, no name has records. */
+export function start(
+  args: readonly string[],
+  environment: Readonly<Record<string, string>>,
+  overrides: Partial<World> = {},
+): Running {
+  const out: Uint8Array[] = [];
+  const stdin = new PassThrough();
+  let stderr = "";
+  let interrupt = (): void => {};
+  const interrupted = new Promise<void>((resolve) => (interrupt = resolve));
+  const exiting = run(args, {
+    name: "etcdctl",
+    executable: "etcdctl-ts",
+    network: nodeStreams,
+    secureNetwork,
+    resolveSrv: (name) => Promise.reject(new Error(`querySrv ENOTFOUND ${name}`)),
+    readMetrics,
+    clock: nodeClock,
+    prng: new Prng(1),
+    environment,
+    stdin,
+    askPassword: async (prompt) => {
+      stderr += prompt;
+      return environment["PASSWORD"] ?? "";
+    },
+    run: async (command, variables) => {
+      const { status, stdout } = spawnSync(command[0] as string, command.slice(1), {
+        env: { ...process.env, ...variables },
+      });
+      out.push(stdout);
+      return status ?? 1;
+    },
+    whenInterrupted: () => interrupted,
+    readBackup: summaryOfFile,
+    restoreBackup: restore,
+    out: (data) => out.push(Buffer.from(data)),
+    error: (text) => {
+      stderr += `${text}\n`;
+    },
+    sharesOutput: () => false,
+    ...overrides,
+  });
+  const stdout = (): Buffer => Buffer.concat(out);
+  return { result: exiting.then((exit) => ({ exit, stdout: String(stdout()), stderr })), stdout, stdin, interrupt };
+}
+
 /** Runs one command line against `endpoint`, which is passed as ETCDCTL_ENDPOINTS. */
-export async function etcdctl(
+export function etcdctl(
   endpoint: string,
   args: readonly string[],
   stdin = "",
@@ -25,38 +84,10 @@ export async function etcdctl(
   readBackup: World["readBackup"] = summaryOfFile,
   interrupted: Promise<void> = new Promise(() => {}),
 ): Promise<Result> {
-  const out: Uint8Array[] = [];
-  let stderr = "";
-  const exit = await run(args, {
-    name: "etcdctl",
-    network: nodeStreams,
-    secureNetwork,
-    clock: nodeClock,
-    prng: new Prng(1),
-    environment: { ETCDCTL_ENDPOINTS: endpoint, ...env },
-    stdin: (async function* () {
-      yield new TextEncoder().encode(stdin);
-    })(),
-    askPassword: async (prompt) => {
-      stderr += prompt;
-      return env["PASSWORD"] ?? "";
-    },
-    run: async (command, environment) => {
-      const { status, stdout } = spawnSync(command[0] as string, command.slice(1), {
-        env: { ...process.env, ...environment },
-      });
-      out.push(stdout);
-      return status ?? 1;
-    },
-    whenInterrupted: () => interrupted,
-    readBackup,
-    restoreBackup: restore,
-    out: (data) => out.push(typeof data === "string" ? new TextEncoder().encode(data) : data.slice()),
-    error: (text) => {
-      stderr += `${text}\n`;
-    },
-  });
-  return { exit, stdout: Buffer.concat(out).toString("utf8"), stderr };
+  const running = start(args, { ETCDCTL_ENDPOINTS: endpoint, ...env }, { readBackup });
+  running.stdin.end(stdin);
+  void interrupted.then(running.interrupt);
+  return running.result;
 }
 
 /**

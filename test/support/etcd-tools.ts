@@ -9,6 +9,7 @@ import { isInstalled } from "./etcd-server.ts";
 const NEWEST = "3.7.3";
 const server = join(cacheFolder(process.env), NEWEST, "etcd");
 const tool = join(cacheFolder(process.env), "..", "etcdutl", NEWEST, "etcdutl");
+const etcdctl = join(cacheFolder(process.env), "..", "etcdctl", NEWEST, "etcdctl");
 
 export interface EtcdRelease {
   readonly title: string;
@@ -29,12 +30,19 @@ export const RELEASES: readonly EtcdRelease[] = [
       !(isInstalled("etcd") && isInstalled("etcdctl")) &&
       "no etcd or no etcdctl on the PATH (Debian packages etcd-server, etcd-client)",
   },
-  { title: `etcd ${NEWEST}`, server, tool, skip: whyNotNewest() },
+  { title: `etcd ${NEWEST}`, server, tool, skip: whyNotNewest(tool) },
 ];
 
-function whyNotNewest(): string | false {
+/** The newest release's server and etcdctl, and the skip reason if one of them is missing. */
+export const NEWEST_ETCDCTL: { readonly server: string; readonly etcdctl: string; readonly skip: string | false } = {
+  server,
+  etcdctl,
+  skip: whyNotNewest(etcdctl),
+};
+
+function whyNotNewest(program: string): string | false {
   if (!existsSync(server)) return `etcd ${NEWEST} is not cached: a run with --target etcd@${NEWEST} builds it`;
-  return !existsSync(tool) && `${tool} is missing: .ci/etcdutl builds it (needs Go)`;
+  return !existsSync(program) && `${program} is missing: .ci/etcd-tools builds it (needs Go)`;
 }
 
 /** Runs a program to completion, asserts that it exits with 0, and returns its stdout. */

@@ -1,0 +1,68 @@
+/** Reads standard input, whole or by lines. */
+import { CommandError, ExitCode } from "./errors.ts";
+
+/** Far above any request that a server accepts, so that a stream without line breaks cannot fill the memory. */
+const LINE_MAX_CHARACTERS = 128 * 1024 * 1024;
+const NEWLINE = 10;
+
+/** All of standard input as bytes. */
+export async function readAll(stdin: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
+  const chunks: Uint8Array[] = [];
+  for await (const chunk of stdin) chunks.push(chunk);
+  return new Uint8Array(Buffer.concat(chunks));
+}
+
+/** The first line without its line break, as soon as it is complete. */
+export async function readLine(stdin: AsyncIterable<Uint8Array>): Promise<string> {
+  const chunks: Uint8Array[] = [];
+  let length = 0;
+  for await (const chunk of stdin) {
+    const end = chunk.indexOf(NEWLINE);
+    chunks.push(end === -1 ? chunk : chunk.subarray(0, end));
+    if (end !== -1) break;
+    length += chunk.length;
+    checkLength(length);
+  }
+  return Buffer.concat(chunks).toString();
+}
+
+/** Reads standard input line by line. As in Go's etcdctl, reading past the end fails the command. */
+export class Lines {
+  readonly #lines: AsyncIterator<string>;
+  readonly #endMessage: string;
+
+  constructor(stdin: AsyncIterable<Uint8Array>, endMessage = "EOF") {
+    this.#lines = splitLines(stdin);
+    this.#endMessage = endMessage;
+  }
+
+  async next(): Promise<string> {
+    const result = await this.#lines.next();
+    if (result.done) throw new CommandError(ExitCode.INVALID_INPUT, this.#endMessage);
+    return result.value;
+  }
+}
+
+async function* splitLines(stdin: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
+  const decoder = new TextDecoder("utf-8", { fatal: true });
+  const decode = (chunk: Uint8Array): string => {
+    try {
+      return decoder.decode(chunk, { stream: true });
+    } catch {
+      throw new CommandError(ExitCode.INVALID_INPUT, "standard input is not UTF-8");
+    }
+  };
+  let rest = "";
+  for await (const chunk of stdin) {
+    const lines = decode(chunk).split("\n");
+    lines[0] = rest + lines[0];
+    rest = lines.pop() as string;
+    yield* lines;
+    checkLength(rest.length);
+  }
+}
+
+function checkLength(length: number): void {
+  if (length > LINE_MAX_CHARACTERS)
+    throw new CommandError(ExitCode.INVALID_INPUT, "a line of standard input is longer than 128 MiB");
+}

@@ -1,0 +1,192 @@
+/** `make-mirror`, `check`, `watch` with a command, and what needs the real executable, against etcd-ts. */
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { mkdtempSync, readdirSync, symlinkSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, before, test } from "node:test";
+import { fileURLToPath } from "node:url";
+import type { EtcdClient } from "../../src/client/client.ts";
+import { op } from "../../src/client/txn.ts";
+import type { World } from "../../src/etcdctl/context.ts";
+import { readMetrics } from "../../src/etcdctl/node.ts";
+import { splitWords } from "../../src/etcdctl/txn-parse.ts";
+import { clientOf } from "../client/member.ts";
+import { eventually, freePorts, ServerProcess } from "../support/etcd-server.ts";
+import { Cleanups } from "../support/owner.ts";
+import { removeOnExit } from "../support/resources.ts";
+import { pemFile } from "../support/tls.ts";
+import { type Result, type Running, start } from "./world.ts";
+
+const cleanups = new Cleanups();
+const folder = mkdtempSync(join(tmpdir(), "faultline-etcdctl-"));
+let source: ServerProcess;
+/** A second cluster, with TLS and authentication. */
+let secured: ServerProcess;
+let client: EtcdClient;
+let closedPort: number;
+
+const CA = `--cacert ${pemFile("ca")}`;
+
+function begin(line: string, overrides: Partial<World> = {}): Running {
+  return start(splitWords(line), /--endpoints|-d /.test(line) ? {} : { ETCDCTL_ENDPOINTS: source.endpoint }, overrides);
+}
+const run = (line: string, overrides: Partial<World> = {}): Promise<Result> => begin(line, overrides).result;
+const asRoot = (line: string): Promise<Result> => run(`--endpoints ${secured.endpoint} ${CA} --user root:pw ${line}`);
+const count = async (prefix: string): Promise<number> =>
+  Number(/"Count" : (\d+)/.exec((await run(`get ${prefix} --prefix --count-only -w fields`)).stdout)?.[1]);
+
+/** Runs a bash script that finds the real executable on its PATH. */
+function bash(script: string): { readonly stdout: string; readonly stderr: string } {
+  const env = { PATH: `${folder}:${process.env["PATH"]}`, ETCDCTL_ENDPOINTS: source.endpoint };
+  return spawnSync("bash", ["--norc", "-c", script], { cwd: folder, env, encoding: "utf8", timeout: 60_000 });
+}
+
+before(async () => {
+  cleanups.after(removeOnExit(folder));
+  symlinkSync(fileURLToPath(new URL("../../src/etcdctl/main.js", import.meta.url)), join(folder, "ctl"));
+  const ports = (await freePorts(cleanups, 6)) as [number, number, number, number, number, number];
+  closedPort = ports[5];
+  source = new ServerProcess(cleanups, { clientPort: ports[0], peerPort: ports[1] });
+  const files = ["", "peer-"].flatMap((kind) => [
+    `--${kind}cert-file=${pemFile("server")}`,
+    `--${kind}key-file=${pemFile("server-key")}`,
+  ]);
+  const flags = [...files, "--bcrypt-cost=4", "--max-txn-ops=2"];
+  secured = new ServerProcess(cleanups, { clientPort: ports[2], peerPort: ports[3], metricsPort: ports[4], secure: true, flags });
+  for (const server of [source, secured]) server.start();
+  await Promise.all([source.ready(), secured.ready()]);
+  client = clientOf([source.endpoint], { timeoutMs: 60_000 });
+  cleanups.after(() => client.close());
+  for (const line of ["user add root:pw", "auth enable"]) assert.equal((await asRoot(line)).exit, 0, line);
+});
+after(() => cleanups.run());
+
+test("make-mirror copies in pages, follows changes, and continues where it was interrupted", async () => {
+  const put = (key: string, value = "v") => op.put({ key: `m/${key}`, value });
+  await client.kv.txn({ success: Array.from({ length: 120 }, (_, i) => put(`${i}`)) });
+  await client.kv.put({ key: "m0", value: "outside" });
+  const line = `make-mirror --prefix m/ --dest-cacert ${pemFile("ca")} --dest-user root:pw ${secured.endpoint}`;
+  const isMirrored = async (): Promise<boolean> =>
+    (await asRoot("get '' --prefix")).stdout === (await run("get m/ --prefix")).stdout;
+  const first = begin(line);
+  await eventually(isMirrored, "the initial copy");
+  const { header } = await client.kv.txn({ success: [put("1", "changed"), op.deleteRange({ key: "m/2" })] });
+  await eventually(isMirrored, "the changes");
+  first.interrupt();
+  const next = (header?.revision ?? 0) + 1;
+  const position = `mirrored up to revision ${next - 1}; continue with --rev=${next}\n`;
+  assert.deepEqual(await first.result, { exit: 0, stdout: "", stderr: position });
+
+  await client.kv.deleteRange({ key: "m/3", rangeEnd: "m/4" });
+  const refused = await run(`${line} --rev=${next}`);
+  assert.deepEqual([refused.exit, refused.stderr], [1, `${position}Error: etcdserver: too many operations in txn request\n`]);
+  const second = begin(`${line} --rev=${next} --max-txn-ops=2`);
+  await eventually(isMirrored, "the deletion, in several transactions");
+  second.interrupt();
+  assert.equal((await second.result).exit, 0);
+});
+
+test("make-mirror refuses to copy its own writes, and keeps the source's credentials to itself", async () => {
+  const loop = await run(`make-mirror --prefix m/ --dest-prefix m/copy/ http://${source.endpoint}`);
+  assert.match(loop.stderr, /the destination is the source/);
+  const anonymous = await asRoot(`make-mirror --prefix m/ --dest-prefix x/ --dest-cacert ${pemFile("ca")} ${secured.endpoint}`);
+  assert.equal(anonymous.stderr, "the initial copy is incomplete (0 keys were copied)\nError: etcdserver: user name is empty\n");
+});
+
+test("check perf deletes its keys when it is interrupted, and gives no verdict", async () => {
+  const perf = begin("check perf --prefix perf/");
+  await eventually(async () => (await count("perf/")) > 0, "the first write");
+  perf.interrupt();
+  const { exit, stdout } = await perf.result;
+  assert.deepEqual([exit, stdout, await count("perf/")], [5, "", 0]);
+});
+
+test("check never takes over a prefix with keys", async () => {
+  await client.kv.put({ key: "mine/1", value: "v" });
+  assert.equal((await run("check datascale --prefix mine/")).exit, 3);
+  assert.equal((await run("check perf --prefix ''")).exit, 128);
+  assert.equal(await count("mine/"), 1);
+});
+
+test("check datascale stops at the first error, and deletes its keys even without a measurement", async () => {
+  const failing = await run("check datascale --max-request-bytes 500");
+  assert.match(failing.stdout, /FAIL: ERROR\(trying to send message larger than max .*\) -> 50\n$/);
+  assert.equal(failing.exit, 1);
+  const counts: number[] = [];
+  const lost = await run("check datascale --prefix scale/ --command-timeout 60s", {
+    async readMetrics(...args) {
+      return counts.push(await count("scale/")) === 1 ? readMetrics(...args) : "";
+    },
+  });
+  assert.match(lost.stdout, /FAIL: Could not read process_resident_memory_bytes after the put operations.\n$/);
+  assert.deepEqual([lost.exit, ...counts, await count("scale/")], [1, 0, 10_000, 0]);
+  assert.match((await asRoot("check datascale --max-request-bytes 500")).stdout, /^Start data scale check/);
+});
+
+test("watch --interactive runs several watches, and reports progress", async () => {
+  const { header } = await client.kv.txn({ success: ["i/1", "i/2"].map((key) => op.put({ key, value: "v" })) });
+  const watch = begin("watch -i");
+  const printed = (text: string) => eventually(() => String(watch.stdout()).includes(text), text);
+  for (const key of ["i/1", "i/2"]) {
+    watch.stdin.write(`watch ${key} --rev ${header?.revision}\n`);
+    await printed(`PUT\n${key}\nv\n`);
+  }
+  watch.stdin.write("progress\n");
+  await printed(`progress notify: ${header?.revision}\n`);
+  watch.stdin.end();
+  assert.equal((await watch.result).exit, 3);
+});
+
+test("watch runs its command without a shell, and ends when that cannot be started", async () => {
+  const { header } = await client.kv.put({ key: "-w", value: "$(touch made); `touch made`\0" });
+  await client.kv.put({ key: "-w", value: "x".repeat(1_100_000) });
+  const watch = `ETCDCTL_WATCH_KEY=-w ctl watch --rev ${header?.revision}`;
+  const script = "console.log(process.argv[1], process.env.ETCD_WATCH_VALUE)";
+  const { stdout, stderr } = bash(`${watch} -- node -e '${script}' '$HOME; touch made' | grep -a HOME`);
+  assert.equal(stdout, '$HOME; touch made "$(touch made); `touch made`\\x00"\n');
+  assert.match(stderr, /^spawn E2BIG\ncommand \["node" .*\] error \(exit status 1\)\n$/);
+  assert.deepEqual(readdirSync(folder), ["ctl"]);
+  // As in release 2d1094b, `--` before the key only ends the flags.
+  await client.kv.compact({ revision: (header?.revision ?? 0) + 1 });
+  assert.match((await run("watch --rev 1 -- -w")).stderr, /has been compacted/);
+});
+
+test("a healthy endpoint is reported on each of the two streams, and once if they are merged", () => {
+  const { stdout, stderr } = bash("ctl endpoint health; ctl endpoint health 2>&1");
+  assert.deepEqual([stdout.match(/is healthy/g)?.length, stderr.match(/is healthy/g)?.length], [2, 1]);
+});
+
+test("the bash script completes the program under its installed name", () => {
+  const { stdout } = bash(`source <(ctl completion bash)
+    COMP_LINE='ctl --endpoints=a:1 get --write-out=j rest' COMP_POINT=37
+    $(complete -p ctl | grep -o '__\\w*'); echo "\${COMPREPLY[@]}"`);
+  assert.equal(stdout, "json\n");
+});
+
+test("a discovered server must have a certificate for the domain, if discovery is secure", async () => {
+  const port = Number(secured.endpoint.split(":")[1]);
+  const resolveSrv = async (name: string) => (name.includes("-ssl") ? [{ name: "127.0.0.1", port, priority: 0 }] : []);
+  const line = `${CA} --user root:pw user list --insecure-discovery=false`;
+  assert.equal((await run(`-d localhost ${line}`, { resolveSrv })).stdout, "root\n");
+  const refused = await run(`-d etcd.test ${line} --command-timeout 1s`, { resolveSrv });
+  assert.deepEqual([refused.exit, refused.stdout], [1, ""]);
+});
+
+test("get --stream joins its chunks, and passes over an endpoint that is down", async () => {
+  const expected = await run("get m/ --prefix -w json");
+  const endpoints = [source.endpoint, `127.0.0.1:${closedPort}`];
+  for (const list of [endpoints, endpoints.toReversed()])
+    assert.deepEqual(await run(`--endpoints ${list} get m/ --prefix -w json --stream`), expected);
+});
+
+test("without --compat, the output of release 2d1094b stays where etcdctl 3.7 has changed it", async () => {
+  const txn = begin("txn -w json");
+  txn.stdin.end("\nput k v\n\n\n");
+  assert.match((await txn.result).stdout, /"Response":\{"ResponsePut":/);
+  assert.match((await run("member list -w json --hex")).stdout, /"ID":\d+,/);
+  assert.deepEqual(await run("del k l"), { exit: 0, stdout: "1\n", stderr: "" });
+  const path = join(folder, "snap.db");
+  assert.match((await asRoot(`snapshot save ${path} --compat 3.7`)).stdout, /\nServer version 3\.7\.0\n$/);
+  assert.equal((await asRoot(`snapshot save ${path}`)).stdout, `Snapshot saved at ${path}\n`);
+});
