@@ -13,7 +13,12 @@ async function simulate(latencyOf: (nowMs: number) => number): Promise<LoadResul
     const ms = latencyOf(clock.nowMs);
     await new Promise<void>((resume) => clock.after(ms, resume));
   };
-  const running = runLoad(clock, { clients: Array(10).fill(write), rate: RATE, durationMs: 10_000, isOver: () => false });
+  const running = runLoad(clock, {
+    clients: Array(10).fill(write),
+    rate: RATE,
+    durationMs: 10_000,
+    isOver: () => false,
+  });
   do await new Promise(setImmediate);
   while (clock.runNext(Number.POSITIVE_INFINITY));
   return running;

@@ -53,7 +53,13 @@ before(async () => {
     `--${kind}key-file=${pemFile("server-key")}`,
   ]);
   const flags = [...files, "--bcrypt-cost=4", "--max-txn-ops=2"];
-  secured = new ServerProcess(cleanups, { clientPort: ports[2], peerPort: ports[3], metricsPort: ports[4], secure: true, flags });
+  secured = new ServerProcess(cleanups, {
+    clientPort: ports[2],
+    peerPort: ports[3],
+    metricsPort: ports[4],
+    secure: true,
+    flags,
+  });
   for (const server of [source, secured]) server.start();
   await Promise.all([source.ready(), secured.ready()]);
   client = clientOf([source.endpoint], { timeoutMs: 60_000 });
@@ -80,7 +86,10 @@ test("make-mirror copies in pages, follows changes, and continues where it was i
 
   await client.kv.deleteRange({ key: "m/3", rangeEnd: "m/4" });
   const refused = await run(`${line} --rev=${next}`);
-  assert.deepEqual([refused.exit, refused.stderr], [1, `${position}Error: etcdserver: too many operations in txn request\n`]);
+  assert.deepEqual(
+    [refused.exit, refused.stderr],
+    [1, `${position}Error: etcdserver: too many operations in txn request\n`],
+  );
   const second = begin(`${line} --rev=${next} --max-txn-ops=2`);
   await eventually(isMirrored, "the deletion, in several transactions");
   second.interrupt();
@@ -90,8 +99,13 @@ test("make-mirror copies in pages, follows changes, and continues where it was i
 test("make-mirror refuses to copy its own writes, and keeps the source's credentials to itself", async () => {
   const loop = await run(`make-mirror --prefix m/ --dest-prefix m/copy/ http://${source.endpoint}`);
   assert.match(loop.stderr, /the destination is the source/);
-  const anonymous = await asRoot(`make-mirror --prefix m/ --dest-prefix x/ --dest-cacert ${pemFile("ca")} ${secured.endpoint}`);
-  assert.equal(anonymous.stderr, "the initial copy is incomplete (0 keys were copied)\nError: etcdserver: user name is empty\n");
+  const anonymous = await asRoot(
+    `make-mirror --prefix m/ --dest-prefix x/ --dest-cacert ${pemFile("ca")} ${secured.endpoint}`,
+  );
+  assert.equal(
+    anonymous.stderr,
+    "the initial copy is incomplete (0 keys were copied)\nError: etcdserver: user name is empty\n",
+  );
 });
 
 test("check perf deletes its keys when it is interrupted, and gives no verdict", async () => {

@@ -27,7 +27,8 @@ test("a full backlog suspends the watch, and an error comes after the events bef
   };
   const seen: unknown[] = [];
   await assert.rejects(async () => {
-    for await (const { events } of pacedWatch({ watch }, WatchCreateRequest.create())) seen.push(events[0]?.kv?.modRevision);
+    for await (const { events } of pacedWatch({ watch }, WatchCreateRequest.create()))
+      seen.push(events[0]?.kv?.modRevision);
   }, /compacted/);
   assert.deepEqual(seen, [5, 6, 7, 8, 9, 10, 11, 12, 13, 14]);
   assert.deepEqual(starts, [0, 9, 13]);

@@ -42,7 +42,7 @@ export const NEWEST_ETCDCTL: { readonly server: string; readonly etcdctl: string
 
 function whyNotNewest(program: string): string | false {
   if (!existsSync(server)) return `etcd ${NEWEST} is not cached: a run with --target etcd@${NEWEST} builds it`;
-  return !existsSync(tool) && `${tool} is missing: .ci/etcd-tools builds it (needs Go)`;
+  return !existsSync(program) && `${program} is missing: .ci/etcd-tools builds it (needs Go)`;
 }
 
 /** Runs a program to completion, asserts that it exits with 0, and returns its stdout. */

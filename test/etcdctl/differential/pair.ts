@@ -80,14 +80,21 @@ export class Pair {
 
   async #run({ server, ids, run }: Side, step: Step): Promise<Result> {
     const variables: Readonly<Record<string, string>> = { ENDPOINT: server.endpoint, PEER: this.#unusedPeerUrl };
-    const line = step.line.replace(/\$([A-Z]+)\b/g, (all, name) => variables[name] ?? ids.get(name)?.toString(16) ?? all);
+    const line = step.line.replace(
+      /\$([A-Z]+)\b/g,
+      (all, name) => variables[name] ?? ids.get(name)?.toString(16) ?? all,
+    );
     const endpoints = line.includes("--endpoints") ? {} : { ETCDCTL_ENDPOINTS: server.endpoint };
     const { exit, stdout, stderr } = await run(splitWords(line), { ...endpoints, ...step.environment }, step);
     if (step.captures !== undefined) ids.set(step.captures, BigInt(`0x${/\b[\da-f]{12,16}\b/.exec(stdout)?.[0]}`));
     if (step.compare === "exit") return { exit, stdout: "", stderr: "" };
     if (step.compare === "measurement") {
-      const topics = stdout.match(/Throughput|Slowest request|Stddev|^(?!PASS|FAIL).*|PASS: Approx.*|FAIL: .*ERROR.*/gm);
-      const named = topics?.map((topic) => topic.replace(/^(Slowest request|Stddev).*/, "$1").replace(/-?[\d.]+/g, "N"));
+      const topics = stdout.match(
+        /Throughput|Slowest request|Stddev|^(?!PASS|FAIL).*|PASS: Approx.*|FAIL: .*ERROR.*/gm,
+      );
+      const named = topics?.map((topic) =>
+        topic.replace(/^(Slowest request|Stddev).*/, "$1").replace(/-?[\d.]+/g, "N"),
+      );
       return { exit: exit <= 1 ? 0 : exit, stdout: String(named), stderr: "" };
     }
     const normalize = (text: string): string => {
@@ -96,7 +103,12 @@ export class Pair {
       for (const [name, id] of ids)
         masked = masked.replace(new RegExp(` *0*${id.toString(16)}`, "g"), ` $${name}`).replaceAll(`${id}`, `#${name}`);
       if (step.compare === "numbers") return masked.replace(/-?\d[\d.]*/g, "N").replace(/([ ─])\1+/g, "$1");
-      return step.compare === "unordered" ? masked.split(/[,[\]{}"=\n]/).sort().join(" ") : masked;
+      return step.compare === "unordered"
+        ? masked
+            .split(/[,[\]{}"=\n]/)
+            .sort()
+            .join(" ")
+        : masked;
     };
     return { exit, stdout: normalize(stdout), stderr: normalize(stderr) };
   }
@@ -113,7 +125,11 @@ const VARYING: readonly (readonly [RegExp, string])[] = [
   [/ +alarm:/g, " alarm:"],
 ];
 
-async function runGo(args: readonly string[], variables: Readonly<Record<string, string>>, step: Step): Promise<Result> {
+async function runGo(
+  args: readonly string[],
+  variables: Readonly<Record<string, string>>,
+  step: Step,
+): Promise<Result> {
   const env = { PATH: process.env["PATH"], ...variables };
   const child = spawn(NEWEST_ETCDCTL.etcdctl, args, { env, timeout: COMMAND_TIMEOUT_MS });
   killOnExit(child);
@@ -125,7 +141,11 @@ async function runGo(args: readonly string[], variables: Readonly<Record<string,
   return { exit, stdout: textOf(stdout), stderr: String(stderr) };
 }
 
-async function runOurs(args: readonly string[], variables: Readonly<Record<string, string>>, step: Step): Promise<Result> {
+async function runOurs(
+  args: readonly string[],
+  variables: Readonly<Record<string, string>>,
+  step: Step,
+): Promise<Result> {
   const running = start(args, { ETCDCTL_COMPAT: "3.7", ...variables });
   running.stdin.write(step.stdin ?? "");
   if (!step.keepsInput) running.stdin.end();

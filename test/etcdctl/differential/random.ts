@@ -48,7 +48,11 @@ function operation(prng: Prng, revision: () => number, isInTxn: boolean): [words
   if (name === "put") return [[name, key, prng.pick(VALUES)], some(prng, ["--prev-kv=true", "--ignore-lease=T"])];
   const end = prng.below(4) === 0 ? [prng.pick(KEYS)] : [];
   const range = end.length > 0 ? [] : [prng.pick(["--prefix=true", "--from-key=1", "--prefix=false"])];
-  if (name === "del") return [[name, key, ...end], [...range, "--range=true", ...some(prng, ["--prev-kv=true"])]];
+  if (name === "del")
+    return [
+      [name, key, ...end],
+      [...range, "--range=true", ...some(prng, ["--prev-kv=true"])],
+    ];
   const flags = [
     `--limit=${prng.below(4)}`,
     `--rev=${revision()}`,
@@ -60,5 +64,8 @@ function operation(prng: Prng, revision: () => number, isInTxn: boolean): [words
     `--${prng.pick(["min", "max"])}-mod-rev ${revision()}`,
     ...(isInTxn ? [] : ["--stream=true"]),
   ];
-  return [[name, key, ...end], [...range, ...some(prng, flags)]];
+  return [
+    [name, key, ...end],
+    [...range, ...some(prng, flags)],
+  ];
 }

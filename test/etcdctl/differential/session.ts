@@ -4,7 +4,8 @@ import type { Step } from "./pair.ts";
 /** The servers' flags: a quota that `alarms` exceeds with one request. */
 export const SESSION_FLAGS: readonly string[] = ["--quota-backend-bytes=1000000"];
 
-const inFormats = (line: string, ...formats: readonly string[]): string[] => formats.map((each) => `${line} -w ${each}`);
+const inFormats = (line: string, ...formats: readonly string[]): string[] =>
+  formats.map((each) => `${line} -w ${each}`);
 const TXN = 'mod("a") > "0"\n\nput t "x y" --prev-kv\nget a --prefix --count-only\ndel b c --range\n\nget a\n\n';
 /** Prints the event's variables, and ends the watch by failing. */
 const SHOW = `-- sh -c 'env | grep ^ETCD_WATCH | sort; exit 3'`;
@@ -43,7 +44,9 @@ export const SESSION: Readonly<Record<string, readonly (Step | string)[]>> = {
     { line: "alarm list extra", compare: "exit" },
   ],
   watches: [
-    ...["simple", "json", "fields", "protobuf"].map((format) => `watch a --prefix --prev-kv --rev 3 -w ${format} ${SHOW}`),
+    ...["simple", "json", "fields", "protobuf"].map(
+      (format) => `watch a --prefix --prev-kv --rev 3 -w ${format} ${SHOW}`,
+    ),
     { line: `watch --rev 3 ${SHOW}`, environment: { ETCDCTL_WATCH_KEY: "a", ETCDCTL_WATCH_RANGE_END: "b" } },
     { line: "watch a", environment: { ETCDCTL_WATCH_KEY: "a" } },
     "watch a --",
@@ -60,7 +63,9 @@ export const SESSION: Readonly<Record<string, readonly (Step | string)[]>> = {
     ...inFormats("endpoint --cluster health", "simple", "json", "fields"),
     { line: "endpoint health -w table", compare: "numbers" },
     "defrag",
-    ...inFormats("endpoint status", "simple", "table", "json", "fields").map((line): Step => ({ line, compare: "numbers" })),
+    ...inFormats("endpoint status", "simple", "table", "json", "fields").map(
+      (line): Step => ({ line, compare: "numbers" }),
+    ),
   ],
   // After `cluster`, because the lease IDs differ between the servers, and so will their hashes.
   leases: [
