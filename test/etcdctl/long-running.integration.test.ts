@@ -43,7 +43,8 @@ function bash(script: string): { readonly stdout: string; readonly stderr: strin
 }
 
 before(async () => {
-  cleanups.after(removeOnExit(folder));
+  const remove = removeOnExit(folder);
+  cleanups.after(async () => remove());
   symlinkSync(fileURLToPath(new URL("../../src/etcdctl/main.js", import.meta.url)), join(folder, "ctl"));
   const ports = (await freePorts(cleanups, 6)) as [number, number, number, number, number, number];
   closedPort = ports[5];
@@ -63,7 +64,7 @@ before(async () => {
   for (const server of [source, secured]) server.start();
   await Promise.all([source.ready(), secured.ready()]);
   client = clientOf([source.endpoint], { timeoutMs: 60_000 });
-  cleanups.after(() => client.close());
+  cleanups.after(async () => client.close());
   for (const line of ["user add root:pw", "auth enable"]) assert.equal((await asRoot(line)).exit, 0, line);
 });
 after(() => cleanups.run());
