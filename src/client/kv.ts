@@ -34,8 +34,9 @@ export class KvClient {
   }
 
   /**
-   * Like `range`, but passes the keys to `take` in chunks, all of one revision. Only the last chunk has `header`, `more`
-   * and `count`. The timeout is for the whole range. Needs etcd 3.7, and supports no sorting and no revision filters.
+   * Like `range`, but passes the keys to `take` in chunks, all of one revision. Only the last chunk has `header`,
+   * `more` and `count`. The timeout is for the whole range. Needs etcd 3.7, and supports neither sorting nor revision
+   * filters.
    */
   async rangeStream(
     request: Input<RangeRequest>,

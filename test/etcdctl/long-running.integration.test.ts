@@ -8,14 +8,14 @@ import { after, before, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import type { EtcdClient } from "../../src/client/client.ts";
 import { op } from "../../src/client/txn.ts";
+import { tlsStreams } from "../../src/env/node/streams-tls.ts";
 import type { World } from "../../src/etcdctl/context.ts";
-import { readMetrics } from "../../src/etcdctl/node.ts";
 import { splitWords } from "../../src/etcdctl/txn-parse.ts";
 import { clientOf } from "../client/member.ts";
 import { eventually, freePorts, ServerProcess } from "../support/etcd-server.ts";
 import { Cleanups } from "../support/owner.ts";
 import { removeOnExit } from "../support/resources.ts";
-import { pemFile } from "../support/tls.ts";
+import { CA as CA_BUNDLE, pemFile } from "../support/tls.ts";
 import { type Result, type Running, start } from "./world.ts";
 
 const cleanups = new Cleanups();
@@ -74,8 +74,16 @@ test("make-mirror copies in pages, follows changes, and continues where it was i
   await client.kv.txn({ success: Array.from({ length: 120 }, (_, i) => put(`${i}`)) });
   await client.kv.put({ key: "m0", value: "outside" });
   const line = `make-mirror --prefix m/ --dest-cacert ${pemFile("ca")} --dest-user root:pw ${secured.endpoint}`;
+  const destination = clientOf([secured.clientUrl], {
+    secureNetwork: tlsStreams({ ca: CA_BUNDLE }),
+    user: { username: "root", password: "pw" },
+    timeoutMs: 60_000,
+  });
+  cleanups.after(async () => destination.close());
+  const contents = async ({ kv }: EtcdClient, key: string, rangeEnd: string): Promise<string> =>
+    String((await kv.range({ key, rangeEnd })).kvs.map((each) => `${each.key}=${each.value}`));
   const isMirrored = async (): Promise<boolean> =>
-    (await asRoot("get '' --prefix")).stdout === (await run("get m/ --prefix")).stdout;
+    (await contents(destination, "\0", "\0")) === (await contents(client, "m/", "m0"));
   const first = begin(line);
   await eventually(isMirrored, "the initial copy");
   const { header } = await client.kv.txn({ success: [put("1", "changed"), op.deleteRange({ key: "m/2" })] });
@@ -109,12 +117,14 @@ test("make-mirror refuses to copy its own writes, and keeps the source's credent
   );
 });
 
-test("check perf deletes its keys when it is interrupted, and gives no verdict", async () => {
-  const perf = begin("check perf --prefix perf/");
-  await eventually(async () => (await count("perf/")) > 0, "the first write");
-  perf.interrupt();
-  const { exit, stdout } = await perf.result;
-  assert.deepEqual([exit, stdout, await count("perf/")], [5, "", 0]);
+test("a check deletes its keys when it is interrupted, and gives no verdict", async () => {
+  for (const name of ["perf", "datascale"]) {
+    const check = begin(`check ${name} --prefix c/ --command-timeout 60s`);
+    await eventually(async () => (await count("c/")) > 0, "the first write");
+    check.interrupt();
+    const { exit, stdout } = await check.result;
+    assert.deepEqual([exit, /PASS|FAIL/.test(stdout), await count("c/")], [5, false, 0], name);
+  }
 });
 
 test("check never takes over a prefix with keys", async () => {
@@ -124,18 +134,13 @@ test("check never takes over a prefix with keys", async () => {
   assert.equal(await count("mine/"), 1);
 });
 
-test("check datascale stops at the first error, and deletes its keys even without a measurement", async () => {
+test("check datascale fails at the first error, or without a measurement", async () => {
   const failing = await run("check datascale --max-request-bytes 500");
   assert.match(failing.stdout, /FAIL: ERROR\(trying to send message larger than max .*\) -> 50\n$/);
   assert.equal(failing.exit, 1);
-  const counts: number[] = [];
-  const lost = await run("check datascale --prefix scale/ --command-timeout 60s", {
-    async readMetrics(...args) {
-      return counts.push(await count("scale/")) === 1 ? readMetrics(...args) : "";
-    },
-  });
-  assert.match(lost.stdout, /FAIL: Could not read process_resident_memory_bytes after the put operations.\n$/);
-  assert.deepEqual([lost.exit, ...counts, await count("scale/")], [1, 0, 10_000, 0]);
+  const unmeasured = await run("check datascale", { readMetrics: async () => "" });
+  assert.match(unmeasured.stdout, /FAIL: Could not read process_resident_memory_bytes before the put operations.\n$/);
+  assert.equal(unmeasured.exit, 1);
   assert.match((await asRoot("check datascale --max-request-bytes 500")).stdout, /^Start data scale check/);
 });
 
