@@ -87,7 +87,9 @@ export function inOrderKey(directory: string, index: number): string {
 }
 
 export function depthOf(key: string): number {
-  return key.split("/").length - 1;
+  let depth = 0;
+  for (let at = key.indexOf("/"); at >= 0; at = key.indexOf("/", at + 1)) depth++;
+  return depth;
 }
 
 /** Whether `key` is a descendant of `directory`. */

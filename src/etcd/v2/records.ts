@@ -93,9 +93,12 @@ function nodeKey({ key, createdIndex }: V2Node): Uint8Array {
   return bytes;
 }
 
+/** Returns the prefix and the index, followed by `extraBytes` that the caller must fill. */
 function indexed(prefix: Buffer, index: number, extraBytes: number): Buffer {
-  const bytes = Buffer.alloc(prefix.length + 8 + extraBytes);
-  bytes.writeBigUInt64BE(BigInt(index), prefix.copy(bytes));
+  const bytes = Buffer.allocUnsafe(prefix.length + 8 + extraBytes);
+  bytes.set(prefix);
+  bytes.writeUInt32BE(Math.floor(index / 2 ** 32), prefix.length);
+  bytes.writeUInt32BE(index % 2 ** 32, prefix.length + 4);
   return bytes;
 }
 

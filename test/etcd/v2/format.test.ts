@@ -12,14 +12,21 @@ const fixture: { entries: string[]; records: Record<string, string> } = JSON.par
   readFileSync("test/etcd/v2/first-format.json", "utf8"),
 );
 
+function keysOf(buckets: MemoryBuckets): readonly string[] {
+  return buckets.range("meta", {}).map(({ key }) => Buffer.from(key).toString("hex"));
+}
+
 test("stored records and replayed entries give the same store", async () => {
   const buckets = new MemoryBuckets();
   for (const [key, value] of Object.entries(fixture.records))
     buckets.put("meta", Buffer.from(key, "hex"), Buffer.from(value, "hex"));
   const [loaded, replayed] = [new V2Store(), new V2Store()];
   await loaded.load(buckets, async () => {});
+  const written = new MemoryBuckets();
+  await replayed.load(written, async () => {});
   for (const entry of fixture.entries)
     replayed.apply(InternalRaftRequest.decode(Buffer.from(entry, "hex")).v2 ?? assert.fail("not a v2 entry"));
+  assert.deepEqual(keysOf(written), keysOf(buckets), "a stored record is found again under its key");
   const file = {
     key: "/d/f",
     value: "\xff",
