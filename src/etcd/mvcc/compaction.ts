@@ -2,7 +2,8 @@
  * MVCC compaction. It takes effect for readers at once: the revision is recorded in `meta`, and older revisions can no
  * longer be read. Obsolete versions are then removed from the index and the storage in bounded steps, by a walk over
  * the keys in order, so no list of versions to keep is needed. A key's versions are removed oldest first, so a crash
- * leaves the readable contents intact, and the walk restarts afterwards.
+ * leaves the readable contents intact, and the walk restarts afterwards. Before the walk, the same steps hash the store
+ * for `CompactionHashes`.
  *
  * A long read pins the versions that are readable when it starts. Earlier compactions remove none of those and keep
  * running, so overlapping readers cannot starve a compaction.
@@ -11,6 +12,7 @@ import { assert } from "../../base/assert.ts";
 import type { Revision } from "../../base/ids.ts";
 import type { BucketReader } from "../backend/backend.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
+import { CompactionHashes } from "./compaction-hashes.ts";
 import type { KeyIndex } from "./key-index.ts";
 import type { Slot } from "./key-table.ts";
 import { mainOf, revisionKey } from "./revision-key.ts";
@@ -27,6 +29,8 @@ export interface StepLimits {
 }
 
 const STEP_LIMITS: StepLimits = { keys: 2000, changes: 250 };
+/** Two, so that a small store is hashed within one step: the second slice finds its end. */
+const HASH_SLICES_PER_STEP = 2;
 const SCHEDULED = Buffer.from("scheduledCompactRev");
 const FINISHED = Buffer.from("finishedCompactRev");
 
@@ -36,6 +40,7 @@ interface Waiter {
 }
 
 export class Compaction {
+  readonly hashes: CompactionHashes = new CompactionHashes();
   /** Called when there is new work for `step`. */
   readonly #onWork: () => void;
   #storage: StoreStorage;
@@ -81,6 +86,9 @@ export class Compaction {
   schedule(revision: Revision, current: Revision): EtcdError | null {
     if (revision <= this.revision) return ETCD_ERRORS.compacted;
     if (revision > current) return ETCD_ERRORS.futureRevision;
+    // As in etcd, a compaction that overlaps the previous one is not hashed. Hashes thus never queue up.
+    if (revision > 0 && this.revision === this.#finished)
+      this.hashes.begin({ storage: this.#storage, index: this.#names, revision, compactedRevision: this.revision });
     this.#scheduled = revision;
     this.#storage.put("meta", SCHEDULED, revisionKey(revision, 0, false));
     // A compaction walk in progress is not interrupted: the walk for the new revision starts after it.
@@ -88,10 +96,15 @@ export class Compaction {
     return null;
   }
 
-  /** Removes one bounded batch of obsolete versions. Returns true if more work remains. */
+  /** Hashes or removes one bounded batch of versions. Returns true if more work remains. */
   step(limits: StepLimits = STEP_LIMITS): boolean {
     this.#isStepScheduled = false;
     if (!this.hasWork) return false;
+    for (let slice = 0; slice < HASH_SLICES_PER_STEP; slice++) this.hashes.advance();
+    if (this.hashes.pendingRevision !== null) {
+      this.#isStepScheduled = true;
+      return true;
+    }
     this.#walk ??= { revision: this.#removable, from: "" };
     if (!this.#advance(this.#walk, limits)) {
       this.#finished = this.#walk.revision;

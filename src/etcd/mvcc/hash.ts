@@ -36,14 +36,20 @@ export type AbortablePause = () => Promise<boolean>;
 const SLICE_KEYS = 5000;
 export const EMPTY_HASH: number = crc32c(Buffer.from(KEY_BUCKET));
 
+/** A hash in progress. Each `next` reads one bounded slice. */
+export type HashSlices = Generator<void, RevisionHash>;
+
 export async function hashOf(state: HashedState, pause: AbortablePause): Promise<RevisionHash | null> {
-  const { storage, index, revision, compactedRevision } = state;
-  let keptAt = compactedRevision;
-  if (compactedRevision > 0) {
-    const isAlive = await isAnyAlive(index, revision, pause);
-    if (isAlive === null) return null;
-    if (isAlive) keptAt = revision;
+  const slices = hashSlices(state);
+  for (;;) {
+    const slice = slices.next();
+    if (slice.done === true) return slice.value;
+    if (!(await pause())) return null;
   }
+}
+
+export function* hashSlices({ storage, index, revision, compactedRevision }: HashedState): HashSlices {
+  const keptAt = compactedRevision > 0 && (yield* isAnyAlive(index, revision)) ? revision : compactedRevision;
   let hash = EMPTY_HASH;
   let from: Uint8Array = new Uint8Array(0);
   const to = revisionKey(revision + 1, 0, false);
@@ -54,7 +60,7 @@ export async function hashOf(state: HashedState, pause: AbortablePause): Promise
     });
     if (last === null) return { hash, compactedRevision, hashRevision: revision };
     from = bytesAfter(last);
-    if (!(await pause())) return null;
+    yield;
   }
 }
 
@@ -67,8 +73,8 @@ function isKept(index: KeyIndex, found: KeyValue, at: Revision): boolean {
   return newest !== null && newest.main === main && newest.sub === subOf(found.key);
 }
 
-/** Whether any key is live at `revision`. Resolves with null if `pause` aborts the search. */
-async function isAnyAlive(index: KeyIndex, revision: Revision, pause: AbortablePause): Promise<boolean | null> {
+/** Whether any key is live at `revision`. Yields between slices. */
+function* isAnyAlive(index: KeyIndex, revision: Revision): Generator<void, boolean> {
   let from: string | null = "";
   while (from !== null) {
     let isAlive = false;
@@ -82,7 +88,7 @@ async function isAnyAlive(index: KeyIndex, revision: Revision, pause: AbortableP
     });
     if (isAlive) return true;
     from = next;
-    if (from !== null && !(await pause())) return null;
+    if (from !== null) yield;
   }
   return false;
 }

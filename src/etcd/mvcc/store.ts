@@ -92,6 +92,7 @@ export class MvccStore implements StoreView {
   detach(): void {
     assert(this.#openEvents.length === 0, "no revision is open when the storage is detached");
     this.#isDetached = true;
+    this.#compaction.hashes.abandon();
     this.#index = new KeyIndex();
     this.#recent = new RecentCache();
     const { sizeBytes, sizeInUseBytes } = this.#storage;
@@ -277,6 +278,10 @@ export class MvccStore implements StoreView {
       // Null means that the store was reloaded meanwhile: start over with the new contents.
       if (found !== null) return found;
     }
+  }
+
+  compactionHash(revision: number, pause: () => Promise<void>): Promise<RevisionHash | null> {
+    return this.#compaction.hashes.at(revision, pause);
   }
 
   pin(): () => void {

@@ -115,6 +115,8 @@ export interface StoreView {
    * with an error if the revision is compacted or in the future.
    */
   hashByRevision(revision: number, pause: () => Promise<void>): Promise<RevisionHash | EtcdError>;
+  /** The result that `hashByRevision` had just before a recent compaction at `revision`, or null if none is kept. */
+  compactionHash(revision: number, pause: () => Promise<void>): Promise<RevisionHash | null>;
   /** Keeps every currently readable version until the returned function is called. Hold it only for a bounded time. */
   pin(): () => void;
 }

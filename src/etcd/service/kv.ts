@@ -42,6 +42,7 @@ import {
   validateTxn,
 } from "../apply/validate.ts";
 import type { Backup } from "../backup/save.ts";
+import type { RevisionHash } from "../mvcc/hash.ts";
 import { ETCD_ERRORS, type EtcdError, isEtcdError } from "../errors.ts";
 import type { DeferredRead, Member, Result } from "../member/member.ts";
 import type { Command } from "../member/proposals.ts";
@@ -208,17 +209,27 @@ export class KvService {
     return this.#write({ alarm: request }, "alarm");
   }
 
-  /** Hashes this member's own data, without consulting its peers. */
+  /** Hashes this member's own data, without consulting its peers. A recent compaction's revision keeps its hash. */
   async hashKv({ revision }: HashKVRequest): Promise<Result<HashKVResponse>> {
-    return (await this.#member.whenServing()) ?? this.hashOwn(revision);
+    const member = this.#member;
+    const error = await member.whenServing();
+    if (error !== null) return error;
+    const kept = await member.store.compactionHash(revision, () => member.pause());
+    return kept === null ? this.hashOwn(revision) : this.#hashResponse(kept);
   }
 
-  /** Like `hashKv`, but does not wait until this member is serving. Used by the corruption check. */
+  /**
+   * Hashes the data as it is stored now, even if this member is not serving yet. The corruption check needs that: a
+   * kept hash would hide later damage, and could not be compared with that of a restarted member.
+   */
   async hashOwn(revision: number): Promise<Result<HashKVResponse>> {
     const member = this.#member;
     const found = await member.store.hashByRevision(revision, () => member.pause());
-    if (isEtcdError(found)) return found;
-    const { hash, compactedRevision, hashRevision } = found;
+    return isEtcdError(found) ? found : this.#hashResponse(found);
+  }
+
+  #hashResponse({ hash, compactedRevision, hashRevision }: RevisionHash): HashKVResponse {
+    const member = this.#member;
     return { header: member.makeHeader(member.store.revision), hash, compactRevision: compactedRevision, hashRevision };
   }
 

@@ -1,5 +1,6 @@
 /** Status, health and metrics queries to a single member. */
 import type { Prng } from "../../base/prng.ts";
+import type { HashKVResponse } from "../../proto/gen/etcdserverpb.ts";
 import { EtcdClient } from "../../client/client.ts";
 import type { Login } from "../../client/login.ts";
 import { nodeClock } from "../../env/node/clock.ts";
@@ -113,15 +114,26 @@ export class MemberProbe {
   /** HashKV at `revision`, together with the compact revision. Both must match between members. */
   async hash(revision: number): Promise<string | null> {
     try {
-      const { hash, compactRevision } = await this.#client.maintenance.hashKv(
-        { revision },
-        { timeoutMs: HASH_TIMEOUT_MS },
-      );
+      const { hash, compactRevision } = await this.#hashKv(revision);
       const compaction = compactRevision > 0 ? `compacted at ${compactRevision}` : "never compacted";
       return `${hash.toString(16).padStart(8, "0")}, ${compaction}`;
     } catch {
       return null;
     }
+  }
+
+  /**
+   * At a compaction's revision, a member repeats the hash from before that compaction, unless it has restarted since.
+   * Revision 0 always hashes the stored data, so it is used if it means the same revision.
+   */
+  async #hashKv(revision: number): Promise<HashKVResponse> {
+    const { maintenance } = this.#client;
+    const options = { timeoutMs: HASH_TIMEOUT_MS };
+    if ((await this.status())?.revision === revision) {
+      const newest = await maintenance.hashKv({ revision: 0 }, options);
+      if (newest.header?.revision === revision) return newest;
+    }
+    return maintenance.hashKv({ revision }, options);
   }
 
   async scrape(timeoutMs: number, signal?: AbortSignal): Promise<Scrape | null> {

@@ -24,6 +24,10 @@ const TRIGGERS: Readonly<Record<string, (client: EtcdClient, url: string) => Pro
   "by a range": (client) => client.kv.range({ key: Buffer.from("k"), rangeEnd: Buffer.from("m") }),
   "while an entry is applied, which gets no result": (client) => client.kv.put({ key: KEY, prevKv: true }),
   "by HashKV": (client) => client.maintenance.hashKv(),
+  "by a compaction": async (client) => {
+    const { header } = await client.maintenance.status();
+    return client.kv.compact({ revision: header?.revision ?? 0, physical: true });
+  },
   "by defragmenting": (client) => client.maintenance.defragment(),
   "by a backup": (client) => client.maintenance.snapshot(async () => {}),
   "by a watcher that catches up": async (_, url) => {

@@ -14,6 +14,7 @@ import { NEWEST } from "../../../src/etcd/mvcc/view.ts";
 import fc from "../../support/fast-check.ts";
 
 const bytes = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text, "latin1"));
+const noPause = async (): Promise<void> => {};
 const ALL = { from: "", to: null };
 
 function storeOf(...keys: readonly string[]): MvccStore {
@@ -148,6 +149,56 @@ test("the hash reflects the time of the call, despite concurrent writes and comp
   assert.deepEqual(during, before);
   assert.equal(store.compactStep(), false);
   assert.deepEqual(await store.hashByRevision(3, async () => {}), ETCD_ERRORS.compacted);
+});
+
+test("the last ten compactions keep the hash that their revision had before", async () => {
+  const store = storeOf(..."abcabcabcabc");
+  const before = [];
+  for (let revision = 2; revision <= 12; revision++) {
+    before.push(await store.hashByRevision(revision, noPause));
+    store.compact(revision);
+    while (store.compactStep()) {}
+  }
+  const kept = await Promise.all(before.map((_, at) => store.compactionHash(at + 2, noPause)));
+  assert.deepEqual(kept, [null, ...before.slice(1)]);
+  assert.equal(await store.compactionHash(13, noPause), null);
+});
+
+test("a compaction hashes in slices before it removes anything, and a reader's pin does not delay the hash", async () => {
+  for (const isPinned of [false, true]) {
+    const store = storeOf(..."ab".repeat(1_000));
+    const before = await store.hashByRevision(2_000, noPause);
+    if (isPinned) store.pin();
+    store.compact(2_000);
+    assert.equal(store.compactStep(), !isPinned);
+    let pauses = 0;
+    const kept = await store.compactionHash(2_000, async () => {
+      pauses++;
+      store.put(bytes("a"), bytes("later"), 0n);
+      store.commit();
+      store.compactStep();
+    });
+    assert.deepEqual(kept, before);
+    assert.ok(pauses > 1);
+  }
+});
+
+test("a compaction keeps no hash if it overlaps another, is at revision 0, or loses its storage", async () => {
+  const buckets = new MemoryBuckets();
+  const store = new MvccStore(buckets);
+  for (let n = 0; n < 4; n++) {
+    store.put(bytes("a"), bytes(String(n)), 0n);
+    store.commit();
+  }
+  for (const revisions of [[0], [2, 3]]) {
+    for (const revision of revisions) assert.equal(store.compact(revision), null);
+    while (store.compactStep()) {}
+  }
+  store.compact(4);
+  await store.load(buckets, { pause: noPause });
+  while (store.compactStep()) {}
+  const kept = await Promise.all([0, 2, 3, 4].map((revision) => store.compactionHash(revision, noPause)));
+  assert.deepEqual(kept.map((hash) => hash?.hashRevision), [undefined, 2, undefined, undefined]);
 });
 
 test("a change superseded within the compacted revision is not reported, before or after its removal", () => {

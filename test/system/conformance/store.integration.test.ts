@@ -8,6 +8,7 @@ import { Prng } from "../../../src/base/prng.ts";
 import { EtcdClient } from "../../../src/client/client.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
+import { MemberProbe } from "../../../src/harness/cluster/probe.ts";
 import { RequestOp } from "../../../src/proto/gen/etcdserverpb.ts";
 import { EventType } from "../../../src/proto/gen/mvccpb.ts";
 import { eventually, freePorts, ServerProcess } from "../../support/etcd-server.ts";
@@ -85,6 +86,35 @@ test("50,000 keys, with updates, deletions, leases and a compaction, are unchang
   server.start();
   await server.ready();
   assert.deepEqual(await observe(clientOf(context, server)), before);
+});
+
+test("HashKV at the revision of a compaction keeps its result until a restart, as in etcd 3.7.5", async (context) => {
+  const [clientPort = 0] = await freePorts(context, 1);
+  const server = new ServerProcess(context, { clientPort, flags: FAST_TIMING });
+  server.start();
+  await server.ready();
+  const client = clientOf(context, server);
+  for (const [key, value] of [["a", "1"], ['bé"', "secret"], ["a", "3"], ["c", "4"]] as const)
+    await client.kv.put({ key: bytes(key), value: bytes(value) });
+  for (const revision of [3, 5]) await client.kv.compact({ revision, physical: true });
+  const results = ({ maintenance }: EtcdClient): Promise<unknown> =>
+    Promise.all(
+      [3, 4, 5, 0, 6].map((revision) =>
+        maintenance.hashKv({ revision }).then(
+          ({ hash, compactRevision, hashRevision }) => [hash, compactRevision, hashRevision],
+          (error: Error) => error.message.replace("etcdserver: mvcc: required revision ", ""),
+        ),
+      ),
+    );
+  const [compacted, future, stored] = ["has been compacted", "is a future revision", [1_325_241_649, 5, 5]];
+  assert.deepEqual(await results(client), [[2_764_878_541, -1, 3], compacted, [1_325_241_649, 3, 5], stored, future]);
+  const probe = new MemberProbe(server.endpoint, new Prng(1));
+  context.after(() => probe.close());
+  assert.match((await probe.hash(5)) ?? "", /compacted at 5$/, "the harness compares the stored data");
+  await server.kill("SIGKILL");
+  server.start();
+  await server.ready();
+  assert.deepEqual(await results(clientOf(context, server)), [compacted, compacted, stored, stored, future]);
 });
 
 interface Seen {

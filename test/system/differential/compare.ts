@@ -12,6 +12,7 @@ import {
   LeaseRevokeRequest,
   PutRequest,
   RangeRequest,
+  type RangeResponse,
 } from "../../../src/proto/gen/etcdserverpb.ts";
 import { Cleanups } from "../../support/owner.ts";
 import { RaisedAlarms } from "./alarms.ts";
@@ -89,8 +90,13 @@ class Servers {
   #targets: readonly Target[] = [];
   readonly #cleanups = new Cleanups();
   #newest = 1;
-  /** Every revision for which a compaction was requested since the servers started. */
-  #compacted = new Set<number>();
+  /** The revisions of all successful compactions. */
+  #compactions = new Set<number>();
+  /**
+   * Compacted revisions for which Go etcd stores a hash that differs from the one before the compaction, whereas
+   * etcd-ts keeps that one: revisions without a live key, and 0, whose empty hash then answers requests for the newest.
+   */
+  #oddHashes = new Set<number>();
   /** The revision of the last successful compaction, or -1 if there was none. */
   #compactedAt = -1;
   /** Revisions in which a key may have been deleted and put again. */
@@ -106,7 +112,8 @@ class Servers {
     await this.end();
     this.#targets = await Promise.all(this.#versions.map((version) => Target.start(version, this.#cleanups)));
     this.#newest = 1;
-    this.#compacted = new Set();
+    this.#compactions = new Set();
+    this.#oddHashes = new Set();
     this.#replaced = new Set();
     this.#compactedAt = -1;
     this.#alarms = new RaisedAlarms();
@@ -129,11 +136,11 @@ class Servers {
   /** Sends the steps to all servers. Returns the first difference, or null. */
   async play(steps: readonly Step[]): Promise<Difference | null> {
     for (const step of steps) {
-      if (this.#isNondeterministic(step) || this.#hitsEtcdBug(step)) continue;
+      if (this.#hitsOddHash(step) || this.#hitsEtcdBug(step)) continue;
       const replies = await this.#sendToAll(step);
       const [ours, ...others] = replies;
       if (ours === undefined) throw new Error("no server");
-      this.#track(step, ours.reply);
+      await this.#track(step, ours.reply);
       for (const other of others) {
         if (!isSame(step, ours.reply, other) && !(await this.#matchesOnRetry(step, ours.reply, other)))
           return { step, replies };
@@ -142,12 +149,8 @@ class Servers {
     return null;
   }
 
-  /**
-   * Go etcd caches the hash that it computes during a compaction, which covers the state before it, and returns that
-   * hash once the background compaction has finished. HashKV at a compacted revision therefore depends on timing.
-   */
-  #isNondeterministic(step: Step): boolean {
-    return step.kind === "hashKv" && this.#compacted.has(resolve(step.request.revision, this.#newest));
+  #hitsOddHash(step: Step): boolean {
+    return step.kind === "hashKv" && this.#oddHashes.has(resolve(step.request.revision, this.#newest));
   }
 
   /**
@@ -170,19 +173,27 @@ class Servers {
     return target !== undefined && isSame(step, ours, { ...other, reply: await target.run(step, this.#newest, ours) });
   }
 
-  #track(step: Step, reply: Reply): void {
+  async #track(step: Step, reply: Reply): Promise<void> {
     if (step.kind === "txn" && mayReplace(step.request)) this.#replaced.add(revisionOf(reply));
-    if (step.kind === "compact") {
+    if (step.kind === "compact" && reply.error === null) {
       const revision = resolve(step.request.revision, this.#newest);
-      this.#compacted.add(revision);
-      if (reply.error === null) this.#compactedAt = revision;
+      this.#compactedAt = revision;
+      this.#compactions.add(revision);
+      if (revision === 0 || !(await this.#hasKeysAt(revision))) this.#oddHashes.add(revision);
     }
     this.#newest = Math.max(this.#newest, revisionOf(reply));
     if (step.kind === "alarm" && reply.error === null) this.#alarms.record(step.request);
   }
 
+  async #hasKeysAt(revision: number): Promise<boolean> {
+    const everything = Uint8Array.of(0);
+    const request = RangeRequest.create({ key: everything, rangeEnd: everything, revision, countOnly: true });
+    const reply = await this.#targets[0]?.run({ kind: "range", request }, this.#newest, null);
+    return (reply?.response as RangeResponse | null)?.count !== 0;
+  }
+
   async #sendToAll(step: Step): Promise<readonly ServerReply[]> {
-    const state = { alarms: this.#alarms, newest: this.#newest, compacted: this.#compactedAt };
+    const state = { alarms: this.#alarms, newest: this.#newest, compacted: this.#compactedAt, compactions: this.#compactions };
     const skipsOld = DIFFERENCES_TO_3_4.some(({ skips }) => skips?.(step, state) === true);
     const first = step.kind === "watch" ? await this.#targets[0]?.run(step, this.#newest, null) : undefined;
     const pending = this.#targets.map(async (target, at): Promise<ServerReply | null> => {

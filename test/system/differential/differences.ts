@@ -16,6 +16,8 @@ export interface ServerState {
   readonly newest: number;
   /** The compacted revision, or -1 if there was no compaction. */
   readonly compacted: number;
+  /** The revisions of all compactions. */
+  readonly compactions: ReadonlySet<number>;
 }
 
 export interface KnownDifference {
@@ -65,6 +67,12 @@ export const DIFFERENCES_TO_3_4: readonly KnownDifference[] = [
     title: "HashKV does not report the revision that it hashed",
     reason: "new in 3.6",
     mask: (step, reply) => without(step.kind === "hashKv", reply, ["hashRevision"]),
+  },
+  {
+    title: "HashKV at the revision of a compaction fails",
+    reason: "3.4.23 does not keep the hashes of recent compactions",
+    skips: (step, { newest, compactions }) =>
+      step.kind === "hashKv" && compactions.has(resolve(step.request.revision, newest)),
   },
   {
     title: "Alarm responses have no header",

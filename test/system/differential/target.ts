@@ -113,6 +113,7 @@ export class Target {
       case "watch":
         return readHistory(this.#channel, step.request.creates, expected, this.version.release === "3.4");
       case "hashKv":
+      case "compact":
       case "alarm":
         return this.#afterCompaction().then(() => this.#unary(step));
       default:
@@ -124,7 +125,7 @@ export class Target {
    * Waits for any running compaction. When no key is live, etcd's hash includes revisions that a compaction has yet to
    * remove; before 3.4.30 it does so for up to 100 ms longer, because deleted rows stay readable until the next commit.
    * A physical compaction that is rejected returns only after both. A CORRUPT alarm would reject it earlier, so this
-   * also runs before alarm requests.
+   * also runs before alarm requests. It runs before compactions too, because one that overlaps another keeps no hash.
    */
   #afterCompaction(): Promise<unknown> {
     const invalid = CompactionRequest.create({ revision: -1, physical: true });
