@@ -363,6 +363,12 @@ export interface StoreEvent {
   readonly previous: StoredKeyValue | null;
 }
 
+/** A token bucket's refill rate and size, in requests. */
+export interface RateLimit {
+  readonly perSecond: number;
+  readonly burst: number;
+}
+
 /** How much history auto-compaction retains: a duration or a number of revisions. */
 export type Retention =
   | { readonly kind: "time"; readonly ms: number }

@@ -1,31 +1,25 @@
-/** The transport-independent part of serving one connection's calls: handlers, deadlines, metrics and statuses. */
-import { CodecError, type Method, type Pieces } from "../base/codec.ts";
+/** The transport-independent part of serving one connection's calls: interceptors, handlers, deadlines and statuses. */
+import { CodecError, type Pieces } from "../base/codec.ts";
 import type { Clock } from "../env/clock.ts";
 import type { Trace } from "../env/trace.ts";
 import type { Deadlines } from "./deadlines.ts";
 import { DeferredResponses, type DeferredResponsesOwner, type ResponseBudget } from "./deferred-responses.ts";
 import type { ErrorReporter } from "./error-reporter.ts";
 import type { RequestHead } from "./heads.ts";
+import type { Refusal } from "./interceptors.ts";
 import { MESSAGE_MAX_BYTES } from "./messages.ts";
-import type { CallOwner, Route, ServerRpc } from "./server-call.ts";
+import { type CallOwner, NOT_ADMITTED, type Route, type ServerRpc } from "./server-call.ts";
 import { GrpcError, StatusCode } from "./status.ts";
 
 /** Placeholder for a request that was already passed to its stream handler. */
 const HANDED_OVER = new Uint8Array(0);
+/** Stands for the client's half-close in a stream's backlog. */
+const HALF_CLOSE = new Uint8Array(0);
+/** Approximate heap overhead of a message in a backlog. */
+const BACKLOG_ENTRY_BYTES = 128;
 
-export interface SlowCalls {
-  /** Calls that take longer than this are reported. */
-  readonly thresholdMs: number;
-  report(call: SlowCall): void;
-}
-
-export interface SlowCall {
-  readonly path: string;
-  /** "host:port" of the client. */
-  readonly remote: string;
-  readonly tookMs: number;
-  readonly requestBytes: number;
-}
+type UnaryRoute = Route & { kind: "unary" };
+type StreamRoute = Route & { kind: "stream" };
 
 export interface CallRunnerOptions {
   readonly trace: Trace;
@@ -38,13 +32,9 @@ export interface CallRunnerOptions {
   readonly maxConcurrentStreams: number;
   /**
    * Limit on unsent response bytes over all streams. Above it, deferred responses wait and new calls are refused. The
-   * same limit applies to a single stream's queue and to the total of incomplete requests.
+   * same limit applies to a single stream's queue, to the total of incomplete requests, and to that of the backlogs.
    */
   readonly connectionQueueBytes: number;
-  /** Receives each call's duration. If null, durations are not measured. */
-  readonly callEnded: ((method: Method<unknown, unknown>, seconds: number) => void) | null;
-  /** If null, slow calls are not reported. */
-  readonly slowCalls: SlowCalls | null;
 }
 
 export abstract class CallRunner implements CallOwner, DeferredResponsesOwner {
@@ -52,6 +42,7 @@ export abstract class CallRunner implements CallOwner, DeferredResponsesOwner {
   readonly commonName: string | null;
   protected readonly options: CallRunnerOptions;
   protected readonly deferred: DeferredResponses;
+  #backlogBytes = 0;
 
   constructor(remote: string, commonName: string | null, options: CallRunnerOptions) {
     this.remote = remote;
@@ -81,11 +72,57 @@ export abstract class CallRunner implements CallOwner, DeferredResponsesOwner {
       return;
     }
     call.route = route;
-    route.counts.started++;
-    if (this.options.callEnded !== null) call.startedMs = this.options.clock.monotonicMs();
     // The deadline also covers the time the request body takes to arrive.
     if (head.timeoutMs !== null) this.options.deadlines.add(call, head.timeoutMs);
-    if (route.kind === "stream") this.run(call, () => route.handler(call));
+    const failure = route.chain.started(call);
+    if (failure !== null) this.finish(call, failure);
+    else if (route.kind === "stream") this.#admitStream(call, route);
+  }
+
+  #admit(call: ServerRpc, route: Route, request: unknown): Refusal | Promise<Refusal> {
+    call.admittedMs = this.options.clock.monotonicMs();
+    return route.chain.admit(call, request);
+  }
+
+  #admitStream(call: ServerRpc, route: StreamRoute): void {
+    const refusal = this.#admit(call, route, null);
+    if (!(refusal instanceof Promise)) {
+      this.#runStream(call, route, refusal);
+      return;
+    }
+    call.backlog = [];
+    call.pause();
+    call.guard(refusal.then((decided) => this.#runStream(call, route, decided)));
+  }
+
+  #runStream(call: ServerRpc, route: StreamRoute, refusal: Refusal): void {
+    if (refusal !== null) this.finish(call, refusal);
+    if (call.finished) return;
+    if (call.backlog !== null) call.resume();
+    const backlog = this.#takeBacklog(call);
+    this.run(call, () => {
+      route.handler(call);
+      for (const bytes of backlog) {
+        if (call.finished) break;
+        if (bytes === HALF_CLOSE) call.handler?.ended();
+        else call.handler?.message(this.#decode(call, route, bytes));
+      }
+    });
+  }
+
+  /** Flow control does not bound the backlogs, because a client can open many streams and compress its messages. */
+  #addToBacklog(backlog: Uint8Array[], bytes: Uint8Array): void {
+    backlog.push(bytes);
+    this.#backlogBytes += bytes.length + BACKLOG_ENTRY_BYTES;
+    if (this.#backlogBytes > this.options.connectionQueueBytes)
+      throw new GrpcError(StatusCode.RESOURCE_EXHAUSTED, "too many waiting requests");
+  }
+
+  #takeBacklog(call: ServerRpc): readonly Uint8Array[] {
+    const backlog = call.backlog ?? [];
+    call.backlog = null;
+    for (const bytes of backlog) this.#backlogBytes -= bytes.length + BACKLOG_ENTRY_BYTES;
+    return backlog;
   }
 
   /** Handles one complete request message. Not used for a unary request that arrived in a single frame. */
@@ -96,12 +133,13 @@ export abstract class CallRunner implements CallOwner, DeferredResponsesOwner {
       if (call.request !== null) throw new GrpcError(StatusCode.INTERNAL, "more than one request message");
       call.request = route.kind === "unary" ? bytes : HANDED_OVER;
     }
-    if (route.kind === "stream") call.handler?.message(this.#decode(route, bytes));
+    if (call.backlog !== null) this.#addToBacklog(call.backlog, bytes);
+    else if (route.kind === "stream") call.handler?.message(this.#decode(call, route, bytes));
   }
 
-  #decode(route: Route, bytes: Uint8Array): unknown {
-    route.counts.receivedMessages++;
-    route.counts.receivedBytes += bytes.length;
+  #decode(call: ServerRpc, route: Route, bytes: Uint8Array): unknown {
+    const failure = route.chain.received(call, bytes.length);
+    if (failure !== null) throw failure;
     try {
       return route.method.request.decode(bytes);
     } catch (error) {
@@ -112,19 +150,25 @@ export abstract class CallRunner implements CallOwner, DeferredResponsesOwner {
 
   /** Called when the client has half-closed the call. */
   requestsEnded(call: ServerRpc): void {
-    const { route, handler } = call;
+    const { route, handler, backlog } = call;
     if (call.finished || route === null) return;
     if (!route.method.requestStream && call.request === null)
       this.abort(call, new GrpcError(StatusCode.INTERNAL, "the request message is missing"));
     else if (route.kind === "unary") this.#runUnary(call, route);
+    else if (backlog !== null) this.run(call, () => this.#addToBacklog(backlog, HALF_CLOSE));
     else if (handler !== null) this.run(call, () => handler.ended());
   }
 
-  #runUnary(call: ServerRpc, route: Route & { kind: "unary" }): void {
+  #runUnary(call: ServerRpc, route: UnaryRoute): void {
     let response: unknown;
     try {
-      response = route.handler(this.#decode(route, call.request as Uint8Array), call);
+      const request = this.#decode(call, route, call.request as Uint8Array);
       call.request = null;
+      const refusal = this.#admit(call, route, request);
+      response =
+        refusal instanceof Promise
+          ? refusal.then((decided) => this.#handleUnary(call, route, request, decided))
+          : this.#handleUnary(call, route, request, refusal);
       if (!(response instanceof Promise)) {
         this.#respond(call, route, response);
         return;
@@ -133,12 +177,16 @@ export abstract class CallRunner implements CallOwner, DeferredResponsesOwner {
       this.fail(call, error);
       return;
     }
-    // Only asynchronous responses can be slow, so the synchronous fast path does not read the clock.
-    if (this.options.slowCalls !== null) call.deferredAtMs = this.options.clock.monotonicMs();
     response.then(
       (result) => this.deferred.add(call, result),
       (error) => this.fail(call, error),
     );
+  }
+
+  /** Returns the handler's result, or null if the call has ended instead. */
+  #handleUnary(call: ServerRpc, route: UnaryRoute, request: unknown, refusal: Refusal): unknown {
+    if (refusal !== null) this.finish(call, refusal);
+    return call.finished ? null : route.handler(request, call);
   }
 
   whenWritable(call: ServerRpc, action: () => void): void {
@@ -155,8 +203,8 @@ export abstract class CallRunner implements CallOwner, DeferredResponsesOwner {
     if (call.finished) return;
     const { response: codec } = route.method;
     const message = codec.pieces?.(response) ?? null;
-    if (message === null) this.sendResponse(call, codec.encode(response));
-    else this.sendPieces(call, checkSize(message));
+    if (message === null) this.sendResponse(call, codec.encode(response), response);
+    else this.sendPieces(call, checkSize(message), response);
     this.finish(call, null);
   }
 
@@ -179,16 +227,20 @@ export abstract class CallRunner implements CallOwner, DeferredResponsesOwner {
     if (call.handler !== null && !call.cancelled) this.cancel(call);
   }
 
-  sendResponse(call: ServerRpc, bytes: Uint8Array): boolean {
-    if (call.detached) return true;
-    countSent(call, bytes.length);
-    return this.#checkOverflow(call, this.transmit(call, bytes));
+  sendResponse(call: ServerRpc, bytes: Uint8Array, response: unknown): boolean {
+    return !this.#maySend(call, bytes.length, response) || this.#checkOverflow(call, this.transmit(call, bytes));
   }
 
-  sendPieces(call: ServerRpc, message: Pieces): boolean {
-    if (call.detached) return true;
-    countSent(call, message.length);
+  sendPieces(call: ServerRpc, message: Pieces, response: unknown): boolean {
+    if (!this.#maySend(call, message.length, response)) return true;
     return this.#checkOverflow(call, this.transmitPieces(call, message));
+  }
+
+  #maySend(call: ServerRpc, bytes: number, response: unknown): boolean {
+    if (call.detached) return false;
+    const failure = call.route?.chain.sent(call, bytes, response) ?? null;
+    if (failure !== null) this.abort(call, failure);
+    return !call.finished;
   }
 
   #checkOverflow(call: ServerRpc, more: boolean): boolean {
@@ -204,22 +256,17 @@ export abstract class CallRunner implements CallOwner, DeferredResponsesOwner {
   /** Ends a call with a status. Does nothing if the call has already ended. */
   finish(call: ServerRpc, error: GrpcError | null): void {
     if (call.finished) return;
-    this.#count(call, error?.code ?? StatusCode.OK);
-    call.finished = true;
-    call.error = error;
-    this.options.deadlines.remove(call);
+    call.error = this.#end(call, error?.code ?? StatusCode.OK) ?? error;
     if (!call.detached) this.transmitStatus(call);
   }
 
-  #count({ route, startedMs, deferredAtMs, bodyBytes: requestBytes }: ServerRpc, code: number): void {
-    if (route === null) return;
-    route.counts.ended[code] = (route.counts.ended[code] ?? 0) + 1;
-    const { callEnded, slowCalls, clock } = this.options;
-    callEnded?.(route.method, (clock.monotonicMs() - startedMs) / 1000);
-    if (slowCalls === null || deferredAtMs === 0) return;
-    const tookMs = clock.monotonicMs() - deferredAtMs;
-    const { path } = route.method;
-    if (tookMs > slowCalls.thresholdMs) slowCalls.report({ path, remote: this.remote, tookMs, requestBytes });
+  /** Marks the call as finished and tells the interceptors. Returns the status that replaces `code`, if one failed. */
+  #end(call: ServerRpc, code: number): Refusal {
+    call.finished = true;
+    this.options.deadlines.remove(call);
+    if (call.backlog !== null) this.#takeBacklog(call);
+    const durationMs = call.admittedMs === NOT_ADMITTED ? 0 : this.options.clock.monotonicMs() - call.admittedMs;
+    return call.route?.chain.ended(call, code, durationMs) ?? null;
   }
 
   drained(call: ServerRpc): void {
@@ -240,21 +287,13 @@ export abstract class CallRunner implements CallOwner, DeferredResponsesOwner {
   /** Marks the call as cancelled and notifies its handler and listeners, once. */
   cancel(call: ServerRpc): void {
     if (call.cancelled) return;
-    if (!call.finished) this.#count(call, StatusCode.CANCELLED);
     call.cancelled = true;
-    call.finished = true;
-    this.options.deadlines.remove(call);
+    if (!call.finished) this.#end(call, StatusCode.CANCELLED);
     const handler = call.handler;
     call.handler = null;
     if (handler !== null) this.run(call, () => handler.cancelled());
     for (const waiter of call.cancelListeners ?? []) this.run(call, waiter);
   }
-}
-
-function countSent({ route }: ServerRpc, bytes: number): void {
-  if (route === null) return;
-  route.counts.sentMessages++;
-  route.counts.sentBytes += bytes;
 }
 
 /** Throws RESOURCE_EXHAUSTED with etcd's error text if the message exceeds the maximum size. */

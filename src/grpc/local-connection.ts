@@ -1,7 +1,7 @@
 /**
  * In-process gRPC calls on behalf of one client connection of another protocol (the JSON gateway). They use the same
- * handlers, metrics, deadlines and per-connection limits as HTTP/2 calls. Responses are not copied: the caller pulls
- * them, still encoded, as fast as its own client reads.
+ * interceptors, handlers, deadlines and per-connection limits as HTTP/2 calls. Responses are not copied: the caller
+ * pulls them, still encoded, as fast as its own client reads.
  */
 import type { Method, Pieces } from "../base/codec.ts";
 import { Queue } from "../base/queue.ts";

@@ -1,9 +1,9 @@
 /** The server side of a single gRPC call: the interfaces that handlers use, and its per-call state. */
 import type { Method, Pieces } from "../base/codec.ts";
 import type { BodyBuffer } from "./body-buffer.ts";
-import type { CallCounts } from "./call-counts.ts";
 import type { RequestHead } from "./heads.ts";
 import { Http2Stream } from "./http2-stream.ts";
+import type { InterceptedCall, InterceptorChain } from "./interceptors.ts";
 import type { MessageReader, MessageSink } from "./messages.ts";
 import { GrpcError, StatusCode } from "./status.ts";
 
@@ -76,13 +76,13 @@ export type Route =
   | {
       readonly kind: "unary";
       readonly method: Method<unknown, unknown>;
-      readonly counts: CallCounts;
+      readonly chain: InterceptorChain;
       readonly handler: UnaryHandler<unknown, unknown>;
     }
   | {
       readonly kind: "stream";
       readonly method: Method<unknown, unknown>;
-      readonly counts: CallCounts;
+      readonly chain: InterceptorChain;
       readonly handler: (stream: ServerStream<unknown, unknown>) => void;
     };
 
@@ -90,8 +90,8 @@ export type Route =
 export interface CallOwner {
   readonly remote: string;
   readonly commonName: string | null;
-  sendResponse(call: ServerRpc, bytes: Uint8Array): boolean;
-  sendPieces(call: ServerRpc, message: Pieces): boolean;
+  sendResponse(call: ServerRpc, bytes: Uint8Array, response: unknown): boolean;
+  sendPieces(call: ServerRpc, message: Pieces, response: unknown): boolean;
   finish(call: ServerRpc, error: GrpcError | null): void;
   received(call: ServerRpc, bytes: Uint8Array): void;
   resumeCredit(call: ServerRpc): void;
@@ -101,10 +101,11 @@ export interface CallOwner {
   fail(call: ServerRpc, error: unknown): void;
 }
 
+export const NOT_ADMITTED: number = Number.NEGATIVE_INFINITY;
 const NO_METADATA: ReadonlyMap<string, string> = new Map();
 
 /** One server call: both the HTTP/2 stream and the context passed to its handler. */
-export class ServerRpc extends Http2Stream implements ServerStream<unknown, unknown>, MessageSink {
+export class ServerRpc extends Http2Stream implements ServerStream<unknown, unknown>, InterceptedCall, MessageSink {
   readonly owner: CallOwner;
   head: RequestHead | null = null;
   route: Route | null = null;
@@ -121,13 +122,11 @@ export class ServerRpc extends Http2Stream implements ServerStream<unknown, unkn
   reader: MessageReader | null = null;
   /** Body bytes received so far, checked against content-length. */
   bodyBytes = 0;
-  /** Monotonic start time. Set only if call durations are measured. */
-  startedMs = 0;
-  /**
-   * Monotonic time at which the handler returned a promise. 0 if it responded synchronously or slow calls are not
-   * reported.
-   */
-  deferredAtMs = 0;
+  user = "";
+  /** Monotonic time at which the interceptors were asked to admit the call. */
+  admittedMs: number = NOT_ADMITTED;
+  /** What a stream has received while an interceptor is still deciding on it. Null at any other time. */
+  backlog: Uint8Array[] | null = null;
   /** Bytes of this call's incomplete request that count against the connection's limit. */
   heldBytes = 0;
   /** The body of a plain HTTP request. */
@@ -176,7 +175,7 @@ export class ServerRpc extends Http2Stream implements ServerStream<unknown, unkn
   send(message: unknown): boolean {
     if (this.finished || this.route === null) return true;
     try {
-      return this.owner.sendResponse(this, this.route.method.response.encode(message));
+      return this.owner.sendResponse(this, this.route.method.response.encode(message), message);
     } catch (error) {
       // Fail only this call instead of throwing: `send` may run in the member's main loop, which must not crash.
       this.owner.fail(this, error);
@@ -185,7 +184,7 @@ export class ServerRpc extends Http2Stream implements ServerStream<unknown, unkn
   }
 
   sendEncoded(message: Pieces): boolean {
-    return this.finished ? true : this.owner.sendPieces(this, message);
+    return this.finished ? true : this.owner.sendPieces(this, message, null);
   }
 
   whenWritable(action: () => void): void {

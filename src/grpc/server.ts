@@ -4,18 +4,16 @@ import type { Method } from "../base/codec.ts";
 import type { Clock } from "../env/clock.ts";
 import type { ByteStream, StreamHandler } from "../env/streams.ts";
 import type { Trace } from "../env/trace.ts";
-import { CallCounts } from "./call-counts.ts";
-import type { SlowCalls } from "./call-runner.ts";
 import { Deadlines, Expiring } from "./deadlines.ts";
 import { ResponseBudget } from "./deferred-responses.ts";
 import { ErrorReporter } from "./error-reporter.ts";
 import { PREFACE } from "./frames.ts";
 import { Http1Connection, type Http1Handler } from "./http1.ts";
+import { type Interceptor, InterceptorChain } from "./interceptors.ts";
 import { LocalConnection } from "./local-connection.ts";
 import type { Route, ServerStream, UnaryHandler } from "./server-call.ts";
 import { type Gunzip, ServerConnection, type ServerConnectionOptions } from "./server-connection.ts";
 
-export type { SlowCall, SlowCalls } from "./call-runner.ts";
 export type { ServerCall, ServerStream, ServerStreamHandler, UnaryHandler } from "./server-call.ts";
 
 export interface GrpcServerOptions {
@@ -50,10 +48,8 @@ export interface GrpcServerOptions {
    * the client's own PINGs are stuck behind a large upload. Default: off.
    */
   readonly pingWhileReceivingMs?: number;
-  /** Receives the duration of each call. Default: calls are not timed. */
-  readonly callEnded?: (method: Method<unknown, unknown>, seconds: number) => void;
-  /** Reports slow unary calls. Default: off. */
-  readonly slowCalls?: SlowCalls;
+  /** Applied to the calls of every registered method, in this order. Default: none. */
+  readonly interceptors?: readonly Interceptor[];
 }
 
 /** Timeout for a new connection's first complete request (HTTP/1.1) or SETTINGS frame (HTTP/2). */
@@ -72,6 +68,7 @@ export class GrpcServer {
   readonly #options: GrpcServerOptions;
   readonly #routes = new Map<string, Route>();
   readonly #accepted = new Set<AcceptedConnection>();
+  readonly #reporter: ErrorReporter;
   readonly #deadlines: Deadlines;
   readonly #responseBudget: ResponseBudget;
   #http1: Http1Handler | null = null;
@@ -81,6 +78,7 @@ export class GrpcServer {
 
   constructor(options: GrpcServerOptions) {
     this.#options = options;
+    this.#reporter = new ErrorReporter(options.trace, options.survivesAssertions ?? false);
     this.#deadlines = new Deadlines(options.clock);
     this.#responseBudget = new ResponseBudget(options.clock);
   }
@@ -93,7 +91,7 @@ export class GrpcServer {
     assert(!method.requestStream && !method.responseStream, "a unary method", { path: method.path });
     this.#register({
       kind: "unary",
-      ...countedMethod(method),
+      ...this.#routeTo(method),
       handler: handler as UnaryHandler<unknown, unknown>,
     });
   }
@@ -106,7 +104,7 @@ export class GrpcServer {
     assert(method.requestStream || method.responseStream, "a streaming method", { path: method.path });
     this.#register({
       kind: "stream",
-      ...countedMethod(method),
+      ...this.#routeTo(method),
       handler: handler as (stream: ServerStream<unknown, unknown>) => void,
     });
   }
@@ -116,9 +114,9 @@ export class GrpcServer {
     this.#routes.set(route.method.path, route);
   }
 
-  /** The call counters of every registered method. */
-  get calls(): readonly Readonly<CallCounts>[] {
-    return [...this.#routes.values()].map(({ counts }) => counts);
+  #routeTo<Request, Response>(method: Method<Request, Response>): Pick<Route, "method" | "chain"> {
+    const served = method as Method<unknown, unknown>;
+    return { method: served, chain: new InterceptorChain(served, this.#options.interceptors ?? [], this.#reporter) };
   }
 
   /** Registers the handler for non-gRPC requests. Without one, they get 404 (HTTP/1.1) or 415 (HTTP/2). */
@@ -157,7 +155,7 @@ export class GrpcServer {
     const maxRequestBytes = options.maxRequestBytes ?? 4 * 1024 * 1024;
     return {
       trace: options.trace,
-      reporter: new ErrorReporter(options.trace, options.survivesAssertions ?? false),
+      reporter: this.#reporter,
       clock: options.clock,
       deadlines: this.#deadlines,
       responseBudget: this.#responseBudget,
@@ -171,8 +169,6 @@ export class GrpcServer {
       connectionQueueBytes: options.connectionQueueBytes ?? 64 * 1024 * 1024,
       minPingIntervalMs: options.minPingIntervalMs,
       pingWhileReceivingMs: options.pingWhileReceivingMs,
-      callEnded: options.callEnded ?? null,
-      slowCalls: options.slowCalls ?? null,
     };
   }
 
@@ -202,11 +198,6 @@ export class GrpcServer {
     }
     this.#deadlines.close();
   }
-}
-
-function countedMethod<Request, Response>(method: Method<Request, Response>): Pick<Route, "method" | "counts"> {
-  const served = method as Method<unknown, unknown>;
-  return { method: served, counts: new CallCounts(served) };
 }
 
 /**

@@ -5,15 +5,18 @@ import { Prng } from "../../src/base/prng.ts";
 import { Etcd } from "../../src/client/app/etcd.ts";
 import type { ClientOptions } from "../../src/client/client.ts";
 import { SILENT } from "../../src/env/trace.ts";
-import { ClientServer } from "../../src/etcd/api/client-server.ts";
 import { type MembershipBackend, serveCluster } from "../../src/etcd/api/cluster.ts";
 import { serveHealth } from "../../src/etcd/api/health.ts";
+import { authorize } from "../../src/etcd/api/interceptors/authorization.ts";
+import { restrictLearner } from "../../src/etcd/api/interceptors/learner.ts";
+import { requireLeader } from "../../src/etcd/api/interceptors/require-leader.ts";
 import { serveKv } from "../../src/etcd/api/kv.ts";
 import { LeaseApi } from "../../src/etcd/api/lease.ts";
 import { WatchApi } from "../../src/etcd/api/watch.ts";
 import { AuthInfo } from "../../src/etcd/service/auth-info.ts";
 import { LeaseService } from "../../src/etcd/service/lease.ts";
-import type { GrpcServer } from "../../src/grpc/server.ts";
+import type { Interceptor } from "../../src/grpc/interceptors.ts";
+import { GrpcServer } from "../../src/grpc/server.ts";
 import { ELECTION_MS, MemberCluster, type TestNode } from "../support/members.ts";
 import { LogicalNetwork, LogicalTime } from "./logical-network.ts";
 
@@ -28,6 +31,7 @@ export class LogicalCluster extends LogicalTime {
   /** The hosts that refuse calls as a learner does. */
   readonly learners = new Set<string>();
   readonly #servers = new Map<string, GrpcServer>();
+  readonly #calledPaths: string[] = [];
   readonly #networks: LogicalNetwork[] = [];
 
   static async start(size = 3): Promise<LogicalCluster> {
@@ -66,8 +70,7 @@ export class LogicalCluster extends LogicalTime {
 
   /** How many calls of this method, such as "Txn", the members have received. */
   callsOf(name: string): number {
-    const counts = [...this.#servers.values()].flatMap(({ calls }) => calls);
-    return counts.reduce((sum, { method, started }) => sum + (method.path.endsWith(`/${name}`) ? started : 0), 0);
+    return this.#calledPaths.filter((path) => path.endsWith(`/${name}`)).length;
   }
 
   /** All hosts, starting with `host`. */
@@ -94,14 +97,13 @@ export class LogicalCluster extends LogicalTime {
   #serve({ id, member, requests }: TestNode): GrpcServer {
     const { clock } = this;
     const callers = new AuthInfo(member, undefined, false);
-    const server = new ClientServer({
-      trace: SILENT,
-      clock,
-      callers,
-      isLearner: () => this.learners.has(`n${id}`),
-      hasLeader: () => member.leader !== NO_MEMBER,
-      electionMs: ELECTION_MS,
-    });
+    const interceptors: readonly Interceptor[] = [
+      ({ path }) => ({ started: () => this.#calledPaths.push(path) }),
+      restrictLearner(() => this.learners.has(`n${id}`)),
+      requireLeader({ clock, electionMs: ELECTION_MS, hasLeader: () => member.leader !== NO_MEMBER }),
+      authorize(callers),
+    ];
+    const server = new GrpcServer({ trace: SILENT, clock, interceptors });
     serveKv(server, requests, callers);
     serveCluster(server, member, requests, {} as MembershipBackend);
     serveHealth(server);

@@ -10,6 +10,7 @@ import { GrpcConnection } from "../../src/grpc/connection.ts";
 import { Flag, FrameParser, FrameType, PREFACE } from "../../src/grpc/frames.ts";
 import { readRequestHead, readResponseHead } from "../../src/grpc/heads.ts";
 import { HpackDecoder, HpackEncoder, HpackError } from "../../src/grpc/hpack.ts";
+import type { Interceptor } from "../../src/grpc/interceptors.ts";
 import { GrpcServer } from "../../src/grpc/server.ts";
 import fc from "../support/fast-check.ts";
 import { ManualClock } from "../support/manual-clock.ts";
@@ -24,7 +25,15 @@ const cuts = fc.array(fc.nat(), { maxLength: 12 });
 async function serve(parts: readonly Buffer[]): Promise<Buffer> {
   const clock = new ManualClock();
   const { trace, errors } = errorTrace();
-  const server = new GrpcServer({ trace, clock, maxRequestBytes: 200, maxConcurrentStreams: 3, gunzip });
+  let openCalls = 0;
+  let calls = 0;
+  const counter: Interceptor = () => ({
+    started: () => openCalls++,
+    admit: () => (calls++ % 2 === 0 ? null : Promise.resolve(null)),
+    ended: () => openCalls--,
+  });
+  const limits = { maxRequestBytes: 200, maxConcurrentStreams: 3 };
+  const server = new GrpcServer({ trace, clock, gunzip, ...limits, interceptors: [counter] });
   let openStreams = 0;
   server.unary(ECHO, (request) => (request.length % 2 === 0 ? request : Promise.resolve(request)));
   for (const method of [CHAT, EXPAND])
@@ -49,7 +58,7 @@ async function serve(parts: readonly Buffer[]): Promise<Buffer> {
   await server.close(0);
   assert.deepEqual(errors, []);
   assert.ok(!clock.hasTimers, "no timer is left");
-  assert.ok(server.calls.every((calls) => calls.started === calls.ended.reduce((sum, count) => sum + count, 0)));
+  assert.equal(openCalls, 0, "every call ends exactly once");
   assert.equal(openStreams, 0, "every stream handler is cancelled");
   const reply = stream.written();
   assert.ok(reply.length <= 1_000 + 50 * Buffer.concat(parts).length, "the reply is bounded by the input");

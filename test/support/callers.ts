@@ -4,7 +4,12 @@ import { ANONYMOUS } from "../../src/etcd/model.ts";
 import type { AuthCall } from "../../src/etcd/service/auth.ts";
 
 /** An authorizer that treats every caller as anonymous and allows every call. */
-export const ALLOW_ALL: Authorizer = { of: () => ANONYMOUS, authorize: () => null, authorizeWatch: () => null };
+export const ALLOW_ALL: Authorizer = {
+  of: () => ANONYMOUS,
+  authorize: () => null,
+  verifyToken: () => null,
+  authorizeWatch: () => null,
+};
 
 /** A client's call that the test may cancel. */
 export class TestCall implements AuthCall {

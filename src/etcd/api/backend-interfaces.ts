@@ -52,6 +52,8 @@ export interface Authorizer {
     role: "user" | "root" | null,
     isLinearizable?: boolean,
   ): EtcdError | null | Promise<EtcdError | null>;
+  /** Verifies the call's token, which `of` does not recognize before. `authorize` does so too, and reports errors. */
+  verifyToken(call: Call): Promise<void> | EtcdError | null;
   /** Returns the error that rejects the watch, or null to allow it. */
   authorizeWatch(call: Call, request: WatchCreateRequest): EtcdError | null;
 }

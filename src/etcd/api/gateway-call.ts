@@ -145,7 +145,8 @@ class GatewayCall {
     const { response, finished, error } = this.#call;
     if (response === undefined && !finished) return;
     this.#hasStatus = true;
-    if (response === undefined && error !== null) {
+    // A unary call can fail after its response was queued, if an interceptor throws.
+    if (error !== null && (response === undefined || !this.#isStream)) {
       this.#call.close();
       this.#resolve({ ...errorResponse(error), ...(this.#isStream && { body: errorLine(error) }) });
     } else if (!this.#isStream && response !== undefined && response.length <= SLICE_BYTES) {

@@ -1,8 +1,9 @@
 /** The Prometheus metrics of a member, with etcd's names and help texts. */
 import { Counter, Gauge, Registry } from "prom-client";
 import { hex, type MemberId, NO_MEMBER } from "../../base/ids.ts";
+import type { Interceptor } from "../../grpc/interceptors.ts";
 import type { MemberBackend } from "./backend-interfaces.ts";
-import { type MethodStats, registerCalls } from "./call-metrics.ts";
+import { callMetrics } from "./interceptors/call-metrics.ts";
 import type { LatencyHistograms } from "./latency-histograms.ts";
 import type { LeaseBackend, LeaseCounts } from "./lease.ts";
 import { CLUSTER_VERSION, minorOf, SERVER_VERSION } from "./version.ts";
@@ -95,9 +96,9 @@ export class Metrics {
     else this.#unhealthy++;
   }
 
-  /** Registers the gRPC call metrics. */
-  addCalls(read: () => readonly MethodStats[]): void {
-    registerCalls(this.#registry, read);
+  /** Registers the gRPC call metrics, and returns the interceptor that feeds them. */
+  addCalls(isExtensive: boolean): Interceptor {
+    return callMetrics(this.#registry, isExtensive);
   }
 
   /** Registers the lease metrics. */

@@ -3,7 +3,7 @@
  * fix.
  */
 import { parseDurationMs } from "../../base/duration.ts";
-import type { Retention } from "../model.ts";
+import type { RateLimit, Retention } from "../model.ts";
 import { type AuthConfig, authConfig } from "./auth.ts";
 import { type ClusterConfig, clusterConfig } from "./cluster.ts";
 import { type Discovery, discoveryOf } from "./discovery.ts";
@@ -68,6 +68,8 @@ export interface Config extends ClusterConfig {
   readonly txnReadMaxBytes: number;
   /** Maximum number of concurrent streams per client connection. */
   readonly streamsMax: number;
+  /** Null if clients are not rate-limited. */
+  readonly clientRateLimit: RateLimit | null;
   /** Unary requests that take longer than this are logged. */
   readonly slowRequestMs: number;
   /** Minimum interval between a client's keepalive pings, or null for no limit. */
@@ -204,6 +206,7 @@ function buildConfig(values: Values): Config {
     txnOperationsMax: values.positive("max-txn-ops", DEFAULTS.txnOperations),
     txnReadMaxBytes: values.positive("max-txn-read-bytes", DEFAULTS.txnReadBytes),
     streamsMax: streamsMax(values),
+    clientRateLimit: clientRateLimit(values),
     slowRequestMs: values.durationMs("warning-unary-request-duration", "300ms"),
     minPingIntervalMs: values.durationMs("grpc-keepalive-min-time", "0") || null,
     defragmentThresholdBytes:
@@ -268,6 +271,14 @@ function streamsMax(values: Values): number {
   const count = values.positiveOrDefault("max-concurrent-streams", DEFAULTS.streams);
   if (count <= DEFAULTS.streams) return count;
   throw new ConfigError(`--max-concurrent-streams: "${count}" must be at most ${DEFAULTS.streams}`);
+}
+
+function clientRateLimit(values: Values): RateLimit | null {
+  const perSecond = values.natural("client-rate-limit", 0);
+  const burst = values.positiveOrDefault("client-rate-limit-burst", perSecond);
+  if (perSecond > 0) return { perSecond, burst };
+  if (burst > 0) throw new ConfigError("--client-rate-limit-burst requires --client-rate-limit");
+  return null;
 }
 
 /** Parses the progress interval, raising it to the minimum if it is shorter. */

@@ -86,6 +86,8 @@ export const TABLE: Readonly<Record<string, FlagRow>> = {
     `maximum bytes read per transaction; not in etcd (default: ${DEFAULTS.txnReadBytes})`,
   ),
   "max-concurrent-streams": supported("N", `maximum streams per client connection (default: ${DEFAULTS.streams})`),
+  "client-rate-limit": supported("N", "requests per second for each user or address; not in etcd (default: no limit)"),
+  "client-rate-limit-burst": supported("N", "requests that a client may send at once (default: --client-rate-limit)"),
   "grpc-keepalive-min-time": supported("DURATION", "minimum interval between a client's pings (default: no limit)"),
   "grpc-keepalive-interval": ignored(PINGS),
   "grpc-keepalive-timeout": ignored(PINGS),

@@ -1,6 +1,6 @@
 /**
- * The hashes of the most recent compactions. As in etcd, a compaction first hashes the store at its revision, and HashKV
- * at that revision then keeps the result that it had before the compaction. The hashes are in memory only.
+ * The hashes of the most recent compactions. As in etcd, a compaction first hashes the store at its revision, and
+ * HashKV at that revision then keeps the result that it had before the compaction. The hashes are in memory only.
  */
 import { type HashedState, type HashSlices, hashSlices, type RevisionHash } from "./hash.ts";
 

@@ -62,7 +62,7 @@ export async function startServer(
 ): Promise<RunningServer> {
   const lock = await lockDataDirectory(given);
   const config = await resolveInitialCluster(given, trace);
-  const durations = new LatencyHistograms(config.extensiveMetrics);
+  const durations = new LatencyHistograms();
   let failed = (error: Error): void => onExit.failed(error);
   const events: StorageEvents = {
     synced: (seconds) => durations.walSynced(seconds),

@@ -1,5 +1,5 @@
 /** Assembles a member's client-facing gRPC and HTTP services, and its background auto-compaction. */
-import { type MemberId, NO_MEMBER } from "../../base/ids.ts";
+import type { MemberId } from "../../base/ids.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import { gunzip } from "../../env/node/gzip.ts";
 import type { Trace } from "../../env/trace.ts";
@@ -7,7 +7,6 @@ import type { Http1Handler } from "../../grpc/http1.ts";
 import { GrpcServer } from "../../grpc/server.ts";
 import { withAccessControl } from "../api/access.ts";
 import { serveAuth } from "../api/auth.ts";
-import { ClientServer } from "../api/client-server.ts";
 import { serveCluster } from "../api/cluster.ts";
 import { serveElection } from "../api/election.ts";
 import { gatewayBodyMaxBytes, withGateway } from "../api/gateway.ts";
@@ -19,7 +18,6 @@ import { LeaseApi } from "../api/lease.ts";
 import { serveLock } from "../api/lock.ts";
 import { serveMaintenance } from "../api/maintenance.ts";
 import { Metrics } from "../api/metrics.ts";
-import { SlowRequests } from "../api/slow-requests.ts";
 import { WatchApi } from "../api/watch.ts";
 import type { Config } from "../config/config.ts";
 import type { Member } from "../member/member.ts";
@@ -32,6 +30,7 @@ import { withV2 } from "../v2/http/routes.ts";
 import type { Traffic } from "../v2/http/traffic.ts";
 import { V2Service } from "../v2/service.ts";
 import { makeAuth } from "./auth.ts";
+import { makeInterceptors } from "./interceptors.ts";
 import { ownProcess } from "./process-stats.ts";
 import { CpuProfiler } from "./profiler.ts";
 
@@ -67,20 +66,15 @@ export function makeServices(config: Config, served: ServiceBackends, trace: Tra
   const maxBodyBytes = config.hasGateway ? gatewayBodyMaxBytes(maxRequestBytes) : maxRequestBytes;
   const options = { trace, clock: nodeClock, maxRequestBytes, maxBodyBytes, gunzip, survivesAssertions: true };
   const { callers, requests: auth } = makeAuth(config.auth, member, trace);
-  const clients = new ClientServer({
+  const metrics = new Metrics({ member, quotaBytes, durations, process: ownProcess });
+  const clients = new GrpcServer({
     ...options,
-    callers,
+    interceptors: makeInterceptors(config, { member, callers, metrics, trace }),
     maxConcurrentStreams: config.streamsMax,
-    isLearner: () => member.isLearner,
-    hasLeader: () => member.leader !== NO_MEMBER,
-    electionMs: config.electionMs,
     ...(config.minPingIntervalMs !== null && { minPingIntervalMs: config.minPingIntervalMs }),
-    ...(durations.callEnded && { callEnded: durations.callEnded }),
-    slowCalls: new SlowRequests(trace, nodeClock, config.slowRequestMs),
   });
   const http = config.listenHttpUrls.length === 0 ? clients : new GrpcServer(options);
   const monitoring = new GrpcServer({ ...options, maxBodyBytes: maxRequestBytes });
-  const metrics = new Metrics({ member, quotaBytes, durations, process: ownProcess });
   const leases = new LeaseService(lessor, {
     clock: nodeClock,
     electionMs: config.electionMs,
@@ -90,7 +84,6 @@ export function makeServices(config: Config, served: ServiceBackends, trace: Tra
   metrics.addKeys(() => member.store.counts);
   metrics.addAuth(() => member.users);
   metrics.addPeers(() => transport.counts);
-  metrics.addCalls(() => clients.calls);
   serveKv(clients, requests, callers);
   const membership = membershipOf(config, member, transport);
   serveCluster(clients, member, requests, membership);
@@ -102,7 +95,6 @@ export function makeServices(config: Config, served: ServiceBackends, trace: Tra
   serveHealth(clients);
   const watchApi = new WatchApi(clients, member, callers);
   const leaseService = new LeaseApi(clients, leases, callers);
-  durations.initMethods(clients.calls.map(({ method }) => method));
   const endpoints = monitoringEndpoints(member, requests, metrics);
   monitoring.http1(routeEndpoints(endpoints));
   const profiler = config.servesProfiles ? new CpuProfiler(nodeClock) : null;

@@ -55,7 +55,7 @@ export class AuthInfo {
       );
     // Verify the token even while auth is disabled: auth may be enabled while a stream is open, and the stream's later
     // checks are synchronous.
-    const verifying = this.#verifyToken(call);
+    const verifying = this.verifyToken(call);
     if (verifying instanceof Promise) return verifying.then(() => this.authorize(call, required, isLinearizable));
     // This is the hot path, so avoid `member.status`, which builds an object on each access. Only the rare cases below
     // read it.
@@ -66,6 +66,13 @@ export class AuthInfo {
       return this.#check(caller, required) ?? (isLinearizable ? this.#afterBarrier(call, required) : null);
     const index = Number(/\.(\d+)$/.exec(tokenOf(call) ?? "")?.[1] ?? 0);
     return index <= member.status.appliedIndex ? caller : this.#afterBarrier(call, required);
+  }
+
+  /** Returns a promise while the token is being verified, or an error if too many verifications are pending. */
+  verifyToken(call: Credentials): Promise<void> | EtcdError | null {
+    if (this.#tokens.verify === undefined) return null;
+    const token = tokenOf(call);
+    return token === null ? null : this.#tokens.verify(token, call.metadata);
   }
 
   authorizeWatch(call: Credentials, request: WatchCreateRequest): EtcdError | null {
@@ -101,12 +108,6 @@ export class AuthInfo {
     if (required === null) return null;
     if (required === "root") return this.#member.users.checkAdmin(caller);
     return caller.authRevision === 0 ? ETCD_ERRORS.userEmpty : null;
-  }
-
-  #verifyToken(call: Credentials): Promise<void> | EtcdError | null {
-    if (this.#tokens.verify === undefined) return null;
-    const token = tokenOf(call);
-    return token === null ? null : this.#tokens.verify(token, call.metadata);
   }
 
   #find(call: Credentials): Caller | EtcdError {

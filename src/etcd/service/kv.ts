@@ -42,11 +42,11 @@ import {
   validateTxn,
 } from "../apply/validate.ts";
 import type { Backup } from "../backup/save.ts";
-import type { RevisionHash } from "../mvcc/hash.ts";
 import { ETCD_ERRORS, type EtcdError, isEtcdError } from "../errors.ts";
 import type { DeferredRead, Member, Result } from "../member/member.ts";
 import type { Command } from "../member/proposals.ts";
 import { ANONYMOUS, type Caller, type ClusterMember } from "../model.ts";
+import type { RevisionHash } from "../mvcc/hash.ts";
 
 /**
  * An immediate result, or a promise of one. A read may resolve to a function, which the caller runs when it can send

@@ -1,11 +1,11 @@
 /** Status, health and metrics queries to a single member. */
 import type { Prng } from "../../base/prng.ts";
-import type { HashKVResponse } from "../../proto/gen/etcdserverpb.ts";
 import { EtcdClient } from "../../client/client.ts";
 import type { Login } from "../../client/login.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import { nodeStreams } from "../../env/node/streams.ts";
 import { type TlsOptions, tlsStreams } from "../../env/node/streams-tls.ts";
+import type { HashKVResponse } from "../../proto/gen/etcdserverpb.ts";
 import { MemberHttp } from "./member-http.ts";
 import { parseScrape, SCRAPE_PATH, type Scrape } from "./scrape.ts";
 

@@ -157,12 +157,8 @@ export function serve(context: TestContext): Served {
     setDowngrade: (target) => made.requests.setDowngrade(target),
   };
   const member = memberOf(made);
-  const durations = new LatencyHistograms(true);
-  const server = new GrpcServer({
-    trace: SILENT,
-    clock: nodeClock,
-    ...(durations.callEnded && { callEnded: durations.callEnded }),
-  });
+  const metrics = new Metrics({ member, quotaBytes: 1_000_000, durations: new LatencyHistograms(), process: PROCESS });
+  const server = new GrpcServer({ trace: SILENT, clock: nodeClock, interceptors: [metrics.addCalls(true)] });
   serveKv(server, requests, ALLOW_ALL);
   serveCluster(server, member, requests, {
     add: async () => ETCD_ERRORS.invalidMemberUrls,
@@ -172,11 +168,8 @@ export function serve(context: TestContext): Served {
   });
   serveMaintenance(server, member, requests, ALLOW_ALL, { quotaBytes: 1_000_000, clock: nodeClock });
   serveHealth(server);
-  const metrics = new Metrics({ member, quotaBytes: 1_000_000, durations, process: PROCESS });
-  metrics.addCalls(() => server.calls);
   server.http1(routeEndpoints(clientEndpoints(monitoringEndpoints(member, requests, metrics), member, PROCESS)));
   const watchApi = new WatchApi(server, member, ALLOW_ALL);
-  durations.initMethods(server.calls.map(({ method }) => method));
   const [client, accepted] = MemoryStream.pair();
   server.accept(accepted);
   const connection = new GrpcConnection(client, { clock: nodeClock });

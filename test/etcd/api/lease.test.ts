@@ -204,7 +204,7 @@ test("granted, revoked, renewed and expired leases are counted under etcd's name
     compactedRevision: -1,
   };
   const member = { status, watches: { watcherCount: 0, streamCount: 0 } } as unknown as MemberBackend;
-  const metrics = new Metrics({ member, quotaBytes: null, durations: new LatencyHistograms(false), process: PROCESS });
+  const metrics = new Metrics({ member, quotaBytes: null, durations: new LatencyHistograms(), process: PROCESS });
   metrics.addLeases({ counts: { granted: 5, revoked: 3, renewed: 9, expired: 2 } });
   const page = await metrics.text();
   for (const line of [

@@ -34,6 +34,16 @@ test("without flags the configuration is etcd's default", () => {
   assert.equal(defaults.requestMaxBytes, 1572864);
 });
 
+test("the client rate limit is off by default, and its burst defaults to its rate", () => {
+  const of = (...argv: string[]): unknown => config(argv).clientRateLimit;
+  assert.deepEqual([of(), of("--client-rate-limit=0")], [null, null]);
+  assert.deepEqual(of("--client-rate-limit=5"), { perSecond: 5, burst: 5 });
+  assert.deepEqual(of("--client-rate-limit=5", "--client-rate-limit-burst=2"), { perSecond: 5, burst: 2 });
+  assert.equal(errorOf(["--client-rate-limit-burst=2"]), "--client-rate-limit-burst requires --client-rate-limit");
+  assert.equal(errorOf(["--client-rate-limit=-1"]), '--client-rate-limit: "-1" must not be negative');
+  assert.equal(errorOf(["--client-rate-limit=0.5"]), '--client-rate-limit: "0.5" must be an integer');
+});
+
 test("an empty data directory is the default one, as in etcd", () => {
   for (const argv of [[], ["--data-dir="], ["--data-dir", ""]])
     assert.equal(config([...argv, "--name=a", "--initial-cluster=a=http://localhost:2380"]).dataDir, "a.etcd");

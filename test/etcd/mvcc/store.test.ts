@@ -198,7 +198,10 @@ test("a compaction keeps no hash if it overlaps another, is at revision 0, or lo
   await store.load(buckets, { pause: noPause });
   while (store.compactStep()) {}
   const kept = await Promise.all([0, 2, 3, 4].map((revision) => store.compactionHash(revision, noPause)));
-  assert.deepEqual(kept.map((hash) => hash?.hashRevision), [undefined, 2, undefined, undefined]);
+  assert.deepEqual(
+    kept.map((hash) => hash?.hashRevision),
+    [undefined, 2, undefined, undefined],
+  );
 });
 
 test("a change superseded within the compacted revision is not reported, before or after its removal", () => {

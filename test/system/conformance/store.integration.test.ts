@@ -94,7 +94,12 @@ test("HashKV at the revision of a compaction keeps its result until a restart, a
   server.start();
   await server.ready();
   const client = clientOf(context, server);
-  for (const [key, value] of [["a", "1"], ['bé"', "secret"], ["a", "3"], ["c", "4"]] as const)
+  for (const [key, value] of [
+    ["a", "1"],
+    ['bé"', "secret"],
+    ["a", "3"],
+    ["c", "4"],
+  ] as const)
     await client.kv.put({ key: bytes(key), value: bytes(value) });
   for (const revision of [3, 5]) await client.kv.compact({ revision, physical: true });
   const results = ({ maintenance }: EtcdClient): Promise<unknown> =>

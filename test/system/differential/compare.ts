@@ -193,7 +193,12 @@ class Servers {
   }
 
   async #sendToAll(step: Step): Promise<readonly ServerReply[]> {
-    const state = { alarms: this.#alarms, newest: this.#newest, compacted: this.#compactedAt, compactions: this.#compactions };
+    const state = {
+      alarms: this.#alarms,
+      newest: this.#newest,
+      compacted: this.#compactedAt,
+      compactions: this.#compactions,
+    };
     const skipsOld = DIFFERENCES_TO_3_4.some(({ skips }) => skips?.(step, state) === true);
     const first = step.kind === "watch" ? await this.#targets[0]?.run(step, this.#newest, null) : undefined;
     const pending = this.#targets.map(async (target, at): Promise<ServerReply | null> => {

@@ -1,10 +1,10 @@
 /** Tests the `grpc_server_*` metrics. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ETCD_ERRORS } from "../../../src/etcd/errors.ts";
-import { PutRequest, RangeRequest } from "../../../src/proto/gen/etcdserverpb.ts";
-import { KV } from "../../../src/proto/gen/rpc.ts";
-import { type Served, serve } from "./fake-member.ts";
+import { ETCD_ERRORS } from "../../../../src/etcd/errors.ts";
+import { PutRequest, RangeRequest } from "../../../../src/proto/gen/etcdserverpb.ts";
+import { KV } from "../../../../src/proto/gen/rpc.ts";
+import { type Served, serve } from "../fake-member.ts";
 
 async function readSeries(served: Served, series: string): Promise<number> {
   const line = (await served.http("GET /metrics")).split("\n").find((text) => text.startsWith(`${series} `));

@@ -1,30 +1,33 @@
 /** Tests that streams with require-leader metadata are ended after three election timeouts without a leader. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { RequireLeaderStreams } from "../../../src/etcd/api/require-leader.ts";
-import type { GrpcError } from "../../../src/grpc/status.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { requireLeader } from "../../../../src/etcd/api/interceptors/require-leader.ts";
+import type { GrpcError } from "../../../../src/grpc/status.ts";
+import { Watch } from "../../../../src/proto/gen/rpc.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
+import { callOf, hooksOf } from "./calls.ts";
 
 const ELECTION_MS = 1000;
 
 function setUp() {
   const state = { hasLeader: true };
   const clock = new ManualClock();
-  const streams = new RequireLeaderStreams({ clock, electionMs: ELECTION_MS, hasLeader: () => state.hasLeader });
+  const interceptor = requireLeader({ clock, electionMs: ELECTION_MS, hasLeader: () => state.hasLeader });
+  const hooks = hooksOf(interceptor, Watch.Watch);
   const ended: string[] = [];
   const open = (name: string, metadata: Readonly<Record<string, string>>) => {
-    const stream = {
-      metadata: new Map(Object.entries(metadata)),
-      finished: false,
-      abort: ({ message }: GrpcError) => {
-        stream.finished = true;
-        ended.push(`${name}: ${message}`);
-      },
+    const finish = (): void => hooks.ended?.(call, 0, 0);
+    const abort = ({ message }: GrpcError): void => {
+      ended.push(`${name}: ${message}`);
+      finish();
     };
-    return { stream, isAdmitted: streams.admit(stream) };
+    const call = callOf({ metadata: new Map(Object.entries(metadata)), abort });
+    const refusal = hooks.admit?.(call, null) as GrpcError | null;
+    if (refusal !== null) abort(refusal);
+    return { finish, isAdmitted: refusal === null };
   };
   const pass = (elections: number): void => clock.advance(elections * ELECTION_MS);
-  return { state, streams, ended, open, pass, clock };
+  return { state, ended, open, pass, clock };
 }
 
 test("without a leader, only streams that require one are refused", () => {
@@ -57,18 +60,14 @@ test("open streams end after three consecutive checks without a leader, and a le
 });
 
 test("finished streams are not aborted, and the timer stops when no streams are left", () => {
-  const { streams, state, open, pass, ended, clock } = setUp();
-  open("a", { hasleader: "true" }).stream.finished = true;
-  pass(1);
+  const { state, open, pass, ended, clock } = setUp();
+  open("a", { hasleader: "true" }).finish();
   assert.ok(!clock.runNext(Number.POSITIVE_INFINITY));
-  const { stream } = open("b", { hasleader: "true" });
+  const { finish } = open("b", { hasleader: "true" });
   open("c", { hasleader: "true" });
   state.hasLeader = false;
-  stream.finished = true;
+  finish();
   pass(3);
   assert.deepEqual(ended, ["c: etcdserver: no leader"]);
-  state.hasLeader = true;
-  open("d", { hasleader: "true" });
-  streams.close();
   assert.ok(!clock.runNext(Number.POSITIVE_INFINITY));
 });

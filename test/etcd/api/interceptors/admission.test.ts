@@ -1,16 +1,19 @@
-/**
- * Tests the checks that `ClientServer` applies to every call: learner restriction, require-leader and authorization.
- */
+/** Tests the interceptors that admit calls: the learner restriction, require-leader and authorization. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import type { Method } from "../../../src/base/codec.ts";
-import { MemoryStream } from "../../../src/env/memory-stream.ts";
-import { nodeClock } from "../../../src/env/node/clock.ts";
-import { SILENT } from "../../../src/env/trace.ts";
-import type { Authorizer } from "../../../src/etcd/api/backend-interfaces.ts";
-import { ClientServer } from "../../../src/etcd/api/client-server.ts";
-import { ETCD_ERRORS } from "../../../src/etcd/errors.ts";
-import { GrpcConnection } from "../../../src/grpc/connection.ts";
+import type { Method } from "../../../../src/base/codec.ts";
+import { MemoryStream } from "../../../../src/env/memory-stream.ts";
+import { nodeClock } from "../../../../src/env/node/clock.ts";
+import { SILENT } from "../../../../src/env/trace.ts";
+import type { Authorizer } from "../../../../src/etcd/api/backend-interfaces.ts";
+import { callInJson } from "../../../../src/etcd/api/gateway-call.ts";
+import { authorize } from "../../../../src/etcd/api/interceptors/authorization.ts";
+import { restrictLearner } from "../../../../src/etcd/api/interceptors/learner.ts";
+import { requireLeader } from "../../../../src/etcd/api/interceptors/require-leader.ts";
+import { ETCD_ERRORS } from "../../../../src/etcd/errors.ts";
+import { GrpcConnection } from "../../../../src/grpc/connection.ts";
+import type { Interceptor } from "../../../../src/grpc/interceptors.ts";
+import { GrpcServer } from "../../../../src/grpc/server.ts";
 import {
   LeaseKeepAliveRequest,
   MemberListRequest,
@@ -25,15 +28,17 @@ import {
   StatusResponse,
   WatchRequest,
   WatchResponse,
-} from "../../../src/proto/gen/etcdserverpb.ts";
-import { Auth, Cluster, KV, Lease, Maintenance, Watch } from "../../../src/proto/gen/rpc.ts";
-import { ALLOW_ALL } from "../../support/callers.ts";
+} from "../../../../src/proto/gen/etcdserverpb.ts";
+import { Auth, Cluster, KV, Lease, Maintenance, Watch } from "../../../../src/proto/gen/rpc.ts";
+import { ALLOW_ALL } from "../../../support/callers.ts";
 
 const REFUSED = "etcdserver: rpc not supported for learner";
 const NO_LEADER = "etcdserver: no leader";
 
 interface Called {
   readonly state: { isLearner: boolean; hasLeader: boolean };
+  /** The user of each call that has ended. */
+  readonly users: readonly string[];
   /** Resolves to the call's error message, or null on success. */
   call<Request>(
     method: Method<Request, unknown>,
@@ -45,14 +50,14 @@ interface Called {
 /** Starts stub services that respond immediately. Only keepalive streams stay open. */
 function serve(context: TestContext, callers: Authorizer = ALLOW_ALL): Called {
   const state = { isLearner: false, hasLeader: true };
-  const server = new ClientServer({
-    trace: SILENT,
-    clock: nodeClock,
-    isLearner: () => state.isLearner,
-    hasLeader: () => state.hasLeader,
-    electionMs: 10,
-    callers,
-  });
+  const users: string[] = [];
+  const interceptors: readonly Interceptor[] = [
+    () => ({ ended: ({ user }) => users.push(user) }),
+    restrictLearner(() => state.isLearner),
+    requireLeader({ clock: nodeClock, electionMs: 10, hasLeader: () => state.hasLeader }),
+    authorize(callers),
+  ];
+  const server = new GrpcServer({ trace: SILENT, clock: nodeClock, interceptors });
   server.unary(KV.Range, () => RangeResponse.create());
   server.unary(KV.Put, () => PutResponse.create());
   server.unary(KV.Compact, () => ({ header: null }));
@@ -86,6 +91,7 @@ function serve(context: TestContext, callers: Authorizer = ALLOW_ALL): Called {
   });
   return {
     state,
+    users,
     call: (method, request, fields = {}) =>
       new Promise((resolve) => {
         const metadata = new Map(Object.entries(fields));
@@ -150,4 +156,39 @@ test("only role-checked calls that need a quorum are authorized after a read bar
   assert.equal(await call(Cluster.MemberList, { linearizable: false }), null);
   assert.equal(await call(Maintenance.Defragment, {}), null);
   assert.equal(await call(KV.Put, PutRequest.create()), null);
+});
+
+test("a denied call has its user, and so has a stream whose token had to be verified first", async (context) => {
+  const verified = new WeakSet<object>();
+  const verify = async ({ metadata }: { metadata: object }): Promise<void> => {
+    await null;
+    verified.add(metadata);
+  };
+  const { call, users } = serve(context, {
+    ...ALLOW_ALL,
+    of: ({ metadata }) => ({ username: verified.has(metadata) ? (metadata.get("token") ?? "") : "", authRevision: 1 }),
+    verifyToken: verify,
+    authorize: (call) => verify(call).then(() => ETCD_ERRORS.permissionDenied),
+  });
+  assert.equal(await call(KV.Put, PutRequest.create(), { token: "a" }), ETCD_ERRORS.permissionDenied.message);
+  assert.equal(await call(Watch.Watch, WatchRequest.create(), { token: "b" }), null);
+  assert.deepEqual(users, ["a", "b"]);
+});
+
+test("the gateway withholds a unary response if an interceptor fails afterwards", async () => {
+  const broken: Interceptor = () => ({
+    ended() {
+      throw new Error("broken");
+    },
+  });
+  const server = new GrpcServer({ trace: SILENT, clock: nodeClock, interceptors: [broken] });
+  server.unary(KV.Range, () => RangeResponse.create({ count: 1 }));
+  const { status, body } = await callInJson(server.connectLocally("127.0.0.1:1"), {
+    method: KV.Range as Method<unknown, unknown>,
+    requests: [RangeRequest.create()].values(),
+    metadata: new Map(),
+    timeoutMs: null,
+    whenCancelled() {},
+  });
+  assert.deepEqual([status, body], [500, '{"code":13,"message":"internal error"}']);
 });

@@ -1,0 +1,146 @@
+/**
+ * Server interceptors, which observe and may refuse every call: unary or streaming, over HTTP/2 or in-process. They are
+ * hooks rather than wrappers around the handler, so that a synchronous call allocates nothing for them.
+ */
+import type { Method } from "../base/codec.ts";
+import type { ErrorReporter } from "./error-reporter.ts";
+import { GrpcError, StatusCode } from "./status.ts";
+
+/** Called once for each method when it is registered. Returns the hooks for that method's calls, or null for none. */
+export type Interceptor = (method: Method<unknown, unknown>) => CallHooks | null;
+
+/** The same object is passed to every hook of one call, so it can be a key for per-call state. */
+export interface InterceptedCall {
+  /** Request metadata by lower-case name. */
+  readonly metadata: ReadonlyMap<string, string>;
+  /** "host:port" of the client, or "@" on a Unix socket. */
+  readonly remote: string;
+  /** Common name of the client's certificate, if the listener requires one. */
+  readonly commonName: string | null;
+  /** The caller's name, set by the interceptor that authenticates. "" before that, and for an anonymous caller. */
+  user: string;
+  /** Total bytes of the client's messages so far, including their prefixes. */
+  readonly receivedBytes: number;
+  /** True once either side has ended the call. No further `admit` runs then. */
+  readonly finished: boolean;
+  /** Ends a call that is already running, and cancels its handler. */
+  abort(error: GrpcError): void;
+}
+
+/** The status with which a call is refused, or null to let it pass. */
+export type Refusal = GrpcError | null;
+
+/**
+ * Hooks run in the order of their interceptors, except `ended`, which runs in reverse. If one throws, the error is
+ * logged and the call fails with INTERNAL.
+ */
+export interface CallHooks {
+  /** Called when the headers have arrived. Exactly one `ended` follows, even if the call never reaches `admit`. */
+  readonly started?: (call: InterceptedCall) => void;
+  /** Called with the size in bytes of each request message. */
+  readonly received?: (call: InterceptedCall, bytes: number) => void;
+  /**
+   * Decides whether the call goes on to the next interceptor, and finally its handler. `request` is a unary call's
+   * decoded message, and null for a stream. A thrown `GrpcError` is a refusal too. The only hook that is awaited.
+   */
+  readonly admit?: (call: InterceptedCall, request: unknown) => Refusal | Promise<Refusal>;
+  /** Called before each response message is sent. `response` is null if the handler encoded it itself. */
+  readonly sent?: (call: InterceptedCall, bytes: number, response: unknown) => void;
+  /** Called with the status code. The duration counts from the first `admit`, and is 0 if the call ended earlier. */
+  readonly ended?: (call: InterceptedCall, code: number, durationMs: number) => void;
+}
+
+type Hooks<Name extends keyof CallHooks> = readonly NonNullable<CallHooks[Name]>[];
+type Observer<Second> = (call: InterceptedCall, first: number, second: Second) => unknown;
+
+const FAILED = new GrpcError(StatusCode.INTERNAL, "internal error");
+
+/** The hooks of all interceptors for one method. Each function returns the status that ends the call, if any. */
+export class InterceptorChain {
+  readonly #path: string;
+  readonly #reporter: ErrorReporter;
+  readonly #started: Hooks<"started">;
+  readonly #received: Hooks<"received">;
+  readonly #admit: Hooks<"admit">;
+  readonly #sent: Hooks<"sent">;
+  readonly #ended: Hooks<"ended">;
+
+  constructor(method: Method<unknown, unknown>, interceptors: readonly Interceptor[], reporter: ErrorReporter) {
+    const all = interceptors.flatMap((interceptor) => interceptor(method) ?? []);
+    this.#path = method.path;
+    this.#reporter = reporter;
+    this.#started = all.flatMap(({ started }) => started ?? []);
+    this.#received = all.flatMap(({ received }) => received ?? []);
+    this.#admit = all.flatMap(({ admit }) => admit ?? []);
+    this.#sent = all.flatMap(({ sent }) => sent ?? []);
+    this.#ended = all.flatMap(({ ended }) => ended ?? []).reverse();
+  }
+
+  started(call: InterceptedCall): Refusal {
+    return this.#notifyAll(this.#started, call, 0, null);
+  }
+
+  received(call: InterceptedCall, bytes: number): Refusal {
+    return this.#notifyAll(this.#received, call, bytes, null);
+  }
+
+  /** Runs the `admit` hooks from position `from` on. Synchronous unless one of them is not. Never rejects. */
+  admit(call: InterceptedCall, request: unknown, from = 0): Refusal | Promise<Refusal> {
+    try {
+      for (let at = from; at < this.#admit.length && !call.finished; at++) {
+        const result = this.#admit[at]?.(call, request);
+        if (result === null) continue;
+        if (!(result instanceof Promise)) return this.#refusalOf(result);
+        return result.then(
+          (refusal) => (refusal === null ? this.admit(call, request, at + 1) : this.#refusalOf(refusal)),
+          (error: unknown) => this.#refusalOf(error),
+        );
+      }
+      return null;
+    } catch (error) {
+      return this.#refusalOf(error);
+    }
+  }
+
+  sent(call: InterceptedCall, bytes: number, response: unknown): Refusal {
+    return this.#notifyAll(this.#sent, call, bytes, response);
+  }
+
+  /** A hook that throws turns OK into INTERNAL, also for the remaining hooks. Any other status stays. */
+  ended(call: InterceptedCall, code: number, durationMs: number): Refusal {
+    let failure: Refusal = null;
+    for (const hook of this.#ended)
+      if (!this.#notify(hook, call, failure?.code ?? code, durationMs) && code === StatusCode.OK) failure = FAILED;
+    return failure;
+  }
+
+  #notifyAll(hooks: readonly Observer<unknown>[], call: InterceptedCall, bytes: number, message: unknown): Refusal {
+    let failure: Refusal = null;
+    for (const hook of hooks) if (!this.#notify(hook, call, bytes, message)) failure = FAILED;
+    return failure;
+  }
+
+  /** Returns false if the hook threw. */
+  #notify<Second>(hook: Observer<Second>, call: InterceptedCall, first: number, second: Second): boolean {
+    try {
+      const result = hook(call, first, second);
+      // TypeScript accepts an async function as a hook, and an unhandled rejection would end the process.
+      if (result instanceof Promise) result.catch((error: unknown) => this.#report(error));
+      return true;
+    } catch (error) {
+      this.#report(error);
+      return false;
+    }
+  }
+
+  /** Only null admits a call, so a hook that forgets to return fails closed. */
+  #refusalOf(result: unknown): GrpcError {
+    if (result instanceof GrpcError) return result;
+    this.#report(result);
+    return FAILED;
+  }
+
+  #report(error: unknown): void {
+    this.#reporter.report("gRPC interceptor failed", error, { method: this.#path });
+  }
+}
