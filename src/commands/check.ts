@@ -1,7 +1,6 @@
 /** `faultline check`: checks a run folder (rewriting its verdict.json) or a history file, also another tool's. */
 import { type Command, Option } from "commander";
 import { HISTORY_FORMATS, type HistoryFormat } from "../harness/history/import/formats.ts";
-import type { Verdict } from "../harness/model/verdict.ts";
 import { checkPath } from "../harness/run/check-path.ts";
 import { verdictLines } from "./run/summary.ts";
 import { addPluginOptions, type PluginOptions, registryOf } from "./shared/plugin-options.ts";
@@ -15,15 +14,10 @@ export function addCheck(program: Command, exit: (code: number) => void): void {
     .action(
       async (path: string, options: PluginOptions & { readonly json?: true; readonly format?: HistoryFormat }) => {
         const verdict = await checkPath(path, await registryOf(options), options.trust === true, options.format);
-        await print(options.json ? JSON.stringify(verdict, null, 2) : verdictText(verdict));
+        await print(
+          options.json ? JSON.stringify(verdict, null, 2) : verdictLines(verdict, Number.POSITIVE_INFINITY).join("\n"),
+        );
         exit(verdict.exitCode);
       },
     );
-}
-
-function verdictText(verdict: Verdict): string {
-  const findings = verdict.checks.flatMap((check) =>
-    check.findings.map((finding) => `    ${check.check}: ${finding.text}`),
-  );
-  return [...verdictLines(verdict), ...findings].join("\n");
 }

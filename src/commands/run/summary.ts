@@ -1,4 +1,5 @@
 /** Formats a run's verdict and its table of metrics for the terminal. */
+import { findingLines } from "../../harness/checks/findings.ts";
 import { labelledBuildText } from "../../harness/model/build.ts";
 import { OPERATIONS, type OperationClass } from "../../harness/model/operations.ts";
 import { evidenceOf } from "../../harness/model/outcome.ts";
@@ -20,10 +21,29 @@ import { evidenceLines, statusLine } from "../shared/outcome-text.ts";
 import { formatTable, paint } from "../shared/table.ts";
 import { leaseLines } from "./lease-text.ts";
 
-/** Returns the verdict line, a warning for each phase that got few responses, and a line for each piece of evidence. */
-export function verdictLines({ outcome, headline, silentPhases = [] }: Verdict): string[] {
+/**
+ * Returns the verdict line, a warning for each phase that got few responses, a line for each piece of evidence, up to
+ * `findingsMax` findings of each check, and what the checks could not cover.
+ */
+export function verdictLines({ outcome, headline, checks, silentPhases = [] }: Verdict, findingsMax = 1): string[] {
   const warnings = silentPhases.map((phase) => paint(`  ${unresponsiveText(phase)}`, "yellow"));
-  return [`VERDICT ${statusLine(outcome, headline)}`, ...warnings, ...evidenceLines(evidenceOf(outcome))];
+  const findings = checks.flatMap(({ check, findings: own }) =>
+    own
+      .slice(0, findingsMax)
+      .flatMap((finding) => findingLines(finding).map((line, i) => `    ${i === 0 ? `${check}: ` : ""}${line}`)),
+  );
+  const unchecked = new Set(checks.flatMap((check) => check.unchecked ?? []));
+  const idle = checks.flatMap(({ check, notExercised }) =>
+    notExercised ? `${check} (${notExercised.join(", ")})` : [],
+  );
+  return [
+    `VERDICT ${statusLine(outcome, headline)}`,
+    ...warnings,
+    ...evidenceLines(evidenceOf(outcome)),
+    ...findings,
+    ...[...unchecked].map((note) => `  Note: ${note}`),
+    ...(idle.length > 0 ? [`  Not exercised: ${idle.join("; ")}.`] : []),
+  ];
 }
 
 /** Returns the summary that is printed at the end of a run. */

@@ -4,12 +4,12 @@ import { CONVERGED } from "./converged.ts";
 import { HASHES } from "./hashes.ts";
 import type { CheckKind } from "./kind.ts";
 import { LEASE } from "./lease.ts";
-import { LINEARIZABLE } from "./linearizable/linearizable.ts";
+import { LINEARIZABLE } from "./linearizable.ts";
 import { LISTS } from "./lists.ts";
 import { LOCK } from "./lock.ts";
 import { SERIALIZABLE } from "./serializable.ts";
 import { V2_LINEARIZABLE } from "./v2.ts";
-import { WATCH } from "./watch/watch.ts";
+import { WATCH } from "./watch.ts";
 
 export const CHECK_KINDS: readonly CheckKind[] = [
   LINEARIZABLE,

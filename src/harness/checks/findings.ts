@@ -1,15 +1,25 @@
 /** Collects a check's findings, and formats operations, times and counts for their texts. */
-import type { ObservedKeyValue, OperationRecord } from "../model/history.ts";
-import type { CheckResult, Finding, VerdictKind } from "../model/verdict.ts";
+import { partitionPoint } from "../../base/partition-point.ts";
+import type { RunEvent } from "../model/events.ts";
+import type { OperationRecord } from "../model/history.ts";
+import type { CheckResult, CounterexampleStep, Finding, VerdictKind } from "../model/verdict.ts";
 import type { CheckKind, CheckReport } from "./kind.ts";
 
 export const FINDINGS_SHOWN_MAX = 20;
 
-/** Counts all violations that a check finds, and keeps the earliest few. */
+/** Counts all violations that a check finds, and keeps the earliest few. Those of one class become one finding. */
 export class Findings {
   #kept: Finding[] = [];
   #total = 0;
+  readonly #byClass = new Map<string, { first: Finding; readonly tally: Tally }>();
+  readonly #faultAt: (ns: number) => string;
 
+  /** `events` tell which faults were active. */
+  constructor(events: readonly RunEvent[] = []) {
+    this.#faultAt = faultsOver(events);
+  }
+
+  /** The number of violations, counting each of a class. */
   get total(): number {
     return this.#total;
   }
@@ -20,14 +30,22 @@ export class Findings {
 
   addFinding(finding: Finding): void {
     this.#total++;
+    if (finding.class !== undefined && finding.count === undefined) {
+      const group = this.#byClass.get(finding.class) ?? { first: finding, tally: new Tally() };
+      this.#byClass.set(finding.class, group);
+      if (timeOf(finding) < timeOf(group.first)) group.first = finding;
+      const { steps, conflict } = finding.counterexample ?? {};
+      group.tally.add(steps?.[conflict?.wrong ?? 0]?.member ?? "all", this.#faultAt(finding.atNs ?? 0));
+      return;
+    }
     this.#kept.push(finding);
-    if (this.#kept.length >= 50 * FINDINGS_SHOWN_MAX) this.#kept = this.earliest();
+    if (this.#kept.length >= 50 * FINDINGS_SHOWN_MAX) this.#kept = earliestOf(this.#kept);
   }
 
   /** The earliest `FINDINGS_SHOWN_MAX` findings. Those without a time come last. */
   earliest(): Finding[] {
-    const time = (finding: Finding): number => finding.atNs ?? Number.MAX_SAFE_INTEGER;
-    return [...this.#kept].sort((a, b) => time(a) - time(b)).slice(0, FINDINGS_SHOWN_MAX);
+    const classes = [...this.#byClass.values()].map(({ first, tally }) => ({ ...first, ...tally.counts() }));
+    return earliestOf([...this.#kept, ...classes]);
   }
 
   /**
@@ -46,11 +64,64 @@ export class Findings {
       verdict: this.#total > 0 ? "invalid" : hasNothing ? "unknown" : otherwise,
       summary: hasNothing ? `${check.whenEmpty ?? "No matching entry was recorded"}: nothing to check.` : summary,
       findings: this.earliest(),
-      findingsTotal: this.#total,
+      findingsTotal: [...this.#byClass.values()].reduce((total, { tally }) => total - tally.count + 1, this.#total),
       judged: checked,
       tookMs: 0,
     };
   }
+}
+
+function timeOf(finding: Finding): number {
+  return finding.atNs ?? Number.MAX_SAFE_INTEGER;
+}
+
+function earliestOf(findings: readonly Finding[]): Finding[] {
+  return findings.toSorted((a, b) => timeOf(a) - timeOf(b)).slice(0, FINDINGS_SHOWN_MAX);
+}
+
+/** Counts anomalies by member and by fault. */
+export class Tally {
+  count = 0;
+  readonly #byMember = new Map<string, number>();
+  readonly #byFault = new Map<string, number>();
+
+  add(member: string, fault: string): void {
+    this.count++;
+    increase(this.#byMember, member, 1);
+    increase(this.#byFault, fault, 1);
+  }
+
+  merge(other: Tally): void {
+    this.count += other.count;
+    for (const [member, times] of other.#byMember) increase(this.#byMember, member, times);
+    for (const [fault, times] of other.#byFault) increase(this.#byFault, fault, times);
+  }
+
+  counts(): Required<Pick<Finding, "count" | "byMember" | "byFault">> {
+    return {
+      count: this.count,
+      byMember: Object.fromEntries(this.#byMember),
+      byFault: Object.fromEntries(this.#byFault),
+    };
+  }
+}
+
+export function increase(counts: Map<string, number>, name: string, times: number): void {
+  counts.set(name, (counts.get(name) ?? 0) + times);
+}
+
+/** Returns a function that names the faults that were active at a time: "partition, pause", or "none". */
+export function faultsOver(events: readonly RunEvent[]): (ns: number) => string {
+  const active = new Set<string>();
+  const changes = [...events]
+    .sort((a, b) => a.atNs - b.atNs)
+    .flatMap((event) => {
+      if (event.kind === "fault-injected") active.add(event.fault);
+      else if (event.kind === "fault-healed") active.delete(event.fault);
+      else return [];
+      return { atNs: event.atNs, faults: [...active].join(", ") };
+    });
+  return (ns) => changes[partitionPoint(changes, ({ atNs }) => atNs <= ns) - 1]?.faults || "none";
 }
 
 /** Expands the short form of a result; a full result is returned as it is. */
@@ -60,6 +131,37 @@ export function resultOf(kind: CheckKind, report: CheckResult | CheckReport): Ch
   for (const { text, operations = [], atNs = null } of report.findings) findings.addFinding({ text, operations, atNs });
   const counts = `${count(findings.total, "violation")} in ${report.checked.toLocaleString("en-US")} checked.`;
   return findings.result(kind, report.checked, "valid", report.summary ?? counts);
+}
+
+/**
+ * A finding in plain sentences: the anomaly, how often and where its class occurred, and the other steps of its proof.
+ */
+export function findingLines({
+  text,
+  count: times = 1,
+  byMember = {},
+  byFault = {},
+  counterexample,
+}: Finding): string[] {
+  const listed = (counts: Readonly<Record<string, number>>): string =>
+    Object.entries(counts)
+      .map(([name, number]) => `${name} (${number.toLocaleString("en-US")})`)
+      .join(", ");
+  const { steps = [], conflict } = counterexample ?? {};
+  const context = steps.filter((_, at) => at !== conflict?.wrong && at !== conflict?.against);
+  const where = `  ${count(times, "time")}. Members: ${listed(byMember)}. Active faults: ${listed(byFault)}.`;
+  return [
+    text,
+    ...context.map((step) => `  Also: ${sentenceOf(step)}.`),
+    ...(Object.keys(byMember).length > 0 ? [where] : []),
+  ];
+}
+
+/** For example: "client 7's get k12 (n1, 14.203 s) returned k12 = 9 (mod revision 812, version 3) at revision 815". */
+export function sentenceOf({ actor, request, member, startNs, outcome, response }: CounterexampleStep): string {
+  if (request === "watch") return `${actor} (${member}, ${timestamp(startNs)}) received ${response}`;
+  const result = outcome === "ok" ? "returned" : outcome === "failed" ? "failed with" : "had an unknown outcome,";
+  return `${actor}'s ${request} (${member}, ${timestamp(startNs)}) ${result} ${response}`;
 }
 
 /** A count with its noun: "3 reads", "1 read". */
@@ -81,31 +183,6 @@ export function timestamp(ns: number): string {
 export function duration(ns: number): string {
   if (ns >= 1e9) return `${(ns / 1e9).toFixed(1)} s`;
   return ns >= 1e7 ? `${Math.round(ns / 1e6)} ms` : `${(ns / 1e6).toFixed(ns >= 1e5 ? 1 : 3)} ms`;
-}
-
-/** Describes a request: "client 7's put of k12 = v9 (n1, called at 14.203 s)". */
-export function describe(operation: OperationRecord): string {
-  const { request } = operation;
-  const what =
-    request.kind === "put" ? `put of ${request.key} = ${request.value}` : `${request.kind} of ${request.key}`;
-  return `client ${operation.client}'s ${what} (${operation.member}, called at ${timestamp(operation.startNs)})`;
-}
-
-/**
- * Describes a response: "client 7 read rev 812 from n1 at 14.203 s", or for a write "client 7's put of k = v got rev
- * 812 from n1 at 14.203 s".
- */
-export function describeResponse(operation: OperationRecord, revision: number): string {
-  const { request, client, member, startNs } = operation;
-  const where = `${member} at ${timestamp(startNs)}`;
-  if (request.kind === "get") return `client ${client} read rev ${revision} from ${where}`;
-  const what = request.kind === "put" ? `put of ${request.key} = ${request.value}` : `delete of ${request.key}`;
-  return `client ${client}'s ${what} got rev ${revision} from ${where}`;
-}
-
-/** Describes the result of a read: "k12 = v9 (rev 812, version 3)" or "no k12". */
-export function content(key: string, kv: ObservedKeyValue | null): string {
-  return kv === null ? `no ${key}` : `${key} = ${kv.value} (rev ${kv.modRevision}, version ${kv.version})`;
 }
 
 /** The summary of a check of the final state when faults permitted a majority of the members to refuse to start. */

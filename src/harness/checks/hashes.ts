@@ -4,8 +4,8 @@ import { exemptMembers } from "../model/exempt.ts";
 import { compactionOf, hashesDiverge } from "../model/hashes.ts";
 import { lacksWrites } from "../plan/checks.ts";
 import { count, Findings, NO_QUORUM } from "./findings.ts";
-import { rowsWhere } from "./index/rows.ts";
 import type { CheckKind } from "./kind.ts";
+import { rowsWhere } from "./rows.ts";
 
 /**
  * Members that have applied the same log must hold the same data. Reads only detect divergence in the keys that they

@@ -17,7 +17,9 @@ import type {
 } from "../model/history.ts";
 import type { CheckResult, Finding } from "../model/verdict.ts";
 import type { CheckSpec } from "../plan/checks.ts";
-import type { Budget } from "./linearizable/partitions.ts";
+import type { Analysis } from "./replay/analysis.ts";
+import type { ModelCheck } from "./replay/anomalies.ts";
+import type { Budget } from "./search/partitions.ts";
 
 /** A check of one guarantee against a run's history. */
 export interface CheckKind extends CheckSpec {
@@ -38,6 +40,9 @@ export interface CheckKind extends CheckSpec {
    */
   observe?(members: ObservedMembers): Promise<Observation>;
 }
+
+/** @internal A built-in check that the reference model decides. */
+export type ModelCheckKind = CheckKind & { readonly name: ModelCheck };
 
 /** The short form of a check's result: FAIL with any finding, otherwise PASS, or INCONCLUSIVE if `checked` is 0. */
 export interface CheckReport {
@@ -86,8 +91,6 @@ export interface CheckOptions {
   readonly budget: Budget;
   /** The number of leases that the plan holds. */
   readonly leases: number;
-  /** A fault compacted without a history record, so a "compacted" error may be correct at any revision. */
-  readonly hasUnrecordedCompactions: boolean;
-  /** Whether the whole history, serializable reads included, is linearizable; then so is every part of it. */
-  readonly isFullyLinearizable: () => boolean;
+  /** @internal The comparison of the history with the reference model. It is made once, on the first call. */
+  readonly analysis: () => Analysis;
 }

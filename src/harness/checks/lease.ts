@@ -1,5 +1,6 @@
 /** Checks that no lease expires before its acknowledged TTL has passed, returns after its end, or has a wrong TTL. */
 import { groupBy } from "../../base/group-by.ts";
+import type { RunEvent } from "../model/events.ts";
 import type { LeaseRecord } from "../model/history.ts";
 import type { CheckResult, Finding } from "../model/verdict.ts";
 import { lacksWorkload } from "../plan/checks.ts";
@@ -35,7 +36,7 @@ export const LEASE: CheckKind = {
     "No lease expires within its TTL of the start of its last acknowledged keepalive, returns after its end, or reports an impossible TTL.",
   whenEmpty: "No keepalive was acknowledged",
   whyNotApplicable: (plan) => lacksWorkload(plan, "leases"),
-  check: (run, { leases: planned }) => checkLease(run.leases, { planned, terms: new Terms(run) }),
+  check: (run, { leases: planned }) => checkLease(run.leases, { planned, terms: new Terms(run), events: run.events }),
 };
 
 /**
@@ -44,9 +45,13 @@ export const LEASE: CheckKind = {
  */
 export function checkLease(
   records: readonly LeaseRecord[],
-  { planned, terms = new Terms() }: { readonly planned: number; readonly terms?: Terms },
+  {
+    planned,
+    terms = new Terms(),
+    events,
+  }: { readonly planned: number; readonly terms?: Terms; readonly events?: readonly RunEvent[] },
 ): CheckResult {
-  const findings = new Findings();
+  const findings = new Findings(events);
   const leases = groupBy(records, ({ lease }) => lease);
   let [expired, early] = [0, 0];
   for (const own of leases.values()) {

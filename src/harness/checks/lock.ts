@@ -1,6 +1,7 @@
 /** Checks mutual exclusion and order in etcd's Lock and Election services. A leader is the holder of an election. */
 import { groupBy } from "../../base/group-by.ts";
 import { partitionPoint } from "../../base/partition-point.ts";
+import type { RunEvent } from "../model/events.ts";
 import type { LeaseRecord, LockRecord, QueueHead } from "../model/history.ts";
 import type { CheckResult, Finding } from "../model/verdict.ts";
 import { lacksWorkload } from "../plan/checks.ts";
@@ -17,7 +18,7 @@ export const LOCK: CheckKind = {
   whenEmpty: "No granted lock's wait queue could be read",
   whyNotApplicable: (plan) =>
     lacksWorkload(plan, "locks") && lacksWorkload(plan, "campaigns") && "requires the locks or the campaigns workload",
-  check: ({ locks = [], leases }) => checkLocks(locks, leases),
+  check: ({ locks = [], leases, events }) => checkLocks(locks, leases, events),
 };
 
 /** The requests of one lease, which makes one attempt to take a lock or to lead. */
@@ -34,11 +35,15 @@ interface Attempt {
  * are the client's; the store's clock is assumed to run at the same rate. Nothing is reported for a queue that could
  * not be read, or for losing a lease that may have expired.
  */
-export function checkLocks(records: readonly LockRecord[], leases: readonly LeaseRecord[]): CheckResult {
+export function checkLocks(
+  records: readonly LockRecord[],
+  leases: readonly LeaseRecord[],
+  events: readonly RunEvent[] = [],
+): CheckResult {
   const aliveNs = new Map<string, number>();
   for (const one of leases.filter(isRenewal))
     aliveNs.set(one.lease, Math.max(aliveNs.get(one.lease) ?? 0, untilNs(one)));
-  const findings = new Findings();
+  const findings = new Findings(events);
   for (const queue of groupBy(records, ({ name }) => name).values()) {
     const attempts = new Map<string, Attempt>();
     for (const [lease, own] of groupBy(queue, (record) => record.lease)) {

@@ -6,10 +6,10 @@ import type { WindowSummary } from "../model/samples.ts";
 import type { Verdict, VerdictKind } from "../model/verdict.ts";
 import { CHECK_KINDS } from "./catalogue.ts";
 import { resultOf } from "./findings.ts";
-import type { CheckKind, CheckOptions, RunHistory, RunRecords } from "./kind.ts";
-import { checkLinearizable } from "./linearizable/linearizable.ts";
-import { DEFAULT_STEPS } from "./linearizable/partitions.ts";
+import type { CheckKind, RunHistory, RunRecords } from "./kind.ts";
 import { checkLiveness, type LivenessOptions } from "./liveness/liveness.ts";
+import { Analysis } from "./replay/analysis.ts";
+import { type Budget, DEFAULT_STEPS } from "./search/partitions.ts";
 import { type StalenessWindow, staleness, stalenessIn } from "./staleness.ts";
 import { unresponsivePhases } from "./unresponsive.ts";
 import { combine, guarded, type VerdictInput } from "./verdict.ts";
@@ -37,7 +37,7 @@ export interface RunChecksOptions {
   readonly steps?: number;
   /** Number of leases that the plan holds. */
   readonly leases?: number;
-  /** Whether a fault compacted the store without a history record. */
+  /** Whether the store may have been compacted without a history record. Default: true if a run recorded it. */
   readonly hasUnrecordedCompactions?: boolean;
   /** Absent for a standalone history, which does not record when faults were active. */
   readonly liveness?: LivenessOptions;
@@ -52,33 +52,20 @@ export function runChecks(all: RunRecords | RunHistory, options: RunChecksOption
   const operations = Operations.of(all.operations);
   const watchEvents = WatchEvents.of(all.watchEvents, operations.texts);
   const records = { ...all, operations, watchEvents, events: usableEvents(all.events) };
-  const { initialRevision, exclusive = true } = records.header;
   const reads = staleness(operations);
-  const checkWholeHistory = (): VerdictKind => {
-    if (!operations.hasSerializable()) return "unknown";
-    // One stale read already disproves linearizability, without checking the whole history.
-    if (reads.revisions.some((behind) => behind > 0)) return "invalid";
-    const { budget } = checkOptions(options, operations.length);
-    const wholeHistory = { initialRevision, exclusive, budget, serializableToo: true, verdictOnly: true };
-    return guarded("linearizable", options.nowMs, () => checkLinearizable(operations, wholeHistory)).verdict;
+  // Only the plan tells whether faultline recorded every compaction of a run.
+  const { checks: names, hasUnrecordedCompactions = records.header.run !== "", leases = 1 } = options;
+  let analysed: Analysis | null = null;
+  const analysis = (): Analysis => {
+    const budget = budgetOf(options, operations.length);
+    analysed ??= new Analysis(records, { checks: names, budget, hasUnrecordedCompactions });
+    return analysed;
   };
-  let known: VerdictKind | null = null;
-  const serializableAsLinearizable = (): VerdictKind => {
-    known ??= checkWholeHistory();
-    return known;
-  };
-  const isFullyLinearizable = (): boolean => serializableAsLinearizable() === "valid";
-  const checks = options.checks
+  const checks = names
     .flatMap((name) => (options.kinds ?? CHECK_KINDS).filter((kind) => kind.name === name))
     .map((kind) => ({
       ...guarded(kind.name, options.nowMs, () =>
-        resultOf(
-          kind,
-          kind.check(records, {
-            ...checkOptions(options, operations.length),
-            isFullyLinearizable: isFullyLinearizable,
-          }),
-        ),
+        resultOf(kind, kind.check(records, { budget: budgetOf(options, operations.length), leases, analysis })),
       ),
       ...(CHECK_KINDS.includes(kind) ? {} : { label: kind.label }),
     }))
@@ -91,7 +78,7 @@ export function runChecks(all: RunRecords | RunHistory, options: RunChecksOption
     silentPhases: unresponsivePhases(operations, records.events),
     staleness: stalenessIn(reads, options.windows),
     stretchStaleness: stalenessIn(reads, options.intervals ?? []),
-    serializableAsLinearizable: serializableAsLinearizable(),
+    serializableAsLinearizable: serializableAsLinearizable(reads.revisions, analysis),
     interruptedBy: options.interruptedBy,
     crashed: crashes.map(({ member }) => member),
     crashReasons: crashes.flatMap(({ reason }) => reason ?? []),
@@ -114,13 +101,23 @@ function doubtOf(event: RunEvent): string[] {
   return event.kind === "harness-broke" ? [event.reason] : [];
 }
 
-function checkOptions(options: RunChecksOptions, operations: number): Omit<CheckOptions, "isFullyLinearizable"> {
+/** `lags` has each serializable read's distance from the newest acknowledged revision. */
+function serializableAsLinearizable(lags: Float64Array, analysis: () => Analysis): VerdictKind {
+  if (lags.length === 0) return "unknown";
+  if (lags.some((behind) => behind > 0)) return "invalid";
+  try {
+    return analysis().verdictOn(["linearizable", "serializable"]);
+  } catch {
+    // The checks that use the analysis report its error.
+    return "unknown";
+  }
+}
+
+function budgetOf(options: RunChecksOptions, operations: number): Budget {
   const {
     nowMs,
     timeoutMs = SEARCH_TIMEOUT_MS + operations * TIMEOUT_PER_OPERATION_MS,
     steps = DEFAULT_STEPS,
-    leases = 1,
-    hasUnrecordedCompactions = false,
   } = options;
   // The timeout starts at the first poll, so that indexing a long history does not count against the search.
   let startedMs: number | null = null;
@@ -128,5 +125,5 @@ function checkOptions(options: RunChecksOptions, operations: number): Omit<Check
     startedMs ??= nowMs();
     return nowMs() - startedMs > timeoutMs;
   };
-  return { budget: { steps, expired }, leases, hasUnrecordedCompactions: hasUnrecordedCompactions };
+  return { steps, expired };
 }

@@ -3,7 +3,7 @@ import { partitionPoint } from "../../base/partition-point.ts";
 import { Operations } from "../history/operations.ts";
 import type { OperationRecord } from "../model/history.ts";
 import type { StalenessSummary } from "../model/verdict.ts";
-import { numbersOf, type Rows, rowsWhere, sortedBy } from "./index/rows.ts";
+import { numbersOf, type Rows, rowsWhere, sortedBy } from "./rows.ts";
 
 /** A named time range [startNs, endNs) of the run. */
 export interface StalenessWindow<Name extends string = string> {

@@ -8,9 +8,9 @@ import type { CheckResult, CounterexampleStep, Finding, VerdictKind } from "../m
 import { lacksWorkload } from "../plan/checks.ts";
 import { count, Findings, timestamp } from "./findings.ts";
 import type { CheckKind } from "./kind.ts";
-import { type Budget, runPartitions } from "./linearizable/partitions.ts";
-import { type RegisterInput, registerModel } from "./linearizable/register-model.ts";
-import { type KnownOperation, LinearizationSearch, type UncertainClass } from "./linearizable/wgl.ts";
+import { type Budget, runPartitions } from "./search/partitions.ts";
+import { type RegisterInput, registerModel } from "./search/register-model.ts";
+import { type KnownOperation, LinearizationSearch, type UncertainClass } from "./search/wgl.ts";
 
 type Operation = V2Operation & Pick<CustomRecord, "startNs" | "endNs">;
 

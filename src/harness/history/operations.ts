@@ -131,7 +131,8 @@ export class Operations {
 
   /** The request's variant, such as `range` or `look-back`; null for a plain single-key get, put or delete. */
   form(row: number): Form | null {
-    return FORMS[(this.#requestFlags.get(row) >> FORM_SHIFT) - 1] ?? null;
+    const position = this.#requestFlags.get(row) >> FORM_SHIFT;
+    return position === 0 ? null : (FORMS[position - 1] as Form);
   }
 
   /** Whether the operation is a put that first deletes its key in the same transaction. */

@@ -1,4 +1,5 @@
 /** Adds the details of a single run that JUnit, Markdown and annotations show beyond the outcome in verdict.json. */
+import { findingLines } from "../checks/findings.ts";
 import { labelledBuildText } from "../model/build.ts";
 import { OPERATIONS } from "../model/operations.ts";
 import { type Evidence, mapEvidence, type Outcome } from "../model/outcome.ts";
@@ -15,7 +16,7 @@ export function detailedOutcome({ outcome, checks }: Verdict, { durationNs }: Sa
     if (one === first) return { ...one, durationMs: durationNs / 1e6 };
     const check = checks.find(({ check }) => checkSubject(check) === one.subject);
     if (check === undefined) return one;
-    return { ...one, details: check.findings.map(({ text }) => text), durationMs: check.tookMs };
+    return { ...one, details: check.findings.flatMap(findingLines), durationMs: check.tookMs };
   });
 }
 

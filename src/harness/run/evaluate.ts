@@ -1,4 +1,5 @@
 /** Computes a run's verdict from its history, events and metrics, either in memory or from stored files. */
+
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { LivenessOptions } from "../checks/liveness/liveness.ts";
@@ -18,6 +19,7 @@ import { settingsOf } from "../plan/workloads.ts";
 import type { Registry } from "../registry.ts";
 import { memberFlags } from "./extra-targets.ts";
 import { afterInterrupt, gate } from "./gate.ts";
+import { sharesStore } from "./load.ts";
 import { type ReadTables, readTables } from "./read-tables.ts";
 import { electionTimeoutMsOf } from "./recovery.ts";
 import { currentSamples, starvationOf } from "./released-samples.ts";
@@ -77,6 +79,14 @@ export function livenessOptionsOf(
   };
 }
 
+/** Whether a fault, the members themselves or other clients may compact the store, which the history does not show. */
+function compactsUnrecorded(plan: Plan, registry: Registry): boolean {
+  const byFault = registry.faults.some(
+    (kind) => kind.compacts && plan.faults.some(({ fault }) => fault.kind === kind.name),
+  );
+  return byFault || sharesStore(plan) || "--auto-compaction-retention" in memberFlags(plan, registry);
+}
+
 function checkTables({ plan, registry, events, samples }: RunFacts, tables: ReadTables): Verdict {
   const interrupted = events.find((event) => event.kind === "interrupted");
   const { thresholds } = readThresholds(plan);
@@ -85,9 +95,7 @@ function checkTables({ plan, registry, events, samples }: RunFacts, tables: Read
     kinds: registry.checks,
     checks: plan.checks,
     leases: settingsOf(plan, LEASES)?.count ?? 0,
-    hasUnrecordedCompactions: registry.faults.some(
-      (kind) => kind.compacts && plan.faults.some(({ fault }) => fault.kind === kind.name),
-    ),
+    hasUnrecordedCompactions: compactsUnrecorded(plan, registry),
     windows: samples.windows,
     intervals,
     liveness: livenessOptionsOf(plan, registry, intervals, starvationOf(samples)),

@@ -10,8 +10,9 @@ import { HistoryBuilder } from "./builder.ts";
 const OPTIONS = {
   budget: { steps: 0, expired: () => false },
   leases: 0,
-  hasUnrecordedCompactions: false,
-  isFullyLinearizable: () => false,
+  analysis: (): never => {
+    throw new Error("this check does not use the reference model");
+  },
 };
 
 /**

@@ -43,6 +43,15 @@ export class HistoryBuilder {
     }));
   }
 
+  /** A transaction that puts the key if its mod revision is `modRevision`. A numeric `fate` means that it was. */
+  swap(key: string, value: string, modRevision: number, fate: Fate, where: Where): this {
+    const condition = { target: "mod-revision", equals: modRevision, wanted: "put" } as const;
+    return this.#add({ kind: "put", key, value, condition }, where, fate, (revision) => ({
+      kind: "ok",
+      response: { kind: "put", revision },
+    }));
+  }
+
   delete(key: string, deleted: number, fate: Fate, where: Where): this {
     return this.#add({ kind: "delete", key }, where, fate, (revision) => ({
       kind: "ok",

@@ -50,6 +50,9 @@ function truncated(records: RunRecords, atNs: number): RunRecords {
     leases: records.leases.filter(isOver),
     events: [],
     lists: (records.lists ?? []).filter(isOver),
+    compactions: (records.compactions ?? [])
+      .filter(({ startNs }) => startNs <= atNs)
+      .map((each) => (isOver(each) ? each : { ...each, endNs: atNs, outcome: { kind: "unknown", reason: "over" } })),
   };
 }
 

@@ -14,8 +14,9 @@ const { operations: put } = new HistoryBuilder().put("k", "0", 2, { at: [0, 1] }
 const OPTIONS = {
   budget: { steps: 0, expired: () => false },
   leases: 0,
-  hasUnrecordedCompactions: false,
-  isFullyLinearizable: () => false,
+  analysis: (): never => {
+    throw new Error("this check does not use the reference model");
+  },
 };
 
 /** The verdict and findings when the members report these hashes. */

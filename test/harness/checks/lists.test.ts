@@ -1,10 +1,10 @@
 /** The lists check: snapshots and compaction errors, against a simple reference store and faulty results. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { checkLists } from "../../../src/harness/checks/lists.ts";
 import type { CompactionRecord, ListRecord, ObservedKeyValue } from "../../../src/harness/model/history.ts";
 import fc from "../../support/fast-check.ts";
 import { HistoryBuilder } from "./builder.ts";
+import { checkOne } from "./check-one.ts";
 
 const MS = 1e6;
 const COMPACTED = "out of range: etcdserver: mvcc: required revision has been compacted";
@@ -68,7 +68,7 @@ function resultOf(kvs: readonly Kv[], revision: number, limit = 0): Ok {
 }
 
 function verdictOf(scenario: Scenario, lists: readonly ListRecord[], compactions: readonly CompactionRecord[] = []) {
-  return checkLists(scenario.builder.operations, lists, compactions, { initialRevision: 1 });
+  return checkOne("lists", { ...scenario.builder, lists, compactions });
 }
 
 const steps = fc.array(fc.record({ key: fc.nat(6), deletion: fc.boolean() }), { minLength: 4, maxLength: 40 });
@@ -142,8 +142,14 @@ test("writes of unknown outcome may or may not appear in a list", () => {
   scenario.builder.delete("k1", 1, "unknown", { at: [10, 11] });
   const one = (scenario.states[2] as readonly Kv[])[0] as Kv;
   const two: Kv = { key: "k2", value: "maybe", createRevision: 3, modRevision: 3, version: 1 };
-  for (const kvs of [[one], [one, two], [two], []])
-    assert.equal(verdictOf(scenario, [list(AFTER, {}, resultOf(kvs, 4))]).verdict, "valid", JSON.stringify(kvs));
+  const verdictAt = (revision: number, kvs: Kv[]) =>
+    verdictOf(scenario, [list(AFTER, {}, resultOf(kvs, revision))]).verdict;
+  assert.deepEqual(
+    [verdictAt(2, [one]), verdictAt(3, [one, two]), verdictAt(3, []), verdictAt(4, [two])],
+    Array(4).fill("valid"),
+  );
+  // Revision 4 needs both writes.
+  assert.deepEqual([verdictAt(4, [one]), verdictAt(4, [one, two]), verdictAt(4, [])], Array(3).fill("invalid"));
   const early = list(5, {}, resultOf([one, two], 3));
   assert.equal(
     verdictOf(scenario, [{ ...early, endNs: 6 * MS }]).verdict,
@@ -161,6 +167,7 @@ test("a list must be rejected below an acknowledged compaction, and only there",
   const right = resultOf(scenario.states[2] as readonly Kv[], 4);
   const refused = { kind: "failed", reason: COMPACTED } as const;
   const done = compaction(100, 3, { kind: "ok" });
+  scenario.builder.put("k2", "late", 5, { at: [AFTER, AFTER + 1] });
   const cases: readonly (readonly [ListRecord, CompactionRecord, "valid" | "invalid"])[] = [
     [list(AFTER, { revision: 2 }, refused), done, "valid"],
     [list(AFTER, { revision: 2 }, right), done, "invalid"],
@@ -207,9 +214,6 @@ test("with unrecorded compactions, a compacted error is not a violation", () => 
   const { builder } = replay([{ key: 1, deletion: false }]);
   const lists = [list(AFTER, { revision: 1 }, { kind: "failed", reason: COMPACTED })];
   const verdict = (hasUnrecordedCompactions: boolean): string =>
-    checkLists(builder.operations, lists, [], {
-      initialRevision: 1,
-      hasUnrecordedCompactions: hasUnrecordedCompactions,
-    }).verdict;
+    checkOne("lists", { ...builder, lists }, { hasUnrecordedCompactions }).verdict;
   assert.deepEqual([verdict(false), verdict(true)], ["invalid", "valid"]);
 });

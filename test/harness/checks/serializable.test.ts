@@ -2,11 +2,11 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
-import { checkSerializable } from "../../../src/harness/checks/serializable.ts";
 import { staleness, stalenessIn } from "../../../src/harness/checks/staleness.ts";
 import type { OperationRecord } from "../../../src/harness/model/history.ts";
 import fc from "../../support/fast-check.ts";
 import { type Fate, HistoryBuilder, kv, type Where } from "./builder.ts";
+import { checkOne } from "./check-one.ts";
 import { simulate } from "./simulated.ts";
 
 const MS = 1e6;
@@ -19,7 +19,7 @@ class Serializable extends HistoryBuilder {
 }
 
 function expect(history: HistoryBuilder, verdict: string, finding?: RegExp): void {
-  const result = checkSerializable(history.operations, { initialRevision: 1 });
+  const result = checkOne("serializable", history);
   equal(result.verdict, verdict, JSON.stringify(result, null, 1));
   if (finding !== undefined) match(result.findings[0]?.text ?? "", finding);
 }
@@ -36,25 +36,41 @@ test("a serializable read must return its key as of its own revision", () => {
   expect(
     written().read("a", kv("1", 2), 3, { at: [40, 50] }),
     "invalid",
-    /a newer write existed: rev 3 was client 1's put of a = 2/,
+    /^lost write: .*, but revision 3 wrote a = 2 \(mod revision 3, version 2\)/,
   );
-  expect(written().read("a", null, 2, { at: [40, 50] }), "invalid", /the key was not deleted since/);
-  expect(written().read("a", kv("2", 3, 2, 2), 2, { at: [40, 50] }), "invalid", /later than the read's own revision/);
-  expect(written().read("a", kv("x", 3, 2, 2), 3, { at: [40, 50] }), "invalid", /that revision belongs to client 1's/);
-  expect(written().read("a", kv("2", 3, 1, 2), 3, { at: [40, 50] }), "invalid", /contradict each other/);
+  expect(
+    written().read("a", null, 2, { at: [40, 50] }),
+    "invalid",
+    /^lost write: .*, but revision 2 wrote a = 1 \(mod revision 2, version 1\)/,
+  );
+  expect(
+    written().read("a", kv("2", 3, 2, 2), 2, { at: [40, 50] }),
+    "invalid",
+    /^future read: .*, but revision 3 is later than the revision 2 that it read/,
+  );
+  expect(
+    written().read("a", kv("x", 3, 2, 2), 3, { at: [40, 50] }),
+    "invalid",
+    /^wrong value: .*, but revision 3 did not write that/,
+  );
+  expect(
+    written().read("a", kv("2", 3, 1, 2), 3, { at: [40, 50] }),
+    "invalid",
+    /^lost write: .*, but its version should be 2, not 1/,
+  );
 });
 
 test("a serializable read must not return a revision whose write had not started", () => {
   const early = new Serializable().read("b", null, 2, { at: [0, 10] }).put("a", "1", 2, { at: [20, 30] });
-  expect(early, "invalid", /but that revision belongs to client 1's put of a = 1/);
+  expect(early, "invalid", /^future revision: .*, but revision 2 was written by a request that had not started yet/);
   expect(
     written().read("b", null, 9, { at: [40, 50] }),
     "invalid",
-    /too few writes had started to reach that revision/,
+    /^unexplained revision: .*, but no write that had started by then can have created revisions 4 to 9/,
   );
   const possible = written()
     .put("b", "x", "unknown", { at: [40, 50] })
-    .read("b", null, 4, { at: [60, 70] });
+    .read("c", null, 4, { at: [60, 70] });
   expect(possible, "valid");
 });
 
@@ -65,7 +81,11 @@ test("two reads of one mod revision must agree", () => {
   const same = unknown().read("a", kv("1", 3, 2, 2), 3, { at: [40, 50] });
   expect(same.read("a", kv("1", 3, 2, 2), 4, { at: [40, 50] }), "valid");
   const other = unknown().read("a", kv("1", 3, 2, 2), 3, { at: [40, 50] });
-  expect(other.read("a", kv("1", 3, 3, 2), 4, { at: [40, 50] }), "invalid", /saw a = 1 \(rev 3, version 2\)/);
+  expect(
+    other.read("a", kv("1", 3, 3, 2), 4, { at: [40, 50] }),
+    "invalid",
+    /^wrong metadata: .*, but its version should be 2, not 3/,
+  );
 });
 
 test("reads must be monotonic per client and member, but not across them", () => {
@@ -75,11 +95,7 @@ test("reads must be monotonic per client and member, but not across them", () =>
   expect(forward().read("a", kv("1", 2), 2, { at: [60, 70], client: 7, member: "n3" }), "valid");
   expect(forward().read("a", kv("1", 2), 2, { at: [45, 70], client: 7, member: "n2" }), "valid");
   const back = forward().read("a", kv("1", 2), 2, { at: [60, 70], client: 7, member: "n2" });
-  expect(
-    back,
-    "invalid",
-    /^client 7 read rev 2 from n2 at 0\.060 s, but the same client had already seen rev 3 from n2/,
-  );
+  expect(back, "invalid", /^non-monotonic read: .*, but the client had seen revision 3 from this member/);
 });
 
 test("the check is inconclusive without serializable reads", () => {
@@ -102,7 +118,7 @@ test("reads of a correct store whose members lag are valid, and wrong contents a
     fc.property(fc.nat(), (seed) => {
       const prng = new Prng(seed);
       const { operations } = simulate(prng, SHAPE);
-      const result = checkSerializable(operations, { initialRevision: 1 });
+      const result = checkOne("serializable", { operations });
       deepEqual(result.findings, []);
       equal(result.verdict, "valid");
       const reads = operations.filter(
@@ -117,7 +133,7 @@ test("reads of a correct store whose members lag are valid, and wrong contents a
       const mutated = operations.map((operation) =>
         operation === victim ? withValue(operation, "phantom") : operation,
       );
-      equal(checkSerializable(mutated, { initialRevision: 1 }).verdict, "invalid");
+      equal(checkOne("serializable", { operations: mutated }).verdict, "invalid");
     }),
     { numRuns: 60 },
   );

@@ -87,14 +87,14 @@ function convergedAt(revisions: Readonly<Record<string, number>>, converged: boo
 test("in a shared store members need only reach the run's last write, not equal revisions", () => {
   const apart = convergedAt({ n1: 20, n2: 25, n3: 31 }, true);
   equal(apart.verdict, "valid");
-  match(apart.summary, /^All members reached rev 20 and /);
+  match(apart.summary, / all members reached rev 20\.$/);
   const behind = convergedAt({ n1: 20, n2: 19, n3: 31 }, false);
   equal(behind.verdict, "invalid");
   match(behind.findings[0]?.text ?? "", /the members did not all reach rev 20: n1 rev 20, n2 rev 19, n3 rev 31/);
   equal(convergedAt({ n1: 20, n2: -1, n3: 31 }, false).verdict, "unknown");
 });
 
-test("a serializable read below the initial revision is merely stale, unless it returns one of the run's keys", () => {
+test("a serializable read below the initial revision is merely stale, and may return a key from before the run", () => {
   const read = (shown: ReturnType<typeof kv> | null): string => {
     const { operations, watchEvents, watchers } = new HistoryBuilder().get("a", shown, 7, {
       at: [0, 10],
@@ -113,5 +113,6 @@ test("a serializable read below the initial revision is merely stale, unless it 
     return runChecks({ ...records, header: { ...header, initialRevision: 10, exclusive: false } }, options).verdict;
   };
   equal(read(null), "valid");
-  equal(read(kv("1", 6)), "invalid");
+  equal(read(kv("1", 6)), "valid");
+  equal(read(kv("1", 11)), "invalid");
 });

@@ -3,7 +3,6 @@ import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
 import { CHECK_NAMES } from "../../../src/harness/checks/catalogue.ts";
-import { checkConverged } from "../../../src/harness/checks/converged.ts";
 import { FINDINGS_SHOWN_MAX, Findings } from "../../../src/harness/checks/findings.ts";
 import { runChecks } from "../../../src/harness/checks/run-checks.ts";
 import { combine, guarded } from "../../../src/harness/checks/verdict.ts";
@@ -12,6 +11,7 @@ import type { CheckName } from "../../../src/harness/model/plan.ts";
 import type { CheckResult, VerdictKind } from "../../../src/harness/model/verdict.ts";
 import fc from "../../support/fast-check.ts";
 import { HistoryBuilder, kv } from "./builder.ts";
+import { checkOne } from "./check-one.ts";
 import { simulate } from "./simulated.ts";
 
 const MEMBERS = ["n1", "n2", "n3"];
@@ -21,7 +21,7 @@ function together(revision: number, converged = true): RunEvent {
 }
 
 function converged(history: HistoryBuilder, events: readonly RunEvent[], verdict: string, text?: RegExp): void {
-  const result = checkConverged(history.operations, events, { initialRevision: 1, members: MEMBERS });
+  const result = checkOne("converged", { ...history, events, header: { members: MEMBERS } });
   equal(result.verdict, verdict, JSON.stringify(result, null, 1));
   if (text !== undefined) match(`${result.findings[0]?.text} ${result.summary}`, text);
 }
@@ -51,13 +51,18 @@ test("an acknowledged write that is missing at the end is reported as lost", () 
     written().get("a", kv("1", 2), 3, final),
     [together(3)],
     "invalid",
-    /acknowledged rev 3, client 1's put of a = 2 .* was lost/,
+    /^lost write: .*, but revision 3 wrote a = 2 \(mod revision 3, version 2\)/,
   );
-  converged(written().get("a", null, 3, final), [together(3)], "invalid", /was lost/);
+  converged(
+    written().get("a", null, 3, final),
+    [together(3)],
+    "invalid",
+    /^lost write: .*, but revision 3 wrote a = 2 \(mod revision 3, version 2\)/,
+  );
   const undone = written()
     .delete("a", 1, 4, { at: [40, 50] })
     .get("a", kv("2", 3, 2, 2), 4, final);
-  converged(undone, [together(4)], "invalid", /acknowledged rev 4, client 2's delete of a/);
+  converged(undone, [together(4)], "invalid", /^lost write: .*, but revision 4 deleted a/);
 });
 
 test("members that return different values at one revision have diverged", () => {
@@ -68,7 +73,7 @@ test("members that return different values at one revision have diverged", () =>
     split,
     [together(5)],
     "invalid",
-    /at the same revision disagree: n1 returned a = 2 .* and n2 returned a = x/,
+    /^stale read: .*, but revision 4 wrote a = x \(mod revision 4, version 3\)/,
   );
 });
 
@@ -90,9 +95,9 @@ test("members at different revisions are a violation; a member that was down, or
   converged(fine, [{ ...apart, revisions: { n1: 3, n2: 3 } }], "unknown", /n3 did not report a revision/);
   converged(fine, [{ ...apart, revisions: { n1: 3, n2: 3, n3: -1 } }], "unknown", /n3 did not report a revision/);
   converged(fine, [{ ...apart, revisions: { n1: 3, n2: 2, n3: -1 } }], "invalid", /n2 rev 2/);
-  converged(fine, [together(3, false)], "unknown", /Timed out waiting for the members/);
-  converged(fine, [], "unknown", /The run did not wait/);
-  converged(written(), [together(3)], "unknown", /1 key with acknowledged writes had no final read/);
+  converged(fine, [together(3, false)], "unknown", /timed out waiting for the members/);
+  converged(fine, [], "unknown", /the run did not wait/);
+  converged(written(), [together(3)], "unknown", /1 written key had no final read/);
   converged(new HistoryBuilder(), [together(1)], "unknown", /nothing to check/);
 });
 

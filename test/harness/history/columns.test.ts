@@ -2,7 +2,7 @@
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
-import { sortedBy } from "../../../src/harness/checks/index/rows.ts";
+import { sortedBy } from "../../../src/harness/checks/rows.ts";
 import { IntColumn } from "../../../src/harness/history/numbers.ts";
 import { Operations } from "../../../src/harness/history/operations.ts";
 import { WatchEvents } from "../../../src/harness/history/watch-events.ts";

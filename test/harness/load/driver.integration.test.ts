@@ -4,9 +4,6 @@ import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
-import { checkLinearizable } from "../../../src/harness/checks/linearizable/linearizable.ts";
-import { checkLists } from "../../../src/harness/checks/lists.ts";
-import { checkWatch } from "../../../src/harness/checks/watch/watch.ts";
 import { WORKLOAD_KINDS } from "../../../src/harness/load/catalogue.ts";
 import { LoadDriver, type LoadOptions } from "../../../src/harness/load/driver.ts";
 import { LoadError } from "../../../src/harness/load/kind.ts";
@@ -19,6 +16,7 @@ import type {
   WatcherRecord,
 } from "../../../src/harness/model/history.ts";
 import type { Phase } from "../../../src/harness/model/plan.ts";
+import { checkOne } from "../checks/check-one.ts";
 import { TinyServer } from "./tiny-server.ts";
 
 const MEMBERS = 3;
@@ -230,7 +228,9 @@ test("a range is recorded as a read of one key, which exposes a single missing k
         const forms = operations.map(({ request }) => (request.kind === "get" ? request.form : request.kind));
         assert.deepEqual([...new Set(forms)].sort(), ["connect", "put", "range"]);
         assert.ok(operations.every(({ outcome }) => outcome.kind === "ok"));
-        verdicts.push(checkLinearizable(operations, { initialRevision: driver.initialRevision }).verdict);
+        verdicts.push(
+          checkOne("linearizable", { operations, header: { initialRevision: driver.initialRevision } }).verdict,
+        );
       },
       { plan: { ...plan, phases: [phase] } },
     );
@@ -252,7 +252,10 @@ test("extra large puts are recorded and checked like other operations", async ()
         await driver.finalReads(LONG_MS);
         const operations = ofType(driver, "operation");
         assert.ok(operations.every(({ outcome }) => outcome.kind === "ok"));
-        assert.equal(checkLinearizable(operations, { initialRevision: driver.initialRevision }).verdict, "valid");
+        assert.equal(
+          checkOne("linearizable", { operations, header: { initialRevision: driver.initialRevision } }).verdict,
+          "valid",
+        );
         assert.equal(operations.filter(({ request }) => request.kind === "put").length, sent);
       },
       { plan: { ...plan, phases: [phase] } },
@@ -361,8 +364,9 @@ function watchVerdict(driver: LoadDriver): string {
     ofType(driver, "event"),
     ofType(driver, "watcher"),
   ];
-  const options = { initialRevision: 1, exclusive: true, watchers: MEMBERS, eventsLost: 0 };
-  return checkWatch(operations, events, watchers, { ...options, waited: { unresponsiveMembers: [] } }).verdict;
+  const waited = [{ atNs: 0, kind: "watchers-waited", caughtUp: false }] as const;
+  return checkOne("watch", { operations, watchEvents: events, watchers, events: waited, header: { watchers: MEMBERS } })
+    .verdict;
 }
 
 test("with a fence, events dropped at the end are a violation, and late events are not", async () => {
@@ -451,8 +455,8 @@ test("rewrite and look-back operations are recorded so that all checks pass", as
       assert.ok(withSetting("rewrite").every(({ request }) => request.key === "k/2"));
       assert.ok(ofType(driver, "event").some(({ anew }) => anew === true));
       assert.equal(lists.length, withSetting("look-back").length);
-      assert.equal(checkLinearizable(operations, { initialRevision: 1 }).verdict, "valid");
-      assert.equal(checkLists(operations, lists, [], { initialRevision: 1 }).verdict, "valid");
+      assert.equal(checkOne("linearizable", { operations }).verdict, "valid");
+      assert.equal(checkOne("lists", { operations, lists }).verdict, "valid");
       assert.equal(watchVerdict(driver), "valid");
     },
     { plan: { ...plan, keys, clients, phases: [phase] } },

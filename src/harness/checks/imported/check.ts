@@ -2,7 +2,7 @@
 import type { ImportedHistory } from "../../history/import/imported.ts";
 import { type CheckResult, type Finding, RUN_SUBJECT, type Verdict, type VerdictKind } from "../../model/verdict.ts";
 import { count, Findings } from "../findings.ts";
-import { type Budget, runPartitions } from "../linearizable/partitions.ts";
+import { type Budget, runPartitions } from "../search/partitions.ts";
 import { combine, guarded } from "../verdict.ts";
 import { keySubject, registerProblem, stringProblem } from "./keys.ts";
 import { ProblemSearch } from "./problem.ts";

@@ -1,7 +1,7 @@
 /** One linearizability search over imported operations, and the finding that explains its counterexample. */
 import type { ImportedOperation } from "../../history/import/imported.ts";
 import type { Finding, VerdictKind } from "../../model/verdict.ts";
-import { LinearizationSearch, type Model, type UncertainClass } from "../linearizable/wgl.ts";
+import { LinearizationSearch, type Model, type UncertainClass } from "../search/wgl.ts";
 
 /** A part of a history that is linearizable independently of the rest. */
 export interface Problem<State, Input> {

@@ -4,7 +4,7 @@
  */
 import { partitionPoint } from "../../../base/partition-point.ts";
 import type { ImportedOperation, StoreAction, StoredKey, TxnOperation } from "../../history/import/imported.ts";
-import type { Model } from "../linearizable/wgl.ts";
+import type { Model } from "../search/wgl.ts";
 import type { Problem } from "./problem.ts";
 import { EMPTY_STORE, execute, inRange, matches, type Store } from "./store-model.ts";
 import { describeAction, describeStore, spansOf, storeSubject } from "./store-text.ts";

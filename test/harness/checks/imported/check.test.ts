@@ -6,7 +6,7 @@ import { registerProblem } from "../../../../src/harness/checks/imported/keys.ts
 import { type Problem, ProblemSearch } from "../../../../src/harness/checks/imported/problem.ts";
 import { storeProblem } from "../../../../src/harness/checks/imported/store.ts";
 import { EMPTY_STORE, execute, matches, type Store } from "../../../../src/harness/checks/imported/store-model.ts";
-import type { Model } from "../../../../src/harness/checks/linearizable/wgl.ts";
+import type { Model } from "../../../../src/harness/checks/search/wgl.ts";
 import type {
   ImportedOperation,
   RegisterAction,

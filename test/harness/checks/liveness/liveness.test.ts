@@ -1,7 +1,6 @@
 /** The liveness check on synthetic runs: which errors fail a run, which are excused, and which make it inconclusive. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { checkConverged } from "../../../../src/harness/checks/converged.ts";
 import { checkLiveness, type LivenessOptions } from "../../../../src/harness/checks/liveness/liveness.ts";
 import { runChecks } from "../../../../src/harness/checks/run-checks.ts";
 import { Operations } from "../../../../src/harness/history/operations.ts";
@@ -10,6 +9,7 @@ import { readThresholds } from "../../../../src/harness/metrics/thresholds.ts";
 import type { RunEvent } from "../../../../src/harness/model/events.ts";
 import { DEADLINE_REASON, FINAL_PHASE, type OperationRecord } from "../../../../src/harness/model/history.ts";
 import type { Phase } from "../../../../src/harness/model/plan.ts";
+import { checkOne } from "../check-one.ts";
 import { leaseRecord } from "../simulated-leases.ts";
 
 const S = 1e9;
@@ -296,7 +296,7 @@ test("convergence is not required of a member that refused to start, nor for a m
       outcome: { kind: "ok", response: { kind: "get", revision: last, kv } },
     };
     const all = [...records.slice(0, -1), { ...marker, phase: FINAL_PHASE }, read];
-    return checkConverged(all, events, { initialRevision: 1, members: MEMBERS, exclusive: false }).verdict;
+    return checkOne("converged", { operations: all, events, header: { members: MEMBERS, exclusive: false } }).verdict;
   };
   assert.equal(verdictOf({ n1: 1200, n2: -1, n3: 1200 }), "unknown");
   assert.equal(verdictOf({ n1: 1200, n2: -1, n3: 1200 }, refused("n2", 5)), "valid");

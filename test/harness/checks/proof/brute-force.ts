@@ -74,6 +74,7 @@ export function isLegal(history: SmallHistory): boolean {
       return true;
     return ordered.some((request, i) => {
       if (!isOpen(i) || required.some(({ endNs }) => endNs < request.startNs)) return false;
+      if (revisionOf(prefix.store) < shownBefore(request.startNs, local, history)) return false;
       const store = apply(prefix.store, request);
       if (store === null) return false;
       if (store === prefix.store) return request.outcome.kind !== "unknown" && canComplete(prefix, placed | (1 << i));
@@ -83,6 +84,17 @@ export function isLegal(history: SmallHistory): boolean {
     });
   };
   return isMonotonic(local, history) && canComplete({ store: EMPTY_STORE, earliestNs: [0, 0], path: "" }, 0);
+}
+
+/** A member applies only committed writes, so what it has shown precedes every request that starts later. */
+function shownBefore(ns: number, reads: readonly LocalRead[], history: SmallHistory): number {
+  const read = reads.map(({ outcome, endNs }) => (outcome.kind === "ok" && endNs < ns ? outcome.response.revision : 0));
+  const watched = history.map((record) => {
+    if (isRequest(record) || record.atNs >= ns) return 0;
+    if (record.type === "event" || record.what === "progress") return record.revision;
+    return record.fromNow ? record.revision - 1 : 0;
+  });
+  return Math.max(0, ...read, ...watched);
 }
 
 function isLocal(record: RequestRecord): record is LocalRead {
@@ -219,7 +231,10 @@ function isLocalReadLegal(read: LocalRead, prefix: Prefix, history: SmallHistory
 /** A watch delivers a prefix of its events, in whole revisions. Progress covers exactly what has been delivered. */
 function isWatchLegal(opened: WatcherRecord, prefix: Prefix, history: SmallHistory): boolean {
   if (opened.fromNow && !isVisible(opened.revision - 1, opened.atNs, prefix)) return false;
-  const expected = eventsOf(prefix.store, opened.revision, opened.selects);
+  // etcd registers a watch from now before it reads the revision for the header, so the watch may start earlier.
+  const first = history.find((record) => record.type === "event" && record.watcher === opened.watcher);
+  const start = opened.fromNow && first?.type === "event" ? Math.min(opened.revision, first.revision) : opened.revision;
+  const expected = eventsOf(prefix.store, start, opened.selects);
   let delivered = 0;
   let reached = 0;
   let last: WatchEventRecord | null = null;

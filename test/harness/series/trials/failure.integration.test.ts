@@ -1,7 +1,7 @@
 /** How a run's verdict is reduced to named failures and anomalies. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { WATCH_CHECKS } from "../../../../src/harness/checks/watch/watch.ts";
+import { WATCH } from "../../../../src/harness/checks/watch.ts";
 import { waitUntilServing } from "../../../../src/harness/faults/members/rolling.ts";
 import type { CheckResult } from "../../../../src/harness/model/verdict.ts";
 import {
@@ -24,7 +24,7 @@ const result = (check: string, verdict: CheckResult["verdict"], ...texts: readon
 });
 
 test("watch violations are told apart by the rule name that starts the finding", () => {
-  for (const { name } of WATCH_CHECKS) {
+  for (const name of WATCH.rules!) {
     const [failure = ""] = failuresOf({ checks: [result("watch", "invalid", `${name}: watcher 1 on n1 was sent it`)] });
     assert.equal(failure, `watch (${name})`);
     assert.equal(checkOf(failure), "watch");

@@ -1,0 +1,29 @@
+/** The check that writes and linearizable reads match the reference model, in an order that respects real time. */
+import { hasAnyOperation } from "../plan/checks.ts";
+import { count } from "./findings.ts";
+import { identityAnomalies } from "./identity.ts";
+import type { ModelCheckKind } from "./kind.ts";
+
+export const LINEARIZABLE: ModelCheckKind = {
+  name: "linearizable",
+  label: "Linearizability",
+  description: "Every acknowledged operation took effect at one instant between its request and its response.",
+  whenEmpty: "No linearizable operation of the load succeeded",
+  whyNotApplicable: () => null,
+  isIdle: (plan) => !hasAnyOperation(plan, ({ serializable }) => !serializable),
+  needsFinalReads: true,
+  check({ identities = [], events }, options) {
+    const analysis = options.analysis();
+    const { evidence, clues } = analysis.replay;
+    const operations = count(analysis.uses("linearizable"), "operation");
+    const unknown = `${count(clues.candidates.requests, "write")} of unknown outcome`;
+    const finalReads = analysis.uses("linearizable", "final reads");
+    const finals = finalReads === 0 ? "" : ` and ${count(finalReads, "final read")}`;
+    return analysis.result(LINEARIZABLE, {
+      scope: `${operations} on ${count(evidence.store.keys.length, "key")} (${unknown})${finals}`,
+      success: "linearizable",
+      features: ["comparisons", "multi-key transactions", "range deletes", "prev_kv", "keys on leases"],
+      findings: identityAnomalies(identities, events),
+    });
+  },
+};

@@ -1,0 +1,82 @@
+/** Translates the history's compact records into general KV requests, and inspects such requests. */
+import type { Call, CallResult, Comparison, KeyRange, TxnCall } from "../../model/calls.ts";
+import type { ListRecord, OperationRecord } from "../../model/history.ts";
+
+/** A range, put or delete. */
+export type Step = Exclude<Call, TxnCall>;
+
+/** Every step of a request, in both branches of its transactions. */
+export function steps(call: Call): Step[] {
+  return call.kind === "txn" ? [...call.success, ...call.failure].flatMap(steps) : [call];
+}
+
+/** Every comparison of a request. */
+export function comparisons(call: Call): Comparison[] {
+  return call.kind === "txn" ? [...call.compare, ...[...call.success, ...call.failure].flatMap(comparisons)] : [];
+}
+
+/** Every key range that a request may read, write or compare. */
+export function rangesOf(call: Call): KeyRange[] {
+  return [...comparisons(call), ...steps(call)];
+}
+
+/** The steps that were executed according to the response, each with its result if the response has one. */
+export function executedSteps(call: Call, result: CallResult | undefined): [Step, CallResult | undefined][] {
+  if (call.kind !== "txn") return [[call, result]];
+  if (result?.kind !== "txn") return [];
+  return (result.succeeded ? call.success : call.failure).flatMap((part, i) =>
+    executedSteps(part, result.responses[i]),
+  );
+}
+
+/** Whether the request created a revision, according to its response. */
+export function writes(call: Call, result: CallResult): boolean {
+  return executedSteps(call, result).some(
+    ([{ kind }, own]) => kind === "put" || (own?.kind === "delete" && own.deleted > 0),
+  );
+}
+
+/** Whether a member serves the request locally: it consists of serializable ranges only. */
+export function isSerializable(call: Call): boolean {
+  const parts = call.kind === "txn" ? [...call.success, ...call.failure] : [call];
+  return parts.every((part) => part.kind === "range" && part.serializable === true);
+}
+
+export function callOfList({ request, outcome }: ListRecord): [Call, CallResult | null] {
+  const { from, to, limit, revision, countOnly } = request;
+  const call = { kind: "range", key: from, rangeEnd: to, limit, revision, countOnly } as const;
+  return [call, outcome.kind === "ok" ? { ...outcome, kind: "range" } : null];
+}
+
+export function callOfOperation({ request, outcome }: OperationRecord): { call: Call; result: CallResult | null } {
+  const { key, condition } = request;
+  const get: Call = { kind: "range", key, serializable: request.kind === "get" && request.serializable };
+  const remove: Call = { kind: "delete", key };
+  const lease = request.kind === "put" && request.lease !== undefined ? { lease: request.lease } : {};
+  const put: Call = { kind: "put", key, value: request.kind === "put" ? request.value : "?", ...lease };
+  const result = outcome.kind === "ok" ? resultOf(key, outcome.response) : null;
+  const revision = result?.revision ?? 0;
+  if (condition !== undefined) {
+    const target = condition.target === "version" ? "version" : "mod";
+    const compare = [{ key, target, result: "=", operand: condition.equals }] as const;
+    return {
+      call: { kind: "txn", compare, success: [condition.wanted === "put" ? put : remove], failure: [get] },
+      result: result && { kind: "txn", revision, succeeded: request.kind !== "get", responses: [result] },
+    };
+  }
+  if (request.kind === "put" && request.at !== undefined && result === null)
+    return {
+      call: { kind: "txn", compare: [], success: [put, { ...get, revision: request.at }], failure: [] },
+      result,
+    };
+  // The history has no response for the delete of a rewrite, so only an unanswered one needs to be a transaction.
+  if (request.kind === "put" && request.form === "rewrite" && result === null)
+    return { call: { kind: "txn", compare: [], success: [remove, put], failure: [] }, result };
+  return { call: request.kind === "get" ? get : request.kind === "put" ? put : remove, result };
+}
+
+function resultOf(key: string, response: Extract<OperationRecord["outcome"], { kind: "ok" }>["response"]): CallResult {
+  if (response.kind !== "get") return response;
+  const kvs = response.kv === null ? [] : [{ key, ...response.kv }];
+  return { kind: "range", revision: response.revision, kvs, count: kvs.length, more: false };
+}

@@ -1,0 +1,199 @@
+/** The writes that may fill a gap: requests of unknown outcome, and the ends of leases. */
+import type { Call, PutCall } from "../../model/calls.ts";
+import { Execution } from "../model/execute.ts";
+import { type Change, inRange, type Key, toValue, UNKNOWN, type Value } from "../model/store.ts";
+import { comparisons, steps } from "./calls.ts";
+import type { Evidence } from "./evidence.ts";
+import type { Gaps } from "./gaps.ts";
+import type { Lease } from "./leases.ts";
+
+/** Writes that no response can tell apart. They are used in order of their start, which loses no solution. */
+export class Candidate {
+  /** The writes as indexes of `Evidence`, and the time from which each can take effect. */
+  readonly writers: number[] = [];
+  readonly startsNs: number[] = [];
+  /** The revisions of those that the log contains. */
+  readonly revisions: number[] = [];
+  /** The only revision that it can have, or 0. */
+  onlyAt = 0;
+  /** The request, or the id of the lease that ends. */
+  readonly action: Call | string;
+  /** The keys that it may put, and those that it may delete. */
+  readonly puts: readonly Key[];
+  readonly deletes: readonly Key[];
+  /** For a compare-and-swap: the mod revision that its key must have. Otherwise UNKNOWN. */
+  requires: number = UNKNOWN;
+
+  constructor(action: Call | string, puts: readonly Key[], deletes: readonly Key[]) {
+    this.action = action;
+    this.puts = puts;
+    this.deletes = deletes;
+  }
+
+  get used(): number {
+    return this.revisions.length;
+  }
+
+  /** Whether one of the writes is still unused and had started by `ns`. */
+  isAvailable(ns: number): boolean {
+    return (this.startsNs[this.used] ?? Number.NaN) <= ns;
+  }
+
+  /** What it would change as the write of `revision`, with the log ending just before. Empty if nothing. */
+  changesAt(evidence: Evidence, revision: number): readonly Change[] {
+    const { action } = this;
+    const writer = this.writers[Math.min(this.used, this.writers.length - 1)] as number;
+    if (typeof action === "string")
+      return this.deletes.flatMap((key) => (key.current?.lease === action ? key.deletion(revision, writer) : []));
+    if (this.requires !== UNKNOWN) {
+      const current = (this.puts[0] ?? this.deletes[0])?.current?.modRevision ?? 0;
+      if (current !== this.requires && current !== UNKNOWN) return [];
+    }
+    const { errors, changes } = new Execution(evidence.store, revision - 1, writer, action);
+    return errors.length === 0 ? changes : [];
+  }
+}
+
+export class Candidates {
+  /** The number of writes of unknown outcome. */
+  readonly requests: number;
+  /** The start of each write, ascending. */
+  readonly startsNs: readonly number[];
+  /** The candidates that may change each key, without those in `reserved`. Conditional ones come first. */
+  readonly byKey: Map<Key, Candidate[]> = new Map();
+  /** For a gap that is pinned to a value: the only write of unknown outcome that has this value. */
+  readonly reserved: Map<number, Candidate> = new Map();
+  readonly leaseEnds: Map<string, Candidate> = new Map();
+  /** The keys that one request may delete and put again. */
+  readonly recreated: Set<Key> = new Set();
+  /** The keys that a candidate may change together with another key. */
+  readonly coupled: Set<Key> = new Set();
+  readonly #evidence: Evidence;
+  /** The keys whose value matters even if no response returns it at its own revision. */
+  readonly #valueSensitive = new Set<Key>();
+  /** The candidate that puts each key and value; null if there are several. */
+  readonly #authors = new Map<string, Candidate | null>();
+  /** The keys whose value a candidate may copy into its own revision. */
+  readonly #copied = new Set<string>();
+
+  constructor(evidence: Evidence, gaps: Gaps, leases: ReadonlyMap<string, Lease>) {
+    this.#evidence = evidence;
+    this.#inspectRequests();
+    const requests = this.#requests(gaps);
+    this.requests = requests.reduce((sum, { writers }) => sum + writers.length, 0);
+    const all = [...requests, ...[...leases].map(([id, lease]) => this.#leaseEnd(id, lease))];
+    this.startsNs = all.flatMap(({ startsNs }) => startsNs).sort((a, b) => a - b);
+    this.#reserve(all, gaps);
+    const reserved = new Set(this.reserved.values());
+    const isPlain = ({ action }: Candidate): number => (typeof action !== "string" && action.kind !== "txn" ? 1 : 0);
+    for (const candidate of all.sort((a, b) => isPlain(a) - isPlain(b))) {
+      const keys = new Set([...candidate.puts, ...candidate.deletes]);
+      for (const key of keys) {
+        if (keys.size > 1) this.coupled.add(key);
+        if (reserved.has(candidate) && keys.size === 1) continue;
+        if (!this.byKey.has(key)) this.byKey.set(key, []);
+        this.byKey.get(key)?.push(candidate);
+      }
+    }
+  }
+
+  /** Whether any candidate can put this pinned value. */
+  mayPut(key: Key, value: Value): boolean {
+    return value === UNKNOWN || this.#copied.has(key.name) || this.#authors.has(valueName(key, value));
+  }
+
+  #inspectRequests(): void {
+    const { store, operations, entries } = this.#evidence;
+    for (let row = 0; row < operations.length; row++)
+      if (operations.recreatesKey(row)) this.recreated.add(this.#evidence.keyOf(operations.key.get(row)));
+    for (const { call } of entries) {
+      if (call === null) continue;
+      const own = steps(call);
+      const byValue = own.filter((step) =>
+        step.kind === "put" ? step.ignoreValue : step.kind === "range" && step.sortTarget === "value",
+      );
+      for (const range of [...byValue, ...comparisons(call).filter(({ target }) => target === "value")])
+        for (const key of store.keysIn(range)) this.#valueSensitive.add(key);
+      for (const { kind, key } of own)
+        if (kind === "put" && own.some((step) => step.kind === "delete" && inRange(key, step)))
+          this.recreated.add(store.key(key));
+    }
+  }
+
+  #requests(gaps: Gaps): Candidate[] {
+    const evidence = this.#evidence;
+    const { store } = evidence;
+    const seen = new Set([...gaps.pins.values()].flat().map(({ key, value }) => valueName(key, value)));
+    const unknown: number[] = [];
+    for (let i = 0; i < evidence.length; i++)
+      if (evidence.outcome(i) === "unknown" && (i >= evidence.operations.length || !evidence.operations.isGet(i)))
+        unknown.push(i);
+    const classes = new Map<string, Candidate>();
+    for (const writer of unknown.sort((a, b) => evidence.startNs(a) - evidence.startNs(b))) {
+      const { call } = evidence.call(writer);
+      if (call === null || steps(call).every(({ kind }) => kind === "range")) continue;
+      const name = JSON.stringify(call, (_, part: Partial<PutCall> | null) => {
+        const key = part?.kind === "put" ? store.key(part.key as string) : null;
+        const isHidden =
+          key !== null && !this.#valueSensitive.has(key) && !seen.has(valueName(key, toValue(part?.value ?? "")));
+        return isHidden ? { ...part, value: null } : part;
+      });
+      let candidate = classes.get(name);
+      if (candidate === undefined) {
+        const keysOf = (kind: Call["kind"]): Key[] =>
+          steps(call).flatMap((step) => (step.kind === kind ? store.keysIn(step) : []));
+        candidate = new Candidate(call, keysOf("put"), keysOf("delete"));
+        const condition = writer < evidence.operations.length ? evidence.operations.condition(writer) : undefined;
+        if (condition?.target === "mod-revision") candidate.requires = condition.equals;
+        classes.set(name, candidate);
+      }
+      candidate.writers.push(writer);
+      candidate.startsNs.push(evidence.startNs(writer));
+    }
+    return [...classes.values()];
+  }
+
+  /** The expiry or revocation of a lease, which deletes its keys in key order. */
+  #leaseEnd(id: string, { keys, origin, revocation, endsFromNs, grants }: Lease): Candidate {
+    const evidence = this.#evidence;
+    const candidate = new Candidate(
+      id,
+      [],
+      [...keys].sort((a, b) => (a.name < b.name ? -1 : 1)),
+    );
+    // A revocation's response does not say whether it created its revision, which depends on the lease's keys.
+    if (revocation >= 0) candidate.onlyAt = evidence.revision(revocation);
+    for (let lifetime = 0; lifetime < Math.max(grants, 1); lifetime++) {
+      candidate.writers.push(revocation >= 0 ? revocation : origin);
+      candidate.startsNs.push(revocation >= 0 ? evidence.startNs(revocation) : endsFromNs);
+    }
+    this.leaseEnds.set(id, candidate);
+    return candidate;
+  }
+
+  #reserve(all: readonly Candidate[], gaps: Gaps): void {
+    const [authors, copied] = [this.#authors, this.#copied];
+    for (const candidate of all)
+      for (const step of typeof candidate.action === "string" ? [] : steps(candidate.action)) {
+        if (step.kind !== "put") continue;
+        const name = valueName(this.#evidence.store.key(step.key), toValue(step.value));
+        if (step.ignoreValue) copied.add(step.key);
+        else
+          authors.set(
+            name,
+            (authors.get(name) ?? candidate) === candidate && authors.get(name) !== null ? candidate : null,
+          );
+      }
+    for (const revision of gaps.pinned)
+      for (const { key, value } of gaps.pins.get(revision) ?? []) {
+        const author = copied.has(key.name) ? null : authors.get(valueName(key, value));
+        if (author?.writers.length !== 1) continue;
+        this.reserved.set(revision, author);
+        author.onlyAt ||= revision;
+      }
+  }
+}
+
+function valueName(key: Key, value: Value): string {
+  return `${typeof value}:${String(value).length}:${value}${key.name}`;
+}

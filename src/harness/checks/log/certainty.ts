@@ -1,0 +1,114 @@
+/**
+ * Tells which differences between a response and the log prove a violation: those that no other choice for the gaps
+ * would remove.
+ */
+import { partitionPoint } from "../../../base/partition-point.ts";
+import type { Call } from "../../model/calls.ts";
+import type { Difference } from "../model/difference.ts";
+import { type Key, UNKNOWN } from "../model/store.ts";
+import { comparisons, rangesOf } from "./calls.ts";
+import type { Candidate } from "./candidates.ts";
+import type { Clues } from "./clues.ts";
+import type { Unexplained } from "./unexplained.ts";
+
+export class Certainty {
+  readonly #clues: Clues;
+
+  constructor(clues: Clues) {
+    this.#clues = clues;
+  }
+
+  /** Whether every log that explains the other responses gives the key the same state at `revision`. */
+  isCertain(key: Key, revision: number): boolean {
+    const { timelines, evidence, gaps, candidates, clock } = this.#clues;
+    const timeline = timelines.get(key);
+    if (timeline === undefined) return true;
+    const deadlineNs = clock.deadlineNs(revision);
+    if (!candidates.byKey.get(key)?.some(({ startsNs }) => (startsNs[0] as number) <= deadlineNs)) return true;
+    const since = timeline.lastConfirmed(revision) ?? evidence.initialRevision;
+    const isWatched = (first: number, last: number): boolean =>
+      gaps.isWatched(key, false, first, last) && gaps.isWatched(key, true, first, last);
+    if (isWatched(since + 1, revision)) return true;
+    if (this.#clues.openBetween(since, revision) > 0) return false;
+    return gaps.pinned.slice(gaps.pinnedThrough(since), gaps.pinnedThrough(revision)).every((gap) => {
+      const own = gaps.pins.get(gap)?.findLast((pin) => pin.key === key);
+      if (own !== undefined) return own.kind === "delete" || own.value !== UNKNOWN;
+      const reserved = candidates.reserved.get(gap);
+      if (reserved !== undefined) return !reserved.puts.includes(key) && !reserved.deletes.includes(key);
+      return !candidates.coupled.has(key) || isWatched(gap, gap);
+    });
+  }
+
+  /** Whether a response that shows `key` at `revision` in another state than the log's is certainly wrong. */
+  provesState(key: Key, revision: number): boolean {
+    return this.isRefuted(key, revision) || this.isCertain(key, revision);
+  }
+
+  /** Whether the responses about `key` at `revision` contradict others, whatever the gaps contain. */
+  isRefuted(key: Key, revision: number): boolean {
+    return this.#clues.timelines.get(key)?.isRefutedAt(revision) === true;
+  }
+
+  /** Whether `difference` in the response to `call`, executed at `revision`, is certainly wrong. */
+  proves(difference: Difference, call: Call, revision: number): boolean {
+    if (difference.kind === "field" && difference.isMalformed) return true;
+    if (difference.kind === "state") {
+      const { key, got } = difference;
+      const at = Math.min(difference.revision, revision);
+      if (this.isRefuted(key, at) || (got !== null && got.modRevision > difference.revision)) return true;
+      // Whether a key is omitted can depend on the other keys, through sorting and limits.
+      if (got !== null) return this.isCertain(key, at);
+    }
+    const ranges = difference.kind === "branch" ? difference.txn.compare : rangesOf(call);
+    return ranges.every((range) => {
+      const at = ("revision" in range && (range.revision as number)) || revision;
+      return this.#clues.evidence.store.keysIn(range).every((key) => this.isCertain(key, at));
+    });
+  }
+
+  /** Whether no choice for earlier gaps can give this gap a write. The log must end just before it. */
+  isHopeless(gap: Unexplained): boolean {
+    const { evidence, candidates, gaps, clock, timelines } = this.#clues;
+    const { revision, count, why } = gap;
+    const last = revision + count - 1;
+    const started = partitionPoint(candidates.startsNs, (ns) => ns <= clock.deadlineNs(last));
+    if (!this.#clues.hasOtherWriters && evidence.gapsBetween(evidence.initialRevision, last) > started) return true;
+    const pins = gaps.pins.get(revision);
+    if (pins === undefined) {
+      const isWatched = (key: Key): boolean =>
+        [false, true].every((kind) => gaps.isWatched(key, kind, revision, revision));
+      return [...timelines.keys()].every(isWatched) || this.#exceedsVersions(revision);
+    }
+    const reserved = candidates.reserved.get(revision);
+    if (reserved !== undefined && (why === "early" || why === "repeated")) return true;
+    if (pins.some((pin) => pin.kind === "put" && !candidates.mayPut(pin.key, pin.value))) return true;
+    const possible = reserved === undefined ? pins.flatMap(({ key }) => candidates.byKey.get(key) ?? []) : [reserved];
+    return possible.every((candidate) => this.#behavesCertainly(candidate, revision));
+  }
+
+  #behavesCertainly(candidate: Candidate, revision: number): boolean {
+    const { evidence, leases } = this.#clues;
+    const { action, puts, deletes, used, onlyAt } = candidate;
+    if (onlyAt !== 0 && onlyAt !== revision) return true;
+    const compared =
+      typeof action === "string" ? [] : comparisons(action).flatMap((range) => evidence.store.keysIn(range));
+    const isLeased = [...leases.values()].some(({ keys }) => puts.some((key) => keys.has(key)));
+    const isUsedByChoice = used > 0 && candidate.changesAt(evidence, revision).length > 0;
+    return (
+      !isLeased &&
+      !isUsedByChoice &&
+      [...puts, ...deletes, ...compared].every((key) => this.isCertain(key, revision - 1))
+    );
+  }
+
+  /** Whether the versions of all keys account for fewer writes around `revision` than there are gaps. */
+  #exceedsVersions(revision: number): boolean {
+    let [from, to, writes] = [0, Number.POSITIVE_INFINITY, 0];
+    for (const timeline of this.#clues.timelines.values()) {
+      const need = timeline.plannedAt(revision);
+      if (!need.isExact) return false;
+      [from, to, writes] = [Math.max(from, need.from), Math.min(to, need.to), writes + need.count];
+    }
+    return this.#clues.openBetween(from, to) > writes;
+  }
+}

@@ -1,0 +1,101 @@
+/** Relates revisions to real time: when each revision was first known to exist. */
+import { partitionPoint } from "../../../base/partition-point.ts";
+import { numbersOf, type Rows, rowsWhere, sortedBy } from "../rows.ts";
+import type { Evidence } from "./evidence.ts";
+
+/** The responses and events that raised the highest known revision, in order of time and therefore of revision. */
+export class RevisionClock {
+  /** Responses whose revision needs a write that started only after they had ended, each with that write. */
+  readonly premature: Map<number, number> = new Map();
+  /** The highest revision of any response or event. */
+  readonly lastRevision: number;
+  readonly #evidence: Evidence;
+  readonly #witnesses: Rows;
+  readonly #timesNs: Float64Array;
+  readonly #revisions: Float64Array;
+  /** The linearizable requests by start, and the lowest revision from each on. Made on first use. */
+  #later: { readonly rows: Rows; readonly lowest: Float64Array } | null = null;
+  #hint = 0;
+
+  constructor(evidence: Evidence) {
+    this.#evidence = evidence;
+    const { operations, length, events } = evidence;
+    // Each table is nearly in order, so it is cheaper to reduce them separately than to sort them together.
+    const bounds = [0, operations.length, length, length + events.length];
+    const rises = [0, 1, 2].flatMap((table) => {
+      const [first, end] = bounds.slice(table) as [number, number];
+      const rows = new Int32Array(end - first);
+      for (let at = 0; at < rows.length; at++) rows[at] = first + at;
+      return this.#rises(rows);
+    });
+    this.#witnesses = Int32Array.from(this.#rises(Int32Array.from(rises)));
+    this.#timesNs = numbersOf(this.#witnesses, (i) => evidence.endNs(i));
+    this.#revisions = numbersOf(this.#witnesses, (i) => evidence.revision(i));
+    const seen = [this.#revisions.at(-1), evidence.writeRevisions.at(-1)];
+    this.lastRevision = Math.max(evidence.initialRevision, ...seen.map((revision) => revision ?? 0));
+  }
+
+  /** The response with the highest revision that ended before `ns`, or -1. */
+  newestBefore(ns: number): number {
+    return this.#witnesses[this.#countBefore(ns) - 1] ?? -1;
+  }
+
+  /** The highest revision that was known before `ns`. */
+  revisionBefore(ns: number): number {
+    const count = this.#countBefore(ns);
+    return count === 0 ? this.#evidence.initialRevision : (this.#revisions[count - 1] as number);
+  }
+
+  /** The highest revision that the store can have had at `ns`, according to the requests that started later. */
+  revisionAfter(ns: number): number {
+    const evidence = this.#evidence;
+    if (this.#later === null) {
+      const ordered = rowsWhere(evidence.length, (i) => evidence.role(i) !== "witness");
+      const rows = sortedBy(ordered, (i) => evidence.startNs(i));
+      const lowest = numbersOf(rows, (i) => evidence.revision(i) - (evidence.role(i) === "write" ? 1 : 0));
+      for (let at = lowest.length - 2; at >= 0; at--)
+        lowest[at] = Math.min(lowest[at] as number, lowest[at + 1] as number);
+      this.#later = { rows, lowest };
+    }
+    const { rows, lowest } = this.#later;
+    return lowest[partitionPoint(rows, (i) => evidence.startNs(i) <= ns)] ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** The first response that proves that `revision` exists, or -1. */
+  witnessOf(revision: number): number {
+    return this.#witnesses[partitionPoint(this.#revisions, (each) => each < revision)] ?? -1;
+  }
+
+  /** The time by which the write of `revision` must have started. */
+  deadlineNs(revision: number): number {
+    return this.#timesNs[partitionPoint(this.#revisions, (each) => each < revision)] ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** Requests are mostly looked up in order of their start, so a few steps from the last result usually suffice. */
+  #countBefore(ns: number): number {
+    const times = this.#timesNs;
+    let count = this.#hint;
+    while (count < this.#hint + 8 && count < times.length && (times[count] as number) < ns) count++;
+    const isRight =
+      (count === 0 || (times[count - 1] as number) < ns) && !(count < times.length && (times[count] as number) < ns);
+    this.#hint = isRight ? count : partitionPoint(times, (each) => each < ns);
+    return this.#hint;
+  }
+
+  /** A premature response is left out: its revision would make every later, correct response look stale. */
+  #rises(indexes: Rows): number[] {
+    const evidence = this.#evidence;
+    let highest = evidence.initialRevision;
+    const rises: number[] = [];
+    for (const i of sortedBy(indexes, (each) => evidence.endNs(each))) {
+      const revision = evidence.revision(i);
+      if (revision <= highest) continue;
+      const at = evidence.writesThrough(revision) - 1;
+      const write = evidence.writes[evidence.writes[at] === i ? at - 1 : at];
+      if (write !== undefined && evidence.startNs(write) > evidence.endNs(i)) this.premature.set(i, write);
+      else highest = revision;
+      if (highest === revision) rises.push(i);
+    }
+    return rises;
+  }
+}

@@ -1,0 +1,119 @@
+/** Everything that a history reveals about its gaps, indexed once before the search. */
+import { partitionPoint } from "../../../base/partition-point.ts";
+import { type Change, type Key, UNKNOWN } from "../model/store.ts";
+import { Candidates } from "./candidates.ts";
+import { RevisionClock } from "./clock.ts";
+import type { Evidence } from "./evidence.ts";
+import { comparedFact, creationOf, type Fact, forEachFact } from "./facts.ts";
+import { Gaps } from "./gaps.ts";
+import { type Lease, leasesOf } from "./leases.ts";
+import { addOldKeys } from "./outside.ts";
+import { Timeline, unionOf } from "./timeline.ts";
+
+const EXHAUSTIVE_GAPS_MAX = 16;
+
+export class Clues {
+  readonly evidence: Evidence;
+  readonly clock: RevisionClock;
+  readonly gaps: Gaps;
+  readonly leases: ReadonlyMap<string, Lease>;
+  readonly candidates: Candidates;
+  /** A timeline for each key that a gap may change unobserved. Empty if responses reveal every gap. */
+  readonly timelines: Map<Key, Timeline> = new Map();
+  /** The number of keys that existed before the history, and whether there may be others. */
+  readonly oldKeys: number;
+  readonly mayHaveOldKeys: boolean;
+  /** Whether a gap may change only keys that the history does not show. */
+  readonly hasOtherWriters: boolean;
+  /** Whether so few gaps are open that the search can try all combinations. */
+  readonly isSmall: boolean;
+
+  constructor(evidence: Evidence) {
+    this.evidence = evidence;
+    this.oldKeys = evidence.initialRevision > 1 ? addOldKeys(evidence) : 0;
+    // faultline does not start a run if its keys exist.
+    this.mayHaveOldKeys = this.oldKeys > 0 || (evidence.initialRevision > 1 && evidence.history.header.run === "");
+    this.clock = new RevisionClock(evidence);
+    this.gaps = new Gaps(evidence, this.clock.lastRevision);
+    this.leases = leasesOf(evidence);
+    this.candidates = new Candidates(evidence, this.gaps, this.leases);
+    const mayDelete = [...this.candidates.byKey.values()].flat().some(({ deletes }) => deletes.length > 0);
+    this.hasOtherWriters = !evidence.isExclusive || (this.mayHaveOldKeys && mayDelete);
+    this.#addTimelines();
+    this.isSmall = this.openBetween(evidence.initialRevision, this.clock.lastRevision) <= EXHAUSTIVE_GAPS_MAX;
+  }
+
+  /** The number of gaps above `from` and up to `to` of which no change is known. */
+  openBetween(from: number, to: number): number {
+    const last = Math.min(to, this.clock.lastRevision);
+    if (last <= from) return 0;
+    return this.evidence.gapsBetween(from, last) - this.gaps.pinnedThrough(last) + this.gaps.pinnedThrough(from);
+  }
+
+  /** The number of gaps above `from` and up to `to` that may change `key` unobserved. */
+  room(key: Key, from: number, to: number): number {
+    if (!this.candidates.coupled.has(key)) return this.openBetween(from, to);
+    return this.evidence.gapsBetween(from, Math.min(to, this.clock.lastRevision));
+  }
+
+  /** Whether a put attaches its key to a lease that, according to the log, does not exist at its revision. */
+  isOnDeadLease({ lease: id, modRevision }: Change): boolean {
+    const lease = id ? this.leases.get(id) : undefined;
+    if (lease === undefined || lease.grants > 1) return false;
+    if (lease.grantedNs > Math.min(this.clock.deadlineNs(modRevision), Number.MAX_VALUE)) return true;
+    if (lease.revocation >= 0 && this.evidence.revision(lease.revocation) < modRevision) return true;
+    return (this.candidates.leaseEnds.get(id as string)?.revisions[0] ?? modRevision) < modRevision;
+  }
+
+  #addTimelines(): void {
+    const { evidence, candidates, clock } = this;
+    // A compare-and-swap that took effect shows the key's state before it, like one that was acknowledged.
+    const compared = [...candidates.reserved].flatMap(([revision, { requires, puts, writers }]) =>
+      requires === UNKNOWN || requires >= revision
+        ? []
+        : comparedFact(puts[0] as Key, requires, revision - 1, writers[0] as number),
+    );
+    this.gaps.addPins(compared);
+    const facts = new Map<Key, Fact[]>();
+    const hasPinWithoutValue = [...this.gaps.pins.values()]
+      .flat()
+      .some(({ kind, value }) => kind === "put" && value === UNKNOWN);
+    for (const key of candidates.byKey.keys())
+      if (hasPinWithoutValue || this.room(key, evidence.initialRevision, clock.lastRevision) > 0) facts.set(key, []);
+    if (facts.size === 0) return;
+    const lastCreation = new Map<Key, number>();
+    forEachFact(evidence, (fact) => {
+      const own = facts.get(fact.key);
+      if (own === undefined) return;
+      // Most facts repeat or complete the key's previous one, and merging them at once saves memory and sorting.
+      const last = own.length === 0 ? null : (own[own.length - 1] as Fact);
+      const isSame = last !== null && last.modRevision === fact.modRevision && fact.kind === "put";
+      const union = !isSame
+        ? null
+        : evidence.writerOf(fact.modRevision) === fact.source
+          ? unionOf(fact, last)
+          : unionOf(last, fact);
+      own[own.length - (union === null ? 0 : 1)] = union ?? fact;
+      const creation = lastCreation.get(fact.key) === fact.createRevision ? null : creationOf(fact);
+      if (creation === null) return;
+      own.splice(-1, 0, creation);
+      lastCreation.set(fact.key, fact.createRevision);
+    });
+    for (const fact of compared) facts.get(fact.key)?.push(fact);
+    for (const [key, own] of facts) {
+      const [puts, deletes] = (["puts", "deletes"] as const).map((kind) =>
+        (candidates.byKey.get(key) ?? [])
+          .flatMap((one) => (one[kind].includes(key) ? one.startsNs : []))
+          .sort((a, b) => a - b),
+      ) as [number[], number[]];
+      const timeline = new Timeline(key, own, evidence, {
+        mayRecreate: candidates.recreated.has(key),
+        room: (from, to) => this.room(key, from, to),
+        supply: (isDelete, revision) =>
+          partitionPoint(isDelete ? deletes : puts, (ns) => ns <= clock.deadlineNs(revision)),
+      });
+      this.timelines.set(key, timeline);
+      facts.delete(key);
+    }
+  }
+}

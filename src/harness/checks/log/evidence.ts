@@ -1,0 +1,231 @@
+/** One numbering and one interface for all requests of a history, and the writes that were acknowledged. */
+import { partitionPoint } from "../../../base/partition-point.ts";
+import type { Operations } from "../../history/operations.ts";
+import type { WatchEvents } from "../../history/watch-events.ts";
+import type { Call, CallResult } from "../../model/calls.ts";
+import type { CallRecord, CompactionRecord, LeaseRecord, ListRecord, WatcherRecord } from "../../model/history.ts";
+import type { RunHistory } from "../kind.ts";
+import { type Key, type KeyState, Store, toValue, UNKNOWN, type Value } from "../model/store.ts";
+import { numbersOf, type Rows, rowsWhere, sortedBy } from "../rows.ts";
+import { callOfList, callOfOperation, isSerializable, steps, writes } from "./calls.ts";
+import { type Session, sessionsOf } from "./sessions.ts";
+
+/** A request or watch response that is not stored in columns. */
+export interface Entry {
+  readonly record: CallRecord | ListRecord | LeaseRecord | CompactionRecord | WatcherRecord;
+  /** The request to the KV service and, if it succeeded, its response. */
+  readonly call: Call | null;
+  readonly result: CallResult | null;
+  /** A revision that the response proves to exist, or 0. */
+  readonly revision: number;
+  /** What `revision` means for real-time order: it is the request's own, or at least the newest, or any older one. */
+  readonly role: Role;
+}
+
+export type Role = "write" | "read" | "witness";
+
+/**
+ * The requests of a history, each with an index: first the rows of `operations`, then `entries`. Watch event `row` has
+ * the index `eventIndex(row)`.
+ */
+export class Evidence {
+  readonly history: RunHistory;
+  readonly operations: Operations;
+  readonly events: WatchEvents;
+  readonly entries: readonly Entry[];
+  readonly sessions: readonly Session[];
+  /** The reference model's store. It knows every key that the history names, and starts without changes. */
+  readonly store: Store = new Store();
+  readonly initialRevision: number;
+  /** Whether the history records every write to the store. */
+  readonly isExclusive: boolean;
+  /** The acknowledged writes above the initial revision, one per revision and in order, and their revisions. */
+  readonly writes: Rows;
+  readonly writeRevisions: Float64Array;
+  /** Acknowledged writes whose revision an earlier write has too. */
+  readonly duplicates: number[] = [];
+  readonly #keys: Key[] = [];
+  /** `writesThrough` for the revisions from the initial one on, as far as they are mostly the history's. */
+  readonly #writesThrough: Int32Array;
+
+  constructor(history: RunHistory) {
+    const { operations, watchEvents, header } = history;
+    this.history = history;
+    this.operations = operations;
+    this.events = watchEvents;
+    this.initialRevision = header.initialRevision;
+    this.isExclusive = header.exclusive ?? true;
+    this.entries = entriesOf(history);
+    this.sessions = sessionsOf(watchEvents, history.watchers);
+    for (let row = 0; row < operations.length; row++) this.keyOf(operations.key.get(row));
+    for (let row = 0; row < watchEvents.length; row++) this.keyOf(watchEvents.key.get(row));
+    for (const { call } of this.entries)
+      for (const step of call === null ? [] : steps(call)) if (step.kind === "put") this.store.key(step.key);
+    const all = rowsWhere(this.length, (i) => this.role(i) === "write" && this.revision(i) > header.initialRevision);
+    const byStart = sortedBy(all, (i) => this.startNs(i));
+    this.writes = sortedBy(byStart, (i) => this.revision(i)).filter((i, at, sorted) => {
+      const isFirst = at === 0 || this.revision(sorted[at - 1] as number) !== this.revision(i);
+      if (!isFirst) this.duplicates.push(i);
+      return isFirst;
+    });
+    this.writeRevisions = numbersOf(this.writes, (i) => this.revision(i));
+    this.#writesThrough = new Int32Array(2 * this.writes.length + 1024);
+    for (let at = 1, count = 0; at < this.#writesThrough.length; at++) {
+      if (this.writeRevisions[count] === this.initialRevision + at) count++;
+      this.#writesThrough[at] = count;
+    }
+  }
+
+  /** The number of requests. */
+  get length(): number {
+    return this.operations.length + this.entries.length;
+  }
+
+  eventIndex(row: number): number {
+    return this.length + row;
+  }
+
+  /** Undefined for an operation or an event. */
+  entry(i: number): Entry | undefined {
+    return i < this.operations.length ? undefined : this.entries[i - this.operations.length];
+  }
+
+  startNs(i: number): number {
+    const record = this.entry(i)?.record;
+    if (record !== undefined) return record.type === "watcher" ? record.atNs : record.startNs;
+    return i < this.operations.length ? this.operations.startNs.get(i) : this.events.atNs.get(i - this.length);
+  }
+
+  endNs(i: number): number {
+    if (i < this.operations.length) return this.operations.endNs.get(i);
+    const record = this.entry(i)?.record;
+    return record === undefined || record.type === "watcher" ? this.startNs(i) : record.endNs;
+  }
+
+  member(i: number): string {
+    const { operations, events } = this;
+    const code = (): number => (i < operations.length ? operations.member.get(i) : events.member.get(i - this.length));
+    return this.entry(i)?.record.member ?? operations.texts.members.text(code());
+  }
+
+  /** The revision of the response or event; 0 if there is none. */
+  revision(i: number): number {
+    if (i < this.operations.length) return this.operations.isOk(i) ? this.operations.revision.get(i) : 0;
+    return this.entry(i)?.revision ?? this.events.revision.get(i - this.length);
+  }
+
+  role(i: number): Role {
+    const { operations } = this;
+    if (i >= operations.length) return this.entry(i)?.role ?? "witness";
+    if (!operations.isOk(i) || operations.isSerializable(i)) return "witness";
+    return operations.changesStore(i) ? "write" : "read";
+  }
+
+  outcome(i: number): "ok" | "failed" | "unknown" {
+    if (i < this.operations.length) return this.operations.outcome(i);
+    const record = this.entry(i)?.record;
+    return record === undefined || record.type === "watcher" ? "ok" : record.outcome.kind;
+  }
+
+  /** The request to the KV service with its response, in the general form. */
+  call(i: number): Pick<Entry, "call" | "result"> {
+    if (i < this.operations.length) return callOfOperation(this.operations.record(i));
+    return this.entry(i) ?? { call: null, result: null };
+  }
+
+  /** The key that a code of the columns stands for. */
+  keyOf(code: number): Key {
+    this.#keys[code] ??= this.store.key(this.operations.texts.keys.text(code));
+    return this.#keys[code] as Key;
+  }
+
+  valueOf(code: number): Value {
+    return code >= 0 ? code : toValue(this.operations.texts.values.text(code));
+  }
+
+  /** The state that the get in `row` returned. */
+  stateRead(row: number): KeyState | null {
+    const { operations } = this;
+    if (!operations.hasValue(row)) return null;
+    return {
+      value: this.valueOf(operations.value.get(row)),
+      createRevision: operations.createRevision.get(row),
+      modRevision: operations.modRevision.get(row),
+      version: operations.version.get(row),
+      lease: operations.lease(row),
+    };
+  }
+
+  /** The state that the event in `row` shows. Its create revision is UNKNOWN if it was not recorded. */
+  stateDelivered(row: number): KeyState {
+    const { events } = this;
+    return {
+      value: events.isDelete(row) ? "" : this.valueOf(events.value.get(row)),
+      createRevision: events.createRevision(row) ?? UNKNOWN,
+      modRevision: events.revision.get(row),
+      version: events.version.get(row),
+      lease: events.lease(row),
+    };
+  }
+
+  /** The prev_kv of the event in `row`: null if it had none, undefined if the watch did not request it. */
+  previousDelivered(row: number): KeyState | null | undefined {
+    const previous = this.events.previous(row);
+    if (previous == null) return previous;
+    const { createRevision, modRevision, version, lease = "" } = previous;
+    return { value: this.valueOf(previous.value), createRevision, modRevision, version, lease };
+  }
+
+  /** The number of acknowledged writes up to `revision`. */
+  writesThrough(revision: number): number {
+    const at = revision - this.initialRevision;
+    if (at <= 0) return 0;
+    return this.#writesThrough[at] ?? partitionPoint(this.writeRevisions, (each) => each <= revision);
+  }
+
+  /** The acknowledged write of `revision`, or -1. */
+  writerOf(revision: number): number {
+    const at = this.writesThrough(revision) - 1;
+    return at >= 0 && this.writeRevisions[at] === revision ? (this.writes[at] as number) : -1;
+  }
+
+  /** Whether `revision` is a gap: one of the history's revisions that no acknowledged write claims. */
+  isGap(revision: number): boolean {
+    return revision > this.initialRevision && this.writesThrough(revision) === this.writesThrough(revision - 1);
+  }
+
+  /** The number of gaps above `from` and up to `to`. */
+  gapsBetween(from: number, to: number): number {
+    return to <= from ? 0 : to - from - this.writesThrough(to) + this.writesThrough(from);
+  }
+}
+
+function entriesOf({ calls = [], lists = [], leases, compactions = [], watchers }: RunHistory): Entry[] {
+  const ofCall = (record: CallRecord | ListRecord, call: Call, result: CallResult | null): Entry => {
+    // A stream's header has the revision that was read, which may be the old one that was requested.
+    const isOld = record.type === "list" && record.request.stream && result?.revision === record.request.revision;
+    const isLocal = result === null || isOld || isSerializable(call);
+    const role = isLocal ? "witness" : writes(call, result) ? "write" : "read";
+    return { record, call, result, revision: result?.revision ?? 0, role };
+  };
+  const other = (record: Entry["record"], revision: number, role: Role = "witness"): Entry => {
+    return { record, call: null, result: null, revision, role };
+  };
+  return [
+    ...calls.map((record) =>
+      ofCall(record, record.request, record.outcome.kind === "ok" ? record.outcome.response : null),
+    ),
+    ...lists.map((record) => ofCall(record, ...callOfList(record))),
+    ...compactions.map((record) => other(record, record.outcome.kind === "ok" ? record.revision : 0)),
+    ...leases.flatMap((record) => {
+      const { action, outcome } = record;
+      if (action !== "revoke") return action === "grant" ? [other(record, 0)] : [];
+      const revision = (outcome.kind === "ok" && outcome.revision) || 0;
+      return [other(record, revision, revision > 0 ? "read" : "witness")];
+    }),
+    ...watchers.flatMap((record) => {
+      if (record.what === "progress") return [other(record, record.revision)];
+      return record.what === "opened" && record.fromNow ? [other(record, record.revision - 1)] : [];
+    }),
+  ];
+}

@@ -1,0 +1,181 @@
+/** Extracts what the responses and events of a history say about single keys. */
+import type { Call, CallResult, RangeCall, RecordedKeyValue } from "../../model/calls.ts";
+import { shownState } from "../model/difference.ts";
+import { type Key, type KeyState, stateOf, toValue, UNKNOWN } from "../model/store.ts";
+import { executedSteps } from "./calls.ts";
+import type { Evidence } from "./evidence.ts";
+
+/**
+ * The key was put or deleted at `modRevision`, or absent then, and did not change through `until`. `clear` means that
+ * it was deleted if it existed. Fields that the source does not reveal are UNKNOWN. For a delete, `version` is the one
+ * before it.
+ */
+export interface Fact extends KeyState {
+  readonly key: Key;
+  readonly kind: "put" | "delete" | "clear" | "absent";
+  readonly until: number;
+  /** The index of the response or event in `Evidence`. */
+  readonly source: number;
+}
+
+const NOTHING: KeyState = { value: UNKNOWN, createRevision: UNKNOWN, modRevision: 0, version: UNKNOWN, lease: null };
+
+/** Calls `visit` with every fact: first those of requests, then those of watch events. */
+export function forEachFact(evidence: Evidence, visit: (fact: Fact) => void): void {
+  const reader = new FactReader(evidence, visit);
+  for (let row = 0; row < evidence.operations.length; row++) reader.operation(row);
+  for (const [at, { call, result }] of evidence.entries.entries())
+    if (call !== null && result !== null) reader.call(evidence.operations.length + at, call, result);
+  for (let row = 0; row < evidence.events.length; row++) reader.event(row);
+}
+
+class FactReader {
+  readonly #evidence: Evidence;
+  readonly #visit: (fact: Fact) => void;
+  #source = 0;
+
+  constructor(evidence: Evidence, visit: (fact: Fact) => void) {
+    this.#evidence = evidence;
+    this.#visit = visit;
+  }
+
+  operation(row: number): void {
+    const evidence = this.#evidence;
+    const { operations } = evidence;
+    if (!operations.isOk(row)) return;
+    this.#source = row;
+    const key = evidence.keyOf(operations.key.get(row));
+    const revision = operations.revision.get(row);
+    if (operations.isGet(row)) {
+      this.#state(key, revision, evidence.stateRead(row));
+      return;
+    }
+    const isWrite = operations.changesStore(row);
+    const condition = operations.condition(row);
+    const target = condition?.target;
+    const equals = condition?.equals ?? UNKNOWN;
+    if (equals === 0 || target === "mod-revision") this.#unchangedSince(key, equals, isWrite ? revision - 1 : revision);
+    const old = target === "version" ? equals : UNKNOWN;
+    if (operations.isDelete(row)) {
+      this.#add(
+        key,
+        isWrite ? "delete" : "absent",
+        revision,
+        revision,
+        old === UNKNOWN ? NOTHING : { ...NOTHING, version: old },
+      );
+      return;
+    }
+    const version = operations.recreatesKey(row) ? 1 : old === UNKNOWN ? UNKNOWN : old + 1;
+    const value = evidence.valueOf(operations.value.get(row));
+    this.#state(key, revision, {
+      value,
+      createRevision: UNKNOWN,
+      modRevision: revision,
+      version,
+      lease: operations.lease(row),
+    });
+  }
+
+  event(row: number): void {
+    const evidence = this.#evidence;
+    const { events } = evidence;
+    this.#source = evidence.eventIndex(row);
+    const [key, revision] = [evidence.keyOf(events.key.get(row)), events.revision.get(row)];
+    if (events.isDelete(row)) this.#add(key, "delete", revision, revision, NOTHING);
+    else this.#state(key, revision, evidence.stateDelivered(row));
+    if (events.hasPrevious(row)) this.#state(key, revision - 1, evidence.previousDelivered(row) ?? null);
+  }
+
+  call(source: number, call: Call, result: CallResult): void {
+    this.#source = source;
+    const { store } = this.#evidence;
+    const revision = result.revision ?? 0;
+    const before = this.#evidence.role(source) === "write" ? revision - 1 : revision;
+    if (call.kind === "txn" && result.kind === "txn" && result.succeeded)
+      for (const { key, rangeEnd, target, result: operator, operand } of call.compare)
+        if (!rangeEnd && operator === "=" && (target === "mod" || operand === 0))
+          this.#unchangedSince(store.key(key), operand as number, before);
+    // The state in which the request leaves each key that it writes. Later steps do not see the earlier state of these.
+    const written = new Map<Key, KeyState | null>();
+    for (const [step, own] of executedSteps(call, result)) {
+      if (step.kind === "range") {
+        if (own?.kind === "range") this.#range(step, step.revision || before, own.kvs, own.more, written);
+        continue;
+      }
+      const previous = own?.kind === "delete" ? own.prevKvs : own?.kind === "put" && own.prevKv ? [own.prevKv] : [];
+      if (step.prevKv) this.#range({ ...step, kind: "range" }, before, previous ?? [], false, written);
+      if (step.kind === "delete") for (const key of store.keysIn(step)) written.set(key, null);
+      else {
+        const value = step.ignoreValue ? UNKNOWN : toValue(step.value);
+        const lease = step.ignoreLease ? null : (step.lease ?? "");
+        written.set(store.key(step.key), { ...NOTHING, modRevision: revision, value, lease });
+      }
+    }
+    for (const [key, state] of written)
+      if (state === null && before < revision) this.#add(key, "clear", revision, revision, NOTHING);
+      else this.#state(key, revision, state);
+  }
+
+  #range(
+    call: RangeCall,
+    at: number,
+    kvs: readonly RecordedKeyValue[],
+    more: boolean,
+    skipped: Map<Key, unknown>,
+  ): void {
+    const { store } = this.#evidence;
+    const returned = new Set<Key>();
+    for (const kv of kvs) {
+      const key = store.key(kv.key);
+      returned.add(key);
+      if (!skipped.has(key)) this.#state(key, at, call.keysOnly ? shownState(kv, true) : stateOf(kv));
+    }
+    const isFiltered = call.minModRevision || call.maxModRevision || call.minCreateRevision || call.maxCreateRevision;
+    if (more || isFiltered || call.countOnly) return;
+    for (const key of store.keysIn(call)) if (!returned.has(key) && !skipped.has(key)) this.#state(key, at, null);
+  }
+
+  #unchangedSince(key: Key, modRevision: number, until: number): void {
+    if (until >= Math.max(modRevision, this.#evidence.initialRevision))
+      this.#visit(comparedFact(key, modRevision, until, this.#source));
+  }
+
+  #state(key: Key, at: number, state: KeyState | null): void {
+    if (state === null) this.#add(key, "absent", at, at, NOTHING);
+    else this.#add(key, "put", state.modRevision, at, state);
+  }
+
+  #add(key: Key, kind: Fact["kind"], modRevision: number, until: number, state: KeyState): void {
+    // The model has no revisions before the initial one, and a state from the future is no evidence.
+    if (until < this.#evidence.initialRevision || modRevision > until) return;
+    const { value, version, lease } = state;
+    const createRevision = kind === "put" && version === 1 ? modRevision : state.createRevision;
+    this.#visit({ key, kind, modRevision, until, value, createRevision, version, lease, source: this.#source });
+  }
+}
+
+/**
+ * What a successful comparison with `mod` at revision `until` shows. A mod revision of 0 means that the key is absent.
+ */
+export function comparedFact(key: Key, mod: number, until: number, source: number): Fact {
+  const kind = mod === 0 ? "absent" : "put";
+  return {
+    key,
+    kind,
+    modRevision: mod || until,
+    until,
+    value: UNKNOWN,
+    createRevision: UNKNOWN,
+    version: UNKNOWN,
+    lease: null,
+    source,
+  };
+}
+
+/** The fact that a key's create revision implies, or null if it implies no other put than the fact's own. */
+export function creationOf(fact: Fact): Fact | null {
+  const { kind, createRevision, modRevision } = fact;
+  if (kind !== "put" || createRevision < 1 || createRevision >= modRevision) return null;
+  return { ...fact, modRevision: createRevision, until: createRevision, value: UNKNOWN, version: 1, lease: null };
+}

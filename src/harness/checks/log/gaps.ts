@@ -1,0 +1,109 @@
+/** What responses and watches reveal about the gaps: the revisions that no acknowledged write claims. */
+import { partitionPoint } from "../../../base/partition-point.ts";
+import type { WatchSelection } from "../../model/history.ts";
+import { type Change, type Key, UNKNOWN } from "../model/store.ts";
+import type { Evidence } from "./evidence.ts";
+import { creationOf, type Fact, forEachFact } from "./facts.ts";
+import { isSelected } from "./sessions.ts";
+
+/** The revisions from `first` through `last`. */
+interface Span {
+  readonly first: number;
+  last: number;
+}
+
+export class Gaps {
+  /** The changes that a gap is known to contain, one fact per key and kind. Such a gap is called pinned. */
+  readonly pins: Map<number, Fact[]> = new Map();
+  /** The pinned gaps in order. */
+  pinned: readonly number[] = [];
+  readonly #isGap: (revision: number) => boolean;
+  /** The changes in gaps that a watch delivered, as results of `changeName`. */
+  readonly #delivered = new Set<string>();
+  /** The revisions that the watches of each distinct selection covered. */
+  readonly #watched = new Map<string, { readonly selects: WatchSelection; spans: Span[] }>();
+  readonly #watchedByKey = new Map<Key, readonly [puts: Span[], deletes: Span[]]>();
+
+  constructor(evidence: Evidence, lastRevision: number) {
+    this.#isGap = (revision) => revision <= lastRevision && evidence.isGap(revision);
+    if (evidence.gapsBetween(evidence.initialRevision, lastRevision) > 0)
+      forEachFact(evidence, (fact) => {
+        const { modRevision, createRevision, source } = fact;
+        if (this.#isGap(createRevision)) this.#pin(creationOf(fact));
+        if (!this.#isGap(modRevision)) return;
+        this.#pin(fact);
+        if (source >= evidence.length && modRevision === evidence.revision(source))
+          this.#delivered.add(changeName(modRevision, fact.key, fact.kind === "delete"));
+      });
+    this.addPins([]);
+    // If events were dropped from the history, a watch without an event proves nothing.
+    for (const { selects, first, last } of evidence.history.header.watchEventsLost > 0 ? [] : evidence.sessions) {
+      const name = JSON.stringify([selects.from, selects.to, selects.kinds]);
+      const group = this.#watched.get(name) ?? { selects, spans: [] };
+      this.#watched.set(name, group);
+      if (first <= last) group.spans.push({ first, last });
+    }
+    for (const group of this.#watched.values()) group.spans = merged(group.spans);
+  }
+
+  addPins(facts: readonly Fact[]): void {
+    for (const fact of facts) if (this.#isGap(fact.modRevision)) this.#pin(fact);
+    this.pinned = [...this.pins.keys()].sort((a, b) => a - b);
+  }
+
+  #pin(fact: Fact | null): void {
+    if (fact === null || fact.kind === "absent" || fact.kind === "clear") return;
+    const pins = this.pins.get(fact.modRevision) ?? [];
+    this.pins.set(fact.modRevision, pins);
+    const at = pins.findIndex(({ key, kind }) => key === fact.key && kind === fact.kind);
+    if (at < 0) pins.push(fact);
+    else if (pins[at]?.value === UNKNOWN && fact.value !== UNKNOWN) pins[at] = fact;
+  }
+
+  /** The number of pinned gaps up to `revision`. */
+  pinnedThrough(revision: number): number {
+    return partitionPoint(this.pinned, (each) => each <= revision);
+  }
+
+  /** Whether watches would have delivered any put (or delete) of `key` from `first` through `last`. */
+  isWatched(key: Key, isDelete: boolean, first: number, last: number): boolean {
+    if (this.#watched.size === 0) return false;
+    const spansOf = (deletes: boolean): Span[] =>
+      merged(
+        [...this.#watched.values()].flatMap((one) => (isSelected(one.selects, deletes, key.name) ? one.spans : [])),
+      );
+    const both = this.#watchedByKey.get(key) ?? [spansOf(false), spansOf(true)];
+    this.#watchedByKey.set(key, both);
+    const spans = both[isDelete ? 1 : 0];
+    return (spans[partitionPoint(spans, (span) => span.first <= first) - 1]?.last ?? -1) >= last;
+  }
+
+  /** Whether a watch covered this change in a gap, but none delivered it. */
+  isUndelivered({ key, version, modRevision }: Change): boolean {
+    if (!this.isWatched(key, version === 0, modRevision, modRevision)) return false;
+    // A watcher may record the delete and the put of one key as a single event.
+    const delivered = (isDelete: boolean): boolean => this.#delivered.has(changeName(modRevision, key, isDelete));
+    return !delivered(false) && !(version === 0 && delivered(true));
+  }
+}
+
+/** Whether `change` is the one that `pin` describes. Its version depends on other gaps, and is not compared. */
+export function fulfils(change: Change, pin: Fact): boolean {
+  if (change.key !== pin.key || (change.version === 0) !== (pin.kind === "delete")) return false;
+  const isSameValue = pin.value === change.value || pin.value === UNKNOWN || change.value === UNKNOWN;
+  return isSameValue && (pin.lease === null || change.lease === null || pin.lease === change.lease);
+}
+
+function changeName(revision: number, key: Key, isDelete: boolean): string {
+  return `${revision}${isDelete ? "-" : "+"}${key.name}`;
+}
+
+function merged(spans: readonly Span[]): Span[] {
+  const result: Span[] = [];
+  for (const span of [...spans].sort((a, b) => a.first - b.first)) {
+    const previous = result.at(-1);
+    if (previous !== undefined && span.first <= previous.last + 1) previous.last = Math.max(previous.last, span.last);
+    else result.push({ ...span });
+  }
+  return result;
+}

@@ -1,0 +1,63 @@
+/** What the history says about the lifetime of each lease that has keys. */
+import type { LeaseRecord } from "../../model/history.ts";
+import type { Key } from "../model/store.ts";
+import { steps } from "./calls.ts";
+import type { Evidence } from "./evidence.ts";
+
+export interface Lease {
+  /** The keys that any request may attach to it. */
+  readonly keys: Set<Key>;
+  /** The highest revision of an acknowledged put that attaches a key. */
+  lastPut: number;
+  /** Its grant as an index of `Evidence`, or else the first put that names it. */
+  origin: number;
+  /** The earliest time at which it can exist: 0 without a recorded grant, infinite if all grants failed. */
+  grantedNs: number;
+  /** The earliest time at which it can end, by expiry or by a revocation of unknown outcome. */
+  endsFromNs: number;
+  /** Its acknowledged revocation as an index of `Evidence`, or -1. */
+  revocation: number;
+  /** How many times it may have been granted. Ids can be reused, and the model follows only a single lifetime. */
+  grants: number;
+}
+
+/** The leases that puts name, by id. */
+export function leasesOf(evidence: Evidence): ReadonlyMap<string, Lease> {
+  const { operations } = evidence;
+  const leases = new Map<string, Lease>();
+  const attach = (id: string, key: Key, put: number, isAcknowledged: boolean): void => {
+    const fresh = { lastPut: 0, origin: put, grantedNs: 0, endsFromNs: 0, revocation: -1, grants: 0 };
+    const lease = leases.get(id) ?? { keys: new Set<Key>(), ...fresh };
+    leases.set(id, lease);
+    lease.keys.add(key);
+    if (isAcknowledged) lease.lastPut = Math.max(lease.lastPut, evidence.revision(put));
+  };
+  for (let row = 0; row < operations.length; row++)
+    if (!operations.isGet(row) && operations.lease(row) !== "")
+      attach(operations.lease(row), evidence.keyOf(operations.key.get(row)), row, true);
+  for (const [at, { call }] of evidence.entries.entries())
+    for (const step of call === null ? [] : steps(call))
+      if (step.kind === "put" && step.lease)
+        attach(step.lease, evidence.store.key(step.key), operations.length + at, step === call);
+  for (const record of evidence.history.leases) {
+    const lease = leases.get(record.lease);
+    if (lease !== undefined) addRenewal(lease, record);
+  }
+  for (const [at, { record, revision }] of evidence.entries.entries()) {
+    const lease = record.type === "lease" && record.outcome.kind !== "failed" ? leases.get(record.lease) : undefined;
+    if (lease === undefined || record.type !== "lease") continue;
+    if (record.action === "grant") lease.origin = operations.length + at;
+    else if (revision > 0 && lease.grants <= 1) lease.revocation = operations.length + at;
+    else lease.endsFromNs = Math.min(lease.endsFromNs, record.startNs);
+  }
+  return leases;
+}
+
+function addRenewal(lease: Lease, { action, startNs, outcome }: LeaseRecord): void {
+  if (action === "grant" && outcome.kind !== "failed")
+    lease.grantedNs = lease.grants++ === 0 ? startNs : Math.min(lease.grantedNs, startNs);
+  else if (action === "grant" && lease.grants === 0) lease.grantedNs = Number.POSITIVE_INFINITY;
+  if (lease.grants > 1) lease.endsFromNs = 0;
+  else if (outcome.kind === "ok" && outcome.ttlSeconds > 0 && (action === "grant" || action === "keepalive"))
+    lease.endsFromNs = Math.max(lease.endsFromNs, startNs + outcome.ttlSeconds * 1e9);
+}

@@ -1,0 +1,265 @@
+/**
+ * Establishes the store's log. Acknowledged writes have their revisions. The gaps between them are filled in order, and
+ * where the clues leave a choice, a depth-first search finds writes that fit all responses.
+ */
+import { partitionPoint } from "../../../base/partition-point.ts";
+import { Execution } from "../model/execute.ts";
+import type { Key } from "../model/store.ts";
+import type { Budget } from "../search/partitions.ts";
+import type { Candidate } from "./candidates.ts";
+import { type Choice, Choices } from "./choices.ts";
+import type { Clues } from "./clues.ts";
+import { bestGuess, type Unexplained } from "./unexplained.ts";
+
+/** A response that depends on the choices, and that the log must explain once it has reached `revision`. */
+export interface Constraint {
+  readonly revision: number;
+  /** If it is about one key: that key, and the revision above which the gaps matter. */
+  readonly subject?: { readonly key: Key; readonly since: number };
+  /** The work of one call of `isMet`, in steps. Default: 1. */
+  readonly cost?: number;
+  isMet(): boolean;
+}
+
+export interface SearchOptions {
+  /** In order of revision. */
+  readonly constraints: readonly Constraint[];
+  readonly budget: Budget;
+  /** Whether a gap for which there is no choice is a violation whatever earlier gaps contain. */
+  isHopeless(gap: Unexplained): boolean;
+}
+
+/** The steps that backtracking may spend on one conflict, and the number of gaps that it can go back. */
+const CONFLICT_STEPS = 100_000;
+const DEPTH_MAX = 4096;
+const RETRIES_MAX = 8;
+
+/** The candidates in the log, as a list that later choices extend without copying it. */
+interface Path {
+  readonly revision: number;
+  readonly candidate: Candidate | null;
+  /** False for a best guess. */
+  readonly fits: boolean;
+  readonly before: Path | null;
+}
+
+/** The furthest conflict, while the search backtracks to get past it. */
+interface Conflict {
+  readonly position: number;
+  readonly path: Path | null;
+  readonly stepsLimit: number;
+  /** The lowest revision that backtracking has undone. */
+  undone: number;
+}
+
+export class LogSearch {
+  /** The gaps for which no write was found. The log has the best guess for each. */
+  readonly unexplained: Map<number, Unexplained> = new Map();
+  /** How often the search has changed its mind. */
+  rewinds = 0;
+  /** True if the search tried every choice in vain, which proves a violation. */
+  isRefuted = false;
+  readonly #choices: Choices;
+  readonly #clues: Clues;
+  readonly #options: SearchOptions;
+  #stack: { readonly revision: number; readonly choices: Iterator<Choice> }[] = [];
+  /** Whether the stack holds every choice so far. */
+  #isComplete: boolean;
+  #path: Path | null = null;
+  #conflict: Conflict | null = null;
+  /** After the search has given up on a conflict: the choices that lead back to it, and its position. */
+  #script = new Map<number, Candidate | null>();
+  readonly #unexplainedOrder: number[] = [];
+  #acceptedUntil = 0;
+  readonly #retries = new Map<Constraint, number>();
+  #revision: number;
+  #nextConstraint = 0;
+  #steps = 0;
+
+  constructor(clues: Clues, options: SearchOptions) {
+    this.#clues = clues;
+    this.#options = options;
+    this.#choices = new Choices(clues);
+    this.#revision = clues.evidence.initialRevision + 1;
+    this.#isComplete = clues.isSmall;
+  }
+
+  /** Fills the evidence's store. The log is complete even if it does not explain every response. */
+  run(): void {
+    const { evidence, clock } = this.#clues;
+    for (;;) {
+      // Constraints are checked between revisions: position 2r is the write of revision r, and 2r + 1 its constraints.
+      const revision = this.#revision;
+      if (!this.#meetsConstraints()) {
+        this.#backtrack(2 * revision - 1);
+        continue;
+      }
+      if (this.#conflict !== null && 2 * revision > this.#conflict.position) this.#conflict = null;
+      if (revision > clock.lastRevision) return;
+      const writer = evidence.writerOf(revision);
+      if (writer >= 0) this.#applyAcknowledged(writer);
+      else if (!this.#fillGap()) this.#backtrack(2 * revision);
+    }
+  }
+
+  get #work(): number {
+    return this.#steps + this.#choices.tries;
+  }
+
+  #applyAcknowledged(writer: number): void {
+    const { evidence } = this.#clues;
+    const { operations, store } = evidence;
+    const revision = this.#revision++;
+    if (this.#conflict !== null) this.#steps++;
+    if (writer >= operations.length) {
+      const { call, result } = evidence.call(writer);
+      if (call !== null && result !== null)
+        for (const change of new Execution(store, revision - 1, writer, call, result).changes) store.append(change);
+      return;
+    }
+    const key = evidence.keyOf(operations.key.get(writer));
+    const deletes = operations.isDelete(writer) || (operations.recreatesKey(writer) && key.current !== null);
+    if (deletes) store.append(key.deletion(revision, writer));
+    if (operations.isDelete(writer)) return;
+    const value = evidence.valueOf(operations.value.get(writer));
+    store.append(key.put(key.current, revision, value, operations.lease(writer), writer));
+  }
+
+  /** Returns false if there is no choice and backtracking may help. */
+  #fillGap(): boolean {
+    const { evidence } = this.#clues;
+    const revision = this.#revision;
+    const scripted = this.#script.get(revision);
+    this.#script.delete(revision);
+    if (scripted !== undefined)
+      return this.#apply({ candidate: scripted, changes: scripted?.changesAt(evidence, revision) ?? [] });
+    const surplus = this.#surplus(revision);
+    const choices = this.#choices.at(revision);
+    const first = surplus > 0 ? null : choices.next();
+    if (first?.done === false) {
+      this.#stack.push({ revision, choices });
+      if (this.#stack.length > 2 * DEPTH_MAX) this.#forget(DEPTH_MAX);
+      return this.#apply(first.value);
+    }
+    if (surplus > 0 && this.#clues.hasOtherWriters) {
+      this.#revision += surplus;
+      return true;
+    }
+    const gap = bestGuess(this.#clues, this.#choices, revision, Math.max(surplus, 1));
+    const isHopeless = this.#options.isHopeless(gap);
+    // Unless the search can be exhaustive, it leaves a gap empty that no response depends on.
+    const isWorthIt = gap.why !== "empty" || this.#clues.isSmall;
+    if (!isHopeless && isWorthIt && 2 * revision > this.#acceptedUntil) return false;
+    this.#isComplete = false;
+    if (isHopeless) {
+      this.#forget(0);
+      this.#conflict = null;
+    }
+    this.unexplained.set(revision, { ...gap, isProven: isHopeless });
+    this.#unexplainedOrder.push(revision);
+    this.#apply(gap, false);
+    this.#revision = revision + gap.count;
+    return true;
+  }
+
+  /** How many gaps from `revision` on cannot be the history's writes, because more follow in a row than it has. */
+  #surplus(revision: number): number {
+    const { evidence, gaps, clock, candidates } = this.#clues;
+    const next = Math.min(
+      evidence.writeRevisions[evidence.writesThrough(revision)] ?? clock.lastRevision + 1,
+      gaps.pinned[gaps.pinnedThrough(revision - 1)] ?? Number.POSITIVE_INFINITY,
+      (this.#options.constraints[this.#nextConstraint]?.revision ?? Number.POSITIVE_INFINITY) + 1,
+    );
+    return Math.max(0, next - revision - candidates.startsNs.length);
+  }
+
+  #apply({ candidate, changes }: Choice, fits = true): true {
+    for (const change of changes) this.#clues.evidence.store.append(change);
+    candidate?.revisions.push(this.#revision);
+    if (candidate !== null || this.#stack.length > 0)
+      this.#path = { revision: this.#revision, candidate, fits, before: this.#path };
+    this.#revision++;
+    this.#steps++;
+    return true;
+  }
+
+  #meetsConstraints(): boolean {
+    const { constraints } = this.#options;
+    const position = 2 * this.#revision - 1;
+    for (; this.#nextConstraint < constraints.length; this.#nextConstraint++) {
+      const next = constraints[this.#nextConstraint] as Constraint;
+      if (next.revision >= this.#revision) break;
+      if (this.#conflict !== null) this.#steps += next.cost ?? 1;
+      if (position > this.#acceptedUntil && !next.isMet()) return false;
+    }
+    return true;
+  }
+
+  /**
+   * Applies the next choice of the latest gap that has one. If there is none, or the budget is spent, it rewinds so
+   * that the log leads to the furthest conflict again, and accepts that conflict.
+   */
+  #backtrack(position: number): void {
+    const { budget } = this.#options;
+    if (this.#conflict === null || position > this.#conflict.position) {
+      const undone = this.#conflict?.undone ?? this.#revision;
+      this.#conflict = { position, path: this.#path, stepsLimit: this.#work + CONFLICT_STEPS, undone };
+    }
+    const conflict = this.#conflict;
+    const hasBudget = (): boolean => this.#work < Math.min(conflict.stepsLimit, budget.steps) && !budget.expired();
+    if (position % 2 === 1 && hasBudget() && this.#retryWithPriority(conflict)) return;
+    for (let top = this.#stack.at(-1); top !== undefined && hasBudget(); top = this.#stack.at(-1)) {
+      this.#rewind(top.revision);
+      conflict.undone = Math.min(conflict.undone, top.revision);
+      const next = top.choices.next();
+      if (!next.done) {
+        this.#apply(next.value);
+        return;
+      }
+      this.#stack.pop();
+    }
+    if (this.#stack.length === 0 && this.#isComplete) this.isRefuted = true;
+    this.#script = new Map();
+    for (let step = conflict.path; step !== null && step.revision >= conflict.undone; step = step.before)
+      if (step.fits) this.#script.set(step.revision, step.candidate);
+    this.#rewind(Math.min(conflict.undone, this.#revision));
+    this.#forget(0);
+    this.#acceptedUntil = conflict.position;
+    this.#conflict = null;
+  }
+
+  /**
+   * Fills the gaps before an unmet constraint again, now serving its key first. That usually finds at once what
+   * chronological backtracking reaches only after trying every other key's writes. Returns false if it was tried.
+   */
+  #retryWithPriority(conflict: Conflict): boolean {
+    const constraint = this.#options.constraints[this.#nextConstraint] as Constraint;
+    const retries = this.#retries.get(constraint) ?? 0;
+    const first = partitionPoint(this.#stack, ({ revision }) => revision <= (constraint.subject?.since ?? revision));
+    const revision = this.#stack[first]?.revision;
+    if (constraint.subject === undefined || revision === undefined || retries >= RETRIES_MAX) return false;
+    this.#retries.set(constraint, retries + 1);
+    this.#choices.promote(constraint.subject.key, constraint.revision);
+    this.#stack.length = first;
+    this.#rewind(revision);
+    conflict.undone = Math.min(conflict.undone, revision);
+    return true;
+  }
+
+  #rewind(revision: number): void {
+    for (; this.#path !== null && this.#path.revision >= revision; this.#path = this.#path.before)
+      this.#path.candidate?.revisions.pop();
+    this.#clues.evidence.store.truncate(revision);
+    while ((this.#unexplainedOrder.at(-1) ?? 0) >= revision)
+      this.unexplained.delete(this.#unexplainedOrder.pop() as number);
+    this.#revision = revision;
+    this.rewinds++;
+    this.#nextConstraint = partitionPoint(this.#options.constraints, (each) => each.revision < revision);
+  }
+
+  /** Makes all but the last `kept` choices final. */
+  #forget(kept: number): void {
+    this.#stack = kept === 0 ? [] : this.#stack.slice(-kept);
+    this.#isComplete = false;
+  }
+}

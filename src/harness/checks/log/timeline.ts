@@ -1,0 +1,248 @@
+/**
+ * The facts about one key in revision order, and how many unobserved writes they imply. A version counts the puts since
+ * the key's creation, so two responses tell exactly how many puts lie between them.
+ */
+import { partitionPoint } from "../../../base/partition-point.ts";
+import { isSameState } from "../model/difference.ts";
+import { type Change, type Key, type KeyState, UNKNOWN } from "../model/store.ts";
+import type { Evidence } from "./evidence.ts";
+import type { Fact } from "./facts.ts";
+import { fulfils } from "./gaps.ts";
+
+/** The unobserved writes that a key needs in gaps above `from` and up to `to`. */
+export interface Need {
+  /** Infinite if no writes can help. */
+  readonly count: number;
+  readonly isDelete: boolean;
+  /** Whether any further write would contradict a version. */
+  readonly isExact: boolean;
+  readonly from: number;
+  readonly to: number;
+}
+
+const NO_NEED: Need = { count: 0, isDelete: false, isExact: false, from: 0, to: Number.POSITIVE_INFINITY };
+
+export interface TimelineLimits {
+  /** Whether one request may delete the key and put it again. */
+  readonly mayRecreate: boolean;
+  /** The most unobserved writes of the key that fit above `from` and up to `to`. */
+  room(from: number, to: number): number;
+  /** The most unobserved puts (or deletes) of the key up to `revision`. */
+  supply(isDelete: boolean, revision: number): number;
+}
+
+export class Timeline {
+  readonly key: Key;
+  /** The facts that do not contradict earlier ones, at most one per revision. */
+  readonly facts: Fact[] = [];
+  /** The needs that follow from the facts alone, in order. */
+  readonly needs: (Need & { readonly anchor: Fact })[] = [];
+  /** The revisions at which a response about the key is wrong whatever the gaps contain. */
+  readonly #refuted: (readonly [first: number, last: number])[] = [];
+  /** For each fact: the number of puts before it, and the position of the first anchor from it on. */
+  readonly #putsBefore: number[] = [];
+  readonly #nextAnchor: number[] = [];
+  readonly #limits: TimelineLimits;
+
+  /** `facts` lists those of requests before those of events, and is reordered. */
+  constructor(key: Key, facts: Fact[], evidence: Evidence, limits: TimelineLimits) {
+    this.key = key;
+    this.#limits = limits;
+    facts.sort((a, b) => a.modRevision - b.modRevision);
+    const used = [0, 0];
+    // The state at the last anchor, its revision, and the number of puts up to it and up to the current fact.
+    let state: KeyState | null = key.current;
+    let [since, anchoredPuts, puts] = [evidence.initialRevision, 0, 0];
+    for (let begin = 0, end = 1; end <= facts.length; end++) {
+      if (end < facts.length && facts[end]?.modRevision === facts[begin]?.modRevision) continue;
+      const only = end - begin === 1 && isPlain(facts[begin] as Fact, evidence);
+      const fact = only ? (facts[begin] as Fact) : this.#merge(facts.slice(begin, end), evidence);
+      begin = end;
+      if (fact === null || !this.#follows(fact)) continue;
+      if (isAnchor(fact)) {
+        const need = this.#need(state, since, puts - anchoredPuts, this.facts.length, fact);
+        const total = (used[+need.isDelete] as number) + need.count;
+        if (
+          need.count > 0 &&
+          (need.count > limits.room(need.from, need.to) || total > limits.supply(need.isDelete, need.to))
+        ) {
+          this.#refuted.push([fact.modRevision, fact.until]);
+          if (fact.kind !== "put") continue;
+          // The put itself happened, whatever its version.
+          this.#push({ ...fact, version: UNKNOWN, createRevision: UNKNOWN }, puts++);
+          continue;
+        }
+        used[+need.isDelete] = total;
+        if (need.count > 0) this.needs.push({ ...need, anchor: fact });
+        // A put that is known only by its revision takes one of the unobserved writes too.
+        if (fact.kind !== "absent" && fact.value === UNKNOWN && evidence.isGap(fact.modRevision))
+          this.needs.push({
+            count: 1,
+            isDelete: fact.kind !== "put",
+            isExact: true,
+            from: fact.modRevision,
+            to: fact.modRevision,
+            anchor: fact,
+          });
+        state = fact.kind === "put" ? fact : null;
+        [since, anchoredPuts] = [fact.modRevision, puts + (state === null ? 0 : 1)];
+        while (this.#nextAnchor.length <= this.facts.length) this.#nextAnchor.push(this.facts.length);
+      }
+      this.#push(fact, puts);
+      if (fact.kind === "put") puts++;
+    }
+  }
+
+  /** What the key needs if it is in `state` at `revision`. */
+  needAfter(state: KeyState | null, revision: number): Need {
+    const next = this.#countThrough(revision);
+    const anchor = this.#nextAnchor[next];
+    if (anchor === undefined) return NO_NEED;
+    const puts = (this.#putsBefore[anchor] as number) - (this.#putsBefore[next] as number);
+    return this.#need(state, revision, puts, anchor, this.facts[anchor] as Fact);
+  }
+
+  /** What the key needs around `revision` according to the facts alone. */
+  plannedAt(revision: number): Need {
+    let at = this.#countThrough(revision - 1) - 1;
+    while (at >= 0 && !isAnchor(this.facts[at] as Fact)) at--;
+    const anchor = this.facts[at];
+    return anchor?.kind === "put" ? this.needAfter(anchor, anchor.modRevision) : NO_NEED;
+  }
+
+  /** The revision of the first fact above `revision`. */
+  nextFactAfter(revision: number): number {
+    return this.facts[this.#countThrough(revision)]?.modRevision ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** Whether a response shows that the key did not change at `revision`. */
+  isUnchangedAt(revision: number): boolean {
+    return (this.facts[this.#countThrough(revision - 1) - 1]?.until ?? 0) >= revision;
+  }
+
+  /** Whether the facts can still come true if a gap leaves the key as `change` does. */
+  allows(change: Change): boolean {
+    const { modRevision } = change;
+    const state = change.version === 0 ? null : change;
+    const own = this.facts[this.#countThrough(modRevision) - 1];
+    if (own?.modRevision === modRevision && !(own.kind === "put" ? isSameState(own, state) : state === null))
+      return false;
+    if (this.isUnchangedAt(modRevision)) return false;
+    const { count, from, to } = this.needAfter(state, modRevision);
+    return count === 0 || count <= this.#limits.room(from, to);
+  }
+
+  isRefutedAt(revision: number): boolean {
+    return this.#refuted.some(([first, last]) => first <= revision && revision <= last);
+  }
+
+  /** The last revision up to `revision` at which a fact gives the key's whole state, and the log agrees; else null. */
+  lastConfirmed(revision: number): number | null {
+    for (let at = this.#countThrough(revision) - 1; at >= 0; at--) {
+      const fact = this.facts[at] as Fact;
+      if (isAnchor(fact) && (fact.kind !== "put" || fact.value !== UNKNOWN))
+        return holds(fact) ? Math.min(fact.until, revision) : null;
+    }
+    return null;
+  }
+
+  #countThrough(revision: number): number {
+    return partitionPoint(this.facts, ({ modRevision }) => modRevision <= revision);
+  }
+
+  #push(fact: Fact, putsBefore: number): void {
+    this.facts.push(fact);
+    this.#putsBefore.push(putsBefore);
+  }
+
+  /** The need between `state` at `revision` and `anchor`, whose position is `at`, with `puts` known puts in between. */
+  #need(state: KeyState | null, revision: number, puts: number, at: number, anchor: Fact): Need {
+    let to = anchor.kind === "absent" ? anchor.modRevision : anchor.modRevision - 1;
+    for (let back = at - 1; back >= 0 && to > revision && (this.facts[back] as Fact).until >= to; back--)
+      to = (this.facts[back] as Fact).modRevision - 1;
+    const exists = state !== null || puts > 0;
+    const free = { count: 0, isDelete: false, isExact: false, from: revision, to };
+    if (anchor.kind === "clear") return free;
+    if (anchor.kind === "delete") return exists ? free : { ...free, count: 1 };
+    if (anchor.kind === "absent" || anchor.version === 1) {
+      if (!exists || (anchor.kind === "put" && this.#limits.mayRecreate)) return free;
+      return { ...free, count: 1, isDelete: true, from: Math.max(revision, this.facts[at - 1]?.until ?? 0) };
+    }
+    if (anchor.createRevision > revision || state?.version === UNKNOWN) return free;
+    const count = state?.createRevision === anchor.createRevision ? anchor.version - state.version - puts - 1 : -1;
+    return { count: count < 0 ? Number.POSITIVE_INFINITY : count, isDelete: false, isExact: true, from: revision, to };
+  }
+
+  /** Combines the facts of one revision. That of the acknowledged write, or else the first, overrides the others. */
+  #merge(facts: readonly Fact[], evidence: Evidence): Fact | null {
+    const { modRevision } = facts[0] as Fact;
+    if (modRevision <= evidence.initialRevision) return null;
+    const writer = evidence.writerOf(modRevision);
+    const own = facts.filter((fact) => writer < 0 || fact.source === writer || fact.kind === "absent");
+    const puts = own.filter(({ kind }) => kind === "put");
+    // A watch that selects only deletes does not show whether the same revision puts the key again.
+    if (writer < 0 && this.#limits.mayRecreate && facts.every(({ kind }) => kind === "delete")) return null;
+    let merged =
+      puts[0] ??
+      own.find(({ source }) => source === writer) ??
+      own.find(({ kind }) => kind === "delete") ??
+      own[0] ??
+      null;
+    for (const fact of facts) {
+      if (fact === merged || (merged?.kind === "put" && fact.kind === "delete" && this.#limits.mayRecreate)) continue;
+      const union = merged === null ? null : unionOf(merged, fact);
+      if (union === null) this.#refuted.push([fact.until, fact.until]);
+      merged = union ?? merged;
+    }
+    return merged;
+  }
+
+  /** Resolves a conflict with the previous fact, which says that the key had not changed yet. */
+  #follows(fact: Fact): boolean {
+    const previous = this.facts.at(-1);
+    if (previous === undefined || previous.until < fact.modRevision) return true;
+    this.#refuted.push([fact.modRevision, previous.until]);
+    if (fact.kind !== "absent") this.facts[this.facts.length - 1] = { ...previous, until: fact.modRevision - 1 };
+    return fact.kind !== "absent";
+  }
+}
+
+/** Whether a fact needs no merging: it is an absence, or comes from the acknowledged write of its revision. */
+function isPlain({ kind, modRevision, source }: Fact, evidence: Evidence): boolean {
+  return modRevision > evidence.initialRevision && (kind === "absent" || evidence.writerOf(modRevision) === source);
+}
+
+/** Whether the fact determines the key's existence and version. */
+function isAnchor({ kind, version, createRevision }: Fact): boolean {
+  return kind !== "put" || (version !== UNKNOWN && createRevision !== UNKNOWN);
+}
+
+/** Whether the log agrees with the fact at its revision. */
+export function holds(fact: Fact): boolean {
+  const { key, kind, modRevision, version } = fact;
+  if (kind !== "delete") return isSameState(kind === "put" ? fact : null, key.at(modRevision));
+  const [last, before] = [key.lastChange(modRevision), key.at(modRevision - 1)];
+  const isVersionRight = version === UNKNOWN || before?.version === version || before?.version === UNKNOWN;
+  return last?.modRevision === modRevision && fulfils(last, fact) && before !== null && isVersionRight;
+}
+
+/** One fact that says what both say, with the source of `a`, or null if they contradict each other. */
+export function unionOf(a: Fact, b: Fact): Fact | null {
+  if (a.kind !== "put" || b.kind !== "put")
+    return a.kind === "put" || b.kind === "put" ? null : b.kind === "delete" && a.kind !== "delete" ? b : a;
+  const differs = (one: unknown, other: unknown, unknown: unknown): boolean =>
+    one !== other && one !== unknown && other !== unknown;
+  if (differs(a.value, b.value, UNKNOWN) || differs(a.version, b.version, UNKNOWN)) return null;
+  if (differs(a.createRevision, b.createRevision, UNKNOWN) || differs(a.lease, b.lease, null)) return null;
+  return {
+    key: a.key,
+    kind: a.kind,
+    modRevision: a.modRevision,
+    until: Math.max(a.until, b.until),
+    value: a.value === UNKNOWN ? b.value : a.value,
+    createRevision: a.createRevision === UNKNOWN ? b.createRevision : a.createRevision,
+    version: a.version === UNKNOWN ? b.version : a.version,
+    lease: a.lease ?? b.lease,
+    source: a.source,
+  };
+}

@@ -1,0 +1,50 @@
+/** The best guess for a gap that no write can fill, so that the rest of the history can still be checked. */
+import { NO_WRITER } from "../model/store.ts";
+import type { Choice, Choices } from "./choices.ts";
+import type { Clues } from "./clues.ts";
+import { fulfils } from "./gaps.ts";
+
+export interface Unexplained extends Choice {
+  /** The first of `count` consecutive gaps. */
+  readonly revision: number;
+  readonly count: number;
+  /**
+   * `undelivered`: the candidate fits, but a watch did not deliver it. `inexact`: it makes a pinned change, but differs
+   * from the responses otherwise. `early`: it could not have started yet. `repeated`: it is in the log already.
+   * `unwritten`: no candidate makes the pinned changes, which the log then takes from the responses. `empty`: no
+   * candidate fits, and no change is known.
+   */
+  readonly why: "undelivered" | "inexact" | "early" | "repeated" | "unwritten" | "empty";
+  /** Whether it is a violation whatever other gaps contain. */
+  readonly isProven?: boolean;
+}
+
+/** The log must end just before `revision`. */
+export function bestGuess(clues: Clues, choices: Choices, revision: number, count: number): Unexplained {
+  const { gaps, candidates, evidence, clock } = clues;
+  const gap = { revision, count, candidate: null, changes: [] };
+  const [undelivered] = count > 1 || evidence.sessions.length === 0 ? [] : choices.at(revision, false);
+  if (undelivered?.changes.some((change) => gaps.isUndelivered(change)))
+    return { ...gap, ...undelivered, why: "undelivered" };
+  const pins = gaps.pins.get(revision) ?? [];
+  if (pins.length === 0) return { ...gap, why: "empty" };
+  const reserved = candidates.reserved.get(revision);
+  const deadlineNs = clock.deadlineNs(revision);
+  const matching = (reserved === undefined ? pins.flatMap(({ key }) => candidates.byKey.get(key) ?? []) : [reserved])
+    .map((candidate) => ({ candidate, changes: candidate.changesAt(evidence, revision) }))
+    .filter(({ changes }) => pins.some((pin) => changes.some((change) => fulfils(change, { ...pin, lease: null }))));
+  const available = matching.find(({ candidate }) => candidate.isAvailable(deadlineNs));
+  if (available !== undefined) return { ...gap, ...available, why: "inexact" };
+  // Only a lease's end or a unique value identifies a write that was not available.
+  const [identified] = matching.filter(
+    ({ candidate }) => candidate === reserved || typeof candidate.action === "string",
+  );
+  if (identified !== undefined) {
+    const { used, writers } = identified.candidate;
+    return { ...gap, ...identified, why: used < writers.length ? "early" : "repeated" };
+  }
+  const changes = pins.map(({ key, kind, value, lease }) =>
+    kind === "delete" ? key.deletion(revision, NO_WRITER) : key.put(key.current, revision, value, lease, NO_WRITER),
+  );
+  return { ...gap, changes, why: "unwritten" };
+}

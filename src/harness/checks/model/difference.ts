@@ -1,0 +1,145 @@
+/** Compares every field of a recorded response with the response of the reference model. */
+import type { Call, CallResult, RangeCall, RecordedKeyValue, TxnCall } from "../../model/calls.ts";
+import { type Expected, sortField } from "./execute.ts";
+import { type Change, inRange, type Key, type KeyState, type Store, stateOf, UNKNOWN } from "./store.ts";
+
+export type Difference =
+  /** The response shows `key` as `got` (null: absent), which is not its state at `revision`. */
+  | { readonly kind: "state"; readonly key: Key; readonly revision: number; readonly got: KeyState | null }
+  /** A transaction took the wrong branch. */
+  | { readonly kind: "branch"; readonly txn: TxnCall; readonly succeeded: boolean }
+  /** Any other field. `isMalformed` means that it is wrong whatever the store contains. */
+  | {
+      readonly kind: "field";
+      readonly field: string;
+      readonly got: string;
+      readonly expected: string;
+      readonly isMalformed: boolean;
+    };
+
+/** Whether a response's key-value pair equals the model's. Null stands for an absent key. */
+export function isSameState(expected: KeyState | null, got: KeyState | null): boolean {
+  if (expected === null || got === null) return expected === got;
+  return (
+    (expected.modRevision === got.modRevision || expected.modRevision === UNKNOWN) &&
+    (expected.value === got.value || expected.value === UNKNOWN || got.value === UNKNOWN) &&
+    (expected.version === got.version || expected.version === UNKNOWN) &&
+    (expected.createRevision === got.createRevision || expected.createRevision === UNKNOWN) &&
+    (expected.lease === got.lease || expected.lease === null || got.lease === null)
+  );
+}
+
+/** What a range response reveals of a key. With `keysOnly`, etcd 3.7 omits the lease as well as the value. */
+export function shownState(kv: RecordedKeyValue, keysOnly: boolean | undefined): KeyState {
+  return keysOnly ? { ...stateOf(kv), value: UNKNOWN, lease: kv.lease ?? null } : stateOf(kv);
+}
+
+export function wrongField(field: string, got: unknown, expected: unknown, isMalformed = true): Difference {
+  return { kind: "field", field, got: String(got), expected: String(expected), isMalformed };
+}
+
+/** Finds the first difference between a response and the model's, for a request executed at `revision`. */
+export class ResponseComparison {
+  readonly #store: Store;
+  readonly #revision: number;
+  readonly #matched: (change: Change) => void;
+
+  /** `matched` is called for each state that the response shows correctly. */
+  constructor(store: Store, revision: number, matched: (change: Change) => void) {
+    this.#store = store;
+    this.#revision = revision;
+    this.#matched = matched;
+  }
+
+  difference(call: Call, expected: Expected, got: CallResult, isNested = false): Difference | null {
+    const content = this.#content(call, expected, got);
+    // etcd leaves the header of a nested transaction empty.
+    if (content !== null || (isNested && (!got.revision || got.kind === "txn"))) return content;
+    return got.revision === expected.revision ? null : wrongField("header.revision", got.revision, expected.revision);
+  }
+
+  #content(call: Call, expected: Expected, got: CallResult): Difference | null {
+    if (call.kind === "range" && expected.kind === "range" && got.kind === "range")
+      return this.#range(call, expected, got);
+    if (call.kind === "put" && expected.kind === "put" && got.kind === "put") {
+      const kvs = got.prevKv === undefined ? [] : [got.prevKv];
+      return this.#previous(call, expected.previous === null ? [] : [expected.previous], kvs);
+    }
+    if (call.kind === "delete" && expected.kind === "delete" && got.kind === "delete") {
+      const { length } = expected.previous;
+      const previous = this.#previous(call, expected.previous, got.prevKvs ?? []);
+      return previous ?? (got.deleted === length ? null : wrongField("deleted", got.deleted, length, false));
+    }
+    if (call.kind !== "txn" || expected.kind !== "txn" || got.kind !== "txn")
+      return wrongField("response type", got.kind, call.kind);
+    if (expected.succeeded === !got.succeeded) return { kind: "branch", txn: call, succeeded: got.succeeded };
+    const branch = got.succeeded ? call.success : call.failure;
+    if (got.responses.length !== branch.length)
+      return wrongField("number of responses", got.responses.length, branch.length);
+    for (const [i, part] of branch.entries()) {
+      const difference = this.difference(part, expected.responses[i] as Expected, got.responses[i] as CallResult, true);
+      if (difference !== null) return difference;
+    }
+    return null;
+  }
+
+  #previous(
+    call: Extract<Call, { kind: "put" | "delete" }>,
+    expected: readonly Change[],
+    got: readonly RecordedKeyValue[],
+  ): Difference | null {
+    if (!call.prevKv)
+      return got.length === 0 ? null : wrongField("prev_kv", "present", "none, since it was not requested");
+    return this.#kvs({ ...call, kind: "range" }, this.#revision, expected, expected.length, got);
+  }
+
+  #range(
+    call: RangeCall,
+    { at, kvs, count }: Extract<Expected, { kind: "range" }>,
+    got: Extract<CallResult, { kind: "range" }>,
+  ): Difference | null {
+    const { limit = 0 } = call;
+    const length = limit > 0 ? Math.min(limit, kvs.length) : kvs.length;
+    const maximum = call.countOnly ? 0 : limit || got.kvs.length;
+    if (got.kvs.length > maximum) return wrongField("number of keys", got.kvs.length, `at most ${maximum}`);
+    const difference = this.#kvs(call, at, kvs, length, got.kvs);
+    if (difference !== null) return difference;
+    if (got.count !== count) return wrongField("count", got.count, count, got.count < got.kvs.length);
+    return got.more === length < kvs.length ? null : wrongField("more", got.more, !got.more, limit === 0);
+  }
+
+  /** Compares the returned keys with the first `length` of `expected`. */
+  #kvs(
+    call: RangeCall,
+    revision: number,
+    expected: readonly Change[],
+    length: number,
+    got: readonly RecordedKeyValue[],
+  ): Difference | null {
+    const returned: Change[] = [];
+    let byName: Map<string, Change> | null = null;
+    for (const [i, kv] of got.entries()) {
+      if (!inRange(kv.key, call)) return wrongField("key", kv.key, "a key in the requested range");
+      if (call.keysOnly && kv.value !== "") return wrongField("value", kv.value, "none with keys_only");
+      if (expected[i]?.key.name !== kv.key) byName ??= new Map(expected.map((change) => [change.key.name, change]));
+      const change = (byName === null ? expected[i] : byName.get(kv.key)) ?? null;
+      const [key, state] = [this.#store.key(kv.key), shownState(kv, call.keysOnly)];
+      if (change === null && isSameState(key.at(revision), state))
+        return wrongField("key", kv.key, "only keys that match the request", false);
+      if (change === null || !isSameState(change, state)) return { kind: "state", key, revision, got: state };
+      this.#matched(change);
+      returned.push(change);
+    }
+    if (byName === null && got.length === length) return null;
+    const distinct = new Set(returned);
+    if (distinct.size < returned.length) return wrongField("keys", "one key twice", "each key once");
+    for (const [i, change] of expected.slice(0, length).entries()) {
+      const other = returned[i];
+      if (other !== undefined && sortField(other, call) === sortField(change, call)) continue;
+      const omitted = expected.slice(i, length).find((each) => !distinct.has(each));
+      if (omitted !== undefined) return { kind: "state", key: omitted.key, revision, got: null };
+      return wrongField(`key ${i + 1}`, other?.key.name, change.key.name, false);
+    }
+    return null;
+  }
+}

@@ -1,0 +1,161 @@
+/** The reference model's behaviour: what etcd changes and returns for a request to its KV service. */
+import type { Call, CallResult, Comparison, PutCall, RangeCall, TxnCall } from "../../model/calls.ts";
+import { type Change, type Key, type KeyState, live, type Store, toValue, UNKNOWN } from "./store.ts";
+
+/** The response that etcd would send. `revision` is that of its header. */
+export type Expected = { readonly revision: number } & (
+  | {
+      readonly kind: "range";
+      /** The revision that was read. */
+      readonly at: number;
+      /** The keys that pass the filters, sorted, before the limit is applied. */
+      readonly kvs: readonly Change[];
+      readonly count: number;
+    }
+  | { readonly kind: "put"; readonly previous: Change | null }
+  | { readonly kind: "delete"; readonly previous: readonly Change[] }
+  /** `succeeded` is null if it depends on an unknown field. */
+  | { readonly kind: "txn"; readonly succeeded: boolean | null; readonly responses: readonly Expected[] }
+);
+
+/** The errors of etcd that depend only on the keys and the revision. */
+export type ModelError = "key not found" | "future revision";
+
+/** One request, executed on the store at a revision. The store is not modified. */
+export class Execution {
+  readonly expected: Expected;
+  readonly changes: Change[] = [];
+  /** The ranges, puts and deletes of the branches that were taken. */
+  readonly steps: Exclude<Call, TxnCall>[] = [];
+  /** With any of these, etcd rejects the whole request. Which one it reports depends on its release. */
+  readonly errors: ModelError[] = [];
+  readonly #store: Store;
+  readonly #revision: number;
+  readonly #writer: number;
+  #written: Map<Key, Change> | null = null;
+
+  /** With a `recorded` response, transactions take the branches that it reports, whatever their comparisons say. */
+  constructor(store: Store, revision: number, writer: number, call: Call, recorded?: CallResult) {
+    this.#store = store;
+    this.#revision = revision;
+    this.#writer = writer;
+    this.expected = this.#execute(call, recorded);
+  }
+
+  /** The header revision so far. */
+  get #header(): number {
+    return this.#revision + (this.changes.length > 0 ? 1 : 0);
+  }
+
+  #execute(call: Call, recorded: CallResult | undefined): Expected {
+    if (call.kind !== "txn") this.steps.push(call);
+    if (call.kind === "range") return this.#range(call);
+    if (call.kind === "put") return this.#put(call);
+    if (call.kind === "txn") return this.#txn(call, recorded?.kind === "txn" ? recorded : undefined);
+    const previous = this.#store.keysIn(call).flatMap((key) => this.#current(key) ?? []);
+    for (const { key } of previous) this.#change(key.deletion(this.#revision + 1, this.#writer));
+    return { kind: "delete", revision: this.#header, previous };
+  }
+
+  #txn(call: TxnCall, recorded: Extract<CallResult, { kind: "txn" }> | undefined): Expected {
+    // All comparisons, nested ones included, see the store as it was before the request.
+    const results = call.compare.map((comparison) => compares(this.#store, this.#revision, comparison));
+    const succeeded = results.includes(false) ? false : results.includes(null) ? null : true;
+    const branch = (recorded?.succeeded ?? succeeded ?? true) ? call.success : call.failure;
+    const responses = branch.map((part, i) => this.#execute(part, recorded?.responses[i]));
+    return { kind: "txn", revision: this.#header, succeeded, responses };
+  }
+
+  #put(call: PutCall): Expected {
+    const key = this.#store.key(call.key);
+    const previous = this.#current(key);
+    if ((call.ignoreValue || call.ignoreLease) && key.at(this.#revision) === null) this.errors.push("key not found");
+    const value = call.ignoreValue ? (previous?.value ?? UNKNOWN) : toValue(call.value);
+    const lease = call.ignoreLease ? (previous?.lease ?? null) : (call.lease ?? "");
+    this.#change(key.put(previous, this.#revision + 1, value, lease, this.#writer));
+    return { kind: "put", revision: this.#header, previous };
+  }
+
+  #range(call: RangeCall): Expected {
+    const { revision = 0, limit = 0, sortOrder, sortTarget = "key" } = call;
+    if (revision > this.#revision) this.errors.push("future revision");
+    const all: Change[] = [];
+    for (const key of this.#store.keysIn(call)) {
+      const kv = revision > 0 ? key.at(revision) : this.#current(key);
+      if (kv !== null) all.push(kv);
+    }
+    const { minModRevision = 0, maxModRevision = 0, minCreateRevision = 0, maxCreateRevision = 0 } = call;
+    let kvs = call.countOnly ? [] : all;
+    if (minModRevision || maxModRevision || minCreateRevision || maxCreateRevision)
+      kvs = kvs.filter(
+        (kv) =>
+          isWithin(kv.modRevision, minModRevision, maxModRevision) &&
+          isWithin(kv.createRevision, minCreateRevision, maxCreateRevision),
+      );
+    // Without a sort order, etcd fetches one key more than the limit in key order, and only then sorts by the target.
+    else if (sortOrder === undefined && limit > 0) kvs = kvs.slice(0, limit + 1);
+    const sign = sortOrder === "descend" ? -1 : 1;
+    if (sign < 0 || sortTarget !== "key") kvs.sort((a, b) => sign * order(sortField(a, call), sortField(b, call)));
+    return { kind: "range", revision: this.#header, at: revision || this.#header, kvs, count: all.length };
+  }
+
+  #current(key: Key): Change | null {
+    return live(this.#written?.get(key) ?? key.lastChange(this.#revision));
+  }
+
+  #change(change: Change): void {
+    this.changes.push(change);
+    this.#written ??= new Map();
+    this.#written.set(change.key, change);
+  }
+}
+
+/** The field by which `call` sorts. Keys with equal fields may come in any order. */
+export function sortField(kv: Change, { sortTarget = "key" }: RangeCall): number | string {
+  if (sortTarget === "key") return kv.key.name;
+  return sortTarget === "value" ? String(kv.value) : numberField(kv, sortTarget);
+}
+
+function numberField(kv: KeyState, target: "version" | "create" | "mod"): number {
+  return target === "version" ? kv.version : target === "create" ? kv.createRevision : kv.modRevision;
+}
+
+function isWithin(revision: number, min: number, max: number): boolean {
+  return (min === 0 || revision >= min) && (max === 0 || revision <= max);
+}
+
+function order<Field extends number | string | bigint>(a: Field, b: Field): number {
+  return a < b ? -1 : a > b ? 1 : 0;
+}
+
+const ABSENT: KeyState = { value: "", createRevision: 0, modRevision: 0, version: 0, lease: "" };
+
+/** Whether a comparison holds for every key in its range; null if that depends on an unknown field. */
+export function compares(store: Store, revision: number, comparison: Comparison): boolean | null {
+  const kvs: KeyState[] = store.keysIn(comparison).flatMap((key) => key.at(revision) ?? []);
+  // Without a key, a comparison of values fails, and all others see zeros.
+  if (kvs.length === 0 && comparison.target === "value") return false;
+  const signs = (kvs.length === 0 ? [ABSENT] : kvs).map((kv) => signOf(kv, comparison));
+  const { result } = comparison;
+  const holds = (sign: number): boolean =>
+    result === "=" ? sign === 0 : result === "!=" ? sign !== 0 : result === "<" ? sign < 0 : sign > 0;
+  return signs.some((sign) => sign !== null && !holds(sign)) ? false : signs.includes(null) ? null : true;
+}
+
+function signOf(kv: KeyState, comparison: Comparison): number | null {
+  switch (comparison.target) {
+    case "value":
+      return kv.value === UNKNOWN ? null : order(String(kv.value), comparison.operand);
+    case "lease":
+      return kv.lease === null ? null : order(leaseId(kv.lease), leaseId(comparison.operand));
+    default: {
+      const field = numberField(kv, comparison.target);
+      return field === UNKNOWN ? null : order(field, comparison.operand);
+    }
+  }
+}
+
+/** A lease id as the signed number that etcd compares. An id that is not hex counts as 1. */
+function leaseId(hex: string): bigint {
+  return /^[0-9a-f]*$/i.test(hex) ? BigInt.asIntN(64, BigInt(`0x0${hex}`)) : 1n;
+}

@@ -1,0 +1,158 @@
+/** Checks a history against the reference model once, and gives each of the model's checks its share of the result. */
+import type { CheckResult, Finding, VerdictKind } from "../../model/verdict.ts";
+import { anomalies, count, Findings } from "../findings.ts";
+import type { CheckKind, RunHistory } from "../kind.ts";
+import { LogSearch } from "../log/search.ts";
+import type { Budget } from "../search/partitions.ts";
+import type { CheckAnomalies, ModelCheck } from "./anomalies.ts";
+import { Compactions, checkErrors } from "./errors.ts";
+import { Oracle } from "./oracle.ts";
+import { checkGaps, checkLeasedKeys, checkMonotonicReads, checkRealTime } from "./order.ts";
+import { Replay, SHARED } from "./replay.ts";
+import { checkResponses } from "./responses.ts";
+import { checkWatches } from "./watches.ts";
+
+/** The size of the largest history that is compared with more than one complete log. */
+const REPEATED_RECORDS_MAX = 20_000;
+
+export interface AnalysisOptions {
+  /** The checks whose results are wanted. An anomaly is explained by a finding of one of these only. */
+  readonly checks: readonly string[];
+  readonly budget: Budget;
+  readonly hasUnrecordedCompactions: boolean;
+}
+
+/** What a check adds to the model's result. */
+export interface Presentation {
+  /** What was checked, and what to say after it if nothing is wrong. */
+  readonly scope: string;
+  readonly success: string;
+  /** The rules or features to list if the history did not exercise them. */
+  readonly features?: readonly string[];
+  /** Default: the number of responses. */
+  readonly checked?: number;
+  /** Why the check cannot pass, and findings from outside the model. */
+  readonly doubt?: string | null;
+  readonly findings?: readonly Finding[];
+}
+
+export class Analysis {
+  readonly replay: Replay;
+  readonly #anomalies: ReadonlyMap<string, CheckAnomalies>;
+  readonly #isRefuted: boolean;
+  readonly #hasUnrecordedCompactions: boolean;
+
+  constructor(history: RunHistory, { checks, budget, hasUnrecordedCompactions }: AnalysisOptions) {
+    const oracle = new Oracle(history);
+    const { evidence, clues, certainty } = oracle;
+    const compactions = new Compactions(evidence, hasUnrecordedCompactions);
+    let latest: { readonly replay: Replay; readonly rewinds: number } | null = null;
+    const replayed = (): Replay => {
+      if (latest?.rewinds !== search.rewinds)
+        latest = { replay: compare(new Replay(oracle, search.unexplained), compactions), rewinds: search.rewinds };
+      return latest.replay;
+    };
+    // The whole comparison is the last constraint, which makes the search exact for what the others do not cover.
+    const cost = evidence.length + evidence.events.length;
+    const whole = {
+      revision: clues.clock.lastRevision,
+      cost,
+      isMet: () => cost > REPEATED_RECORDS_MAX || replayed().anomalies.isDecided,
+    };
+    const search: LogSearch = new LogSearch(clues, {
+      constraints: [...oracle.constraints().filter(({ revision }) => revision <= whole.revision), whole],
+      budget,
+      isHopeless: (gap) => certainty.isHopeless(gap),
+    });
+    search.run();
+    this.replay = replayed();
+    this.#isRefuted = search.isRefuted;
+    this.#anomalies = this.replay.anomalies.summarize(checks, search.isRefuted);
+    this.#hasUnrecordedCompactions = hasUnrecordedCompactions;
+  }
+
+  /** How often the history exercised a rule of a check. */
+  uses(check: ModelCheck, rule = "responses"): number {
+    return this.replay.exercised[check].get(rule) ?? 0;
+  }
+
+  result(kind: CheckKind & { readonly name: ModelCheck }, presentation: Presentation): CheckResult {
+    const { scope, success, features = [], checked = this.uses(kind.name), findings: others = [] } = presentation;
+    const own = this.#anomalies.get(kind.name);
+    const findings = new Findings(this.replay.evidence.history.events);
+    for (const finding of [...(own?.findings ?? []), ...others]) findings.addFinding(finding);
+    const total = (own?.total ?? 0) + others.length;
+    const doubt = presentation.doubt ?? this.#doubt(kind.name, own?.undecided ?? 0);
+    const causes =
+      own === undefined || own.explainedBy.size === 0 ? "" : ` (see the ${[...own.explainedBy].join(" and the ")})`;
+    const rules = kind.rules?.filter((rule) => own?.rules.has(rule));
+    const summary = `${scope}: ${total > 0 ? `${anomalies(total)}${rules === undefined ? "" : ` against ${rules.join(", ")}`}${causes}` : (doubt ?? success)}.`;
+    const result = findings.result(kind, Math.max(checked, total), doubt === null ? "valid" : "unknown", summary);
+    const notExercised = features.filter((feature) => this.uses(kind.name, feature) === 0);
+    const unchecked = this.#unchecked(kind.name);
+    return {
+      ...result,
+      judged: checked,
+      ...(total > 0 ? { verdict: "invalid" } : {}),
+      ...(total > 0 && rules !== undefined ? { rules } : {}),
+      ...(notExercised.length > 0 ? { notExercised } : {}),
+      ...(unchecked.length > 0 ? { unchecked } : {}),
+    };
+  }
+
+  /** The worst verdict of these checks, whether or not the plan has them. */
+  verdictOn(checks: readonly ModelCheck[]): VerdictKind {
+    const all = [...this.replay.anomalies.summarize(checks, this.#isRefuted).values()];
+    return all.some(({ total }) => total > 0)
+      ? "invalid"
+      : all.some(({ undecided }) => undecided > 0)
+        ? "unknown"
+        : "valid";
+  }
+
+  #doubt(check: ModelCheck, undecided: number): string | null {
+    const [overwritten] = [...this.replay.sharedKeys].find(([, isOursToo]) => isOursToo) ?? [];
+    if (overwritten !== undefined && this.replay.unchecked[check].has(SHARED))
+      return `another client wrote ${overwritten.name}, which the history writes too`;
+    if (undecided === 0) return null;
+    return `${count(undecided, "response")} could not be decided, since they depend on writes of unknown outcome`;
+  }
+
+  #unchecked(check: ModelCheck): string[] {
+    const { unchecked, evidence, clues } = this.replay;
+    const notes = [...unchecked[check]].map(
+      ([reason, number]) => `${count(number, "response")} not checked in full: ${reason}.`,
+    );
+    for (const [rule, number] of this.#anomalies.get(check)?.unchecked ?? [])
+      notes.push(
+        rule === "Revisions" || rule === "Reliable"
+          ? `For ${count(number, "revision")} that no response shows, the search did not find which write of unknown outcome made it.`
+          : `${count(number, rule === "Errors" ? "error" : "range")} not checked in full: unobserved writes of unknown outcome may matter.`,
+      );
+    if (check === "linearizable" && !evidence.isExclusive)
+      notes.push(
+        "The history does not have every write to the store, so a revision without a known write is accepted.",
+      );
+    if (check === "linearizable" && clues.oldKeys > 0)
+      notes.push(
+        `${count(clues.oldKeys, "key")} existed before the history. The first response about each is trusted.`,
+      );
+    if (
+      this.#hasUnrecordedCompactions &&
+      (check === "watch" || (check === "lists" && this.uses(check, "compacted errors") > 0))
+    )
+      notes.push('The history may lack compactions, so "compacted" errors and a missing prev_kv are accepted.');
+    return notes;
+  }
+}
+
+function compare(replay: Replay, compactions: Compactions): Replay {
+  checkResponses(replay);
+  checkRealTime(replay);
+  checkMonotonicReads(replay);
+  checkGaps(replay);
+  checkLeasedKeys(replay);
+  checkErrors(replay, compactions);
+  replay.watchDoubt = checkWatches(replay, compactions);
+  return replay;
+}

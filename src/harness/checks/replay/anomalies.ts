@@ -1,0 +1,178 @@
+/** Collects the anomalies of a history, and reduces them to one finding per root cause. */
+
+import type { WatcherRecord } from "../../model/history.ts";
+import type { Finding } from "../../model/verdict.ts";
+import { faultsOver, increase, Tally } from "../findings.ts";
+import type { Evidence } from "../log/evidence.ts";
+import type { Key } from "../model/store.ts";
+import { findingOf } from "./counterexample.ts";
+
+/** The checks that the reference model decides. */
+export type ModelCheck = "linearizable" | "serializable" | "lists" | "watch" | "converged";
+
+/** A request or event as an index of `Evidence`, or a record that has none. */
+export type Source = number | WatcherRecord;
+
+export interface Anomaly {
+  readonly check: ModelCheck;
+  readonly rule: string;
+  /** The response that cannot be right, and the revision at which it is wrong. */
+  readonly source: Source;
+  readonly revision: number;
+  /** The key whose state is wrong. */
+  readonly key?: Key | undefined;
+  /** False if another choice for the gaps might remove the anomaly. */
+  readonly isProven?: boolean;
+  /** The search does not aim to explain such a response. If it is not proven wrong, it counts as unchecked. */
+  readonly isOptional?: boolean;
+  /** Anomalies of one key and rule with the same signature show one deviation, and count once. */
+  readonly signature?: string | undefined;
+  /** Called for few anomalies, after all have been collected. */
+  explain(): Explanation;
+}
+
+export interface Explanation {
+  readonly class: string;
+  /** Why the response is wrong. It follows "but". */
+  readonly reason: string;
+  /** The request that it contradicts, and others that the proof needs. Negative indexes are ignored. */
+  readonly against?: Source | undefined;
+  readonly context?: readonly Source[];
+  /**
+   * Set if the store itself went wrong at this revision, which also makes later responses differ from the model: those
+   * about the anomaly's key, or all of them.
+   */
+  readonly cause?: { readonly revision: number; readonly scope: "key" | "store" | "revision" };
+}
+
+/** The anomalies of one check, rule and key. */
+interface Group {
+  first: Anomaly;
+  atNs: number;
+  /** All anomalies, and those with distinct signatures. */
+  total: number;
+  readonly tally: Tally;
+  readonly signatures: Set<string>;
+}
+
+type Explained = Group & { readonly explanation: Explanation };
+
+/** What the anomalies mean for one check. */
+export interface CheckAnomalies {
+  readonly findings: Finding[];
+  /** The proven anomalies, and the rules that they violate. */
+  total: number;
+  readonly rules: Set<string>;
+  /** The classes of the findings of other checks that explain anomalies of this one. */
+  readonly explainedBy: Set<string>;
+  /** The anomalies that are not proven: the number of required ones, and that of optional ones by rule. */
+  undecided: number;
+  readonly unchecked: Map<string, number>;
+}
+
+export class Anomalies {
+  readonly #evidence: Evidence;
+  readonly #groups = new Map<string, Group>();
+  readonly #faultAt: (ns: number) => string;
+
+  constructor(evidence: Evidence) {
+    this.#evidence = evidence;
+    this.#faultAt = faultsOver(evidence.history.events);
+  }
+
+  /** Whether there is no anomaly, or a proven one. */
+  get isDecided(): boolean {
+    return this.#groups.size === 0 || [...this.#groups.values()].some(({ first }) => first.isProven !== false);
+  }
+
+  add(anomaly: Anomaly): void {
+    const { check, rule, key, source, signature, isProven = true } = anomaly;
+    const evidence = this.#evidence;
+    const [atNs, member] =
+      typeof source === "number" ? [evidence.endNs(source), evidence.member(source)] : [source.atNs, source.member];
+    const name = `${check} ${rule} ${isProven} ${anomaly.isOptional} ${key?.name}`;
+    const group = this.#groups.get(name) ?? {
+      first: anomaly,
+      atNs,
+      total: 0,
+      tally: new Tally(),
+      signatures: new Set(),
+    };
+    this.#groups.set(name, group);
+    if (atNs < group.atNs) Object.assign(group, { first: anomaly, atNs });
+    group.total++;
+    if (signature !== undefined && group.signatures.has(signature)) return;
+    if (signature !== undefined) group.signatures.add(signature);
+    group.tally.add(member, this.#faultAt(atNs));
+  }
+
+  /**
+   * The result for each of `checks` that has anomalies. `isRefuted` says that no log explains the history, so that the
+   * earliest anomaly stands even if none is proven on its own.
+   */
+  summarize(checks: readonly string[], isRefuted: boolean): ReadonlyMap<string, CheckAnomalies> {
+    const all = [...this.#groups.values()].sort((a, b) => a.atNs - b.atNs);
+    const proven = new Set(all.filter(({ first }) => first.isProven !== false));
+    const promoted = all.find(({ first }) => first.key !== undefined) ?? all[0];
+    if (isRefuted && proven.size === 0 && promoted !== undefined) proven.add(promoted);
+    const results = new Map<string, CheckAnomalies>();
+    const resultOf = ({ first: { check } }: Group): CheckAnomalies => {
+      const empty = {
+        findings: [],
+        total: 0,
+        rules: new Set<string>(),
+        explainedBy: new Set<string>(),
+        undecided: 0,
+        unchecked: new Map(),
+      };
+      results.set(check, results.get(check) ?? empty);
+      return results.get(check) as CheckAnomalies;
+    };
+    const selected = all.filter(({ first }) => checks.includes(first.check));
+    for (const group of selected.filter((one) => !proven.has(one)))
+      if (group.first.isOptional) increase(resultOf(group).unchecked, group.first.rule, group.total);
+      else resultOf(group).undecided += group.total;
+    const explained = selected.flatMap((group) =>
+      proven.has(group) ? { ...group, explanation: group.first.explain() } : [],
+    );
+    for (const [root, { merged, followers }] of rootCauses(explained)) {
+      const tally = new Tally();
+      for (const group of merged) tally.merge(group.tally);
+      resultOf(root).findings.push({ ...findingOf(this.#evidence, root.first, root.explanation), ...tally.counts() });
+      for (const group of [...merged, ...followers]) {
+        const result = resultOf(group);
+        result.total += group.total;
+        result.rules.add(group.first.rule);
+        if (group.first.check !== root.first.check) result.explainedBy.add(root.explanation.class);
+      }
+    }
+    return results;
+  }
+}
+
+/** Assigns each group to the earliest one of its class, or to the cause that it follows from. */
+function rootCauses(groups: readonly Explained[]): Map<Explained, { merged: Explained[]; followers: Explained[] }> {
+  const roots = new Map<Explained, { merged: Explained[]; followers: Explained[] }>();
+  const byClass = new Map<string, Explained>();
+  /** The root behind each key that went wrong, or behind the whole store (undefined), and from which revision. */
+  const causes = new Map<Key | undefined, { readonly root: Explained; readonly revision: number }>();
+  const rank = ({ explanation: { cause } }: Explained): number =>
+    ["store", "key", "revision", undefined].indexOf(cause?.scope);
+  for (const group of [...groups].sort((a, b) => rank(a) - rank(b))) {
+    const { first, explanation } = group;
+    const own = explanation.cause;
+    // A revision without a writer is usually the other half of a write that went wrong.
+    const candidates =
+      own?.scope === "revision" ? [...causes.values()] : [causes.get(undefined), causes.get(first.key)];
+    const cause = candidates.find((one) => one && (own?.scope === "revision" || one.revision <= first.revision + 1));
+    const root = cause?.root ?? byClass.get(explanation.class) ?? group;
+    const entry = roots.get(root) ?? { merged: [], followers: [] };
+    roots.set(root, entry);
+    entry[cause === undefined ? "merged" : "followers"].push(group);
+    if (cause !== undefined) continue;
+    byClass.set(explanation.class, root);
+    if (own?.scope === "store") causes.set(undefined, { root, revision: own.revision });
+    else if (own?.scope === "key" && first.key !== undefined) causes.set(first.key, { root, revision: own.revision });
+  }
+  return new Map([...roots].sort(([a], [b]) => a.atNs - b.atNs));
+}

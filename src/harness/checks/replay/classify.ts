@@ -1,0 +1,173 @@
+/** Names the class of anomaly behind a wrong state or an unexplained revision, and finds the requests that prove it. */
+import { duration } from "../findings.ts";
+import { steps } from "../log/calls.ts";
+import type { Clues } from "../log/clues.ts";
+import type { Unexplained } from "../log/unexplained.ts";
+import { isSameState } from "../model/difference.ts";
+import { type Change, type Key, type KeyState, toValue, UNKNOWN, type Value } from "../model/store.ts";
+import type { Explanation } from "./anomalies.ts";
+import { mismatchText, stateText } from "./counterexample.ts";
+
+/** How many later changes of a key are searched for a sign that a write survived. */
+const LATER_CHANGES_MAX = 100;
+
+export class Classifier {
+  readonly #clues: Clues;
+  /** For each change of the log, the highest revision at which a read showed it correctly. */
+  readonly #readAt: Float64Array;
+  #puts: Map<Value, number[]> | null = null;
+
+  constructor(clues: Clues) {
+    this.#clues = clues;
+    this.#readAt = new Float64Array(clues.evidence.store.log.length);
+  }
+
+  noteRead({ index }: Change, revision: number): void {
+    if ((this.#readAt[index] as number) < revision) this.#readAt[index] = revision;
+  }
+
+  /** Explains a response that shows `key` as `got` at `revision`. */
+  state(key: Key, revision: number, got: KeyState | null): Explanation {
+    const expected = key.lastChange(revision);
+    if (got !== null && got.modRevision > revision) {
+      const reason = `revision ${got.modRevision} is later than the revision ${revision} that it read`;
+      return { class: "future read", reason, against: this.#clues.evidence.writerOf(got.modRevision) };
+    }
+    const original = got === null ? null : key.at(got.modRevision);
+    if (got !== null && (original === null || original.modRevision !== got.modRevision || !isSameValue(original, got)))
+      return this.#unlogged(key, got.value, got.modRevision);
+    if (got !== null && original !== null && !isSameState(original, got)) return this.#metadata(original, got);
+    if (expected === null || isSameState(key.at(revision), got))
+      return { class: "malformed response", reason: `${key.name} does not belong there` };
+    return this.#missed(expected, revision, got, original);
+  }
+
+  /** The response shows an older state than `expected`. */
+  #missed(expected: Change, revision: number, got: KeyState | null, original: Change | null): Explanation {
+    const { key, modRevision, writer, lease } = expected;
+    const what = expected.version === 0 ? `deleted ${key.name}` : `wrote ${stateText(key.name, expected)}`;
+    const proof = { reason: `revision ${modRevision} ${what}`, against: writer, context: [original?.writer ?? -1] };
+    const siblings = this.#clues.evidence.store.changesAt(modRevision).filter((change) => change.key !== key);
+    if (this.#survives(expected, revision)) return { ...proof, class: got === null ? "missing key" : "stale read" };
+    const cause = { revision: modRevision, scope: "key" } as const;
+    if (got === null && lease) return { ...proof, cause, class: "premature expiry" };
+    const isPartial = siblings.some((change) => this.#survives(change, modRevision));
+    return { ...proof, cause, class: isPartial ? "non-atomic transaction" : "lost write" };
+  }
+
+  /** The response shows the right write with a wrong version, create revision or lease. */
+  #metadata(original: Change, got: KeyState): Explanation {
+    const { key, modRevision, version, writer } = original;
+    const reason = `its ${mismatchText(original, got)}`;
+    const proof = { reason, against: writer, context: [key.lastChange(modRevision - 1)?.writer ?? -1] };
+    if (got.version === version || this.#survives(original, modRevision)) return { ...proof, class: "wrong metadata" };
+    const cause = { revision: Math.min(got.createRevision, original.createRevision), scope: "key" } as const;
+    return { ...proof, cause, class: got.version > version ? "duplicate write" : "lost write" };
+  }
+
+  /** A response shows a put at `revision` that the log does not have there. */
+  #unlogged(key: Key, value: Value, revision: number): Explanation {
+    const { evidence } = this.#clues;
+    const [owner, author] = [evidence.writerOf(revision), this.#authorOf(key, value)];
+    const cause = { revision, scope: "key" } as const;
+    if (author < 0) {
+      if (owner >= 0)
+        return { class: "wrong value", reason: `revision ${revision} did not write that`, against: owner };
+      return { class: "phantom write", reason: "no request wrote that", cause };
+    }
+    const proof = { against: author, context: [owner], cause };
+    const outcome = evidence.outcome(author);
+    if (outcome === "failed") return { ...proof, class: "failed write applied", reason: "that write had failed" };
+    if (outcome === "unknown" && owner >= 0) {
+      const reason = `revision ${revision} was assigned again to another write`;
+      return { class: "lost write", reason, against: owner, context: [author], cause: { revision, scope: "store" } };
+    }
+    if (outcome === "unknown") {
+      const reason = `that write cannot have succeeded at revision ${revision}, after ${stateText(key.name, key.at(revision - 1))}`;
+      return { ...proof, class: "wrong comparison", reason, context: [key.lastChange(revision - 1)?.writer ?? -1] };
+    }
+    const own = evidence.revision(author);
+    if (evidence.role(author) !== "write" || own === revision)
+      return { ...proof, class: "wrong comparison", reason: "that request took its other branch" };
+    if (owner >= 0)
+      return { class: "wrong value", reason: `that value is from revision ${own}`, against: author, context: [owner] };
+    return {
+      ...proof,
+      class: "duplicate write",
+      reason: `that write was acknowledged as revision ${own}, not ${revision}`,
+    };
+  }
+
+  /** Explains a gap that no write fills. */
+  gap({ revision, count, why, candidate, changes }: Unexplained): Explanation {
+    const { evidence, gaps, clock } = this.#clues;
+    const pin = gaps.pins.get(revision)?.[0];
+    if (pin === undefined) {
+      const span = count === 1 ? `revision ${revision}` : `revisions ${revision} to ${revision + count - 1}`;
+      const reason = `no write that had started by then can have created ${span}`;
+      const against = evidence.writes[evidence.writesThrough(revision) - 1];
+      return { class: "unexplained revision", reason, against, cause: { revision, scope: "revision" } };
+    }
+    const proof = { against: changes[0]?.writer, cause: { revision, scope: "key" } } as const;
+    if (why === "early" && typeof candidate?.action === "string") {
+      const left = duration((candidate.startsNs[0] as number) - clock.deadlineNs(revision));
+      return {
+        ...proof,
+        class: "premature expiry",
+        reason: `lease ${candidate.action} was still valid, for another ${left}`,
+      };
+    }
+    if (why === "early")
+      return { ...proof, class: "future read", reason: `revision ${revision} existed before that write started` };
+    if (why === "repeated")
+      return { ...proof, class: "duplicate write", reason: "that write had taken effect already" };
+    if (why === "inexact")
+      return {
+        ...proof,
+        class: "non-atomic transaction",
+        reason: `the rest of revision ${revision} does not match that write`,
+      };
+    if (pin.kind === "put" && pin.value !== UNKNOWN) return this.#unlogged(pin.key, pin.value, revision);
+    const what = pin.kind === "put" ? "put" : "deleted";
+    const reason = `no request can have ${what} ${pin.key.name} at revision ${revision}`;
+    return { ...proof, class: "phantom write", reason, against: pin.key.lastChange(revision - 1)?.writer };
+  }
+
+  /** Whether a read at `revision` or later shows the change, or a later version that counts it. */
+  #survives(change: Change, revision: number): boolean {
+    const { changes } = change.key;
+    const first = changes.lastIndexOf(change);
+    for (const later of changes.slice(first, first + LATER_CHANGES_MAX)) {
+      if (later !== change && later.version === 0) return false;
+      if ((this.#readAt[later.index] as number) >= revision) return true;
+    }
+    return false;
+  }
+
+  /** A request that puts this value under this key, or -1. */
+  #authorOf(key: Key, value: Value): number {
+    const { evidence } = this.#clues;
+    const putsOf = (i: number): { readonly key: string; readonly value: string }[] => {
+      const { call } = evidence.call(i);
+      return call === null ? [] : steps(call).filter((step) => step.kind === "put");
+    };
+    if (this.#puts === null) {
+      const { operations } = evidence;
+      const puts = new Map<Value, number[]>();
+      const add = (own: Value, i: number): unknown => puts.get(own)?.push(i) ?? puts.set(own, [i]);
+      for (let row = 0; row < operations.length; row++)
+        if (!operations.isGet(row) && !operations.isDelete(row)) add(evidence.valueOf(operations.value.get(row)), row);
+      for (let i = operations.length; i < evidence.length; i++) for (const put of putsOf(i)) add(toValue(put.value), i);
+      this.#puts = puts;
+    }
+    return (
+      this.#puts
+        .get(value)
+        ?.find((i) => putsOf(i).some((put) => put.key === key.name && toValue(put.value) === value)) ?? -1
+    );
+  }
+}
+
+function isSameValue(a: KeyState, b: KeyState): boolean {
+  return a.value === b.value || a.value === UNKNOWN || b.value === UNKNOWN;
+}

@@ -1,0 +1,207 @@
+/** Checks the errors that depend on the store's state, and that compactions take effect. */
+import { partitionPoint } from "../../../base/partition-point.ts";
+import type { CompactionRecord } from "../../model/history.ts";
+import { comparisons, executedSteps, isSerializable, rangesOf, type Step } from "../log/calls.ts";
+import type { Entry, Evidence } from "../log/evidence.ts";
+import type { Lease } from "../log/leases.ts";
+import { Execution } from "../model/execute.ts";
+import type { Explanation } from "./anomalies.ts";
+import type { Replay } from "./replay.ts";
+import { checkOf } from "./responses.ts";
+
+/** etcd's error messages. In the history, the gRPC status precedes them. */
+const COMPACTED = "etcdserver: mvcc: required revision has been compacted";
+const FUTURE = "etcdserver: mvcc: required revision is a future revision";
+const KEY_NOT_FOUND = "etcdserver: key not found";
+const LEASE_NOT_FOUND = "etcdserver: requested lease not found";
+
+/** Why each error can be wrong. */
+const REASONS: Readonly<Record<string, string>> = {
+  [COMPACTED]: "no compaction had reached that revision",
+  [FUTURE]: "that revision existed",
+  [KEY_NOT_FOUND]: "the key existed throughout the request",
+  [LEASE_NOT_FOUND]: "the lease was still valid",
+};
+const ERRORS = Object.keys(REASONS);
+
+/** A failed request that overlaps more revisions than this is not compared with each of them. */
+const WINDOW_MAX = 1000;
+
+interface Compaction {
+  readonly index: number;
+  readonly ns: number;
+  readonly revision: number;
+}
+
+/** How far the store may have been compacted, and how far it must have been, at each time. */
+export class Compactions {
+  readonly #begun: readonly Compaction[];
+  readonly #ended: readonly Compaction[];
+  /** The first acknowledged compaction to each revision. */
+  readonly #byRevision: ReadonlyMap<number, Compaction>;
+  readonly #isIncomplete: boolean;
+
+  /** `isIncomplete` means that compactions happened that the history does not record. */
+  constructor(evidence: Evidence, isIncomplete: boolean) {
+    const all = (outcomes: readonly string[], time: "startNs" | "endNs"): Compaction[] =>
+      evidence.entries
+        .flatMap(({ record }, at) =>
+          record.type === "compaction" && outcomes.includes(record.outcome.kind)
+            ? { index: evidence.operations.length + at, ns: record[time], revision: record.revision }
+            : [],
+        )
+        .sort((a, b) => a.ns - b.ns);
+    const acknowledged = all(["ok"], "endNs");
+    this.#begun = rises(all(["ok", "unknown"], "startNs"));
+    this.#ended = rises(acknowledged);
+    this.#byRevision = new Map(acknowledged.toReversed().map((one) => [one.revision, one]));
+    this.#isIncomplete = isIncomplete;
+  }
+
+  /** Whether a compaction to `revision` or beyond may have happened by `ns`. */
+  mayHaveReached(revision: number, ns: number): boolean {
+    return (
+      this.#isIncomplete ||
+      (this.#begun[partitionPoint(this.#begun, (one) => one.ns <= ns) - 1]?.revision ?? 0) >= revision
+    );
+  }
+
+  /** Another acknowledged compaction that rules out the success of compaction `index`. */
+  rival(index: number, { revision, startNs }: CompactionRecord): Compaction | undefined {
+    const [same, earlier] = [this.#byRevision.get(revision), this.before(startNs)];
+    return same?.index !== index ? same : (earlier?.revision ?? 0) > revision ? earlier : undefined;
+  }
+
+  /** The furthest compaction that was acknowledged before `ns`. */
+  before(ns: number): Compaction | undefined {
+    return this.#ended[partitionPoint(this.#ended, (one) => one.ns < ns) - 1];
+  }
+}
+
+/** The compactions that go further than all before them. */
+function rises(compactions: readonly Compaction[]): Compaction[] {
+  const result: Compaction[] = [];
+  for (const one of compactions) if (one.revision > (result.at(-1)?.revision ?? 0)) result.push(one);
+  return result;
+}
+
+export function checkErrors(replay: Replay, compactions: Compactions): void {
+  const { evidence, anomalies } = replay;
+  const { operations } = evidence;
+  for (let i = 0; i < evidence.length; i++) {
+    const record = evidence.entry(i)?.record;
+    if (record === undefined ? operations.outcome(i) !== "failed" : record.type === "watcher") continue;
+    const outcome =
+      record !== undefined && "outcome" in record ? record.outcome : { kind: "failed", reason: operations.reason(i) };
+    const error = outcome.kind === "failed" ? ERRORS.find((text) => outcome.reason.endsWith(text)) : undefined;
+    if (outcome.kind !== "ok" && error === undefined) continue;
+    const check = record === undefined && operations.form(i) === "look-back" ? "lists" : checkOf(evidence, i);
+    if (error !== undefined && check === "lists" && record?.type !== "compaction") replay.exercise(check, "responses");
+    if (error === COMPACTED && record?.type !== "compaction") replay.exercise(check, "compacted errors");
+    const wrong =
+      error === undefined ? servedCompacted(evidence, compactions, i) : wrongError(replay, compactions, i, error);
+    if (wrong === null) continue;
+    const { isProven = true } = wrong;
+    const anomaly = { check, rule: "Errors", source: i, revision: evidence.revision(i), isProven, isOptional: true };
+    anomalies.add({ ...anomaly, explain: () => wrong });
+  }
+}
+
+type Wrong = Explanation & { readonly isProven?: boolean };
+
+function servedCompacted(evidence: Evidence, compactions: Compactions, i: number): Wrong | null {
+  const { call, result, record } = evidence.entry(i) as Entry;
+  // A member that serves a request locally may lag behind a compaction.
+  if (call !== null && isSerializable(call)) return null;
+  const done = record.type === "compaction" ? compactions.rival(i, record) : compactions.before(evidence.startNs(i));
+  if (done === undefined) return null;
+  const read = call === null || result === null ? [] : executedSteps(call, result).map(([step]) => step);
+  const isWrong = read.some((step) => step.kind === "range" && (step.revision || done.revision) < done.revision);
+  if (!isWrong && record.type !== "compaction") return null;
+  return {
+    class: "lost compaction",
+    reason: `the store had been compacted to revision ${done.revision}`,
+    against: done.index,
+  };
+}
+
+/** An error is right if the model gives it at any revision that the store can have had during the request. */
+function wrongError(replay: Replay, compactions: Compactions, i: number, error: string): Wrong | null {
+  const { evidence, clues, certainty } = replay;
+  const { call } = evidence.call(i);
+  const record = evidence.entry(i)?.record;
+  const [startNs, endNs] = [evidence.startNs(i), evidence.endNs(i)];
+  const first = call !== null && isSerializable(call) ? evidence.initialRevision : clues.clock.revisionBefore(startNs);
+  const against = error === FUTURE ? clues.clock.newestBefore(startNs) : -1;
+  const wrong = {
+    class: error === LEASE_NOT_FOUND ? "premature expiry" : "wrong error",
+    reason: REASONS[error] as string,
+    against,
+  };
+  if (record?.type === "compaction") {
+    const isRight = error === FUTURE ? record.revision > first : compactions.mayHaveReached(record.revision, endNs);
+    return isRight ? null : wrong;
+  }
+  if (call === null) return null;
+  const isCause = (step: Step, revision: number): boolean => {
+    if (step.kind === "put")
+      return error === LEASE_NOT_FOUND && mayBeDead(evidence, clues.leases.get(step.lease ?? ""), i);
+    // A stream reads at the revision that was current when it began, and fails if that is compacted meanwhile.
+    const read =
+      step.kind === "range" && (step.revision || (record?.type === "list" && record.request.stream && revision));
+    return error === COMPACTED && typeof read === "number" && compactions.mayHaveReached(read + 1, endNs);
+  };
+  const keys = rangesOf(call).flatMap((range) => evidence.store.keysIn(range));
+  if (keys.some((key) => replay.sharedKeys.has(key)) || (clues.mayHaveOldKeys && call.kind === "txn")) return null;
+  const failsAt = (revision: number): boolean => {
+    const { errors, steps } = new Execution(evidence.store, revision, i, call);
+    return errors.some((one) => error.endsWith(one)) || steps.some((step) => isCause(step, revision));
+  };
+  if (failsAt(first)) return null;
+  if (error !== KEY_NOT_FOUND && comparisons(call).length === 0) return wrong;
+  const limit = isSerializable(call) ? Number.POSITIVE_INFINITY : clues.clock.revisionAfter(endNs);
+  let isProven = true;
+  for (let revision = first; revision <= limit; revision++) {
+    if (revision > clues.clock.lastRevision)
+      return failsLater(replay, revision, endNs, failsAt) ? null : { ...wrong, isProven: false };
+    if (
+      revision > first &&
+      evidence.startNs(evidence.store.changesAt(revision).find(({ writer }) => writer >= 0)?.writer ?? i) > endNs
+    )
+      return { ...wrong, isProven: isProven && !evidence.isGap(revision) };
+    if (revision > first + WINDOW_MAX || failsAt(revision)) return null;
+    isProven &&= keys.every((key) => certainty.isCertain(key, revision));
+  }
+  return { ...wrong, isProven };
+}
+
+/** Whether writes of unknown outcome after the end of the log can make `failsAt` true. Gives up, with true, on many. */
+function failsLater(
+  { evidence, clues }: Replay,
+  next: number,
+  ns: number,
+  failsAt: (revision: number) => boolean,
+): boolean {
+  const candidates = [...new Set([...clues.candidates.byKey.values()].flat())].filter(({ onlyAt }) => onlyAt === 0);
+  let tries = 0;
+  const extend = (revision: number): boolean =>
+    candidates.some((candidate) => {
+      const changes = candidate.isAvailable(ns) ? candidate.changesAt(evidence, revision) : [];
+      if (changes.length === 0 || changes.some((change) => clues.isOnDeadLease(change))) return false;
+      for (const change of changes) evidence.store.append(change);
+      candidate.revisions.push(revision);
+      const fails = ++tries > WINDOW_MAX || failsAt(revision) || extend(revision + 1);
+      candidate.revisions.pop();
+      evidence.store.truncate(revision);
+      return fails;
+    });
+  return extend(next);
+}
+
+/** Whether a lease may not have existed at some time during request `i`. */
+function mayBeDead(evidence: Evidence, lease: Lease | undefined, i: number): boolean {
+  if (lease === undefined) return false;
+  const { grants, origin, endsFromNs, revocation } = lease;
+  if (grants !== 1 || evidence.outcome(origin) !== "ok" || evidence.endNs(origin) >= evidence.startNs(i)) return true;
+  return Math.min(endsFromNs, revocation < 0 ? endsFromNs : evidence.startNs(revocation)) <= evidence.endNs(i);
+}

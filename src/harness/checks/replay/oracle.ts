@@ -1,0 +1,96 @@
+/** Answers whether a response fits the log as it stands, and whether a misfit proves anything. */
+import type { Call, CallResult } from "../../model/calls.ts";
+import type { RunHistory } from "../kind.ts";
+import { rangesOf } from "../log/calls.ts";
+import { Certainty } from "../log/certainty.ts";
+import { Clues } from "../log/clues.ts";
+import { Evidence } from "../log/evidence.ts";
+import { keysOfOthers } from "../log/outside.ts";
+import type { Constraint } from "../log/search.ts";
+import { holds } from "../log/timeline.ts";
+import { type Difference, ResponseComparison, wrongField } from "../model/difference.ts";
+import { Execution } from "../model/execute.ts";
+import type { Change, Key } from "../model/store.ts";
+
+export class Oracle {
+  readonly evidence: Evidence;
+  readonly clues: Clues;
+  readonly certainty: Certainty;
+  /** The keys that other clients changed, which the model cannot follow, and whether the history puts them too. */
+  readonly sharedKeys: ReadonlyMap<Key, boolean>;
+
+  constructor(history: RunHistory) {
+    this.evidence = new Evidence(history);
+    this.clues = new Clues(this.evidence);
+    this.certainty = new Certainty(this.clues);
+    this.sharedKeys = keysOfOthers(this.evidence, this.clues.gaps);
+  }
+
+  /** The revision at which request `i` was executed: the one before its own if it wrote. */
+  executedAt(i: number): number {
+    return this.evidence.revision(i) - (this.evidence.role(i) === "write" ? 1 : 0);
+  }
+
+  /** The first difference between the response to request `i` and the model's, or null. */
+  difference(
+    i: number,
+    call: Call,
+    result: CallResult,
+    matched: (change: Change) => void = () => {},
+  ): Difference | null {
+    const { store } = this.evidence;
+    const revision = this.executedAt(i);
+    const {
+      expected,
+      errors: [error],
+    } = new Execution(store, revision, i, call, result);
+    if (error !== undefined)
+      return wrongField("outcome", "success", `the error "${error}"`, error === "future revision");
+    return new ResponseComparison(store, revision, matched).difference(call, expected, result);
+  }
+
+  /** Whether keys that the model cannot know may account for a difference in the response to request `i`. */
+  isExcused(difference: Difference, call: Call, i: number): boolean {
+    const { store, initialRevision } = this.evidence;
+    if (difference.kind === "field" && difference.isMalformed) return false;
+    if (difference.kind === "state" && (difference.got?.modRevision ?? 0) > difference.revision) return false;
+    const revision = this.executedAt(i);
+    return rangesOf(call).some((range) => {
+      if ((("revision" in range && (range.revision as number)) || revision) < initialRevision)
+        return initialRevision > 1;
+      const keys = store.keysIn(range);
+      if (keys.some((key) => this.sharedKeys.has(key))) return true;
+      if (!this.clues.mayHaveOldKeys || difference.kind === "state") return false;
+      return Boolean(range.rangeEnd) || keys.some((key) => key.lastChange(revision) === null);
+    });
+  }
+
+  /** The responses that a choice for a gap can make wrong. One that is wrong in any case is no constraint. */
+  constraints(): Constraint[] {
+    const { evidence, certainty, clues } = this;
+    const { timelines } = clues;
+    const constraints: Constraint[] = [];
+    // Every choice keeps the facts about its keys possible, so only the writes that those need can be left undone.
+    for (const { key, needs } of timelines.values())
+      for (const { from, to, anchor } of this.sharedKeys.has(key) ? [] : needs) {
+        const isMet = (): boolean => holds(anchor) || certainty.provesState(key, anchor.modRevision);
+        if (from < to) constraints.push({ revision: anchor.modRevision, subject: { key, since: from }, isMet });
+      }
+    for (const [at, { call, result, revision }] of timelines.size === 0 ? [] : evidence.entries.entries()) {
+      if (call === null || result === null) continue;
+      const keys = rangesOf(call).flatMap((range) => evidence.store.keysIn(range));
+      if (!keys.some((key) => timelines.has(key)) || keys.some((key) => this.sharedKeys.has(key))) continue;
+      const i = evidence.operations.length + at;
+      const isMet = (): boolean => {
+        const difference = this.difference(i, call, result);
+        return (
+          difference === null ||
+          this.isExcused(difference, call, i) ||
+          certainty.proves(difference, call, this.executedAt(i))
+        );
+      };
+      if (revision > evidence.initialRevision) constraints.push({ revision, isMet });
+    }
+    return constraints.sort((a, b) => a.revision - b.revision);
+  }
+}

@@ -1,0 +1,176 @@
+/** Checks the log itself: its revisions against real time, its gaps, and the leases of its keys. */
+import { duration } from "../findings.ts";
+import type { Change } from "../model/store.ts";
+import { rowsWhere, sortedBy } from "../rows.ts";
+import type { Explanation } from "./anomalies.ts";
+import { stateText } from "./counterexample.ts";
+import type { Replay } from "./replay.ts";
+import { checkOf } from "./responses.ts";
+
+/** A linearizable request sees every revision that was known when it started, and a write gets a higher one. */
+export function checkRealTime(replay: Replay): void {
+  const { evidence, anomalies } = replay;
+  const { clock } = replay.clues;
+  const add = (source: number, rule: string, explain: () => Explanation): void => {
+    const check = checkOf(evidence, source);
+    const revision = evidence.revision(source);
+    anomalies.add({ check, rule: check === "watch" ? "Reliable" : rule, source, revision, explain });
+  };
+  for (const write of evidence.duplicates) {
+    const revision = evidence.revision(write);
+    const against = evidence.writerOf(revision);
+    const isReused = evidence.endNs(against) < evidence.startNs(write);
+    const reason = `revision ${revision} had been assigned already`;
+    const cause = { revision, scope: "store" } as const;
+    add(write, "UniqueRevision", () => ({
+      class: isReused ? "lost write" : "duplicate revision",
+      reason,
+      against,
+      cause,
+    }));
+  }
+  for (const [i, write] of clock.premature) {
+    const reason = `revision ${evidence.revision(write)} was written by a request that had not started yet`;
+    add(i, "Causality", () => ({ class: "future revision", reason, against: write }));
+  }
+  const duplicates = new Set(evidence.duplicates);
+  for (let i = 0; i < evidence.length; i++) {
+    const role = evidence.role(i);
+    if (role === "witness") continue;
+    const [revision, startNs] = [evidence.revision(i), evidence.startNs(i)];
+    const known = clock.revisionBefore(startNs);
+    if (revision > known || (revision === known && role === "read") || duplicates.has(i)) continue;
+    add(i, role === "read" ? "RealTime" : "WriteOrder", () => {
+      const against = clock.newestBefore(startNs);
+      const reason =
+        against < 0
+          ? `the store was at revision ${known} before the history began`
+          : `revision ${known} was known ${duration(startNs - evidence.endNs(against))} before the request`;
+      if (role === "read") return { class: "stale read", reason, against };
+      return { class: "lost write", reason, against, cause: { revision, scope: "store" } };
+    });
+  }
+}
+
+/**
+ * A member responds from its applied state, so a serializable read never has a lower revision than an earlier response
+ * of that member to the same client, even across reconnects and restarts.
+ */
+export function checkMonotonicReads(replay: Replay): void {
+  const { evidence } = replay;
+  const { operations, initialRevision } = evidence;
+  if (!replay.exercised.serializable.get("responses")) return;
+  const sessionOf = (i: number): number => {
+    const record = evidence.entry(i)?.record;
+    if (record?.type !== "call") return operations.client.get(i) * 0x10000 + operations.member.get(i);
+    return record.client * 0x10000 + operations.texts.members.code(record.member);
+  };
+  const responses = rowsWhere(evidence.length, (i) =>
+    i < operations.length
+      ? operations.isOk(i)
+      : evidence.entry(i)?.record.type === "call" && evidence.outcome(i) === "ok",
+  );
+  const reads = responses.filter((i) => evidence.role(i) === "witness");
+  const byEnd = sortedBy(responses, (i) => evidence.endNs(i));
+  const newest = new Map<number, number>();
+  replay.exercise("serializable", "sessions", new Set(Array.from(reads, sessionOf)).size);
+  let next = 0;
+  for (const read of sortedBy(reads, (i) => evidence.startNs(i))) {
+    for (
+      const startNs = evidence.startNs(read);
+      next < byEnd.length && evidence.endNs(byEnd[next] as number) < startNs;
+      next++
+    ) {
+      const response = byEnd[next] as number;
+      const known = newest.get(sessionOf(response));
+      if (known === undefined || evidence.revision(response) > evidence.revision(known))
+        newest.set(sessionOf(response), response);
+    }
+    const [against, revision] = [newest.get(sessionOf(read)), evidence.revision(read)];
+    // In a shared store, a member may lag behind writes from before the run.
+    const least = against === undefined ? (evidence.isExclusive ? initialRevision : 0) : evidence.revision(against);
+    if (revision >= least) continue;
+    const reason =
+      against === undefined
+        ? `the store started at revision ${least}`
+        : `the client had seen revision ${least} from this member`;
+    const explain = (): Explanation => ({ class: "non-monotonic read", reason, against });
+    replay.anomalies.add({ check: "serializable", rule: "Monotonic", source: read, revision, explain });
+  }
+}
+
+/** Every revision needs a write. */
+export function checkGaps(replay: Replay): void {
+  const { evidence, clues, classifier } = replay;
+  if (replay.unexplained.size === 0) return;
+  const highest = { linearizable: 0, lists: 0, serializable: 0, watch: 0, converged: 0 };
+  for (let i = 0; i < evidence.length; i++)
+    highest[checkOf(evidence, i)] = Math.max(highest[checkOf(evidence, i)], evidence.revision(i));
+  for (const gap of replay.unexplained.values()) {
+    const { revision, why, isProven = false } = gap;
+    const pins = clues.gaps.pins.get(revision) ?? [];
+    // A watch's own check reports what it did not deliver.
+    if (why === "undelivered" || pins.some(({ key }) => replay.sharedKeys.has(key))) continue;
+    const witness = clues.clock.witnessOf(revision);
+    const source =
+      pins[0]?.source ?? (witness < 0 ? (evidence.writes[evidence.writesThrough(revision)] as number) : witness);
+    // The anomaly belongs to the strictest check whose responses claim that the revision exists.
+    const check =
+      (["linearizable", "lists", "serializable"] as const).find((one) => highest[one] >= revision) ?? "watch";
+    const rule = check === "watch" ? "Reliable" : "Revisions";
+    replay.anomalies.add({
+      check,
+      rule,
+      source,
+      revision,
+      key: pins[0]?.key,
+      isProven,
+      isOptional: why === "empty",
+      explain: () => classifier.gap(gap),
+    });
+  }
+}
+
+/** A key can be put only on a live lease, and goes when the lease is revoked. */
+export function checkLeasedKeys(replay: Replay): void {
+  const { evidence, clues, certainty } = replay;
+  const add = (source: number, { key, modRevision }: Change, isProven: boolean, explanation: Explanation): void =>
+    replay.anomalies.add({
+      check: "linearizable",
+      rule: "Lease",
+      source,
+      key,
+      revision: modRevision,
+      isProven,
+      explain: () => explanation,
+    });
+  for (const [id, { keys, revocation }] of clues.leases)
+    for (const key of revocation < 0 ? [] : keys) {
+      const revision = evidence.revision(revocation);
+      const left = key.at(revision);
+      if (left?.lease !== id) continue;
+      const reason = `no revision deleted its key ${stateText(key.name, left)}`;
+      const explanation = {
+        class: "lost revocation",
+        reason,
+        against: left.writer,
+        cause: { revision, scope: "key" },
+      } as const;
+      add(revocation, left, certainty.isCertain(key, revision), explanation);
+    }
+  for (const change of clues.leases.size === 0 ? [] : evidence.store.log) {
+    const { lease: id, writer, modRevision } = change;
+    const lease = id ? clues.leases.get(id) : undefined;
+    if (lease === undefined || writer < 0) continue;
+    replay.exercise("linearizable", "keys on leases");
+    if (!clues.isOnDeadLease(change)) continue;
+    const end = clues.candidates.leaseEnds.get(id as string)?.revisions[0] ?? modRevision;
+    const reason = `lease ${id} did not exist at revision ${modRevision}`;
+    const against = lease.revocation < 0 ? lease.origin : lease.revocation;
+    add(writer, change, end >= modRevision || clues.gaps.pins.has(end), {
+      class: "put on a dead lease",
+      reason,
+      against,
+    });
+  }
+}

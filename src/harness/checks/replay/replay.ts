@@ -1,0 +1,100 @@
+/** One comparison of a history with its log: the anomalies that it finds, and what it could check. */
+import { increase } from "../findings.ts";
+import type { Certainty } from "../log/certainty.ts";
+import type { Clues } from "../log/clues.ts";
+import type { Evidence } from "../log/evidence.ts";
+import type { Unexplained } from "../log/unexplained.ts";
+import { type Change, type Key, type KeyState, NO_WRITER } from "../model/store.ts";
+import { Anomalies, type ModelCheck } from "./anomalies.ts";
+import { Classifier } from "./classify.ts";
+import type { Oracle } from "./oracle.ts";
+
+export class Replay {
+  readonly oracle: Oracle;
+  readonly evidence: Evidence;
+  readonly clues: Clues;
+  readonly certainty: Certainty;
+  readonly sharedKeys: Oracle["sharedKeys"];
+  /** The gaps for which the search found no write, by revision. */
+  readonly unexplained: ReadonlyMap<number, Unexplained>;
+  readonly classifier: Classifier;
+  readonly anomalies: Anomalies;
+  /** For each check: how often each rule was put to use, and how many responses could not be checked, by reason. */
+  readonly exercised: Record<ModelCheck, Map<string, number>> = tallies();
+  readonly unchecked: Record<ModelCheck, Map<string, number>> = tallies();
+  /** Why the watch check cannot pass, or null. */
+  watchDoubt: string | null = null;
+
+  constructor(oracle: Oracle, unexplained: ReadonlyMap<number, Unexplained>) {
+    this.oracle = oracle;
+    this.evidence = oracle.evidence;
+    this.clues = oracle.clues;
+    this.certainty = oracle.certainty;
+    this.sharedKeys = oracle.sharedKeys;
+    this.unexplained = unexplained;
+    this.classifier = new Classifier(oracle.clues);
+    this.anomalies = new Anomalies(oracle.evidence);
+  }
+
+  /** Counts `times` uses of a rule. */
+  exercise(check: ModelCheck, rule: string, times = 1): void {
+    increase(this.exercised[check], rule, times);
+  }
+
+  /** Counts a response that could not be checked. `reason` completes "3 responses were not checked in full: ...". */
+  skip(check: ModelCheck, reason: string): void {
+    increase(this.unchecked[check], reason, 1);
+  }
+
+  /** Reports that response `source` shows `key` as `got` at `revision`, unlike the log. */
+  wrongState(
+    check: ModelCheck,
+    source: number,
+    key: Key,
+    revision: number,
+    got: KeyState | null,
+    isProven: boolean,
+  ): void {
+    if (this.sharedKeys.has(key)) {
+      this.skip(check, SHARED);
+      return;
+    }
+    const expected = key.lastChange(revision);
+    const isSameWrite = got !== null && got.modRevision === expected?.modRevision && got.value === expected.value;
+    const signature = isSameWrite
+      ? `${got.version - expected.version} ${got.createRevision}`
+      : `${expected?.modRevision}`;
+    const explain = (): ReturnType<Classifier["state"]> => this.classifier.state(key, revision, got);
+    this.anomalies.add({ check, rule: "Contents", source, key, revision, isProven, signature, explain });
+  }
+
+  /** Notes a response that shows `change`. It is still wrong if no request explains that change. */
+  matched(check: ModelCheck, source: number, change: Change, revision: number): void {
+    if (check !== "watch") this.classifier.noteRead(change, revision);
+    if (change.writer !== NO_WRITER) return;
+    const { key, modRevision } = change;
+    const gap = this.unexplained.get(modRevision);
+    if (gap === undefined || this.sharedKeys.has(key)) {
+      this.skip(check, SHARED);
+      return;
+    }
+    const rule = check === "watch" ? "Reliable" : "Contents";
+    const [isProven, signature] = [gap.isProven === true, `${modRevision}`];
+    this.anomalies.add({
+      check,
+      rule,
+      source,
+      key,
+      revision,
+      isProven,
+      signature,
+      explain: () => this.classifier.gap(gap),
+    });
+  }
+}
+
+export const SHARED = "they involve keys that other clients wrote, or that existed before the history";
+
+function tallies(): Record<ModelCheck, Map<string, number>> {
+  return { linearizable: new Map(), serializable: new Map(), lists: new Map(), watch: new Map(), converged: new Map() };
+}

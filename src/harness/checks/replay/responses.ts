@@ -1,0 +1,186 @@
+/** Compares the response to every request with the reference model's at the same revision. */
+import { addToDigest } from "../../model/calls.ts";
+import { FINAL_PHASE, type ResponseDetails } from "../../model/history.ts";
+import { executedSteps, isSerializable } from "../log/calls.ts";
+import type { Evidence } from "../log/evidence.ts";
+import { type Difference, isSameState, wrongField } from "../model/difference.ts";
+import { type Change, type Key, live, UNKNOWN } from "../model/store.ts";
+import type { Explanation, ModelCheck } from "./anomalies.ts";
+import { stateText } from "./counterexample.ts";
+import { type Replay, SHARED } from "./replay.ts";
+
+/** The check that a request belongs to. */
+export function checkOf(evidence: Evidence, i: number): ModelCheck {
+  const entry = evidence.entry(i);
+  if (entry === undefined) {
+    if (i >= evidence.length) return "watch";
+    return evidence.operations.isSerializable(i) ? "serializable" : "linearizable";
+  }
+  const { record, call } = entry;
+  if (call === null)
+    return record.type === "watcher" ? "watch" : record.type === "compaction" ? "lists" : "linearizable";
+  if (isSerializable(call)) return "serializable";
+  return call.kind === "range" && (call.rangeEnd || call.revision) ? "lists" : "linearizable";
+}
+
+export function checkResponses(replay: Replay): void {
+  const { evidence } = replay;
+  const { operations } = evidence;
+  const duplicates = new Set(evidence.duplicates);
+  const final = operations.texts.phases.code(FINAL_PHASE);
+  const counts = { linearizable: 0, serializable: 0, final: 0, conditional: 0 };
+  for (let row = 0; row < operations.length; row++) {
+    if (!operations.isOk(row)) continue;
+    const check = operations.isSerializable(row) ? "serializable" : "linearizable";
+    const isFinal = operations.phase.get(row) === final;
+    counts[isFinal ? "final" : check]++;
+    if (operations.isConditional(row)) counts.conditional++;
+    if (duplicates.size > 0 && duplicates.has(row)) continue;
+    const key = evidence.keyOf(operations.key.get(row));
+    if (!isPlainlyRight(replay, check, row, key)) checkCall(replay, check, row);
+    const details = operations.details(row);
+    if (details !== undefined) checkDetails(replay, check, row, details);
+    if (isFinal && operations.isGet(row)) checkFinalRead(replay, row, key);
+  }
+  replay.exercise("linearizable", "responses", counts.linearizable);
+  replay.exercise("linearizable", "final reads", counts.final);
+  replay.exercise("linearizable", "comparisons", counts.conditional);
+  replay.exercise("serializable", "responses", counts.serializable);
+  for (let i = operations.length; i < evidence.length; i++) {
+    if (evidence.entry(i)?.result == null) continue;
+    const check = checkOf(evidence, i);
+    for (const feature of featuresOf(evidence, i)) replay.exercise(check, feature);
+    if (!duplicates.has(i)) checkCall(replay, check, i);
+  }
+}
+
+/** A shortcut for the operations in columns, which spares almost all of them the general comparison. */
+function isPlainlyRight(replay: Replay, check: ModelCheck, row: number, key: Key): boolean {
+  const { operations } = replay.evidence;
+  const isWrite = operations.changesStore(row);
+  const revision = operations.revision.get(row) - (isWrite ? 1 : 0);
+  if (isWrite && !operations.isDelete(row) && !operations.isConditional(row)) return true;
+  const last = key.lastChange(revision);
+  const state = live(last);
+  const condition = operations.condition(row);
+  if (condition !== undefined) {
+    const field = (condition.target === "version" ? state?.version : state?.modRevision) ?? 0;
+    if ((field === condition.equals) === operations.isGet(row)) return false;
+  }
+  if (operations.isDelete(row)) return operations.deleted.get(row) === (state === null ? 0 : 1);
+  if (isWrite) return true;
+  if (!isSameState(state, replay.evidence.stateRead(row))) return false;
+  if (last !== null) replay.matched(check, row, last, revision);
+  return true;
+}
+
+function checkCall(replay: Replay, check: ModelCheck, i: number): void {
+  const { call, result } = replay.evidence.call(i);
+  if (call === null || result === null) return;
+  const revision = replay.oracle.executedAt(i);
+  const difference = replay.oracle.difference(i, call, result, (change) => replay.matched(check, i, change, revision));
+  if (difference === null) return;
+  if (replay.oracle.isExcused(difference, call, i)) {
+    replay.skip(check, SHARED);
+    return;
+  }
+  const isProven = replay.certainty.proves(difference, call, revision);
+  if (difference.kind === "state") {
+    replay.wrongState(check, i, difference.key, difference.revision, difference.got, isProven);
+    return;
+  }
+  const [range] =
+    difference.kind === "branch" ? difference.txn.compare : executedSteps(call, result).map(([step]) => step);
+  const isSingle = range !== undefined && !("rangeEnd" in range && range.rangeEnd);
+  const key =
+    isSingle && (difference.kind === "branch" || !difference.isMalformed)
+      ? replay.evidence.store.key(range.key)
+      : undefined;
+  const rule = difference.kind === "branch" ? "Comparison" : `Field ${difference.field.replace(/ \d+$/, "")}`;
+  const explain = (): Explanation => explainField(difference, key?.lastChange(revision) ?? null, key);
+  replay.anomalies.add({ check, rule, source: i, key, revision, isProven, explain });
+}
+
+function explainField(difference: Exclude<Difference, { kind: "state" }>, last: Change | null, key?: Key): Explanation {
+  const state = key === undefined ? "" : `, since the store had ${stateText(key.name, last)}`;
+  if (difference.kind === "branch") {
+    const reason = `its comparison should have ${difference.succeeded ? "failed" : "succeeded"}${state}`;
+    return { class: "wrong comparison", reason, against: last?.writer };
+  }
+  const { field, got, expected, isMalformed } = difference;
+  const reason = `${field} is ${got} and should be ${expected}${state}`;
+  return { class: isMalformed ? "malformed response" : "wrong result", reason, against: last?.writer };
+}
+
+function checkDetails(
+  replay: Replay,
+  check: ModelCheck,
+  row: number,
+  { unexpected = [], range }: ResponseDetails,
+): void {
+  const revision = replay.evidence.revision(row);
+  const add = (difference: Difference, isProven = true): void => {
+    if (difference.kind !== "field") return;
+    const explain = (): Explanation => explainField(difference, null);
+    replay.anomalies.add({
+      check,
+      rule: `Field ${difference.field}`,
+      source: row,
+      revision,
+      isProven,
+      isOptional: true,
+      explain,
+    });
+  };
+  for (const { field, got, expected } of unexpected) add(wrongField(field, got, expected));
+  if (range === undefined || unexpected.length > 0) return;
+  const keys = replay.evidence.store.keysIn({ key: range.from, rangeEnd: range.to });
+  let [total, digest] = [0, 0];
+  for (const key of keys) {
+    const kv = key.at(revision);
+    if (kv === null) continue;
+    total++;
+    digest = addToDigest(
+      digest,
+      typeof kv.value === "number" ? kv.value : UNKNOWN,
+      kv.createRevision,
+      kv.modRevision,
+      kv.version,
+    );
+  }
+  if (total === range.count && (digest | 0) === (range.digest | 0)) return;
+  if (replay.clues.mayHaveOldKeys || keys.some((key) => replay.sharedKeys.has(key))) {
+    replay.skip(check, SHARED);
+    return;
+  }
+  const isProven = keys.every((key) => replay.certainty.isCertain(key, revision));
+  if (total !== range.count) add(wrongField("count", range.count, total, false), isProven);
+  else add(wrongField("the digest of its keys", range.digest, digest, false), isProven);
+}
+
+/** A read after the load must show every write that had been acknowledged, whatever its own revision. */
+function checkFinalRead(replay: Replay, row: number, key: Key): void {
+  const { evidence, clues, certainty } = replay;
+  const revision = Math.max(evidence.revision(row), clues.clock.revisionBefore(evidence.startNs(row)));
+  const got = evidence.stateRead(row);
+  if (!isSameState(key.at(revision), got))
+    replay.wrongState("converged", row, key, revision, got, certainty.provesState(key, revision));
+}
+
+/** The parts of the API that a successful call used. */
+function featuresOf(evidence: Evidence, i: number): string[] {
+  const { call, result } = evidence.call(i);
+  const used = call === null || result === null ? [] : executedSteps(call, result).map(([step]) => step);
+  const ranges = used.filter((step) => step.kind === "range");
+  const features = {
+    responses: true,
+    comparisons: call?.kind === "txn" && call.compare.length > 0,
+    "multi-key transactions": used.length - ranges.length > 1,
+    "range deletes": used.some((step) => step.kind === "delete" && step.rangeEnd),
+    prev_kv: used.some((step) => step.kind !== "range" && step.prevKv),
+    "historical reads": ranges.some(({ revision }) => revision),
+    limits: ranges.some(({ limit }) => limit),
+    sorting: ranges.some(({ sortOrder }) => sortOrder),
+  };
+  return Object.entries(features).flatMap(([feature, isUsed]) => (isUsed ? feature : []));
+}

@@ -1,0 +1,362 @@
+/** Compares what each watch delivered with the log, by the rules that etcd's robustness tests name. */
+import { partitionPoint } from "../../../base/partition-point.ts";
+import { exemptMembers } from "../../model/exempt.ts";
+import type { WatcherRecord, WatchSelection } from "../../model/history.ts";
+import type { RunHistory } from "../kind.ts";
+import { isSelected, type Session } from "../log/sessions.ts";
+import { isSameState } from "../model/difference.ts";
+import { type Change, type Key, type Store, UNKNOWN } from "../model/store.ts";
+import type { Explanation, Source } from "./anomalies.ts";
+import { mismatchText, stateText } from "./counterexample.ts";
+import type { Compactions } from "./errors.ts";
+import { type Replay, SHARED } from "./replay.ts";
+
+/** Checks every session. Returns why the check is inconclusive, or null. */
+export function checkWatches(replay: Replay, compactions: Compactions): string | null {
+  const { sessions, store, history } = replay.evidence;
+  if (history.header.watchEventsLost > 0) return null;
+  const selected = new Map<string, readonly Change[]>();
+  const latest = new Map<number, SessionCheck>();
+  for (const session of sessions) {
+    const { from, to, kinds } = session.selects;
+    const name = JSON.stringify([from, to, kinds]);
+    const expected = selected.get(name) ?? changesIn(store, session.selects);
+    selected.set(name, expected);
+    const check = new SessionCheck(replay, compactions, session, expected);
+    check.run();
+    latest.set(session.watcher, check);
+  }
+  return checkCatchUp(history, latest);
+}
+
+/** If the run waited for the plan's watchers, each must have delivered every acknowledged write that it selects. */
+function checkCatchUp({ header, events }: RunHistory, latest: ReadonlyMap<number, SessionCheck>): string | null {
+  const waited = events.find((event) => event.kind === "watchers-waited");
+  const { revisions = {}, unserved = {} } = events.find((event) => event.kind === "converged") ?? {};
+  const exempt = exemptMembers(events, header.members);
+  let doubt: string | null = null;
+  for (let watcher = 0; watcher < header.watchers; watcher++) {
+    const check = latest.get(watcher);
+    if (check === undefined) return `the history has no record of watcher ${watcher}`;
+    const { member } = check.session;
+    const missing = waited === undefined || exempt.includes(member) ? undefined : check.lastMissing();
+    if (missing === undefined) continue;
+    if (header.members.includes(member) && ((revisions[member] ?? -1) < 0 || unserved[member] === "reads"))
+      doubt = `${member} was unresponsive at the end, so watcher ${watcher} could not catch up`;
+    else if (waited?.progressing) doubt = `watcher ${watcher} on ${member} was still catching up when the wait ended`;
+    else check.reportStall(missing);
+  }
+  return doubt;
+}
+
+function changesIn(store: Store, selects: WatchSelection): readonly Change[] {
+  const keys = store.keysIn({ key: selects.from, rangeEnd: selects.to ?? "\0" });
+  const isIncluded = ({ key, version, index }: Change): boolean =>
+    index >= 0 && isSelected(selects, version === 0, key.name);
+  if (2 * keys.length > store.keys.length) return store.log.filter(isIncluded);
+  return keys.flatMap(({ changes }) => changes.filter(isIncluded)).sort((a, b) => a.index - b.index);
+}
+
+class SessionCheck {
+  readonly #replay: Replay;
+  readonly #compactions: Compactions;
+  readonly session: Session;
+  /** The changes that the session selects, and the range of those that it covers. */
+  readonly #expected: readonly Change[];
+  readonly #begin: number;
+  readonly #end: number;
+  /** For each change from `#begin` on: the event that delivered it plus one, or 0. */
+  readonly #deliveredBy: Int32Array;
+  /** The revisions of events that match no change. What they replace is not reported as missed too. */
+  readonly #altered = new Set<number>();
+  /** The position of the furthest change delivered, its event, and the latest progress notification. */
+  #position: number;
+  #row = -1;
+  #progress: WatcherRecord | null = null;
+  readonly #uses = { Atomic: 0, Bookmarkable: 0, PrevKV: 0 };
+
+  constructor(replay: Replay, compactions: Compactions, session: Session, expected: readonly Change[]) {
+    this.#replay = replay;
+    this.#compactions = compactions;
+    this.session = session;
+    this.#expected = expected;
+    this.#begin = partitionPoint(expected, ({ modRevision }) => modRevision < session.first);
+    this.#end = partitionPoint(expected, ({ modRevision }) => modRevision <= session.last);
+    this.#deliveredBy = new Int32Array(Math.max(0, this.#end - this.#begin));
+    this.#position = this.#begin - 1;
+  }
+
+  run(): void {
+    const { events, notices, opened, first } = this.session;
+    let next = 0;
+    for (const { record, eventsBefore } of notices) {
+      for (; next < eventsBefore; next++) this.#event(events[next] as number);
+      this.#notice(record);
+    }
+    for (; next < events.length; next++) this.#event(events[next] as number);
+    this.#missed();
+    const { store } = this.#replay.evidence;
+    // A watch from a future revision that receives nothing is correct, and counts as checked.
+    const isAhead = events.length === 0 && store.log.length > 0 && first > this.#replay.clues.clock.lastRevision + 1;
+    const uses = {
+      ...this.#uses,
+      responses: events.length + (isAhead ? 1 : 0),
+      Resumable: opened === null ? 0 : events.length,
+    };
+    for (const [rule, times] of Object.entries(uses)) this.#replay.exercise("watch", rule, times);
+    for (const rule of ["Ordered", "Unique", "Reliable", "IsCreate"])
+      this.#replay.exercise("watch", rule, events.length);
+    if (this.#expected.length < store.log.length) this.#replay.exercise("watch", "Filter", events.length);
+  }
+
+  /** The last acknowledged change after the revisions that the session covers. */
+  lastMissing(): Change | undefined {
+    const later = this.#expected.slice(Math.max(this.#begin, this.#end));
+    return later.findLast(({ modRevision }) => !this.#replay.evidence.isGap(modRevision));
+  }
+
+  reportStall(missing: Change): void {
+    const { events, notices, opened } = this.session;
+    const last =
+      events.length > 0 ? this.#replay.evidence.eventIndex(events.at(-1) as number) : (opened as WatcherRecord);
+    this.#miss("Reliable", notices.at(-1)?.record ?? last, missing, "stalled watch");
+  }
+
+  #event(row: number): void {
+    const { evidence } = this.#replay;
+    const { events } = evidence;
+    const { selects, opened, first } = this.session;
+    const [key, revision, isDelete] = [
+      evidence.keyOf(events.key.get(row)),
+      events.revision.get(row),
+      events.isDelete(row),
+    ];
+    const source = evidence.eventIndex(row);
+    const at = this.#find(key, revision, isDelete);
+    if (at < 0) {
+      this.#altered.add(revision);
+      if (!isSelected(selects, isDelete, key.name))
+        this.#add("Filter", source, revision, { class: "unrequested event", reason: "the watch does not select that" });
+      else if (opened !== null && revision < first)
+        this.#add("Resumable", source, revision, {
+          class: "early event",
+          reason: `the watch starts at revision ${first}`,
+          against: opened,
+        });
+      else if (revision <= evidence.initialRevision && evidence.initialRevision > 1) this.#replay.skip("watch", SHARED);
+      else this.#wrong("Reliable", row, key, `revision ${revision} made no such change`, evidence.writerOf(revision));
+      return;
+    }
+    const earlier = (this.#deliveredBy[at - this.#begin] as number) - 1;
+    if (earlier >= 0) {
+      const against = evidence.eventIndex(earlier);
+      this.#add("Unique", source, revision, {
+        class: "duplicate event",
+        reason: "it had been delivered already",
+        against,
+      });
+      return;
+    }
+    this.#deliveredBy[at - this.#begin] = row + 1;
+    const change = this.#expected[at] as Change;
+    // A watcher may record the delete and the put of one key as a single event.
+    const deletion = this.#expected[at - 1];
+    const isRewrite = deletion?.key === key && deletion.modRevision === revision && at > this.#begin;
+    if (isRewrite && events.recreatesKey(row)) this.#deliveredBy[at - 1 - this.#begin] = row + 1;
+    else if (events.recreatesKey(row))
+      this.#wrong("IsCreate", row, key, "that revision did not delete the key first", change.writer);
+    this.#order(row, at);
+    this.#contents(row, change);
+  }
+
+  /** The position of a change in `#expected`, or -1 if the session does not cover such a change. */
+  #find(key: Key, revision: number, isDelete: boolean): number {
+    const expected = this.#expected;
+    const isNext =
+      expected[this.#position + 1]?.modRevision === revision && expected[this.#position]?.modRevision !== revision;
+    let at = isNext ? this.#position + 1 : partitionPoint(expected, ({ modRevision }) => modRevision < revision);
+    const following = expected[this.#position + 1];
+    if (following?.key === key && following.modRevision === revision && (following.version === 0) === isDelete)
+      at = this.#position + 1;
+    for (; at >= this.#begin && expected[at]?.modRevision === revision; at++)
+      if (expected[at]?.key === key && (expected[at]?.version === 0) === isDelete) return at;
+    return -1;
+  }
+
+  #order(row: number, at: number): void {
+    const { evidence } = this.#replay;
+    const { events } = evidence;
+    const [source, revision] = [evidence.eventIndex(row), events.revision.get(row)];
+    const against = evidence.eventIndex(this.#row);
+    if (this.#progress !== null && revision <= this.#progress.revision) {
+      const reason = `a progress notification had covered revision ${revision}`;
+      this.#add("Bookmarkable", source, revision, {
+        class: "premature progress notification",
+        reason,
+        against: this.#progress,
+      });
+    }
+    if (at < this.#position) {
+      const isProven = events.revision.get(this.#row) !== revision || !evidence.isGap(revision);
+      this.#add(
+        "Ordered",
+        source,
+        revision,
+        { class: "reordered event", reason: "a later change had been delivered", against },
+        isProven,
+      );
+      return;
+    }
+    if (this.#row >= 0 && events.revision.get(this.#row) === revision && events.response(row) !== undefined) {
+      this.#uses.Atomic++;
+      const reason = `the rest of revision ${revision} came in another response`;
+      if (events.response(this.#row) !== events.response(row))
+        this.#add("Atomic", source, revision, { class: "split revision", reason, against });
+    }
+    this.#position = at;
+    this.#row = row;
+  }
+
+  #contents(row: number, change: Change): void {
+    const { evidence } = this.#replay;
+    const { key, modRevision, writer } = change;
+    const delivered = evidence.stateDelivered(row);
+    const got =
+      delivered.createRevision === UNKNOWN ? { ...delivered, createRevision: change.createRevision } : delivered;
+    if (!isSameState(change, got)) {
+      const isRightValue = change.value === got.value && change.lease === got.lease;
+      const rule =
+        isRightValue && (got.version === 1 || change.version <= 1 || got.version === change.version)
+          ? "IsCreate"
+          : "Reliable";
+      this.#wrong(rule, row, key, `its ${mismatchText(change, got)}`, writer);
+      return;
+    }
+    this.#replay.matched("watch", evidence.eventIndex(row), change, modRevision);
+    const previous = evidence.previousDelivered(row);
+    if (previous === undefined) return;
+    const before = key.at(modRevision - 1);
+    if (before !== null) this.#uses.PrevKV++;
+    if (isSameState(before, previous)) return;
+    // etcd reads prev_kv when it sends the event, and omits it for a new key or if it has been compacted by then.
+    const mayOmit =
+      (change.version === 1 && !evidence.events.recreatesKey(row)) ||
+      this.#compactions.mayHaveReached(modRevision, evidence.events.atNs.get(row));
+    if (previous === null && mayOmit) return;
+    const reason =
+      before === null || previous === null
+        ? `the store had ${stateText(key.name, before)} before`
+        : `prev_kv's ${mismatchText(before, previous)}`;
+    this.#wrong("PrevKV", row, key, reason, before?.writer, modRevision - 1);
+  }
+
+  #notice(record: WatcherRecord): void {
+    const { what, revision, atNs, compactRevision } = record;
+    const { evidence } = this.#replay;
+    if (what === "unexpected")
+      this.#add("Reliable", record, revision, {
+        class: "malformed watch response",
+        reason: "no correct store sends that",
+      });
+    if (
+      compactRevision &&
+      (compactRevision <= this.session.first || !this.#compactions.mayHaveReached(compactRevision, atNs))
+    )
+      this.#add("Resumable", record, revision, {
+        class: "wrong cancellation",
+        reason: "no compaction had removed the watch's revisions",
+      });
+    if (what !== "progress") return;
+    this.#uses.Bookmarkable++;
+    // On equal timestamps, the order of a notification and an event is known only if responses are numbered.
+    const isAfterEvent =
+      this.#row >= 0 && (record.response !== undefined || atNs > evidence.events.atNs.get(this.#row));
+    const [delivered, notified] = [
+      isAfterEvent ? evidence.events.revision.get(this.#row) : 0,
+      this.#progress?.revision ?? 0,
+    ];
+    if (revision < Math.max(delivered, notified)) {
+      const against = notified > delivered ? (this.#progress as WatcherRecord) : evidence.eventIndex(this.#row);
+      const reason = `revision ${Math.max(delivered, notified)} had been delivered`;
+      this.#add("Bookmarkable", record, revision, { class: "stale progress notification", reason, against });
+    } else this.#progress = record;
+  }
+
+  #missed(): void {
+    const { evidence } = this.#replay;
+    const { opened, events } = this.session;
+    // Going backwards, the event that passed over a missing change is the one that was seen last.
+    let passedBy = -1;
+    const firstDelivered = this.#begin + this.#deliveredBy.findIndex((row) => row > 0);
+    for (let at = this.#end - 1; at >= this.#begin; at--) {
+      const row = (this.#deliveredBy[at - this.#begin] as number) - 1;
+      const change = this.#expected[at] as Change;
+      if (row >= 0) passedBy = row;
+      if (row >= 0 || this.#altered.has(change.modRevision)) continue;
+      const next = this.#expected[at + 1];
+      if (
+        next?.key === change.key &&
+        next.modRevision === change.modRevision &&
+        (this.#deliveredBy[at + 1 - this.#begin] as number) > 0
+      ) {
+        // A compaction at this revision keeps only the key's last change in it.
+        if (!this.#compactions.mayHaveReached(change.modRevision, evidence.events.atNs.get(passedBy)))
+          this.#wrong(
+            "IsCreate",
+            passedBy,
+            change.key,
+            "the key existed, and its delete was not delivered",
+            change.writer,
+          );
+        continue;
+      }
+      const source =
+        passedBy < 0 && (this.#progress?.revision ?? 0) >= change.modRevision
+          ? (this.#progress as WatcherRecord)
+          : evidence.eventIndex(passedBy < 0 ? (events.at(-1) as number) : passedBy);
+      const isAtStart =
+        opened !== null &&
+        (this.#expected[firstDelivered]?.modRevision ?? 0) > change.modRevision &&
+        firstDelivered >= this.#begin;
+      this.#miss(isAtStart ? "Resumable" : "Reliable", source, change, "missed event");
+    }
+  }
+
+  #miss(rule: string, source: Source, change: Change, name: string): void {
+    const { evidence, certainty, clues, unexplained, sharedKeys, anomalies } = this.#replay;
+    const { key, modRevision: revision, version, writer } = change;
+    if (sharedKeys.has(key)) return;
+    const isPinned =
+      clues.gaps.pins.get(revision)?.some((pin) => pin.key === key) || unexplained.get(revision)?.isProven;
+    const isProven = evidence.isGap(revision)
+      ? isPinned || (clues.candidates.reserved.has(revision) && !clues.candidates.coupled.has(key))
+      : version > 0 || writer < evidence.operations.length || certainty.isCertain(key, revision - 1);
+    const what = version === 0 ? `the delete of ${key.name} (revision ${revision})` : stateText(key.name, change);
+    const context = this.session.opened === null ? [] : [this.session.opened];
+    const explain = (): Explanation => ({ class: name, reason: `it never received ${what}`, against: writer, context });
+    anomalies.add({ check: "watch", rule, source, key, revision, isProven, explain });
+  }
+
+  /** Reports an event that differs from the log's state of its key at `revision`. */
+  #wrong(rule: string, row: number, key: Key, reason: string, against: number | undefined, at?: number): void {
+    const { evidence, certainty, sharedKeys, anomalies } = this.#replay;
+    if (sharedKeys.has(key)) {
+      this.#replay.skip("watch", SHARED);
+      return;
+    }
+    const revision = at ?? evidence.events.revision.get(row);
+    const isProven =
+      certainty.provesState(key, revision) &&
+      (rule === "PrevKV" || certainty.provesState(key, revision - 1) || certainty.isRefuted(key, revision));
+    const explain = (): Explanation => ({
+      class: rule === "PrevKV" ? "wrong prev_kv" : "wrong event",
+      reason,
+      against,
+    });
+    anomalies.add({ check: "watch", rule, source: evidence.eventIndex(row), key, revision, isProven, explain });
+  }
+
+  #add(rule: string, source: Source, revision: number, explanation: Explanation, isProven = true): void {
+    this.#replay.anomalies.add({ check: "watch", rule, source, revision, isProven, explain: () => explanation });
+  }
+}

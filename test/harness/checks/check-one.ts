@@ -1,0 +1,24 @@
+/** Runs a single check on part of a history, with defaults for the rest. */
+import type { RunRecords } from "../../../src/harness/checks/kind.ts";
+import { type RunChecksOptions, runChecks } from "../../../src/harness/checks/run-checks.ts";
+import type { HistoryHeader } from "../../../src/harness/model/history.ts";
+import type { CheckResult, Verdict } from "../../../src/harness/model/verdict.ts";
+
+export type PartialHistory = Partial<Omit<RunRecords, "header">> & { readonly header?: Partial<HistoryHeader> };
+
+export function checkSome(
+  checks: readonly string[],
+  history: PartialHistory,
+  options: Partial<RunChecksOptions> = {},
+): Verdict {
+  const header = { type: "history", version: 1, run: "test", members: [], initialRevision: 1 } as const;
+  const empty = { operations: [], watchEvents: [], watchers: [], leases: [], events: [] };
+  return runChecks(
+    { ...empty, ...history, header: { ...header, watchers: 0, watchEventsLost: 0, ...history.header } },
+    { checks, windows: [], interruptedBy: null, nowMs: () => 0, hasUnrecordedCompactions: false, ...options },
+  );
+}
+
+export function checkOne(name: string, history: PartialHistory, options: Partial<RunChecksOptions> = {}): CheckResult {
+  return checkSome([name], history, options).checks[0] as CheckResult;
+}

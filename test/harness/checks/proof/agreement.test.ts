@@ -1,0 +1,20 @@
+/** The checks agree with brute force on a fixed subset of the cases of `npm run test:checker`. */
+import { equal, ok } from "node:assert/strict";
+import { test } from "node:test";
+import type { Family } from "./cases.ts";
+import { compareCases, explain } from "./compare.ts";
+
+function assertAgreement(family: Family, count: number): void {
+  const { legal, violations, disagreements } = compareCases(family, 1, count);
+  const [first] = disagreements;
+  equal(disagreements.length, 0, first && `${disagreements.length} disagreements. The first: ${explain(first)}`);
+  ok(legal > 0 && violations > count / 4, `${legal} legal cases and ${violations} violations`);
+}
+
+test("the checks report a violation in a random history exactly if brute force does", () => {
+  assertAgreement("histories", 1500);
+});
+
+test("the checks find every change of one field that is a violation, and report no other", () => {
+  assertAgreement("mutations", 1000);
+});
