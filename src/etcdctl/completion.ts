@@ -27,8 +27,9 @@ ${id}() {
   candidates=(\${(f)"$(print -r -- "\${words[1,CURRENT-1]} $PREFIX" | ${name} ${COMPLETE} 2>/dev/null)"})
   if (( $#candidates )); then compadd -a candidates; else compset -P '*='; _files; fi
 }
-# The file is either autoloaded from fpath, or sourced.
-if [[ $zsh_eval_context[-1] == loadautofunc ]]; then ${id} "$@"; else compdef ${id} ${name}; fi`,
+compdef ${id} ${name}
+# A file in fpath is loaded by the first completion, which it must also serve.
+if [[ $zsh_eval_context[-1] == loadautofunc ]]; then ${id} "$@"; fi`,
   fish: (name, id) => `# fish completion for ${name}
 function ${id}
     set -l candidates (commandline --current-process --cut-at-cursor | ${name} ${COMPLETE} 2>/dev/null)
