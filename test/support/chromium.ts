@@ -120,6 +120,14 @@ export class Page {
     await this.#call("Input.dispatchKeyEvent", { type: "keyUp", ...event });
   }
 
+  /** Scrolls to an element and gives the viewport its height, with a small margin. */
+  async showOnly(selector: string): Promise<void> {
+    const box = `document.querySelector(${JSON.stringify(selector)}).getBoundingClientRect()`;
+    const [width, height] = (await this.evaluate(`[innerWidth, Math.ceil(${box}.height) + 16]`)) as [number, number];
+    await this.#call("Emulation.setDeviceMetricsOverride", { width, height, deviceScaleFactor: 1, mobile: false });
+    await this.evaluate(`scrollBy(0, ${box}.top - 8)`);
+  }
+
   /** Takes a screenshot of the whole page or of the viewport. */
   async screenshot(of: "page" | "window" = "page", format: "png" | "webp" = "png"): Promise<Buffer> {
     const shot = await this.#call("Page.captureScreenshot", { format, captureBeyondViewport: of === "page" });

@@ -13,12 +13,13 @@ export function anomaly(rule: string, name: string): (text: string, wrong: Proof
       against: against ? records.indexOf(against) : null,
       reason: text,
     };
-    const counterexample = { steps: records.map(stepOf), conflict };
+    const counterexample = { steps: records.map(recordStep), conflict };
     return { text, operations: [], atNs: wrong.endNs, rule, class: name, counterexample };
   };
 }
 
-function stepOf(record: Proof): CounterexampleStep {
+/** Describes a record as a step of a counterexample. */
+export function recordStep(record: Proof): CounterexampleStep {
   const step = { member: record.member, startNs: record.startNs, endNs: record.endNs, revision: null, entries: [] };
   if (record.type === "identity") {
     const response = `cluster ${record.clusterId}, member ${record.memberId}, term ${record.term}`;

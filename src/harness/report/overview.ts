@@ -123,7 +123,7 @@ function tiles(samples: Samples, scope: Scope): readonly Html[] {
     tile(
       "p99 latency",
       formatDuration(latency.p99Ns),
-      latency.p99Ns === null ? "too few samples" : `p50 ${formatDuration(latency.p50Ns)}`,
+      `${latency.p99Ns === null ? "too few samples; " : ""}p50 ${formatDuration(latency.p50Ns)}`,
     ),
     tile(
       "Error rate",

@@ -14,7 +14,7 @@ header, main p, main h3 { overflow-wrap: anywhere; } pre { white-space: pre-wrap
 .overview .tile { padding: 9px 14px; } .overview .tile span { display: block; } .overview .tile b { font-size: 24px; }
 .modes { flex: 1 1 360px; width: auto; border-collapse: separate; border-spacing: 0; border-radius: 8px; } .modes td:first-child { color: var(--soft); }
 .modes td, .modes th { padding: 4px 12px; }
-.caveat { color: var(--unknown); font-weight: 600; } .links a { margin-right: 12px; } .data .text div { margin-top: 2px; }
+.caveat { color: var(--unknown); font-weight: 600; } .links a { display: inline-block; margin-right: 12px; } .data .text div { margin-top: 2px; }
 .data td, .data th { padding: 5px 8px; } .took { white-space: nowrap; } .data .badge { margin-right: 4px; }
 .events .facts td:first-child { width: 7em; min-width: 0; text-align: right; white-space: nowrap; }
 @media (min-width: 821px) { .data td.name:has(.badge) { width: 1%; padding-right: 24px; white-space: nowrap; } }

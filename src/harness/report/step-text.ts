@@ -1,24 +1,31 @@
 /** Describes the records of a history as the steps of a timeline. */
+import { recordStep } from "../checks/record-finding.ts";
 import type { Call, CallResult, KeyRange } from "../model/calls.ts";
 import {
   type CallRecord,
   DEADLINE_REASON,
   type HistoryRecord,
+  type LeaseRecord,
   type ListRecord,
+  type LockRecord,
   type OperationRecord,
   type OperationResponse,
   type WatchEventRecord,
 } from "../model/history.ts";
 import type { CounterexampleStep } from "../model/verdict.ts";
 
-/** The records that read, write or report keys. */
-export type KeyRecord = OperationRecord | CallRecord | ListRecord | WatchEventRecord;
+type KeyRequest = OperationRecord | CallRecord | ListRecord;
+
+/** The records that a timeline can show. */
+export type StepRecord = KeyRequest | WatchEventRecord | LeaseRecord | LockRecord;
+
+const STEP_TYPES: ReadonlySet<HistoryRecord["type"]> = new Set(["operation", "call", "list", "event", "lease", "lock"]);
 
 /** A step without the fields that only the checker fills in. */
 export type Step = Omit<CounterexampleStep, "revision" | "entries">;
 
-export function isKeyRecord(record: HistoryRecord): record is KeyRecord {
-  return record.type === "operation" || record.type === "call" || record.type === "list" || record.type === "event";
+export function isStepRecord(record: HistoryRecord): record is StepRecord {
+  return STEP_TYPES.has(record.type);
 }
 
 /** A recorded error in the reader's terms. */
@@ -26,7 +33,8 @@ export function reasonText(reason: string): string {
   return reason === DEADLINE_REASON ? "client timeout" : reason;
 }
 
-export function stepOf(record: KeyRecord): Step {
+export function stepOf(record: StepRecord): Step {
+  if (record.type === "lease" || record.type === "lock") return recordStep(record);
   if (record.type === "event") {
     const { watcher, member, atNs, kind, key, value, revision } = record;
     const response = `${kind} ${key}${kind === "put" ? ` = ${value}` : ""} (revision ${revision})`;
@@ -53,9 +61,12 @@ export function stepOf(record: KeyRecord): Step {
   };
 }
 
-/** Whether the record names `key`, or a range that holds it. */
-export function touches(record: KeyRecord, key: string): boolean {
+/** Whether the record names `key`, or a range that holds it. The key of a lease or a lock is its lane. */
+export function touches(record: StepRecord, key: string): boolean {
   switch (record.type) {
+    case "lease":
+    case "lock":
+      return recordStep(record).actor === key;
     case "event":
       return record.key === key;
     case "operation":
@@ -77,7 +88,7 @@ function holds({ key: from, rangeEnd }: KeyRange, key: string): boolean {
   return rangeEnd === undefined ? key === from : key >= from && (rangeEnd === "\0" || key < rangeEnd);
 }
 
-function requestText(record: Exclude<KeyRecord, WatchEventRecord>): string {
+function requestText(record: KeyRequest): string {
   if (record.type === "call") return callText(record.request);
   if (record.type === "list") {
     const { from, to, revision } = record.request;
@@ -109,7 +120,7 @@ function keysText({ key, rangeEnd }: KeyRange): string {
   return rangeEnd === undefined ? key : `[${key}, ${rangeEnd === "\0" ? "end" : rangeEnd})`;
 }
 
-function responseText(record: Exclude<KeyRecord, WatchEventRecord>): string {
+function responseText(record: KeyRequest): string {
   if (record.outcome.kind !== "ok") return reasonText(record.outcome.reason);
   if ("kvs" in record.outcome) return `count ${record.outcome.count}, at revision ${record.outcome.revision}`;
   const { response } = record.outcome;

@@ -4,8 +4,9 @@ import { createHash } from "node:crypto";
 import { readFileSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { anomaly } from "../../../src/harness/checks/record-finding.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
-import type { HistoryRecord } from "../../../src/harness/model/history.ts";
+import type { HistoryRecord, LeaseRecord } from "../../../src/harness/model/history.ts";
 import type { Finding } from "../../../src/harness/model/verdict.ts";
 import { INCIDENT_STYLE } from "../../../src/harness/report/incidents/style.ts";
 import type { Span } from "../../../src/harness/report/plot/model.ts";
@@ -18,17 +19,22 @@ import { failedCheck, MS, partitionedRun, S, STALE_READ, step } from "./partitio
 import { onlyOwnScripts } from "./scripts-of-page.ts";
 
 const RUN = partitionedRun([failedCheck("linearizable", [STALE_READ])]);
-const PAGE = await pageOf(RUN, {
-  n1: [
-    [0.1, "far away"],
-    ...Array.from({ length: 200 }, (_, i) => [6.9 + i / 1000, `dropped message ${i}`] as const),
-    [6, "stepped down"],
-  ],
-  n2: [
-    [6.2, "became leader"],
-    [7.5, HOSTILE],
-  ],
-});
+const END: RunEvent = { atNs: 11.5 * S, kind: "phase-ended", phase: "final" };
+const PAGE = await pageOf(
+  { ...RUN, events: [...RUN.events, END] },
+  {
+    n1: [
+      [0.1, "far away"],
+      ...Array.from({ length: 200 }, (_, i) => [6.9 + i / 1000, `dropped message ${i}`] as const),
+      [6, "stepped down"],
+    ],
+    n2: [
+      [6.2, "became leader"],
+      [7.5, HOSTILE],
+      [11.6, "shutting down"],
+    ],
+  },
+);
 
 function withChecks(...checks: ReturnType<typeof failedCheck>[]): typeof RUN {
   return { ...RUN, verdict: { ...RUN.verdict, checks } };
@@ -46,7 +52,9 @@ function rowsOf(page: string): readonly { kind: string; from: number; to: number
 function surroundingsOf(page: string): readonly (Span & { lane: string })[] {
   const [plot] = plotsOf(sectionOf(page, "violations"));
   assert.equal(plot?.kind, "lanes");
-  return plot.lanes.flatMap(({ label, rows }) => rows.flat().map((span) => ({ ...span, lane: label })));
+  return plot.lanes
+    .filter(({ label }) => label !== "omitted")
+    .flatMap(({ label, rows }) => rows.flat().map((span) => ({ ...span, lane: label })));
 }
 
 test("a counterexample has a lane per client, the reason between the conflicting steps, and the fault behind", () => {
@@ -100,7 +108,7 @@ test("of many faults between the steps, only those during a step are drawn", asy
 
 test("the surroundings hold every operation that their caption claims", () => {
   const [, related, others] =
-    /Every operation on k3 within ([\d.]+) s, and every other within (\d+) ms/.exec(PAGE) ?? [];
+    /Every operation on k3 within ([\d.]+) s, and every other key-value operation within (\d+) ms/.exec(PAGE) ?? [];
   const times = STALE_READ.counterexample?.steps.flatMap(({ startNs, endNs }) => [startNs, endNs]) ?? [];
   const shown = new Set(surroundingsOf(PAGE).map(({ from, lane }) => `${lane} ${from}`));
   const claimed = RUN.records
@@ -115,6 +123,14 @@ test("the surroundings hold every operation that their caption claims", () => {
     claimed.filter(({ client, member, startNs }) => !shown.has(`client ${client} · ${member} ${startNs}`)),
     [],
   );
+});
+
+test("the times without unrelated operations are marked as omitted", () => {
+  const [plot] = plotsOf(sectionOf(PAGE, "violations"));
+  const omitted = plot?.kind === "lanes" ? (plot.lanes.find(({ label }) => label === "omitted")?.rows[0] ?? []) : [];
+  const isOmitted = (seconds: number): boolean =>
+    omitted.some(({ from, to }) => from < seconds * S && seconds * S < to);
+  assert.deepEqual([3, 4.9, 5.6, 6.3, 7.1, 10].map(isOmitted), [true, false, true, false, false, true]);
 });
 
 test("calls, lists and watch events surround a counterexample too, and a step is not shown twice", async () => {
@@ -158,6 +174,25 @@ test("calls, lists and watch events surround a counterexample too, and a step is
       ["lists · n1", "get [k4, k5) → count 0, at revision 9", 0],
       ["watcher 2 · n2", "watch → put k3 = 8 (revision 10)", 2],
     ],
+  );
+});
+
+test("findings of one class become one entry, and a lease's counterexample has that lease's requests around it", async () => {
+  const lease = (id: string, seconds: number, ttlSeconds: number): LeaseRecord => {
+    const [startNs, outcome] = [seconds * S, { kind: "ok", ttlSeconds } as const];
+    return { type: "lease", lease: id, action: "keepalive", member: "n1", startNs, endNs: startNs + MS, outcome };
+  };
+  const findings = ["a", "b"].map((id) =>
+    anomaly("TTL", "early expiry")(`${id} expired`, lease(id, 7, 0), lease(id, 6, 4)),
+  );
+  const records = ["a", "b"].flatMap((id) => [lease(id, 5, 4), lease(id, 6, 4), lease(id, 7, 0)]);
+  const page = await pageOf({ ...withChecks(failedCheck("own", findings)), records });
+  const text = textOf(sectionOf(page, "violations"));
+  assert.deepEqual(text.match(/\d\. early expiry|\w expired/g), ["1. early expiry", "a expired", "b expired"]);
+  const spans = surroundingsOf(page).filter(({ badge }) => badge === undefined);
+  assert.deepEqual(
+    spans.map(({ lane, from, label }) => [lane, from, label]),
+    [["lease a · n1", 5 * S, "keepalive a → TTL 4 s"]],
   );
 });
 
@@ -253,7 +288,7 @@ test("the section stays under 200 KB with many long, incompressible and hostile 
         [
           failedCheck(
             "linearizable",
-            findings.map((one) => ({ ...one })),
+            findings.map((one, i) => ({ ...one, class: `${i} ${one.class}` })),
           ),
         ],
         (id) => HOSTILE + noise(id),

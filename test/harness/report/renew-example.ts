@@ -1,13 +1,14 @@
 /**
  * `npm run generate:example` re-checks reports/example and rewrites its verdict, report and screenshot after an
  * intended change. The run's own files (plan, events, history, samples, logs) are kept, unless `-- --run` repeats the
- * run first.
+ * run first. `-- --counterexample RUN` only renews the README's picture of a counterexample, from a failed run.
  */
 
 import { spawnSync } from "node:child_process";
 import { readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
+import { parseArgs } from "node:util";
 import { readVerdict, writeVerdict } from "../../../src/harness/history/run-files.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { writeReport } from "../../../src/harness/report/write.ts";
@@ -42,23 +43,29 @@ function runAgain(folder: string): void {
   renameSync(join(reports, run), folder);
 }
 
-/** Takes the screenshot of the top of the report that the README shows. */
-async function takeScreenshot(folder: string): Promise<void> {
+/** Saves a picture for the README: the top of a report, or the element that `selector` names. */
+async function takeScreenshot(report: string, picture: string, height: number, selector?: string): Promise<void> {
   const browser = chromiumPath();
-  if (browser === null) return console.error("no Chromium on this machine: report.webp is unchanged");
+  if (browser === null) return console.error(`no Chromium on this machine: ${picture} is unchanged`);
   const page = new Page(browser);
   try {
-    const url = pathToFileURL(join(folder, "report.html")).href;
-    await page.open(url, { width: 1200, height: 1750, dark: false });
+    await page.open(pathToFileURL(report).href, { width: 1120, height, dark: false });
+    await page.until("document.documentElement.classList.contains('scripted')");
     await page.evaluate("document.documentElement.style.scrollbarWidth = 'none'");
-    writeFileSync(join(folder, "report.webp"), await page.screenshot("window", "webp"));
+    if (selector !== undefined) await page.showOnly(selector);
+    writeFileSync(picture, await page.screenshot("window", "webp"));
   } finally {
     await page.close();
   }
 }
 
 if (process.argv[1] === import.meta.filename) {
-  if (process.argv.includes("--run")) runAgain(EXAMPLE);
-  await renew(EXAMPLE);
-  await takeScreenshot(EXAMPLE);
+  const { values } = parseArgs({ options: { run: { type: "boolean" }, counterexample: { type: "string" } } });
+  if (values.counterexample !== undefined)
+    await takeScreenshot(await writeReport(values.counterexample), "docs/counterexample.webp", 900, "#incident-1");
+  else {
+    if (values.run) runAgain(EXAMPLE);
+    await renew(EXAMPLE);
+    await takeScreenshot(join(EXAMPLE, "report.html"), join(EXAMPLE, "report.webp"), 1830);
+  }
 }

@@ -17,6 +17,7 @@ import type { Proof } from "./details.ts";
 const EVENTS_MAX = 8;
 /** The room before the first time and after the last, in units of the distance between two times. */
 const MARGIN = 0.3;
+export const REASON_MAX_CHARACTERS = 600;
 const VIEW = { from: 0, to: 1, log: false };
 
 export type Backdrop = Pick<Axis, "bands" | "marks">;
@@ -26,9 +27,10 @@ export function roleOf({ conflict }: Proof, index: number): Role {
   return index === conflict?.wrong ? "wrong" : index === conflict?.against ? "against" : "other";
 }
 
-/** The lane of a step: "client 7 · n1". */
+/** The lane of a step: "client 7 · n1". A lease id is cut to its last digits, in which a run's ids differ. */
 export function laneOf({ actor, member }: Pick<Step, "actor" | "member">): string {
-  return clip(member === "" ? actor : `${actor} · ${member}`, 60);
+  const name = actor.replace(/\b[0-9a-f]{10}([0-9a-f]{6})\b/, "…$1");
+  return clip(member === "" ? name : `${name} · ${member}`, 60);
 }
 
 /** A step's request and response in one line. */
@@ -106,7 +108,7 @@ function rowsOf(proof: Proof, place: (ns: number) => number): readonly Html[] {
     own === undefined ? 0 : place(other !== undefined && own.startNs < other.startNs ? own.endNs : own.startNs);
   const [from, to] = [endOf(upper?.step, lower?.step), endOf(lower?.step, upper?.step)];
   const link = (position: number): Html => html`<i class="link" style="left:${percent(position)}"></i>`;
-  const reason = html`<div class="reason" style="--from:${percent(Math.min(from, lower ? to : from))};--to:${percent(Math.max(from, to))}">${link(from)}${lower === undefined ? null : link(to)}<p>${clip(conflict?.reason ?? "", 600)}</p></div>
+  const reason = html`<div class="reason" style="--from:${percent(Math.min(from, lower ? to : from))};--to:${percent(Math.max(from, to))}">${link(from)}${lower === undefined ? null : link(to)}<p>${clip(conflict?.reason ?? "", REASON_MAX_CHARACTERS)}</p></div>
 `;
   return rows.flatMap(({ step, index, role }, i) => {
     const opensLane = i === 0 || laneOf(step) !== laneOf(rows[i - 1]?.step ?? step);

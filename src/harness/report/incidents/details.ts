@@ -3,9 +3,9 @@ import { join } from "node:path";
 import { HistoryError } from "../../history/reader.ts";
 import { historyOf, RUN_FILES } from "../../history/run-files.ts";
 import type { RunEvent } from "../../model/events.ts";
-import type { OperationRecord } from "../../model/history.ts";
+import { FINAL_PHASE, type OperationRecord } from "../../model/history.ts";
 import type { Samples } from "../../model/samples.ts";
-import type { Counterexample, Finding, Verdict } from "../../model/verdict.ts";
+import type { Counterexample, CounterexampleStep, Finding, Verdict } from "../../model/verdict.ts";
 import { type Step, stepOf } from "../step-text.ts";
 import { type Incident, incidentsOf } from "./incidents.ts";
 import { type LogExcerpt, readExcerpts } from "./logs.ts";
@@ -64,8 +64,9 @@ export async function readIncidents(
   const members = new Set(run.events.flatMap((event) => (event.kind === "member-started" ? [event.member] : [])));
   // Incidents without a time come last, so the moments keep their indexes.
   const moments = detailed.flatMap(({ atNs }) => atNs ?? []);
-  const startedMs = Date.parse(run.samples.startedAt);
-  const logs = await attempt("the logs", readExcerpts(join(folder, RUN_FILES.logs), [...members], startedMs, moments));
+  const end = run.events.find((event) => event.kind === "phase-ended" && event.phase === FINAL_PHASE);
+  const times = { startedMs: Date.parse(run.samples.startedAt), shutdownNs: end?.atNs ?? Number.POSITIVE_INFINITY };
+  const logs = await attempt("the logs", readExcerpts(join(folder, RUN_FILES.logs), [...members], times, moments));
   const details = proofs.map((proof, i) => ({
     proof,
     surroundings: surroundings?.[i] ?? null,
@@ -96,11 +97,15 @@ function proofOf(finding: Finding, operations: ReadonlyMap<number, OperationReco
   const steps: readonly Step[] = all.filter((step) => kept.has(step));
   return {
     steps,
-    keys: [...new Set([...kept].flatMap(({ entries }) => entries.map(({ key }) => key)))].slice(0, KEYS_MAX),
+    keys: [...new Set([...kept].flatMap(keysOf))].slice(0, KEYS_MAX),
     conflict:
       wrong === undefined
         ? null
         : { ...conflict, wrong: steps.indexOf(wrong), against: against === undefined ? null : steps.indexOf(against) },
     omitted: all.length - steps.length,
   };
+}
+
+function keysOf({ actor, entries }: CounterexampleStep): readonly string[] {
+  return [...entries.map(({ key }) => key), ...(actor.startsWith("lease ") ? [actor] : [])];
 }

@@ -16,7 +16,7 @@ export interface Incident {
   readonly check: CheckResult | null;
   /** The earliest occurrence. */
   readonly finding: Finding;
-  /** Further crashes with the same signature, or further findings of a check that does not classify them. */
+  /** Further findings of the same rule and class, or further crashes with the same signature. */
   readonly similar: readonly Finding[];
 }
 
@@ -25,16 +25,14 @@ export function incidentsOf({ checks }: Pick<Verdict, "checks">, events: readonl
   const violations = checks
     .filter(({ verdict }) => verdict === "invalid")
     .flatMap((check) => {
-      // A finding with a class already stands for all of its kind. The others are grouped by the rule that they name.
+      // Findings of earlier releases have no class, and name their rule at the start of their text.
       const ruleOf = ({ rule, text }: Finding): string | undefined =>
         rule ?? check.rules?.find((one) => text.startsWith(one));
-      return groupBy(check.findings, (one) => (one.class === undefined ? ruleOf(one) : one)).map(
-        ([first, ...similar]) => {
-          const rule = ruleOf(first);
-          const finding = rule === undefined ? first : { ...first, rule };
-          return { title: finding.class ?? `${check.check} violation`, check, finding, similar };
-        },
-      );
+      return groupBy(check.findings, (one) => JSON.stringify([ruleOf(one), one.class])).map(([first, ...similar]) => {
+        const rule = ruleOf(first);
+        const finding = rule === undefined ? first : { ...first, rule };
+        return { title: finding.class ?? `${check.check} violation`, check, finding, similar };
+      });
     });
   const exits = events.flatMap((event) => (event.kind === "member-exited" && event.crashed ? [event] : []));
   const crashes = groupBy(exits, ({ reason }) => shapeOf(reason ?? "")).map(([first, ...rest]) => {

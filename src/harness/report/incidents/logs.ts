@@ -18,11 +18,14 @@ export interface LogExcerpt {
   readonly lines: readonly (LogLine & { readonly member: string })[];
 }
 
-/** An excerpt for each moment. `startedMs` is the wall-clock time at the start of the run. Rejects on a read error. */
+/**
+ * An excerpt for each moment. `startedMs` is the wall-clock time at the start of the run. Lines from `shutdownNs` on
+ * are left out, except around a moment that late. Rejects on a read error.
+ */
 export async function readExcerpts(
   folder: string,
   members: readonly string[],
-  startedMs: number,
+  { startedMs, shutdownNs }: { readonly startedMs: number; readonly shutdownNs: number },
   momentsNs: readonly number[],
 ): Promise<readonly LogExcerpt[]> {
   // Names come from the run's files, so only those that are in the folder become paths.
@@ -32,7 +35,8 @@ export async function readExcerpts(
   for (const member of logged) {
     const near = momentsNs.map(() => new Nearest<LogLine>(CANDIDATES_MAX, LOG_REACH_NS));
     for await (const line of timedLines(join(folder, `${member}.log`), startedMs))
-      for (const [i, atNs] of momentsNs.entries()) near[i]?.add(Math.abs(line.atNs - atNs), line);
+      for (const [i, atNs] of momentsNs.entries())
+        if (line.atNs < shutdownNs || atNs >= shutdownNs) near[i]?.add(Math.abs(line.atNs - atNs), line);
     for (const [i, nearest] of near.entries())
       excerpts[i]?.lines.push(...varied(nearest.take().items).map((line) => ({ ...line, member })));
   }

@@ -9,7 +9,7 @@ import type { Section } from "../frame.ts";
 import { type Html, html } from "../html.ts";
 import { faultBands, leaderMarks } from "../time-axis.ts";
 import { commandsFor } from "./commands.ts";
-import { counterexampleFigure } from "./counterexample.ts";
+import { counterexampleFigure, REASON_MAX_CHARACTERS } from "./counterexample.ts";
 import type { IncidentDetails, Incidents } from "./details.ts";
 import { findingText } from "./finding-text.ts";
 import { checkLabel, type Incident } from "./incidents.ts";
@@ -58,10 +58,11 @@ function article(run: Run, folder: string, incident: Incident, details: Incident
   const { id, finding, similar, atNs } = incident;
   const { proof, surroundings, logs } = details;
   const around = { bands: faultBands(run.events, run.samples.durationNs), marks: leaderMarks(run.events) };
+  const isInFigure = finding.text === clip(proof.conflict?.reason ?? "", REASON_MAX_CHARACTERS);
   const operations = proof.steps.flatMap(({ operation }) => operation ?? []);
   const commands = commandsFor(incident, { plan: run.plan, command: run.samples.command, folder }, operations);
   return html`<article class="incident" id="${id}">${heading(incident)}
-<p>${findingText(finding, proof.steps.length === 0, 2000)}</p>
+${isInFigure ? null : html`<p>${findingText(finding, proof.steps.length === 0, 2000)}</p>`}
 ${breakdown(finding)}
 ${proof.steps.length === 0 ? null : counterexampleFigure(proof, around)}
 ${surroundings === null ? null : surroundingsPlot(`${id}-surroundings`, proof, surroundings, around, share)}

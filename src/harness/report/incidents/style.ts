@@ -13,7 +13,7 @@ export const INCIDENT_STYLE = `
 .proof .row { display: flex; flex-direction: column; gap: 3px; padding: 7px 0; --tone: var(--soft); }
 .proof .row.lower { flex-direction: column-reverse; } .proof .wrong { --tone: var(--invalid); } .proof .against { --tone: var(--get-linearizable); }
 .proof .first::before { content: ""; position: absolute; inset: 0 0 auto calc(-1 * var(--gutter)); border-top: 1px solid var(--line); }
-.proof .lane { position: absolute; right: 100%; top: 8px; width: var(--gutter); padding-right: 6px; color: var(--ink); max-height: 32px; overflow: hidden; }
+.proof .lane { position: absolute; right: 100%; top: 8px; width: var(--gutter); padding-right: 6px; color: var(--ink); max-height: 48px; overflow: hidden; }
 .proof .row p { margin: 0 var(--right, 0) 0 var(--left, 0); max-width: none; color: var(--ink); font: 13px/18px ui-monospace, SFMono-Regular, Menlo, Consolas, monospace; }
 .proof .bar { position: relative; z-index: 1; height: 18px; min-width: 14px; line-height: 16px; text-align: center; white-space: nowrap; border-radius: 4px;
   border: 1px solid var(--tone); background: var(--tone); color: var(--badge-ink); }

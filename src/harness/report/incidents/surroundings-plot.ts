@@ -16,10 +16,10 @@ const MARGIN_NS = [2e6, 1e9] as const;
 /** In the order of drawing, so that the steps are on top. */
 const KINDS = ["elsewhere", "unsuccessful", "related", "doubtful", "other", "against", "wrong"] as const;
 const KEYS: Readonly<Record<(typeof KINDS)[number], Key>> = {
-  elsewhere: { label: "other keys", colour: "var(--quiet)" },
-  unsuccessful: { label: "other keys, error", colour: "var(--quiet-error)" },
-  related: { label: "same key", colour: "var(--put)" },
-  doubtful: { label: "same key, error", colour: "var(--put)", dashed: true },
+  elsewhere: { label: "unrelated", colour: "var(--quiet)" },
+  unsuccessful: { label: "unrelated, error", colour: "var(--quiet-error)" },
+  related: { label: "related", colour: "var(--put)" },
+  doubtful: { label: "related, error", colour: "var(--put)", dashed: true },
   other: { label: "step", colour: "var(--ink)" },
   against: { label: "contradicted step", colour: "var(--get-linearizable)" },
   wrong: { label: "anomaly", colour: "var(--invalid)" },
@@ -58,17 +58,21 @@ export function surroundingsPlot(
   if (shown.length === 0) return null;
   const scope =
     proof.keys.length === 0
-      ? `Every operation within ${formatDuration(others.reach)}`
-      : `Every operation on ${clip(proof.keys.join(", "), 120)} within ${formatDuration(related.reach)}, and every other within ${formatDuration(others.reach)},`;
+      ? `Every key-value operation within ${formatDuration(others.reach)}`
+      : `Every operation on ${clip(proof.keys.join(", "), 120)} within ${formatDuration(related.reach)}, and every other key-value operation within ${formatDuration(others.reach)},`;
   const hidden = names.length > lanes.length ? ` ${names.length - lanes.length} more clients are not shown.` : "";
-  const plot = plotGroup(axisOf(id, steps, shown, around), [
+  const axis = axisOf(id, steps, shown, around);
+  const plot = plotGroup(axis, [
     {
       id,
       title: "To scale",
       caption: `${scope} of a step's call or return.${hidden}`,
       kind: "lanes",
-      keys: KINDS.map((kind) => KEYS[kind]),
-      lanes: lanes.map((name) => laneWith(name, [...steps, ...shown])),
+      keys: [...KINDS.map((kind) => KEYS[kind]), { label: "omitted", colour: "var(--quiet)", dashed: true }],
+      lanes: [
+        ...omissions(proof.steps, others.reach, axis),
+        ...lanes.map((name) => laneWith(name, [...steps, ...shown])),
+      ],
     },
   ]);
   return html`<details class="surroundings"><summary>Zoom out to ${formatCount(shown.length)} surrounding operations</summary>
@@ -93,6 +97,24 @@ function axisOf(id: string, steps: readonly Entry[], others: readonly Entry[], a
   const initial = { from: Math.max(0, focus.from - marginNs), to: focus.to + marginNs };
   const [from, to] = [Math.min(initial.from, all.from), Math.max(initial.to, all.to)];
   return { id, unit: "time", from, to, initial, ...during(around, [{ startNs: from, endNs: to }]) };
+}
+
+/** A lane over the times that are further than `reachNs` from every step, which would otherwise look like outages. */
+function omissions(steps: readonly Step[], reachNs: number, { from, to }: Range): readonly Lane[] {
+  const times = steps.flatMap(({ startNs, endNs }) => [startNs, endNs]).sort((a, b) => a - b);
+  const edges = [from - reachNs, ...times, to + reachNs];
+  const spans = edges
+    .slice(1)
+    .map(
+      (ns, i): Span => ({
+        from: (edges[i] as number) + reachNs,
+        to: ns - reachNs,
+        key: KINDS.length,
+        label: "unrelated operations",
+      }),
+    )
+    .filter((span) => span.from < span.to);
+  return spans.length === 0 ? [] : [{ label: "omitted", rows: [spans] }];
 }
 
 /** Each step gets a row of its own, and so does each kind of surrounding operation. */

@@ -1,7 +1,7 @@
 /** Reads the operations of a finding, and those around them, from the history. Memory does not grow with its size. */
 import { openHistory } from "../../history/reader.ts";
 import type { OperationRecord } from "../../model/history.ts";
-import { isKeyRecord, type KeyRecord, type Step, touches } from "../step-text.ts";
+import { isStepRecord, type Step, type StepRecord, touches } from "../step-text.ts";
 import { Nearest } from "./nearest.ts";
 
 export const RELATED_MAX = 400;
@@ -9,7 +9,7 @@ export const OTHERS_MAX = 1200;
 /** Operations further than this from every step are not shown. */
 const REACH_NS = 5e9;
 
-/** The steps of one counterexample, and the keys that it is about. */
+/** The steps of one counterexample, and the keys and leases that it is about. */
 export interface Subject {
   readonly steps: readonly Step[];
   readonly keys: readonly string[];
@@ -17,8 +17,8 @@ export interface Subject {
 
 /** The records whose call or return is nearest to that of a step: those on the subject's keys, and all others. */
 export interface Surroundings {
-  readonly related: Nearest<KeyRecord>;
-  readonly others: Nearest<KeyRecord>;
+  readonly related: Nearest<StepRecord>;
+  readonly others: Nearest<StepRecord>;
 }
 
 /** The operations with the given ids. Rejects as `openHistory` does. */
@@ -44,8 +44,8 @@ export async function readSurroundings(file: string, subjects: readonly Subject[
   const all = subjects.map((subject) => ({
     ...subject,
     times: subject.steps.flatMap(({ startNs, endNs }) => [startNs, endNs]),
-    related: new Nearest<KeyRecord>(RELATED_MAX, REACH_NS),
-    others: new Nearest<KeyRecord>(OTHERS_MAX, REACH_NS),
+    related: new Nearest<StepRecord>(RELATED_MAX, REACH_NS),
+    others: new Nearest<StepRecord>(OTHERS_MAX, REACH_NS),
   }));
   const times = all.flatMap(({ times }) => times);
   if (times.length === 0) return all;
@@ -58,7 +58,7 @@ export async function readSurroundings(file: string, subjects: readonly Subject[
     return start === undefined || !isFar(Number(start)) || !isFar(Number(end));
   };
   for await (const record of (await openHistory(file, undefined, isWanted)).records) {
-    if (!isKeyRecord(record)) continue;
+    if (!isStepRecord(record)) continue;
     const [startNs, endNs] = record.type === "event" ? [record.atNs, record.atNs] : [record.startNs, record.endNs];
     if (record.type === "operation" && startNs > untilNs) break;
     for (const { steps, keys, times, related, others } of all) {
@@ -66,13 +66,15 @@ export async function readSurroundings(file: string, subjects: readonly Subject[
       for (const ns of times) distance = Math.min(distance, Math.abs(startNs - ns), Math.abs(endNs - ns));
       if (distance >= REACH_NS) continue;
       if (distance === 0 && steps.some((step) => isSame(step, record, startNs, endNs))) continue;
-      (keys.some((key) => touches(record, key)) ? related : others).add(distance, record);
+      if (keys.some((key) => touches(record, key))) related.add(distance, record);
+      // Every other lease would need a lane of its own.
+      else if (record.type !== "lease" && record.type !== "lock") others.add(distance, record);
     }
   }
   return all;
 }
 
-function isSame(step: Step, record: KeyRecord, startNs: number, endNs: number): boolean {
+function isSame(step: Step, record: StepRecord, startNs: number, endNs: number): boolean {
   if (record.type === "operation" && step.operation !== undefined) return step.operation === record.id;
   if (record.type === "event" && step.actor !== `watcher ${record.watcher}`) return false;
   return step.member === record.member && step.startNs === startNs && step.endNs === endNs;
