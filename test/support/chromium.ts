@@ -120,12 +120,14 @@ export class Page {
     await this.#call("Input.dispatchKeyEvent", { type: "keyUp", ...event });
   }
 
-  /** Scrolls to an element and gives the viewport its height, with a small margin. */
-  async showOnly(selector: string): Promise<void> {
-    const box = `document.querySelector(${JSON.stringify(selector)}).getBoundingClientRect()`;
-    const [width, height] = (await this.evaluate(`[innerWidth, Math.ceil(${box}.height) + 16]`)) as [number, number];
+  /** Fits the viewport to the part of the page from the top of one element to the bottom of another. */
+  async showOnly(first: string, last: string): Promise<void> {
+    const boxOf = (selector: string): string =>
+      `document.querySelector(${JSON.stringify(selector)}).getBoundingClientRect()`;
+    const size = `[innerWidth, Math.ceil(${boxOf(last)}.bottom - ${boxOf(first)}.top) + 14]`;
+    const [width, height] = (await this.evaluate(size)) as [number, number];
     await this.#call("Emulation.setDeviceMetricsOverride", { width, height, deviceScaleFactor: 1, mobile: false });
-    await this.evaluate(`scrollBy(0, ${box}.top - 8)`);
+    await this.evaluate(`scrollBy(0, ${boxOf(first)}.top - 8)`);
   }
 
   /** Takes a screenshot of the whole page or of the viewport. */

@@ -34,7 +34,10 @@ export function reasonText(reason: string): string {
 }
 
 export function stepOf(record: StepRecord): Step {
-  if (record.type === "lease" || record.type === "lock") return recordStep(record);
+  if (record.type === "lease" || record.type === "lock") {
+    const step = recordStep(record);
+    return { ...step, response: reasonText(step.response) };
+  }
   if (record.type === "event") {
     const { watcher, member, atNs, kind, key, value, revision } = record;
     const response = `${kind} ${key}${kind === "put" ? ` = ${value}` : ""} (revision ${revision})`;

@@ -68,7 +68,7 @@ a { color: var(--get-linearizable); }
 .contents { display: flex; flex-wrap: wrap; gap: 4px 18px; margin-top: 20px; padding: 10px 0; font-size: 14px;
   border: solid var(--line); border-width: 1px 0; }
 .contents a { text-decoration: none; } .contents a:hover { text-decoration: underline; }
-.facts td, .data .text { overflow-wrap: anywhere; } .data td { vertical-align: top; } .data td.name { white-space: normal; }
+.facts td, .data .text { overflow-wrap: anywhere; } .data td { vertical-align: top; } .data td.name, .data thead th { white-space: normal; }
 .data .heading th { text-align: left; white-space: normal; color: var(--ink); font-size: 14px; background: var(--page); }
 .data .heading .soft { font-weight: 400; }
 @media screen and (max-width: 820px) {

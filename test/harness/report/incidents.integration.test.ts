@@ -31,6 +31,7 @@ const PAGE = await pageOf(
     n2: [
       [6.2, "became leader"],
       [7.5, HOSTILE],
+      [7, "debug: request stats"],
       [11.6, "shutting down"],
     ],
   },

@@ -189,7 +189,7 @@ export function partitionedRun(
   return { plan: { ...example.plan, phases: PHASES }, events: EVENTS, samples, verdict, records };
 }
 
-/** Writes the run's files. `logs` has each member's messages with their times in seconds. */
+/** Writes the run's files. `logs` has each member's messages with their times in seconds; "debug..." has that level. */
 export async function writeRun(
   folder: string,
   { plan, events, samples, verdict, records }: Omit<PartitionedRun, "records"> & Partial<PartitionedRun>,
@@ -213,7 +213,7 @@ export async function writeRun(
   for (const [member, lines] of Object.entries(logs)) {
     const text = lines.map(([seconds, msg]) => {
       const ts = new Date(Date.parse(samples.startedAt) + seconds * 1000).toISOString();
-      return `${JSON.stringify({ level: "info", ts, term: 3, msg })}\n`;
+      return `${JSON.stringify({ level: msg.startsWith("debug") ? "debug" : "info", ts, term: 3, msg })}\n`;
     });
     writeFileSync(join(folder, RUN_FILES.logs, `${member}.log`), text.join(""));
   }

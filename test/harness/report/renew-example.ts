@@ -43,16 +43,17 @@ function runAgain(folder: string): void {
   renameSync(join(reports, run), folder);
 }
 
-/** Saves a picture for the README: the top of a report, or the element that `selector` names. */
-async function takeScreenshot(report: string, picture: string, height: number, selector?: string): Promise<void> {
+/** Saves a picture for the README: the part of a report from the element `first` to the element `last`. */
+async function takeScreenshot(report: string, picture: string, first: string, last: string): Promise<void> {
   const browser = chromiumPath();
   if (browser === null) return console.error(`no Chromium on this machine: ${picture} is unchanged`);
   const page = new Page(browser);
   try {
-    await page.open(pathToFileURL(report).href, { width: 1120, height, dark: false });
+    await page.open(pathToFileURL(report).href, { width: 1100, height: 900, dark: false });
     await page.until("document.documentElement.classList.contains('scripted')");
     await page.evaluate("document.documentElement.style.scrollbarWidth = 'none'");
-    if (selector !== undefined) await page.showOnly(selector);
+    await page.evaluate("document.querySelector('.surroundings')?.setAttribute('open', '')");
+    await page.showOnly(first, last);
     writeFileSync(picture, await page.screenshot("window", "webp"));
   } finally {
     await page.close();
@@ -62,10 +63,15 @@ async function takeScreenshot(report: string, picture: string, height: number, s
 if (process.argv[1] === import.meta.filename) {
   const { values } = parseArgs({ options: { run: { type: "boolean" }, counterexample: { type: "string" } } });
   if (values.counterexample !== undefined)
-    await takeScreenshot(await writeReport(values.counterexample), "docs/counterexample.webp", 900, "#incident-1");
+    await takeScreenshot(
+      await writeReport(values.counterexample),
+      "docs/counterexample.webp",
+      "#incident-1",
+      "#incident-1 :is(.surroundings, .proof:not(:has(+ .surroundings)))",
+    );
   else {
     if (values.run) runAgain(EXAMPLE);
     await renew(EXAMPLE);
-    await takeScreenshot(join(EXAMPLE, "report.html"), join(EXAMPLE, "report.webp"), 1830);
+    await takeScreenshot(join(EXAMPLE, "report.html"), join(EXAMPLE, "report.webp"), "header", "#latency");
   }
 }

@@ -2,6 +2,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { amendVerdict } from "../../../src/harness/checks/verdict.ts";
+import { Operations } from "../../../src/harness/history/operations.ts";
+import { WatchEvents } from "../../../src/harness/history/watch-events.ts";
+import { samplesOf } from "../../../src/harness/metrics/samples.ts";
 import { evaluateRunThresholds, readThresholds } from "../../../src/harness/metrics/thresholds.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import type { Samples } from "../../../src/harness/model/samples.ts";
@@ -13,7 +16,7 @@ import { failedCheck, partitionedRun, S } from "./partitioned-run.ts";
 import { onlyOwnScripts } from "./scripts-of-page.ts";
 
 const CAVEATS = { notExercised: ["Bookmarkable", "Resumable"], unchecked: ["Key k3 timed out."] };
-const { records: _, ...RUN } = partitionedRun([
+const { records: RECORDS, ...RUN } = partitionedRun([
   failedCheck("watch", [], { verdict: "valid", summary: "In order.", ...CAVEATS }),
 ]);
 const PAGE = await pageOf(RUN);
@@ -133,6 +136,27 @@ test("if no request succeeded the report warns at the top, and its charts still 
   assert.ok(warning > 0 && warning < page.indexOf('class="tiles"'), "before any metric");
   assert.match(textOf(sectionOf(page, "time")), / 0 0\.2\/s .* 1\/s /);
   assert.doesNotMatch(sectionOf(page, "time"), /NaN|Infinity|id="latency"/);
+});
+
+test("a run that was interrupted before its load, or has only a closed loop, still gets a report", async () => {
+  const withPhases = async (events: readonly RunEvent[]): Promise<string> => {
+    const operations = Operations.of(RECORDS.filter((one) => one.type === "operation"));
+    const input = { ...RUN.samples, phases: RUN.plan.phases, events, cpu: [] };
+    const page = await pageOf({
+      ...RUN,
+      events,
+      samples: samplesOf(input, operations, WatchEvents.of([], operations.texts)),
+    });
+    assert.doesNotMatch(
+      page.slice(0, page.indexOf("<script>")).replace(/data-plots="[^"]*"/g, ""),
+      /NaN|Infinity|undefined/,
+    );
+    return page;
+  };
+  assert.match(headerOf(await withPhases([])), /No phase was measured/);
+  const closed = await withPhases(RUN.events.filter((event) => "phase" in event && event.phase === "most"));
+  assert.match(headerOf(closed), /Throughput 600\/s .* Longest outage – needs an open loop/);
+  assert.deepEqual(legendOf(closed, "member-throughput"), ["n1", "n2", "n3"]);
 });
 
 test("thresholds come first, then checks, charts, fault effects and intervals", async () => {

@@ -29,7 +29,7 @@ export function roleOf({ conflict }: Proof, index: number): Role {
 
 /** The lane of a step: "client 7 · n1". A lease id is cut to its last digits, in which a run's ids differ. */
 export function laneOf({ actor, member }: Pick<Step, "actor" | "member">): string {
-  const name = actor.replace(/\b[0-9a-f]{10}([0-9a-f]{6})\b/, "…$1");
+  const name = actor.replace(/\b[0-9a-f]{10}([0-9a-f]{6})\b/, "…\u2060$1");
   return clip(member === "" ? name : `${name} · ${member}`, 60);
 }
 

@@ -10,6 +10,7 @@ const CANDIDATES_MAX = 300;
 const LINES_PER_MEMBER = 6;
 /** Of lines that differ only in numbers, this many are shown, so that a flood does not hide an election. */
 const SIMILAR_MAX = 2;
+const DEBUG = /^\{"level":"debug"|^\S+ \S+ D \| /;
 
 export interface LogExcerpt {
   /** The members that have a log. */
@@ -33,12 +34,18 @@ export async function readExcerpts(
   const logged = members.filter((member) => files.includes(`${member}.log`));
   const excerpts = momentsNs.map(() => ({ members: logged, lines: [] as LogExcerpt["lines"][number][] }));
   for (const member of logged) {
-    const near = momentsNs.map(() => new Nearest<LogLine>(CANDIDATES_MAX, LOG_REACH_NS));
+    const nearest = (): Nearest<LogLine> => new Nearest(CANDIDATES_MAX, LOG_REACH_NS);
+    const near = momentsNs.map((atNs) => ({ atNs, plain: nearest(), debug: nearest() }));
     for await (const line of timedLines(join(folder, `${member}.log`), startedMs))
-      for (const [i, atNs] of momentsNs.entries())
-        if (line.atNs < shutdownNs || atNs >= shutdownNs) near[i]?.add(Math.abs(line.atNs - atNs), line);
-    for (const [i, nearest] of near.entries())
-      excerpts[i]?.lines.push(...varied(nearest.take().items).map((line) => ({ ...line, member })));
+      for (const { atNs, plain, debug } of near) {
+        if (line.atNs >= shutdownNs && atNs < shutdownNs) continue;
+        (DEBUG.test(line.text) ? debug : plain).add(Math.abs(line.atNs - atNs), line);
+      }
+    for (const [i, { plain, debug }] of near.entries()) {
+      // A debug log has lines for every request, so they are shown only if there are no others.
+      const [items = []] = [plain.take().items, debug.take().items].filter(({ length }) => length > 0);
+      excerpts[i]?.lines.push(...varied(items).map((line) => ({ ...line, member })));
+    }
   }
   for (const { lines } of excerpts) lines.sort((a, b) => a.atNs - b.atNs);
   return excerpts;

@@ -113,7 +113,8 @@ function logExcerpt({ members, lines }: LogExcerpt, atNs: number, { title }: Inc
     (line) => html`<li><time>${formatTimestamp(line.atNs)}</time> <b>${line.member}</b> <span>${line.text}</span></li>
 `,
   );
-  const moment = html`<li class="moment"><time>${formatTimestamp(atNs)}</time> <b></b> <span>${clip(title, 80)}</span></li>`;
+  const moment = html`<li class="moment"><time>${formatTimestamp(atNs)}</time> <b></b> <span>${clip(title, 80)}</span></li>
+`;
   return html`<p class="soft">The nearest lines of${links}</p>
 <ol class="logs">${rows.toSpliced(lines.filter((line) => line.atNs <= atNs).length, 0, moment)}</ol>`;
 }

@@ -70,7 +70,7 @@ export function surroundingsPlot(
       kind: "lanes",
       keys: [...KINDS.map((kind) => KEYS[kind]), { label: "omitted", colour: "var(--quiet)", dashed: true }],
       lanes: [
-        ...omissions(proof.steps, others.reach, axis),
+        ...omissions(proof.steps, others.reach, others.reach < related.reach ? axis : (axis.initial ?? axis)),
         ...lanes.map((name) => laneWith(name, [...steps, ...shown])),
       ],
     },

@@ -48,9 +48,11 @@ async function beside(a: typeof example, b: typeof example): Promise<string> {
 test("a metric appears in the row of its interval and request type, with both values and the change", async () => {
   const slower = example.samples.stretches?.map((interval) => ({
     ...interval,
-    classes: interval.classes.map((one) =>
-      one.class === "put" ? { ...one, latency: { ...one.latency, p50Ns: (one.latency.p50Ns ?? 0) * 1.5 } } : one,
-    ),
+    classes: interval.classes.map((one) => {
+      const p50 = (one.latency.p50Ns ?? 0) * 1.5;
+      const latency = { ...one.latency, p50Ns: p50, percentilesNs: { ...one.latency.percentilesNs, p50 } };
+      return one.class === "put" ? { ...one, latency } : one;
+    }),
   }));
   assert.ok(slower !== undefined);
   const page = readFileSync(
