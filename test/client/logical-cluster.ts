@@ -60,10 +60,15 @@ export class LogicalCluster extends LogicalTime {
     return this.hosts.find((host) => host !== this.leader) as string;
   }
 
-  /** A client of all members, with a network of its own. Its first call goes to the first endpoint. */
-  connect(options: Partial<ClientOptions> = {}): TestClient {
+  network(): LogicalNetwork {
     const network = new LogicalNetwork(this.clock, this.#servers);
     this.#networks.push(network);
+    return network;
+  }
+
+  /** A client of all members, with a network of its own. Its first call goes to the first endpoint. */
+  connect(options: Partial<ClientOptions> = {}): TestClient {
+    const network = this.network();
     const prng = Object.assign(new Prng(this.#networks.length), { below: () => 0 });
     return { network, etcd: new Etcd({ endpoints: this.hosts, network, clock: network.clock, prng, ...options }) };
   }

@@ -7,6 +7,7 @@ import { LEASE } from "./lease.ts";
 import { LINEARIZABLE } from "./linearizable.ts";
 import { LISTS } from "./lists.ts";
 import { LOCK } from "./lock.ts";
+import { RECIPES } from "./recipes/recipes.ts";
 import { SERIALIZABLE } from "./serializable.ts";
 import { V2_LINEARIZABLE } from "./v2.ts";
 import { WATCH } from "./watch.ts";
@@ -22,6 +23,7 @@ export const CHECK_KINDS: readonly CheckKind[] = [
   LOCK,
   AUTH,
   V2_LINEARIZABLE,
+  RECIPES,
 ];
 
 export const CHECK_NAMES: readonly string[] = CHECK_KINDS.map(({ name }) => name);

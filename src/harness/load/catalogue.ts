@@ -5,6 +5,7 @@ import { COMPACTIONS } from "./kinds/compactions.ts";
 import { KUBERNETES } from "./kinds/kubernetes.ts";
 import { LEASES } from "./kinds/leases.ts";
 import { CAMPAIGNS, LOCKS } from "./kinds/locks.ts";
+import { RECIPES } from "./kinds/recipes.ts";
 import { V2_REGISTERS } from "./kinds/v2.ts";
 
 export const WORKLOAD_KINDS: readonly WorkloadKind[] = [
@@ -15,4 +16,5 @@ export const WORKLOAD_KINDS: readonly WorkloadKind[] = [
   CAMPAIGNS,
   API,
   V2_REGISTERS,
+  RECIPES,
 ];

@@ -325,7 +325,7 @@ export interface LockRecord {
     | Unsuccessful;
 }
 
-/** An entry that a plugin's workload or fault recorded, for a plugin's check. The built-in checks ignore it. */
+/** An entry that a workload or fault recorded for a check of its own: a plugin's, or `recipes`. */
 export interface CustomRecord {
   readonly type: "custom";
   /** The entry's type, a name that the plugin chooses. */

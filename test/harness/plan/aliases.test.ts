@@ -39,7 +39,7 @@ seed: 1
 const read = (text: string): Plan => parsePlan(text, "p", () => 7, BUILT_IN);
 
 test("both spellings give the plan that the release stored, including generated fault names", () => {
-  const laterWorkloads = { campaigns: null, api: null, v2: null };
+  const laterWorkloads = { campaigns: null, recipes: null, api: null, v2: null };
   for (const text of [RELEASED, STANDARD, STORED])
     assert.deepEqual(read(text), { ...JSON.parse(STORED), ...laterWorkloads });
 });

@@ -61,8 +61,8 @@ export interface RandomKinds {
 
 /** The workloads for which `generatePlan` has settings of its own. */
 const TUNED_WORKLOADS = ["kubernetes", "leases", "compactions", "locks", "campaigns", "api"];
-/** The workloads that most targets cannot run. */
-const SKIPPED_WORKLOADS = ["v2"];
+/** The workloads that most targets cannot run, or that test the client library instead of the store. */
+const SKIPPED_WORKLOADS = ["v2", "recipes"];
 
 /** Selects the kinds for random plans. Faults that need other builds, which may be missing, are left out silently. */
 export function randomKinds({ faults, workloads }: Registry): RandomKinds {

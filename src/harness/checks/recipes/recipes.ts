@@ -1,0 +1,65 @@
+/** Checks what the client library has told the applications of the workload `recipes`. */
+import { groupBy } from "../../../base/group-by.ts";
+import type { CustomRecord } from "../../model/history.ts";
+import type { CheckResult } from "../../model/verdict.ts";
+import { lacksWorkload } from "../../plan/checks.ts";
+import { anomalies, count, Findings } from "../findings.ts";
+import type { CheckKind } from "../kind.ts";
+import { checkFencedWrites, checkFinalState, checkHolds, checkObservers, checkRegistrations } from "./sessions.ts";
+import { entriesOf } from "./steps.ts";
+import { checkExactlyOnce, checkOrder } from "./transactions.ts";
+
+export const RECIPES: CheckKind = {
+  name: "recipes",
+  label: "Client recipes",
+  description:
+    "The client library's locks and elections have one holder at a time with growing fencing tokens, its transactions apply exactly once, its views follow the store, and it leaves no key behind.",
+  whenEmpty: "No recipe completed",
+  rules: ["MutualExclusion", "Fencing", "Transactions", "Views", "Cleanup"],
+  whyNotApplicable: (plan) => lacksWorkload(plan, "recipes"),
+  check: ({ custom = [] }) => checkRecipes(custom),
+};
+
+const RULES = [
+  checkHolds,
+  checkFencedWrites,
+  checkObservers,
+  checkRegistrations,
+  checkFinalState,
+  checkOrder,
+  checkExactlyOnce,
+];
+
+/** Reports the earliest anomaly of each class. Without one, it is inconclusive unless every recipe has completed. */
+export function checkRecipes(records: readonly CustomRecord[]): CheckResult {
+  const entries = entriesOf(records);
+  const all = RULES.flatMap((rule) => [...rule(entries)]).sort((a, b) => (a.atNs ?? 0) - (b.atNs ?? 0));
+  const findings = new Findings();
+  for (const [earliest, ...others] of groupBy(all, (each) => each.class).values())
+    if (earliest !== undefined) findings.addFinding({ ...earliest, count: 1 + others.length });
+  const { hold, increment, registration, final } = entries;
+  const locks = hold.filter(({ name }) => name.startsWith("locks/")).length;
+  const commits = increment.filter(({ outcome }) => outcome === "ok").length;
+  const done = {
+    lock: locks,
+    leadership: hold.length - locks,
+    registration: registration.length,
+    transaction: commits,
+  };
+  const missing = Object.entries({ ...done, "final read": final.length }).flatMap(([what, n]) => (n === 0 ? what : []));
+  const refused = entries["fenced-write"].filter(({ replaced }) => replaced === null).length;
+  const counts = Object.entries(done).map(([what, n]) => count(n, what));
+  const hardships = [
+    `${count(hold.filter(({ isLost }) => isLost).length, "hold")} lost`,
+    `${count(refused, "write")} fenced off`,
+    count(increment.length - commits, "unknown outcome"),
+  ];
+  const result =
+    all.length === 0 && missing.length > 0 ? `no ${missing.join(" or ")} completed` : anomalies(all.length);
+  const summary = `${counts.join(", ")} (${hardships.join(", ")}): ${result}.`;
+  const checked = hold.length + registration.length + commits;
+  const rules = (RECIPES.rules ?? []).filter((rule) => all.some((each) => each.rule === rule));
+  const verdict = missing.length === 0 ? "valid" : "unknown";
+  const checkResult = { ...findings.result(RECIPES, checked, verdict, summary), findingsTotal: all.length };
+  return rules.length === 0 ? checkResult : { ...checkResult, rules };
+}

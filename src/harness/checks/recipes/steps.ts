@@ -1,0 +1,76 @@
+/** The entries of the workload `recipes` with their times, and the findings that rest on them. */
+import type { CustomRecord } from "../../model/history.ts";
+import { RECIPES_ENTRY, type RecipeEntry } from "../../model/recipes.ts";
+import type { CounterexampleStep, Finding } from "../../model/verdict.ts";
+
+export type Timed<Entry extends RecipeEntry = RecipeEntry> = Entry & {
+  readonly startNs: number;
+  readonly endNs: number;
+};
+
+/** A run's entries by kind, each list in the order in which they ended. */
+export type Entries = { readonly [Kind in RecipeEntry["kind"]]: Timed<Extract<RecipeEntry, { kind: Kind }>>[] };
+
+/** Throws for an entry of an unknown kind, which makes the check inconclusive. */
+export function entriesOf(records: readonly CustomRecord[]): Entries {
+  const entries: Entries = {
+    hold: [],
+    "fenced-write": [],
+    increment: [],
+    leader: [],
+    registration: [],
+    removal: [],
+    final: [],
+  };
+  for (const { name, data, startNs, endNs } of records) {
+    if (name !== RECIPES_ENTRY) continue;
+    const entry = { ...(data as RecipeEntry), startNs, endNs };
+    if (!Object.hasOwn(entries, entry.kind)) throw new Error(`a recipes entry has the unknown kind ${entry.kind}`);
+    (entries[entry.kind] as Timed[]).push(entry);
+  }
+  return entries;
+}
+
+/** A finding of this rule and class: the entry `wrong` cannot be right, given the entry `against`. */
+export function finding(rule: string, anomaly: string, text: string, wrong: Timed, against?: Timed): Finding {
+  const proof = against === undefined ? [wrong] : [against, wrong].sort((a, b) => a.startNs - b.startNs);
+  const conflict = { wrong: proof.indexOf(wrong), against: against ? proof.indexOf(against) : null, reason: text };
+  const counterexample = { steps: proof.map(stepOf), conflict };
+  return { text, operations: [], atNs: wrong.endNs, rule, class: anomaly, counterexample };
+}
+
+function stepOf(entry: Timed): CounterexampleStep {
+  const { client, startNs, endNs } = entry;
+  const [request, response] = describe(entry);
+  // The library chooses the member for each request.
+  return {
+    actor: `client ${client}`,
+    member: "",
+    startNs,
+    endNs,
+    outcome: "ok",
+    request,
+    response,
+    revision: null,
+    entries: [],
+  };
+}
+
+function describe(entry: RecipeEntry): readonly [request: string, response: string] {
+  switch (entry.kind) {
+    case "hold":
+      return [`hold ${entry.name}`, `fence ${entry.fence}, then ${entry.isLost ? "lost" : "released"}`];
+    case "fenced-write":
+      return [`write under ${entry.name} with fence ${entry.fence}`, `replaced fence ${entry.replaced}`];
+    case "increment":
+      return ["increment", `read total ${entry.total}, own counter ${entry.own}`];
+    case "leader":
+      return [`observe ${entry.name}`, `leader with fence ${entry.fence}`];
+    case "registration":
+      return [`register ${entry.address}`, "registered"];
+    case "removal":
+      return ["discover", `${entry.address} removed`];
+    case "final":
+      return ["final read", `total ${entry.total}, counters ${entry.counters.join(", ")}`];
+  }
+}
