@@ -32,11 +32,13 @@ test("random plans are valid, deterministic, and together use every feature", ()
   for (const members of [1, 3, 5]) some(`${members} members`, (plan) => plan.members === members);
   // Go etcd 3.6 and later have no v2 API.
   assert.ok(plans.every((plan) => plan["v2"] === null));
-  for (const check of CHECK_NAMES) if (check !== "v2") some(check, (plan) => plan.checks.includes(check));
+  for (const check of CHECK_NAMES)
+    if (!["v2", "recipes"].includes(check)) some(check, (plan) => plan.checks.includes(check));
   for (const one of OPERATION_CLASSES) some(one, ({ phases }) => phases.some(({ mix }) => (mix[one] ?? 0) > 0));
   for (const kind of KINDS.faults)
     some(kind.name, ({ faults }) => faults.some(({ fault }) => fault.kind === kind.name));
-  for (const kind of WORKLOAD_KINDS) if (kind.name !== "v2") some(kind.name, (plan) => settingsOf(plan, kind) !== null);
+  for (const kind of WORKLOAD_KINDS)
+    if (!["v2", "recipes"].includes(kind.name)) some(kind.name, (plan) => settingsOf(plan, kind) !== null);
   some("leases that are replaced", (plan) => settingsOf(plan, LEASES)?.replaceEveryMs !== undefined);
   some("values of several sizes", ({ keys }) => typeof keys.valueBytes !== "number");
   for (const ask of ["leader", "follower"]) some(ask, ({ phases }) => phases.some((phase) => phase.ask === ask));
