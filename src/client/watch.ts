@@ -70,6 +70,8 @@ const COMPACTED = "etcdserver: mvcc: required revision has been compacted";
 const UNSUPPORTED = "unsupported options in watch request";
 /** Far above the IDs that servers assign, so that an assigned ID is never mistaken for an accepted one. */
 const FIRST_ID = 2n ** 40n;
+/** A stream without watches is closed after this long, because its member would be probed for as long as it is open. */
+const IDLE_MS = 5000;
 const RESUME_PAUSE_MS = 25;
 const RESUME_PAUSE_MAX_MS = 1000;
 
@@ -97,6 +99,7 @@ export class WatchClient {
   #wantsProgress = false;
   #stream: ClientStream<WatchRequest> | null = null;
   #resumption: Timer | null = null;
+  #idle: Timer | null = null;
   #failures = 0;
   #nextId = FIRST_ID;
   #closed = false;
@@ -153,6 +156,7 @@ export class WatchClient {
     }
     const [proposedId, nextRevision] = [this.#nextId++, request.startRevision];
     const watcher: Watcher = { proposedId, request, handler, overlaps, nextRevision, id: null, fragments: [] };
+    this.#idle?.cancel();
     this.#watchers.add(watcher);
     this.#unsent.add(watcher);
     if (this.#stream !== null) this.#flush();
@@ -218,11 +222,13 @@ export class WatchClient {
     if (!this.#watchers.delete(watcher)) return;
     this.#unsent.delete(watcher);
     if (watcher.id !== null) this.#live.delete(watcher.id);
+    if (this.#watchers.size === 0 && this.#stream !== null) this.#idle = this.#clock.after(IDLE_MS, () => this.#drop());
     isolated(() => watcher.handler.closed(error));
   }
 
   /** Gives up the stream. All watches will have to be created again. */
   #drop(): void {
+    this.#idle?.cancel();
     const stream = this.#stream;
     this.#stream = null; // Clear the field first: `cancel` may call the handler synchronously.
     stream?.cancel();
@@ -243,7 +249,7 @@ export class WatchClient {
       return;
     }
     this.#drop();
-    for (const watcher of [...this.#watchers]) this.#end(watcher, causedBy(error.message, error));
+    for (const watcher of [...this.#watchers]) this.#cancel(watcher, causedBy(error.message, error));
   }
 
   #resume(): void {

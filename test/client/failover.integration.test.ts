@@ -174,9 +174,15 @@ test("probes are sent only on demand, and never by a pinned client, which fails 
   assert.equal(probes(), 3, "one per member at the start, and none while calls succeed");
   await cluster.advance(5000);
   assert.deepEqual([probes(), network.timers], [3, 0], "none while idle");
-  await cluster.run(etcd.watch({ key: "k" }).ready);
+  const watcher = etcd.watch({ key: "k" });
   await cluster.advance(10_000);
   assert.ok(probes() <= 3 + 3 + 10, "at most one a second for a watch");
+  watcher.close();
+  await cluster.advance(6000);
+  const total = probes();
+  await cluster.advance(10_000);
+  assert.equal(probes(), total, "and none after it");
+  await cluster.run(etcd.watch({ key: "k" }).ready);
 });
 
 test("a connection that the network has dropped silently is replaced", async () => {
