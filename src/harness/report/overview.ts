@@ -117,14 +117,12 @@ function errorRate({ ok, failed, unknown }: Summary): string {
 
 function tiles(samples: Samples, scope: Scope): readonly Html[] {
   const { ok, failed, unknown, perSecond, latency } = scope.requests;
+  // The highest median of an earlier release's intervals says nothing about the run.
+  const median = samples.overview === undefined ? "highest of any interval" : `p50 ${formatDuration(latency.p50Ns)}`;
   const dropped = samples.unsent > 0 ? `; ${formatCount(samples.unsent)} more dropped` : "";
   return [
     tile("Throughput", formatRate(perSecond), `${formatCount(ok)} succeeded`),
-    tile(
-      "p99 latency",
-      formatDuration(latency.p99Ns),
-      `${latency.p99Ns === null ? "too few samples; " : ""}p50 ${formatDuration(latency.p50Ns)}`,
-    ),
+    tile("p99 latency", formatDuration(latency.p99Ns), `${latency.p99Ns === null ? "too few samples; " : ""}${median}`),
     tile(
       "Error rate",
       errorRate(scope.requests),
