@@ -1,12 +1,14 @@
 # Random requests from the whole KV, lease and watch API, with compactions, while members are partitioned, killed and
 # paused. Every field of every response and watch event is checked.
 name: api
-description: Transactions, ranges, leases and watches of every kind, with compactions, under a partition, a kill and a pause.
+description: Transactions, ranges, leases, watches and elections, with compactions, under a partition, a kill and a pause.
 keys: { prefix: api/, count: 16 }
 clients: { deadline: 1s }
 
 # Go etcd before 3.4.31 and 3.5.13 fails the watch check through the step `watch-progress` (etcd issue 15220).
 api: { clients: 9, ratePerSecond: 300 }
+# The TTL exceeds the pause below.
+campaigns: { clients: 3, ttl: 6s }
 compactions: { every: 2s }
 
 phases:

@@ -92,7 +92,8 @@ class SimulatedWatcher {
     do {
       const change = changes[this.#place++] as Change;
       this.#next = change.revision + 1;
-      if (this.#isSelected(change)) this.watchEvents.push(this.#event(change, response));
+      const shown = change.anew && this.#selects.kinds === "deletes" ? { ...change, kv: null, anew: false } : change;
+      if (this.#isSelected(shown)) this.watchEvents.push(this.#event(shown, response));
     } while ((changes[this.#place]?.atNs ?? Number.POSITIVE_INFINITY) <= this.#atNs && this.#prng.below(2) === 0);
   }
 

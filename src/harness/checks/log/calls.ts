@@ -56,23 +56,18 @@ export function callOfOperation({ request, outcome }: OperationRecord): { call: 
   const put: Call = { kind: "put", key, value: request.kind === "put" ? request.value : "?", ...lease };
   const result = outcome.kind === "ok" ? resultOf(key, outcome.response) : null;
   const revision = result?.revision ?? 0;
-  if (condition !== undefined) {
-    const target = condition.target === "version" ? "version" : "mod";
-    const compare = [{ key, target, result: "=", operand: condition.equals }] as const;
-    return {
-      call: { kind: "txn", compare, success: [condition.wanted === "put" ? put : remove], failure: [get] },
-      result: result && { kind: "txn", revision, succeeded: request.kind !== "get", responses: [result] },
-    };
-  }
-  if (request.kind === "put" && request.at !== undefined && result === null)
-    return {
-      call: { kind: "txn", compare: [], success: [put, { ...get, revision: request.at }], failure: [] },
-      result,
-    };
-  // The history has no response for the delete of a rewrite, so only an unanswered one needs to be a transaction.
-  if (request.kind === "put" && request.form === "rewrite" && result === null)
-    return { call: { kind: "txn", compare: [], success: [remove, put], failure: [] }, result };
-  return { call: request.kind === "get" ? get : request.kind === "put" ? put : remove, result };
+  // The history has one response per operation, so only an unanswered one needs the other steps of its form.
+  const form = request.kind === "put" && result === null ? request.form : undefined;
+  const lookBack = form === "look-back" && request.kind === "put" ? [{ ...get, revision: request.at ?? 0 }] : [];
+  const write = (condition?.wanted ?? request.kind) === "put" ? put : remove;
+  const success = [...(form === "rewrite" ? [remove] : []), write, ...lookBack];
+  if (condition === undefined && form === undefined) return { call: request.kind === "get" ? get : write, result };
+  const target = condition?.target === "version" ? "version" : "mod";
+  const compare = condition === undefined ? [] : ([{ key, target, result: "=", operand: condition.equals }] as const);
+  return {
+    call: { kind: "txn", compare, success, failure: [get] },
+    result: result && { kind: "txn", revision, succeeded: request.kind !== "get", responses: [result] },
+  };
 }
 
 function resultOf(key: string, response: Extract<OperationRecord["outcome"], { kind: "ok" }>["response"]): CallResult {

@@ -145,7 +145,7 @@ function wrongError(replay: Replay, compactions: Compactions, i: number, error: 
   if (call === null) return null;
   const isCause = (step: Step, revision: number): boolean => {
     if (step.kind === "put")
-      return error === LEASE_NOT_FOUND && mayBeDead(evidence, clues.leases.get(step.lease ?? ""), i);
+      return error === LEASE_NOT_FOUND && mayBeDead(evidence, clues.leases.get(step.lease ?? ""), i, revision);
     // A stream reads at the revision that was current when it began, and fails if that is compacted meanwhile.
     const read =
       step.kind === "range" && (step.revision || (record?.type === "list" && record.request.stream && revision));
@@ -158,7 +158,7 @@ function wrongError(replay: Replay, compactions: Compactions, i: number, error: 
     return errors.some((one) => error.endsWith(one)) || steps.some((step) => isCause(step, revision));
   };
   if (failsAt(first)) return null;
-  if (error !== KEY_NOT_FOUND && comparisons(call).length === 0) return wrong;
+  if ((error === COMPACTED || error === FUTURE) && comparisons(call).length === 0) return wrong;
   const limit = isSerializable(call) ? Number.POSITIVE_INFINITY : clues.clock.revisionAfter(endNs);
   let isProven = true;
   for (let revision = first; revision <= limit; revision++) {
@@ -198,10 +198,11 @@ function failsLater(
   return extend(next);
 }
 
-/** Whether a lease may not have existed at some time during request `i`. */
-function mayBeDead(evidence: Evidence, lease: Lease | undefined, i: number): boolean {
+/** Whether a lease may not have existed at `revision`, during request `i`. */
+function mayBeDead(evidence: Evidence, lease: Lease | undefined, i: number, revision: number): boolean {
   if (lease === undefined) return false;
   const { grants, origin, endsFromNs, revocation } = lease;
   if (grants !== 1 || evidence.outcome(origin) !== "ok" || evidence.endNs(origin) >= evidence.startNs(i)) return true;
-  return Math.min(endsFromNs, revocation < 0 ? endsFromNs : evidence.startNs(revocation)) <= evidence.endNs(i);
+  if (revocation < 0) return endsFromNs <= evidence.endNs(i);
+  return evidence.startNs(revocation) <= evidence.endNs(i) && evidence.revision(revocation) <= revision;
 }

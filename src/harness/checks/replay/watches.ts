@@ -293,21 +293,11 @@ class SessionCheck {
       const change = this.#expected[at] as Change;
       if (row >= 0) passedBy = row;
       if (row >= 0 || this.#altered.has(change.modRevision)) continue;
-      const next = this.#expected[at + 1];
-      if (
-        next?.key === change.key &&
-        next.modRevision === change.modRevision &&
-        (this.#deliveredBy[at + 1 - this.#begin] as number) > 0
-      ) {
-        // A compaction at this revision keeps only the key's last change in it.
-        if (!this.#compactions.mayHaveReached(change.modRevision, evidence.events.atNs.get(passedBy)))
-          this.#wrong(
-            "IsCreate",
-            passedBy,
-            change.key,
-            "the key existed, and its delete was not delivered",
-            change.writer,
-          );
+      const isOverwritten = change.key.lastChange(change.modRevision) !== change;
+      // A compaction at this revision keeps only the key's last change in it.
+      if (isOverwritten && this.#compactions.mayHaveReached(change.modRevision, (passedBy < 0 ? Number.POSITIVE_INFINITY : evidence.events.atNs.get(passedBy)))) continue;
+      if (isOverwritten && passedBy >= 0 && evidence.events.revision.get(passedBy) === change.modRevision) {
+        this.#wrong("IsCreate", passedBy, change.key, "the key existed, and its delete was not delivered", change.writer);
         continue;
       }
       const source =

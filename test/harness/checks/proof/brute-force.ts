@@ -26,6 +26,7 @@ import {
   EMPTY_STORE,
   ERRORS,
   type Expected,
+  errorsOf,
   execute,
   grant,
   isSerializable,
@@ -115,7 +116,9 @@ function attempt(store: Store, record: RequestRecord): { after: Store; error: st
   const failure = (error: string) => ({ after: store, error, isRecorded: false });
   const run = (call: Call, isRecorded: (expected: Expected) => boolean) => {
     const { store: after, result } = execute(store, call);
-    return typeof result === "string" ? failure(result) : { after, error: null, isRecorded: isRecorded(result) };
+    if (typeof result !== "string") return { after, error: null, isRecorded: isRecorded(result) };
+    const { outcome } = record;
+    return failure(errorsOf(store, call).find((error) => outcome.kind === "failed" && outcome.reason === error) ?? result);
   };
   switch (record.type) {
     case "operation": {

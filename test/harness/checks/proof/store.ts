@@ -85,8 +85,8 @@ export function isSerializable(call: Call): boolean {
 }
 
 export function execute(store: Store, call: Call): Applied {
-  const error = errorOf(store, call);
-  if (error !== null) return { store, result: error };
+  const [error] = errorsOf(store, call);
+  if (error !== undefined) return { store, result: error };
   const transaction = new Transaction(store);
   const result = transaction.run(call);
   return { store: transaction.commit(), result };
@@ -108,24 +108,25 @@ export function revoke(store: Store, lease: string): Store | string {
   return { ...transaction.commit(), leases: store.leases.filter((other) => other !== lease) };
 }
 
-/** etcd validates the chosen branches against the state before the request, and fails it as a whole. */
-function errorOf(store: Store, call: Call): string | null {
+/**
+ * etcd validates the chosen branches against the state before the request, and fails it as a whole. Of several errors,
+ * 3.7 reports the first, and 3.4 that of a put before that of a range.
+ */
+export function errorsOf(store: Store, call: Call): string[] {
   switch (call.kind) {
     case "range":
-      if (!call.revision) return null;
-      if (call.revision > revisionOf(store)) return ERRORS.future;
-      return call.revision < store.compacted ? ERRORS.compacted : null;
-    case "put":
-      if (call.lease !== undefined && !store.leases.includes(call.lease)) return ERRORS.noLease;
-      return (call.ignoreValue || call.ignoreLease) && !kvsOf(store).some(({ key }) => key === call.key)
-        ? ERRORS.noKey
-        : null;
-    case "delete":
-      return null;
-    case "txn": {
-      const branch = succeeds(store, call) ? call.success : call.failure;
-      return branch.map((inner) => errorOf(store, inner)).find((error) => error !== null) ?? null;
+      if (!call.revision) return [];
+      if (call.revision > revisionOf(store)) return [ERRORS.future];
+      return call.revision < store.compacted ? [ERRORS.compacted] : [];
+    case "put": {
+      const lacksKey = (call.ignoreValue || call.ignoreLease) && !kvsOf(store).some(({ key }) => key === call.key);
+      const lacksLease = call.lease !== undefined && !store.leases.includes(call.lease);
+      return [...(lacksLease ? [ERRORS.noLease] : []), ...(lacksKey ? [ERRORS.noKey] : [])];
     }
+    case "delete":
+      return [];
+    case "txn":
+      return (succeeds(store, call) ? call.success : call.failure).flatMap((inner) => errorsOf(store, inner));
   }
 }
 
