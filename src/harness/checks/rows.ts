@@ -1,15 +1,20 @@
 /** Filters, groups and sorts lists of row numbers in typed arrays, without allocating an object per row. */
-import { partitionPoint } from "../../base/partition-point.ts";
 
 /** An ordered list of row numbers of a table. */
 export type Rows = Int32Array;
 
-/** The rows in [0, length) that satisfy `matches`. Calls it twice per row, to allocate exactly the right size. */
+/** The rows in [0, length) that satisfy `matches`. */
 export function rowsWhere(length: number, matches: (row: number) => boolean): Rows {
+  const rows = new Int32Array(length);
   let count = 0;
-  for (let row = 0; row < length; row++) if (matches(row)) count++;
-  const rows = new Int32Array(count);
-  for (let row = 0, at = 0; at < count; row++) if (matches(row)) rows[at++] = row;
+  for (let row = 0; row < length; row++) if (matches(row)) rows[count++] = row;
+  return count === length ? rows : rows.slice(0, count);
+}
+
+/** The rows in [first, end). */
+export function rowsFrom(first: number, end: number): Rows {
+  const rows = new Int32Array(end - first);
+  for (let at = 0; at < rows.length; at++) rows[at] = first + at;
   return rows;
 }
 
@@ -64,61 +69,44 @@ export function groupedBy(rows: Rows, numberOf: (row: number) => number): Rows[]
 
 const RUN = 32;
 
-/**
- * A stable ascending sort (a merge sort). Close to linear time and little extra memory on nearly sorted input, such as
- * histories.
- */
+/** A stable ascending sort (a merge sort). Close to linear time on nearly sorted input, such as histories. */
 export function sortedBy(rows: Rows, numberOf: (row: number) => number): Rows {
-  if (isSortedBy(rows, numberOf)) return rows;
+  const numbers = numbersOf(rows, numberOf);
+  let sortedUntil = 1;
+  while (sortedUntil < rows.length && (numbers[sortedUntil - 1] as number) <= (numbers[sortedUntil] as number)) sortedUntil++;
+  if (sortedUntil >= rows.length) return rows;
   const sorted = rows.slice();
-  for (let from = 0; from < sorted.length; from += RUN) insertInOrder(sorted, numberOf, from, from + RUN);
+  for (let from = 0; from < sorted.length; from += RUN) insertInOrder(sorted, numbers, from, from + RUN);
   for (let width = RUN; width < sorted.length; width *= 2)
     for (let from = 0; from + width < sorted.length; from += 2 * width)
-      merge(sorted, numberOf, from, from + width, Math.min(from + 2 * width, sorted.length));
+      merge(sorted, numbers, from, from + width, Math.min(from + 2 * width, sorted.length));
   return sorted;
 }
 
-function isSortedBy(rows: Rows, numberOf: (row: number) => number): boolean {
-  let last = Number.NEGATIVE_INFINITY;
-  for (let i = 0; i < rows.length; i++) {
-    const value = numberOf(rows[i] as number);
-    if (value < last) return false;
-    last = value;
-  }
-  return true;
-}
-
-function insertInOrder(rows: Rows, numberOf: (row: number) => number, from: number, to: number): void {
-  let greatest = numberOf(rows[from] as number);
+function insertInOrder(rows: Rows, numbers: Float64Array, from: number, to: number): void {
   for (let i = from + 1; i < to && i < rows.length; i++) {
     const row = rows[i] as number;
-    const value = numberOf(row);
-    if (value >= greatest) {
-      greatest = value;
-      continue;
-    }
+    const value = numbers[i] as number;
     let at = i;
-    for (; at > from && numberOf(rows[at - 1] as number) > value; at--) rows[at] = rows[at - 1] as number;
+    for (; at > from && (numbers[at - 1] as number) > value; at--) {
+      rows[at] = rows[at - 1] as number;
+      numbers[at] = numbers[at - 1] as number;
+    }
     rows[at] = row;
+    numbers[at] = value;
   }
 }
 
 /** Merges the sorted ranges [from, middle) and [middle, to), moving only the part where their values overlap. */
-function merge(rows: Rows, numberOf: (row: number) => number, from: number, middle: number, to: number): void {
-  const [first, last] = [numberOf(rows[middle] as number), numberOf(rows[middle - 1] as number)];
-  if (last <= first) return;
-  const begin = from + partitionPoint(rows.subarray(from, middle), (row) => numberOf(row) <= first);
-  const end = middle + partitionPoint(rows.subarray(middle, to), (row) => numberOf(row) < last);
-  const left = rows.slice(begin, middle);
-  let [next, right, at] = [0, middle, begin];
-  let [value, other] = [numberOf(left[0] as number), first];
-  while (next < left.length) {
-    if (right < end && other < value) {
-      rows[at++] = rows[right++] as number;
-      if (right < end) other = numberOf(rows[right] as number);
-    } else {
-      rows[at++] = left[next++] as number;
-      if (next < left.length) value = numberOf(left[next] as number);
-    }
+function merge(rows: Rows, numbers: Float64Array, from: number, middle: number, to: number): void {
+  const first = numbers[middle] as number;
+  let begin = middle;
+  while (begin > from && (numbers[begin - 1] as number) > first) begin--;
+  if (begin === middle) return;
+  const [left, values] = [rows.slice(begin, middle), numbers.slice(begin, middle)];
+  for (let next = 0, right = middle, at = begin; next < left.length; at++) {
+    const takesRight = right < to && (numbers[right] as number) < (values[next] as number);
+    numbers[at] = (takesRight ? numbers[right] : values[next]) as number;
+    rows[at] = (takesRight ? rows[right++] : left[next++]) as number;
   }
 }

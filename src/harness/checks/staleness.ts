@@ -27,7 +27,7 @@ interface Lags {
 export function staleness(records: Operations | readonly OperationRecord[]): Lags {
   const operations = Operations.of(records);
   const { startNs, revision } = operations;
-  const successful = rowsWhere(operations.length, (row) => operations.isOk(row));
+  const successful = rowsWhere(operations.hasSerializable() ? operations.length : 0, (row) => operations.isOk(row));
   const rises = risesOf(operations, successful);
   const reads = sortedBy(
     successful.filter((row) => operations.isSerializable(row)),

@@ -122,11 +122,11 @@ export class Candidates {
 
   #requests(gaps: Gaps): Candidate[] {
     const evidence = this.#evidence;
-    const { store } = evidence;
+    const { store, operations } = evidence;
     const seen = new Set([...gaps.pins.values()].flat().map(({ key, value }) => valueName(key, value)));
     const unknown: number[] = [];
     for (let i = 0; i < evidence.length; i++)
-      if (evidence.outcome(i) === "unknown" && (i >= evidence.operations.length || !evidence.operations.isGet(i)))
+      if (i < operations.length ? operations.isUnknown(i) && !operations.isGet(i) : evidence.outcome(i) === "unknown")
         unknown.push(i);
     const classes = new Map<string, Candidate>();
     for (const writer of unknown.sort((a, b) => evidence.startNs(a) - evidence.startNs(b))) {

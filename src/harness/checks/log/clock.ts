@@ -1,6 +1,6 @@
 /** Relates revisions to real time: when each revision was first known to exist. */
 import { partitionPoint } from "../../../base/partition-point.ts";
-import { numbersOf, type Rows, rowsWhere, sortedBy } from "../rows.ts";
+import { numbersOf, type Rows, rowsFrom, rowsWhere, sortedBy } from "../rows.ts";
 import type { Evidence } from "./evidence.ts";
 
 /** The responses and events that raised the highest known revision, in order of time and therefore of revision. */
@@ -22,13 +22,13 @@ export class RevisionClock {
     const { operations, length, events } = evidence;
     // Each table is nearly in order, so it is cheaper to reduce them separately than to sort them together.
     const bounds = [0, operations.length, length, length + events.length];
-    const rises = [0, 1, 2].flatMap((table) => {
-      const [first, end] = bounds.slice(table) as [number, number];
-      const rows = new Int32Array(end - first);
-      for (let at = 0; at < rows.length; at++) rows[at] = first + at;
-      return this.#rises(rows);
-    });
-    this.#witnesses = Int32Array.from(this.#rises(Int32Array.from(rises)));
+    const tables = [0, 1, 2].map((table) => this.#rises(rowsFrom(bounds[table] as number, bounds[table + 1] as number)));
+    const all = new Int32Array(tables.reduce((sum, rises) => sum + rises.length, 0));
+    tables.reduce((at, rises) => {
+      all.set(rises, at);
+      return at + rises.length;
+    }, 0);
+    this.#witnesses = tables.find((rises) => rises.length === all.length) ?? this.#rises(all);
     this.#timesNs = numbersOf(this.#witnesses, (i) => evidence.endNs(i));
     this.#revisions = numbersOf(this.#witnesses, (i) => evidence.revision(i));
     const seen = [this.#revisions.at(-1), evidence.writeRevisions.at(-1)];
@@ -83,19 +83,23 @@ export class RevisionClock {
   }
 
   /** A premature response is left out: its revision would make every later, correct response look stale. */
-  #rises(indexes: Rows): number[] {
+  #rises(indexes: Rows): Rows {
     const evidence = this.#evidence;
+    const sorted = sortedBy(indexes, (i) => evidence.endNs(i));
     let highest = evidence.initialRevision;
-    const rises: number[] = [];
-    for (const i of sortedBy(indexes, (each) => evidence.endNs(each))) {
+    let kept = 0;
+    for (let at = 0; at < sorted.length; at++) {
+      const i = sorted[at] as number;
       const revision = evidence.revision(i);
       if (revision <= highest) continue;
-      const at = evidence.writesThrough(revision) - 1;
-      const write = evidence.writes[evidence.writes[at] === i ? at - 1 : at];
-      if (write !== undefined && evidence.startNs(write) > evidence.endNs(i)) this.premature.set(i, write);
-      else highest = revision;
-      if (highest === revision) rises.push(i);
+      const earlier = evidence.writesThrough(evidence.writerOf(revision) === i ? revision - 1 : revision);
+      const write = earlier === 0 ? -1 : (evidence.writes[earlier - 1] as number);
+      if (write >= 0 && evidence.startNs(write) > evidence.endNs(i)) this.premature.set(i, write);
+      else {
+        highest = revision;
+        sorted[kept++] = i;
+      }
     }
-    return rises;
+    return sorted.slice(0, kept);
   }
 }

@@ -94,9 +94,10 @@ export class Clues {
           ? unionOf(fact, last)
           : unionOf(last, fact);
       own[own.length - (union === null ? 0 : 1)] = union ?? fact;
-      const creation = lastCreation.get(fact.key) === fact.createRevision ? null : creationOf(fact);
+      const creation = fact.kind !== "put" || lastCreation.get(fact.key) === fact.createRevision ? null : creationOf(fact);
       if (creation === null) return;
-      own.splice(-1, 0, creation);
+      own.push(own[own.length - 1] as Fact);
+      own[own.length - 2] = creation;
       lastCreation.set(fact.key, fact.createRevision);
     });
     for (const fact of compared) facts.get(fact.key)?.push(fact);

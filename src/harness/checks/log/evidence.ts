@@ -22,7 +22,10 @@ export interface Entry {
   readonly role: Role;
 }
 
-export type Role = "write" | "read" | "witness";
+export type Role = "witness" | "read" | "write";
+
+const ROLES: readonly Role[] = ["witness", "read", "write"];
+const [READ, WRITE] = [1, 2];
 
 /**
  * The requests of a history, each with an index: first the rows of `operations`, then `entries`. Watch event `row` has
@@ -44,7 +47,11 @@ export class Evidence {
   readonly writeRevisions: Float64Array;
   /** Acknowledged writes whose revision an earlier write has too. */
   readonly duplicates: number[] = [];
-  readonly #keys: Key[] = [];
+  /** The number of requests. */
+  readonly length: number;
+  readonly #roles: Uint8Array;
+  readonly #revisions: Float64Array;
+  readonly #keys: (Key | null)[] = [];
   /** `writesThrough` for the revisions from the initial one on, as far as they are mostly the history's. */
   readonly #writesThrough: Int32Array;
 
@@ -57,17 +64,29 @@ export class Evidence {
     this.isExclusive = header.exclusive ?? true;
     this.entries = entriesOf(history);
     this.sessions = sessionsOf(watchEvents, history.watchers);
-    for (let row = 0; row < operations.length; row++) this.keyOf(operations.key.get(row));
+    this.length = operations.length + this.entries.length;
+    this.#roles = new Uint8Array(this.length);
+    this.#revisions = new Float64Array(this.length);
+    for (let row = 0; row < operations.length; row++) {
+      this.keyOf(operations.key.get(row));
+      if (!operations.isOk(row)) continue;
+      this.#revisions[row] = operations.revision.get(row);
+      if (!operations.isSerializable(row)) this.#roles[row] = operations.changesStore(row) ? WRITE : READ;
+    }
+    for (const [at, { role, revision }] of this.entries.entries()) {
+      this.#roles[operations.length + at] = ROLES.indexOf(role);
+      this.#revisions[operations.length + at] = revision;
+    }
     for (let row = 0; row < watchEvents.length; row++) this.keyOf(watchEvents.key.get(row));
     for (const { call } of this.entries)
       for (const step of call === null ? [] : steps(call)) if (step.kind === "put") this.store.key(step.key);
     const all = rowsWhere(this.length, (i) => this.role(i) === "write" && this.revision(i) > header.initialRevision);
-    const byStart = sortedBy(all, (i) => this.startNs(i));
-    this.writes = sortedBy(byStart, (i) => this.revision(i)).filter((i, at, sorted) => {
-      const isFirst = at === 0 || this.revision(sorted[at - 1] as number) !== this.revision(i);
-      if (!isFirst) this.duplicates.push(i);
-      return isFirst;
-    });
+    const sorted = sortedBy(sortedBy(all, (i) => this.startNs(i)), (i) => this.revision(i));
+    let kept = 0;
+    for (const i of sorted)
+      if (kept > 0 && this.revision(sorted[kept - 1] as number) === this.revision(i)) this.duplicates.push(i);
+      else sorted[kept++] = i;
+    this.writes = sorted.subarray(0, kept);
     this.writeRevisions = numbersOf(this.writes, (i) => this.revision(i));
     this.#writesThrough = new Int32Array(2 * this.writes.length + 1024);
     for (let at = 1, count = 0; at < this.#writesThrough.length; at++) {
@@ -76,24 +95,20 @@ export class Evidence {
     }
   }
 
-  /** The number of requests. */
-  get length(): number {
-    return this.operations.length + this.entries.length;
-  }
-
   eventIndex(row: number): number {
     return this.length + row;
   }
 
   /** Undefined for an operation or an event. */
   entry(i: number): Entry | undefined {
-    return i < this.operations.length ? undefined : this.entries[i - this.operations.length];
+    return i < this.operations.length || i >= this.length ? undefined : this.entries[i - this.operations.length];
   }
 
   startNs(i: number): number {
-    const record = this.entry(i)?.record;
-    if (record !== undefined) return record.type === "watcher" ? record.atNs : record.startNs;
-    return i < this.operations.length ? this.operations.startNs.get(i) : this.events.atNs.get(i - this.length);
+    if (i < this.operations.length) return this.operations.startNs.get(i);
+    if (i >= this.length) return this.events.atNs.get(i - this.length);
+    const { record } = this.entry(i) as Entry;
+    return record.type === "watcher" ? record.atNs : record.startNs;
   }
 
   endNs(i: number): number {
@@ -110,15 +125,11 @@ export class Evidence {
 
   /** The revision of the response or event; 0 if there is none. */
   revision(i: number): number {
-    if (i < this.operations.length) return this.operations.isOk(i) ? this.operations.revision.get(i) : 0;
-    return this.entry(i)?.revision ?? this.events.revision.get(i - this.length);
+    return i < this.length ? (this.#revisions[i] as number) : this.events.revision.get(i - this.length);
   }
 
   role(i: number): Role {
-    const { operations } = this;
-    if (i >= operations.length) return this.entry(i)?.role ?? "witness";
-    if (!operations.isOk(i) || operations.isSerializable(i)) return "witness";
-    return operations.changesStore(i) ? "write" : "read";
+    return i < this.length ? (ROLES[this.#roles[i] as number] as Role) : "witness";
   }
 
   outcome(i: number): "ok" | "failed" | "unknown" {
@@ -135,6 +146,7 @@ export class Evidence {
 
   /** The key that a code of the columns stands for. */
   keyOf(code: number): Key {
+    while (this.#keys.length <= code) this.#keys.push(null);
     this.#keys[code] ??= this.store.key(this.operations.texts.keys.text(code));
     return this.#keys[code] as Key;
   }

@@ -34,7 +34,7 @@ export class Gaps {
         this.#pin(fact);
         if (source >= evidence.length && modRevision === evidence.revision(source))
           this.#delivered.add(changeName(modRevision, fact.key, fact.kind === "delete"));
-      });
+      }, this.#isGap);
     this.addPins([]);
     // If events were dropped from the history, a watch without an event proves nothing.
     for (const { selects, first, last } of evidence.history.header.watchEventsLost > 0 ? [] : evidence.sessions) {

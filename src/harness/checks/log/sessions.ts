@@ -1,7 +1,7 @@
 /** Splits each watcher's events and lifecycle records into sessions. */
 import type { WatchEvents } from "../../history/watch-events.ts";
 import type { WatcherRecord, WatchSelection } from "../../model/history.ts";
-import { groupedBy, type Rows, rowsWhere, sortedBy } from "../rows.ts";
+import { groupedBy, type Rows, rowsFrom, sortedBy } from "../rows.ts";
 
 /** One watch from its start revision on. Reopening a watcher begins a new session. */
 export interface Session {
@@ -34,7 +34,7 @@ export function sessionsOf(events: WatchEvents, watchers: readonly WatcherRecord
     if (own === undefined) records.set(record.watcher, [record]);
     else own.push(record);
   }
-  const all = rowsWhere(events.length, () => true);
+  const all = rowsFrom(0, events.length);
   const rows = new Map(
     groupedBy(all, (row) => events.watcher.get(row)).map((own) => [events.watcher.get(own[0] as number), own]),
   );

@@ -43,54 +43,55 @@ export class Timeline {
   readonly #putsBefore: number[] = [];
   readonly #nextAnchor: number[] = [];
   readonly #limits: TimelineLimits;
+  /** While the facts are added: the state and revision of the last anchor, and the puts up to it and in all. */
+  #state: KeyState | null;
+  #since: number;
+  #anchoredPuts = 0;
+  #puts = 0;
+  /** The unobserved puts and deletes so far. */
+  readonly #needed = [0, 0];
 
   /** `facts` lists those of requests before those of events, and is reordered. */
   constructor(key: Key, facts: Fact[], evidence: Evidence, limits: TimelineLimits) {
     this.key = key;
     this.#limits = limits;
+    this.#state = key.current;
+    this.#since = evidence.initialRevision;
     facts.sort((a, b) => a.modRevision - b.modRevision);
-    const used = [0, 0];
-    // The state at the last anchor, its revision, and the number of puts up to it and up to the current fact.
-    let state: KeyState | null = key.current;
-    let [since, anchoredPuts, puts] = [evidence.initialRevision, 0, 0];
     for (let begin = 0, end = 1; end <= facts.length; end++) {
       if (end < facts.length && facts[end]?.modRevision === facts[begin]?.modRevision) continue;
       const only = end - begin === 1 && isPlain(facts[begin] as Fact, evidence);
       const fact = only ? (facts[begin] as Fact) : this.#merge(facts.slice(begin, end), evidence);
       begin = end;
       if (fact === null || !this.#follows(fact)) continue;
-      if (isAnchor(fact)) {
-        const need = this.#need(state, since, puts - anchoredPuts, this.facts.length, fact);
-        const total = (used[+need.isDelete] as number) + need.count;
-        if (
-          need.count > 0 &&
-          (need.count > limits.room(need.from, need.to) || total > limits.supply(need.isDelete, need.to))
-        ) {
-          this.#refuted.push([fact.modRevision, fact.until]);
-          if (fact.kind !== "put") continue;
-          // The put itself happened, whatever its version.
-          this.#push({ ...fact, version: UNKNOWN, createRevision: UNKNOWN }, puts++);
-          continue;
-        }
-        used[+need.isDelete] = total;
-        if (need.count > 0) this.needs.push({ ...need, anchor: fact });
-        // A put that is known only by its revision takes one of the unobserved writes too.
-        if (fact.kind !== "absent" && fact.value === UNKNOWN && evidence.isGap(fact.modRevision))
-          this.needs.push({
-            count: 1,
-            isDelete: fact.kind !== "put",
-            isExact: true,
-            from: fact.modRevision,
-            to: fact.modRevision,
-            anchor: fact,
-          });
-        state = fact.kind === "put" ? fact : null;
-        [since, anchoredPuts] = [fact.modRevision, puts + (state === null ? 0 : 1)];
-        while (this.#nextAnchor.length <= this.facts.length) this.#nextAnchor.push(this.facts.length);
-      }
-      this.#push(fact, puts);
-      if (fact.kind === "put") puts++;
+      if (!isAnchor(fact) || this.#reaches(fact, evidence)) this.#push(fact);
+      // The put itself happened, whatever its version.
+      else if (fact.kind === "put") this.#push({ ...fact, version: UNKNOWN, createRevision: UNKNOWN });
     }
+  }
+
+  /** Whether unobserved writes can lead from the last anchor to the next. If so, it records them as needs. */
+  #reaches(anchor: Fact, evidence: Evidence): boolean {
+    const { kind, modRevision } = anchor;
+    const need = this.#need(this.#state, this.#since, this.#puts - this.#anchoredPuts, this.facts.length, anchor);
+    if (need.count > 0) {
+      const { count, isDelete, from, to } = need;
+      const total = (this.#needed[isDelete ? 1 : 0] as number) + count;
+      if (count > this.#limits.room(from, to) || total > this.#limits.supply(isDelete, to)) {
+        this.#refuted.push([modRevision, anchor.until]);
+        return false;
+      }
+      this.#needed[isDelete ? 1 : 0] = total;
+      this.needs.push({ ...need, anchor });
+    }
+    // A write that is known only by its revision takes one of the unobserved writes too.
+    if (kind !== "absent" && anchor.value === UNKNOWN && evidence.isGap(modRevision))
+      this.needs.push({ count: 1, isDelete: kind !== "put", isExact: true, from: modRevision, to: modRevision, anchor });
+    this.#state = kind === "put" ? anchor : null;
+    this.#since = modRevision;
+    this.#anchoredPuts = this.#puts + (kind === "put" ? 1 : 0);
+    while (this.#nextAnchor.length <= this.facts.length) this.#nextAnchor.push(this.facts.length);
+    return true;
   }
 
   /** What the key needs if it is in `state` at `revision`. */
@@ -150,9 +151,10 @@ export class Timeline {
     return partitionPoint(this.facts, ({ modRevision }) => modRevision <= revision);
   }
 
-  #push(fact: Fact, putsBefore: number): void {
+  #push(fact: Fact): void {
     this.facts.push(fact);
-    this.#putsBefore.push(putsBefore);
+    this.#putsBefore.push(this.#puts);
+    if (fact.kind === "put") this.#puts++;
   }
 
   /** The need between `state` at `revision` and `anchor`, whose position is `at`, with `puts` known puts in between. */
@@ -199,7 +201,7 @@ export class Timeline {
 
   /** Resolves a conflict with the previous fact, which says that the key had not changed yet. */
   #follows(fact: Fact): boolean {
-    const previous = this.facts.at(-1);
+    const previous = this.facts.length === 0 ? undefined : this.facts[this.facts.length - 1];
     if (previous === undefined || previous.until < fact.modRevision) return true;
     this.#refuted.push([fact.modRevision, previous.until]);
     if (fact.kind !== "absent") this.facts[this.facts.length - 1] = { ...previous, until: fact.modRevision - 1 };

@@ -90,7 +90,7 @@ export function checkErrors(replay: Replay, compactions: Compactions): void {
   const { operations } = evidence;
   for (let i = 0; i < evidence.length; i++) {
     const record = evidence.entry(i)?.record;
-    if (record === undefined ? operations.outcome(i) !== "failed" : record.type === "watcher") continue;
+    if (record === undefined ? operations.isOk(i) || operations.isUnknown(i) : record.type === "watcher") continue;
     const outcome =
       record !== undefined && "outcome" in record ? record.outcome : { kind: "failed", reason: operations.reason(i) };
     const error = outcome.kind === "failed" ? ERRORS.find((text) => outcome.reason.endsWith(text)) : undefined;
