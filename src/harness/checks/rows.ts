@@ -73,7 +73,8 @@ const RUN = 32;
 export function sortedBy(rows: Rows, numberOf: (row: number) => number): Rows {
   const numbers = numbersOf(rows, numberOf);
   let sortedUntil = 1;
-  while (sortedUntil < rows.length && (numbers[sortedUntil - 1] as number) <= (numbers[sortedUntil] as number)) sortedUntil++;
+  while (sortedUntil < rows.length && (numbers[sortedUntil - 1] as number) <= (numbers[sortedUntil] as number))
+    sortedUntil++;
   if (sortedUntil >= rows.length) return rows;
   const sorted = rows.slice();
   for (let from = 0; from < sorted.length; from += RUN) insertInOrder(sorted, numbers, from, from + RUN);

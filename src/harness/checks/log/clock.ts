@@ -22,7 +22,9 @@ export class RevisionClock {
     const { operations, length, events } = evidence;
     // Each table is nearly in order, so it is cheaper to reduce them separately than to sort them together.
     const bounds = [0, operations.length, length, length + events.length];
-    const tables = [0, 1, 2].map((table) => this.#rises(rowsFrom(bounds[table] as number, bounds[table + 1] as number)));
+    const tables = [0, 1, 2].map((table) =>
+      this.#rises(rowsFrom(bounds[table] as number, bounds[table + 1] as number)),
+    );
     const all = new Int32Array(tables.reduce((sum, rises) => sum + rises.length, 0));
     tables.reduce((at, rises) => {
       all.set(rises, at);

@@ -94,7 +94,8 @@ export class Clues {
           ? unionOf(fact, last)
           : unionOf(last, fact);
       own[own.length - (union === null ? 0 : 1)] = union ?? fact;
-      const creation = fact.kind !== "put" || lastCreation.get(fact.key) === fact.createRevision ? null : creationOf(fact);
+      const creation =
+        fact.kind !== "put" || lastCreation.get(fact.key) === fact.createRevision ? null : creationOf(fact);
       if (creation === null) return;
       own.push(own[own.length - 1] as Fact);
       own[own.length - 2] = creation;

@@ -81,7 +81,10 @@ export class Evidence {
     for (const { call } of this.entries)
       for (const step of call === null ? [] : steps(call)) if (step.kind === "put") this.store.key(step.key);
     const all = rowsWhere(this.length, (i) => this.role(i) === "write" && this.revision(i) > header.initialRevision);
-    const sorted = sortedBy(sortedBy(all, (i) => this.startNs(i)), (i) => this.revision(i));
+    const sorted = sortedBy(
+      sortedBy(all, (i) => this.startNs(i)),
+      (i) => this.revision(i),
+    );
     let kept = 0;
     for (const i of sorted)
       if (kept > 0 && this.revision(sorted[kept - 1] as number) === this.revision(i)) this.duplicates.push(i);

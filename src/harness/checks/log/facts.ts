@@ -24,12 +24,21 @@ const NOTHING: KeyState = { value: UNKNOWN, createRevision: UNKNOWN, modRevision
  * Calls `visit` with every fact: first those of requests, then those of watch events. With
  * `revisions`, it may leave out the facts that mention no such revision.
  */
-export function forEachFact(evidence: Evidence, visit: (fact: Fact) => void, revisions?: (revision: number) => boolean): void {
+export function forEachFact(
+  evidence: Evidence,
+  visit: (fact: Fact) => void,
+  revisions?: (revision: number) => boolean,
+): void {
   const { operations, events } = evidence;
   const reader = new FactReader(evidence, visit);
-  const mentions = (mod: number, create: number = mod): boolean => revisions === undefined || revisions(mod) || revisions(create);
+  const mentions = (mod: number, create: number = mod): boolean =>
+    revisions === undefined || revisions(mod) || revisions(create);
   for (let row = 0; row < operations.length; row++)
-    if (operations.hasValue(row) ? mentions(operations.modRevision.get(row), operations.createRevision.get(row)) : mentions(operations.condition(row)?.equals ?? 0))
+    if (
+      operations.hasValue(row)
+        ? mentions(operations.modRevision.get(row), operations.createRevision.get(row))
+        : mentions(operations.condition(row)?.equals ?? 0)
+    )
       reader.operation(row);
   for (const [at, { call, result }] of evidence.entries.entries())
     if (call !== null && result !== null) reader.call(evidence.operations.length + at, call, result);

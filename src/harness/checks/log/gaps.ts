@@ -27,14 +27,18 @@ export class Gaps {
   constructor(evidence: Evidence, lastRevision: number) {
     this.#isGap = (revision) => revision <= lastRevision && evidence.isGap(revision);
     if (evidence.gapsBetween(evidence.initialRevision, lastRevision) > 0)
-      forEachFact(evidence, (fact) => {
-        const { modRevision, createRevision, source } = fact;
-        if (this.#isGap(createRevision)) this.#pin(creationOf(fact));
-        if (!this.#isGap(modRevision)) return;
-        this.#pin(fact);
-        if (source >= evidence.length && modRevision === evidence.revision(source))
-          this.#delivered.add(changeName(modRevision, fact.key, fact.kind === "delete"));
-      }, this.#isGap);
+      forEachFact(
+        evidence,
+        (fact) => {
+          const { modRevision, createRevision, source } = fact;
+          if (this.#isGap(createRevision)) this.#pin(creationOf(fact));
+          if (!this.#isGap(modRevision)) return;
+          this.#pin(fact);
+          if (source >= evidence.length && modRevision === evidence.revision(source))
+            this.#delivered.add(changeName(modRevision, fact.key, fact.kind === "delete"));
+        },
+        this.#isGap,
+      );
     this.addPins([]);
     // If events were dropped from the history, a watch without an event proves nothing.
     for (const { selects, first, last } of evidence.history.header.watchEventsLost > 0 ? [] : evidence.sessions) {

@@ -86,7 +86,14 @@ export class Timeline {
     }
     // A write that is known only by its revision takes one of the unobserved writes too.
     if (kind !== "absent" && anchor.value === UNKNOWN && evidence.isGap(modRevision))
-      this.needs.push({ count: 1, isDelete: kind !== "put", isExact: true, from: modRevision, to: modRevision, anchor });
+      this.needs.push({
+        count: 1,
+        isDelete: kind !== "put",
+        isExact: true,
+        from: modRevision,
+        to: modRevision,
+        anchor,
+      });
     this.#state = kind === "put" ? anchor : null;
     this.#since = modRevision;
     this.#anchoredPuts = this.#puts + (kind === "put" ? 1 : 0);

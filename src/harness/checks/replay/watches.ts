@@ -295,9 +295,22 @@ class SessionCheck {
       if (row >= 0 || this.#altered.has(change.modRevision)) continue;
       const isOverwritten = change.key.lastChange(change.modRevision) !== change;
       // A compaction at this revision keeps only the key's last change in it.
-      if (isOverwritten && this.#compactions.mayHaveReached(change.modRevision, (passedBy < 0 ? Number.POSITIVE_INFINITY : evidence.events.atNs.get(passedBy)))) continue;
+      if (
+        isOverwritten &&
+        this.#compactions.mayHaveReached(
+          change.modRevision,
+          passedBy < 0 ? Number.POSITIVE_INFINITY : evidence.events.atNs.get(passedBy),
+        )
+      )
+        continue;
       if (isOverwritten && passedBy >= 0 && evidence.events.revision.get(passedBy) === change.modRevision) {
-        this.#wrong("IsCreate", passedBy, change.key, "the key existed, and its delete was not delivered", change.writer);
+        this.#wrong(
+          "IsCreate",
+          passedBy,
+          change.key,
+          "the key existed, and its delete was not delivered",
+          change.writer,
+        );
         continue;
       }
       const source =

@@ -118,7 +118,9 @@ function attempt(store: Store, record: RequestRecord): { after: Store; error: st
     const { store: after, result } = execute(store, call);
     if (typeof result !== "string") return { after, error: null, isRecorded: isRecorded(result) };
     const { outcome } = record;
-    return failure(errorsOf(store, call).find((error) => outcome.kind === "failed" && outcome.reason === error) ?? result);
+    return failure(
+      errorsOf(store, call).find((error) => outcome.kind === "failed" && outcome.reason === error) ?? result,
+    );
   };
   switch (record.type) {
     case "operation": {
