@@ -27,7 +27,7 @@ export function addReport(program: Command): void {
         await print(await writeReport(folder));
       } else {
         const { writePair } = await import("../harness/report/pair/write.ts");
-        await print(await writePair(folder, second));
+        await print(writePair(folder, second));
       }
     });
 }

@@ -3,8 +3,6 @@ import { embeddedJson, type Html, html, raw } from "./html.ts";
 import type { RenderedChart } from "./render.ts";
 import type { PageScripts } from "./scripts.ts";
 
-export const CHARTS_HINT: Html = html`<p class="hint">Hover over a chart for its values. Drag to pan, Shift+scroll to zoom, double-click to reset.</p>`;
-
 export function chartFigure({ chart, svg }: RenderedChart): Html {
   return html`<figure id="${chart.id}"><h3>${chart.title}</h3><figcaption>${chart.caption}</figcaption>
 <div class="chart" data-chart="${chart.id}">${raw(svg)}</div></figure>

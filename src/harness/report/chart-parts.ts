@@ -1,4 +1,4 @@
-/** Vega-Lite fragments and data helpers that the charts of the run report and the pair report share. */
+/** Data helpers that the charts of several reports share. */
 import type { TopLevelSpec } from "vega-lite";
 import type { RunEvent } from "../model/events.ts";
 import { OPERATIONS } from "../model/operations.ts";
@@ -17,38 +17,6 @@ export interface FaultSpan {
   readonly fault: string;
   readonly start: number;
   readonly end: number;
-}
-
-/** Pan by dragging and zoom by Shift+scroll; plain scrolling is left to the page. Needs scripts. */
-export const ZOOM: readonly object[] = [
-  { name: "zoom", select: { type: "interval", encodings: ["x"], zoom: "wheel![event.shiftKey]" }, bind: "scales" },
-];
-
-/** Invisible points that serve as hover targets for tooltips. */
-export const HOVER_TARGETS: object = { type: "point", filled: true, size: 40, opacity: 0, clip: true };
-
-/** Dash encoding for points with a `quantile` field: p99 is solid, p50 dashed. */
-export const QUANTILE: object = {
-  field: "quantile",
-  type: "nominal",
-  scale: {
-    domain: ["p99", "p50"],
-    range: [
-      [1, 0],
-      [4, 3],
-    ],
-  },
-};
-
-/** A logarithmic axis for the `ms` field, with a default domain if there are no points. */
-export function latencyAxis(points: readonly object[]): object {
-  return {
-    field: "ms",
-    type: "quantitative",
-    title: "latency (ms)",
-    scale: { type: "log", ...(points.length > 0 ? {} : { domain: [0.1, 1000] }) },
-    axis: { tickCount: 5, format: "~g" },
-  };
 }
 
 /** Each fault from injection to heal, or to `endNs` if it never healed. */

@@ -25,7 +25,7 @@ interface Run {
 }
 
 /** One line of a chart, and where to find its requests in a bucket. */
-interface Source extends Key {
+export interface Source extends Key {
   readonly summaryIn: (bucket: TimeBucket) => BucketSummary | undefined;
 }
 
@@ -146,7 +146,7 @@ function inLoop(buckets: readonly TimeBucket[], loop: TimeBucket["loop"]): reado
 }
 
 /** A point in the middle of each bucket, and a break between phases. */
-function seriesOf(
+export function seriesOf(
   buckets: readonly TimeBucket[],
   sources: readonly Source[],
   measure: (summary: BucketSummary, seconds: number) => number | null,
@@ -255,7 +255,7 @@ function missedLimits({ plan, events, samples, verdict }: Run, measure: string):
 }
 
 /** The timeline of a run of an earlier release, which stored neither members, nor reasons, nor a heat map. */
-function releasedTimeline({ plan, events, samples }: Run): Timeline {
+export function releasedTimeline({ plan, events, samples }: Run): Timeline {
   const loop = samples.windows.length > 0 ? "open" : "closed";
   const phases = timedPhases(plan.phases, events, samples.durationNs);
   // A bucket that is partly outside its phase would look like a dip.

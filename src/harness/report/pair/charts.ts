@@ -1,170 +1,105 @@
 /** The charts of the pair report, each with both runs on shared axes. */
-import type { TopLevelSpec } from "vega-lite";
 import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../../model/operations.ts";
-import type { SeriesPoint } from "../../model/samples.ts";
-import {
-  type Chart,
-  completeBuckets,
-  faultSpans,
-  HOVER_TARGETS,
-  latencyAxis,
-  QUANTILE,
-  slowerThan,
-  ZOOM,
-} from "../chart-parts.ts";
-import { distributionChart } from "../distributions.ts";
+import type { BucketSummary, TimeBucket } from "../../model/samples.ts";
+import { slowerThan } from "../chart-parts.ts";
+import { type Html, html } from "../html.ts";
+import { plotGroup } from "../plot/figure.ts";
+import type { Axis, Key, Plot, Series } from "../plot/model.ts";
+import { seriesOf } from "../request-plots.ts";
+import { faultBands } from "../time-axis.ts";
 import type { Pair, PairedRun } from "./runs.ts";
 
-const WIDTH = 400;
-const HEIGHT = 180;
-
-/** For each operation class: latency and throughput over time, and the latency distribution. */
-export function pairCharts(pair: Pair): readonly Chart[] {
-  const runs = pair.filter(({ samples }) => samples.windows.length > 0).map(aligned);
-  return OPERATION_CLASSES.filter((name) =>
-    runs.some(({ points }) => points.some((point) => point.class === name)),
-  ).flatMap((name) => [latency(name, runs), throughput(name, runs), ...distribution(name, runs)]);
-}
-
-/** A run with times relative to the start of its measured load, so that the phases of both runs line up. */
-interface AlignedRun {
-  readonly run: string;
-  readonly points: readonly (SeriesPoint & { readonly at: number })[];
-  readonly faults: readonly { readonly fault: string; readonly start: number; readonly end: number }[];
-  readonly seconds: number;
-  readonly perSecond: number;
-  readonly samples: PairedRun["samples"];
-}
-
-function aligned({ letter, samples, events }: PairedRun): AlignedRun {
-  const startNs = samples.windows[0]?.startNs ?? 0;
-  const endNs = samples.windows.at(-1)?.endNs ?? 0;
-  return {
-    run: letter,
-    points: completeBuckets(samples).map((point) => ({ ...point, at: (point.atNs - startNs) / 1e9 })),
-    faults: faultSpans(events, endNs).map(({ fault, start, end }) => ({
-      fault,
-      start: start - startNs / 1e9,
-      end: end - startNs / 1e9,
-    })),
-    seconds: (endNs - startNs) / 1e9,
-    perSecond: 1e9 / samples.bucketNs,
-    samples,
-  };
-}
-
-const RUN = { field: "run", type: "nominal", scale: { domain: ["A", "B"], range: ["var(--run-a)", "var(--run-b)"] } };
-const LEGEND = { title: null, orient: "top", symbolType: "stroke", symbolOpacity: 1 };
-const TOOLTIP = [{ field: "run" }, { field: "at", title: "time (s)", format: ".2f" }];
-const LINE = { type: "line", strokeWidth: 1.6, clip: true };
-
-function overTime(
-  runs: readonly AlignedRun[],
-  y: object,
-  values: readonly object[],
-  encoding: object,
-  tooltip: readonly object[],
-): TopLevelSpec {
-  const time = (field: string): object => ({
-    field,
-    type: "quantitative",
-    title: "seconds of measured load",
-    scale: { domain: [0, Math.max(...runs.map(({ seconds }) => seconds))], nice: false },
-    axis: { tickCount: 6 },
-  });
-  const spec = {
-    width: WIDTH,
-    height: HEIGHT,
-    layer: [
-      {
-        data: { values: runs.flatMap(({ run, faults }) => faults.map((fault) => ({ run, ...fault }))) },
-        mark: { type: "rect", opacity: 0.1, clip: true },
-        encoding: {
-          x: time("start"),
-          x2: { field: "end" },
-          color: { ...RUN, legend: LEGEND },
-          tooltip: [{ field: "run" }, { field: "fault" }],
-        },
-      },
-      {
-        data: { values },
-        encoding: { x: time("at"), y, color: { ...RUN, legend: LEGEND } },
-        layer: [
-          { params: ZOOM, mark: LINE, encoding: { ...encoding, tooltip } },
-          { mark: HOVER_TARGETS, encoding: { tooltip } },
-        ],
-      },
-    ],
-  };
-  // Vega-Lite's types cannot check a specification that is assembled from parts.
-  return spec as unknown as TopLevelSpec;
-}
-
-function pointsOf(name: OperationClass, { points }: AlignedRun): AlignedRun["points"] {
-  return points.filter((point) => point.class === name);
-}
-
-function latency(name: OperationClass, runs: readonly AlignedRun[]): Chart {
-  const values = runs.flatMap((run) =>
-    pointsOf(name, run).flatMap(({ at, p50Ns, p99Ns }) =>
-      Object.entries({ p50: p50Ns, p99: p99Ns }).flatMap(([quantile, ns]) =>
-        ns === null ? [] : [{ run: run.run, at, quantile, ms: ns / 1e6 }],
-      ),
-    ),
-  );
-  return {
-    id: `latency-${name}`,
-    title: `${OPERATIONS[name].label}: latency`,
-    caption: "Measured from each request's scheduled start. Shaded bands are faults.",
-    spec: overTime(runs, latencyAxis(values), values, { strokeDash: { ...QUANTILE, legend: LEGEND } }, [
-      ...TOOLTIP,
-      { field: "quantile" },
-      { field: "ms", title: "ms", format: ",.2f" },
-    ]),
-  };
-}
-
-function throughput(name: OperationClass, runs: readonly AlignedRun[]): Chart {
-  const values = runs.flatMap((run) =>
-    pointsOf(name, run).map(({ at, ok }) => ({ run: run.run, at, rate: ok * run.perSecond })),
-  );
-  // Vega draws no labels on an axis from 0 to 0.
-  const scale = values.some(({ rate }) => rate > 0) ? {} : { scale: { domain: [0, 1] } };
-  const y = {
-    field: "rate",
-    type: "quantitative",
-    title: "successful requests/s",
-    axis: { format: ",.0f", tickCount: 5 },
-    ...scale,
-  };
-  return {
-    id: `throughput-${name}`,
-    title: `${OPERATIONS[name].label}: throughput`,
-    caption: "Successful requests per second.",
-    spec: overTime(runs, y, values, {}, [...TOOLTIP, { field: "rate", title: "ok/s", format: ",.0f" }]),
-  };
+function keyOf({ letter }: PairedRun): Key {
+  return { label: letter, colour: `var(--run-${letter.toLowerCase()})` };
 }
 
 /**
- * The latency distribution chart of one class. It covers only the time before the faults, since later latencies depend
- * on when the faults hit.
+ * Each operation class's latency and throughput in the open loop, or in the closed loop if neither run has an open one.
+ * Null if neither run measured anything.
  */
-function distribution(name: OperationClass, runs: readonly AlignedRun[]): readonly Chart[] {
-  const values = runs.flatMap(({ run, samples }) =>
-    samples.distributions
-      .filter((one) => one.window === "before" && one.class === name)
-      .flatMap((one) => slowerThan(one).map((point) => ({ run, ...point }))),
-  );
-  if (values.length === 0) return [];
+export function timeCharts(pair: Pair): Html | null {
+  const loop = pair.some(({ timeline }) => timeline.buckets.some((one) => one.loop === "open")) ? "open" : "closed";
+  // Times are relative to the start of each run's load, so that the phases of both line up.
+  const runs = pair.map((run) => {
+    const own = run.timeline.buckets.filter((bucket) => bucket.loop === loop);
+    const originNs = own[0]?.startNs ?? 0;
+    const buckets = own.map((one) => ({ ...one, startNs: one.startNs - originNs, endNs: one.endNs - originNs }));
+    const bands = faultBands(run.events, run.samples.durationNs).map(({ from, to, label }) => ({
+      from: from - originNs,
+      to: to - originNs,
+      label: `${run.letter}: ${label}`,
+    }));
+    return { key: keyOf(run), buckets, bands };
+  });
+  const to = Math.max(...runs.map(({ buckets }) => buckets.at(-1)?.endNs ?? 0));
+  const axis: Axis = { id: "time", unit: "time", from: 0, to, bands: runs.flatMap(({ bands }) => bands) };
+  const groups = OPERATION_CLASSES.flatMap((name) => {
+    const lines = (measure: (summary: BucketSummary, seconds: number) => number | null): readonly Series[] =>
+      runs.flatMap(({ key, buckets }) =>
+        seriesOf(buckets, [{ ...key, summaryIn: ({ classes }: TimeBucket) => classes[name] }], measure),
+      );
+    return plotGroup(axis, classPlots(name, lines), { compact: true }) ?? [];
+  });
+  if (groups.length === 0) return null;
+  return html`<p class="soft">From the start of each run's measured ${loop} loop. Latencies count from each request's scheduled start. <span class="hint">Drag in a chart to zoom all of them.</span></p>
+${groups}`;
+}
+
+function classPlots(
+  name: OperationClass,
+  lines: (measure: (summary: BucketSummary, seconds: number) => number | null) => readonly Series[],
+): readonly Plot[] {
+  const percentile = (measure: "p50" | "p99"): readonly Series[] =>
+    lines((summary) => summary[`${measure}Ns`]).map((line) => ({
+      ...line,
+      label: `${line.label} ${measure}`,
+      dashed: measure === "p50",
+    }));
+  const { label } = OPERATIONS[name];
   return [
-    distributionChart({
-      id: `distribution-${name}`,
-      title: `${OPERATIONS[name].label}: latency distribution before the faults`,
-      width: WIDTH,
-      height: HEIGHT,
-      values,
-      colour: { ...RUN, legend: LEGEND },
-      seriesTooltip: { field: "run" },
-    }),
+    {
+      id: `latency-${name}`,
+      title: `${label}: latency`,
+      kind: "lines",
+      unit: "ns",
+      log: true,
+      series: [...percentile("p99"), ...percentile("p50")],
+    },
+    {
+      id: `throughput-${name}`,
+      title: `${label}: throughput`,
+      kind: "lines",
+      unit: "per-second",
+      series: lines(({ ok }, seconds) => ok / seconds),
+    },
   ];
+}
+
+/** Each class's latency distribution. It covers only the time before the faults, which hit each run differently. */
+export function distributionCharts(pair: Pair): Html | null {
+  const lines = pair.flatMap((run) =>
+    run.samples.distributions
+      .filter(({ window }) => window === "before")
+      .map((one) => ({
+        ...keyOf(run),
+        class: one.class,
+        points: slowerThan(one).map(({ ms, share }) => [Math.round(ms * 1e6), Number(share.toPrecision(3))] as const),
+      })),
+  );
+  const plots = OPERATION_CLASSES.map(
+    (name): Plot => ({
+      id: `distribution-${name}`,
+      title: OPERATIONS[name].label,
+      kind: "lines",
+      unit: "share",
+      log: true,
+      series: lines.filter((line) => line.class === name),
+    }),
+  );
+  const xs = lines.flatMap(({ points }) => points.map(([ns]) => ns));
+  const [from, to] = [Math.min(...xs) / 1.2, Math.max(...xs) * 1.2];
+  const group = plotGroup({ id: "latency", unit: "ns", log: true, from, to }, plots, { compact: true });
+  if (group === null) return null;
+  return html`<p class="soft">The share of successful open-loop requests, before any fault, that were slower than each latency.</p>
+${group}`;
 }

@@ -1,9 +1,11 @@
-/** The pair report's table that compares the metrics of two runs. */
+/** The pair report's tables of metrics: the changes beyond the noise, and then all metrics. */
 import { metricsOf } from "../../metrics/metrics.ts";
 import { type Metric, type MetricName, splitMetricName } from "../../model/metric.ts";
 import { OPERATIONS } from "../../model/operations.ts";
-import { changeKind, formatChange, formatMetric, NO_VALUE } from "../format.ts";
+import { formatChange, formatMetric, NO_VALUE } from "../format.ts";
 import { type Html, html } from "../html.ts";
+import { dataTable, type Row } from "../table.ts";
+import { type Difference, differenceOf } from "./noise.ts";
 import type { Pair } from "./runs.ts";
 
 /** The column heading of each measure, in display order. */
@@ -20,44 +22,75 @@ const MEASURES: Readonly<Record<string, string>> = {
   memory: "memory",
 };
 
-/** One request type in one interval, with each measure's metric in runs A and B; null if a run lacks it. */
-interface Row {
+/** Number of changes that are listed above the table of all metrics. */
+const CHANGES_MAX = 10;
+
+/** One metric in runs A and B; null if a run lacks it. */
+interface Cell {
+  readonly both: readonly [Metric | null, Metric | null];
+  readonly difference: Difference | null;
+}
+
+/** One request type in one interval, with a cell for each measure. */
+export interface ComparedRow {
   readonly what: string;
   readonly where: string;
-  readonly cells: Map<string, [Metric | null, Metric | null]>;
+  readonly cells: Map<string, Cell>;
 }
 
-/** Every metric of either run, with a row per interval and request type. Each cell shows the change and both values. */
-export function metricsTable(pair: Pair): Html {
-  const rows = rowsOf(pair);
-  const measures = Object.keys(MEASURES).filter((measure) => rows.some(({ cells }) => cells.has(measure)));
-  if (rows.length === 0) return html`<p>Neither run measured anything.</p>`;
-  return html`<p>Each cell shows the change from A to B, and both values. Changes over 10 % are coloured. These are single runs, so a difference
-may be noise; <code>faultline compare</code> tests for significance.</p>
-<div class="scroll"><table class="pairs"><thead><tr><th class="name">interval</th><th class="name">request</th>${measures.map((measure) => html`<th>${MEASURES[measure] as string}</th>`)}</tr></thead><tbody>
-${rows.map(
-  ({ what, where, cells }, i) =>
-    html`<tr class="${rows[i - 1]?.where === where ? "" : "group"}"><td>${rows[i - 1]?.where === where ? null : where}</td><td class="name">${labelOf(what)}</td>${measures.map((measure) => cell(cells.get(measure)))}</tr>
-`,
-)}</tbody></table></div>`;
-}
-
-function rowsOf(pair: Pair): readonly Row[] {
-  const rows = new Map<string, Row>();
-  pair.forEach(({ samples, verdict }, side) => {
-    for (const metric of metricsOf(samples, verdict)) {
-      const { what, where, measure } = splitMetricName(metric.name) as MetricName;
-      const key = `${what}.${where}`;
-      const row = rows.get(key) ?? { what, where, cells: new Map() };
-      rows.set(key, row);
-      const both = row.cells.get(measure) ?? [null, null];
-      row.cells.set(measure, both);
-      both[side] = metric;
-    }
-  });
+/** Every displayed metric of either run, grouped by interval. */
+export function comparedRows(pair: Pair): readonly ComparedRow[] {
+  const [a, b] = pair.map(({ samples, verdict }) => new Map(metricsOf(samples, verdict).map((one) => [one.name, one])));
+  const rows = new Map<string, ComparedRow>();
+  for (const name of new Set([...(a?.keys() ?? []), ...(b?.keys() ?? [])])) {
+    const { what, where, measure } = splitMetricName(name) as MetricName;
+    if (!(measure in MEASURES)) continue;
+    const row = rows.get(`${what}.${where}`) ?? { what, where, cells: new Map() };
+    const [inA, inB] = [a?.get(name) ?? null, b?.get(name) ?? null];
+    const difference = inA === null || inB === null ? null : differenceOf(pair, inA, inB);
+    row.cells.set(measure, { both: [inA, inB], difference });
+    rows.set(`${what}.${where}`, row);
+  }
   // Group the rows by interval, so that those which only B has do not end up at the bottom.
   const intervals = [...new Set([...rows.values()].map(({ where }) => where))];
   return intervals.flatMap((interval) => [...rows.values()].filter(({ where }) => where === interval));
+}
+
+/** The largest of the changes that exceed the noise, those for the worse first. Null if nothing was measured. */
+export function changesTable(rows: readonly ComparedRow[]): Html | null {
+  if (rows.length === 0) return null;
+  const tested = rows
+    .flatMap(({ cells }) => [...cells.values()])
+    .flatMap(({ both, difference }) => (difference?.noise == null ? [] : [{ both, ...difference }]));
+  const size = ({ ratio }: Difference): number => Math.min(Number.MAX_VALUE, Math.abs(Math.log(ratio)));
+  const changes = tested
+    .filter(({ kind }) => kind !== "")
+    .sort((x, y) => y.kind.localeCompare(x.kind) || size(y) - size(x));
+  const count = (kind: Difference["kind"]): number => changes.filter((one) => one.kind === kind).length;
+  const note = html`<p class="soft">The noise is estimated from how each difference varies over the course of the runs, and is at least 10 %. Two single runs cannot rule out a smaller change: <code>faultline compare</code> can.</p>`;
+  if (tested.length === 0) return html`<p>The runs share no metric that was measured for long enough to estimate its noise.</p>`;
+  if (changes.length === 0) return html`<p><b>None of ${tested.length} metrics differs by more than its noise.</b></p>${note}`;
+  const table = dataTable(
+    [{ title: "metric", kind: "name" }, "A", "B", "change", "noise"],
+    changes.slice(0, CHANGES_MAX).map((one) => [html`<code>${one.both[0]?.name ?? ""}</code>`, ...one.both.map(valueText), changeText(one), noiseText(one)]),
+  );
+  return html`<p><b>B is worse in ${count("worse")} and better in ${count("better")} of ${tested.length} metrics.</b>${changes.length > CHANGES_MAX ? ` The first ${CHANGES_MAX}:` : ""}</p>
+<div class="changes">${table}</div>${note}`;
+}
+
+/** A row per interval and request type. Each cell shows the change and both values. */
+export function metricsTable(rows: readonly ComparedRow[]): Html {
+  const measures = Object.keys(MEASURES).filter((measure) => rows.some(({ cells }) => cells.has(measure)));
+  if (rows.length === 0) return html`<p>Neither run measured anything.</p>`;
+  const table = dataTable(
+    [{ title: "request", kind: "name" }, ...measures.map((measure) => MEASURES[measure] as string)],
+    rows.flatMap(({ what, where, cells }, i): Row[] => [
+      ...(rows[i - 1]?.where === where ? [] : [{ heading: where }]),
+      [labelOf(what), ...measures.map((measure) => cellText(cells.get(measure)))],
+    ]),
+  );
+  return html`<p class="soft">Each cell shows the change from A to B, and both values. A change is coloured if it exceeds the noise. A maximum, a p99.9, an outage and staleness rest on a few events, and are never coloured.</p>
+<div class="pairs">${table}</div>`;
 }
 
 function labelOf(what: string): string {
@@ -68,13 +101,26 @@ function labelOf(what: string): string {
   return what in OPERATIONS ? OPERATIONS[what as keyof typeof OPERATIONS].label : what;
 }
 
-function cell(both: readonly [Metric | null, Metric | null] | undefined): Html {
-  if (both === undefined) return html`<td></td>`;
-  const [a, b] = both;
-  const values = valuesText(both.map((metric) => (metric === null ? NO_VALUE : formatMetric(metric))));
-  if (a === null || b === null || a.value === b.value) return html`<td class="soft">${values}</td>`;
-  const ratio = b.value / a.value;
-  return html`<td><b class="${changeKind(ratio, a.better)}">${formatChange(ratio)}</b><br><span class="soft">${values}</span></td>`;
+function cellText(cell: Cell | undefined): Html | null {
+  if (cell === undefined) return null;
+  const { both, difference } = cell;
+  const values = html`<small>${valuesText(both.map(valueText))}</small>`;
+  if (difference === null || both[0]?.value === both[1]?.value) return values;
+  return html`<div title="noise: ${noiseText(difference)}">${changeText(difference)}</div>${values}`;
+}
+
+function valueText(metric: Metric | null): string {
+  return metric === null ? NO_VALUE : formatMetric(metric);
+}
+
+/** A change from or to zero has no ratio, so it is named instead. */
+function changeText({ ratio, kind }: Difference): Html {
+  const text = ratio === 0 ? "to 0" : Number.isFinite(ratio) ? formatChange(ratio) : "from 0";
+  return kind === "" ? html`${text}` : html`<b class="${kind}">${text}</b>`;
+}
+
+function noiseText({ noise }: Difference): string {
+  return noise === null ? "unknown" : formatChange(noise).replace("+", "±");
 }
 
 /** Both values, with a shared unit written once: "8.37 → 15.0 ms". */

@@ -1,38 +1,35 @@
 /** Assembles the pair report, which compares two runs. */
-import { CHARTS_HINT, chartFigure, chartScripts } from "../chart-figures.ts";
-import { htmlDocument } from "../document.ts";
+import { busyHostRatio } from "../../metrics/indicative.ts";
+import { formatDuration } from "../format.ts";
+import { reportPage } from "../frame.ts";
 import { type Html, html } from "../html.ts";
-import type { RenderedChart } from "../render.ts";
-import type { PageScripts } from "../scripts.ts";
 import { indicativeBadge, statusBadge } from "../sections.ts";
-import { metricsTable } from "./metrics.ts";
+import { distributionCharts, timeCharts } from "./charts.ts";
+import { changesTable, comparedRows, metricsTable } from "./metrics.ts";
 import type { Pair, PairedRun } from "./runs.ts";
 import { PAIR_STYLE } from "./style.ts";
 import { checksTable, environmentTable, hostOf, thresholdsTable } from "./tables.ts";
 
 /** The pair report as one self-contained page. */
-export function pairPage(pair: Pair, charts: readonly RenderedChart[], scripts: PageScripts): string {
+export function pairPage(pair: Pair): string {
   const [a, b] = pair;
-  const body = html`<header>
-<h1>Two runs side by side</h1>
+  const rows = comparedRows(pair);
+  return reportPage({
+    title: `${a.samples.run} and ${b.samples.run}`,
+    header: html`<h1>Two runs side by side</h1>
 <div class="runs">${pair.map(runCard)}</div>
-${differences(pair).map((text) => html`<p class="warning">${text}</p>`)}
-</header>
-<main>
-${thresholdsTable(pair)}
-<h2 id="metrics">Metrics</h2>
-${metricsTable(pair)}
-<h2 id="charts">Over time</h2>
-${charts.length === 0 ? html`<p>Neither run has a measured open-loop phase.</p>` : CHARTS_HINT}
-<div class="pair">${charts.map(chartFigure)}</div>
-<h2 id="checks">Checks</h2>
-${checksTable(pair)}
-<h2 id="environment">Environment</h2>
-${environmentTable(pair)}
-</main>
-${chartScripts(charts, scripts)}`;
-  const title = `${a.samples.run} and ${b.samples.run}`;
-  return htmlDocument({ title, policy: scripts.policy, style: PAIR_STYLE, body });
+${differences(pair).map((text) => html`<p class="warning">${text}</p>`)}`,
+    sections: [
+      { id: "thresholds", title: "Thresholds", body: thresholdsTable(pair) },
+      { id: "changes", title: "Beyond the noise", body: changesTable(rows) },
+      { id: "metrics", title: "Metrics", body: metricsTable(rows) },
+      { id: "charts", title: "Over time", body: timeCharts(pair) },
+      { id: "distribution", title: "Latency distribution", body: distributionCharts(pair) },
+      { id: "checks", title: "Checks", body: checksTable(pair) },
+      { id: "environment", title: "Environment", body: environmentTable(pair) },
+    ],
+    style: PAIR_STYLE,
+  });
 }
 
 function runCard({ letter, verdict, samples }: PairedRun): Html {
@@ -47,9 +44,13 @@ function differences([a, b]: Pair): readonly string[] {
   const parts = [...new Set([...Object.keys(a.plan), ...Object.keys(b.plan)])].filter(
     (name) => !IGNORED_KEYS.has(name) && setting(a.plan, name) !== setting(b.plan, name),
   );
+  const busier = busyHostRatio(a.samples, b.samples);
+  const [lagA, lagB] = [a, b].map(({ samples }) => formatDuration(samples.startLag.p99Ns));
+  const busy = `The host was busier during one run (scheduling delay p99 ${lagA} and ${lagB}), so the noise is ${busier.toFixed(1)} times as wide.`;
   return [
     ...(hostOf(a) === hostOf(b) ? [] : ["The runs were made on different hosts, so their metrics are not comparable."]),
     ...(parts.length === 0 ? [] : [`The plans differ in: ${parts.join(", ")}.`]),
+    ...(busier >= 1.1 ? [busy] : []),
   ];
 }
 

@@ -1,9 +1,12 @@
 /** Reads the two run folders of a pair report. */
-import { readEvents, readPlan, readSamples, readVerdict } from "../../history/run-files.ts";
+import { readEvents, readPlan, readSamples, readServer, readVerdict } from "../../history/run-files.ts";
+import { type Interval, measuredIntervals } from "../../metrics/intervals.ts";
 import type { RunEvent } from "../../model/events.ts";
 import type { Plan } from "../../model/plan.ts";
-import type { Samples } from "../../model/samples.ts";
+import type { Samples, Timeline } from "../../model/samples.ts";
+import type { ServerSamples } from "../../model/server.ts";
 import type { Verdict } from "../../model/verdict.ts";
+import { releasedTimeline } from "../request-plots.ts";
 
 /** One of the two runs being compared. */
 export interface PairedRun {
@@ -12,17 +15,25 @@ export interface PairedRun {
   readonly plan: Plan;
   readonly events: readonly RunEvent[];
   readonly samples: Samples;
+  readonly timeline: Timeline;
+  readonly intervals: readonly Interval[];
+  /** Null for a run of an earlier release. */
+  readonly server: ServerSamples | null;
   readonly verdict: Verdict;
 }
 
 export type Pair = readonly [PairedRun, PairedRun];
 
 export function readPaired(letter: PairedRun["letter"], folder: string): PairedRun {
+  const [plan, events, samples, verdict] = [readPlan(folder), readEvents(folder), readSamples(folder), readVerdict(folder)];
   return {
     letter,
-    plan: readPlan(folder),
-    events: readEvents(folder),
-    samples: readSamples(folder),
-    verdict: readVerdict(folder),
+    plan,
+    events,
+    samples,
+    timeline: samples.timeline ?? releasedTimeline({ plan, events, samples, verdict }),
+    intervals: measuredIntervals(plan.phases, events, samples.durationNs),
+    server: readServer(folder),
+    verdict,
   };
 }

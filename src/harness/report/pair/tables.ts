@@ -5,6 +5,7 @@ import type { ThresholdResult } from "../../model/threshold.ts";
 import { formatDuration } from "../format.ts";
 import { type Html, html } from "../html.ts";
 import { badge, thresholdBadge } from "../sections.ts";
+import { dataTable, type Row } from "../table.ts";
 import { measuredText } from "../threshold-text.ts";
 import type { Pair, PairedRun } from "./runs.ts";
 
@@ -14,17 +15,20 @@ export function thresholdsTable(pair: Pair): Html | null {
   const texts = new Set(results.flatMap((some) => some.map(({ text }) => text)));
   if (texts.size === 0) return null;
   const cell = (result: ThresholdResult | undefined): Html =>
-    result === undefined
-      ? html`<td class="name soft">not set</td>`
-      : html`<td class="name">${thresholdBadge(result)} ${measuredText(result)}</td>`;
-  return html`<h2 id="thresholds">Thresholds</h2>
-<div class="scroll"><table><thead><tr><th>threshold</th><th class="name">A</th><th class="name">B</th></tr></thead><tbody>
-${[...texts].map(
-  (
-    text,
-  ) => html`<tr><td><code>${text}</code></td>${results.map((some) => cell(some.find((one) => one.text === text)))}</tr>
-`,
-)}</tbody></table></div>`;
+    result === undefined ? dimmed("not set") : html`<div>${thresholdBadge(result)} ${measuredText(result)}</div>`;
+  return sideBySide(
+    "threshold",
+    [...texts].map((text) => [html`<code>${text}</code>`, ...results.map((some) => cell(some.find((one) => one.text === text)))]),
+  );
+}
+
+/** A table whose rows have a name, and a cell for each run. */
+function sideBySide(title: string, rows: readonly Row[]): Html {
+  return html`<div class="sides">${dataTable([{ title, kind: "name" }, "A", "B"], rows)}</div>`;
+}
+
+function dimmed(text: string): Html {
+  return html`<span class="soft">${text}</span>`;
 }
 
 export function checksTable(pair: Pair): Html {
@@ -33,17 +37,15 @@ export function checksTable(pair: Pair): Html {
     pair.flatMap(({ verdict }) => verdict.checks).find(({ check }) => check === name)?.label;
   const cell = ({ verdict }: PairedRun, name: string): Html => {
     const result = verdict.checks.find(({ check }) => check === name);
-    return result === undefined
-      ? html`<td class="text soft">not run</td>`
-      : html`<td class="text">${badge(result.verdict)} ${result.summary}</td>`;
+    return result === undefined ? dimmed("not run") : html`<div>${badge(result.verdict)} ${result.summary}</div>`;
   };
-  return html`<div class="scroll"><table><thead><tr><th>check</th><th class="text">A</th><th class="text">B</th></tr></thead><tbody>
-${[...names].map(
-  (
-    name,
-  ) => html`<tr><td>${CHECK_KINDS.find((kind) => kind.name === name)?.label ?? storedLabel(name) ?? name}</td>${pair.map((run) => cell(run, name))}</tr>
-`,
-)}</tbody></table></div>`;
+  return sideBySide(
+    "check",
+    [...names].map((name) => [
+      CHECK_KINDS.find((kind) => kind.name === name)?.label ?? storedLabel(name) ?? name,
+      ...pair.map((run) => cell(run, name)),
+    ]),
+  );
 }
 
 /** Versions, host and command of both runs. Equal values are dimmed. */
@@ -58,14 +60,16 @@ export function environmentTable(pair: Pair): Html {
     ["host", hostOf],
     ["fsync p99 before the run", ({ samples }) => formatDuration(samples.environment.fsyncP99Ns)],
     ["scheduling delay p99", ({ samples }) => formatDuration(samples.startLag.p99Ns)],
+    ["warnings", ({ samples }) => samples.environment.warnings.join("; ") || "none"],
     ["command", ({ samples }) => samples.command],
   ];
-  return html`<div class="scroll"><table class="facts"><thead><tr><th></th><th class="text">A</th><th class="text">B</th></tr></thead><tbody>
-${rows.map(([name, textOf]) => {
-  const [a, b] = pair.map(textOf) as [string, string];
-  return html`<tr><td>${name}</td>${[a, b].map((value) => (a === b ? html`<td class="soft">${value}</td>` : html`<td>${value}</td>`))}</tr>
-`;
-})}</tbody></table></div>`;
+  return sideBySide(
+    "",
+    rows.map(([name, textOf]) => {
+      const [a, b] = pair.map(textOf) as [string, string];
+      return a === b ? [name, dimmed(a), dimmed(b)] : [name, a, b];
+    }),
+  );
 }
 
 /** Describes the host. Metrics are comparable only if this is equal for both runs. */

@@ -30,7 +30,7 @@ const example: ReturnType<typeof exampleRun> = {
 const folder = mkdtempSync(join(tmpdir(), "faultline-pair-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
 
-async function beside(a: typeof example, b: typeof example): Promise<string> {
+function beside(a: typeof example, b: typeof example): string {
   const folders = Object.entries({ a, b }).map(([name, run]) => {
     const path = join(folder, name);
     mkdirSync(path, { recursive: true });
@@ -40,12 +40,12 @@ async function beside(a: typeof example, b: typeof example): Promise<string> {
     writeVerdict(path, run.verdict);
     return path;
   }) as [string, string];
-  const path = await writePair(...folders);
+  const path = writePair(...folders);
   assert.equal(path, join(folder, "b", "beside-a.html"));
   return path;
 }
 
-test("a metric appears in the row of its interval and request type, with both values and the change", async () => {
+test("a metric appears in the row of its interval and request type, with both values and the change", () => {
   const slower = example.samples.stretches?.map((interval) => ({
     ...interval,
     classes: interval.classes.map((one) => {
@@ -56,14 +56,12 @@ test("a metric appears in the row of its interval and request type, with both va
   }));
   assert.ok(slower !== undefined);
   const page = readFileSync(
-    await beside(example, { ...example, samples: { ...example.samples, stretches: slower } }),
+    beside(example, { ...example, samples: { ...example.samples, stretches: slower } }),
     "utf8",
   );
   const table = page.slice(page.indexOf('id="metrics"'), page.indexOf('id="charts"'));
   const changes = [
-    ...table.matchAll(
-      /<td class="name">([^<]*)<\/td>(?:(?!<\/tr>).)*<b class="worse">([^<]*)<\/b><br><span class="soft">([^<]*)</g,
-    ),
+    ...table.matchAll(/<td class="name">([^<]*)<\/td>(?:(?!<\/tr>).)*<b class="worse">([^<]*)<\/b><\/div><small>([^<]*)</g),
   ];
   const puts = slower.filter(({ classes }) => classes.some((one) => one.class === "put"));
   assert.equal(changes.length, puts.length);
@@ -72,41 +70,51 @@ test("a metric appears in the row of its interval and request type, with both va
     assert.deepEqual([request, change], ["put", "+50 %"]);
     assert.match(values as string, /^[\d.]+( µs| ms| s)? → [\d.]+ (µs|ms|s)$/);
   }
+  assert.match(page, new RegExp(`B is worse in ${puts.length} and better in 0 of \\d+ metrics`));
   assert.equal(/class="warning"/.test(page), false, "the same plan on the same machine");
 });
 
-test("the report warns if the hosts or the plans differ", async () => {
+test("a run of an earlier release can be compared with a current one", () => {
+  const released = "test/harness/report/released-run";
+  const [plan, events, samples] = [readPlan(released), readEvents(released), readSamples(released)];
+  const page = readFileSync(beside({ plan, events, samples, verdict: readVerdict(released) }, example), "utf8");
+  assert.match(page, /id="metrics".*id="latency-put".*id="environment"/s);
+  assert.doesNotMatch(page, /class="(worse|better)"|NaN|undefined</);
+});
+
+test("the report warns if the hosts or the plans differ", () => {
   const environment = { ...example.samples.environment, cores: 64 };
   const other = { ...example, plan: { ...example.plan, members: 5 }, samples: { ...example.samples, environment } };
-  const page = readFileSync(await beside(example, other), "utf8");
+  const page = readFileSync(beside(example, other), "utf8");
   assert.match(page, /The runs were made on different hosts/);
   assert.match(page, /The plans differ in: members\./);
 });
 
-test("thresholds come first, and one that a run lacks is shown as not set", async () => {
+test("thresholds come first, and one that a run lacks is shown as not set", () => {
   const threshold = { text: "put.steady.p99 < 50ms", figure: "put.steady.p99", comparison: "<", limit: 5e7 } as const;
   const missed = { ...threshold, verdict: "missed", value: 6e7, unit: "ns", samples: 2000 } as const;
   const page = readFileSync(
-    await beside(
+    beside(
       { ...example, verdict: { ...example.verdict, thresholds: [] } },
       { ...example, verdict: { ...example.verdict, thresholds: [missed] } },
     ),
     "utf8",
   );
   assert.ok(page.indexOf('id="thresholds"') < page.indexOf('id="metrics"'));
-  assert.match(page, /not set<\/td><td class="name"><span class="badge invalid">FAIL<\/span> 60\.0 ms \(n = 2,000\)/);
+  assert.match(page, /not set<\/span><\/td><td data-label="B"><div><span class="badge invalid">FAIL<\/span> 60\.0 ms \(n = 2,000\)/);
 });
 
 test("Chromium opens two hostile runs without errors, with charts for each class", {
   skip: NO_BROWSER,
 }, async () => {
   const hostile = exampleRun(HOSTILE);
-  const path = await beside(hostile, hostile);
+  const path = beside(hostile, hostile);
   onlyOwnScripts(readFileSync(path, "utf8"));
   await inBrowser(path, { width: 400, dark: true }, async (page) => {
-    assert.equal(await page.evaluate("document.querySelectorAll('.chart svg').length"), 3 * OPERATION_CLASSES.length);
+    await page.until("document.documentElement.classList.contains('scripted')");
+    assert.equal(await page.evaluate("document.querySelectorAll('.plot svg').length"), 3 * OPERATION_CLASSES.length);
     await fitsItsWindow(page);
-    await page.evaluate("document.querySelector('.chart').dispatchEvent(new PointerEvent('pointerenter'))");
-    await page.until("document.querySelector('[data-live=true] svg') !== null");
+    const scrolls = "[...document.querySelectorAll('.scroll')].some((one) => one.scrollWidth > one.clientWidth)";
+    assert.equal(await page.evaluate(scrolls), false, "every value is visible without scrolling sideways");
   });
 });

@@ -1,0 +1,115 @@
+/**
+ * Decides which differences between two runs exceed their noise. The requests of a run are far from independent, so the
+ * noise is estimated by the method of batch means: from how the ratio of B to A varies between consecutive parts of an
+ * interval. Pairing the parts cancels what both runs have in common, such as a ramp or the warm-up of a JIT compiler.
+ */
+import { busyHostRatio } from "../../metrics/indicative.ts";
+import type { Span } from "../../metrics/intervals.ts";
+import { largest } from "../../metrics/server.ts";
+import { FLOORS } from "../../metrics/trends/trends.ts";
+import { type Metric, type MetricName, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
+import { OPERATION_CLASSES } from "../../model/operations.ts";
+import type { BucketSummary, TimeBucket } from "../../model/samples.ts";
+import type { ProcessSample } from "../../model/server.ts";
+import { BATCHES_MAX, batchMeansMargin } from "../../stats/batch-means.ts";
+import type { Pair, PairedRun } from "./runs.ts";
+
+/** Runs of one build differ by up to this factor for reasons that are constant within a run, such as memory layout. */
+const NOISE_MIN = 1.1;
+/** The resident set is steady within a run, but its level depends on when the garbage collector grew the heap. */
+const MEMORY_NOISE_MIN = 1.25;
+/** A wider margin says nothing, as when an election came a second earlier in one run. */
+const NOISE_MAX = 100;
+
+export interface Difference {
+  /** B's value divided by A's. */
+  readonly ratio: number;
+  /** The factor by which the runs may differ by chance. Null if there is no estimate, as for a single event. */
+  readonly noise: number | null;
+  /** Empty unless the difference exceeds the noise. */
+  readonly kind: "worse" | "better" | "";
+}
+
+/** Compares one metric of run A with the same metric of run B. */
+export function differenceOf(pair: Pair, a: Metric, b: Metric): Difference {
+  const name = splitMetricName(a.name) as MetricName;
+  const margin = Math.exp(logMarginOf(pair, name) ?? Number.POSITIVE_INFINITY);
+  const ratio = b.value / a.value;
+  if (margin > NOISE_MAX) return { ratio, noise: null, kind: "" };
+  // A host that is busy throughout one run leaves no trace in that run's variation.
+  const host = busyHostRatio(pair[0].samples, pair[1].samples);
+  const noise = name.measure === "memory" ? Math.max(MEMORY_NOISE_MIN, margin) : host * Math.max(NOISE_MIN, margin);
+  const floored = Math.max(b.value, FLOORS[b.unit]) / Math.max(a.value, FLOORS[a.unit]);
+  if (floored <= noise && 1 / floored <= noise) return { ratio, noise, kind: "" };
+  return { ratio, noise, kind: floored > 1 === (a.better === "lower") ? "worse" : "better" };
+}
+
+/** How far the logarithm of the ratio may be off by chance. */
+function logMarginOf([a, b]: Pair, { what, where, measure }: MetricName): number | null {
+  const [inA, inB] = [bucketsOf(a, where, what), bucketsOf(b, where, what)];
+  const count = Math.min(BATCHES_MAX, inA.length, inB.length);
+  const batch = (buckets: Batch, i: number): Batch =>
+    buckets.slice(Math.floor((i * buckets.length) / count), Math.floor(((i + 1) * buckets.length) / count));
+  const marginIn = (requests: string): number | null => {
+    const ratios = Array.from({ length: count }, (_, i) => {
+      const [x, y] = [valueIn(a, batch(inA, i), requests, measure), valueIn(b, batch(inB, i), requests, measure)];
+      return x === null || y === null ? [] : [Math.log(y / x)];
+    });
+    return batchMeansMargin(ratios.flat());
+  };
+  // Buckets have no watch latencies. An event follows its put, and varies with it.
+  if (what === "watch") return marginIn("put");
+  if (what !== "request" || (measure !== "p50" && measure !== "p99")) return marginIn(what);
+  // Percentiles of different classes cannot be pooled, so all requests together count as noisy as the noisiest class.
+  return largest(OPERATION_CLASSES.map((name) => marginIn(name) ?? undefined)) ?? null;
+}
+
+/** Consecutive buckets of an interval. */
+type Batch = readonly TimeBucket[];
+
+function bucketsOf({ intervals, timeline }: PairedRun, where: string, what: string): Batch {
+  const spans = intervals.filter(({ name }) => where === WHOLE_RUN || name === where);
+  const isClass = OPERATION_CLASSES.some((name) => name === what);
+  return timeline.buckets.filter(
+    (bucket) =>
+      (!isClass || what in bucket.classes) &&
+      spans.some((span) => 2 * overlapNs(span, bucket) > bucket.endNs - bucket.startNs),
+  );
+}
+
+/** A positive value that varies as the measure does in one batch. Null if the stored buckets do not allow one. */
+function valueIn({ server }: PairedRun, batch: Batch, what: string, measure: string): number | null {
+  const summaries = batch.flatMap(({ classes }) =>
+    Object.entries(classes).flatMap(([name, one]): BucketSummary[] => (what === "request" || what === name ? [one] : [])),
+  );
+  const [ok, errors] = [sum(summaries.map((one) => one.ok)), sum(summaries.map((one) => one.errors))];
+  const process = (): readonly ProcessSample[] => (server?.members ?? []).flatMap((member) => member.process);
+  const shareIn = (sample: ProcessSample): number =>
+    sum(batch.map((bucket) => overlapNs(bucket, sample))) / (sample.endNs - sample.startNs);
+  const positive = (value: number): number | null => (value > 0 && Number.isFinite(value) ? value : null);
+  switch (measure) {
+    case "throughput":
+      return (ok + 1) / sum(batch.map(({ startNs, endNs }) => endNs - startNs));
+    case "errors":
+      return positive(Math.max(FLOORS.share, errors / (ok + errors)));
+    case "p50":
+      return positive(Math.exp(sum(summaries.map((one) => one.ok * Math.log(one.p50Ns ?? 1))) / ok));
+    case "p99":
+      // The worst buckets set the p99 of the whole.
+      return positive(Math.max(...summaries.map(({ p99Ns }) => p99Ns ?? 0)));
+    case "cpu":
+      return positive(sum(process().map((sample) => sample.cpuSeconds * shareIn(sample))) / ok);
+    case "memory":
+      return positive(Math.max(...process().map((sample) => (shareIn(sample) > 0 ? sample.residentBytes : 0))));
+    default:
+      return null;
+  }
+}
+
+function overlapNs(a: Span, b: Span): number {
+  return Math.max(0, Math.min(a.endNs, b.endNs) - Math.max(a.startNs, b.startNs));
+}
+
+function sum(values: readonly number[]): number {
+  return values.reduce((total, value) => total + value, 0);
+}

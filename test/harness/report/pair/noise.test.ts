@@ -1,0 +1,85 @@
+/** Calibrates the pair report's noise estimate on simulated runs with autocorrelated latencies. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Prng } from "../../../../src/base/prng.ts";
+import type { Metric } from "../../../../src/harness/model/metric.ts";
+import { differenceOf } from "../../../../src/harness/report/pair/noise.ts";
+import type { PairedRun } from "../../../../src/harness/report/pair/runs.ts";
+import { normal } from "../../metrics/trends/noise.ts";
+
+const BUCKETS = 80;
+const BUCKET_NS = 250e6;
+
+interface Shape {
+  /** The put latency in each bucket, before noise. */
+  readonly level?: (i: number) => number;
+  /** The noise's deviation on the logarithmic scale, and its correlation between neighbouring buckets. */
+  readonly deviation?: number;
+  readonly correlation?: number;
+  readonly errors?: number;
+  readonly lagNs?: number;
+  readonly buckets?: number;
+}
+
+/** A run with one interval, and its value of each measure. */
+function simulated(rng: Prng, shape: Shape): { run: PairedRun; metric: (measure: string) => Metric } {
+  const { level = () => 1, deviation = 0.1, correlation = 0, errors = 0, lagNs = 1e6, buckets = BUCKETS } = shape;
+  let noise = normal(rng);
+  const latencies = Array.from({ length: buckets }, (_, i) => {
+    noise = correlation * noise + Math.sqrt(1 - correlation ** 2) * normal(rng);
+    return 5e6 * level(i) * Math.exp(deviation * noise);
+  });
+  const timeline = latencies.map((ns, i) => ({
+    startNs: i * BUCKET_NS,
+    endNs: (i + 1) * BUCKET_NS,
+    classes: { put: { ok: 100 - errors, errors, p50Ns: ns, p99Ns: 3 * ns } },
+  }));
+  const run = {
+    samples: { startLag: { p50Ns: lagNs / 4, p99Ns: lagNs } },
+    intervals: [{ name: "steady", startNs: 0, endNs: buckets * BUCKET_NS }],
+    timeline: { buckets: timeline },
+    server: null,
+  } as unknown as PairedRun;
+  const median = latencies.toSorted((a, b) => a - b)[buckets >> 1] as number;
+  const metric = (measure: string): Metric => {
+    const known = { name: `put.steady.${measure}`, samples: 1, better: "lower" } as const;
+    return measure === "errors" ? { ...known, value: errors / 100, unit: "share" } : { ...known, value: median, unit: "ns" };
+  };
+  return { run, metric };
+}
+
+/** The share of `count` simulated pairs in which the measure has each colour. */
+function colours(a: Shape, b: Shape, measure = "p50", count = 1): Readonly<Record<string, number>> {
+  const rng = new Prng(1);
+  const kinds = Array.from({ length: count }, () => {
+    const [x, y] = [simulated(rng, a), simulated(rng, b)];
+    return differenceOf([x.run, y.run], x.metric(measure), y.metric(measure)).kind;
+  });
+  const share = (kind: string): number => kinds.filter((one) => one === kind).length / count;
+  return { worse: share("worse"), better: share("better") };
+}
+
+const UNCOLOURED = { worse: 0, better: 0 };
+
+test("runs of one build are nearly always uncoloured, even if their noise is large and lasts for seconds", () => {
+  const shape = { deviation: 0.4, correlation: 0.9 };
+  const { worse = 1, better = 1 } = colours(shape, shape, "p50", 300);
+  assert.ok(worse + better <= 0.01, `${worse} and ${better}`);
+});
+
+test("a change well beyond the noise is nearly always coloured, also on a ramp", () => {
+  const ramp = (i: number): number => 1 + i / 10;
+  assert.ok((colours({}, { level: () => 1.3 }, "p50", 100)["worse"] ?? 0) >= 0.95);
+  assert.ok((colours({ level: (i) => 1.3 * ramp(i) }, { level: ramp }, "p50", 100)["better"] ?? 0) >= 0.9);
+  assert.deepEqual(colours({}, { errors: 5 }, "errors"), { worse: 1, better: 0 });
+});
+
+test("a change is uncoloured if it is small, if the host was that much busier, or if there is no estimate", () => {
+  const exact = { deviation: 0 };
+  const doubled = { ...exact, level: () => 2 };
+  assert.deepEqual(colours(exact, doubled), { worse: 1, better: 0 });
+  assert.deepEqual(colours(exact, { ...exact, level: () => 1.09 }), UNCOLOURED);
+  assert.deepEqual(colours(exact, { ...doubled, lagNs: 6e6 }), UNCOLOURED);
+  assert.deepEqual(colours(exact, { ...doubled, buckets: 3 }), UNCOLOURED);
+  for (const measure of ["max", "p99.9", "outage", "cpu"]) assert.deepEqual(colours(exact, doubled, measure), UNCOLOURED);
+});
