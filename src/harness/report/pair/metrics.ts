@@ -68,11 +68,20 @@ export function changesTable(rows: readonly ComparedRow[]): Html | null {
     .sort((x, y) => y.kind.localeCompare(x.kind) || size(y) - size(x));
   const count = (kind: Difference["kind"]): number => changes.filter((one) => one.kind === kind).length;
   const note = html`<p class="soft">The noise is estimated from how each difference varies over the course of the runs, and is at least 10 %. Two single runs cannot rule out a smaller change: <code>faultline compare</code> can.</p>`;
-  if (tested.length === 0) return html`<p>The runs share no metric that was measured for long enough to estimate its noise.</p>`;
-  if (changes.length === 0) return html`<p><b>None of ${tested.length} metrics differs by more than its noise.</b></p>${note}`;
+  if (tested.length === 0)
+    return html`<p>The runs share no metric that was measured for long enough to estimate its noise.</p>`;
+  if (changes.length === 0)
+    return html`<p><b>None of ${tested.length} metrics differs by more than its noise.</b></p>${note}`;
   const table = dataTable(
     [{ title: "metric", kind: "name" }, "A", "B", "change", "noise"],
-    changes.slice(0, CHANGES_MAX).map((one) => [html`<code>${one.both[0]?.name ?? ""}</code>`, ...one.both.map(valueText), changeText(one), noiseText(one)]),
+    changes
+      .slice(0, CHANGES_MAX)
+      .map((one) => [
+        html`<code>${one.both[0]?.name ?? ""}</code>`,
+        ...one.both.map(valueText),
+        changeText(one),
+        noiseText(one),
+      ]),
   );
   return html`<p><b>B is worse in ${count("worse")} and better in ${count("better")} of ${tested.length} metrics.</b>${changes.length > CHANGES_MAX ? ` The first ${CHANGES_MAX}:` : ""}</p>
 <div class="changes">${table}</div>${note}`;

@@ -80,7 +80,9 @@ function bucketsOf({ intervals, timeline }: PairedRun, where: string, what: stri
 /** A positive value that varies as the measure does in one batch. Null if the stored buckets do not allow one. */
 function valueIn({ server }: PairedRun, batch: Batch, what: string, measure: string): number | null {
   const summaries = batch.flatMap(({ classes }) =>
-    Object.entries(classes).flatMap(([name, one]): BucketSummary[] => (what === "request" || what === name ? [one] : [])),
+    Object.entries(classes).flatMap(([name, one]): BucketSummary[] =>
+      what === "request" || what === name ? [one] : [],
+    ),
   );
   const [ok, errors] = [sum(summaries.map((one) => one.ok)), sum(summaries.map((one) => one.errors))];
   const process = (): readonly ProcessSample[] => (server?.members ?? []).flatMap((member) => member.process);

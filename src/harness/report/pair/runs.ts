@@ -25,7 +25,12 @@ export interface PairedRun {
 export type Pair = readonly [PairedRun, PairedRun];
 
 export function readPaired(letter: PairedRun["letter"], folder: string): PairedRun {
-  const [plan, events, samples, verdict] = [readPlan(folder), readEvents(folder), readSamples(folder), readVerdict(folder)];
+  const [plan, events, samples, verdict] = [
+    readPlan(folder),
+    readEvents(folder),
+    readSamples(folder),
+    readVerdict(folder),
+  ];
   return {
     letter,
     plan,

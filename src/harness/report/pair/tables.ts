@@ -18,7 +18,10 @@ export function thresholdsTable(pair: Pair): Html | null {
     result === undefined ? dimmed("not set") : html`<div>${thresholdBadge(result)} ${measuredText(result)}</div>`;
   return sideBySide(
     "threshold",
-    [...texts].map((text) => [html`<code>${text}</code>`, ...results.map((some) => cell(some.find((one) => one.text === text)))]),
+    [...texts].map((text) => [
+      html`<code>${text}</code>`,
+      ...results.map((some) => cell(some.find((one) => one.text === text))),
+    ]),
   );
 }
 

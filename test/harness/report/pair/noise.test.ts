@@ -43,7 +43,9 @@ function simulated(rng: Prng, shape: Shape): { run: PairedRun; metric: (measure:
   const median = latencies.toSorted((a, b) => a - b)[buckets >> 1] as number;
   const metric = (measure: string): Metric => {
     const known = { name: `put.steady.${measure}`, samples: 1, better: "lower" } as const;
-    return measure === "errors" ? { ...known, value: errors / 100, unit: "share" } : { ...known, value: median, unit: "ns" };
+    return measure === "errors"
+      ? { ...known, value: errors / 100, unit: "share" }
+      : { ...known, value: median, unit: "ns" };
   };
   return { run, metric };
 }
@@ -81,5 +83,6 @@ test("a change is uncoloured if it is small, if the host was that much busier, o
   assert.deepEqual(colours(exact, { ...exact, level: () => 1.09 }), UNCOLOURED);
   assert.deepEqual(colours(exact, { ...doubled, lagNs: 6e6 }), UNCOLOURED);
   assert.deepEqual(colours(exact, { ...doubled, buckets: 3 }), UNCOLOURED);
-  for (const measure of ["max", "p99.9", "outage", "cpu"]) assert.deepEqual(colours(exact, doubled, measure), UNCOLOURED);
+  for (const measure of ["max", "p99.9", "outage", "cpu"])
+    assert.deepEqual(colours(exact, doubled, measure), UNCOLOURED);
 });

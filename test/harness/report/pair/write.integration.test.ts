@@ -61,7 +61,9 @@ test("a metric appears in the row of its interval and request type, with both va
   );
   const table = page.slice(page.indexOf('id="metrics"'), page.indexOf('id="charts"'));
   const changes = [
-    ...table.matchAll(/<td class="name">([^<]*)<\/td>(?:(?!<\/tr>).)*<b class="worse">([^<]*)<\/b><\/div><small>([^<]*)</g),
+    ...table.matchAll(
+      /<td class="name">([^<]*)<\/td>(?:(?!<\/tr>).)*<b class="worse">([^<]*)<\/b><\/div><small>([^<]*)</g,
+    ),
   ];
   const puts = slower.filter(({ classes }) => classes.some((one) => one.class === "put"));
   assert.equal(changes.length, puts.length);
@@ -101,7 +103,10 @@ test("thresholds come first, and one that a run lacks is shown as not set", () =
     "utf8",
   );
   assert.ok(page.indexOf('id="thresholds"') < page.indexOf('id="metrics"'));
-  assert.match(page, /not set<\/span><\/td><td data-label="B"><div><span class="badge invalid">FAIL<\/span> 60\.0 ms \(n = 2,000\)/);
+  assert.match(
+    page,
+    /not set<\/span><\/td><td data-label="B"><div><span class="badge invalid">FAIL<\/span> 60\.0 ms \(n = 2,000\)/,
+  );
 });
 
 test("Chromium opens two hostile runs without errors, with charts for each class", {
