@@ -160,8 +160,8 @@ export function findingLines({
 /** For example: "client 7's get k12 (n1, 14.203 s) returned k12 = 9 (mod revision 812, version 3) at revision 815". */
 export function sentenceOf({ actor, request, member, startNs, outcome, response }: CounterexampleStep): string {
   if (request === "watch") return `${actor} (${member}, ${timestamp(startNs)}) received ${response}`;
-  const result = outcome === "ok" ? "returned" : outcome === "failed" ? "failed with" : "had an unknown outcome,";
-  return `${actor}'s ${request} (${member}, ${timestamp(startNs)}) ${result} ${response}`;
+  const result = outcome === "ok" ? "returned" : outcome === "failed" ? "failed with" : "had an unknown outcome after";
+  return `${actor}'s ${request} (${member}, ${timestamp(startNs)}) ${result} ${outcome === "ok" ? response : `"${response}"`}`;
 }
 
 /** A count with its noun: "3 reads", "1 read". */

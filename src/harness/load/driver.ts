@@ -1,5 +1,6 @@
 /** The load generator: owns the clients, watchers and workloads of a run, and drives them through its phases. */
 
+import { setMaxListeners } from "node:events";
 import { assert } from "../../base/assert.ts";
 import type { Prng } from "../../base/prng.ts";
 import { ProgressDeadline } from "../../base/progress-deadline.ts";
@@ -214,6 +215,8 @@ export class LoadDriver {
     const { loop } = phase;
     const clientFor = await this.#clientsFor(phase);
     const ended = new AbortController();
+    // Each workload listens, and one with several API servers listens for each of them.
+    setMaxListeners(0, ended.signal);
     const workloads = this.#workloads.during(index, ended.signal);
     const run = this.#measure(phase.name, index, phase.durationMs, async (options) => {
       if (loop.kind === "open") {

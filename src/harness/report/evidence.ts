@@ -8,7 +8,7 @@ import type { OperationRecord } from "../model/history.ts";
 import { eventText } from "./event-text.ts";
 import { formatTimestamp } from "./format.ts";
 import { readMemberLog } from "./member-log.ts";
-import { stepOf } from "./step-text.ts";
+import { stepOf } from "../checks/steps.ts";
 
 /** The evidence section of a pack, which also holds the plan. The field names are part of the pack format. */
 export interface PackEvidence {

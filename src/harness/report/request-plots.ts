@@ -15,7 +15,7 @@ import type { Verdict } from "../model/verdict.ts";
 import { completeBuckets } from "./chart-parts.ts";
 import { formatDuration } from "./format.ts";
 import { type Key, type Limit, type Plot, type Series, seriesColour } from "./plot/model.ts";
-import { reasonText } from "./step-text.ts";
+import { reasonText } from "../checks/steps.ts";
 
 interface Run {
   readonly plan: Plan;

@@ -67,7 +67,6 @@ export async function fakeCluster(t: TestContext): Promise<FakeCluster> {
     appliedIndexes: unused,
     servesUnauthenticated: unused,
     hashes: unused,
-    usage: unused,
     onExit: unused,
     onStart: unused,
     disks: {} as LaunchedCluster["disks"],

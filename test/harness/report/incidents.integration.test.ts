@@ -171,9 +171,9 @@ test("calls, lists and watch events surround a counterexample too, and a step is
   assert.deepEqual(
     spans.map(({ lane, label, key }) => [lane, label, key]),
     [
-      ["client 4 · n1", "txn if version(k1) = 0 {put k3 = 8} → comparison failed, revision 9", 2],
-      ["lists · n1", "get [k4, k5) → count 0, at revision 9", 0],
-      ["watcher 2 · n2", "watch → put k3 = 8 (revision 10)", 2],
+      ["client 4 · n1", "txn {if version(k1) = 0 then put k3 = 8} → succeeded = false at revision 9", 2],
+      ["the lister · n1", "get k4 to k5 → 0 of 0 keys at revision 9", 0],
+      ["watcher 2 · n2", "watch → k3 = 8 (mod revision 10, version 3)", 2],
     ],
   );
 });

@@ -1,9 +1,14 @@
 /** Translates the history's compact records into general KV requests, and inspects such requests. */
 import type { Call, CallResult, Comparison, KeyRange, TxnCall } from "../../model/calls.ts";
-import type { ListRecord, OperationRecord } from "../../model/history.ts";
+import type { CallRecord, ListRecord, OperationRecord } from "../../model/history.ts";
 
 /** A range, put or delete. */
 export type Step = Exclude<Call, TxnCall>;
+
+interface Exchange {
+  readonly call: Call;
+  readonly result: CallResult | null;
+}
 
 /** Every step of a request, in both branches of its transactions. */
 export function steps(call: Call): Step[] {
@@ -42,13 +47,20 @@ export function isSerializable(call: Call): boolean {
   return parts.every((part) => part.kind === "range" && part.serializable === true);
 }
 
-export function callOfList({ request, outcome }: ListRecord): [Call, CallResult | null] {
-  const { from, to, limit, revision, countOnly } = request;
-  const call = { kind: "range", key: from, rangeEnd: to, limit, revision, countOnly } as const;
-  return [call, outcome.kind === "ok" ? { ...outcome, kind: "range" } : null];
+/** The request of a record, and its response if it succeeded. */
+export function callOfRecord(record: OperationRecord | CallRecord | ListRecord): Exchange {
+  if (record.type === "operation") return callOfOperation(record);
+  if (record.type === "list") return callOfList(record);
+  return { call: record.request, result: record.outcome.kind === "ok" ? record.outcome.response : null };
 }
 
-export function callOfOperation({ request, outcome }: OperationRecord): { call: Call; result: CallResult | null } {
+function callOfList({ request, outcome }: ListRecord): Exchange {
+  const { from, to, limit, revision, countOnly } = request;
+  const call = { kind: "range", key: from, rangeEnd: to, limit, revision, countOnly } as const;
+  return { call, result: outcome.kind === "ok" ? { ...outcome, kind: "range" } : null };
+}
+
+function callOfOperation({ request, outcome }: OperationRecord): Exchange {
   const { key, condition } = request;
   const get: Call = { kind: "range", key, serializable: request.kind === "get" && request.serializable };
   const remove: Call = { kind: "delete", key };

@@ -3,11 +3,11 @@ import { partitionPoint } from "../../../base/partition-point.ts";
 import type { Operations } from "../../history/operations.ts";
 import type { WatchEvents } from "../../history/watch-events.ts";
 import type { Call, CallResult } from "../../model/calls.ts";
-import type { CallRecord, CompactionRecord, LeaseRecord, ListRecord, WatcherRecord } from "../../model/history.ts";
+import type { CallRecord, CompactionRecord, LeaseRecord, ListRecord, OperationRecord, WatchEventRecord, WatcherRecord } from "../../model/history.ts";
 import type { RunHistory } from "../kind.ts";
 import { type Key, type KeyState, Store, toValue, UNKNOWN, type Value } from "../model/store.ts";
 import { numbersOf, type Rows, rowsWhere, sortedBy } from "../rows.ts";
-import { callOfList, callOfOperation, isSerializable, steps, writes } from "./calls.ts";
+import { callOfRecord, isSerializable, steps, writes } from "./calls.ts";
 import { type Session, sessionsOf } from "./sessions.ts";
 
 /** A request or watch response that is not stored in columns. */
@@ -107,6 +107,10 @@ export class Evidence {
     return i < this.operations.length || i >= this.length ? undefined : this.entries[i - this.operations.length];
   }
 
+  record(i: number): Entry["record"] | OperationRecord | WatchEventRecord {
+    return this.entry(i)?.record ?? (i < this.length ? this.operations.record(i) : this.events.record(i - this.length));
+  }
+
   startNs(i: number): number {
     if (i < this.operations.length) return this.operations.startNs.get(i);
     if (i >= this.length) return this.events.atNs.get(i - this.length);
@@ -143,7 +147,7 @@ export class Evidence {
 
   /** The request to the KV service with its response, in the general form. */
   call(i: number): Pick<Entry, "call" | "result"> {
-    if (i < this.operations.length) return callOfOperation(this.operations.record(i));
+    if (i < this.operations.length) return callOfRecord(this.operations.record(i));
     return this.entry(i) ?? { call: null, result: null };
   }
 
@@ -216,7 +220,8 @@ export class Evidence {
 }
 
 function entriesOf({ calls = [], lists = [], leases, compactions = [], watchers }: RunHistory): Entry[] {
-  const ofCall = (record: CallRecord | ListRecord, call: Call, result: CallResult | null): Entry => {
+  const ofCall = (record: CallRecord | ListRecord): Entry => {
+    const { call, result } = callOfRecord(record);
     // A stream's header has the revision that was read, which may be the old one that was requested.
     const isOld = record.type === "list" && record.request.stream && result?.revision === record.request.revision;
     const isLocal = result === null || isOld || isSerializable(call);
@@ -227,10 +232,7 @@ function entriesOf({ calls = [], lists = [], leases, compactions = [], watchers 
     return { record, call: null, result: null, revision, role };
   };
   return [
-    ...calls.map((record) =>
-      ofCall(record, record.request, record.outcome.kind === "ok" ? record.outcome.response : null),
-    ),
-    ...lists.map((record) => ofCall(record, ...callOfList(record))),
+    ...[...calls, ...lists].map(ofCall),
     ...compactions.map((record) => other(record, record.outcome.kind === "ok" ? record.revision : 0)),
     ...leases.flatMap((record) => {
       const { action, outcome } = record;

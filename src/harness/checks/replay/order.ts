@@ -3,7 +3,7 @@ import { duration } from "../findings.ts";
 import type { Change } from "../model/store.ts";
 import { rowsWhere, sortedBy } from "../rows.ts";
 import type { Explanation } from "./anomalies.ts";
-import { stateText } from "./counterexample.ts";
+import { stateText } from "../steps.ts";
 import type { Replay } from "./replay.ts";
 import { checkOf } from "./responses.ts";
 

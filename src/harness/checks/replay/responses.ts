@@ -6,7 +6,7 @@ import type { Evidence } from "../log/evidence.ts";
 import { type Difference, isSameState, wrongField } from "../model/difference.ts";
 import { type Change, type Key, live, UNKNOWN } from "../model/store.ts";
 import type { Explanation, ModelCheck } from "./anomalies.ts";
-import { stateText } from "./counterexample.ts";
+import { stateText } from "../steps.ts";
 import { type Replay, SHARED } from "./replay.ts";
 
 /** The check that a request belongs to. */

@@ -10,7 +10,7 @@ import { type Html, html } from "../html.ts";
 import { annotations } from "../plot/annotations.ts";
 import type { Axis } from "../plot/model.ts";
 import { clamp, percent } from "../plot/scale.ts";
-import type { Step } from "../step-text.ts";
+import type { Step } from "../step-records.ts";
 import type { Proof } from "./details.ts";
 
 /** With more starts, heals and leader changes than this between the steps, only those during a step are drawn. */

@@ -6,7 +6,8 @@ import type { RunEvent } from "../../model/events.ts";
 import { FINAL_PHASE, type OperationRecord } from "../../model/history.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { Counterexample, CounterexampleStep, Finding, Verdict } from "../../model/verdict.ts";
-import { type Step, stepOf } from "../step-text.ts";
+import { type Step } from "../step-records.ts";
+import { stepOf } from "../../checks/steps.ts";
 import { type Incident, incidentsOf } from "./incidents.ts";
 import { type LogExcerpt, readExcerpts } from "./logs.ts";
 import { readOperations, readSurroundings, type Subject, type Surroundings } from "./surroundings.ts";
@@ -85,7 +86,7 @@ function proofOf(finding: Finding, operations: ReadonlyMap<number, OperationReco
   if (counterexample === undefined) {
     const records = [...new Set(idsToRead(finding))].flatMap((id) => operations.get(id) ?? []);
     return {
-      steps: records.map(stepOf).sort((a, b) => a.startNs - b.startNs),
+      steps: records.map((record) => stepOf(record)).sort((a, b) => a.startNs - b.startNs),
       keys: [...new Set(records.map(({ request }) => request.key))].slice(0, KEYS_MAX),
       conflict: null,
       omitted: Math.max(0, finding.operations.length - STEPS_MAX),

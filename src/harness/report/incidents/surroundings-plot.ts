@@ -4,7 +4,8 @@ import { type Html, html } from "../html.ts";
 import { plotGroup } from "../plot/figure.ts";
 import type { Axis, Key, Lane, Range, Span } from "../plot/model.ts";
 import { clamp } from "../plot/scale.ts";
-import { type Step, stepOf } from "../step-text.ts";
+import { type Step } from "../step-records.ts";
+import { stepOf } from "../../checks/steps.ts";
 import { type Backdrop, during, laneOf, roleOf, stepText } from "./counterexample.ts";
 import type { Proof } from "./details.ts";
 import { OTHERS_MAX, RELATED_MAX, type Surroundings } from "./surroundings.ts";
@@ -49,8 +50,8 @@ export function surroundingsPlot(
     (step, i): Entry => ({ step, lane: laneOf(step), kind: roleOf(proof, i), badge: String(i + 1) }),
   );
   const entries = [
-    ...related.items.map(stepOf).map((step) => entryOf(step, "related")),
-    ...others.items.map(stepOf).map((step) => entryOf(step, "elsewhere")),
+    ...related.items.map((record) => stepOf(record)).map((step) => entryOf(step, "related")),
+    ...others.items.map((record) => stepOf(record)).map((step) => entryOf(step, "elsewhere")),
   ];
   const names = [...new Set([...steps, ...entries].map(({ lane }) => lane))];
   const lanes = names.slice(0, LANES_MAX).sort((a, b) => a.localeCompare(b, "en", { numeric: true }));

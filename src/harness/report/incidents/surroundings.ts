@@ -1,7 +1,7 @@
 /** Reads the operations of a finding, and those around them, from the history. Memory does not grow with its size. */
 import { openHistory } from "../../history/reader.ts";
 import type { OperationRecord } from "../../model/history.ts";
-import { isStepRecord, type Step, type StepRecord, touches } from "../step-text.ts";
+import { isStepRecord, type Step, type StepRecord, touches } from "../step-records.ts";
 import { Nearest } from "./nearest.ts";
 
 export const RELATED_MAX = 400;

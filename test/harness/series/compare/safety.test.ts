@@ -24,6 +24,7 @@ function result(input: Partial<VerdictInput>): RunResult {
   return {
     verdict,
     samples: { command: "faultline run", durationNs: 1 } as RunResult["samples"],
+    server: {} as RunResult["server"],
     leases: null,
     reportPath: "",
   };
