@@ -30,9 +30,16 @@ export function stepOf(record: StepRecord, key?: string): CounterexampleStep {
   const outcome = record.outcome.kind;
   const error = record.outcome.kind === "ok" ? null : short(reasonText(record.outcome.reason));
   if (record.type === "compaction")
-    return { ...step, actor: "the compactor", outcome, request: `compaction to revision ${record.revision}`, response: error ?? "OK" };
+    return {
+      ...step,
+      actor: "the compactor",
+      outcome,
+      request: `compaction to revision ${record.revision}`,
+      response: error ?? "OK",
+    };
   if (record.type === "lease" || record.type === "lock") {
-    const subject = record.type === "lease" ? record.lease : `${record.name}${record.value ? ` = ${record.value}` : ""}`;
+    const subject =
+      record.type === "lease" ? record.lease : `${record.name}${record.value ? ` = ${record.value}` : ""}`;
     const request = `${record.action === "line" ? "read the wait queue of" : record.action} ${subject}`;
     const actor = record.lease === "" ? "observer" : `lease ${record.lease}`;
     if (record.outcome.kind !== "ok") return { ...step, actor, outcome, request, response: error as string };
@@ -77,7 +84,15 @@ export function mismatchText(expected: KeyState, got: KeyState): string {
 
 function watchStep(record: WatchEventRecord | WatcherRecord): CounterexampleStep {
   const { watcher, member, atNs, revision } = record;
-  const step = { actor: `watcher ${watcher}`, member, startNs: atNs, endNs: atNs, outcome: "ok", request: "watch", revision } as const;
+  const step = {
+    actor: `watcher ${watcher}`,
+    member,
+    startNs: atNs,
+    endNs: atNs,
+    outcome: "ok",
+    request: "watch",
+    revision,
+  } as const;
   if (record.type === "event") {
     const { kind, key, value, previous } = record;
     const change =

@@ -2,13 +2,13 @@
  * Summarizes a run folder as plain text for `faultline pack`, so that a failure can be understood without the folder.
  */
 import { join } from "node:path";
+import { stepOf } from "../checks/steps.ts";
 import { openHistory } from "../history/reader.ts";
 import { historyOf, RUN_FILES, readEvents, readSamples, readVerdict } from "../history/run-files.ts";
 import type { OperationRecord } from "../model/history.ts";
 import { eventText } from "./event-text.ts";
 import { formatTimestamp } from "./format.ts";
 import { readMemberLog } from "./member-log.ts";
-import { stepOf } from "../checks/steps.ts";
 
 /** The evidence section of a pack, which also holds the plan. The field names are part of the pack format. */
 export interface PackEvidence {

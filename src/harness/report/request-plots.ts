@@ -1,4 +1,6 @@
 /** The time charts of the clients' requests: by request type, by error and by member. */
+
+import { reasonText } from "../checks/steps.ts";
 import { measuredIntervals, timedPhases } from "../metrics/intervals.ts";
 import type { RunEvent } from "../model/events.ts";
 import { splitMetricName, standardName, WHOLE_RUN } from "../model/metric.ts";
@@ -15,7 +17,6 @@ import type { Verdict } from "../model/verdict.ts";
 import { completeBuckets } from "./chart-parts.ts";
 import { formatDuration } from "./format.ts";
 import { type Key, type Limit, type Plot, type Series, seriesColour } from "./plot/model.ts";
-import { reasonText } from "../checks/steps.ts";
 
 interface Run {
   readonly plan: Plan;

@@ -33,7 +33,13 @@ function result(code: keyof typeof KINDS): RunResult {
     staleness: [],
     serializableAsLinearizable: "unknown",
   });
-  return { samples: {} as RunResult["samples"], server: {} as RunResult["server"], verdict, leases: null, reportPath: "reports/r/report.html" };
+  return {
+    samples: {} as RunResult["samples"],
+    server: {} as RunResult["server"],
+    verdict,
+    leases: null,
+    reportPath: "reports/r/report.html",
+  };
 }
 
 /** Ctrl-C arrives during the run with the index `interruptIn`. */

@@ -32,7 +32,8 @@ function doubledPuts(isWatched: boolean): HistoryBuilder {
       const old = held.get(key);
       const now = kv(value, ++revision, (old?.version ?? 0) + 1, old?.createRevision ?? revision);
       held.set(key, now);
-      if (isWatched) history.event(0, key, value, revision, now.version, at + 1, { createRevision: now.createRevision });
+      if (isWatched)
+        history.event(0, key, value, revision, now.version, at + 1, { createRevision: now.createRevision });
     }
     history.put(key, value, revision, { at: [at, at + 2] });
     history.get(key, held.get(key)!, revision, { at: [at + 3, at + 4] });
@@ -44,7 +45,10 @@ function doubledPuts(isWatched: boolean): HistoryBuilder {
 for (const isWatched of [true, false])
   test(`four doubled puts are one finding, ${isWatched ? "with" : "without"} a watcher`, () => {
     const findings = findingsOf(doubledPuts(isWatched));
-    deepEqual(findings.map((finding) => [finding.class, finding.count]), [["duplicate write", 4]]);
+    deepEqual(
+      findings.map((finding) => [finding.class, finding.count]),
+      [["duplicate write", 4]],
+    );
   });
 
 test("a check that only sees the consequences fails, and names the cause", () => {
@@ -56,7 +60,11 @@ test("a check that only sees the consequences fails, and names the cause", () =>
 
 test("a finding counts its class by member and fault, and proves the earliest anomaly", () => {
   const history = new HistoryBuilder().put("a", "1", 2, { at: [0, 1] }).put("a", "2", 3, { at: [2, 3], member: "n3" });
-  for (const [at, member] of [[10, "n1"], [20, "n1"], [30, "n2"]] as const)
+  for (const [at, member] of [
+    [10, "n1"],
+    [20, "n1"],
+    [30, "n2"],
+  ] as const)
     history.get("a", kv("1", 2), 2, { at: [at, at + 1], member });
   const events: RunEvent[] = [
     { atNs: 5 * MS, kind: "fault-injected", fault: "split", members: [], description: "" },
@@ -64,10 +72,19 @@ test("a finding counts its class by member and fault, and proves the earliest an
   ];
   const [finding, ...others] = findingsOf({ ...history, events });
   deepEqual(others, []);
-  deepEqual([finding!.class, finding!.count, finding!.byMember, finding!.byFault], ["stale read", 3, { n1: 2, n2: 1 }, { split: 2, none: 1 }]);
+  deepEqual(
+    [finding!.class, finding!.count, finding!.byMember, finding!.byFault],
+    ["stale read", 3, { n1: 2, n2: 1 }, { split: 2, none: 1 }],
+  );
   const { steps, conflict } = finding!.counterexample!;
   deepEqual(
-    steps.map(({ operation, member, startNs, revision, entries }) => [operation, member, startNs / MS, revision, entries]),
+    steps.map(({ operation, member, startNs, revision, entries }) => [
+      operation,
+      member,
+      startNs / MS,
+      revision,
+      entries,
+    ]),
     [
       [1, "n3", 2, 3, [{ key: "a", value: "2" }]],
       [2, "n1", 10, 2, [{ key: "a", value: "1" }]],
@@ -78,7 +95,10 @@ test("a finding counts its class by member and fault, and proves the earliest an
 
 test("two causes are two findings", () => {
   const history = doubledPuts(true).get("k0", null, 1, { at: [900, 901] });
-  deepEqual(findingsOf(history).map((finding) => finding.class), ["duplicate write", "stale read"]);
+  deepEqual(
+    findingsOf(history).map((finding) => finding.class),
+    ["duplicate write", "stale read"],
+  );
 });
 
 test("a log that was rolled back is one lost write, whatever follows from it", () => {
@@ -90,23 +110,40 @@ test("a log that was rolled back is one lost write, whatever follows from it", (
     .put("c", "4", 3, { at: [14, 15] })
     .get("c", kv("4", 3, 2, 2), 3, { at: [16, 17] })
     .get("b", null, 3, { at: [18, 19] });
-  deepEqual(findingsOf(history).map((finding) => finding.class), ["lost write"]);
+  deepEqual(
+    findingsOf(history).map((finding) => finding.class),
+    ["lost write"],
+  );
 });
 
 test("a transaction of which only one put is visible is not atomic", () => {
   const success = ["a", "b"].map((key) => ({ kind: "put", key, value: "x" }) as const);
   const responses = [{ kind: "put" }, { kind: "put" }] as const;
-  const txn = call(0, { kind: "txn", compare: [], success, failure: [] }, { kind: "txn", succeeded: true, responses, revision: 2 });
+  const txn = call(
+    0,
+    { kind: "txn", compare: [], success, failure: [] },
+    { kind: "txn", succeeded: true, responses, revision: 2 },
+  );
   const history = new HistoryBuilder().get("a", kv("x", 2), 2, { at: [5, 6] }).get("b", null, 2, { at: [7, 8] });
-  deepEqual(findingsOf({ ...history, calls: [txn] }).map((finding) => finding.class), ["non-atomic transaction"]);
+  deepEqual(
+    findingsOf({ ...history, calls: [txn] }).map((finding) => finding.class),
+    ["non-atomic transaction"],
+  );
 });
 
 test("a lease takes all its keys in one revision, and not before its TTL", () => {
   const outcome = { kind: "ok", ttlSeconds: 1 } as const;
-  const leases: LeaseRecord[] = [{ type: "lease", lease: "7", action: "grant", member: "n1", startNs: 0, endNs: MS, outcome }];
-  const calls = ["a", "b"].map((key, i) => call(2 + 2 * i, { kind: "put", key, value: "x", lease: "7" }, { kind: "put", revision: 2 + i }));
+  const leases: LeaseRecord[] = [
+    { type: "lease", lease: "7", action: "grant", member: "n1", startNs: 0, endNs: MS, outcome },
+  ];
+  const calls = ["a", "b"].map((key, i) =>
+    call(2 + 2 * i, { kind: "put", key, value: "x", lease: "7" }, { kind: "put", revision: 2 + i }),
+  );
   const classes = (atMs: number, revisionOfB: number) => {
-    const history = new HistoryBuilder().opened(0, 4, 0).event(0, "a", null, 4, 0, atMs).event(0, "b", null, revisionOfB, 0, atMs);
+    const history = new HistoryBuilder()
+      .opened(0, 4, 0)
+      .event(0, "a", null, 4, 0, atMs)
+      .event(0, "b", null, revisionOfB, 0, atMs);
     return findingsOf({ ...history, calls, leases }).map((finding) => finding.class);
   };
   deepEqual(classes(1001, 4), []);
@@ -120,7 +157,10 @@ test("another client's key is not checked, and its write of one of the run's key
   const foreign = checkOne("linearizable", { ...written().get("z", kv("theirs", 3), 3, { at: [5, 6] }), header });
   equal(foreign.verdict, "valid");
   match(foreign.unchecked!.join("\n"), /^1 response not checked in full/);
-  const overwritten = checkOne("linearizable", { ...written().get("a", kv("theirs", 3, 2, 2), 3, { at: [5, 6] }), header });
+  const overwritten = checkOne("linearizable", {
+    ...written().get("a", kv("theirs", 3, 2, 2), 3, { at: [5, 6] }),
+    header,
+  });
   deepEqual([overwritten.verdict, /another client wrote a/.test(overwritten.summary)], ["unknown", true]);
 });
 
@@ -149,6 +189,10 @@ test("hundreds of unobserved timeouts are decided, with and without a violation"
       for (const violation of [null, "lost write"] as const) {
         const shape = { operations: 1200, keys, clients: 10, unknown: 300, outage, violation };
         const history = synthesize(new Prng(1), { ...shape, writes: ["put", "put", "delete", "swap"] });
-        equal(checkOne("linearizable", history).verdict, violation === null ? "valid" : "invalid", JSON.stringify(shape));
+        equal(
+          checkOne("linearizable", history).verdict,
+          violation === null ? "valid" : "invalid",
+          JSON.stringify(shape),
+        );
       }
 });

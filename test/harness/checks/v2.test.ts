@@ -12,7 +12,10 @@ const WRITTEN: V2Outcome = { kind: "written" };
 const UNKNOWN: V2Outcome = { kind: "unknown", reason: "deadline exceeded" };
 const found = (value: string | null): V2Outcome => ({ kind: "found", value });
 const write = (value: string, outcome: V2Outcome = WRITTEN): Step => [{ kind: "write", value }, outcome];
-const cas = (expected: string, value: string, outcome: V2Outcome = WRITTEN): Step => [{ kind: "cas", expected, value }, outcome];
+const cas = (expected: string, value: string, outcome: V2Outcome = WRITTEN): Step => [
+  { kind: "cas", expected, value },
+  outcome,
+];
 const quorum = (value: string | null): Step => [{ kind: "read", mode: "quorum" }, found(value)];
 const plain = (value: string | null): Step => [{ kind: "read", mode: "plain" }, found(value)];
 

@@ -3,7 +3,15 @@ import { partitionPoint } from "../../../base/partition-point.ts";
 import type { Operations } from "../../history/operations.ts";
 import type { WatchEvents } from "../../history/watch-events.ts";
 import type { Call, CallResult } from "../../model/calls.ts";
-import type { CallRecord, CompactionRecord, LeaseRecord, ListRecord, OperationRecord, WatchEventRecord, WatcherRecord } from "../../model/history.ts";
+import type {
+  CallRecord,
+  CompactionRecord,
+  LeaseRecord,
+  ListRecord,
+  OperationRecord,
+  WatchEventRecord,
+  WatcherRecord,
+} from "../../model/history.ts";
 import type { RunHistory } from "../kind.ts";
 import { type Key, type KeyState, Store, toValue, UNKNOWN, type Value } from "../model/store.ts";
 import { numbersOf, type Rows, rowsWhere, sortedBy } from "../rows.ts";

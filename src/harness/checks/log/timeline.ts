@@ -64,14 +64,14 @@ export class Timeline {
       const fact = only ? (facts[begin] as Fact) : this.#merge(facts.slice(begin, end), evidence);
       begin = end;
       if (fact === null || !this.#follows(fact)) continue;
-      if (!isAnchor(fact) || this.#reaches(fact, evidence)) this.#push(fact);
+      if (!isAnchor(fact) || this.#reaches(fact)) this.#push(fact, evidence);
       // The put itself happened, whatever its version.
-      else if (fact.kind === "put") this.#push({ ...fact, version: UNKNOWN, createRevision: UNKNOWN });
+      else if (fact.kind === "put") this.#push({ ...fact, version: UNKNOWN, createRevision: UNKNOWN }, evidence);
     }
   }
 
   /** Whether unobserved writes can lead from the last anchor to the next. If so, it records them as needs. */
-  #reaches(anchor: Fact, evidence: Evidence): boolean {
+  #reaches(anchor: Fact): boolean {
     const { kind, modRevision } = anchor;
     const need = this.#need(this.#state, this.#since, this.#puts - this.#anchoredPuts, this.facts.length, anchor);
     if (need.count > 0) {
@@ -84,16 +84,6 @@ export class Timeline {
       this.#needed[isDelete ? 1 : 0] = total;
       this.needs.push({ ...need, anchor });
     }
-    // A write that is known only by its revision takes one of the unobserved writes too.
-    if (kind !== "absent" && anchor.value === UNKNOWN && evidence.isGap(modRevision))
-      this.needs.push({
-        count: 1,
-        isDelete: kind !== "put",
-        isExact: true,
-        from: modRevision,
-        to: modRevision,
-        anchor,
-      });
     this.#state = kind === "put" ? anchor : null;
     this.#since = modRevision;
     this.#anchoredPuts = this.#puts + (kind === "put" ? 1 : 0);
@@ -158,10 +148,14 @@ export class Timeline {
     return partitionPoint(this.facts, ({ modRevision }) => modRevision <= revision);
   }
 
-  #push(fact: Fact): void {
+  #push(fact: Fact, evidence: Evidence): void {
     this.facts.push(fact);
     this.#putsBefore.push(this.#puts);
-    if (fact.kind === "put") this.#puts++;
+    const { kind, modRevision: at } = fact;
+    if (kind === "put") this.#puts++;
+    // A write that is known only by its revision takes one of the unobserved writes too.
+    if (kind !== "absent" && fact.value === UNKNOWN && evidence.isGap(at))
+      this.needs.push({ count: 1, isDelete: kind !== "put", isExact: true, from: at, to: at, anchor: fact });
   }
 
   /** The need between `state` at `revision` and `anchor`, whose position is `at`, with `puts` known puts in between. */

@@ -5,8 +5,8 @@ import type { Clues } from "../log/clues.ts";
 import type { Unexplained } from "../log/unexplained.ts";
 import { isSameState } from "../model/difference.ts";
 import { type Change, type Key, type KeyState, toValue, UNKNOWN, type Value } from "../model/store.ts";
-import type { Explanation } from "./anomalies.ts";
 import { mismatchText, stateText } from "../steps.ts";
+import type { Explanation } from "./anomalies.ts";
 
 /** How many later changes of a key are searched for a sign that a write survived. */
 const LATER_CHANGES_MAX = 100;

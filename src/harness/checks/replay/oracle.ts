@@ -71,10 +71,14 @@ export class Oracle {
     const { timelines } = clues;
     const constraints: Constraint[] = [];
     // Every choice keeps the facts about its keys possible, so only the writes that those need can be left undone.
-    for (const { key, needs } of timelines.values())
-      for (const { from, to, anchor } of this.sharedKeys.has(key) ? [] : needs) {
-        const isMet = (): boolean => holds(anchor) || certainty.provesState(key, anchor.modRevision);
-        if (from < to) constraints.push({ revision: anchor.modRevision, subject: { key, since: from }, isMet });
+    for (const [key, timeline] of timelines)
+      for (const { from, to, anchor } of this.sharedKeys.has(key) ? [] : timeline.needs) {
+        // An infinite need follows from an earlier anomaly, and no choice can meet it.
+        const isMet = (): boolean =>
+          anchor.modRevision === to
+            ? holds(anchor)
+            : [0, Number.POSITIVE_INFINITY].includes(timeline.needAfter(key.at(to), to).count);
+        if (from < to) constraints.push({ revision: to, subject: { key, since: from }, isMet });
       }
     for (const [at, { call, result, revision }] of timelines.size === 0 ? [] : evidence.entries.entries()) {
       if (call === null || result === null) continue;

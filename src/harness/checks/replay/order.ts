@@ -2,8 +2,8 @@
 import { duration } from "../findings.ts";
 import type { Change } from "../model/store.ts";
 import { rowsWhere, sortedBy } from "../rows.ts";
-import type { Explanation } from "./anomalies.ts";
 import { stateText } from "../steps.ts";
+import type { Explanation } from "./anomalies.ts";
 import type { Replay } from "./replay.ts";
 import { checkOf } from "./responses.ts";
 

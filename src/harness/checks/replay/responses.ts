@@ -5,8 +5,8 @@ import { executedSteps, isSerializable } from "../log/calls.ts";
 import type { Evidence } from "../log/evidence.ts";
 import { type Difference, isSameState, wrongField } from "../model/difference.ts";
 import { type Change, type Key, live, UNKNOWN } from "../model/store.ts";
-import type { Explanation, ModelCheck } from "./anomalies.ts";
 import { stateText } from "../steps.ts";
+import type { Explanation, ModelCheck } from "./anomalies.ts";
 import { type Replay, SHARED } from "./replay.ts";
 
 /** The check that a request belongs to. */

@@ -6,8 +6,8 @@ import type { RunHistory } from "../kind.ts";
 import { isSelected, type Session } from "../log/sessions.ts";
 import { isSameState } from "../model/difference.ts";
 import { type Change, type Key, type Store, UNKNOWN } from "../model/store.ts";
-import type { Explanation, Source } from "./anomalies.ts";
 import { mismatchText, stateText } from "../steps.ts";
+import type { Explanation, Source } from "./anomalies.ts";
 import type { Compactions } from "./errors.ts";
 import { type Replay, SHARED } from "./replay.ts";
 

@@ -1,13 +1,13 @@
 /** Gathers what the report shows beside each incident from the run's history and logs. */
 import { join } from "node:path";
+import { stepOf } from "../../checks/steps.ts";
 import { HistoryError } from "../../history/reader.ts";
 import { historyOf, RUN_FILES } from "../../history/run-files.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { FINAL_PHASE, type OperationRecord } from "../../model/history.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { Counterexample, CounterexampleStep, Finding, Verdict } from "../../model/verdict.ts";
-import { type Step } from "../step-records.ts";
-import { stepOf } from "../../checks/steps.ts";
+import type { Step } from "../step-records.ts";
 import { type Incident, incidentsOf } from "./incidents.ts";
 import { type LogExcerpt, readExcerpts } from "./logs.ts";
 import { readOperations, readSurroundings, type Subject, type Surroundings } from "./surroundings.ts";

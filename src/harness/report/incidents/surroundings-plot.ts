@@ -1,11 +1,12 @@
 /** Plots the steps of a counterexample to scale, among the operations around them. */
+
+import { stepOf } from "../../checks/steps.ts";
 import { clip, formatCount, formatDuration } from "../format.ts";
 import { type Html, html } from "../html.ts";
 import { plotGroup } from "../plot/figure.ts";
 import type { Axis, Key, Lane, Range, Span } from "../plot/model.ts";
 import { clamp } from "../plot/scale.ts";
-import { type Step } from "../step-records.ts";
-import { stepOf } from "../../checks/steps.ts";
+import type { Step } from "../step-records.ts";
 import { type Backdrop, during, laneOf, roleOf, stepText } from "./counterexample.ts";
 import type { Proof } from "./details.ts";
 import { OTHERS_MAX, RELATED_MAX, type Surroundings } from "./surroundings.ts";
