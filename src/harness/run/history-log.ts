@@ -31,7 +31,7 @@ export class HistoryLog {
     void this.#writer.written.then((error) => {
       if (error !== null) onError(error);
     });
-    this.#timer = setInterval(() => this.#flush(), FLUSH_INTERVAL_MS);
+    this.#timer = setInterval(() => this.flush().catch(() => undefined), FLUSH_INTERVAL_MS);
   }
 
   /** The current header, including the number of watch events that the recorder dropped at its limit. */
@@ -51,13 +51,13 @@ export class HistoryLog {
     await this.#writer.end(this.header === this.#header ? undefined : this.header);
   }
 
-  #flush(): void {
-    if (this.#writing !== null) return;
-    this.#writing = this.#writer.write(this.#cursor.take()).then(() => {
+  /** Writes the completed records now, unless a write is in progress. Resolves when the write has ended. */
+  flush(): Promise<void> {
+    // A rejected promise stays in `#writing`, so that `end` reports the error.
+    this.#writing ??= this.#writer.write(this.#cursor.take()).then(() => {
       this.#writer.flush();
       this.#writing = null;
     });
-    // A rejected promise stays in `#writing`, so that `end` reports the error.
-    this.#writing.catch(() => undefined);
+    return this.#writing;
   }
 }

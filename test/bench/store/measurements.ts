@@ -25,8 +25,12 @@ export function meetsTarget({ ours, theirs, target }: Measurement): boolean | nu
   return target.kind === "ratio-at-most" ? ours / theirs <= target.value : ours / theirs >= target.value;
 }
 
-export function measurementsTable(measurements: readonly Measurement[]): string {
-  const rows: string[][] = [["", "unit", "etcd-ts", "Go etcd", "ratio", "target", ""]];
+/** `names` are the headings of the columns for `ours` and `theirs`. */
+export function measurementsTable(
+  measurements: readonly Measurement[],
+  names: readonly [string, string] = ["etcd-ts", "Go etcd"],
+): string {
+  const rows: string[][] = [["", "unit", ...names, "ratio", "target", ""]];
   let section = "";
   for (const measurement of measurements) {
     if (measurement.section !== section) rows.push([`\n${measurement.section}`]);

@@ -41,13 +41,32 @@ export function cacheFolder(environment: NodeJS.ProcessEnv): string {
   return join(base, "faultline", "etcd");
 }
 
-/**
- * Builds etcd `version` as `folder`/etcd. It builds in a temporary folder and renames that, so concurrent builds do not
- * interfere and the first to finish wins. Rejects with `TargetError`, or with `CommandFailure` if Go fails.
- */
+/** A program in one of etcd's Go modules. */
+export interface GoProgram {
+  /** The executable's file name. */
+  readonly name: string;
+  readonly module: string;
+  readonly version: string;
+  /** The import path of its main package, or the source of one. */
+  readonly main: { readonly path: string } | { readonly source: string };
+  /** The error message if there is no Go toolchain. */
+  readonly withoutGo: string;
+}
+
+/** Builds etcd `version` as `folder`/etcd. Rejects as `buildGoProgram` does. */
 export async function buildEtcd(version: string, folder: string, options: BuildOptions): Promise<void> {
   const advice = "install that release and name it with --target etcd=BINARY";
   if (!BUILDABLE.test(version)) throw new TargetError(`etcd ${version} is too old to be built here: ${advice}`);
+  const withoutGo = `etcd ${version} is not on this machine and there is no Go toolchain to build it: install Go, or ${advice}`;
+  await buildGoProgram({ name: "etcd", module: MODULE, version, main: { source: MAIN }, withoutGo }, folder, options);
+}
+
+/**
+ * Builds a program into `folder`. It builds in a temporary folder and renames that, so concurrent builds do not
+ * interfere and the first to finish wins. Rejects with `TargetError`, or with `CommandFailure` if Go fails.
+ */
+export async function buildGoProgram(program: GoProgram, folder: string, options: BuildOptions): Promise<void> {
+  const { name, module, version, main } = program;
   const cache = join(folder, "..");
   makeDirectories(cache);
   removeAbandoned(cache);
@@ -55,29 +74,26 @@ export async function buildEtcd(version: string, folder: string, options: BuildO
   const environment = { ...options.environment, CGO_ENABLED: "0", GO111MODULE: "on", GOWORK: "off" };
   const go = async (...args: readonly string[]): Promise<void> => {
     const command = { environment, folder: work, signal: options.signal, timeoutMs: BUILD_TIMEOUT_MS };
-    if ((await runCommand(["go", ...args], command)) === null)
-      throw new TargetError(
-        `etcd ${version} is not on this machine and there is no Go toolchain to build it: install Go, or ${advice}`,
-      );
+    if ((await runCommand(["go", ...args], command)) === null) throw new TargetError(program.withoutGo);
   };
   try {
-    writeFileSync(join(work, "main.go"), MAIN);
-    await go("mod", "init", "faultline/etcd");
-    options.log(`building etcd ${version} from its Go module: this takes a minute or more, and is cached`);
-    await go("get", `${MODULE}@v${version}`);
-    await go("build", "-mod=mod", "-trimpath", "-ldflags=-s -w", "-o", "etcd", ".");
-    moveInto(work, folder);
+    if ("source" in main) writeFileSync(join(work, "main.go"), main.source);
+    await go("mod", "init", `faultline/${name}`);
+    options.log(`building ${name} ${version} from its Go module: this takes a minute or more, and is cached`);
+    await go("get", `${module}@v${version}`);
+    await go("build", "-mod=mod", "-trimpath", "-ldflags=-s -w", "-o", name, "path" in main ? main.path : ".");
+    moveInto(work, folder, name);
   } finally {
     rmSync(work, { recursive: true, force: true });
   }
 }
 
-function moveInto(work: string, folder: string): void {
+function moveInto(work: string, folder: string, name: string): void {
   try {
     renameSync(work, folder);
   } catch (error) {
     // A concurrent build finished first, and its result will do.
-    if (!existsSync(join(folder, "etcd"))) throw error;
+    if (!existsSync(join(folder, name))) throw error;
   }
 }
 

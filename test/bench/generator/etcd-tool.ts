@@ -1,0 +1,57 @@
+/** Builds and runs etcd's own `benchmark` tool, and measures its CPU time per request. */
+import { existsSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { buildGoProgram, cacheFolder } from "../../../src/harness/cluster/targets/go-etcd-build.ts";
+import { runCommand } from "../../../src/harness/host/exec.ts";
+import { CLIENTS, CONNECTIONS, type Cost, KEY_BYTES, KEYS, type Request, TIMEOUT_MS, VALUE_BYTES } from "./shape.ts";
+
+export const TOOL_VERSION = "3.7.3";
+const MODULE = "go.etcd.io/etcd/v3";
+/** The unit of CPU time in /proc (USER_HZ). */
+const TICK_MICROS = 10_000;
+
+/** The key that the tool reads. The caller must write it. */
+export const TOOL_KEY: string = "k".repeat(KEY_BYTES);
+
+const ARGUMENTS: Readonly<Record<Request, readonly string[]>> = {
+  "get-serializable": ["range", TOOL_KEY, "--consistency=s"],
+  "get-linearizable": ["range", TOOL_KEY, "--consistency=l"],
+  put: ["put", `--key-size=${KEY_BYTES}`, `--val-size=${VALUE_BYTES}`, `--key-space-size=${KEYS}`],
+};
+
+/** The tool's path in faultline's cache. If it is not there, builds it if `mayBuild`, and otherwise returns null. */
+export async function findTool(mayBuild: boolean, log: (text: string) => void): Promise<string | null> {
+  const folder = join(cacheFolder(process.env), "..", "benchmark", TOOL_VERSION);
+  const binary = join(folder, "benchmark");
+  if (existsSync(binary)) return binary;
+  if (!mayBuild) return null;
+  const program = {
+    name: "benchmark",
+    module: MODULE,
+    version: TOOL_VERSION,
+    main: { path: `${MODULE}/tools/benchmark` },
+    withoutGo: "etcd's benchmark tool is built from source: install Go",
+  };
+  await buildGoProgram(program, folder, { environment: process.env, log, signal: new AbortController().signal });
+  return binary;
+}
+
+/** Sends `total` requests. No other child process may exit meanwhile. Rejects if a request fails. */
+export async function measureTool(binary: string, port: number, request: Request, total: number): Promise<Cost> {
+  const shape = [`--endpoints=127.0.0.1:${port}`, `--conns=${CONNECTIONS}`, `--clients=${CLIENTS}`, `--total=${total}`];
+  const options = { environment: process.env, signal: new AbortController().signal, timeoutMs: TIMEOUT_MS };
+  const before = childrenCpuMicros();
+  const report = (await runCommand([binary, ...ARGUMENTS[request], ...shape], options)) ?? "";
+  const perSecond = /Requests\/sec:\s*([\d.]+)/.exec(report)?.[1];
+  if (perSecond === undefined || report.includes("Error distribution")) throw new Error(`${binary}: ${report}`);
+  return { cpuMicros: (childrenCpuMicros() - before) / total, perSecond: Number(perSecond) };
+}
+
+/** The user and system CPU time of this process's children that have exited. */
+function childrenCpuMicros(): number {
+  // Skip the command name, which is in parentheses and may contain any character.
+  const fields = readFileSync("/proc/self/stat", "utf8")
+    .replace(/^.*\) /s, "")
+    .split(" ");
+  return (Number(fields[13]) + Number(fields[14])) * TICK_MICROS;
+}
