@@ -8,16 +8,11 @@ import type {
   LeaseRecord,
   ListRecord,
   LockRecord,
-  OperationRecord,
-  WatchEventRecord,
   WatcherRecord,
 } from "../model/history.ts";
-
-/** Records stored in columns. */
-interface Table<Row> {
-  readonly length: number;
-  record(row: number): Row;
-}
+import type { Lines } from "./lines.ts";
+import type { Operations } from "./operations.ts";
+import type { WatchEvents } from "./watch-events.ts";
 
 /** A request other than an operation that can change the store: a call, a lease's revocation or a compaction. */
 export type WriteRecord = CallRecord | LeaseRecord | CompactionRecord;
@@ -33,11 +28,8 @@ export type OtherRecord = CallRecord | IdentityRecord | ListRecord | CompactionR
 
 /** The records of a run so far. */
 export interface RecordedTables {
-  readonly operations: Table<OperationRecord> & {
-    readonly startNs: { get(row: number): number };
-    isOpen(row: number): boolean;
-  };
-  readonly watchEvents: Table<WatchEventRecord> & { readonly atNs: { get(row: number): number } };
+  readonly operations: Operations;
+  readonly watchEvents: WatchEvents;
   readonly watchers: readonly WatcherRecord[];
   readonly leases: readonly LeaseRecord[];
   readonly otherRecords: readonly OtherRecord[];
@@ -67,58 +59,55 @@ export class HistoryCursor {
     return this.#operation === operations.length && this.#reserved === reserved.length;
   }
 
-  /**
-   * Yields the records whose position is final: everything before the first operation or reserved request that is still
-   * in flight. A file that ends anywhere therefore has every write that started before its last record did.
-   */
+  /** Yields the records whose position is final. */
   *take(): Generator<HistoryRecord> {
-    const { operations, reserved } = this.#tables;
-    while (!this.isAtEnd) {
-      const request = reserved[this.#reserved];
-      const operationNs =
-        this.#operation < operations.length ? operations.startNs.get(this.#operation) : Number.POSITIVE_INFINITY;
-      if (request !== undefined && request.startNs < operationNs) {
-        yield* this.#arrivals(request.startNs);
-        if (request.record === null) return;
-        this.#reserved++;
-        yield request.record;
-      } else {
-        yield* this.#arrivals(operationNs);
-        if (operations.isOpen(this.#operation)) return;
-        yield operations.record(this.#operation++);
-      }
-    }
-    // The consumer may pause between records, and a request that starts meanwhile must precede later arrivals.
-    for (const record of this.#arrivals(Number.POSITIVE_INFINITY)) {
-      yield record;
-      if (!this.isAtEnd) return;
-    }
+    for (let next = this.#next(); next !== null; next = this.#next())
+      yield typeof next === "number" ? this.#tables.operations.record(next) : next;
+  }
+
+  /** Appends the next record to `lines`. Returns false if no further record's position is final. */
+  appendTo(lines: Lines): boolean {
+    const next = this.#next();
+    if (typeof next === "number") lines.operation(this.#tables.operations, next);
+    else if (next !== null) lines.record(next);
+    return next !== null;
   }
 
   /**
-   * Yields the records that arrived before `limitNs`. Timestamps can be equal, so on a tie a watcher's `opened` record
-   * sorts before its events and its `closed` record after them.
+   * Advances to the next record, and returns it or an operation's row. Returns null at the first operation or reserved
+   * request that is still in flight. A file that ends anywhere therefore has every write that started before its last
+   * record did.
    */
-  *#arrivals(limitNs: number): Generator<HistoryRecord> {
+  #next(): HistoryRecord | number | null {
+    const { operations, reserved } = this.#tables;
+    const request = reserved[this.#reserved];
+    const hasOperation = this.#operation < operations.length;
+    const operationNs = hasOperation ? operations.startNs.get(this.#operation) : Number.POSITIVE_INFINITY;
+    const isRequestFirst = request !== undefined && request.startNs < operationNs;
+    const arrival = this.#arrival(isRequestFirst ? request.startNs : operationNs);
+    if (arrival !== null) return arrival;
+    if (!isRequestFirst) return hasOperation && !operations.isOpen(this.#operation) ? this.#operation++ : null;
+    if (request.record !== null) this.#reserved++;
+    return request.record;
+  }
+
+  /**
+   * Advances to the next record that arrived before `limitNs`, if there is one. Timestamps can be equal, so on a tie a
+   * watcher's `opened` record sorts before its events and its `closed` record after them.
+   */
+  #arrival(limitNs: number): HistoryRecord | null {
     const { watchEvents, watchers, leases, otherRecords } = this.#tables;
-    for (;;) {
-      const [lifecycle, lease, other] = [watchers[this.#watcher], leases[this.#lease], otherRecords[this.#other]];
-      const lifecycleNs = lifecycle?.atNs ?? Number.POSITIVE_INFINITY;
-      const eventNs = this.#event < watchEvents.length ? watchEvents.atNs.get(this.#event) : Number.POSITIVE_INFINITY;
-      const responseNs = Math.min(lease?.endNs ?? Number.POSITIVE_INFINITY, other?.endNs ?? Number.POSITIVE_INFINITY);
-      if (Math.min(lifecycleNs, eventNs, responseNs) >= limitNs) return;
-      if (responseNs <= Math.min(lifecycleNs, eventNs)) {
-        const isLease = lease?.endNs === responseNs;
-        if (isLease) this.#lease++;
-        else this.#other++;
-        yield (isLease ? lease : other) as HistoryRecord;
-      } else if (
-        lifecycle !== undefined &&
-        (lifecycleNs < eventNs || (lifecycleNs === eventNs && lifecycle.what === "opened"))
-      ) {
-        this.#watcher++;
-        yield lifecycle;
-      } else yield watchEvents.record(this.#event++);
-    }
+    const lifecycle = watchers[this.#watcher];
+    const lease = leases[this.#lease];
+    const lifecycleNs = lifecycle?.atNs ?? Number.POSITIVE_INFINITY;
+    const eventNs = this.#event < watchEvents.length ? watchEvents.atNs.get(this.#event) : Number.POSITIVE_INFINITY;
+    const otherNs = otherRecords[this.#other]?.endNs ?? Number.POSITIVE_INFINITY;
+    const responseNs = Math.min(lease?.endNs ?? Number.POSITIVE_INFINITY, otherNs);
+    if (Math.min(lifecycleNs, eventNs, responseNs) >= limitNs) return null;
+    if (responseNs <= Math.min(lifecycleNs, eventNs))
+      return (lease?.endNs === responseNs ? leases[this.#lease++] : otherRecords[this.#other++]) as HistoryRecord;
+    if (lifecycleNs < eventNs || (lifecycleNs === eventNs && lifecycle?.what === "opened"))
+      return watchers[this.#watcher++] as WatcherRecord;
+    return watchEvents.record(this.#event++);
   }
 }

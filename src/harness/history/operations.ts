@@ -157,6 +157,12 @@ export class Operations {
     return this.#outcome.get(row) === OK_WITH_VALUE;
   }
 
+  /** Whether the operation is a successful get, put or delete without a condition, form, lease or details. */
+  isPlainSuccess(row: number): boolean {
+    const isPlain = (this.#requestFlags.get(row) & ~(KIND_MASK | SERIALIZABLE)) === 0;
+    return isPlain && this.isOk(row) && this.lease(row) === "" && this.details(row) === undefined;
+  }
+
   /** Whether the operation created a revision: a successful put, or a delete that removed a key. */
   changesStore(row: number): boolean {
     if (!this.isOk(row) || this.isGet(row)) return false;

@@ -3,9 +3,11 @@ import { createReadStream, createWriteStream, renameSync, type WriteStream } fro
 import { pipeline } from "node:stream/promises";
 import { constants, createGzip, type Gzip, gzipSync } from "node:zlib";
 import type { HistoryHeader, HistoryRecord } from "../model/history.ts";
+import type { HistoryCursor } from "./cursor.ts";
+import { Lines } from "./lines.ts";
 
-/** Batch size for the compressor: about 200 records, which take half a millisecond to serialize. */
-const BATCH_CHARACTERS = 64 * 1024;
+/** Batch size for the compressor: about 400 operations, which take under half a millisecond to serialize. */
+const BATCH_BYTES = 128 * 1024;
 /**
  * The gzip level. Compression dominates the cost of writing: level 6 would take 50% longer for a file that is 20%
  * smaller.
@@ -19,7 +21,8 @@ const COMPRESSION_LEVEL = 1;
 export class HistoryWriter {
   readonly #file: string;
   readonly #headerBytes: number;
-  readonly #gzip: Gzip = createGzip({ level: COMPRESSION_LEVEL });
+  readonly #gzip: Gzip = createGzip({ level: COMPRESSION_LEVEL, chunkSize: BATCH_BYTES });
+  readonly #lines = new Lines();
   /** Resolves with null when the file is complete, or with the first write error. Never rejects. */
   readonly written: Promise<Error | null>;
 
@@ -33,16 +36,22 @@ export class HistoryWriter {
     );
   }
 
-  /** Resolves when the compressor has accepted the records. Yields to the event loop between batches. */
+  /**
+   * Resolves when the compressor has accepted the records. Yields to the event loop between batches. Writes must not
+   * overlap.
+   */
   async write(records: Iterable<HistoryRecord>): Promise<void> {
-    let text = "";
     for (const record of records) {
-      text += `${JSON.stringify(record)}\n`;
-      if (text.length < BATCH_CHARACTERS) continue;
-      await this.#compress(text);
-      text = "";
+      this.#lines.record(record);
+      if (this.#lines.length >= BATCH_BYTES) await this.#compress();
     }
-    if (text !== "") await this.#compress(text);
+    await this.#compress();
+  }
+
+  /** Like `write(cursor.take())`, but faster. */
+  async writeFrom(cursor: HistoryCursor): Promise<void> {
+    while (this.#fillBatch(cursor)) await this.#compress();
+    await this.#compress();
   }
 
   /** Flushes the compressor, so that the records written so far are readable even if this process is killed. */
@@ -60,9 +69,16 @@ export class HistoryWriter {
     if (header !== undefined) await this.#replaceHeader(header);
   }
 
-  async #compress(text: string): Promise<void> {
-    if (!this.#gzip.writable) return;
-    const taken = new Promise<void>((resolve) => this.#gzip.write(text, () => resolve()));
+  /** Returns whether the batch is full. */
+  #fillBatch(cursor: HistoryCursor): boolean {
+    while (this.#lines.length < BATCH_BYTES) if (!cursor.appendTo(this.#lines)) return false;
+    return true;
+  }
+
+  async #compress(): Promise<void> {
+    const batch = this.#lines.take();
+    if (batch.length === 0 || !this.#gzip.writable) return;
+    const taken = new Promise<void>((resolve) => this.#gzip.write(batch, () => resolve()));
     await Promise.race([taken, this.written]);
   }
 

@@ -47,14 +47,14 @@ export class HistoryLog {
   async end(): Promise<void> {
     clearInterval(this.#timer);
     await this.#writing;
-    await this.#writer.write(this.#cursor.take());
+    await this.#writer.writeFrom(this.#cursor);
     await this.#writer.end(this.header === this.#header ? undefined : this.header);
   }
 
   /** Writes the completed records now, unless a write is in progress. Resolves when the write has ended. */
   flush(): Promise<void> {
     // A rejected promise stays in `#writing`, so that `end` reports the error.
-    this.#writing ??= this.#writer.write(this.#cursor.take()).then(() => {
+    this.#writing ??= this.#writer.writeFrom(this.#cursor).then(() => {
       this.#writer.flush();
       this.#writing = null;
     });

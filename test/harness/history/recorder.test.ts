@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { HistoryCursor } from "../../../src/harness/history/cursor.ts";
+import { Lines } from "../../../src/harness/history/lines.ts";
 import { openHistory } from "../../../src/harness/history/reader.ts";
 import { Recorder, type WatcherDetail } from "../../../src/harness/history/recorder.ts";
 import { TextTable } from "../../../src/harness/history/texts.ts";
@@ -211,6 +212,32 @@ async function inDirectory(use: (directory: string) => Promise<void>): Promise<v
     await rm(directory, { recursive: true });
   }
 }
+
+test("lines written from the columns equal the JSON of their records, byte for byte", () => {
+  const odd = fc.oneof(fc.string({ unit: "binary" }), fc.constantFrom('"', "\\", "\ud800", "\u0000".repeat(3000)));
+  fc.assert(
+    fc.property(fc.array(step, { maxLength: 60 }), odd, (steps, text) => {
+      const recorder = new Recorder({ ...NAMES, phases: ["warm-up", text] });
+      play(steps, recorder);
+      const [cursor, lines] = [new HistoryCursor(recorder), new Lines()];
+      while (cursor.appendTo(lines));
+      const expected = [...recorder.records()].map((record) => `${JSON.stringify(record)}\n`);
+      assert.equal(lines.take().toString(), expected.join(""));
+    }),
+    { numRuns: 100 },
+  );
+});
+
+test("a read with a lease or with unexpected fields keeps them in its line", () => {
+  const recorder = new Recorder(NAMES);
+  for (const id of [recorder.begin(0, 0, 0, 0, 1, 1), recorder.begin(0, 0, 0, 0, 1, 1)])
+    recorder.completeGet(id, 1e9, 5, 0, 2, 3, 1, true);
+  recorder.operations.setLease(0, "1f");
+  recorder.unexpected(1, [{ field: "more", got: "true", expected: "false" }]);
+  const [cursor, lines] = [new HistoryCursor(recorder), new Lines()];
+  while (cursor.appendTo(lines));
+  assert.match(lines.take().toString(), /^.*"endNs":1000000000,.*"lease":"1f".*\n.*"unexpected":.*\n$/);
+});
 
 test("recorded histories round-trip through the history file", async () => {
   await inDirectory(async (directory) => {

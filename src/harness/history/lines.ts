@@ -1,0 +1,182 @@
+/**
+ * Serializes records as JSON lines into a reusable buffer. Plain successful operations, which are nearly all of a fast
+ * run's history, go from their columns straight to bytes: building an object and a string for each costs more than
+ * sending the request.
+ */
+import type { HistoryRecord } from "../model/history.ts";
+import type { Operations } from "./operations.ts";
+
+const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text);
+const ID = bytesOf('{"type":"operation","id":');
+const CLIENT = bytesOf(',"client":');
+const MEMBER = bytesOf(',"member":');
+const PHASE = bytesOf(',"phase":');
+const LINEARIZABLE = bytesOf(',"serializable":false');
+const SERIALIZABLE = bytesOf(',"serializable":true');
+const VALUE = bytesOf(',"value":');
+const INTENDED = bytesOf('},"intendedNs":');
+const START = bytesOf(',"startNs":');
+const END = bytesOf(',"endNs":');
+const NO_KV = bytesOf(',"kv":null');
+const KV = bytesOf(',"kv":{"value":');
+const CREATE_REVISION = bytesOf(',"createRevision":');
+const MOD_REVISION = bytesOf(',"modRevision":');
+const VERSION = bytesOf(',"version":');
+const DELETED = bytesOf(',"deleted":');
+const CLOSE = bytesOf("}}}\n");
+const partsOf = (kind: string) => ({
+  request: bytesOf(`,"request":{"kind":"${kind}","key":`),
+  response: bytesOf(`,"outcome":{"kind":"ok","response":{"kind":"${kind}","revision":`),
+});
+const [GET, PUT, DELETE] = [partsOf("get"), partsOf("put"), partsOf("delete")];
+
+const [SPACE, QUOTE, DIGIT_ZERO, BACKSLASH, CLOSING_BRACE, TILDE] = [32, 34, 48, 92, 125, 126];
+const BILLION = 1e9;
+/** An upper bound on the bytes of an operation's line, without its strings. */
+const FIXED_MAX_BYTES = 1024;
+/** A UTF-16 code unit takes at most this many bytes in JSON, as `\u0000` does. */
+const CHARACTER_MAX_BYTES = 6;
+
+/** Every line equals `JSON.stringify` of its record. The buffer grows as needed; the caller bounds it with `take`. */
+export class Lines {
+  #bytes: Buffer = Buffer.allocUnsafeSlow(FIXED_MAX_BYTES);
+  #length = 0;
+
+  /** The number of bytes since the last `take`. */
+  get length(): number {
+    return this.#length;
+  }
+
+  /** Returns the lines so far, as a view that the next line overwrites. */
+  take(): Buffer {
+    const lines = this.#bytes.subarray(0, this.#length);
+    this.#length = 0;
+    return lines;
+  }
+
+  record(record: HistoryRecord): void {
+    this.#raw(`${JSON.stringify(record)}\n`);
+  }
+
+  /** Appends the operation in `row`, which must have ended. */
+  operation(operations: Operations, row: number): void {
+    if (!operations.isPlainSuccess(row)) {
+      this.record(operations.record(row));
+      return;
+    }
+    const { texts } = operations;
+    const kind = operations.isGet(row) ? GET : operations.isDelete(row) ? DELETE : PUT;
+    this.#reserve(0);
+    this.#field(ID, operations.id.get(row));
+    this.#field(CLIENT, operations.client.get(row));
+    this.#text(MEMBER, texts.members.text(operations.member.get(row)));
+    this.#text(PHASE, texts.phases.text(operations.phase.get(row)));
+    this.#text(kind.request, texts.keys.text(operations.key.get(row)));
+    if (kind === GET) this.#append(operations.isSerializable(row) ? SERIALIZABLE : LINEARIZABLE);
+    if (kind === PUT) this.#value(VALUE, operations, row);
+    this.#field(INTENDED, operations.intendedNs.get(row));
+    this.#field(START, operations.startNs.get(row));
+    this.#field(END, operations.endNs.get(row));
+    this.#field(kind.response, operations.revision.get(row));
+    if (kind === GET) this.#kv(operations, row);
+    if (kind === DELETE) this.#field(DELETED, operations.deleted.get(row));
+    this.#append(CLOSE);
+  }
+
+  #kv(operations: Operations, row: number): void {
+    if (!operations.hasValue(row)) {
+      this.#append(NO_KV);
+      return;
+    }
+    this.#value(KV, operations, row);
+    this.#field(CREATE_REVISION, operations.createRevision.get(row));
+    this.#field(MOD_REVISION, operations.modRevision.get(row));
+    this.#field(VERSION, operations.version.get(row));
+    this.#bytes[this.#length++] = CLOSING_BRACE;
+  }
+
+  /** A value's text is its code, unless that is negative (see `ValueTexts`). */
+  #value(name: Uint8Array, operations: Operations, row: number): void {
+    const code = operations.value.get(row);
+    if (code < 0) {
+      this.#text(name, operations.texts.values.text(code));
+      return;
+    }
+    this.#append(name);
+    this.#bytes[this.#length++] = QUOTE;
+    this.#integer(code);
+    this.#bytes[this.#length++] = QUOTE;
+  }
+
+  #field(name: Uint8Array, value: number): void {
+    this.#append(name);
+    this.#integer(value);
+  }
+
+  #integer(value: number): void {
+    if (value < 0 || !Number.isSafeInteger(value)) this.#raw(JSON.stringify(value));
+    else if (value < BILLION) this.#digits(value, digitsIn(value));
+    else {
+      // Each half fits into 32 bits, where division is fast.
+      const high = Math.floor(value / BILLION);
+      this.#digits(high, digitsIn(high));
+      this.#digits(value - high * BILLION, 9);
+    }
+  }
+
+  #digits(value: number, count: number): void {
+    const bytes = this.#bytes;
+    const start = this.#length;
+    let rest = value | 0;
+    for (let at = start + count - 1; at >= start; at--) {
+      const tenth = (rest / 10) | 0;
+      bytes[at] = DIGIT_ZERO + rest - tenth * 10;
+      rest = tenth;
+    }
+    this.#length = start + count;
+  }
+
+  #text(name: Uint8Array, text: string): void {
+    this.#reserve(text.length);
+    this.#append(name);
+    const bytes = this.#bytes;
+    let at = this.#length;
+    bytes[at++] = QUOTE;
+    for (let i = 0; i < text.length; i++) {
+      const code = text.charCodeAt(i);
+      if (code < SPACE || code > TILDE || code === QUOTE || code === BACKSLASH) {
+        this.#raw(JSON.stringify(text));
+        return;
+      }
+      bytes[at++] = code;
+    }
+    bytes[at++] = QUOTE;
+    this.#length = at;
+  }
+
+  #append(part: Uint8Array): void {
+    this.#bytes.set(part, this.#length);
+    this.#length += part.length;
+  }
+
+  #raw(json: string): void {
+    this.#reserve(json.length);
+    this.#length += this.#bytes.write(json, this.#length);
+  }
+
+  /** Makes room for this many characters, and for the fixed parts of one operation. */
+  #reserve(characters: number): void {
+    const needed = this.#length + characters * CHARACTER_MAX_BYTES + FIXED_MAX_BYTES;
+    if (needed <= this.#bytes.length) return;
+    const grown = Buffer.allocUnsafeSlow(2 * needed);
+    this.#bytes.copy(grown, 0, 0, this.#length);
+    this.#bytes = grown;
+  }
+}
+
+/** The number of decimal digits in a whole number below one billion. */
+function digitsIn(value: number): number {
+  let digits = 1;
+  for (let limit = 10; limit <= value; limit *= 10) digits++;
+  return digits;
+}
