@@ -6,27 +6,38 @@
 import type { HistoryRecord } from "../model/history.ts";
 import type { Operations } from "./operations.ts";
 
-const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text);
-const ID = bytesOf('{"type":"operation","id":');
-const CLIENT = bytesOf(',"client":');
-const MEMBER = bytesOf(',"member":');
-const PHASE = bytesOf(',"phase":');
-const LINEARIZABLE = bytesOf(',"serializable":false');
-const SERIALIZABLE = bytesOf(',"serializable":true');
-const VALUE = bytesOf(',"value":');
-const INTENDED = bytesOf('},"intendedNs":');
-const START = bytesOf(',"startNs":');
-const END = bytesOf(',"endNs":');
-const NO_KV = bytesOf(',"kv":null');
-const KV = bytesOf(',"kv":{"value":');
-const CREATE_REVISION = bytesOf(',"createRevision":');
-const MOD_REVISION = bytesOf(',"modRevision":');
-const VERSION = bytesOf(',"version":');
-const DELETED = bytesOf(',"deleted":');
-const CLOSE = bytesOf("}}}\n");
+/** Constant ASCII text, as words of 8 bytes: copying those is several times faster than `TypedArray.set`. */
+interface Part {
+  readonly words: readonly number[];
+  readonly length: number;
+}
+
+/** No ASCII text is the bit pattern of a NaN, so every word survives as a number. */
+function part(text: string): Part {
+  const bytes = Buffer.from(text.padEnd(Math.ceil(text.length / 8) * 8));
+  return { words: Array.from({ length: bytes.length / 8 }, (_, i) => bytes.readDoubleLE(8 * i)), length: text.length };
+}
+
+const ID = part('{"type":"operation","id":');
+const CLIENT = part(',"client":');
+const MEMBER = part(',"member":');
+const PHASE = part(',"phase":');
+const LINEARIZABLE = part(',"serializable":false');
+const SERIALIZABLE = part(',"serializable":true');
+const VALUE = part(',"value":');
+const INTENDED = part('},"intendedNs":');
+const START = part(',"startNs":');
+const END = part(',"endNs":');
+const NO_KV = part(',"kv":null');
+const KV = part(',"kv":{"value":');
+const CREATE_REVISION = part(',"createRevision":');
+const MOD_REVISION = part(',"modRevision":');
+const VERSION = part(',"version":');
+const DELETED = part(',"deleted":');
+const CLOSE = part("}}}\n");
 const partsOf = (kind: string) => ({
-  request: bytesOf(`,"request":{"kind":"${kind}","key":`),
-  response: bytesOf(`,"outcome":{"kind":"ok","response":{"kind":"${kind}","revision":`),
+  request: part(`,"request":{"kind":"${kind}","key":`),
+  response: part(`,"outcome":{"kind":"ok","response":{"kind":"${kind}","revision":`),
 });
 const [GET, PUT, DELETE] = [partsOf("get"), partsOf("put"), partsOf("delete")];
 
@@ -40,6 +51,7 @@ const CHARACTER_MAX_BYTES = 6;
 /** Every line equals `JSON.stringify` of its record. The buffer grows as needed; the caller bounds it with `take`. */
 export class Lines {
   #bytes: Buffer = Buffer.allocUnsafeSlow(FIXED_MAX_BYTES);
+  #view = new DataView(this.#bytes.buffer);
   #length = 0;
 
   /** The number of bytes since the last `take`. */
@@ -96,7 +108,7 @@ export class Lines {
   }
 
   /** A value's text is its code, unless that is negative (see `ValueTexts`). */
-  #value(name: Uint8Array, operations: Operations, row: number): void {
+  #value(name: Part, operations: Operations, row: number): void {
     const code = operations.value.get(row);
     if (code < 0) {
       this.#text(name, operations.texts.values.text(code));
@@ -108,7 +120,7 @@ export class Lines {
     this.#bytes[this.#length++] = QUOTE;
   }
 
-  #field(name: Uint8Array, value: number): void {
+  #field(name: Part, value: number): void {
     this.#append(name);
     this.#integer(value);
   }
@@ -136,7 +148,7 @@ export class Lines {
     this.#length = start + count;
   }
 
-  #text(name: Uint8Array, text: string): void {
+  #text(name: Part, text: string): void {
     this.#reserve(text.length);
     this.#append(name);
     const bytes = this.#bytes;
@@ -154,9 +166,9 @@ export class Lines {
     this.#length = at;
   }
 
-  #append(part: Uint8Array): void {
-    this.#bytes.set(part, this.#length);
-    this.#length += part.length;
+  #append({ words, length }: Part): void {
+    for (let i = 0; i < words.length; i++) this.#view.setFloat64(this.#length + 8 * i, words[i] as number, true);
+    this.#length += length;
   }
 
   #raw(json: string): void {
@@ -171,6 +183,7 @@ export class Lines {
     const grown = Buffer.allocUnsafeSlow(2 * needed);
     this.#bytes.copy(grown, 0, 0, this.#length);
     this.#bytes = grown;
+    this.#view = new DataView(grown.buffer);
   }
 }
 

@@ -28,14 +28,18 @@ export class Keys {
   }
 
   bytes(index: number): Uint8Array {
-    const start = this.prefixBytes.length;
-    const out = new Uint8Array(start + this.#digits);
+    const out = new Uint8Array(this.prefixBytes.length + this.#digits);
     out.set(this.prefixBytes);
-    for (let at = out.length - 1; at >= start; at--) {
-      out[at] = DIGIT_ZERO + (index % 10);
+    return this.overwrite(out, index);
+  }
+
+  /** Turns `key`, a result of `bytes`, into the key with this index, and returns it. */
+  overwrite(key: Uint8Array, index: number): Uint8Array {
+    for (let at = key.length - 1; at >= this.prefixBytes.length; at--) {
+      key[at] = DIGIT_ZERO + (index % 10);
       index = Math.floor(index / 10);
     }
-    return out;
+    return key;
   }
 
   /** The index of a key of this run, or -1 for any other key. */

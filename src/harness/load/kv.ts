@@ -78,6 +78,8 @@ export class KvWorkload {
   readonly #seenRevisions: Float64Array;
   readonly #seenVersions: Float64Array;
   readonly #keys: Keys;
+  /** The buffer for the key of the request that is being encoded. */
+  readonly #keyBytes: Uint8Array;
   readonly #values: Values;
   readonly #recorder: Recorder;
   readonly #ranges: Ranges;
@@ -90,6 +92,7 @@ export class KvWorkload {
 
   constructor(keys: Keys, values: Values, recorder: Recorder, { perRange = PER_RANGE, prng }: KvOptions) {
     this.#keys = keys;
+    this.#keyBytes = keys.bytes(0);
     this.#values = values;
     this.#recorder = recorder;
     this.#prng = prng;
@@ -131,7 +134,7 @@ export class KvWorkload {
       return connection.unary(RANGE, RangeRequest.encode(range), NO_DEADLINE, done);
     }
     if (conditional) return this.transact(connection, { kind, key, id, target: "mod-revision" }, NO_DEADLINE, done);
-    const keyBytes = this.#keys.bytes(key);
+    const keyBytes = this.#keys.overwrite(this.#keyBytes, key);
     if (form === "look-back") return this.#lookBack(connection, keyBytes, id, done);
     if (form === "rewrite") return this.#rewrite(connection, keyBytes, id, done);
     if (request === "get") {

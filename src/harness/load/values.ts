@@ -18,7 +18,7 @@ export class Values {
   /** While this is set, `write` returns large values regardless of the plan. */
   writesLarge = false;
   /** Padding of the largest value size, to compare values against. */
-  #template: Uint8Array;
+  #template: Buffer;
   /** The buffer that all puts share; `write` returns a view of it. */
   #scratch: Uint8Array;
   /** The ids of the puts that got a large value. */
@@ -39,8 +39,8 @@ export class Values {
       return sum / total;
     });
     assert(total > 0 && Math.min(...this.#sizes) >= HEAD_MAX_BYTES, "every id fits in a value");
-    this.#template = new Uint8Array(Math.max(...this.#sizes)).fill(PADDING);
-    this.#scratch = this.#template.slice();
+    this.#template = Buffer.alloc(Math.max(...this.#sizes), PADDING);
+    this.#scratch = new Uint8Array(this.#template);
   }
 
   /** The value for put `id`. The next call overwrites it. */
@@ -60,14 +60,14 @@ export class Values {
     if (end === 0 || (end > 1 && value[0] === 48)) return -1;
     const id = decimal(value, 0, end);
     if (id < 0 || id > ID_MAX || value.length !== this.#sizeOf(id)) return -1;
-    return Buffer.compare(value.subarray(end), this.#template.subarray(end, value.length)) === 0 ? id : -1;
+    return this.#template.compare(value, end, value.length, end, value.length) === 0 ? id : -1;
   }
 
   #enlarge(id: number): void {
     this.#large.add(id);
     if (this.#template.length >= LARGE_BYTES) return;
-    this.#template = new Uint8Array(LARGE_BYTES).fill(PADDING);
-    this.#scratch = this.#template.slice();
+    this.#template = Buffer.alloc(LARGE_BYTES, PADDING);
+    this.#scratch = new Uint8Array(this.#template);
   }
 
   /** The value size for put `id`. It is deterministic, so that `read` can verify a value's length. */
