@@ -278,6 +278,7 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
     "src/harness/model",
     "src/harness/plan",
     "src/harness/history",
+    "src/harness/host",
   ],
   "src/harness/history": ["src/base", "src/env/node", "src/harness/model"],
   "src/harness/checks": [

@@ -54,6 +54,11 @@ export class Prng {
 
   /** An independent stream, so that the number of values one consumer takes does not affect another's. */
   fork(): Prng {
-    return new Prng(this.uint32() * 2 ** 20 + (this.uint32() >>> 12));
+    return new Prng(this.forkSeed());
+  }
+
+  /** The seed of the stream that `fork` would return, for a stream that another thread needs. */
+  forkSeed(): number {
+    return this.uint32() * 2 ** 20 + (this.uint32() >>> 12);
   }
 }

@@ -63,6 +63,11 @@ export class Login implements SharedLogin {
     return this.#token;
   }
 
+  /** The credentials with which another thread, which cannot share this login, can act as the same user. */
+  credentials(): Credentials {
+    return this.#password ?? { token: this.#token as string };
+  }
+
   /** Whether logging in again can fix an error with this message. */
   isStale(reason: string): boolean {
     return this.#password !== null && STALE.some((text) => reason.includes(text));

@@ -7,7 +7,7 @@ import { HISTORY_FORMATS, type HistoryFormat } from "../harness/history/import/f
 import { metricsOf } from "../harness/metrics/metrics.ts";
 import type { Metric } from "../harness/model/metric.ts";
 import type { Status } from "../harness/model/outcome.ts";
-import { RATE_MAX } from "../harness/model/plan.ts";
+import { RATE_MAX, WORKERS_MAX } from "../harness/model/plan.ts";
 import type { Samples } from "../harness/model/samples.ts";
 import type { Verdict } from "../harness/model/verdict.ts";
 import { PlanError } from "../harness/plan/error.ts";
@@ -36,6 +36,8 @@ export interface LoadPlanOptions extends ClusterSettings, TrustOptions {
   readonly ratePerSecond?: number | undefined;
   /** The total duration of the open-loop phases. The times of their faults scale in proportion. */
   readonly durationMs?: number | undefined;
+  /** The number of threads that send the operation mix. */
+  readonly workers?: number | undefined;
   /** Thresholds to add to the plan's own, such as "put.steady.p99 < 50ms". */
   readonly thresholds?: readonly string[] | undefined;
   /** The target that the plan's `upgrade` fault leads to. */
@@ -73,6 +75,7 @@ export interface RunResult {
 const PLAN_FIELDS: z.ZodRawShape = {
   ...CLUSTER_FIELDS,
   ...TRUST_FIELDS,
+  workers: z.int().min(1).max(WORKERS_MAX),
   ratePerSecond: z.number().positive().max(RATE_MAX),
   durationMs: z
     .int()
@@ -159,15 +162,15 @@ export async function check(path: string, options: CheckOptions = {}): Promise<V
 }
 
 async function load(source: PlanSource, options: RunOptions): Promise<LoadedPlan> {
-  const { ratePerSecond, durationMs, members } = options;
+  const { ratePerSecond, durationMs, members, workers } = options;
   const registry = await registryOf(options);
   const target = options.target === undefined ? null : targetOf(options.target, options.access ?? {});
-  const isScaled = (ratePerSecond ?? durationMs ?? members) !== undefined;
+  const isScaled = (ratePerSecond ?? durationMs ?? members ?? workers) !== undefined;
   const overrides = {
     ...options,
     registry,
     target,
-    scale: isScaled ? { ratePerSecond, durationMs, members } : undefined,
+    scale: isScaled ? { ratePerSecond, durationMs, members, workers } : undefined,
   };
   return typeof source === "string"
     ? await loadPlanFile(source, overrides)

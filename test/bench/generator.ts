@@ -72,8 +72,7 @@ async function measure(request: Request, port: number, tool: string | null, fold
   const [ours, theirs]: [Cost[], Cost[]] = [[], []];
   for (let round = 1; round <= rounds; round++) {
     ours.push(await measureGenerator({ port, request, total, workers, folder }));
-    if (tool !== null)
-      theirs.push(await measureTool(tool, port, request, total));
+    if (tool !== null) theirs.push(await measureTool(tool, port, request, total));
     const micros = [ours, theirs].flatMap((costs) => costs.at(-1)?.cpuMicros.toFixed(1) ?? []);
     log(`${request}, round ${round}: ${micros.join(" µs against ")} µs`);
   }
@@ -83,7 +82,12 @@ async function measure(request: Request, port: number, tool: string | null, fold
     theirs: tool === null ? null : median(theirs.map((cost) => cost[field])),
   });
   return [
-    { ...medians("cpuMicros"), name: "CPU per request", unit: "µs", target: { kind: "ratio-at-most", value: SHARE_MAX } },
+    {
+      ...medians("cpuMicros"),
+      name: "CPU per request",
+      unit: "µs",
+      target: { kind: "ratio-at-most", value: SHARE_MAX },
+    },
     { ...medians("perSecond"), name: "Throughput", unit: "1/s", target: null },
   ];
 }

@@ -16,7 +16,7 @@ import type { BenchTarget } from "../../harness/series/bench-target.ts";
 import { type Benchmarked, benchmarkCapacity } from "../../harness/series/capacity/benchmark.ts";
 import { addVaried, PARAMETER_NAMES, type Varied } from "../../harness/series/capacity/grid.ts";
 import { prepareCapacity, type Subject } from "../../harness/series/capacity/prepare.ts";
-import { readMembers } from "../run/scale-options.ts";
+import { readMembers, workersOption } from "../run/scale-options.ts";
 import { addAccessOptions } from "../shared/access-options.ts";
 import { addTo, parseCount, parseSeed, parseTime } from "../shared/option-values.ts";
 import { evidenceLines, statusLine } from "../shared/outcome-text.ts";
@@ -38,6 +38,7 @@ interface CapacityOptions extends AccessOptions, OutputOptions, PluginOptions {
   readonly step?: number;
   readonly maxRate?: number;
   readonly members?: number;
+  readonly workers?: number;
   readonly runtime?: Runtime;
   readonly proxy?: ProxyChoice;
   readonly seed?: number;
@@ -61,6 +62,7 @@ export function addCapacity(bench: Command, exit: (code: number) => void): void 
       parseCount(text, RATE_MAX, "requests per second"),
     )
     .option("--members <n>", "cluster size (overrides the plan)", readMembers)
+    .addOption(workersOption())
     .addOption(runtimeOption())
     .addOption(proxyOption())
     .option("--seed <n>", "random seed of the first step (overrides the plan)", parseSeed)
@@ -96,11 +98,12 @@ async function capacity(planArgument: string, options: CapacityOptions): Promise
 }
 
 async function targetsOf(planArgument: string, options: CapacityOptions): Promise<readonly BenchTarget[]> {
-  const { trust, runtime, proxy, seed, members } = options;
+  const { trust, runtime, proxy, seed, members, workers } = options;
   const file = findPlan(planArgument);
   // Read the plan once, because standard input cannot be read again for the next target.
   const text = file === null ? undefined : await readInputFile(file);
-  const overrides = { registry: await registryOf(options), text, trust, runtime, proxy, seed, scale: { members } };
+  const scale = { members, workers };
+  const overrides = { registry: await registryOf(options), text, trust, runtime, proxy, seed, scale };
   const targets = [];
   for (const name of options.targets ?? [null]) {
     const target = name === null ? null : targetOf(name, options);
@@ -178,6 +181,7 @@ function commandLine(planArgument: string, options: CapacityOptions): string {
     ...timeArgument("--step", options.step),
     ...argument("--max-rate", options.maxRate),
     ...argument("--members", options.members),
+    ...argument("--workers", options.workers),
     ...argument("--runtime", options.runtime),
     ...argument("--proxy", options.proxy),
     ...argument("--seed", options.seed),

@@ -1,7 +1,8 @@
-/** The options of `faultline run` that scale a plan: request rate, duration and cluster size. */
-import { type Command, InvalidArgumentError } from "commander";
+/** The options of `faultline run` that scale a plan: request rate, duration, cluster size and load workers. */
+import { type Command, InvalidArgumentError, Option } from "commander";
 import { durationError, parseDurationMs } from "../../base/duration.ts";
-import { MEMBERS_MAX, RATE_MAX } from "../../harness/model/plan.ts";
+import { MEMBERS_MAX, RATE_MAX, WORKERS_MAX } from "../../harness/model/plan.ts";
+import { parseCount } from "../shared/option-values.ts";
 
 const DURATION_MIN_MS = 1000;
 const DURATION_MAX_MS = 24 * 3_600_000;
@@ -11,6 +12,7 @@ export interface ScaleOptions {
   /** The duration as the user wrote it, such as "90s". */
   readonly duration?: string;
   readonly members?: number;
+  readonly workers?: number;
 }
 
 export function addScaleOptions(command: Command): Command {
@@ -25,12 +27,19 @@ export function addScaleOptions(command: Command): Command {
       "total duration of the open-loop phases, such as 90s or 10m; fault timing scales too",
       checkDuration,
     )
-    .option("--members <n>", "cluster size (overrides the plan)", readMembers);
+    .option("--members <n>", "cluster size (overrides the plan)", readMembers)
+    .addOption(workersOption());
+}
+
+export function workersOption(): Option {
+  return new Option("--workers <n>", "threads that send the load (overrides the plan)").argParser((text) =>
+    parseCount(text, WORKERS_MAX, "workers"),
+  );
 }
 
 /** Returns the given options as arguments, for the command line that reproduces the run. */
 export function scaleArguments(options: ScaleOptions): readonly string[] {
-  return (["rate", "duration", "members"] as const).flatMap((name) =>
+  return (["rate", "duration", "members", "workers"] as const).flatMap((name) =>
     options[name] === undefined ? [] : [`--${name}`, String(options[name])],
   );
 }

@@ -34,6 +34,8 @@ export interface RecordedTables {
   readonly leases: readonly LeaseRecord[];
   readonly otherRecords: readonly OtherRecord[];
   readonly reserved: readonly Reservation[];
+  /** Whether an operation has started that `operations` does not have yet. Default: false. */
+  readonly isBehind?: boolean;
 }
 
 /**
@@ -75,13 +77,14 @@ export class HistoryCursor {
 
   /**
    * Advances to the next record, and returns it or an operation's row. Returns null at the first operation or reserved
-   * request that is still in flight. A file that ends anywhere therefore has every write that started before its last
-   * record did.
+   * request that is still in flight, or yet to be recorded. A file that ends anywhere therefore has every write that
+   * started before its last record did.
    */
   #next(): HistoryRecord | number | null {
     const { operations, reserved } = this.#tables;
     const request = reserved[this.#reserved];
     const hasOperation = this.#operation < operations.length;
+    if (!hasOperation && this.#tables.isBehind === true) return null;
     const operationNs = hasOperation ? operations.startNs.get(this.#operation) : Number.POSITIVE_INFINITY;
     const isRequestFirst = request !== undefined && request.startNs < operationNs;
     const arrival = this.#arrival(isRequestFirst ? request.startNs : operationNs);

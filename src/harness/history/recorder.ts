@@ -24,7 +24,7 @@ import { type DeliveredEvent, WatchEvents } from "./watch-events.ts";
  * The limit on recorded operations: three hours at 2,400 per second. Each takes about 45 bytes, and 50% more during
  * checking.
  */
-const OPERATIONS_MAX = 25_000_000;
+export const OPERATIONS_MAX = 25_000_000;
 const EVENTS_MAX = 25_000_000;
 /**
  * The limit on watcher records, which take about 150 bytes each. An idle watcher requests progress a few times per
@@ -54,7 +54,7 @@ export const CUSTOM_LIMIT_TEXT =
   "plugins recorded more than 1,000,000 history entries or 128 MiB; the rest were dropped";
 
 /** Maximum number of distinct server-supplied strings in values, keys and errors. */
-const TEXTS_MAX = 100_000;
+export const TEXTS_MAX = 100_000;
 
 const CLASSES = OPERATION_CLASSES.map((name) => OPERATIONS[name]);
 
@@ -81,6 +81,37 @@ export interface RecorderNames {
 }
 
 /**
+ * What the operation mix needs of a recorder. The record of a request ends with `fail`, and that of a response with
+ * `operationIdentity`.
+ */
+export type OperationLog = Pick<
+  Recorder,
+  | "full"
+  | "foreign"
+  | "valueText"
+  | "begin"
+  | "condition"
+  | "expectsNoKey"
+  | "lookBack"
+  | "lookBackResult"
+  | "failComparison"
+  | "setKey"
+  | "setLease"
+  | "range"
+  | "unexpected"
+  | "completeGet"
+  | "completePut"
+  | "completeDelete"
+  | "operationIdentity"
+  | "fail"
+>;
+
+/** The sole right to begin operations, until `takeBack`. */
+export interface Handover extends Pick<OperationLog, "begin"> {
+  takeBack(): void;
+}
+
+/**
  * Records operations and watch events in columns, without allocating an object for each. Times must not
  * decrease between calls of `begin`, or between calls of `event`. Keys and values are passed as codes: the index of a
  * generated key, the number of a generated value, or the negative code that `foreign` returned for any other text.
@@ -96,6 +127,9 @@ export class Recorder {
   readonly otherRecords: OtherRecord[] = [];
   /** The requests that `reserve` was called for, in the order in which they started. */
   readonly reserved: Reservation[] = [];
+  readonly operationsMax: number;
+  /** During a handover, returns the number of operations that have started, on any thread. */
+  #started: (() => number) | null = null;
   #listedRecords = 0;
   #lockRecords = 0;
   #callBytes = 0;
@@ -117,7 +151,6 @@ export class Recorder {
   readonly #keys: number[] = [];
   readonly #members: readonly number[];
   readonly #phases: readonly number[];
-  readonly #operationsMax: number;
   readonly #callsMaxBytes: number;
   #eventsLost = 0;
 
@@ -130,13 +163,13 @@ export class Recorder {
     this.#members = names.members.map((name) => texts.members.code(name));
     this.#phases = names.phases.map((name) => texts.phases.code(name));
     this.#watcherMembers = names.watchers.map((member) => this.#members[member] as number);
-    this.#operationsMax = operationsMax;
+    this.operationsMax = operationsMax;
     this.#callsMaxBytes = callsMaxBytes;
   }
 
   /** Whether the operation limit is reached. The caller then counts further operations as dropped. */
   get full(): boolean {
-    return this.operations.length >= this.#operationsMax;
+    return this.operations.length >= this.operationsMax;
   }
 
   /** Number of watch records dropped at their limit. The watch check cannot pass if there are any. */
@@ -161,6 +194,28 @@ export class Recorder {
 
   /** Records the start of an operation and returns its id. The recorder must not be full. */
   begin(phase: number, client: number, kind: number, key: number, intendedNs: number, startNs: number): number {
+    assert(this.#started === null, "with several workers, a workload cannot add operations to the mix");
+    return this.#begin(phase, client, kind, key, intendedNs, startNs);
+  }
+
+  /**
+   * Leaves the operations' ids to other threads, whose operations arrive here after a delay. `started` returns the
+   * number of ids that are taken.
+   */
+  handOver(started: () => number): Handover {
+    this.#started = started;
+    const takeBack = (): void => {
+      this.#started = null;
+    };
+    return { begin: this.#begin.bind(this), takeBack };
+  }
+
+  /** Whether another thread has started an operation that is not recorded yet. */
+  get isBehind(): boolean {
+    return this.#started !== null && this.#started() > this.operations.length;
+  }
+
+  #begin(phase: number, client: number, kind: number, key: number, intendedNs: number, startNs: number): number {
     assert(!this.full, "the recorder is full");
     const traits = CLASSES[kind] as (typeof CLASSES)[number];
     const [member, phaseCode] = [this.#memberOfClient(client), this.#phases[phase] as number];
@@ -172,6 +227,16 @@ export class Recorder {
   /** Marks operation `id` as a transaction that compares its key's mod revision or version with `equals`. */
   condition(id: number, target: Condition["target"], equals: number): void {
     this.operations.setCondition(id, { target, equals, wanted: this.operations.isDelete(id) ? "delete" : "put" });
+  }
+
+  /** Whether the transaction `id`, which is in flight, expects its key not to exist. */
+  expectsNoKey(id: number): boolean {
+    return this.operations.condition(id)?.equals === 0;
+  }
+
+  /** Sets the lease, in hex, that the put `id` attaches or that the get `id` returned. */
+  setLease(id: number, lease: string): void {
+    this.operations.setLease(id, lease);
   }
 
   /** Marks operation `id` as also reading its key at the past `revision`. */

@@ -1,6 +1,6 @@
 /** Tracks the operations in flight: starts them, enforces their deadline, and records their outcomes. */
 import type { GrpcError } from "../../grpc/status.ts";
-import type { Recorder } from "../history/recorder.ts";
+import type { OperationLog } from "../history/recorder.ts";
 import { DEADLINE_REASON } from "../model/history.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
 import type { CallHandle, KvResponse, KvWorkload } from "./kv.ts";
@@ -47,11 +47,15 @@ interface Call {
 }
 
 export interface CallsOptions {
-  readonly links: readonly Link[];
+  readonly links: readonly (Link | undefined)[];
   readonly workload: KvWorkload;
-  readonly recorder: Recorder;
+  readonly recorder: OperationLog;
   readonly nowNs: () => number;
   readonly deadlineNs: number;
+  /** Default: IN_FLIGHT_MAX. */
+  readonly inFlightMax?: number;
+  /** Default: a tracker that no other thread shares. */
+  readonly refusals?: NoSpaceTracker;
 }
 
 /**
@@ -62,10 +66,13 @@ export class Calls {
   readonly tally: Tally = { ok: 0, failed: 0, unknown: 0 };
   /** Called when an operation has finished. The loop of the running phase sets it. */
   ended: CallEnded = () => {};
+  /** Called instead of `ended` for an operation that has no lane. */
+  endedOutsideLanes: () => void = () => {};
   /** The timeout of all calls. May be changed only while none is in flight. */
   deadlineNs: number;
   readonly #options: CallsOptions;
-  readonly #refusals = new NoSpaceTracker();
+  readonly #inFlightMax: number;
+  readonly #refusals: NoSpaceTracker;
   #oldest: Call | null = null;
   #newest: Call | null = null;
   #inFlight = 0;
@@ -74,6 +81,8 @@ export class Calls {
   constructor(options: CallsOptions) {
     this.#options = options;
     this.deadlineNs = options.deadlineNs;
+    this.#inFlightMax = options.inFlightMax ?? IN_FLIGHT_MAX;
+    this.#refusals = options.refusals ?? new NoSpaceTracker();
   }
 
   get inFlight(): number {
@@ -87,7 +96,7 @@ export class Calls {
 
   /** Whether another operation may start. If not, an open loop counts it as dropped. */
   get hasCapacity(): boolean {
-    return this.#inFlight < IN_FLIGHT_MAX && !this.#options.recorder.full;
+    return this.#inFlight < this.#inFlightMax && !this.#options.recorder.full;
   }
 
   /**
@@ -164,8 +173,10 @@ export class Calls {
   }
 
   #notifyEnded(lane: number, endNs: number, sent: boolean): void {
-    if (lane === NO_LANE) this.#outsideLanes--;
-    else this.ended(lane, endNs, sent);
+    if (lane === NO_LANE) {
+      this.#outsideLanes--;
+      this.endedOutsideLanes();
+    } else this.ended(lane, endNs, sent);
   }
 
   #remove(call: Call): void {

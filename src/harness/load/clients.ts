@@ -18,14 +18,15 @@ export function routesByRole({ ask = "any" }: Pick<Phase, "ask">): boolean {
 
 /**
  * Picks round-robin among the clients that the phase's `via` allows, or among all if `leader` is null. A spare's client
- * without a connection is replaced by an initial member's: a member that has not joined is not an outage.
+ * without a connection is replaced by an initial member's: a member that has not joined is not an outage. The
+ * clients of other threads are null.
  */
 export function clientPicker(
-  clients: readonly Client[],
+  clients: readonly (Client | null)[],
   { ask = "any" }: Pick<Phase, "ask">,
   leader: string | null,
 ): ClientPicker {
-  const all = clients.map((_, client) => client);
+  const all = clients.flatMap((one, client) => (one === null ? [] : [client]));
   const leads = (client: number): boolean => clients[client]?.member === leader;
   const of = leader === null ? null : { any: all, leader: all.filter(leads), follower: all.filter((i) => !leads(i)) };
   const fitting = OPERATION_CLASSES.map((one) => of?.[typeof ask === "string" ? ask : (ask[one] ?? "any")] ?? all);

@@ -6,6 +6,7 @@ import type { Prng } from "../../base/prng.ts";
 import { ProgressDeadline } from "../../base/progress-deadline.ts";
 import type { Login } from "../../client/login.ts";
 import type { Clock } from "../../env/clock.ts";
+import type { TlsOptions } from "../../env/node/streams-tls.ts";
 import { pollUntil } from "../../env/poll.ts";
 import type { StreamNetwork } from "../../env/streams.ts";
 import { RangeRequest, type RangeResponse } from "../../proto/gen/etcdserverpb.ts";
@@ -15,21 +16,23 @@ import type { RunEvent } from "../model/events.ts";
 import type { RecordCustom } from "../model/history.ts";
 import { FINAL_PHASE } from "../model/history.ts";
 import type { Phase, Plan } from "../model/plan.ts";
+import type { Starvation } from "../model/samples.ts";
 import { settingsOf } from "../plan/workloads.ts";
-import { Calls, NO_LANE, type Tally } from "./calls.ts";
+import { type Calls, NO_LANE, type Tally } from "./calls.ts";
 import { type CatchUpOptions, waitForWatchers } from "./catch-up.ts";
-import { type Client, clientPicker, routesByRole } from "./clients.ts";
+import { routesByRole } from "./clients.ts";
 import { finalReadSource } from "./final-reads.ts";
-import { type KeyPicker, Keys, keyPicker } from "./keys.ts";
+import { Keys } from "./keys.ts";
 import type { WorkloadKind } from "./kind.ts";
 import { LoadError, type LoadMember } from "./kind.ts";
 import { KvWorkload, PUT_KIND } from "./kv.ts";
-import { Link } from "./link.ts";
-import { type ClientPicker, type LaneSource, type LoopOptions, runLanes, runOpenLoop } from "./loops.ts";
+import { runLanes } from "./loops.ts";
+import { Mix, type MixClient } from "./mix.ts";
 import { reasonOf } from "./outcomes.ts";
-import { Arrivals, OperationSource } from "./schedule.ts";
+import { WHOLE } from "./schedule.ts";
 import { Values } from "./values.ts";
 import { type WatchedKeys, Watcher } from "./watch.ts";
+import { WorkerPool } from "./workers/pool.ts";
 import { Workloads } from "./workloads.ts";
 
 /** Concurrent reads per member during the final reads. */
@@ -38,6 +41,7 @@ const FINAL_DEADLINE_NS = 5e9;
 /** Upper bound for the final reads, even if they keep making progress. */
 const FINAL_TIMEOUT_MS = 120_000;
 const POLL_MS = 10;
+const OPEN_MS = 10_000;
 
 const LARGE_IN_FLIGHT_MAX = 2;
 /** Maximum wait for a leader at the start of a phase that routes operations by role. */
@@ -54,6 +58,8 @@ export interface LoadOptions {
   /** The users that the clients log in as, round-robin, and root. Absent if authentication is off. */
   readonly logins?: { readonly clients: readonly Login[]; readonly operator: Login } | undefined;
   readonly network: StreamNetwork;
+  /** What `network` was made with, if it speaks TLS. Workers dial by themselves, and use Node's clock. */
+  readonly tls?: TlsOptions | undefined;
   readonly clock: Clock;
   /** `clock.monotonicMs()` when the run began: the origin of all recorded times. */
   readonly originMs: number;
@@ -78,7 +84,7 @@ export interface PhaseRun {
   readonly unsent: number;
   /** This process's user and system CPU time between start and stop. */
   readonly clientCpuMicros: number;
-  /** The event loop's utilization between start and stop, from 0 to 1. */
+  /** The utilization of the busiest thread's event loop between start and stop, from 0 to 1. */
   readonly busy: number;
 }
 
@@ -95,23 +101,22 @@ export interface LoadProgress extends Readonly<Tally> {
 /**
  * Generates a plan's load and records every request. Each client has one connection and is pinned to one member.
  * Clients are numbered round-robin over the members, `connectionsPerMember` each, followed by the spares' clients.
+ * With `clients.workers`, worker threads send the operation mix, and everything else stays on this thread.
  */
 export class LoadDriver {
   readonly recorder: Recorder;
   readonly #options: LoadOptions;
   readonly #keys: Keys;
   readonly #workload: KvWorkload;
-  readonly #clients: (Client & { readonly link: Link })[] = [];
-  /** The self-reconnecting connections of the initial members' clients. */
-  readonly #links: readonly Link[];
+  /** With workers, it has only one client of each member, for the requests before and after the phases. */
+  readonly #mix: Mix;
+  /** Null if this thread sends the operation mix. */
+  readonly #pool: WorkerPool | null;
   readonly #watchers: Watcher[] = [];
   readonly #workloads = new Workloads();
   readonly #calls: Calls;
-  readonly #pick: KeyPicker;
   /** The number of keys that the operation mix uses: all but those that workloads reserve. */
   readonly #ordinaryKeys: number;
-  readonly #phasePrngs: readonly Prng[];
-  readonly #values: Values;
   readonly #linkPrng: Prng;
   /**
    * The PRNG for random choices that have no stream of their own. It is forked last, so that it does not shift the
@@ -122,7 +127,6 @@ export class LoadDriver {
   #running: { readonly name: string; readonly startNs: number; readonly durationMs: number } | null = null;
   /** Whether the running phase still starts operations. Afterwards it only waits for those in flight. */
   #isStarting = false;
-  #largePuts = 0;
   #hasDroppedCustom = false;
   #lastProgress: { readonly atNs: number; readonly ok: number } = { atNs: 0, ok: 0 };
 
@@ -133,7 +137,7 @@ export class LoadDriver {
   static async open(options: LoadOptions): Promise<LoadDriver> {
     const driver = new LoadDriver(options);
     try {
-      await driver.#connect(options.openMs ?? 10_000);
+      await driver.#connect(options.openMs ?? OPEN_MS);
       await driver.#openWorkloads();
     } catch (error) {
       driver.close();
@@ -143,53 +147,64 @@ export class LoadDriver {
   }
 
   private constructor(options: LoadOptions) {
-    const { members, spares = [], plan, prng, clock, network } = options;
+    const { members, spares = [], plan, prng, logins } = options;
+    const { deadlineMs, watchersPerMember, workers = 1 } = plan.clients;
+    const isSecure = members.some(({ scheme }) => scheme === "https");
+    assert(workers === 1 || !isSecure || options.tls !== undefined, "workers get the settings for TLS");
     this.#options = options;
     this.#keys = new Keys(plan.keys);
     this.#linkPrng = prng.fork();
-    // One PRNG stream per phase, so that the length of one phase does not shift the random numbers of another.
-    this.#phasePrngs = plan.phases.map(() => prng.fork());
+    const phaseSeeds = plan.phases.map(() => prng.forkSeed());
     const ownKeys = options.workloads.reduce(
       (sum, kind) => sum + (settingsOf(plan, kind) === null ? 0 : (kind.reservedKeys ?? 0)),
       0,
     );
     this.#ordinaryKeys = plan.keys.count - ownKeys;
-    this.#pick = keyPicker(this.#ordinaryKeys, plan.keys.distribution);
-    const roundRobin = (perMember: number, count = members.length, first = 0): number[] =>
-      Array.from({ length: perMember * count }, (_, i) => first + (i % count));
-    const { connectionsPerMember } = plan.clients;
+    const clients = [...this.#clientsOf(members, false), ...this.#clientsOf(spares, true)];
     const all = [...members, ...spares];
-    const clients = [
-      ...roundRobin(connectionsPerMember),
-      ...roundRobin(connectionsPerMember, spares.length, members.length),
-    ];
     this.recorder = new Recorder({
       members: all.map(({ name }) => name),
-      clients,
-      watchers: roundRobin(plan.clients.watchersPerMember),
+      clients: clients.map(({ member }) => all.indexOf(member)),
+      watchers: Array.from({ length: watchersPerMember * members.length }, (_, i) => i % members.length),
       phases: [...plan.phases.map(({ name }) => name), FINAL_PHASE],
       keyText: (key) => this.#keys.text(key),
     });
     this.#otherPrng = prng.fork();
-    this.#values = new Values(plan.keys.valueBytes);
-    this.#workload = new KvWorkload(this.#keys, this.#values, this.recorder, {
+    const values = new Values(plan.keys.valueBytes);
+    this.#workload = new KvWorkload(this.#keys, values, this.recorder, {
       perRange: plan.keys.perRange,
       prng: this.#otherPrng.fork(),
     });
-    for (const [client, member] of clients.entries()) {
-      const { name, address, scheme = "http" } = all[member] as LoadMember;
-      const login = this.#loginOf(client);
-      const link = new Link({ network, address, scheme, clock, prng: this.#linkPrng.fork(), login });
-      this.#clients.push({ member: name, isSpare: member >= members.length, link });
-    }
-    this.#links = this.#clients.flatMap(({ isSpare, link }) => (isSpare ? [] : [link]));
-    this.#calls = new Calls({
-      links: this.#clients.map(({ link }) => link),
+    const common = {
+      ...options,
+      plan: { keys: plan.keys, phases: plan.phases, deadlineMs, ordinaryKeys: this.#ordinaryKeys, clients, phaseSeeds },
       workload: this.#workload,
       recorder: this.recorder,
       nowNs: this.#nowNs,
-      deadlineNs: plan.clients.deadlineMs * 1e6,
-    });
+    };
+    const ownsTurn = (turn: number): boolean => workers === 1 || turn === 0;
+    this.#mix = new Mix({ ...common, values, share: WHOLE, ownsTurn, logins: logins?.clients ?? [] });
+    this.#calls = this.#mix.calls;
+    this.#pool =
+      workers === 1
+        ? null
+        : new WorkerPool({
+            ...common,
+            count: workers,
+            users: logins?.clients.map((login) => login.credentials()) ?? [],
+            tls: isSecure ? (options.tls ?? null) : null,
+            connectMs: options.openMs ?? OPEN_MS,
+            largePuts: values.largePuts,
+            onCrash: (reason) => options.onEvent({ atNs: this.#nowNs(), kind: "harness-broke", reason }),
+          });
+  }
+
+  /** Every worker needs a connection to every member, since a phase may send to only one of them. */
+  #clientsOf(members: readonly LoadMember[], isSpare: boolean): MixClient[] {
+    const { connectionsPerMember, workers = 1 } = this.#options.plan.clients;
+    return Array.from({ length: Math.max(connectionsPerMember, workers) }, (_, turn) =>
+      members.map((member) => ({ member, isSpare, turn, seed: this.#linkPrng.forkSeed() })),
+    ).flat();
   }
 
   /** Adds a plugin's entry to the history. Once the history is full, the run is inconclusive. */
@@ -205,39 +220,31 @@ export class LoadDriver {
     return this.#initialRevision;
   }
 
+  /** Whether a worker has crashed. No further phase can run then. */
+  get hasCrashed(): boolean {
+    return this.#pool?.crash != null;
+  }
+
+  /** The intervals in which a worker got too little CPU time. They may overlap. */
+  get workerStarvation(): readonly Starvation[] {
+    return this.#pool?.starvation ?? [];
+  }
+
   /** Runs one phase of the plan, and resolves when all its operations have finished. Phases must not overlap. */
   async runPhase(phase: Phase): Promise<PhaseRun> {
     const index = this.#options.plan.phases.indexOf(phase);
     assert(index >= 0, "the phase is one of the plan's");
-    const prng = this.#phasePrngs[index] as Prng;
-    const arrivalsPrng = prng.fork();
-    const source = new OperationSource(phase.mix, this.#pick, this.#ordinaryKeys - 1, prng);
-    const { loop } = phase;
-    const clientFor = await this.#clientsFor(phase);
+    const order = { phase: index, leader: await this.#leaderFor(phase) };
     const ended = new AbortController();
     // Each workload listens, and one with several API servers listens for each of them.
     setMaxListeners(0, ended.signal);
     const workloads = this.#workloads.during(index, ended.signal);
-    const run = this.#measure(phase.name, index, phase.durationMs, async (options) => {
-      if (loop.kind === "open") {
-        const arrivals = new Arrivals(loop, phase.durationMs * 1e6, arrivalsPrng);
-        return runOpenLoop(options, source, arrivals, clientFor, phase.durationMs * 1e6);
-      }
-      const lanes: LaneSource = {
-        client: 0,
-        kind: 0,
-        key: 0,
-        next(lane) {
-          source.next();
-          this.client = clientFor(source.kind, lane);
-          this.kind = source.kind;
-          this.key = source.key;
-          return true;
-        },
-      };
-      await runLanes(options, loop.concurrency, lanes, this.#nowNs() + phase.durationMs * 1e6);
-      return 0;
-    });
+    const run = this.#measure(
+      phase.name,
+      phase.durationMs,
+      (stopped) =>
+        this.#pool?.run(order, stopped) ?? this.#mix.run({ ...order, signal: this.#options.signal, stopped }),
+    );
     try {
       return await run;
     } finally {
@@ -246,18 +253,18 @@ export class LoadDriver {
     }
   }
 
-  /** Resolves the phase's `via` to clients. Falls back to all members if no leader is known. */
-  async #clientsFor(phase: Phase): Promise<ClientPicker> {
-    const { leader = async () => null, onEvent, clock, signal } = this.#options;
-    if (!routesByRole(phase)) return clientPicker(this.#clients, phase, null);
+  /** The leader for the phase's `via`. Null if it needs none, or if none is known: requests then go to all members. */
+  async #leaderFor(phase: Phase): Promise<string | null> {
+    const { members, spares = [], leader = async () => null, onEvent, clock, signal } = this.#options;
+    if (!routesByRole(phase)) return null;
     const leading = await pollUntil(leader, { clock, intervalMs: POLL_MS, timeoutMs: LEADER_TIMEOUT_MS, signal });
-    if (this.#clients.some(({ member }) => member === leading)) return clientPicker(this.#clients, phase, leading);
+    if ([...members, ...spares].some(({ name }) => name === leading)) return leading;
     onEvent({
       atNs: this.#nowNs(),
       kind: "note",
       text: `${phase.name}: no leader is known, so requests go to all members`,
     });
-    return clientPicker(this.#clients, phase, null);
+    return null;
   }
 
   /**
@@ -265,14 +272,10 @@ export class LoadDriver {
    * if no phase is starting operations, or if too many such puts are in flight, which would overload the store.
    */
   putLarge(): boolean {
-    const { plan } = this.#options;
-    const phase = plan.phases.findIndex(({ name }) => name === this.#running?.name);
-    if (phase < 0 || !this.#isStarting || !this.#calls.hasCapacity || this.#calls.outsideLanes >= LARGE_IN_FLIGHT_MAX)
-      return false;
-    const number = this.#largePuts++;
-    this.#values.writesLarge = true;
-    this.#calls.begin(phase, number % this.#links.length, PUT_KIND, number % this.#ordinaryKeys, null, NO_LANE);
-    this.#values.writesLarge = false;
+    const phase = this.#options.plan.phases.findIndex(({ name }) => name === this.#running?.name);
+    const inFlight = this.#pool?.largeInFlight ?? this.#calls.outsideLanes;
+    if (phase < 0 || !this.#isStarting || !this.#calls.hasCapacity || inFlight >= LARGE_IN_FLIGHT_MAX) return false;
+    (this.#pool ?? this.#mix).putLarge(phase);
     return true;
   }
 
@@ -302,7 +305,7 @@ export class LoadDriver {
     idleMs: number,
     through: readonly string[] = this.#options.members.map(({ name }) => name),
   ): Promise<PhaseRun> {
-    const { members, clock } = this.#options;
+    const { members, plan, clock, signal } = this.#options;
     const included = members.map(({ name }) => through.includes(name));
     const deadline = new ProgressDeadline({ startMs: clock.monotonicMs(), idleMs, maxMs: FINAL_TIMEOUT_MS });
     const source = finalReadSource(this.#keys.count, included, () => {
@@ -312,11 +315,10 @@ export class LoadDriver {
     });
     // The plan's deadline may be too short for any response, and these reads must succeed.
     this.#calls.deadlineNs = Math.max(this.#calls.deadlineNs, FINAL_DEADLINE_NS);
-    return this.#measure(FINAL_PHASE, this.#options.plan.phases.length, idleMs, async (options) => {
+    return this.#measure(FINAL_PHASE, idleMs, async (stopped) => {
       // Wait for broken connections to be redialled, but leave half of the time for reading in case a member is gone.
-      const isConnected = ({ connection }: Link, i: number): boolean =>
-        connection !== null || !included[i % members.length];
-      await this.#until(idleMs / 2, () => this.#links.every(isConnected));
+      await this.#until(idleMs / 2, () => !this.#mix.unconnected.some((name) => through.includes(name)));
+      const options = { calls: this.#calls, clock, nowNs: this.#nowNs, phase: plan.phases.length, signal, stopped };
       await runLanes(options, FINAL_LANES_PER_MEMBER * members.length, source, Number.POSITIVE_INFINITY);
       return 0;
     });
@@ -354,7 +356,8 @@ export class LoadDriver {
   /** The current counters, for a progress display. Each call starts a new interval for `perSecond`. */
   progress(): LoadProgress {
     const now = this.#nowNs();
-    const { ok, failed, unknown } = this.#calls.tally;
+    const total = (outcome: keyof Tally): number => this.#calls.tally[outcome] + (this.#pool?.tally[outcome] ?? 0);
+    const [ok, failed, unknown] = [total("ok"), total("failed"), total("unknown")];
     const seconds = (now - this.#lastProgress.atNs) / 1e9;
     const perSecond = seconds > 0 ? (ok - this.#lastProgress.ok) / seconds : 0;
     this.#lastProgress = { atNs: now, ok };
@@ -365,29 +368,29 @@ export class LoadDriver {
       ok,
       failed,
       unknown,
-      inFlight: this.#calls.inFlight,
+      inFlight: this.#calls.inFlight + (this.#pool?.tally.inFlight ?? 0),
       perSecond,
     };
   }
 
-  /** Closes the workloads, watchers and connections. No phase may be running. */
+  /** Closes the workloads, watchers, connections and workers. No phase may be running. */
   close(): void {
     assert(this.#running === null, "a driver is closed between phases");
     this.#workloads.close();
     for (const watcher of this.#watchers) watcher.close();
-    for (const { link } of this.#clients) link.close();
+    this.#mix.close();
+    this.#pool?.close();
   }
 
   #nowNs = (): number => Math.round((this.#options.clock.monotonicMs() - this.#options.originMs) * 1e6);
 
   async #measure(
     name: string,
-    phase: number,
     durationMs: number,
-    run: (options: LoopOptions) => Promise<number>,
+    run: (stopped: (workersBusy?: number) => void) => Promise<number>,
   ): Promise<PhaseRun> {
     assert(this.#running === null, "one phase at a time");
-    const { clock, signal, onEvent } = this.#options;
+    const { onEvent } = this.#options;
     const startNs = this.#nowNs();
     this.#running = { name, startNs, durationMs };
     this.#isStarting = true;
@@ -397,16 +400,16 @@ export class LoadDriver {
     let clientCpuMicros = 0;
     let busy = 0;
     let stopNs = startNs;
-    const stopped = (): void => {
+    const stopped = (workersBusy = 0): void => {
       this.#isStarting = false;
       stopNs = this.#nowNs();
       const { user, system } = process.cpuUsage(cpuBefore);
       clientCpuMicros = user + system;
-      busy = performance.eventLoopUtilization(idleBefore).utilization;
+      busy = Math.max(workersBusy, performance.eventLoopUtilization(idleBefore).utilization);
       onEvent({ atNs: stopNs, kind: "phase-ended", phase: name });
     };
     try {
-      const unsent = await run({ calls: this.#calls, clock, nowNs: this.#nowNs, phase, signal, stopped });
+      const unsent = await run(stopped);
       return { phase: name, startNs, stopNs, endNs: this.#nowNs(), unsent, clientCpuMicros, busy };
     } finally {
       this.#running = null;
@@ -415,12 +418,13 @@ export class LoadDriver {
 
   async #connect(timeoutMs: number): Promise<void> {
     const { members, plan, clock, network } = this.#options;
+    // Workers time their own connections, from the moment at which they have loaded.
+    const unreached = (await this.#pool?.opened()) ?? [];
     const until = clock.monotonicMs() + timeoutMs;
     const left = (): number => until - clock.monotonicMs();
-    if (!(await this.#until(left(), () => this.#links.every((link) => link.connection !== null)))) {
-      const missing = members.filter((_, i) => this.#links[i]?.connection === null).map(({ name }) => name);
-      throw new LoadError(`no connection to ${missing.join(", ")} within ${timeoutMs} ms`);
-    }
+    if (unreached.length === 0) await this.#until(left(), () => this.#mix.unconnected.length === 0);
+    const missing = new Set([...unreached, ...this.#mix.unconnected]);
+    if (missing.size > 0) throw new LoadError(`no connection to ${[...missing].join(", ")} within ${timeoutMs} ms`);
     this.#initialRevision = await this.#readInitialRevision(left);
     for (let watcher = 0; watcher < plan.clients.watchersPerMember * members.length; watcher++) {
       const { name: member, address, scheme = "http" } = members[watcher % members.length] as LoadMember;
@@ -494,7 +498,7 @@ export class LoadDriver {
     let reason = "no response";
     while (leftMs() > 0 && !this.#options.signal.aborted) {
       const range = await new Promise<RangeResponse | null>((resolve) => {
-        const connection = this.#links[0]?.connection ?? null;
+        const connection = this.#mix.initial[0]?.link.connection ?? null;
         if (connection === null) return resolve(null);
         connection.unary(KV.Range, request, { timeoutMs: leftMs() }, (error, response) => {
           if (error !== null) reason = reasonOf(error);

@@ -17,7 +17,7 @@ import {
 } from "../../proto/gen/etcdserverpb.ts";
 import type { KeyValue } from "../../proto/gen/mvccpb.ts";
 import { KV } from "../../proto/gen/rpc.ts";
-import type { Recorder } from "../history/recorder.ts";
+import type { OperationLog } from "../history/recorder.ts";
 import type { Condition, ObservedKeyValue } from "../model/history.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
 import type { Keys } from "./keys.ts";
@@ -54,6 +54,17 @@ export interface KvOptions {
   readonly perRange?: number | undefined;
   /** Chooses the revisions that `look-back` operations read. */
   readonly prng: Prng;
+  /**
+   * What is known about each key. Worker threads share it, so that their transactions do not conflict more often than
+   * one thread's. They need no lock: it only guides the choice of requests, and of the key that represents a range.
+   */
+  readonly keyStates?: SharedArrayBuffer;
+  /** Called for each observed change that is later than those in `keyStates`. */
+  readonly onChange?: (key: number, revision: number, isDeletion: boolean) => void;
+}
+
+export function newKeyStates(keys: number): SharedArrayBuffer {
+  return new SharedArrayBuffer(4 * keys * Float64Array.BYTES_PER_ELEMENT);
 }
 
 /** Adds the lease of `kv`, if it has one, to the fields that are recorded for it. */
@@ -81,16 +92,20 @@ export class KvWorkload {
   /** The buffer for the key of the request that is being encoded. */
   readonly #keyBytes: Uint8Array;
   readonly #values: Values;
-  readonly #recorder: Recorder;
+  readonly #recorder: OperationLog;
   readonly #ranges: Ranges;
   readonly #prng: Prng;
+  readonly #onChange: NonNullable<KvOptions["onChange"]>;
   readonly #unexpected: UnexpectedFields;
   /** The recorder's code for the end of the key prefix. */
   readonly #prefixEnd: number;
   #newestChange = 0;
   #newestInHalf = 0;
 
-  constructor(keys: Keys, values: Values, recorder: Recorder, { perRange = PER_RANGE, prng }: KvOptions) {
+  constructor(keys: Keys, values: Values, recorder: OperationLog, options: KvOptions) {
+    const { perRange = PER_RANGE, prng, keyStates = newKeyStates(keys.count), onChange = () => {} } = options;
+    const tables = new Float64Array(keyStates);
+    this.#onChange = onChange;
     this.#keys = keys;
     this.#keyBytes = keys.bytes(0);
     this.#values = values;
@@ -98,9 +113,9 @@ export class KvWorkload {
     this.#prng = prng;
     this.#unexpected = new UnexpectedFields(keys);
     this.#prefixEnd = recorder.foreign(new TextDecoder().decode(keys.rangeEnd()));
-    this.#ranges = new Ranges(keys, values, perRange);
-    this.#seenRevisions = new Float64Array(keys.count);
-    this.#seenVersions = new Float64Array(keys.count);
+    this.#ranges = new Ranges(keys, values, perRange, tables.subarray(2 * keys.count));
+    this.#seenRevisions = tables.subarray(0, keys.count);
+    this.#seenVersions = tables.subarray(keys.count, 2 * keys.count);
   }
 
   /** The highest revision at which any response showed a change of the run's keys, or 0 before the first. */
@@ -203,7 +218,7 @@ export class KvWorkload {
   #write(kind: number, key: Uint8Array, id: number): RequestOp {
     if (BY_NUMBER[kind]?.request !== "put") return op.deleteRange({ key });
     this.leased++;
-    if (this.lease !== 0n) this.#recorder.operations.setLease(id, leaseName(this.lease));
+    if (this.lease !== 0n) this.#recorder.setLease(id, leaseName(this.lease));
     return op.put({ key, value: this.#values.write(id), lease: this.lease });
   }
 
@@ -250,7 +265,7 @@ export class KvWorkload {
       this.#seenVersions[key] = (this.#seenVersions[key] as number) + 1;
       this.#recordPut(key, id, endNs, revision);
     } else {
-      const existed = this.#recorder.operations.condition(id)?.equals !== 0;
+      const existed = !this.#recorder.expectsNoKey(id);
       this.#seenRevisions[key] = 0;
       this.#seenVersions[key] = 0;
       const deleted = result?.kind === "responseDeleteRange" ? result.value.deleted : Number(existed);
@@ -280,12 +295,12 @@ export class KvWorkload {
   }
 
   #recordPut(key: number, id: number, endNs: number, revision: number): void {
-    this.#changed(key, revision, false);
+    this.changed(key, revision, false);
     this.#recorder.completePut(id, endNs, revision);
   }
 
   #recordDelete(key: number, id: number, endNs: number, revision: number, deleted: number): void {
-    if (deleted > 0) this.#changed(key, revision, true);
+    if (deleted > 0) this.changed(key, revision, true);
     this.#recorder.completeDelete(id, endNs, revision, deleted);
   }
 
@@ -294,10 +309,10 @@ export class KvWorkload {
       this.#recorder.completeGet(id, endNs, revision, 0, 0, 0, 0, false);
       return;
     }
-    if (this.#keys.indexOf(kv.key) === key) this.#changed(key, kv.modRevision, false);
+    if (this.#keys.indexOf(kv.key) === key) this.changed(key, kv.modRevision, false);
     const value = this.#valueOf(key, kv);
     this.#recorder.completeGet(id, endNs, revision, value, kv.createRevision, kv.modRevision, kv.version, true);
-    if (kv.lease !== 0n) this.#recorder.operations.setLease(id, leaseName(kv.lease));
+    if (kv.lease !== 0n) this.#recorder.setLease(id, leaseName(kv.lease));
   }
 
   /** The recorder's code for a returned value. If the response names another key, the value is recorded as foreign. */
@@ -312,8 +327,9 @@ export class KvWorkload {
     return withLeaseOf(kv, { value: this.#recorder.valueText(value), createRevision, modRevision, version });
   }
 
-  #changed(key: number, revision: number, isDeletion: boolean): void {
-    this.#ranges.changed(key, revision, isDeletion);
+  /** Notes a change of a key that a response showed. */
+  changed(key: number, revision: number, isDeletion: boolean): void {
+    if (this.#ranges.changed(key, revision, isDeletion)) this.#onChange(key, revision, isDeletion);
     if (revision > this.#newestChange) this.#newestChange = revision;
     if (key >= this.#keys.count >> 1 && revision > this.#newestInHalf) this.#newestInHalf = revision;
   }

@@ -14,6 +14,8 @@ export interface LoopOptions {
   readonly clock: Clock;
   readonly nowNs: () => number;
   readonly phase: number;
+  /** When the phase began, if that was on another thread. Default: now. */
+  readonly beganNs?: number;
   /** Stops starting operations. Those in flight finish by their deadline. */
   readonly signal: AbortSignal;
   /** Called when the last operation has been started, before those in flight have finished. */
@@ -35,7 +37,7 @@ export function runOpenLoop(
   durationNs: number,
 ): Promise<number> {
   const { calls, clock, nowNs, phase, signal } = options;
-  const beganNs = nowNs();
+  const beganNs = options.beganNs ?? nowNs();
   let dueNs = arrivals.next();
   let started = 0;
   let unsent = 0;

@@ -32,12 +32,13 @@ export class Ranges {
   /** The operation id of the latest write sent to each key. */
   readonly #sent: Float64Array;
 
-  constructor(keys: Keys, values: Values, perRange: number) {
+  /** `tables` holds two numbers for each key, initially 0. */
+  constructor(keys: Keys, values: Values, perRange: number, tables: Float64Array = new Float64Array(2 * keys.count)) {
     this.#keys = keys;
     this.#values = values;
     this.#perRange = Math.min(perRange, keys.count);
-    this.#changes = new Float64Array(keys.count);
-    this.#sent = new Float64Array(keys.count);
+    this.#changes = tables.subarray(0, keys.count);
+    this.#sent = tables.subarray(keys.count);
   }
 
   /**
@@ -64,8 +65,11 @@ export class Ranges {
     this.#sent[key] = write;
   }
 
-  changed(key: number, revision: number, isDeletion: boolean): void {
-    if (revision > Math.abs(this.#changes[key] as number)) this.#changes[key] = isDeletion ? -revision : revision;
+  /** Notes an observed change. Returns whether it is the key's latest. */
+  changed(key: number, revision: number, isDeletion: boolean): boolean {
+    if (revision <= Math.abs(this.#changes[key] as number)) return false;
+    this.#changes[key] = isDeletion ? -revision : revision;
+    return true;
   }
 
   /** The revision of the latest observed change of `count` keys starting at `first`, or 0 if there is none. */

@@ -9,6 +9,17 @@ const REWRITE = OPERATION_CLASSES.indexOf("rewrite");
 
 type OpenLoop = Extract<Phase["loop"], { kind: "open" }>;
 
+/**
+ * One thread's part of a schedule: the item at `index`, and every `count`-th after it. Each thread computes the whole
+ * schedule, so a seed gives the same operations with any number of threads.
+ */
+export interface Share {
+  readonly index: number;
+  readonly count: number;
+}
+
+export const WHOLE: Share = { index: 0, count: 1 };
+
 /** Generates a phase's operations. Class and key have separate PRNG streams, and a seed reproduces the sequence. */
 export class OperationSource {
   /** The operation's class as an index into OPERATION_CLASSES. Set by `next`. */
@@ -20,10 +31,12 @@ export class OperationSource {
   readonly #lastKey: number;
   readonly #classes: Prng;
   readonly #keys: Prng;
+  readonly #stride: number;
   #count = 0;
+  #toSkip: number;
 
   /** `lastKey` is the highest key index that the operation mix may use. */
-  constructor(mix: Phase["mix"], pick: KeyPicker, lastKey: number, prng: Prng) {
+  constructor(mix: Phase["mix"], pick: KeyPicker, lastKey: number, prng: Prng, share: Share = WHOLE) {
     let total = 0;
     this.#cumulativeWeights = OPERATION_CLASSES.map((name) => {
       total += mix[name] ?? 0;
@@ -34,9 +47,17 @@ export class OperationSource {
     this.#lastKey = lastKey;
     this.#classes = prng.fork();
     this.#keys = prng.fork();
+    this.#stride = share.count;
+    this.#toSkip = share.index;
   }
 
   next(): void {
+    for (; this.#toSkip > 0; this.#toSkip--) this.#advance();
+    this.#toSkip = this.#stride - 1;
+    this.#advance();
+  }
+
+  #advance(): void {
     const cumulative = this.#cumulativeWeights;
     const point = this.#classes.float() * (cumulative[cumulative.length - 1] as number);
     let kind = 0;
@@ -70,15 +91,20 @@ export class Arrivals {
    */
   #expected = 0;
   #before = 0;
+  readonly #stride: number;
+  #toSkip: number;
 
-  constructor(loop: OpenLoop, durationNs: number, prng: Prng) {
+  constructor(loop: OpenLoop, durationNs: number, prng: Prng, share: Share = WHOLE) {
     assert(loop.ratePerSecond > 0 && (loop.to ?? 1) > 0, "a rate is above 0", { ratePerSecond: loop.ratePerSecond });
     this.#intervals = intervalsOf(loop, durationNs);
     this.#prng = loop.arrivals === "poisson" ? prng : null;
+    this.#stride = share.count;
+    this.#toSkip = share.index;
   }
 
   next(): number {
-    this.#expected += this.#prng === null ? 1 : this.#prng.exponential(1);
+    for (let i = 0; i <= this.#toSkip; i++) this.#expected += this.#prng === null ? 1 : this.#prng.exponential(1);
+    this.#toSkip = this.#stride - 1;
     let interval = this.#intervals[this.#index] as RateInterval;
     while (this.#index < this.#intervals.length - 1 && this.#expected - this.#before > total(interval)) {
       this.#before += total(interval);

@@ -1,5 +1,6 @@
 /** Generates unique values, and maps a value that was read back to the put that wrote it. */
 import { assert } from "../../base/assert.ts";
+import { OPERATIONS_MAX } from "../history/recorder.ts";
 import type { KeySpace } from "../model/plan.ts";
 import { decimal } from "./keys.ts";
 
@@ -17,19 +18,23 @@ const LARGE_BYTES = 512 * 1024;
 export class Values {
   /** While this is set, `write` returns large values regardless of the plan. */
   writesLarge = false;
+  /** One bit for each operation id, set if its put got a large value. Only one thread at a time may write those. */
+  readonly largePuts: Uint8Array;
   /** Padding of the largest value size, to compare values against. */
   #template: Buffer;
   /** The buffer that all puts share; `write` returns a view of it. */
   #scratch: Uint8Array;
-  /** The ids of the puts that got a large value. */
-  readonly #large = new Set<number>();
   readonly #sizes: readonly number[];
   /** The cumulative weight of each size, normalized to 1. */
   readonly #cumulativeShares: readonly number[];
   #headBytes = 0;
 
-  /** `valueBytes` is one size, or a map from sizes to weights. */
-  constructor(valueBytes: KeySpace["valueBytes"]) {
+  /** `valueBytes` is one size, or a map from sizes to weights. All threads of a run share `largePuts`. */
+  constructor(
+    valueBytes: KeySpace["valueBytes"],
+    largePuts: Uint8Array = new Uint8Array(new SharedArrayBuffer(Math.ceil(OPERATIONS_MAX / 8))),
+  ) {
+    this.largePuts = largePuts;
     const weights = typeof valueBytes === "number" ? { [valueBytes]: 1 } : valueBytes;
     this.#sizes = Object.keys(weights).map(Number);
     const total = Object.values(weights).reduce((sum, weight) => sum + weight, 0);
@@ -46,7 +51,10 @@ export class Values {
   /** The value for put `id`. The next call overwrites it. */
   write(id: number): Uint8Array {
     const head = String(id);
-    if (this.writesLarge) this.#enlarge(id);
+    if (this.writesLarge) {
+      this.largePuts[id >>> 3] = (this.largePuts[id >>> 3] as number) | (1 << (id & 7));
+      this.#enlarge();
+    }
     this.#scratch.fill(PADDING, 0, this.#headBytes);
     for (let at = 0; at < head.length; at++) this.#scratch[at] = head.charCodeAt(at);
     this.#headBytes = head.length;
@@ -60,11 +68,11 @@ export class Values {
     if (end === 0 || (end > 1 && value[0] === 48)) return -1;
     const id = decimal(value, 0, end);
     if (id < 0 || id > ID_MAX || value.length !== this.#sizeOf(id)) return -1;
+    if (value.length > this.#template.length) this.#enlarge();
     return this.#template.compare(value, end, value.length, end, value.length) === 0 ? id : -1;
   }
 
-  #enlarge(id: number): void {
-    this.#large.add(id);
+  #enlarge(): void {
     if (this.#template.length >= LARGE_BYTES) return;
     this.#template = Buffer.alloc(LARGE_BYTES, PADDING);
     this.#scratch = new Uint8Array(this.#template);
@@ -72,7 +80,7 @@ export class Values {
 
   /** The value size for put `id`. It is deterministic, so that `read` can verify a value's length. */
   #sizeOf(id: number): number {
-    if (this.#large.has(id)) return LARGE_BYTES;
+    if (((this.largePuts[id >>> 3] ?? 0) & (1 << (id & 7))) !== 0) return LARGE_BYTES;
     if (this.#sizes.length === 1) return this.#sizes[0] as number;
     // MurmurHash3's finalizer, so that consecutive ids get unrelated sizes.
     let mixed = Math.imul(id ^ (id >>> 16), 0x85ebca6b);

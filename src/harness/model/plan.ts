@@ -43,6 +43,7 @@ export interface Plan {
 }
 
 export const MEMBERS_MAX = 7;
+export const WORKERS_MAX = 16;
 /** Maximum request rate, in operations per second. */
 export const RATE_MAX = 200_000;
 
@@ -157,6 +158,11 @@ export interface ClientPlan {
    * off.
    */
   readonly users?: number;
+  /**
+   * Number of threads that send the operation mix. Each has at least one connection to every member. Default: 1, the
+   * main thread.
+   */
+  readonly workers?: number | undefined;
 }
 
 export const WATCH_STARTS = ["next", "oldest"] as const;

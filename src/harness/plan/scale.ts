@@ -1,4 +1,4 @@
-/** Scales a plan's rate, duration and cluster size. */
+/** Scales a plan's rate, duration, cluster size and load workers. */
 import { parseDurationMs } from "../../base/duration.ts";
 import type { Phase, Plan } from "../model/plan.ts";
 
@@ -9,13 +9,15 @@ export interface Scale {
   /** The total duration of the open-loop phases. Each of them, and the times of its faults, scale in proportion. */
   readonly durationMs?: number | undefined;
   readonly members?: number | undefined;
+  /** The plan's `clients.workers`. */
+  readonly workers?: number | undefined;
 }
 
 /**
  * Returns the plan with its rates, durations and cluster size scaled. Closed-loop phases measure maximum throughput and
  * are not scaled. Returns null if a rate or duration is given and the plan has no open-loop phase.
  */
-export function scaled(plan: Plan, { ratePerSecond, durationMs, members = plan.members }: Scale): Plan | null {
+export function scaled(plan: Plan, { ratePerSecond, durationMs, members = plan.members, workers }: Scale): Plan | null {
   const open = plan.phases.filter(({ loop }) => loop.kind === "open");
   if (open.length === 0 && (ratePerSecond !== undefined || durationMs !== undefined)) return null;
   const busiest = Math.max(...open.map(({ loop }) => highestRate(loop)));
@@ -27,6 +29,7 @@ export function scaled(plan: Plan, { ratePerSecond, durationMs, members = plan.m
   return {
     ...plan,
     members,
+    clients: workers === undefined ? plan.clients : { ...plan.clients, workers },
     phases: plan.phases.map((phase) => {
       const { loop } = phase;
       if (loop.kind === "closed") return phase;
@@ -51,19 +54,21 @@ function highestRate(loop: Phase["loop"]): number {
 }
 
 /**
- * The scale that `--rate`, `--duration` and `--members`, or a suite's keys of those names, ask for. Undefined if none
- * is set.
+ * The scale that `--rate`, `--duration`, `--members` and `--workers`, or a suite's keys of those names, ask for.
+ * Undefined if none is set.
  */
 export function scaleOf({
   rate,
   duration,
   members,
+  workers,
 }: {
   readonly rate?: number;
   readonly duration?: string;
   readonly members?: number;
+  readonly workers?: number;
 }): Scale | undefined {
-  if (rate === undefined && duration === undefined && members === undefined) return undefined;
+  if ((rate ?? duration ?? members ?? workers) === undefined) return undefined;
   const durationMs = duration === undefined ? undefined : (parseDurationMs(duration) ?? undefined);
-  return { ratePerSecond: rate, durationMs, members };
+  return { ratePerSecond: rate, durationMs, members, workers };
 }

@@ -1,7 +1,16 @@
 /** The schema of a plan file: every key with its limits, default and description. */
 import { z } from "zod";
 import { OPERATION_CLASSES } from "../model/operations.ts";
-import { DEFAULT_KEYS, MEMBERS_MAX, type Phase, type Plan, RATE_MAX, RECIPIENTS, WATCH_STARTS } from "../model/plan.ts";
+import {
+  DEFAULT_KEYS,
+  MEMBERS_MAX,
+  type Phase,
+  type Plan,
+  RATE_MAX,
+  RECIPIENTS,
+  WATCH_STARTS,
+  WORKERS_MAX,
+} from "../model/plan.ts";
 import { withKeyAliases } from "./aliases.ts";
 import type { CheckSpec } from "./checks.ts";
 import { duration } from "./duration.ts";
@@ -167,6 +176,9 @@ const clientFields = z.strictObject({
   users: count(100, 0)
     .default(0)
     .describe("Enables authentication with this many read-write users, assigned to the connections round-robin."),
+  workers: count(WORKERS_MAX)
+    .describe("Threads that send the operation mix, each with a connection to every member. Default: 1.")
+    .optional(),
 });
 
 const clientsSchema = withKeyAliases(clientFields, { rewatchEvery: "watchAgainEvery" }).transform(

@@ -105,7 +105,9 @@ function checkTables({ plan, registry, events, samples }: RunFacts, tables: Read
   });
   const measured = thresholds.length === 0 ? samples : currentSamples({ plan, events, samples }, tables);
   const results = evaluateRunThresholds(thresholds, measured, checked);
-  return gate(checked, interrupted === undefined ? results : afterInterrupt(results, plan.phases, intervals));
+  // A crashed load worker cuts the phases short, as an interrupt does.
+  const mayBeCutShort = interrupted !== undefined || events.some(({ kind }) => kind === "harness-broke");
+  return gate(checked, mayBeCutShort ? afterInterrupt(results, plan.phases, intervals) : results);
 }
 
 /**

@@ -32,6 +32,8 @@ export interface SystemUnderTest {
   readonly cluster: Cluster;
   /** The network for connections to the members' `clientEndpoint`. */
   readonly network: StreamNetwork;
+  /** What `network` was made with, if it speaks TLS. */
+  readonly tls?: TlsOptions;
   /** The plan, with the key prefix that the load uses. */
   readonly plan: Plan;
   /** Describes the cluster for the report. */
@@ -106,6 +108,7 @@ export async function connectMembers(
   return {
     cluster,
     network: cluster.network,
+    tls: access.tls,
     plan: { ...plan, keys: { ...plan.keys, prefix } },
     description,
     build,

@@ -2,6 +2,7 @@
 import type { Prng } from "../../base/prng.ts";
 import { parseEndpoint } from "../../client/endpoints.ts";
 import { nodeClock } from "../../env/node/clock.ts";
+import type { TlsOptions } from "../../env/node/streams-tls.ts";
 import type { StreamNetwork } from "../../env/streams.ts";
 import { ToxiproxyClient } from "../../toxiproxy/client.ts";
 import type { Cluster, ClusterMember, SpareMember } from "../cluster/cluster.ts";
@@ -9,6 +10,7 @@ import { FaultController } from "../faults/controller.ts";
 import type { InjectionOptions } from "../faults/injection.ts";
 import { watchLeaders } from "../faults/members/leaders.ts";
 import { watchSnapshots } from "../faults/members/snapshots.ts";
+import { StarvationMeter, unionOf } from "../host/starvation-meter.ts";
 import { LoadDriver, type PhaseRun } from "../load/driver.ts";
 import type { LoadMember } from "../load/kind.ts";
 import { saturationWarnings } from "../load/saturation.ts";
@@ -22,7 +24,6 @@ import type { Journal } from "./journal.ts";
 import { recoveryMsOf } from "./recovery.ts";
 import { ServerMeter, type ServerReadings } from "./server-meter.ts";
 import { lateWrites, settle } from "./settle.ts";
-import { StarvationMeter } from "./starvation-meter.ts";
 
 const STATUS_INTERVAL_MS = 200;
 
@@ -32,6 +33,8 @@ export interface LoadContext {
   readonly cluster: Cluster;
   /** The network used to dial each member's `clientEndpoint`. */
   readonly network: StreamNetwork;
+  /** What `network` was made with, if it speaks TLS. */
+  readonly tls?: TlsOptions | undefined;
   readonly prng: Prng;
   readonly journal: Journal;
   readonly signal: AbortSignal;
@@ -94,6 +97,7 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
       plan,
       workloads: context.registry.workloads,
       network: context.network,
+      tls: context.tls,
       logins: cluster.logins,
       clock: nodeClock,
       originMs,
@@ -106,7 +110,7 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
     context.opened?.(opened);
     display = setInterval(() => showProgress(opened, context.progress), STATUS_INTERVAL_MS);
     for (const phase of plan.phases) {
-      if (signal.aborted) break;
+      if (signal.aborted || opened.hasCrashed) break;
       const load = async (): Promise<void> => void runs.push(await opened.runPhase(phase));
       const planned = plan.faults.filter((fault) => fault.phase === phase.name);
       if (controller === null) await load();
@@ -119,7 +123,7 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
     if (sharesStore(plan) && hasUnknownOutcome(driver)) await lateWrites(context.progress);
     if (sharesStore(plan)) await driver.cleanUp();
     const unsent = runs.reduce((sum, run) => sum + run.unsent, 0);
-    const starvation = await host.stop();
+    const starvation = unionOf([...(await host.stop()), ...driver.workerStarvation]);
     return { driver, ...(await meter.stop()), unsent, starvation, warnings: saturationWarnings(plan.phases, runs) };
   } finally {
     clearInterval(display);

@@ -41,7 +41,7 @@ export async function measureGenerator({ port, request, total, workers, folder }
     members: [{ name: "n1", address: { host: "127.0.0.1", port } }],
     plan: {
       keys: { prefix, count: KEYS, distribution: "uniform", valueBytes: VALUE_BYTES },
-      clients: { connectionsPerMember: CONNECTIONS, deadlineMs: TIMEOUT_MS, watchersPerMember: 0, ...{workers} },
+      clients: { connectionsPerMember: CONNECTIONS, deadlineMs: TIMEOUT_MS, watchersPerMember: 0, workers },
       phases: [fill, warmUp, measured],
     },
     workloads: [],

@@ -189,9 +189,10 @@ function pem(name: string, text: string): string {
 
 const CERTIFICATES = ["--cacert", pem("ca", CA), "--cert", pem("cert", CLIENT.cert), "--key", pem("key", CLIENT.key)];
 
-async function runSecurely(endpoint: string): Promise<void> {
+async function runSecurely(endpoint: string, ...flags: readonly string[]): Promise<void> {
   const before = place.runs().length;
-  const { code, stdout, stderr } = await place.run("--target", `endpoints=${endpoint}`, ...CERTIFICATES).ended;
+  const { code, stdout, stderr } = await place.run("--target", `endpoints=${endpoint}`, ...CERTIFICATES, ...flags)
+    .ended;
   assert.equal(code, 0, stderr + stdout);
   const { capacity } = readSamples(place.runs()[before] as string);
   assert.notEqual(capacity[0]?.serverCpuMicrosPerOperation ?? null, null, "metrics are scraped over TLS too");
@@ -219,7 +220,7 @@ test("TLS options make a schemeless endpoint https, and both certificates are ve
   await assert.rejects(() => connectWith({ ca: CA }), refused, "a client without a certificate is rejected");
 });
 
-test("a run passes against Go etcd's native TLS", async (t) => {
+test("a run passes against Go etcd's native TLS, also from worker threads", async (t) => {
   const unavailable = whyUnavailable("etcd");
   if (unavailable !== null) return t.skip(unavailable);
   const [clientPort, metricsPort] = (await freePorts(t, 2)) as [number, number];
@@ -239,7 +240,7 @@ test("a run passes against Go etcd's native TLS", async (t) => {
   });
   server.start();
   await server.ready();
-  await runSecurely(url);
+  await runSecurely(url, "--workers", "2");
 });
 
 test("incompatible plans, endpoints and options give a one-line error and exit code 64 before any request", async () => {

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { GrpcError, StatusCode } from "../../../src/grpc/status.ts";
-import { NoSpaceTracker } from "../../../src/harness/load/no-space.ts";
+import { NoSpaceTracker, newRefusalEra } from "../../../src/harness/load/no-space.ts";
 import { outcomeOf, reasonOf } from "../../../src/harness/load/outcomes.ts";
 
 test("a request that never reached the server has failed, whatever its status code", () => {
@@ -54,4 +54,13 @@ test("a NOSPACE error is a definite failure from the alarm until the next succes
 test("a failure reason includes the name of the status code", () => {
   assert.equal(reasonOf(new GrpcError(StatusCode.DEADLINE_EXCEEDED, "late")), "deadline exceeded: late");
   assert.equal(reasonOf(new GrpcError(77, "odd")), "code 77: odd");
+});
+
+test("after a write has succeeded on another thread, a refusal for lack of space is uncertain again", () => {
+  const era = newRefusalEra();
+  const [one, other] = [new NoSpaceTracker(era), new NoSpaceTracker(era)];
+  assert.deepEqual([one.refused(0, 1, 2), one.refused(0, 3, 4)], [false, true]);
+  other.accepted();
+  assert.equal(other.refused(1, 5, 6), false);
+  assert.deepEqual([one.refused(0, 7, 8), one.refused(0, 9, 10)], [false, true]);
 });

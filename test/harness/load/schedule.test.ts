@@ -168,3 +168,21 @@ test("a damaged value names no put", () => {
     }),
   );
 });
+
+test("the shares of several threads add up to the schedule of one", () => {
+  const loop: OpenLoop = { kind: "open", ratePerSecond: 100, to: 900, steps: 3, arrivals: "poisson" };
+  const schedule = (index: number, count: number): string[] => {
+    const source = new OperationSource(MIX, keyPicker(7, "sequential"), 6, new Prng(1), { index, count });
+    const arrivals = new Arrivals(loop, 1e9, new Prng(2), { index, count });
+    return Array.from({ length: 600 / count }, () => {
+      source.next();
+      return `${arrivals.next()} ${source.kind} ${source.key}`;
+    });
+  };
+  const shares = [0, 1, 2].map((index) => schedule(index, 3));
+  const whole = schedule(0, 1);
+  assert.deepEqual(
+    whole.map((_, i) => shares[i % 3]?.[Math.floor(i / 3)]),
+    whole,
+  );
+});

@@ -38,7 +38,10 @@ export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
   validate(_, plan) {
     const { count } = plan.keys;
     const message = `must be 2 to ${LISTED_KEYS_MAX} with \`kubernetes\`, which lists all keys and reserves the last one`;
+    // The API servers begin operations of their own, and choose the lease that the mix's updates attach.
+    const alone = "must be 1 with `kubernetes`, whose API servers write together with the operation mix";
     return [
+      ...((plan.clients.workers ?? 1) > 1 ? [{ path: ["clients", "workers"], message: alone }] : []),
       ...(count < 2 || count > LISTED_KEYS_MAX ? [{ path: ["keys", "count"], message }] : []),
       ...(hasOperation(plan, "rewrite")
         ? [

@@ -17,6 +17,18 @@ const SYNC_EVERY_MS = 1000;
 const SYNC_STALL_NS = 500e6;
 const PROBE_FILE = "sync-probe";
 
+/** Combines the intervals of several meters, in time order. Overlapping ones of the same resource become one. */
+export function unionOf(intervals: readonly Starvation[]): readonly Starvation[] {
+  const union: Starvation[] = [];
+  for (const interval of intervals.toSorted((a, b) => a.startNs - b.startNs)) {
+    const last = union.findLastIndex(({ resource }) => resource === interval.resource);
+    const before = union[last];
+    if (before === undefined || before.endNs < interval.startNs) union.push(interval);
+    else union[last] = { ...before, endNs: Math.max(before.endNs, interval.endNs) };
+  }
+  return union;
+}
+
 /** Measures starvation from construction until `stop`. */
 export class StarvationMeter {
   readonly #clock: Clock;
@@ -38,12 +50,17 @@ export class StarvationMeter {
     this.#syncing = this.#sync(join(folder, PROBE_FILE)).catch(() => undefined);
   }
 
+  /** The starved intervals so far, in time order. */
+  get found(): readonly Starvation[] {
+    return this.#found.toSorted((a, b) => a.startNs - b.startNs);
+  }
+
   /** Resolves with the starved intervals in time order. May be called more than once. */
   async stop(): Promise<readonly Starvation[]> {
     this.#timer?.cancel();
     this.#stopped.abort();
     await this.#syncing;
-    return [...this.#found].sort((a, b) => a.startNs - b.startNs);
+    return this.found;
   }
 
   #tick(windowStartNs: number, overdueNs: number): void {

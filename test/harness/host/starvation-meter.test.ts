@@ -1,7 +1,7 @@
 /** Tests the starvation meter with a manual clock whose timers fire late by a controlled amount. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { StarvationMeter } from "../../../src/harness/run/starvation-meter.ts";
+import { StarvationMeter, unionOf } from "../../../src/harness/host/starvation-meter.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
 test("overdue timers are starvation once they take up most of the time; jitter is not", async () => {
@@ -24,4 +24,10 @@ test("overdue timers are starvation once they take up most of the time; jitter i
     { startNs: 4.5e9, endNs: 7.5e9, resource: "cpu" },
   ]);
   assert.equal(clock.hasTimers, false);
+});
+
+test("time in which several threads were starved counts once", () => {
+  const cpu = (startNs: number, endNs: number) => ({ startNs, endNs, resource: "cpu" }) as const;
+  const disk = { startNs: 2, endNs: 3, resource: "disk" } as const;
+  assert.deepEqual(unionOf([cpu(4, 6), cpu(8, 9), disk, cpu(1, 5), cpu(2, 3)]), [cpu(1, 6), disk, cpu(8, 9)]);
 });

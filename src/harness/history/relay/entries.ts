@@ -1,0 +1,40 @@
+/** The entries in which a worker thread passes its calls of `OperationLog` to the main thread's recorder. */
+import { ENTRY_WORDS } from "./ring.ts";
+
+/** An entry's type is its first word. The call's numeric arguments follow in order. */
+export const Entry = {
+  BEGIN: 0,
+  CONDITION: 1,
+  LOOK_BACK: 2,
+  FAIL_COMPARISON: 3,
+  SET_KEY: 4,
+  RANGE: 5,
+  GET: 6,
+  GET_NOTHING: 7,
+  PUT: 8,
+  DELETE: 9,
+  IDENTITY: 10,
+  CHANGE: 11,
+  /** A piece of the text that the next of the following types takes: its length, then its UTF-16 code units. */
+  TEXT: 12,
+  FAILED: 13,
+  UNKNOWN: 14,
+  FOREIGN: 15,
+  LEASE: 16,
+  LOOK_BACK_RESULT: 17,
+  UNEXPECTED: 18,
+} as const;
+
+export const CHARACTERS_PER_WORD = 4;
+/** The word at which the characters of a `TEXT` entry start. */
+export const TEXT_WORD = 2;
+export const TEXT_CHARACTERS: number = (ENTRY_WORDS - TEXT_WORD) * CHARACTERS_PER_WORD;
+
+/** The memory that connects one worker to the merger. */
+export interface RelayMemory {
+  readonly ring: SharedArrayBuffer;
+  /** The id of the next operation, which all workers share. */
+  readonly nextId: Int32Array;
+  /** No operation may start once `nextId` has reached this. */
+  readonly idLimit: number;
+}

@@ -1,0 +1,163 @@
+/** One thread's part of the operation mix: its clients' connections, and its share of each phase. */
+import { assert } from "../../base/assert.ts";
+import { Prng } from "../../base/prng.ts";
+import type { Login } from "../../client/login.ts";
+import type { Clock } from "../../env/clock.ts";
+import type { StreamNetwork } from "../../env/streams.ts";
+import type { OperationLog } from "../history/recorder.ts";
+import type { Phase, Plan } from "../model/plan.ts";
+import { Calls, IN_FLIGHT_MAX, NO_LANE } from "./calls.ts";
+import { type Client, clientPicker } from "./clients.ts";
+import { type KeyPicker, keyPicker } from "./keys.ts";
+import type { LoadMember } from "./kind.ts";
+import { type KvWorkload, PUT_KIND } from "./kv.ts";
+import { Link } from "./link.ts";
+import { type ClientPicker, type LaneSource, type LoopOptions, runLanes, runOpenLoop } from "./loops.ts";
+import type { NoSpaceTracker } from "./no-space.ts";
+import { Arrivals, OperationSource, type Share } from "./schedule.ts";
+import type { Values } from "./values.ts";
+
+/** A client of the mix: one connection, pinned to one member. */
+export interface MixClient {
+  readonly member: LoadMember;
+  readonly isSpare: boolean;
+  /** Its position among its member's clients, which selects its user and its worker. */
+  readonly turn: number;
+  /** Seeds its backoff. */
+  readonly seed: number;
+}
+
+/** The plain data from which every thread derives the same schedule. */
+export interface MixPlan extends Pick<Plan, "keys" | "phases"> {
+  readonly deadlineMs: number;
+  /** The number of keys that the mix uses: all but those that workloads reserve. */
+  readonly ordinaryKeys: number;
+  readonly clients: readonly MixClient[];
+  /** One seed per phase, so that the length of one phase does not shift the random numbers of another. */
+  readonly phaseSeeds: readonly number[];
+}
+
+export interface MixOptions {
+  readonly plan: MixPlan;
+  readonly share: Share;
+  /** Whether this thread connects the clients with this `turn`. */
+  readonly ownsTurn: (turn: number) => boolean;
+  /** The users of the turns, round-robin. Empty if authentication is off. */
+  readonly logins: readonly Login[];
+  readonly network: StreamNetwork;
+  readonly clock: Clock;
+  readonly nowNs: () => number;
+  readonly values: Values;
+  readonly workload: KvWorkload;
+  readonly recorder: OperationLog;
+  readonly refusals?: NoSpaceTracker;
+}
+
+/** One run of a phase. */
+export interface PhaseOrder extends Pick<LoopOptions, "phase" | "signal" | "stopped" | "beganNs"> {
+  /** The member that counts as the leader for the phase's `via`, or null to send to all members. */
+  readonly leader: string | null;
+}
+
+export class Mix {
+  readonly calls: Calls;
+  /** This thread's clients of the initial members. The first are one for each member, in order. */
+  readonly initial: readonly (Client & {
+    readonly number: number;
+    readonly link: Link;
+    readonly login: Login | undefined;
+  })[];
+  readonly #options: MixOptions;
+  /** All clients by number; null for those of other threads. */
+  readonly #clients: readonly (Mix["initial"][number] | null)[];
+  readonly #pick: KeyPicker;
+  readonly #phasePrngs: readonly Prng[];
+  #largePuts = 0;
+
+  /** Starts to connect. The caller must call `close`. */
+  constructor(options: MixOptions) {
+    const { plan, share, ownsTurn, logins, network, clock } = options;
+    this.#options = options;
+    this.#pick = keyPicker(plan.ordinaryKeys, plan.keys.distribution);
+    this.#phasePrngs = plan.phaseSeeds.map((seed) => new Prng(seed));
+    this.#clients = plan.clients.map(({ member: { name, address, scheme = "http" }, isSpare, turn, seed }, number) => {
+      if (!ownsTurn(turn)) return null;
+      const login = logins[turn % logins.length];
+      const link = new Link({ network, address, scheme, clock, prng: new Prng(seed), login });
+      return { number, member: name, isSpare, link, login };
+    });
+    this.initial = this.#clients.flatMap((client) => (client === null || client.isSpare ? [] : [client]));
+    this.calls = new Calls({
+      ...options,
+      links: this.#clients.map((client) => client?.link),
+      deadlineNs: plan.deadlineMs * 1e6,
+      inFlightMax: Math.ceil(IN_FLIGHT_MAX / share.count),
+    });
+  }
+
+  /** The initial members to which one of this thread's clients has no connection. */
+  get unconnected(): readonly string[] {
+    return [...new Set(this.initial.flatMap(({ member, link }) => (link.connection === null ? [member] : [])))];
+  }
+
+  /** Runs this thread's share of a phase. Resolves with the number of dropped requests when none is in flight. */
+  async run(order: PhaseOrder): Promise<number> {
+    const { plan, share, clock, nowNs } = this.#options;
+    const [phase, prng] = [plan.phases[order.phase], this.#phasePrngs[order.phase]];
+    assert(phase !== undefined && prng !== undefined, "the phase is one of the plan's");
+    const options = { ...order, calls: this.calls, clock, nowNs };
+    const clientFor = clientPicker(this.#clients, phase, order.leader);
+    const arrivalsPrng = prng.fork();
+    const { loop } = phase;
+    if (loop.kind === "closed") return await this.#runClosed(options, phase, loop.concurrency, clientFor, prng);
+    const source = new OperationSource(phase.mix, this.#pick, plan.ordinaryKeys - 1, prng, share);
+    const arrivals = new Arrivals(loop, phase.durationMs * 1e6, arrivalsPrng, share);
+    // Consecutive operations go to different members, also across threads.
+    const staggered: ClientPicker = (kind, sequence) => clientFor(kind, sequence + share.index);
+    return await runOpenLoop(options, source, arrivals, staggered, phase.durationMs * 1e6);
+  }
+
+  /** Starts a put with a large value outside the loop. `calls` must have capacity. */
+  putLarge(phase: number): void {
+    const { plan, values } = this.#options;
+    const number = this.#largePuts++;
+    const client = this.initial[number % this.initial.length] as Mix["initial"][number];
+    values.writesLarge = true;
+    this.calls.begin(phase, client.number, PUT_KIND, number % plan.ordinaryKeys, null, NO_LANE);
+    values.writesLarge = false;
+  }
+
+  close(): void {
+    for (const client of this.#clients) client?.link.close();
+  }
+
+  /** Each thread runs a block of consecutive lanes, so that every member gets as many lanes as with one thread. */
+  async #runClosed(
+    options: LoopOptions,
+    { mix, durationMs }: Phase,
+    concurrency: number,
+    clientFor: ClientPicker,
+    prng: Prng,
+  ): Promise<0> {
+    const { plan, share, nowNs } = this.#options;
+    const count = Math.min(share.count, concurrency);
+    const firstLaneOf = (index: number): number => Math.floor((concurrency * Math.min(index, count)) / count);
+    const first = firstLaneOf(share.index);
+    const source = new OperationSource(mix, this.#pick, plan.ordinaryKeys - 1, prng, { index: share.index, count });
+    const lanes: LaneSource = {
+      client: 0,
+      kind: 0,
+      key: 0,
+      next(lane) {
+        source.next();
+        this.client = clientFor(source.kind, first + lane);
+        this.kind = source.kind;
+        this.key = source.key;
+        return true;
+      },
+    };
+    const endNs = (options.beganNs ?? nowNs()) + durationMs * 1e6;
+    await runLanes(options, firstLaneOf(share.index + 1) - first, lanes, endNs);
+    return 0;
+  }
+}

@@ -1,0 +1,91 @@
+/** The entry point of a load worker thread, which sends its share of the operation mix until it is terminated. */
+import { parentPort, workerData } from "node:worker_threads";
+import { assert } from "../../../base/assert.ts";
+import { Prng } from "../../../base/prng.ts";
+import { Login } from "../../../client/login.ts";
+import { nodeClock as clock } from "../../../env/node/clock.ts";
+import { nodeStreams } from "../../../env/node/streams.ts";
+import { tlsStreams } from "../../../env/node/streams-tls.ts";
+import { pollUntil } from "../../../env/poll.ts";
+import { RelayedLog } from "../../history/relay/relayed-log.ts";
+import { StarvationMeter } from "../../host/starvation-meter.ts";
+import { Keys } from "../keys.ts";
+import { KvWorkload } from "../kv.ts";
+import { Mix } from "../mix.ts";
+import { NoSpaceTracker } from "../no-space.ts";
+import { Values } from "../values.ts";
+import type { FromWorker, ToWorker, WorkerSetup } from "./messages.ts";
+
+const POLL_MS = 10;
+
+const setup = workerData as WorkerSetup;
+const { plan, share, originMs } = setup;
+// A clock that started with this thread would make the history's times incomparable, and its checks meaningless.
+assert(clock.monotonicMs() >= setup.createdMs, "all threads share one monotonic clock");
+
+const post = (message: FromWorker): void => parentPort?.postMessage(message);
+const nowNs = (): number => Math.round((clock.monotonicMs() - originMs) * 1e6);
+const recorder = new RelayedLog(setup.relay);
+const values = new Values(plan.keys.valueBytes, setup.largePuts);
+const logins = setup.users.map((user) => new Login(user));
+const mix = new Mix({
+  plan,
+  share,
+  ownsTurn: (turn) => turn % share.count === share.index,
+  logins,
+  network: setup.tls === null ? nodeStreams : tlsStreams(setup.tls),
+  clock,
+  nowNs,
+  values,
+  workload: new KvWorkload(new Keys(plan.keys), values, recorder, {
+    perRange: plan.keys.perRange,
+    prng: new Prng(setup.seed),
+    keyStates: setup.keyStates,
+    onChange: (key, revision, isDeletion) => recorder.change(key, revision, isDeletion),
+  }),
+  recorder,
+  refusals: new NoSpaceTracker(setup.refusals),
+});
+mix.calls.endedOutsideLanes = () => post({ kind: "large-ended" });
+const aborted = new AbortController();
+let meter: StarvationMeter | null = null;
+/** The phase that still starts operations. */
+let starting: number | null = null;
+
+async function run(order: Extract<ToWorker, { kind: "run" }>): Promise<void> {
+  meter ??= new StarvationMeter(clock, nowNs);
+  const before = performance.eventLoopUtilization();
+  const stopped = (): void => {
+    starting = null;
+    post({ kind: "stopped", busy: performance.eventLoopUtilization(before).utilization });
+  };
+  starting = order.phase;
+  const unsent = await mix.run({ ...order, signal: aborted.signal, stopped });
+  post({ kind: "ended", unsent, starvation: meter.found });
+}
+
+/**
+ * Connects and logs in, so that the first phase measures neither. A login that fails here is repeated by the first
+ * request that needs it, which records the error.
+ */
+async function open(): Promise<void> {
+  const polling = { clock, intervalMs: POLL_MS, timeoutMs: setup.connectMs, signal: aborted.signal };
+  await pollUntil(() => mix.unconnected.length === 0, polling);
+  const { unconnected } = mix;
+  const pending = new Set<Login>();
+  const loggingIn = mix.initial.flatMap(({ login, link: { connection } }) => {
+    if (login === undefined || pending.has(login) || connection === null) return [];
+    pending.add(login);
+    return [login.begin(connection)];
+  });
+  await Promise.all(loggingIn);
+  post({ kind: "opened", unconnected });
+}
+
+parentPort?.on("message", async (message: ToWorker) => {
+  if (message.kind === "run") await run(message);
+  else if (message.kind === "abort") aborted.abort();
+  else if (starting !== null && mix.calls.hasCapacity) mix.putLarge(starting);
+  else post({ kind: "large-ended" });
+});
+await open();
