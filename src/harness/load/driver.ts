@@ -58,7 +58,7 @@ export interface LoadOptions {
   /** The users that the clients log in as, round-robin, and root. Absent if authentication is off. */
   readonly logins?: { readonly clients: readonly Login[]; readonly operator: Login } | undefined;
   readonly network: StreamNetwork;
-  /** What `network` was made with, if it speaks TLS. Workers dial by themselves, and use Node's clock. */
+  /** What `network` was made with, if it speaks TLS. Workers make their own network, and use Node's clock. */
   readonly tls?: TlsOptions | undefined;
   readonly clock: Clock;
   /** `clock.monotonicMs()` when the run began: the origin of all recorded times. */

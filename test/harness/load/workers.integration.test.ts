@@ -5,12 +5,12 @@ import type { Worker } from "node:worker_threads";
 import { Prng } from "../../../src/base/prng.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
-import { checkLinearizable } from "../../../src/harness/checks/linearizable/linearizable.ts";
 import { LoadDriver } from "../../../src/harness/load/driver.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import type { OperationRecord } from "../../../src/harness/model/history.ts";
 import type { Phase } from "../../../src/harness/model/plan.ts";
 import { eventually } from "../../support/etcd-server.ts";
+import { checkOne } from "../checks/check-one.ts";
 import { TinyServer } from "./tiny-server.ts";
 
 /** A time that no test reaches: a busy host can stall for seconds. */
@@ -53,7 +53,7 @@ async function start(t: TestContext, workers: number, phases: readonly Phase[]) 
     [...driver.recorder.records()].flatMap((record) =>
       record.type === "operation" && (phase ?? record.phase) === record.phase ? [record] : [],
     );
-  const verdict = (): string => checkLinearizable(operations(), { initialRevision: driver.initialRevision }).verdict;
+  const verdict = (): string => checkOne("linearizable", { operations: operations() }).verdict;
   return { server, driver, abort, events, threads, operations, verdict };
 }
 
