@@ -365,8 +365,8 @@ function watchVerdict(driver: LoadDriver): string {
     ofType(driver, "watcher"),
   ];
   const waited = [{ atNs: 0, kind: "watchers-waited", caughtUp: false }] as const;
-  return checkOne("watch", { operations, watchEvents: events, watchers, events: waited, header: { watchers: MEMBERS } })
-    .verdict;
+  const records = { operations, watchEvents: events, watchers, compactions: ofType(driver, "compaction") };
+  return checkOne("watch", { ...records, events: waited, header: { watchers: MEMBERS } }).verdict;
 }
 
 test("with a fence, events dropped at the end are a violation, and late events are not", async () => {
@@ -425,6 +425,9 @@ test("each watch that starts at the oldest revision receives all events from the
       await driver.runPhase(closed);
       await until(() => opened(driver).length > 2 * MEMBERS);
       server.compacted = server.revision;
+      const atNs = opened(driver).at(-1)?.atNs as number;
+      const compaction = { type: "compaction", member: "n1", revision: server.compacted } as const;
+      driver.recorder.other({ ...compaction, startNs: atNs, endNs: atNs, outcome: { kind: "unknown", reason: "" } });
       const left = (): boolean => opened(driver).filter(({ revision }) => revision === server.compacted).length > 3;
       await until(left);
       assert.equal(await driver.watchersCaughtUp(LONG_MS), true);

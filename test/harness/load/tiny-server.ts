@@ -22,11 +22,12 @@ import { KV, Watch } from "../../../src/proto/gen/rpc.ts";
 
 const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString("latin1");
 
-/** A watch's key range and start revision. */
+/** A watch's key range and start revision, and whether it requested `prev_kv`. */
 interface Watched {
   readonly key: string;
   readonly rangeEnd: string;
   readonly from: number;
+  readonly prevKv: boolean;
 }
 
 const byKey = (a: KeyValue, b: KeyValue): number => Buffer.compare(a.key, b.key);
@@ -115,9 +116,10 @@ export class TinyServer {
     const put = second?.kind === "requestPut" ? second.value : first?.kind === "requestPut" ? first.value : null;
     if (put === null) throw new Error("a transaction that no test needs");
     const isRewrite = first?.kind === "requestDeleteRange";
+    const prevKv = this.#store.get(text(put.key)) ?? null;
     const deleted = isRewrite && this.#store.delete(text(put.key));
     const kv = KeyValue.create({ key: put.key.slice(), modRevision: this.revision + 1 });
-    this.#put(put.key, put.value, deleted ? [Event.create({ type: EventType.DELETE, kv })] : []);
+    this.#put(put.key, put.value, deleted ? [Event.create({ type: EventType.DELETE, kv, prevKv })] : []);
     const header = this.#header();
     const answers: ResponseOp["response"][] = [{ kind: "responsePut", value: PutResponse.create({ header }) }];
     const deletion = deleted ? { header, deleted: 1 } : { header: { ...header, revision: this.revision - 1 } };
@@ -147,28 +149,33 @@ export class TinyServer {
       version: (old?.version ?? 0) + 1,
     });
     this.#store.set(text(key), kv);
-    this.#publish(...before, Event.create({ type: EventType.PUT, kv }));
+    this.#publish(...before, Event.create({ type: EventType.PUT, kv, prevKv: old ?? null }));
     return PutResponse.create({ header: this.#header() });
   }
 
   #delete(key: Uint8Array): DeleteRangeResponse {
+    const prevKv = this.#store.get(text(key)) ?? null;
     if (!this.#store.delete(text(key))) return DeleteRangeResponse.create({ header: this.#header() });
     this.revision++;
-    this.#publish(
-      Event.create({ type: EventType.DELETE, kv: KeyValue.create({ key: key.slice(), modRevision: this.revision }) }),
-    );
+    const kv = KeyValue.create({ key: key.slice(), modRevision: this.revision });
+    this.#publish(Event.create({ type: EventType.DELETE, kv, prevKv }));
     return DeleteRangeResponse.create({ header: this.#header(), deleted: 1 });
   }
 
   #publish(...events: readonly Event[]): void {
     this.#log.push(...events);
-    const response = WatchResponse.create({ header: this.#header(), events: [...events] });
     for (const stream of this.streams) {
       const watched = this.#watched.get(stream) as Watched;
       if (this.dropsEvents || !events.every((event) => this.#selects(watched, event))) continue;
+      const response = this.#response(watched, events);
       if (this.late === null || watched.key !== this.late.from) stream.send(response);
       else void this.late.until.then(() => stream.send(response));
     }
+  }
+
+  #response({ prevKv }: Watched, events: readonly Event[]): WatchResponse {
+    const sent = events.map((event) => (prevKv ? event : { ...event, prevKv: null }));
+    return WatchResponse.create({ header: this.#header(), events: sent });
   }
 
   #selects({ key, rangeEnd, from }: Watched, { kv }: Event): boolean {
@@ -179,7 +186,7 @@ export class TinyServer {
     stream.receive({
       message: ({ requestUnion }) => {
         if (requestUnion?.kind !== "createRequest") return;
-        const { key, rangeEnd, startRevision: from } = requestUnion.value;
+        const { key, rangeEnd, startRevision: from, prevKv } = requestUnion.value;
         stream.send(WatchResponse.create({ header: this.#header(), created: true }));
         if (from < this.compacted) {
           stream.send(
@@ -187,9 +194,9 @@ export class TinyServer {
           );
           return;
         }
-        const watched = { key: text(key), rangeEnd: text(rangeEnd), from };
+        const watched = { key: text(key), rangeEnd: text(rangeEnd), from, prevKv };
         const events = this.#log.filter((event) => this.#selects(watched, event));
-        if (events.length > 0) stream.send(WatchResponse.create({ header: this.#header(), events }));
+        if (events.length > 0) stream.send(this.#response(watched, events));
         this.#watched.set(stream, watched);
         this.streams.add(stream);
       },
