@@ -8,7 +8,7 @@ import type { ErrorReporter } from "./error-reporter.ts";
 import type { RequestHead } from "./heads.ts";
 import type { Refusal } from "./interceptors.ts";
 import { MESSAGE_MAX_BYTES } from "./messages.ts";
-import { type CallOwner, NOT_ADMITTED, type Route, type ServerRpc } from "./server-call.ts";
+import type { CallOwner, Route, ServerRpc } from "./server-call.ts";
 import { GrpcError, StatusCode } from "./status.ts";
 
 /** Placeholder for a request that was already passed to its stream handler. */
@@ -80,7 +80,7 @@ export abstract class CallRunner implements CallOwner, DeferredResponsesOwner {
   }
 
   #admit(call: ServerRpc, route: Route, request: unknown): Refusal | Promise<Refusal> {
-    call.admittedMs = this.options.clock.monotonicMs();
+    if (route.chain.needsSyncTime || route.kind === "stream") call.timedFromMs = this.options.clock.monotonicMs();
     return route.chain.admit(call, request);
   }
 
@@ -177,6 +177,7 @@ export abstract class CallRunner implements CallOwner, DeferredResponsesOwner {
       this.fail(call, error);
       return;
     }
+    call.timedFromMs ??= this.options.clock.monotonicMs();
     response.then(
       (result) => this.deferred.add(call, result),
       (error) => this.fail(call, error),
@@ -265,7 +266,7 @@ export abstract class CallRunner implements CallOwner, DeferredResponsesOwner {
     call.finished = true;
     this.options.deadlines.remove(call);
     if (call.backlog !== null) this.#takeBacklog(call);
-    const durationMs = call.admittedMs === NOT_ADMITTED ? 0 : this.options.clock.monotonicMs() - call.admittedMs;
+    const durationMs = call.timedFromMs === null ? 0 : this.options.clock.monotonicMs() - call.timedFromMs;
     return call.route?.chain.ended(call, code, durationMs) ?? null;
   }
 

@@ -48,6 +48,11 @@ export interface CallHooks {
   readonly sent?: (call: InterceptedCall, bytes: number, response: unknown) => void;
   /** Called with the status code. The duration counts from the first `admit`, and is 0 if the call ended earlier. */
   readonly ended?: (call: InterceptedCall, code: number, durationMs: number) => void;
+  /**
+   * Set if `ended` can do without the synchronous part of the duration. If all interceptors of a method can, its calls
+   * are timed only once they wait, because two clock readings cost the fastest calls several percent.
+   */
+  readonly ignoresSyncTime?: boolean;
 }
 
 type Hooks<Name extends keyof CallHooks> = readonly NonNullable<CallHooks[Name]>[];
@@ -57,6 +62,8 @@ const FAILED = new GrpcError(StatusCode.INTERNAL, "internal error");
 
 /** The hooks of all interceptors for one method. Each function returns the status that ends the call, if any. */
 export class InterceptorChain {
+  /** Whether a hook needs the duration of calls that never wait. */
+  readonly needsSyncTime: boolean;
   readonly #path: string;
   readonly #reporter: ErrorReporter;
   readonly #started: Hooks<"started">;
@@ -67,6 +74,7 @@ export class InterceptorChain {
 
   constructor(method: Method<unknown, unknown>, interceptors: readonly Interceptor[], reporter: ErrorReporter) {
     const all = interceptors.flatMap((interceptor) => interceptor(method) ?? []);
+    this.needsSyncTime = all.some(({ ended, ignoresSyncTime }) => ended !== undefined && ignoresSyncTime !== true);
     this.#path = method.path;
     this.#reporter = reporter;
     this.#started = all.flatMap(({ started }) => started ?? []);

@@ -101,7 +101,6 @@ export interface CallOwner {
   fail(call: ServerRpc, error: unknown): void;
 }
 
-export const NOT_ADMITTED: number = Number.NEGATIVE_INFINITY;
 const NO_METADATA: ReadonlyMap<string, string> = new Map();
 
 /** One server call: both the HTTP/2 stream and the context passed to its handler. */
@@ -123,8 +122,8 @@ export class ServerRpc extends Http2Stream implements ServerStream<unknown, unkn
   /** Body bytes received so far, checked against content-length. */
   bodyBytes = 0;
   user = "";
-  /** Monotonic time at which the interceptors were asked to admit the call. */
-  admittedMs: number = NOT_ADMITTED;
+  /** Monotonic time from which the call's duration counts, or null while it is not timed. */
+  timedFromMs: number | null = null;
   /** What a stream has received while an interceptor is still deciding on it. Null at any other time. */
   backlog: Uint8Array[] | null = null;
   /** Bytes of this call's incomplete request that count against the connection's limit. */

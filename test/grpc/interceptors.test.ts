@@ -101,6 +101,15 @@ test("hooks run in order, and `ended` in reverse with the status and duration", 
   assert.deepEqual(events, [...both("started", "received 1"), "b ended 13 0", "a ended 13 0"]);
 });
 
+test("a synchronous call is timed only if some interceptor needs that", async (context) => {
+  const durations: number[] = [];
+  const frugal: CallHooks = { ignoresSyncTime: true, ended: (_, _code, durationMs) => durations.push(durationMs) };
+  await serve(context, frugal).unary("sync");
+  await serve(context, frugal, { ended() {} }).unary("sync");
+  await serve(context, frugal, { admit: async () => null }).unary("waits");
+  assert.deepEqual(durations, [0, 7, 7]);
+});
+
 test("a refused call reaches neither later interceptors nor its handler", async (context) => {
   const throwing = (): never => {
     throw DENIED;

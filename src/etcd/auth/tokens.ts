@@ -53,18 +53,20 @@ export class SimpleTokens implements Tokens, UserWatcher {
   }
 
   callerOf(token: string): Caller | null {
-    this.#expireTokens();
+    const nowMs = this.#clock.monotonicMs();
+    this.#expireTokens(nowMs);
     const login = this.#logins.get(token);
     if (login === undefined) return null;
     this.#logins.delete(token);
-    this.#add(token, login.caller);
+    this.#add(token, nowMs, login.caller);
     return login.caller;
   }
 
   loggedIn(username: string, token: string): void {
-    this.#expireTokens();
+    const nowMs = this.#clock.monotonicMs();
+    this.#expireTokens(nowMs);
     const revision = this.#revision;
-    this.#add(token, {
+    this.#add(token, nowMs, {
       username,
       isRevoked: false,
       get authRevision() {
@@ -84,12 +86,11 @@ export class SimpleTokens implements Tokens, UserWatcher {
     caller.isRevoked = true;
   }
 
-  #add(token: string, caller: TokenCaller): void {
-    this.#logins.set(token, { caller, expiresAtMs: this.#clock.monotonicMs() + this.#ttlMs });
+  #add(token: string, nowMs: number, caller: TokenCaller): void {
+    this.#logins.set(token, { caller, expiresAtMs: nowMs + this.#ttlMs });
   }
 
-  #expireTokens(): void {
-    const nowMs = this.#clock.monotonicMs();
+  #expireTokens(nowMs: number): void {
     for (const [token, { caller, expiresAtMs }] of this.#logins) {
       if (expiresAtMs > nowMs) return;
       this.#revoke(token, caller);

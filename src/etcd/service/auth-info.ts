@@ -10,6 +10,8 @@ import { ANONYMOUS, type Caller } from "../model.ts";
 import { type KeyRange, keyRange } from "../mvcc/key.ts";
 import { watchRange } from "../watch/watcher.ts";
 
+const BEARER = "Bearer ";
+
 /** The parts of a call that identify its caller. */
 export interface Credentials {
   /** The gRPC metadata, with lower-case keys. */
@@ -119,6 +121,6 @@ export class AuthInfo {
 }
 
 function tokenOf({ metadata }: Credentials): string | null {
-  const token = metadata.get("token") ?? metadata.get("authorization");
-  return token === undefined ? null : token.replace(/^Bearer /, "");
+  const token = metadata.get("token") ?? metadata.get("authorization") ?? null;
+  return token?.startsWith(BEARER) ? token.slice(BEARER.length) : token;
 }

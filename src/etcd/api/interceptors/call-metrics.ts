@@ -68,6 +68,7 @@ export function callMetrics(registry: Registry, isExtensive: boolean): Intercept
     methods.push(stats);
     durations?.zero(stats.labels);
     return {
+      ignoresSyncTime: !isExtensive,
       started() {
         stats.started++;
       },

@@ -20,6 +20,8 @@ export function logSlowRequests(trace: Trace, clock: Clock, thresholdMs: number)
   return (method) => {
     if (method.requestStream || method.responseStream) return null;
     return {
+      // Long work yields to the event loop, so only a call that waits can be slow.
+      ignoresSyncTime: true,
       ended(call, _, durationMs) {
         if (durationMs <= thresholdMs) return;
         log.warn("request stats", {
