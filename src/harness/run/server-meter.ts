@@ -1,4 +1,5 @@
 /** Samples the members during a run's load: their processes from the OS, and their /metrics. */
+import { setMaxListeners } from "node:events";
 import type { Clock, Timer } from "../../env/clock.ts";
 import type { Cluster, ClusterMember } from "../cluster/cluster.ts";
 import type { Scrape } from "../cluster/scrape.ts";
@@ -58,6 +59,8 @@ export class ServerMeter {
 
   constructor(options: ServerMeterOptions) {
     this.#options = options;
+    // Every scrape in flight listens, and coinciding boundaries start several for each member.
+    setMaxListeners(0, this.#abandon.signal);
     options.cluster.onStart((member) => {
       if (this.#isStopped) return;
       this.#starts++;

@@ -16,7 +16,7 @@ import type { TlsOptions } from "../../../src/env/node/streams-tls.ts";
 import { connectEndpoints } from "../../../src/harness/cluster/external-cluster.ts";
 import { TargetError } from "../../../src/harness/cluster/targets/target.ts";
 import { openHistory } from "../../../src/harness/history/reader.ts";
-import { readEvents, readSamples } from "../../../src/harness/history/run-files.ts";
+import { readEvents, readSamples, readServer } from "../../../src/harness/history/run-files.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { type AccessOptions, accessOf } from "../../../src/harness/run/access.ts";
 import { checkHistory } from "../../../src/harness/run/evaluate.ts";
@@ -196,6 +196,8 @@ async function runSecurely(endpoint: string, ...flags: readonly string[]): Promi
   assert.equal(code, 0, stderr + stdout);
   const { capacity } = readSamples(place.runs()[before] as string);
   assert.notEqual(capacity[0]?.serverCpuMicrosPerOperation ?? null, null, "metrics are scraped over TLS too");
+  const [member] = readServer(place.runs()[before] as string)?.members ?? [];
+  assert.ok(member?.process.length && member.metrics.some(({ walFsync }) => walFsync?.count));
 }
 
 test("TLS options make a schemeless endpoint https, and both certificates are verified", async (t) => {
