@@ -25,7 +25,7 @@ import { leaseLines } from "./lease-text.ts";
  * Returns the verdict line, a warning for each phase that got few responses, a line for each piece of evidence, up to
  * `findingsMax` findings of each check, and what the checks could not cover.
  */
-export function verdictLines({ outcome, headline, checks, silentPhases = [] }: Verdict, findingsMax = 1): string[] {
+export function verdictLines({ outcome, headline, checks, silentPhases = [] }: Verdict, findingsMax = 3): string[] {
   const warnings = silentPhases.map((phase) => paint(`  ${unresponsiveText(phase)}`, "yellow"));
   const findings = checks.flatMap(({ check, findings: own }) =>
     own

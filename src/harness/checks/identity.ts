@@ -7,6 +7,8 @@ import type { Finding } from "../model/verdict.ts";
 import { timestamp } from "./findings.ts";
 import { anomaly } from "./record-finding.ts";
 
+const FIELDS = { clusterId: "cluster id", memberId: "member id", term: "term" } as const;
+
 /**
  * The cluster id never changes: no fault restores a backup. Members have different ids, unless the store reports none.
  *
@@ -22,7 +24,8 @@ export function identityAnomalies(records: readonly IdentityRecord[], events: re
     wrong: IdentityRecord,
     to: IdentityRecord,
   ) => {
-    const said = (one: IdentityRecord): string => `${one.member} reported ${one[field]} at ${timestamp(one.endNs)}`;
+    const said = (one: IdentityRecord): string =>
+      `${one.member} reported ${FIELDS[field]} ${one[field]} at ${timestamp(one.endNs)}`;
     found.push(anomaly("Identity", name)(`${name}: ${said(wrong)}, after ${said(to)}`, wrong, to));
   };
   const sorted = records.toSorted((a, b) => a.endNs - b.endNs);

@@ -55,6 +55,8 @@ export function checkLease(
   const leases = groupBy(records, ({ lease }) => lease);
   let [expired, early] = [0, 0];
   for (const own of leases.values()) {
+    // An id can be granted again after its end, and the records do not say which lifetime they belong to.
+    if (own.filter(({ action, outcome }) => action === "grant" && outcome.kind !== "failed").length > 1) continue;
     const gone = endOf(own, terms);
     if (gone !== undefined && !mayBeRevoked(own, gone)) expired++;
     const broken = earlyExpiry(own, terms);

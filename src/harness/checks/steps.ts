@@ -17,6 +17,7 @@ import { inRange, type KeyState, stateOf, UNKNOWN } from "./model/store.ts";
 export type StepRecord = Exclude<HistoryRecord, CustomRecord>;
 
 const TEXT_MAX_CHARACTERS = 240;
+const VALUE_MAX_CHARACTERS = 80;
 const ENTRIES_MAX = 8;
 
 /** Of a response with many keys, the step shows only `key`. */
@@ -69,7 +70,7 @@ export function stateText(key: string, state: KeyState | null): string {
   if (state === null || state.version === 0) return `no ${key}`;
   const fields = Object.entries({ "mod revision": state.modRevision, version: state.version });
   const known = fields.filter(([, value]) => value !== UNKNOWN).map((field) => field.join(" "));
-  const value = state.value === UNKNOWN ? "" : ` = ${short(String(state.value))}`;
+  const value = state.value === UNKNOWN ? "" : ` = ${short(String(state.value), VALUE_MAX_CHARACTERS)}`;
   return `${key}${value} (${known.join(", ") || "from before the history"})`;
 }
 
@@ -129,7 +130,9 @@ function rangeText({ key, rangeEnd }: KeyRange): string {
 
 function callText(call: Call): string {
   if (call.kind === "txn") {
-    const conditions = call.compare.map((one) => `${one.target}(${rangeText(one)}) ${one.result} ${one.operand}`);
+    const conditions = call.compare.map(
+      (one) => `${one.target}(${rangeText(one)}) ${one.result} ${one.operand === "" ? '""' : one.operand}`,
+    );
     const [then, otherwise] = [call.success, call.failure].map((branch) => branch.map(callText).join("; "));
     if (conditions.length === 0) return `txn {${then}}`;
     return `txn {if ${conditions.join(" and ")} then ${then || "nothing"}${otherwise ? ` else ${otherwise}` : ""}}`;
@@ -138,7 +141,7 @@ function callText(call: Call): string {
   const options = Object.entries(rest).flatMap(([name, option]) =>
     option ? `${name}${option === true ? "" : ` ${option}`}` : [],
   );
-  const text = `${kind === "range" ? "get" : kind} ${rangeText(call)}${value ? ` = ${short(value, 48)}` : ""}`;
+  const text = `${kind === "range" ? "get" : kind} ${rangeText(call)}${value ? ` = ${short(value, VALUE_MAX_CHARACTERS)}` : ""}`;
   return options.length === 0 ? text : `${text} [${options.join(", ")}]`;
 }
 

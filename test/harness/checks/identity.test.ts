@@ -22,7 +22,7 @@ const classes = (records: readonly IdentityRecord[], ...events: readonly RunEven
 test("a term must not fall between requests that do not overlap, unless the member restarted", () => {
   const fallen = [header(1, { term: 3 }), header(5)];
   const [finding] = identityAnomalies(fallen, []);
-  assert.equal(finding?.text, "term regression: n1 reported 2 at 6.000 s, after n1 reported 3 at 2.000 s");
+  assert.equal(finding?.text, "term regression: n1 reported term 2 at 6.000 s, after n1 reported term 3 at 2.000 s");
   assert.deepEqual([finding.counterexample?.conflict.wrong, finding.counterexample?.conflict.against], [1, 0]);
   assert.deepEqual(classes(fallen, started("n1", 3)), []);
   assert.deepEqual(classes(fallen, started("n2", 3)), ["term regression"]);

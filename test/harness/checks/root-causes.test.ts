@@ -196,3 +196,52 @@ test("hundreds of unobserved timeouts are decided, with and without a violation"
         );
       }
 });
+
+test("a revision needs a write that fits the responses, however many other gaps the history has", () => {
+  const history = new HistoryBuilder();
+  for (let i = 0; i < 40; i++)
+    history
+      .put(`k${i}`, "1", "unknown", { at: [10 * i, 10 * i + 1] })
+      .get("z", null, 2 + i, { at: [10 * i + 2, 10 * i + 3] });
+  equal(checkOne("linearizable", history).verdict, "valid");
+  equal(checkOne("linearizable", history.get("k39", null, 41, { at: [900, 901] })).verdict, "invalid");
+});
+
+test('after "lease not found", the lease takes no key and keeps none', () => {
+  const outcome = { kind: "ok", ttlSeconds: 1 } as const;
+  const leases: LeaseRecord[] = [
+    { type: "lease", lease: "7", action: "grant", member: "n1", startNs: 0, endNs: MS, outcome },
+  ];
+  const put = (atMs: number) =>
+    call(atMs, { kind: "put", key: "a", value: "x", lease: "7" }, { kind: "put", revision: 2 });
+  const notFound = {
+    ...put(2000),
+    outcome: { kind: "failed", reason: "not found: etcdserver: requested lease not found" },
+  } as const;
+  deepEqual(
+    findingsOf({ leases, calls: [notFound, put(3000)] }).map((finding) => finding.class),
+    ["put on a dead lease"],
+  );
+  const read = new HistoryBuilder().get("a", { ...kv("x", 2), lease: "7" }, 2, { at: [3000, 3001] });
+  deepEqual(
+    findingsOf({ ...read, leases, calls: [put(5), notFound] }).map((finding) => finding.class),
+    ["lost revocation"],
+  );
+});
+
+test("keys are ordered by their bytes, not by UTF-16 code units", () => {
+  const keys = ["b\uffee", "b\u{1f600}"];
+  const history = new HistoryBuilder().put(keys[0]!, "1", 2, { at: [0, 1] }).put(keys[1]!, "1", 3, { at: [2, 3] });
+  const kvs = keys.map((key, i) => ({ key, ...kv("1", 2 + i) }));
+  const list = (shown: typeof kvs) => [
+    call(
+      5,
+      { kind: "range", key: "b", rangeEnd: "c" },
+      { kind: "range", revision: 3, kvs: shown, count: 2, more: false },
+    ),
+  ];
+  deepEqual(
+    [kvs, kvs.toReversed()].map((shown) => checkOne("lists", { ...history, calls: list(shown) }).verdict),
+    ["valid", "invalid"],
+  );
+});

@@ -1,7 +1,7 @@
 /** The writes that may fill a gap: requests of unknown outcome, and the ends of leases. */
 import type { Call, PutCall } from "../../model/calls.ts";
 import { Execution } from "../model/execute.ts";
-import { type Change, inRange, type Key, toValue, UNKNOWN, type Value } from "../model/store.ts";
+import { type Change, inRange, type Key, precedes, toValue, UNKNOWN, type Value } from "../model/store.ts";
 import { comparisons, steps } from "./calls.ts";
 import type { Evidence } from "./evidence.ts";
 import type { Gaps } from "./gaps.ts";
@@ -23,6 +23,8 @@ export class Candidate {
   readonly deletes: readonly Key[];
   /** For a compare-and-swap: the mod revision that its key must have. Otherwise UNKNOWN. */
   requires: number = UNKNOWN;
+  /** It fails if it reads below this revision, to which the store had been compacted. */
+  compacted = 0;
 
   constructor(action: Call | string, puts: readonly Key[], deletes: readonly Key[]) {
     this.action = action;
@@ -49,8 +51,11 @@ export class Candidate {
       const current = (this.puts[0] ?? this.deletes[0])?.current?.modRevision ?? 0;
       if (current !== this.requires && current !== UNKNOWN) return [];
     }
-    const { errors, changes } = new Execution(evidence.store, revision - 1, writer, action);
-    return errors.length === 0 ? changes : [];
+    const { errors, changes, steps: taken } = new Execution(evidence.store, revision - 1, writer, action);
+    const isCompacted = taken.some(
+      (step) => step.kind === "range" && (step.revision || this.compacted) < this.compacted,
+    );
+    return errors.length === 0 && !isCompacted ? changes : [];
   }
 }
 
@@ -85,8 +90,7 @@ export class Candidates {
     this.startsNs = all.flatMap(({ startsNs }) => startsNs).sort((a, b) => a - b);
     this.#reserve(all, gaps);
     const reserved = new Set(this.reserved.values());
-    const isPlain = ({ action }: Candidate): number => (typeof action !== "string" && action.kind !== "txn" ? 1 : 0);
-    for (const candidate of all.sort((a, b) => isPlain(a) - isPlain(b))) {
+    for (const candidate of all.sort((a, b) => Number(isPlain(a)) - Number(isPlain(b)))) {
       const keys = new Set([...candidate.puts, ...candidate.deletes]);
       for (const key of keys) {
         if (keys.size > 1) this.coupled.add(key);
@@ -138,14 +142,18 @@ export class Candidates {
           key !== null && !this.#valueSensitive.has(key) && !seen.has(valueName(key, toValue(part?.value ?? "")));
         return isHidden ? { ...part, value: null } : part;
       });
-      let candidate = classes.get(name);
+      const compacted = steps(call).some((step) => step.kind === "range" && step.revision)
+        ? compactedBefore(evidence, writer)
+        : 0;
+      let candidate = classes.get(name + compacted);
       if (candidate === undefined) {
         const keysOf = (kind: Call["kind"]): Key[] =>
           steps(call).flatMap((step) => (step.kind === kind ? store.keysIn(step) : []));
         candidate = new Candidate(call, keysOf("put"), keysOf("delete"));
         const condition = writer < evidence.operations.length ? evidence.operations.condition(writer) : undefined;
         if (condition?.target === "mod-revision") candidate.requires = condition.equals;
-        classes.set(name, candidate);
+        candidate.compacted = compacted;
+        classes.set(name + compacted, candidate);
       }
       candidate.writers.push(writer);
       candidate.startsNs.push(evidence.startNs(writer));
@@ -159,7 +167,7 @@ export class Candidates {
     const candidate = new Candidate(
       id,
       [],
-      [...keys].sort((a, b) => (a.name < b.name ? -1 : 1)),
+      [...keys].sort((a, b) => (precedes(a.name, b.name) ? -1 : 1)),
     );
     // A revocation's response does not say whether it created its revision, which depends on the lease's keys.
     if (revocation >= 0) candidate.onlyAt = evidence.revision(revocation);
@@ -192,6 +200,20 @@ export class Candidates {
         author.onlyAt ||= revision;
       }
   }
+}
+
+/** Whether the candidate is a put or a delete without a condition. */
+export function isPlain({ action }: Candidate): boolean {
+  return typeof action !== "string" && action.kind !== "txn";
+}
+
+function compactedBefore(evidence: Evidence, request: number): number {
+  const startNs = evidence.startNs(request);
+  const { compactions = [] } = evidence.history;
+  return compactions.reduce(
+    (to, one) => (one.outcome.kind === "ok" && one.endNs < startNs ? Math.max(to, one.revision) : to),
+    0,
+  );
 }
 
 function valueName(key: Key, value: Value): string {

@@ -1,7 +1,7 @@
-/** The writes that can fill one gap, best first. In a small history, every possible write is listed. */
+/** The writes that can fill one gap, best first. The order only saves backtracking. */
 import { partitionPoint } from "../../../base/partition-point.ts";
 import type { Change, Key } from "../model/store.ts";
-import type { Candidate } from "./candidates.ts";
+import { type Candidate, isPlain } from "./candidates.ts";
 import type { Clues } from "./clues.ts";
 import { fulfils } from "./gaps.ts";
 import type { Need, Timeline } from "./timeline.ts";
@@ -10,6 +10,8 @@ import type { Need, Timeline } from "./timeline.ts";
 export interface Choice {
   readonly candidate: Candidate | null;
   readonly changes: readonly Change[];
+  /** True if it makes later responses harder to explain. */
+  readonly isLastResort?: boolean;
 }
 
 export const OTHER_CLIENT: Choice = { candidate: null, changes: [] };
@@ -20,6 +22,14 @@ const LOOKAHEAD = 256;
 interface KeyNeed {
   readonly timeline: Timeline;
   readonly need: Need;
+}
+
+interface Due {
+  readonly key: Key;
+  readonly count: number;
+  readonly deadline: number;
+  /** Above 0 if the key was promoted. */
+  readonly rank: number;
 }
 
 interface Start {
@@ -38,6 +48,9 @@ export class Choices {
   readonly #byStart: readonly Start[];
   readonly #promoted = new Map<Key, { readonly revision: number; readonly rank: number }>();
   #promotions = 0;
+  #postponed = { first: 0, last: 0 };
+  /** The keys that a choice may have given a need that their facts alone do not imply. */
+  readonly #raised = new Set<Key>();
 
   constructor(clues: Clues) {
     this.#clues = clues;
@@ -74,14 +87,22 @@ export class Choices {
     this.#promoted.set(key, { revision, rank: ++this.#promotions });
   }
 
+  /** Makes the gaps from `first` through `last` take needed writes as late as possible, instead of as early. */
+  postpone(first: number, last: number): void {
+    this.#postponed = { first, last };
+  }
+
   /**
    * The writes that keys need come first, by earliest deadline. Then, unless other clients are the better explanation,
    * come the writes that a key tolerates, and last those that make it need more.
    */
   *#open(revision: number, trustsWatches: boolean): Generator<Choice> {
-    const { candidates, timelines, hasOtherWriters, clock } = this.#clues;
+    const { candidates, hasOtherWriters } = this.#clues;
     const tried = new Set<Candidate>();
-    for (const key of this.#dueAt(revision))
+    const due = this.#dueAt(revision);
+    const isPostponed = this.#postponed.first <= revision && revision <= this.#postponed.last;
+    const urgentUntil = isPostponed ? this.#tightUntil(revision, due) : Number.POSITIVE_INFINITY;
+    for (const { key } of due.filter(({ rank, deadline }) => rank > 0 || deadline <= urgentUntil))
       for (const candidate of candidates.byKey.get(key) ?? []) {
         const changes = tried.has(candidate) ? null : this.#fit(candidate, revision, trustsWatches);
         if (changes === null || this.#effect(changes) >= 0) continue;
@@ -90,38 +111,103 @@ export class Choices {
       }
     if (hasOtherWriters) yield OTHER_CLIENT;
     const later: Choice[] = [];
-    // The most recent writes come first, since a write that takes effect usually does so soon.
-    const deadlineNs = clock.deadlineNs(revision);
-    for (let at = partitionPoint(this.#byStart, ({ ns }) => ns <= deadlineNs) - 1; at >= 0; at--) {
-      const { candidate } = this.#byStart[at] as Start;
-      const timeline = timelines.get((candidate.puts[0] ?? candidate.deletes[0]) as Key);
-      if (timeline === undefined || tried.has(candidate) || !candidate.isAvailable(deadlineNs)) continue;
+    for (const candidate of isPostponed ? this.#byDeadline(revision) : this.#byRecency(revision)) {
+      const changes = tried.has(candidate) ? null : this.#fit(candidate, revision, trustsWatches);
       tried.add(candidate);
-      const changes = this.#fit(candidate, revision, trustsWatches);
       if (changes === null) continue;
-      if (this.#effect(changes) <= 0 && this.#isSpare(candidate, timeline, revision)) yield { candidate, changes };
-      else if (this.#clues.isSmall) later.push({ candidate, changes });
+      const effect = this.#effect(changes);
+      const { key, version } = changes[0] as Change;
+      // An early delete would end the key's chance to take puts.
+      const isEarly = isPostponed && version === 0 && effect < 0;
+      const isHarmless = effect < 0 || (effect === 0 && this.#isSpare(candidate, key, revision));
+      const isPair =
+        isPostponed &&
+        effect > 0 &&
+        urgentUntil === 0 &&
+        this.#isSpare(candidate, key, revision) &&
+        this.#canUndo(key, version > 0, revision);
+      if (isPair) this.#raised.add(key);
+      if ((isHarmless && !isEarly) || isPair) yield { candidate, changes };
+      else later.splice(isHarmless ? 0 : later.length, 0, { candidate, changes, isLastResort: !isHarmless });
     }
-    yield* later;
+    for (const choice of later) {
+      for (const { key } of choice.changes) if (this.#clues.timelines.has(key)) this.#raised.add(key);
+      yield choice;
+    }
+  }
+
+  /** The available candidates, the most recent first: a write that takes effect usually does so soon. */
+  *#byRecency(revision: number): Generator<Candidate> {
+    const deadlineNs = this.#clues.clock.deadlineNs(revision);
+    for (let at = partitionPoint(this.#byStart, ({ ns }) => ns <= deadlineNs) - 1; at >= 0; at--)
+      yield (this.#byStart[at] as Start).candidate;
+  }
+
+  /** The available candidates, by the revision at which their key stops tolerating writes. */
+  #byDeadline(revision: number): Candidate[] {
+    const { timelines, candidates, clock } = this.#clues;
+    const deadlineNs = clock.deadlineNs(revision);
+    const keys: { readonly own: Candidate[]; readonly to: number }[] = [];
+    for (const [key, timeline] of timelines) {
+      const own = candidates.byKey.get(key)?.filter((candidate) => candidate.isAvailable(deadlineNs)) ?? [];
+      if (own.length > 0)
+        keys.push({ own, to: Math.min(timeline.needAfter(key.current, revision - 1).to, Number.MAX_VALUE) });
+    }
+    this.tries += keys.length >> 3;
+    return keys.sort((a, b) => a.to - b.to).flatMap(({ own }) => own.toSorted((a, b) => b.puts.length - a.puts.length));
+  }
+
+  /** Whether a spare write can take back a put (or a delete) of `key` in time. */
+  #canUndo(key: Key, isPut: boolean, revision: number): boolean {
+    const deadlineNs = this.#clues.clock.deadlineNs(revision);
+    const undoes = (one: Candidate): boolean =>
+      isPlain(one) && (one.puts.length === 0) === isPut && one.isAvailable(deadlineNs);
+    return (
+      this.#clues.candidates.byKey.get(key)?.some((one) => undoes(one) && this.#isSpare(one, key, revision)) === true
+    );
   }
 
   /** The keys that need a write and can have it at `revision`, the most urgent first. */
-  #dueAt(revision: number): Key[] {
-    const due: { readonly key: Key; readonly rank: number; readonly deadline: number }[] = [];
+  #dueAt(revision: number): Due[] {
+    const { timelines, candidates } = this.#clues;
+    const keys = new Set(this.#raised);
     let at = partitionPoint(this.#needs, ({ need }) => need.to < revision);
     for (; (this.#earliestFrom[at] ?? revision) < revision; at++) {
       const { timeline, need } = this.#needs[at] as KeyNeed;
-      const { key } = timeline;
-      if (need.from >= revision || timeline.needAfter(key.current, revision - 1).count === 0) continue;
+      if (need.from < revision) keys.add(timeline.key);
+    }
+    const due: Due[] = [];
+    for (const key of keys) {
+      const timeline = timelines.get(key) as Timeline;
+      const { count, from, to } = timeline.needAfter(key.current, revision - 1);
+      if (count === 0 || from >= revision || !Number.isFinite(count)) continue;
       const promotion = this.#promoted.get(key);
       const rank = promotion !== undefined && promotion.revision >= revision ? promotion.rank : 0;
       // A conditional write may be the only one that is left, and it can take effect only until the key changes.
-      const isPerishable = this.#clues.candidates.byKey
+      const isPerishable = candidates.byKey
         .get(key)
         ?.some(({ requires }) => requires === (key.current?.modRevision ?? 0));
-      due.push({ key, rank, deadline: isPerishable ? timeline.nextFactAfter(revision) : need.to });
+      due.push({ key, count, rank, deadline: isPerishable ? Math.min(to, timeline.nextFactAfter(revision)) : to });
     }
-    return due.sort((a, b) => b.rank - a.rank || a.deadline - b.deadline).map(({ key }) => key);
+    return due.sort((a, b) => b.rank - a.rank || a.deadline - b.deadline);
+  }
+
+  /**
+   * The first deadline up to which the needed writes take all open gaps (Hall's condition) or all but one, or 0 if
+   * there is none.
+   */
+  #tightUntil(revision: number, due: readonly Due[]): number {
+    const first = partitionPoint(this.#needs, ({ need }) => need.to < revision);
+    const coming = this.#needs
+      .slice(first, first + due.length + LOOKAHEAD)
+      .flatMap(({ need: { from, to, count } }) => (from >= revision && from < to ? { deadline: to, count } : []));
+    let [needed, room] = [0, 0];
+    for (const { deadline, count } of [...due, ...coming].sort((a, b) => a.deadline - b.deadline)) {
+      needed += count;
+      if (needed + 1 >= room) room = this.#clues.openBetween(revision - 1, deadline);
+      if (needed + 1 >= room) return deadline;
+    }
+    return 0;
   }
 
   /** By how much the changes raise the number of writes that their keys need. */
@@ -138,8 +224,9 @@ export class Choices {
   }
 
   /** Whether the candidate has a write left over after the later needs of its key. */
-  #isSpare(candidate: Candidate, { needs }: Timeline, revision: number): boolean {
-    if (typeof candidate.action === "string" || candidate.action.kind === "txn") return true;
+  #isSpare(candidate: Candidate, key: Key, revision: number): boolean {
+    if (!isPlain(candidate)) return true;
+    const needs = this.#clues.timelines.get(key)?.needs ?? [];
     const first = partitionPoint(needs, ({ to }) => to < revision);
     let used = candidate.used + 1;
     for (const need of needs.slice(first, first + LOOKAHEAD)) {

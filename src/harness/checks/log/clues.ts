@@ -10,8 +10,6 @@ import { type Lease, leasesOf } from "./leases.ts";
 import { addOldKeys } from "./outside.ts";
 import { Timeline, unionOf } from "./timeline.ts";
 
-const EXHAUSTIVE_GAPS_MAX = 16;
-
 export class Clues {
   readonly evidence: Evidence;
   readonly clock: RevisionClock;
@@ -25,8 +23,6 @@ export class Clues {
   readonly mayHaveOldKeys: boolean;
   /** Whether a gap may change only keys that the history does not show. */
   readonly hasOtherWriters: boolean;
-  /** Whether so few gaps are open that the search can try all combinations. */
-  readonly isSmall: boolean;
 
   constructor(evidence: Evidence) {
     this.evidence = evidence;
@@ -40,7 +36,6 @@ export class Clues {
     const mayDelete = [...this.candidates.byKey.values()].flat().some(({ deletes }) => deletes.length > 0);
     this.hasOtherWriters = !evidence.isExclusive || (this.mayHaveOldKeys && mayDelete);
     this.#addTimelines();
-    this.isSmall = this.openBetween(evidence.initialRevision, this.clock.lastRevision) <= EXHAUSTIVE_GAPS_MAX;
   }
 
   /** The number of gaps above `from` and up to `to` of which no change is known. */

@@ -17,6 +17,8 @@ export interface Lease {
   endsFromNs: number;
   /** Its acknowledged revocation as an index of `Evidence`, or -1. */
   revocation: number;
+  /** A second one, which cannot be, or -1. */
+  revokedAgain: number;
   /** How many times it may have been granted. Ids can be reused, and the model follows only a single lifetime. */
   grants: number;
 }
@@ -26,7 +28,7 @@ export function leasesOf(evidence: Evidence): ReadonlyMap<string, Lease> {
   const { operations } = evidence;
   const leases = new Map<string, Lease>();
   const attach = (id: string, key: Key, put: number, isAcknowledged: boolean): void => {
-    const fresh = { lastPut: 0, origin: put, grantedNs: 0, endsFromNs: 0, revocation: -1, grants: 0 };
+    const fresh = { lastPut: 0, origin: put, grantedNs: 0, endsFromNs: 0, revocation: -1, revokedAgain: -1, grants: 0 };
     const lease = leases.get(id) ?? { keys: new Set<Key>(), ...fresh };
     leases.set(id, lease);
     lease.keys.add(key);
@@ -39,6 +41,10 @@ export function leasesOf(evidence: Evidence): ReadonlyMap<string, Lease> {
     for (const step of call === null ? [] : steps(call))
       if (step.kind === "put" && step.lease)
         attach(step.lease, evidence.store.key(step.key), operations.length + at, step === call);
+  for (const key of evidence.store.keys) {
+    const [initial] = key.changes;
+    if (initial?.lease) attach(initial.lease, key, -1, false);
+  }
   for (const record of evidence.history.leases) {
     const lease = leases.get(record.lease);
     if (lease !== undefined) addRenewal(lease, record);
@@ -47,6 +53,7 @@ export function leasesOf(evidence: Evidence): ReadonlyMap<string, Lease> {
     const lease = record.type === "lease" && record.outcome.kind !== "failed" ? leases.get(record.lease) : undefined;
     if (lease === undefined || record.type !== "lease") continue;
     if (record.action === "grant") lease.origin = operations.length + at;
+    else if (revision > 0 && lease.grants === 1 && lease.revocation >= 0) lease.revokedAgain = operations.length + at;
     else if (revision > 0 && lease.grants <= 1) lease.revocation = operations.length + at;
     else lease.endsFromNs = Math.min(lease.endsFromNs, record.startNs);
   }

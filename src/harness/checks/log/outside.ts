@@ -16,11 +16,13 @@ export function addOldKeys(evidence: Evidence): number {
     if (known === undefined || fact.modRevision < known.modRevision || isFuller) facts.set(fact.key, fact);
   };
   forEachFact(evidence, (fact) => {
-    if (history.header.run === "") keepEarlier(earliest, fact);
+    keepEarlier(earliest, fact);
     const created = fact.createRevision === UNKNOWN ? fact.modRevision : fact.createRevision;
     if (fact.kind === "put" && created > 0 && created <= initialRevision) keepEarlier(oldest, fact);
   });
-  for (const [key, fact] of earliest) if (fact.kind === "delete" && !oldest.has(key)) oldest.set(key, fact);
+  for (const [key, fact] of earliest)
+    if (fact.kind === "absent") oldest.delete(key);
+    else if (fact.kind === "delete" && history.header.run === "" && !oldest.has(key)) oldest.set(key, fact);
   for (const [key, fact] of oldest) {
     const { createRevision, value, modRevision, version, lease } = fact;
     const isInitial = fact.kind === "put" && modRevision <= initialRevision;

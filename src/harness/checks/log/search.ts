@@ -38,8 +38,6 @@ const RETRIES_MAX = 8;
 interface Path {
   readonly revision: number;
   readonly candidate: Candidate | null;
-  /** False for a best guess. */
-  readonly fits: boolean;
   readonly before: Path | null;
 }
 
@@ -64,14 +62,13 @@ export class LogSearch {
   readonly #options: SearchOptions;
   #stack: { readonly revision: number; readonly choices: Iterator<Choice> }[] = [];
   /** Whether the stack holds every choice so far. */
-  #isComplete: boolean;
+  #isComplete = true;
   #path: Path | null = null;
   #conflict: Conflict | null = null;
   /** After the search has given up on a conflict: the choices that lead back to it, and its position. */
   #script = new Map<number, Candidate | null>();
-  readonly #unexplainedOrder: number[] = [];
   #acceptedUntil = 0;
-  readonly #retries = new Map<Constraint, number>();
+  readonly #retries = new Map<number, number>();
   #revision: number;
   #nextConstraint = 0;
   #steps = 0;
@@ -81,7 +78,6 @@ export class LogSearch {
     this.#options = options;
     this.#choices = new Choices(clues);
     this.#revision = clues.evidence.initialRevision + 1;
-    this.#isComplete = clues.isSmall;
   }
 
   /** Fills the evidence's store. The log is complete even if it does not explain every response. */
@@ -137,6 +133,7 @@ export class LogSearch {
     const choices = this.#choices.at(revision);
     const first = surplus > 0 ? null : choices.next();
     if (first?.done === false) {
+      if (first.value.isLastResort && !this.#options.budget.expired() && this.#retry(2 * revision)) return true;
       this.#stack.push({ revision, choices });
       if (this.#stack.length > 2 * DEPTH_MAX) this.#forget(DEPTH_MAX);
       return this.#apply(first.value);
@@ -147,17 +144,11 @@ export class LogSearch {
     }
     const gap = bestGuess(this.#clues, this.#choices, revision, Math.max(surplus, 1));
     const isHopeless = this.#options.isHopeless(gap);
-    // Unless the search can be exhaustive, it leaves a gap empty that no response depends on.
-    const isWorthIt = gap.why !== "empty" || this.#clues.isSmall;
-    if (!isHopeless && isWorthIt && 2 * revision > this.#acceptedUntil) return false;
-    this.#isComplete = false;
-    if (isHopeless) {
-      this.#forget(0);
-      this.#conflict = null;
-    }
+    if (!isHopeless && 2 * revision > this.#acceptedUntil) return false;
+    this.#forget(0);
+    this.#conflict = null;
     this.unexplained.set(revision, { ...gap, isProven: isHopeless });
-    this.#unexplainedOrder.push(revision);
-    this.#apply(gap, false);
+    this.#apply(gap);
     this.#revision = revision + gap.count;
     return true;
   }
@@ -173,11 +164,11 @@ export class LogSearch {
     return Math.max(0, next - revision - candidates.startsNs.length);
   }
 
-  #apply({ candidate, changes }: Choice, fits = true): true {
+  #apply({ candidate, changes }: Choice): true {
     for (const change of changes) this.#clues.evidence.store.append(change);
     candidate?.revisions.push(this.#revision);
     if (candidate !== null || this.#stack.length > 0)
-      this.#path = { revision: this.#revision, candidate, fits, before: this.#path };
+      this.#path = { revision: this.#revision, candidate, before: this.#path };
     this.#revision++;
     this.#steps++;
     return true;
@@ -207,10 +198,9 @@ export class LogSearch {
     }
     const conflict = this.#conflict;
     const hasBudget = (): boolean => this.#work < Math.min(conflict.stepsLimit, budget.steps) && !budget.expired();
-    if (position % 2 === 1 && hasBudget() && this.#retryWithPriority(conflict)) return;
+    if (hasBudget() && this.#retry(position)) return;
     for (let top = this.#stack.at(-1); top !== undefined && hasBudget(); top = this.#stack.at(-1)) {
       this.#rewind(top.revision);
-      conflict.undone = Math.min(conflict.undone, top.revision);
       const next = top.choices.next();
       if (!next.done) {
         this.#apply(next.value);
@@ -221,7 +211,7 @@ export class LogSearch {
     if (this.#stack.length === 0 && this.#isComplete) this.isRefuted = true;
     this.#script = new Map();
     for (let step = conflict.path; step !== null && step.revision >= conflict.undone; step = step.before)
-      if (step.fits) this.#script.set(step.revision, step.candidate);
+      this.#script.set(step.revision, step.candidate);
     this.#rewind(Math.min(conflict.undone, this.#revision));
     this.#forget(0);
     this.#acceptedUntil = conflict.position;
@@ -229,20 +219,35 @@ export class LogSearch {
   }
 
   /**
-   * Fills the gaps before an unmet constraint again, now serving its key first. That usually finds at once what
-   * chronological backtracking reaches only after trying every other key's writes. Returns false if it was tried.
+   * Fills the gaps before a conflict again in another order. That usually finds at once what chronological backtracking
+   * reaches only after trying every other key's writes. Returns false once that has been tried often enough.
    */
-  #retryWithPriority(conflict: Conflict): boolean {
-    const constraint = this.#options.constraints[this.#nextConstraint] as Constraint;
-    const retries = this.#retries.get(constraint) ?? 0;
-    const first = partitionPoint(this.#stack, ({ revision }) => revision <= (constraint.subject?.since ?? revision));
+  #retry(position: number): boolean {
+    const retries = this.#retries.get(position) ?? 0;
+    const constraint = position % 2 === 1 ? this.#options.constraints[this.#nextConstraint] : undefined;
+    const { subject } = constraint ?? {};
+    const { evidence, clock } = this.#clues;
+    const lastWrite = evidence.writeRevisions[evidence.writesThrough(this.#revision) - 1] ?? 0;
+    const first =
+      subject === undefined
+        ? Math.max(
+            0,
+            Math.min(
+              this.#stack.length - 8 * 4 ** retries,
+              partitionPoint(this.#stack, (one) => one.revision < lastWrite),
+            ),
+          )
+        : partitionPoint(this.#stack, ({ revision }) => revision <= subject.since);
     const revision = this.#stack[first]?.revision;
-    if (constraint.subject === undefined || revision === undefined || retries >= RETRIES_MAX) return false;
-    this.#retries.set(constraint, retries + 1);
-    this.#choices.promote(constraint.subject.key, constraint.revision);
+    if (revision === undefined || retries >= RETRIES_MAX || (constraint !== undefined && subject === undefined))
+      return false;
+    this.#retries.set(position, subject === undefined && first === 0 ? RETRIES_MAX : retries + 1);
+    const nextWrite = evidence.writeRevisions[evidence.writesThrough(this.#revision)] ?? clock.lastRevision;
+    // An unmet need is served first. A gap without a write gets one of those that earlier gaps took too soon.
+    if (subject !== undefined) this.#choices.promote(subject.key, this.#revision);
+    else this.#choices.postpone(revision, nextWrite);
     this.#stack.length = first;
     this.#rewind(revision);
-    conflict.undone = Math.min(conflict.undone, revision);
     return true;
   }
 
@@ -250,10 +255,9 @@ export class LogSearch {
     for (; this.#path !== null && this.#path.revision >= revision; this.#path = this.#path.before)
       this.#path.candidate?.revisions.pop();
     this.#clues.evidence.store.truncate(revision);
-    while ((this.#unexplainedOrder.at(-1) ?? 0) >= revision)
-      this.unexplained.delete(this.#unexplainedOrder.pop() as number);
     this.#revision = revision;
     this.rewinds++;
+    if (this.#conflict !== null) this.#conflict.undone = Math.min(this.#conflict.undone, revision);
     this.#nextConstraint = partitionPoint(this.#options.constraints, (each) => each.revision < revision);
   }
 

@@ -1,6 +1,7 @@
 /** Splits each watcher's events and lifecycle records into sessions. */
 import type { WatchEvents } from "../../history/watch-events.ts";
 import type { WatcherRecord, WatchSelection } from "../../model/history.ts";
+import { precedes } from "../model/store.ts";
 import { groupedBy, type Rows, rowsFrom, sortedBy } from "../rows.ts";
 
 /** One watch from its start revision on. Reopening a watcher begins a new session. */
@@ -23,7 +24,7 @@ const EVERYTHING: WatchSelection = { from: "", to: null, kinds: "all" };
 
 /** Whether a change matches a watch's key range and event filter. */
 export function isSelected({ from, to, kinds }: WatchSelection, isDelete: boolean, key: string): boolean {
-  return key >= from && (to === null || key < to) && kinds !== (isDelete ? "puts" : "deletes");
+  return !precedes(key, from) && (to === null || precedes(key, to)) && kinds !== (isDelete ? "puts" : "deletes");
 }
 
 /** The sessions of all watchers. Each `opened` record begins a new one. */

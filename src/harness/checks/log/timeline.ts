@@ -126,8 +126,8 @@ export class Timeline {
     if (own?.modRevision === modRevision && !(own.kind === "put" ? isSameState(own, state) : state === null))
       return false;
     if (this.isUnchangedAt(modRevision)) return false;
-    const { count, from, to } = this.needAfter(state, modRevision);
-    return count === 0 || count <= this.#limits.room(from, to);
+    const { count, isDelete, from, to } = this.needAfter(state, modRevision);
+    return count === 0 || count <= Math.min(this.#limits.room(from, to), this.#limits.supply(isDelete, to));
   }
 
   isRefutedAt(revision: number): boolean {

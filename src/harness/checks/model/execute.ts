@@ -1,6 +1,6 @@
 /** The reference model's behaviour: what etcd changes and returns for a request to its KV service. */
 import type { Call, CallResult, Comparison, PutCall, RangeCall, TxnCall } from "../../model/calls.ts";
-import { type Change, type Key, type KeyState, live, type Store, toValue, UNKNOWN } from "./store.ts";
+import { type Change, type Key, type KeyState, live, precedes, type Store, toValue, UNKNOWN } from "./store.ts";
 
 /** The response that etcd would send. `revision` is that of its header. */
 export type Expected = { readonly revision: number } & (
@@ -19,7 +19,7 @@ export type Expected = { readonly revision: number } & (
 );
 
 /** The errors of etcd that depend only on the keys and the revision. */
-export type ModelError = "key not found" | "future revision";
+export type ModelError = "key not found" | "future revision" | "duplicate key";
 
 /** One request, executed on the store at a revision. The store is not modified. */
 export class Execution {
@@ -70,6 +70,7 @@ export class Execution {
     const key = this.#store.key(call.key);
     const previous = this.#current(key);
     if ((call.ignoreValue || call.ignoreLease) && key.at(this.#revision) === null) this.errors.push("key not found");
+    if (this.#written?.get(key)?.version) this.errors.push("duplicate key");
     const value = call.ignoreValue ? (previous?.value ?? UNKNOWN) : toValue(call.value);
     const lease = call.ignoreLease ? (previous?.lease ?? null) : (call.lease ?? "");
     this.#change(key.put(previous, this.#revision + 1, value, lease, this.#writer));
@@ -125,6 +126,7 @@ function isWithin(revision: number, min: number, max: number): boolean {
 }
 
 function order<Field extends number | string | bigint>(a: Field, b: Field): number {
+  if (typeof a === "string" && typeof b === "string") return a === b ? 0 : precedes(a, b) ? -1 : 1;
   return a < b ? -1 : a > b ? 1 : 0;
 }
 

@@ -101,8 +101,18 @@ export function live(change: Change | null): Change | null {
   return change === null || change.version === 0 ? null : change;
 }
 
+const SURROGATE = /[\ud800-\udfff]/;
+
+/** Whether `a` comes before `b` in etcd's order, which is that of their UTF-8 bytes and so of their code points. */
+export function precedes(a: string, b: string): boolean {
+  if (!SURROGATE.test(a) && !SURROGATE.test(b)) return a < b;
+  let at = 0;
+  while (at < a.length && a[at] === b[at]) at++;
+  return (a.codePointAt(at) ?? -1) < (b.codePointAt(at) ?? -1);
+}
+
 export function inRange(name: string, { key, rangeEnd = "" }: KeyRange): boolean {
-  return rangeEnd === "" ? name === key : name >= key && (rangeEnd === "\0" || name < rangeEnd);
+  return rangeEnd === "" ? name === key : !precedes(name, key) && (rangeEnd === "\0" || precedes(name, rangeEnd));
 }
 
 /** The keys that a history names, and the log of their changes. */
@@ -125,14 +135,14 @@ export class Store {
   /** All keys in order, whether or not they exist. */
   get keys(): readonly Key[] {
     if (this.#sorted.length < this.#byName.size)
-      this.#sorted = [...this.#byName.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+      this.#sorted = [...this.#byName.values()].sort((a, b) => (precedes(a.name, b.name) ? -1 : 1));
     return this.#sorted;
   }
 
   keysIn({ key, rangeEnd = "" }: KeyRange): readonly Key[] {
     if (rangeEnd === "") return [this.key(key)];
     const { keys } = this;
-    const before = (bound: string): number => partitionPoint(keys, ({ name }) => name < bound);
+    const before = (bound: string): number => partitionPoint(keys, ({ name }) => precedes(name, bound));
     return keys.slice(before(key), rangeEnd === "\0" ? keys.length : before(rangeEnd));
   }
 

@@ -6,8 +6,9 @@ import { LogSearch } from "../log/search.ts";
 import type { Budget } from "../search/partitions.ts";
 import type { CheckAnomalies, ModelCheck } from "./anomalies.ts";
 import { Compactions, checkErrors } from "./errors.ts";
+import { checkLeasedKeys } from "./leased-keys.ts";
 import { Oracle } from "./oracle.ts";
-import { checkGaps, checkLeasedKeys, checkMonotonicReads, checkRealTime } from "./order.ts";
+import { checkGaps, checkMonotonicReads, checkRealTime } from "./order.ts";
 import { Replay, SHARED } from "./replay.ts";
 import { checkResponses } from "./responses.ts";
 import { checkWatches } from "./watches.ts";
@@ -115,7 +116,7 @@ export class Analysis {
     if (overwritten !== undefined && this.replay.unchecked[check].has(SHARED))
       return `another client wrote ${overwritten.name}, which the history writes too`;
     if (undecided === 0) return null;
-    return `${count(undecided, "response")} could not be decided, since they depend on writes of unknown outcome`;
+    return `${count(undecided, "response")} could not be decided: the search found no order for the writes of unknown outcome, and no proof that there is none`;
   }
 
   #unchecked(check: ModelCheck): string[] {
@@ -125,9 +126,7 @@ export class Analysis {
     );
     for (const [rule, number] of this.#anomalies.get(check)?.unchecked ?? [])
       notes.push(
-        rule === "Revisions" || rule === "Reliable"
-          ? `For ${count(number, "revision")} that no response shows, the search did not find which write of unknown outcome made it.`
-          : `${count(number, rule === "Errors" ? "error" : "range")} not checked in full: unobserved writes of unknown outcome may matter.`,
+        `${count(number, rule === "Errors" ? "error" : rule === "Lease" ? "lease" : "range")} not checked in full: unobserved writes of unknown outcome may matter.`,
       );
     if (check === "linearizable" && !evidence.isExclusive)
       notes.push(

@@ -40,9 +40,13 @@ export interface Explanation {
   readonly context?: readonly Source[];
   /**
    * Set if the store itself went wrong at this revision, which also makes later responses differ from the model: those
-   * about the anomaly's key, or all of them.
+   * about the anomaly's key and `keys`, or all of them.
    */
-  readonly cause?: { readonly revision: number; readonly scope: "key" | "store" | "revision" };
+  readonly cause?: {
+    readonly revision: number;
+    readonly scope: "key" | "store" | "revision";
+    readonly keys?: readonly Key[];
+  };
 }
 
 /** The anomalies of one check, rule and key. */
@@ -133,7 +137,7 @@ export class Anomalies {
       if (group.first.isOptional) increase(resultOf(group).unchecked, group.first.rule, group.total);
       else resultOf(group).undecided += group.total;
     const explained = selected.flatMap((group) =>
-      proven.has(group) ? { ...group, explanation: group.first.explain() } : [],
+      proven.has(group) ? { ...group, explanation: explanationOf(group.first) } : [],
     );
     for (const [root, { merged, followers }] of rootCauses(explained)) {
       const tally = new Tally();
@@ -150,10 +154,22 @@ export class Anomalies {
   }
 }
 
+/** An anomaly that is not proven on its own rests on one possible log, which its reason must not state as a fact. */
+function explanationOf(anomaly: Anomaly): Explanation {
+  const explanation = anomaly.explain();
+  if (anomaly.isProven !== false) return explanation;
+  return {
+    ...explanation,
+    reason: `no order of the writes of unknown outcome explains it; in the closest, ${explanation.reason}`,
+  };
+}
+
 /** Assigns each group to the earliest one of its class, or to the cause that it follows from. */
 function rootCauses(groups: readonly Explained[]): Map<Explained, { merged: Explained[]; followers: Explained[] }> {
   const roots = new Map<Explained, { merged: Explained[]; followers: Explained[] }>();
   const byClass = new Map<string, Explained>();
+  /** One wrong response can violate several rules. */
+  const bySource = new Map<Source, { readonly root: Explained }>();
   /** The root behind each key that went wrong, or behind the whole store (undefined), and from which revision. */
   const causes = new Map<Key | undefined, { readonly root: Explained; readonly revision: number }>();
   const rank = ({ explanation: { cause } }: Explained): number =>
@@ -164,15 +180,19 @@ function rootCauses(groups: readonly Explained[]): Map<Explained, { merged: Expl
     // A revision without a writer is usually the other half of a write that went wrong.
     const candidates =
       own?.scope === "revision" ? [...causes.values()] : [causes.get(undefined), causes.get(first.key)];
-    const cause = candidates.find((one) => one && (own?.scope === "revision" || one.revision <= first.revision + 1));
+    const cause =
+      candidates.find((one) => one && (own?.scope === "revision" || one.revision <= first.revision + 1)) ??
+      bySource.get(first.source);
     const root = cause?.root ?? byClass.get(explanation.class) ?? group;
     const entry = roots.get(root) ?? { merged: [], followers: [] };
     roots.set(root, entry);
     entry[cause === undefined ? "merged" : "followers"].push(group);
     if (cause !== undefined) continue;
     byClass.set(explanation.class, root);
+    if (own?.scope !== "key") bySource.set(first.source, { root });
     if (own?.scope === "store") causes.set(undefined, { root, revision: own.revision });
-    else if (own?.scope === "key" && first.key !== undefined) causes.set(first.key, { root, revision: own.revision });
+    else if (own?.scope === "key")
+      for (const key of [first.key ?? [], own.keys ?? []].flat()) causes.set(key, { root, revision: own.revision });
   }
   return new Map([...roots].sort(([a], [b]) => a.atNs - b.atNs));
 }

@@ -50,7 +50,9 @@ export class Classifier {
     const siblings = this.#clues.evidence.store.changesAt(modRevision).filter((change) => change.key !== key);
     if (this.#survives(expected, revision)) return { ...proof, class: got === null ? "missing key" : "stale read" };
     const cause = { revision: modRevision, scope: "key" } as const;
-    if (got === null && lease) return { ...proof, cause, class: "premature expiry" };
+    const { clock, leases } = this.#clues;
+    const isValid = (leases.get(lease ?? "")?.endsFromNs ?? 0) > clock.deadlineNs(revision);
+    if (got === null && lease) return { ...proof, cause, class: isValid ? "premature expiry" : "non-atomic expiry" };
     const isPartial = siblings.some((change) => this.#survives(change, modRevision));
     return { ...proof, cause, class: isPartial ? "non-atomic transaction" : "lost write" };
   }
@@ -128,6 +130,20 @@ export class Classifier {
         reason: `the rest of revision ${revision} does not match that write`,
       };
     if (pin.kind === "put" && pin.value !== UNKNOWN) return this.#unlogged(pin.key, pin.value, revision);
+    const next = pin.key.changes.find(({ modRevision }) => modRevision > revision);
+    if (
+      pin.kind === "put" &&
+      next !== undefined &&
+      next.version > 0 &&
+      next.writer >= 0 &&
+      evidence.startNs(next.writer) <= clock.deadlineNs(revision)
+    )
+      return {
+        ...proof,
+        against: next.writer,
+        class: "duplicate write",
+        reason: `only this write can also have made revision ${revision}`,
+      };
     const what = pin.kind === "put" ? "put" : "deleted";
     const reason = `no request can have ${what} ${pin.key.name} at revision ${revision}`;
     return { ...proof, class: "phantom write", reason, against: pin.key.lastChange(revision - 1)?.writer };

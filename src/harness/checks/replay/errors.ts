@@ -13,14 +13,14 @@ import { checkOf } from "./responses.ts";
 const COMPACTED = "etcdserver: mvcc: required revision has been compacted";
 const FUTURE = "etcdserver: mvcc: required revision is a future revision";
 const KEY_NOT_FOUND = "etcdserver: key not found";
-const LEASE_NOT_FOUND = "etcdserver: requested lease not found";
+export const LEASE_NOT_FOUND = "etcdserver: requested lease not found";
 
 /** Why each error can be wrong. */
 const REASONS: Readonly<Record<string, string>> = {
   [COMPACTED]: "no compaction had reached that revision",
   [FUTURE]: "that revision existed",
   [KEY_NOT_FOUND]: "the key existed throughout the request",
-  [LEASE_NOT_FOUND]: "the lease was still valid",
+  [LEASE_NOT_FOUND]: "a grant or keepalive guaranteed the lease beyond that time",
 };
 const ERRORS = Object.keys(REASONS);
 
@@ -39,7 +39,8 @@ export class Compactions {
   readonly #ended: readonly Compaction[];
   /** The first acknowledged compaction to each revision. */
   readonly #byRevision: ReadonlyMap<number, Compaction>;
-  readonly #isIncomplete: boolean;
+  /** The revision up to which the store may have been compacted without a record. */
+  readonly #unrecordedUntil: number;
 
   /** `isIncomplete` means that compactions happened that the history does not record. */
   constructor(evidence: Evidence, isIncomplete: boolean) {
@@ -52,18 +53,27 @@ export class Compactions {
         )
         .sort((a, b) => a.ns - b.ns);
     const acknowledged = all(["ok"], "endNs");
-    this.#begun = rises(all(["ok", "unknown"], "startNs"));
+    this.#begun = all(["ok", "unknown"], "startNs").sort((a, b) => a.revision - b.revision);
     this.#ended = rises(acknowledged);
     this.#byRevision = new Map(acknowledged.toReversed().map((one) => [one.revision, one]));
-    this.#isIncomplete = isIncomplete;
+    this.#unrecordedUntil = isIncomplete
+      ? Number.POSITIVE_INFINITY
+      : evidence.initialRevision > 1
+        ? evidence.initialRevision
+        : 0;
   }
 
-  /** Whether a compaction to `revision` or beyond may have happened by `ns`. */
-  mayHaveReached(revision: number, ns: number): boolean {
-    return (
-      this.#isIncomplete ||
-      (this.#begun[partitionPoint(this.#begun, (one) => one.ns <= ns) - 1]?.revision ?? 0) >= revision
-    );
+  /** Whether a compaction to `revision` or beyond may have happened by `ns`, while the store was at `current`. */
+  mayHaveReached(revision: number, ns: number, current: number = Number.POSITIVE_INFINITY): boolean {
+    if (revision <= this.#unrecordedUntil) return true;
+    const begun = this.#begun;
+    for (
+      let at = partitionPoint(begun, (one) => one.revision < revision);
+      (begun[at]?.revision ?? Number.NaN) <= current;
+      at++
+    )
+      if ((begun[at] as Compaction).ns <= ns) return true;
+    return false;
   }
 
   /** Another acknowledged compaction that rules out the success of compaction `index`. */
@@ -90,11 +100,9 @@ export function checkErrors(replay: Replay, compactions: Compactions): void {
   const { operations } = evidence;
   for (let i = 0; i < evidence.length; i++) {
     const record = evidence.entry(i)?.record;
-    if (record === undefined ? operations.isOk(i) || operations.isUnknown(i) : record.type === "watcher") continue;
-    const outcome =
-      record !== undefined && "outcome" in record ? record.outcome : { kind: "failed", reason: operations.reason(i) };
-    const error = outcome.kind === "failed" ? ERRORS.find((text) => outcome.reason.endsWith(text)) : undefined;
-    if (outcome.kind !== "ok" && error === undefined) continue;
+    const reason = failureOf(evidence, i);
+    const error = reason === null ? undefined : ERRORS.find((text) => reason.endsWith(text));
+    if (error === undefined && (record === undefined || evidence.outcome(i) !== "ok")) continue;
     const check = record === undefined && operations.form(i) === "look-back" ? "lists" : checkOf(evidence, i);
     if (error !== undefined && check === "lists" && record?.type !== "compaction") replay.exercise(check, "responses");
     if (error === COMPACTED && record?.type !== "compaction") replay.exercise(check, "compacted errors");
@@ -105,6 +113,13 @@ export function checkErrors(replay: Replay, compactions: Compactions): void {
     const anomaly = { check, rule: "Errors", source: i, revision: evidence.revision(i), isProven, isOptional: true };
     anomalies.add({ ...anomaly, explain: () => wrong });
   }
+}
+
+/** The error of a request that definitely failed, or null. */
+export function failureOf({ operations, entries }: Evidence, i: number): string | null {
+  if (i < operations.length) return operations.isOk(i) || operations.isUnknown(i) ? null : operations.reason(i);
+  const { record } = entries[i - operations.length] as Entry;
+  return record.type !== "watcher" && record.outcome.kind === "failed" ? record.outcome.reason : null;
 }
 
 type Wrong = Explanation & { readonly isProven?: boolean };
@@ -142,6 +157,10 @@ function wrongError(replay: Replay, compactions: Compactions, i: number, error: 
     const isRight = error === FUTURE ? record.revision > first : compactions.mayHaveReached(record.revision, endNs);
     return isRight ? null : wrong;
   }
+  if (record?.type === "lease") {
+    const lease = clues.leases.get(record.lease);
+    return lease === undefined || mayBeDead(evidence, lease, i, Number.POSITIVE_INFINITY) ? null : wrong;
+  }
   if (call === null) return null;
   const isCause = (step: Step, revision: number): boolean => {
     if (step.kind === "put")
@@ -149,7 +168,15 @@ function wrongError(replay: Replay, compactions: Compactions, i: number, error: 
     // A stream reads at the revision that was current when it began, and fails if that is compacted meanwhile.
     const read =
       step.kind === "range" && (step.revision || (record?.type === "list" && record.request.stream && revision));
-    return error === COMPACTED && typeof read === "number" && compactions.mayHaveReached(read + 1, endNs);
+    return (
+      error === COMPACTED &&
+      typeof read === "number" &&
+      compactions.mayHaveReached(
+        read + 1,
+        endNs,
+        step.kind === "range" && step.revision && comparisons(call).length > 0 ? revision : undefined,
+      )
+    );
   };
   const keys = rangesOf(call).flatMap((range) => evidence.store.keysIn(range));
   if (keys.some((key) => replay.sharedKeys.has(key)) || (clues.mayHaveOldKeys && call.kind === "txn")) return null;

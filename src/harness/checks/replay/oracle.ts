@@ -44,8 +44,7 @@ export class Oracle {
       expected,
       errors: [error],
     } = new Execution(store, revision, i, call, result);
-    if (error !== undefined)
-      return wrongField("outcome", "success", `the error "${error}"`, error === "future revision");
+    if (error !== undefined) return wrongField("outcome", "success", `the error "${error}"`, error !== "key not found");
     return new ResponseComparison(store, revision, matched).difference(call, expected, result);
   }
 

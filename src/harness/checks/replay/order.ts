@@ -1,8 +1,6 @@
-/** Checks the log itself: its revisions against real time, its gaps, and the leases of its keys. */
+/** Checks the log itself: its revisions against real time, and its gaps. */
 import { duration } from "../findings.ts";
-import type { Change } from "../model/store.ts";
 import { rowsWhere, sortedBy } from "../rows.ts";
-import { stateText } from "../steps.ts";
 import type { Explanation } from "./anomalies.ts";
 import type { Replay } from "./replay.ts";
 import { checkOf } from "./responses.ts";
@@ -125,52 +123,8 @@ export function checkGaps(replay: Replay): void {
       revision,
       key: pins[0]?.key,
       isProven,
-      isOptional: why === "empty",
-      explain: () => classifier.gap(gap),
-    });
-  }
-}
 
-/** A key can be put only on a live lease, and goes when the lease is revoked. */
-export function checkLeasedKeys(replay: Replay): void {
-  const { evidence, clues, certainty } = replay;
-  const add = (source: number, { key, modRevision }: Change, isProven: boolean, explanation: Explanation): void =>
-    replay.anomalies.add({
-      check: "linearizable",
-      rule: "Lease",
-      source,
-      key,
-      revision: modRevision,
-      isProven,
-      explain: () => explanation,
-    });
-  for (const [id, { keys, revocation }] of clues.leases)
-    for (const key of revocation < 0 ? [] : keys) {
-      const revision = evidence.revision(revocation);
-      const left = key.at(revision);
-      if (left?.lease !== id) continue;
-      const reason = `no revision deleted its key ${stateText(key.name, left)}`;
-      const explanation = {
-        class: "lost revocation",
-        reason,
-        against: left.writer,
-        cause: { revision, scope: "key" },
-      } as const;
-      add(revocation, left, certainty.isCertain(key, revision), explanation);
-    }
-  for (const change of clues.leases.size === 0 ? [] : evidence.store.log) {
-    const { lease: id, writer, modRevision } = change;
-    const lease = id ? clues.leases.get(id) : undefined;
-    if (lease === undefined || writer < 0) continue;
-    replay.exercise("linearizable", "keys on leases");
-    if (!clues.isOnDeadLease(change)) continue;
-    const end = clues.candidates.leaseEnds.get(id as string)?.revisions[0] ?? modRevision;
-    const reason = `lease ${id} did not exist at revision ${modRevision}`;
-    const against = lease.revocation < 0 ? lease.origin : lease.revocation;
-    add(writer, change, end >= modRevision || clues.gaps.pins.has(end), {
-      class: "put on a dead lease",
-      reason,
-      against,
+      explain: () => classifier.gap(gap),
     });
   }
 }

@@ -1,7 +1,7 @@
 /** Compares the response to every request with the reference model's at the same revision. */
-import { addToDigest } from "../../model/calls.ts";
+import { addToDigest, type Call } from "../../model/calls.ts";
 import { FINAL_PHASE, type ResponseDetails } from "../../model/history.ts";
-import { executedSteps, isSerializable } from "../log/calls.ts";
+import { executedSteps, isSerializable, steps } from "../log/calls.ts";
 import type { Evidence } from "../log/evidence.ts";
 import { type Difference, isSameState, wrongField } from "../model/difference.ts";
 import { type Change, type Key, live, UNKNOWN } from "../model/store.ts";
@@ -97,14 +97,26 @@ function checkCall(replay: Replay, check: ModelCheck, i: number): void {
       ? replay.evidence.store.key(range.key)
       : undefined;
   const rule = difference.kind === "branch" ? "Comparison" : `Field ${difference.field.replace(/ \d+$/, "")}`;
-  const explain = (): Explanation => explainField(difference, key?.lastChange(revision) ?? null, key);
+  const explain = (): Explanation => {
+    const explanation = explainField(difference, key?.lastChange(revision) ?? null, key, call);
+    // The log follows the response's branch, which may not be the one that the store took.
+    const keys = steps(call).flatMap((step) => (step.kind === "range" ? [] : replay.evidence.store.keysIn(step)));
+    return difference.kind === "branch" && keys.length > 0
+      ? { ...explanation, cause: { revision, scope: "key", keys } }
+      : explanation;
+  };
   replay.anomalies.add({ check, rule, source: i, key, revision, isProven, explain });
 }
 
-function explainField(difference: Exclude<Difference, { kind: "state" }>, last: Change | null, key?: Key): Explanation {
+function explainField(
+  difference: Exclude<Difference, { kind: "state" }>,
+  last: Change | null,
+  key?: Key,
+  call?: Call,
+): Explanation {
   const state = key === undefined ? "" : `, since the store had ${stateText(key.name, last)}`;
   if (difference.kind === "branch") {
-    const reason = `its comparison should have ${difference.succeeded ? "failed" : "succeeded"}${state}`;
+    const reason = `${difference.txn === call ? "its" : "a nested"} comparison should have ${difference.succeeded ? "failed" : "succeeded"}${state}`;
     return { class: "wrong comparison", reason, against: last?.writer };
   }
   const { field, got, expected, isMalformed } = difference;

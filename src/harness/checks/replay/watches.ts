@@ -51,8 +51,9 @@ function checkCatchUp({ header, events }: RunHistory, latest: ReadonlyMap<number
 
 function changesIn(store: Store, selects: WatchSelection): readonly Change[] {
   const keys = store.keysIn({ key: selects.from, rangeEnd: selects.to ?? "\0" });
+  const names = new Set(keys);
   const isIncluded = ({ key, version, index }: Change): boolean =>
-    index >= 0 && isSelected(selects, version === 0, key.name);
+    index >= 0 && names.has(key) && selects.kinds !== (version === 0 ? "puts" : "deletes");
   if (2 * keys.length > store.keys.length) return store.log.filter(isIncluded);
   return keys.flatMap(({ changes }) => changes.filter(isIncluded)).sort((a, b) => a.index - b.index);
 }
@@ -333,7 +334,9 @@ class SessionCheck {
       clues.gaps.pins.get(revision)?.some((pin) => pin.key === key) || unexplained.get(revision)?.isProven;
     const isProven = evidence.isGap(revision)
       ? isPinned || (clues.candidates.reserved.has(revision) && !clues.candidates.coupled.has(key))
-      : version > 0 || writer < evidence.operations.length || certainty.isCertain(key, revision - 1);
+      : version > 0 ||
+        (writer < evidence.operations.length && evidence.operations.isDelete(writer)) ||
+        certainty.isCertain(key, revision - 1);
     const what = version === 0 ? `the delete of ${key.name} (revision ${revision})` : stateText(key.name, change);
     const context = this.session.opened === null ? [] : [this.session.opened];
     const explain = (): Explanation => ({ class: name, reason: `it never received ${what}`, against: writer, context });
