@@ -99,7 +99,7 @@ test("a missing write of unknown outcome is reported if a read or a prev_kv obse
 });
 
 test("a gap in the revisions is reported if the store is exclusive and the watch covers every key", () => {
-  const gap = /^Reliable: missed event: .*, it never received b = 2 \(mod revision 3, version 1\)/;
+  const gap = /^Reliable: missed event: .* it never received b = 2 \(mod revision 3, version 1\)/;
   expect(sentTheRest(unacknowledged().opened(1, 2, 0)), "invalid", gap);
   expect(sentTheRest(unacknowledged().opened(1, 2, 0, { from: "", to: null, kinds: "all" })), "invalid", gap);
   // The only write that can have made revision 3 is a put of b.
