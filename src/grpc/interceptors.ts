@@ -56,11 +56,13 @@ export interface CallHooks {
 }
 
 type Hooks<Name extends keyof CallHooks> = readonly NonNullable<CallHooks[Name]>[];
-type Observer<Second> = (call: InterceptedCall, first: number, second: Second) => unknown;
 
 const FAILED = new GrpcError(StatusCode.INTERNAL, "internal error");
 
-/** The hooks of all interceptors for one method. Each function returns the status that ends the call, if any. */
+/**
+ * The hooks of all interceptors for one method. Each function returns the status that ends the call, if any. Each kind
+ * of hook has its own loop, because V8 cannot inline the hooks at a shared call site.
+ */
 export class InterceptorChain {
   /** Whether a hook needs the duration of calls that never wait. */
   readonly needsSyncTime: boolean;
@@ -85,11 +87,27 @@ export class InterceptorChain {
   }
 
   started(call: InterceptedCall): Refusal {
-    return this.#notifyAll(this.#started, call, 0, null);
+    let failure: Refusal = null;
+    for (const hook of this.#started) {
+      try {
+        this.#watch(hook(call));
+      } catch (error) {
+        failure = this.#failed(error);
+      }
+    }
+    return failure;
   }
 
   received(call: InterceptedCall, bytes: number): Refusal {
-    return this.#notifyAll(this.#received, call, bytes, null);
+    let failure: Refusal = null;
+    for (const hook of this.#received) {
+      try {
+        this.#watch(hook(call, bytes));
+      } catch (error) {
+        failure = this.#failed(error);
+      }
+    }
+    return failure;
   }
 
   /** Runs the `admit` hooks from position `from` on. Synchronous unless one of them is not. Never rejects. */
@@ -111,44 +129,43 @@ export class InterceptorChain {
   }
 
   sent(call: InterceptedCall, bytes: number, response: unknown): Refusal {
-    return this.#notifyAll(this.#sent, call, bytes, response);
+    let failure: Refusal = null;
+    for (const hook of this.#sent) {
+      try {
+        this.#watch(hook(call, bytes, response));
+      } catch (error) {
+        failure = this.#failed(error);
+      }
+    }
+    return failure;
   }
 
   /** A hook that throws turns OK into INTERNAL, also for the remaining hooks. Any other status stays. */
   ended(call: InterceptedCall, code: number, durationMs: number): Refusal {
     let failure: Refusal = null;
-    for (const hook of this.#ended)
-      if (!this.#notify(hook, call, failure?.code ?? code, durationMs) && code === StatusCode.OK) failure = FAILED;
-    return failure;
-  }
-
-  #notifyAll(hooks: readonly Observer<unknown>[], call: InterceptedCall, bytes: number, message: unknown): Refusal {
-    let failure: Refusal = null;
-    for (const hook of hooks) if (!this.#notify(hook, call, bytes, message)) failure = FAILED;
-    return failure;
-  }
-
-  /** Returns false if the hook threw. */
-  #notify<Second>(hook: Observer<Second>, call: InterceptedCall, first: number, second: Second): boolean {
-    try {
-      const result = hook(call, first, second);
-      // TypeScript accepts an async function as a hook, and an unhandled rejection would end the process.
-      if (result instanceof Promise) result.catch((error: unknown) => this.#report(error));
-      return true;
-    } catch (error) {
-      this.#report(error);
-      return false;
+    for (const hook of this.#ended) {
+      try {
+        this.#watch(hook(call, failure?.code ?? code, durationMs));
+      } catch (error) {
+        const failed = this.#failed(error);
+        if (code === StatusCode.OK) failure = failed;
+      }
     }
+    return failure;
+  }
+
+  /** TypeScript accepts an async function as any hook, and an unhandled rejection would end the process. */
+  #watch(result: unknown): void {
+    if (result !== undefined && result instanceof Promise) result.catch((error: unknown) => this.#failed(error));
   }
 
   /** Only null admits a call, so a hook that forgets to return fails closed. */
   #refusalOf(result: unknown): GrpcError {
-    if (result instanceof GrpcError) return result;
-    this.#report(result);
-    return FAILED;
+    return result instanceof GrpcError ? result : this.#failed(result);
   }
 
-  #report(error: unknown): void {
+  #failed(error: unknown): GrpcError {
     this.#reporter.report("gRPC interceptor failed", error, { method: this.#path });
+    return FAILED;
   }
 }
