@@ -8,6 +8,7 @@ import { STREAM_WINDOW_BYTES } from "./receive-windows.ts";
 import type { Sender } from "./sender.ts";
 import type { PeerSettings } from "./settings.ts";
 import { StreamIds } from "./stream-ids.ts";
+import { StreamTable } from "./stream-table.ts";
 
 const RESET_BURST = 20_000;
 const RESETS_PER_SECOND = 2_000;
@@ -15,7 +16,7 @@ const RESETS_PER_SECOND = 2_000;
 /** Manages the stream lifecycle: opening, half-closing, resetting and detaching. */
 export class OpenStreams<S extends Http2Stream> {
   readonly ids: StreamIds;
-  readonly #streams = new Map<number, S>();
+  readonly #streams = new StreamTable<S>();
   readonly #options: Http2Options;
   readonly #owner: Http2Owner<S, unknown>;
   readonly #output: Output;
@@ -47,7 +48,7 @@ export class OpenStreams<S extends Http2Stream> {
     return this.#streams.get(streamId);
   }
 
-  values(): MapIterator<S> {
+  values(): Iterable<S> {
     return this.#streams.values();
   }
 
@@ -60,7 +61,7 @@ export class OpenStreams<S extends Http2Stream> {
   attach(stream: S): void {
     stream.sendWindow = this.#peer.initialWindowBytes;
     stream.receiveWindow = STREAM_WINDOW_BYTES;
-    this.#streams.set(stream.id, stream);
+    this.#streams.add(stream);
   }
 
   /** Handles HEADERS on a stream that is not open. Returns the new stream, or null if it is ignored or refused. */
@@ -76,7 +77,7 @@ export class OpenStreams<S extends Http2Stream> {
       this.#output.reset(streamId, ErrorCode.REFUSED_STREAM);
       return null;
     }
-    this.#streams.set(streamId, stream);
+    this.#streams.add(stream);
     return stream;
   }
 

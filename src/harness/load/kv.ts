@@ -309,8 +309,9 @@ export class KvWorkload {
       this.#recorder.completeGet(id, endNs, revision, 0, 0, 0, 0, false);
       return;
     }
-    if (this.#keys.indexOf(kv.key) === key) this.changed(key, kv.modRevision, false);
-    const value = this.#valueOf(key, kv);
+    const isOwnKey = this.#keys.indexOf(kv.key) === key;
+    if (isOwnKey) this.changed(key, kv.modRevision, false);
+    const value = isOwnKey ? this.valueCode(kv.value) : this.#valueOf(key, kv);
     this.#recorder.completeGet(id, endNs, revision, value, kv.createRevision, kv.modRevision, kv.version, true);
     if (kv.lease !== 0n) this.#recorder.setLease(id, leaseName(kv.lease));
   }
