@@ -39,7 +39,7 @@ const { values: flags } = parseArgs({
   },
 });
 const rounds = positive("rounds", flags.rounds ?? (flags.smoke ? "1" : "5"));
-const total = positive("total", flags.total ?? (flags.smoke ? "1000" : "200000"));
+const total = positive("total", flags.total ?? (flags.smoke ? "200" : "200000"));
 const workers = positive("workers", flags.workers);
 const requests = flags.only.split(",").map((name) => {
   const request = REQUESTS.find((known) => known === name);

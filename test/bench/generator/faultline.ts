@@ -65,8 +65,9 @@ export async function measureGenerator({ port, request, total, workers, folder }
     };
     // Lengths are counted in requests, so that the JIT compiler gets equally far on a busy machine.
     const { operations } = recorder;
-    while (operations.length < FILL_PUTS) await driver.runPhase(fill);
-    while (operations.length < FILL_PUTS + total * WARM_UP_SHARE) await driver.runPhase(warmUp);
+    const filled = Math.min(FILL_PUTS, total);
+    while (operations.length < filled) await driver.runPhase(fill);
+    while (operations.length < filled + total * WARM_UP_SHARE) await driver.runPhase(warmUp);
     const history = new HistoryLog(folder, header, recorder, () => {});
     await history.flush();
     const [first, cpuBefore] = [operations.length, process.cpuUsage()];
