@@ -1,4 +1,5 @@
 /** A client for the v2 API that sends paths and forms exactly as given, and servers to use it on. */
+import assert from "node:assert/strict";
 import { Agent, type IncomingHttpHeaders, type IncomingMessage, request } from "node:http";
 import { eventually, freePorts, type ServerKind, ServerProcess } from "../../support/etcd-server.ts";
 import type { Owner } from "../../support/owner.ts";
@@ -23,6 +24,9 @@ export interface V2Response {
   close(): void;
 }
 
+/** A silent connection is closed after this long, so that a missing response fails a test instead of hanging it. */
+const SILENCE_TIMEOUT_MS = 60_000;
+
 export class V2Client {
   readonly #url: URL;
   readonly #agent = new Agent({ keepAlive: true, maxSockets: 64 });
@@ -37,7 +41,9 @@ export class V2Client {
     const { hostname: host, port } = this.#url;
     const headers = { "content-type": type, "content-length": Buffer.byteLength(body) };
     const message = await new Promise<IncomingMessage>((resolve, reject) => {
-      request({ host, port, method, path, headers, agent: this.#agent }, resolve).on("error", reject).end(body);
+      const call = request({ host, port, method, path, headers, agent: this.#agent }, resolve);
+      call.setTimeout(SILENCE_TIMEOUT_MS, () => call.destroy());
+      call.on("error", reject).end(body);
     });
     const response: V2Response = {
       status: message.statusCode ?? 0,
@@ -60,6 +66,7 @@ export class V2Client {
   async send(request: V2Request): Promise<V2Response> {
     const response = await this.open(request);
     await response.ended;
+    assert.ok(response.isComplete, `the response to ${request.method} ${request.path} is complete`);
     return response;
   }
 
