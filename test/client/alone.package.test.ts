@@ -72,7 +72,7 @@ test("each example of the docs type-checks, prints what it says, and exits", asy
     },
   );
   assert.ok(examples.length >= 10);
-  await Promise.all([server.ready(), tsc(examples.map(({ name }) => `${name}.mts`).join(" "))]);
+  await Promise.all([server.ready(), tsc(`--skipLibCheck ${examples.map(({ name }) => `${name}.mts`).join(" ")}`)]);
   for (const { place, name, output } of examples)
     assert.equal(await exec(process.execPath, [`${name}.mjs`]), output.join(""), place);
 });

@@ -28,6 +28,8 @@ function compile(): void {
     incremental: false,
     tsBuildInfoFile: null,
     sourceMap: false,
+    // The build before it has type-checked the same files.
+    noCheck: true,
   };
   const files = Object.values(ENTRIES).map((name) => resolve(`src/client/${name}.ts`));
   const project = join(work, "tsconfig.json");
