@@ -12,7 +12,8 @@ import type { CallOptions, ClientStream, ClientStreamHandler } from "../grpc/con
 import { GrpcError, StatusCode } from "../grpc/status.ts";
 import type { Endpoint } from "./endpoints.ts";
 import { isFromLearner } from "./errors.ts";
-import { REQUIRE_LEADER, Route, type RouteOptions, type RouteUser, TICK_MS } from "./route.ts";
+import { REQUIRE_LEADER, Route, type RouteOptions, TICK_MS } from "./route.ts";
+import type { RouteUser } from "./route-users.ts";
 
 export interface BalancerOptions extends RouteOptions {
   readonly endpoints: readonly Endpoint[];
@@ -118,6 +119,7 @@ export class Balancer {
   ): ClientStream<Request> {
     let moved: GrpcError | null = null;
     const user: RouteUser = {
+      slot: -1,
       failOver: () => {
         const nowMs = this.#options.clock.monotonicMs();
         if (!this.#routes.some((other) => this.#isUsable(other, nowMs))) return;
@@ -203,7 +205,7 @@ export class Balancer {
   readonly #tick = (): void => {
     this.#timer = null;
     for (const route of this.#retired) {
-      for (const user of [...route.users]) user.failOver();
+      route.users.failOver();
       if (route.isIdle && this.#retired.delete(route)) route.channel.close();
     }
     const routes = this.#routes;
@@ -228,7 +230,7 @@ export class Balancer {
     for (const route of this.#routes) {
       if (!route.isFaulty) continue;
       if (hasHealthy && this.#options.healthChecks) route.interruptLogin();
-      for (const user of [...route.users]) user.failOver();
+      route.users.failOver();
     }
     if (hasHealthy || this.#routes.length === 1 || this.#routes.every(({ isLearner }) => isLearner)) this.#wake();
   }

@@ -11,7 +11,8 @@ import { cancelled, clientClosed, type Effect, hadNoEffect, isFromEtcd, isRetria
 import { LOGIN_LATE, OLD_REVISION } from "./login.ts";
 import { needsLeader } from "./needs-leader.ts";
 import { type Input, toMessage, toTimeoutMs } from "./request.ts";
-import type { Route, RouteUser } from "./route.ts";
+import type { Route } from "./route.ts";
+import type { RouteUser } from "./route-users.ts";
 
 /** The first pause after trying every endpoint once. It doubles with each round, and has 10% jitter. */
 export const ROUND_PAUSE_MS = 25;
@@ -78,16 +79,29 @@ export class Caller {
   }
 }
 
-interface Attempt {
+class Attempt implements RouteUser {
   readonly route: Route;
-  call: ClientCall | null;
+  readonly #owner: Pick<RouteUser, "failOver">;
+  call: ClientCall | null = null;
+  slot = -1;
+
+  constructor(route: Route, owner: Pick<RouteUser, "failOver">) {
+    this.route = route;
+    this.#owner = owner;
+  }
+
+  failOver(): void {
+    this.#owner.failOver();
+  }
 }
+
+const NO_ATTEMPTS: readonly Attempt[] = [];
 
 /**
  * One call, from its first attempt to its result. A write has at most one attempt in flight. A read whose member stops
  * responding is hedged: it is also sent to a better one, and the first attempt goes on, since it may just be slow.
  */
-class PendingCall<Q, S> implements RouteUser {
+class PendingCall<Q, S> {
   readonly #caller: Caller;
   readonly #method: Method<Q, S>;
   readonly #request: Q;
@@ -98,7 +112,7 @@ class PendingCall<Q, S> implements RouteUser {
   readonly #reject: (error: GrpcError) => void;
   readonly #timeoutMs: number;
   #deadlineMs = 0;
-  #attempts: Attempt[] = [];
+  #attempts = NO_ATTEMPTS;
   #failures = 0;
   #lastError: GrpcError | null = null;
   /** Whether an earlier attempt may have had an effect. */
@@ -185,19 +199,16 @@ class PendingCall<Q, S> implements RouteUser {
   }
 
   #send(route: Route, timeoutMs: number): void {
-    const attempt: Attempt = { route, call: null };
-    this.#attempts.push(attempt);
-    this.#caller.options.balancer.use(route, this);
+    const attempt = new Attempt(route, this);
+    this.#attempts = this.#attempts.length === 0 ? [attempt] : [...this.#attempts, attempt];
+    this.#caller.options.balancer.use(route, attempt);
     attempt.call = route.channel.unary(this.#method, this.#request, { timeoutMs }, (error, response) => {
-      attempt.call = null;
       if (this.#isOver) {
         // `#end` has cancelled the attempt, and assumes the worst unless it is told otherwise.
-        if (error?.reached === false) this.#attempts = this.#attempts.filter((each) => each !== attempt);
+        if (error?.reached === false) this.#forget(attempt);
         return;
       }
-      route.users.delete(this);
-      if (this.#attempts.length === 1) this.#attempts.pop();
-      else this.#attempts.splice(this.#attempts.indexOf(attempt), 1);
+      this.#forget(attempt);
       if (error !== null) {
         this.#failed(route, error);
         return;
@@ -206,6 +217,12 @@ class PendingCall<Q, S> implements RouteUser {
       this.#end();
       this.#resolve(response as S);
     });
+  }
+
+  #forget(attempt: Attempt): void {
+    attempt.route.users.delete(attempt);
+    const isOnly = this.#attempts.length === 1 && this.#attempts[0] === attempt;
+    this.#attempts = isOnly ? NO_ATTEMPTS : this.#attempts.filter((each) => each !== attempt);
   }
 
   #failed(route: Route, error: GrpcError): void {
@@ -267,9 +284,9 @@ class PendingCall<Q, S> implements RouteUser {
     this.#unpause();
     this.#unlisten?.();
     if (this.#attempts.length === 0) return;
-    for (const { route, call } of this.#attempts) {
-      route.users.delete(this);
-      call?.cancel();
+    for (const attempt of this.#attempts) {
+      attempt.route.users.delete(attempt);
+      attempt.call?.cancel();
     }
     if (this.#attempts.length > 0) this.#abandon();
   }

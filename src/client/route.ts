@@ -17,6 +17,7 @@ import { isFromEtcd, isFromLearner } from "./errors.ts";
 import { InterceptedChannel } from "./intercepted-channel.ts";
 import type { Interceptor } from "./interceptor.ts";
 import { type Calls, LoggedInChannel, type Login, withToken } from "./login.ts";
+import { RouteUsers } from "./route-users.ts";
 
 /** The metadata with which a member without a leader refuses a call, and ends a stream. */
 export const REQUIRE_LEADER: ReadonlyMap<string, string> = new Map([["hasleader", "true"]]);
@@ -42,16 +43,10 @@ export interface RouteOptions {
   readonly interceptors: readonly Interceptor[];
 }
 
-/** A call or stream in flight on a route. */
-export interface RouteUser {
-  /** Called repeatedly while the route is faulty, so that the user can turn to another one. */
-  failOver(): void;
-}
-
 export class Route {
   readonly endpoint: Endpoint;
   readonly channel: Calls;
-  readonly users: Set<RouteUser> = new Set();
+  readonly users: RouteUsers = new RouteUsers();
   state: EndpointHealth["state"] = "unknown";
   /** Why the route is faulty; empty if it is not. */
   reason = "";

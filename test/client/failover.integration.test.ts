@@ -236,7 +236,7 @@ test("close leaves no timer and no connection, whatever is in progress", async (
   const session = await cluster.run(etcd.session());
   await cluster.run((await cluster.run(cluster.connect().etcd.session())).acquire("taken"));
   await cluster.run(Promise.all([etcd.mirror(""), session.acquire("held"), session.register("web", "a:1")]));
-  const ending = [etcd.watch({ key: "k" }).next(), etcd.observe("e").next()].map(track);
+  const ending = [etcd.watch({ key: "k" }).next(), etcd.observe("e").next()].map(track<unknown>);
   const failing = [track<unknown>(session.acquire("taken"))];
   await cluster.advance(100);
   network.hold(cluster.hosts);

@@ -71,7 +71,11 @@ test("a failed TLS handshake is reported with its address and cause", async (con
   const etcd = new Etcd({ endpoints: [plain.endpoint], tls: {}, timeoutMs: 100 });
   context.after(() => etcd.close().then(() => plain.close()));
   await eventually(
-    () => etcd.get("k").then(assert.fail, () => etcd.client.endpoints[0]?.reason.startsWith("cannot") ?? false),
+    () =>
+      etcd.get("k").then(
+        () => assert.fail("the call succeeded"),
+        () => etcd.client.endpoints[0]?.reason.startsWith("cannot") ?? false,
+      ),
     "a handshake has failed",
   );
   await assert.rejects(etcd.get("k"), new RegExp(`${plain.endpoint}: cannot connect \\(.*(TLS|SSL)`, "s"));
