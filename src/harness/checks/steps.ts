@@ -185,6 +185,10 @@ function entriesOf(call: Call, result: CallResult | null, key: string | undefine
   return entries.slice(0, ENTRIES_MAX);
 }
 
+/** Limits a text's length, and makes control characters visible. */
 function short(text: string, max: number = TEXT_MAX_CHARACTERS): string {
-  return text.length > max ? `${text.slice(0, max)}...` : text;
+  const shown = text
+    .slice(0, max + 1)
+    .replace(/\p{Cc}/gu, (one) => `\\x${one.charCodeAt(0).toString(16).padStart(2, "0")}`);
+  return shown.length > max ? `${shown.slice(0, max)}...` : shown;
 }

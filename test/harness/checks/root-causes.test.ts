@@ -2,9 +2,11 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
+import { runChecks } from "../../../src/harness/checks/run-checks.ts";
 import type { Call, CallResult } from "../../../src/harness/model/calls.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import type { CallRecord, LeaseRecord } from "../../../src/harness/model/history.ts";
+import { readTables } from "../../../src/harness/run/read-tables.ts";
 import { synthesize } from "../../bench/checks/synthetic.ts";
 import { HistoryBuilder, kv } from "./builder.ts";
 import { checkOne, checkSome, type PartialHistory } from "./check-one.ts";
@@ -244,4 +246,28 @@ test("keys are ordered by their bytes, not by UTF-16 code units", () => {
     [kvs, kvs.toReversed()].map((shown) => checkOne("lists", { ...history, calls: list(shown) }).verdict),
     ["valid", "invalid"],
   );
+});
+
+test("a counterexample lists the events of one response in their order of delivery", () => {
+  const history = new HistoryBuilder()
+    .put("a", "1", 2, { at: [0, 1] })
+    .put("b", "\0", 3, { at: [2, 3] })
+    .opened(0, 2, 0);
+  const [finding] = findingsOf(history.event(0, "b", "\0", 3, 1, 5).event(0, "a", "1", 2, 1, 5));
+  deepEqual(
+    finding!.counterexample!.steps.map(({ revision }) => revision),
+    [3, 2],
+  );
+  match(finding!.text, /b = \\x00 /);
+});
+
+test("a history of mostly timeouts passes, and without a search budget its guesses are no violation", async () => {
+  // Recorded from a correct etcd-ts on an overloaded host: most writes timed out, and a watch covers only some keys.
+  const history = await readTables("test/harness/checks/overloaded.jsonl.gz", []);
+  const verdicts = (steps: number) =>
+    runChecks(history, { checks: CHECKS, windows: [], interruptedBy: null, nowMs: () => 0, steps }).checks.map(
+      ({ verdict }) => verdict,
+    );
+  deepEqual(verdicts(1e6), ["valid", "valid", "valid", "valid"]);
+  equal(verdicts(0).includes("invalid"), false);
 });

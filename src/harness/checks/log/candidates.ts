@@ -90,7 +90,7 @@ export class Candidates {
     this.startsNs = all.flatMap(({ startsNs }) => startsNs).sort((a, b) => a - b);
     this.#reserve(all, gaps);
     const reserved = new Set(this.reserved.values());
-    for (const candidate of all.sort((a, b) => Number(isPlain(a)) - Number(isPlain(b)))) {
+    for (const candidate of all.sort((a, b) => Number(isUnconditional(a)) - Number(isUnconditional(b)))) {
       const keys = new Set([...candidate.puts, ...candidate.deletes]);
       for (const key of keys) {
         if (keys.size > 1) this.coupled.add(key);
@@ -202,9 +202,9 @@ export class Candidates {
   }
 }
 
-/** Whether the candidate is a put or a delete without a condition. */
-export function isPlain({ action }: Candidate): boolean {
-  return typeof action !== "string" && action.kind !== "txn";
+/** Whether the candidate is a request without a comparison. */
+export function isUnconditional({ action }: Candidate): boolean {
+  return typeof action !== "string" && (action.kind !== "txn" || action.compare.length === 0);
 }
 
 function compactedBefore(evidence: Evidence, request: number): number {

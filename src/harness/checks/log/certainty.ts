@@ -21,6 +21,7 @@ export class Certainty {
   /** Whether every log that explains the other responses gives the key the same state at `revision`. */
   isCertain(key: Key, revision: number): boolean {
     const { timelines, evidence, gaps, candidates, clock } = this.#clues;
+    if ((this.#clues.guessedFrom.get(key) ?? Number.POSITIVE_INFINITY) <= revision) return false;
     const timeline = timelines.get(key);
     if (timeline === undefined) return true;
     const deadlineNs = clock.deadlineNs(revision);

@@ -1,7 +1,7 @@
 /** The writes that can fill one gap, best first. The order only saves backtracking. */
 import { partitionPoint } from "../../../base/partition-point.ts";
 import type { Change, Key } from "../model/store.ts";
-import { type Candidate, isPlain } from "./candidates.ts";
+import { type Candidate, isUnconditional } from "./candidates.ts";
 import type { Clues } from "./clues.ts";
 import { fulfils } from "./gaps.ts";
 import type { Need, Timeline } from "./timeline.ts";
@@ -117,8 +117,8 @@ export class Choices {
       if (changes === null) continue;
       const effect = this.#effect(changes);
       const { key, version } = changes[0] as Change;
-      // An early delete would end the key's chance to take puts.
-      const isEarly = isPostponed && version === 0 && effect < 0;
+      // The key's last delete would end its chance to take puts.
+      const isEarly = isPostponed && version === 0 && effect < 0 && !this.#isSpare(candidate, key, revision);
       const isHarmless = effect < 0 || (effect === 0 && this.#isSpare(candidate, key, revision));
       const isPair =
         isPostponed &&
@@ -143,7 +143,10 @@ export class Choices {
       yield (this.#byStart[at] as Start).candidate;
   }
 
-  /** The available candidates, by the revision at which their key stops tolerating writes. */
+  /**
+   * The available candidates, by the revision at which their key stops tolerating writes. Deletes come first, because
+   * only one that follows a put makes a revision.
+   */
   #byDeadline(revision: number): Candidate[] {
     const { timelines, candidates, clock } = this.#clues;
     const deadlineNs = clock.deadlineNs(revision);
@@ -154,14 +157,14 @@ export class Choices {
         keys.push({ own, to: Math.min(timeline.needAfter(key.current, revision - 1).to, Number.MAX_VALUE) });
     }
     this.tries += keys.length >> 3;
-    return keys.sort((a, b) => a.to - b.to).flatMap(({ own }) => own.toSorted((a, b) => b.puts.length - a.puts.length));
+    return keys.sort((a, b) => a.to - b.to).flatMap(({ own }) => own.toSorted((a, b) => a.puts.length - b.puts.length));
   }
 
   /** Whether a spare write can take back a put (or a delete) of `key` in time. */
   #canUndo(key: Key, isPut: boolean, revision: number): boolean {
     const deadlineNs = this.#clues.clock.deadlineNs(revision);
     const undoes = (one: Candidate): boolean =>
-      isPlain(one) && (one.puts.length === 0) === isPut && one.isAvailable(deadlineNs);
+      isUnconditional(one) && (one.puts.length === 0) === isPut && one.isAvailable(deadlineNs);
     return (
       this.#clues.candidates.byKey.get(key)?.some((one) => undoes(one) && this.#isSpare(one, key, revision)) === true
     );
@@ -225,14 +228,24 @@ export class Choices {
 
   /** Whether the candidate has a write left over after the later needs of its key. */
   #isSpare(candidate: Candidate, key: Key, revision: number): boolean {
-    if (!isPlain(candidate)) return true;
-    const needs = this.#clues.timelines.get(key)?.needs ?? [];
+    if (!isUnconditional(candidate)) return true;
+    const { timelines, candidates, clock } = this.#clues;
+    const isDelete = candidate.puts.length === 0;
+    const pool =
+      candidates.byKey.get(key)?.filter((one) => isUnconditional(one) && (one.puts.length === 0) === isDelete) ?? [];
+    const needs = timelines.get(key)?.needs ?? [];
     const first = partitionPoint(needs, ({ to }) => to < revision);
-    let used = candidate.used + 1;
+    let needed = 1;
     for (const need of needs.slice(first, first + LOOKAHEAD)) {
-      if (need.isDelete !== (candidate.puts.length === 0)) continue;
-      used += need.count;
-      if (!((candidate.startsNs[used - 1] as number) <= this.#clues.clock.deadlineNs(need.to))) return false;
+      if (need.isDelete !== isDelete) continue;
+      needed += need.count;
+      const deadlineNs = clock.deadlineNs(need.to);
+      const left = pool.reduce(
+        (sum, { startsNs, used }) => sum + partitionPoint(startsNs, (ns) => ns <= deadlineNs) - used,
+        0,
+      );
+      if (left < needed) return false;
+      if (left > needed + LOOKAHEAD) break;
     }
     return true;
   }

@@ -147,8 +147,14 @@ export class LogSearch {
     if (!isHopeless && 2 * revision > this.#acceptedUntil) return false;
     this.#forget(0);
     this.#conflict = null;
-    this.unexplained.set(revision, { ...gap, isProven: isHopeless });
-    this.#apply(gap);
+    // Without a proof, a write that contradicts a watch is a worse guess than none.
+    const isBaseless = gap.why === "undelivered" && !isHopeless && !this.isRefuted;
+    const guess: Unexplained = isBaseless ? { ...gap, why: "empty", candidate: null, changes: [] } : gap;
+    if (!isHopeless)
+      for (const { key } of guess.changes)
+        this.#clues.guessedFrom.set(key, this.#clues.guessedFrom.get(key) ?? revision);
+    this.unexplained.set(revision, { ...guess, isProven: isHopeless });
+    this.#apply(guess);
     this.#revision = revision + gap.count;
     return true;
   }

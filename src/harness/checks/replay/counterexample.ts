@@ -12,7 +12,9 @@ export function findingOf(
 ): Finding {
   const { against = -1, context = [], reason } = explanation;
   const sources = [...new Set([source, against, ...context])].filter((one) => typeof one !== "number" || one >= 0);
+  // The events of one response have the same time, and the one that is contradicted came first.
   const ordered = sources
+    .toReversed()
     .map((one) => ({ one, step: stepOf(typeof one === "number" ? evidence.record(one) : one, key?.name) }))
     .sort((a, b) => a.step.startNs - b.step.startNs);
   const steps = ordered.map(({ step }) => step);
