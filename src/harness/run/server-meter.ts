@@ -6,7 +6,7 @@ import type { Scrape } from "../cluster/scrape.ts";
 import type { ProcessUsage } from "../host/pid.ts";
 import type { CpuReading } from "../metrics/cpu.ts";
 import type { RunEvent } from "../model/events.ts";
-import type { ServerSamples } from "../model/server.ts";
+import type { SampleSpan, ServerSamples } from "../model/server.ts";
 import { SAMPLE_MIN_NS, ServerTrack } from "./server-track.ts";
 
 const BOUNDARY_EVENTS: readonly RunEvent["kind"][] = ["phase-started", "phase-ended", "fault-injected", "fault-healed"];
@@ -19,6 +19,8 @@ const BOUNDARY_TIMEOUT_MS = 2000;
 const PERIODIC_TIMEOUT_MS = 10_000;
 /** A member that takes longer to respond was stalled, which leaves a gap. */
 const STALLED_NS = 1e9;
+/** A reading that is at most this much later than its boundary counts as taken at the boundary. */
+const LATE_MAX_NS = 100e6;
 
 export interface ServerMeterOptions {
   readonly cluster: Pick<Cluster, "members" | "scrape" | "processUsage" | "onStart">;
@@ -100,11 +102,14 @@ export class ServerMeter {
   async #readAll(atNs: number): Promise<CpuReading> {
     const { user, system } = process.cpuUsage();
     const known = { atNs, starts: this.#starts, clientMicros: user + system };
+    const late = { startNs: atNs, endNs: this.#options.nowNs() };
     const read = async (name: string) => {
       const usage = this.#readUsage(name);
       const scrape = await this.#scrape(name, BOUNDARY_TIMEOUT_MS);
       // CPU per request is taken from the scrape, because etcd-ts reports microseconds and the OS only ticks of 10 ms.
-      const cpuSeconds = scrape?.cpuSeconds ?? null;
+      const total = scrape?.cpuSeconds ?? null;
+      const since = this.#cpuSecondsWhileLate(name, late);
+      const cpuSeconds = total === null || since === null ? null : total - since;
       return { name, cpuSeconds, residentBytes: (usage ?? scrape)?.residentBytes };
     };
     const members = await Promise.all(this.#options.cluster.members.map(({ name }) => read(name)));
@@ -113,6 +118,22 @@ export class ServerMeter {
       members: Object.fromEntries(members.map(({ name, cpuSeconds }) => [name, cpuSeconds])),
       residentBytes: members.flatMap(({ residentBytes }) => residentBytes ?? []),
     };
+  }
+
+  /**
+   * The CPU time that a member used between a boundary and its reading; null if the samples have a gap there. A fault
+   * is reported once it is fully injected, which can be seconds after it began.
+   */
+  #cpuSecondsWhileLate(member: string, late: SampleSpan): number | null {
+    let [uncoveredNs, cpuSeconds] = [late.endNs - late.startNs, 0];
+    if (uncoveredNs <= LATE_MAX_NS) return 0;
+    for (const sample of this.#watch(member).track.samples.process) {
+      const sharedNs = Math.min(sample.endNs, late.endNs) - Math.max(sample.startNs, late.startNs);
+      if (sharedNs <= 0) continue;
+      uncoveredNs -= sharedNs;
+      cpuSeconds += (sample.cpuSeconds * sharedNs) / (sample.endNs - sample.startNs);
+    }
+    return uncoveredNs <= LATE_MAX_NS ? cpuSeconds : null;
   }
 
   #scheduleUsage(): void {

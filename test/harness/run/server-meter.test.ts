@@ -193,6 +193,27 @@ test("an interval's CPU time is exact, and its peak memory equals that of the sa
   assert.equal(serverUsageIn(server, spans)[0]?.peakResidentBytes, 3e8);
 });
 
+test("a fault that is reported late splits the CPU time where it began, unless the samples have a gap", async () => {
+  const cpuAround = async (isRestarted: boolean): Promise<unknown> => {
+    const world = new World(false);
+    world.boundary("phase-started");
+    await world.runTo(4.5);
+    if (isRestarted) world.start("n1");
+    await world.runTo(6.5);
+    world.meter.happened({ kind: "fault-injected", atNs: 2.5e9, fault: "slow", members: [], description: "" });
+    await world.runTo(8);
+    world.boundary("phase-ended");
+    const { cpu } = await world.meter.stop();
+    const spans = [
+      { startNs: 0, endNs: 2.5e9 },
+      { startNs: 2.5e9, endNs: 8e9 },
+    ];
+    return spans.map((span) => cpuIn([span], cpu)?.serverMicros);
+  };
+  assert.deepEqual(await cpuAround(false), [1.25e6, 2.75e6]);
+  assert.deepEqual(await cpuAround(true), [null, null]);
+});
+
 test("ten hours with a restart every minute fit the limit, and keep their totals, peaks and long gaps", () => {
   const track = new ServerTrack("n1");
   let cpuSeconds = 0;
