@@ -12,14 +12,22 @@ export function isIndicativeOnly({ startLag }: Pick<Samples, "startLag">): boole
   return startLag.p99Ns !== null && startLag.p99Ns > LAG_MAX_NS;
 }
 
-/**
- * The factor by which the host was busier during one run than during the other, going by the load generator's
- * scheduling delay. It is 1 if neither run is indicative only.
- */
-export function busyHostRatio(a: Pick<Samples, "startLag">, b: Pick<Samples, "startLag">): number {
-  const ratios = (["p50Ns", "p99Ns"] as const).map((field) => {
-    const lags = [a, b].map(({ startLag }) => Math.max(LAG_MAX_NS, startLag[field] ?? 0));
-    return Math.max(...lags) / Math.min(...lags);
+/** How much busier the host was during one run than during another, going by the load generator's scheduling delay. */
+export interface BusyHost {
+  /** At least 1. Delays that are too short to affect latencies count as equal. */
+  readonly ratio: number;
+  /** The percentile that gives the ratio, and its value in each run. */
+  readonly percentile: "p50" | "p99";
+  readonly lagsNs: readonly [number, number];
+}
+
+/** Compares the percentile that differs most, of those that both runs have. Null if they share none. */
+export function busyHost(a: Pick<Samples, "startLag">, b: Pick<Samples, "startLag">): BusyHost | null {
+  const compared = (["p99", "p50"] as const).flatMap((percentile): BusyHost[] => {
+    const [inA, inB] = [a.startLag[`${percentile}Ns`], b.startLag[`${percentile}Ns`]];
+    if (inA === null || inB === null) return [];
+    const ratio = Math.max(LAG_MAX_NS, inA, inB) / Math.max(LAG_MAX_NS, Math.min(inA, inB));
+    return [{ ratio, percentile, lagsNs: [inA, inB] }];
   });
-  return Math.max(...ratios);
+  return compared.sort((x, y) => y.ratio - x.ratio)[0] ?? null;
 }

@@ -56,22 +56,40 @@ export function comparedRows(pair: Pair): readonly ComparedRow[] {
   return intervals.flatMap((interval) => [...rows.values()].filter(({ where }) => where === interval));
 }
 
-/** The largest of the changes that exceed the noise, those for the worse first. Null if nothing was measured. */
-export function changesTable(rows: readonly ComparedRow[]): Html | null {
+type Change = Difference & Pick<Cell, "both">;
+
+/**
+ * The changes that exceed the noise, and then the large ones that cannot be told from it. Null if nothing was measured.
+ * `isTooBusy` is the result of `isTooBusyToCompare`.
+ */
+export function changesTable(rows: readonly ComparedRow[], isTooBusy: boolean): Html | null {
   if (rows.length === 0) return null;
-  const tested = rows
+  const all = rows
     .flatMap(({ cells }) => [...cells.values()])
-    .flatMap(({ both, difference }) => (difference?.noise == null ? [] : [{ both, ...difference }]));
-  const size = ({ ratio }: Difference): number => Math.min(Number.MAX_VALUE, Math.abs(Math.log(ratio)));
-  const changes = tested
-    .filter(({ kind }) => kind !== "")
-    .sort((x, y) => y.kind.localeCompare(x.kind) || size(y) - size(x));
+    .flatMap(({ both, difference }): Change[] => (difference === null ? [] : [{ both, ...difference }]));
+  const tested = all.filter(({ noise, kind }) => noise !== null || kind !== "").length;
+  const [changes, unproven] = [ranked(all, "kind"), ranked(all, "unproven")];
   const count = (kind: Difference["kind"]): number => changes.filter((one) => one.kind === kind).length;
-  const note = html`<p class="soft">The noise is estimated from how each difference varies over the course of the runs, and is at least 10 %. Two single runs cannot rule out a smaller change: <code>faultline compare</code> can.</p>`;
-  if (tested.length === 0)
-    return html`<p>The runs share no metric that was measured for long enough to estimate its noise.</p>`;
-  if (changes.length === 0)
-    return html`<p><b>None of ${tested.length} metrics differs by more than its noise.</b></p>${note}`;
+  const summary = (): string => {
+    const busy = "The runs are not comparable: the host was much busier during one of them.";
+    const counts = `B is worse in ${count("worse")} and better in ${count("better")} of ${tested} metrics.`;
+    if (isTooBusy) return changes.length === 0 ? busy : `${busy} Even so, ${counts}`;
+    if (tested === 0) return "The runs share no metric that was measured for long enough to estimate its noise.";
+    return changes.length === 0 ? `None of ${tested} metrics differs by more than its noise.` : counts;
+  };
+  const large = `${unproven.length === 1 ? "1 metric differs" : `${unproven.length} metrics differ`} by a factor of 2 or more, with a noise that is unknown or larger still.`;
+  return html`${changeList(summary(), changes)}${unproven.length === 0 ? null : changeList(large, unproven)}
+<p class="soft">The noise is estimated from how each difference varies over the course of the runs, and is at least 10 %. A jump of the error rate counts whatever its noise. Two single runs cannot rule out a smaller change: <code>faultline compare</code> can.</p>`;
+}
+
+/** The changes that have a direction in `field`: those for the worse first, and then by size. */
+function ranked(all: readonly Change[], field: "kind" | "unproven"): readonly Change[] {
+  const size = ({ ratio }: Difference): number => Math.min(Number.MAX_VALUE, Math.abs(Math.log(ratio)));
+  return all.filter((one) => one[field] !== "").sort((x, y) => y[field].localeCompare(x[field]) || size(y) - size(x));
+}
+
+function changeList(summary: string, changes: readonly Change[]): Html {
+  if (changes.length === 0) return html`<p><b>${summary}</b></p>`;
   const table = dataTable(
     [{ title: "metric", kind: "name" }, "A", "B", "change", "noise"],
     changes
@@ -83,8 +101,8 @@ export function changesTable(rows: readonly ComparedRow[]): Html | null {
         noiseText(one),
       ]),
   );
-  return html`<p><b>B is worse in ${count("worse")} and better in ${count("better")} of ${tested.length} metrics.</b>${changes.length > CHANGES_MAX ? ` The first ${CHANGES_MAX}:` : ""}</p>
-<div class="changes">${table}</div>${note}`;
+  return html`<p><b>${summary}</b>${changes.length > CHANGES_MAX ? ` The first ${CHANGES_MAX}:` : ""}</p>
+<div class="changes">${table}</div>`;
 }
 
 /** A row per interval and request type. Each cell shows the change and both values. */

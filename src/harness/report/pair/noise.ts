@@ -3,7 +3,7 @@
  * noise is estimated by the method of batch means: from how the ratio of B to A varies between consecutive parts of an
  * interval. Pairing the parts cancels what both runs have in common, such as a ramp or the warm-up of a JIT compiler.
  */
-import { busyHostRatio } from "../../metrics/indicative.ts";
+import { busyHost } from "../../metrics/indicative.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import { largest } from "../../metrics/server.ts";
 import { FLOORS } from "../../metrics/trends/trends.ts";
@@ -20,28 +20,59 @@ const NOISE_MIN = 1.1;
 const MEMORY_NOISE_MIN = 1.25;
 /** A wider margin says nothing, as when an election came a second earlier in one run. */
 const NOISE_MAX = 100;
+/** A difference of this factor is worth a look even if it cannot be told from noise. */
+const LARGE_FACTOR = 2;
+/**
+ * Failures come in bursts, which batch means take for noise. An error rate has therefore also changed if it differs by
+ * at least `factor` and by `share`, or by `shareAlone`, and the difference amounts to at least `requests`.
+ */
+const ERROR_JUMP = { factor: 10, share: 0.01, shareAlone: 0.3, requests: 10 } as const;
 
 export interface Difference {
   /** B's value divided by A's. */
   readonly ratio: number;
   /** The factor by which the runs may differ by chance. Null if there is no estimate, as for a single event. */
   readonly noise: number | null;
-  /** Empty unless the difference exceeds the noise. */
+  /** Empty unless the difference exceeds the noise, or is a jump of the error rate. */
   readonly kind: "worse" | "better" | "";
+  /** The direction of a large difference that has no `kind`, because its noise is unknown or larger still. */
+  readonly unproven: "worse" | "better" | "";
 }
 
 /** Compares one metric of run A with the same metric of run B. */
 export function differenceOf(pair: Pair, a: Metric, b: Metric): Difference {
   const name = splitMetricName(a.name) as MetricName;
-  const margin = Math.exp(logMarginOf(pair, name) ?? Number.POSITIVE_INFINITY);
-  const ratio = b.value / a.value;
-  if (margin > NOISE_MAX) return { ratio, noise: null, kind: "" };
-  // A host that is busy throughout one run leaves no trace in that run's variation.
-  const host = busyHostRatio(pair[0].samples, pair[1].samples);
-  const noise = name.measure === "memory" ? Math.max(MEMORY_NOISE_MIN, margin) : host * Math.max(NOISE_MIN, margin);
+  const [ratio, noise] = [b.value / a.value, noiseOf(pair, name)];
   const floored = Math.max(b.value, FLOORS[b.unit]) / Math.max(a.value, FLOORS[a.unit]);
-  if (floored <= noise && 1 / floored <= noise) return { ratio, noise, kind: "" };
-  return { ratio, noise, kind: floored > 1 === (a.better === "lower") ? "worse" : "better" };
+  const factor = Math.max(floored, 1 / floored);
+  const direction = floored > 1 === (a.better === "lower") ? "worse" : "better";
+  if (noise !== null && factor > noise) return { ratio, noise, kind: direction, unproven: "" };
+  if (name.measure === "errors" && isErrorJump(a, b, factor))
+    return { ratio, noise: null, kind: direction, unproven: "" };
+  return { ratio, noise, kind: "", unproven: factor >= LARGE_FACTOR ? direction : "" };
+}
+
+/** Whether the host was so much busier during one run that it could hide even a large difference. */
+export function isTooBusyToCompare(pair: Pair): boolean {
+  return hostFactor(pair) >= LARGE_FACTOR;
+}
+
+/** A host that is busy throughout one run leaves no trace in that run's variation. */
+function hostFactor([a, b]: Pair): number {
+  return busyHost(a.samples, b.samples)?.ratio ?? 1;
+}
+
+function noiseOf(pair: Pair, name: MetricName): number | null {
+  const margin = Math.exp(logMarginOf(pair, name) ?? Number.POSITIVE_INFINITY);
+  if (margin > NOISE_MAX) return null;
+  if (name.measure === "memory") return Math.max(MEMORY_NOISE_MIN, margin);
+  return hostFactor(pair) * Math.max(NOISE_MIN, margin);
+}
+
+function isErrorJump(a: Metric, b: Metric, factor: number): boolean {
+  const share = Math.abs(b.value - a.value);
+  if (share * (b.value > a.value ? b : a).samples < ERROR_JUMP.requests) return false;
+  return share >= (factor >= ERROR_JUMP.factor ? ERROR_JUMP.share : ERROR_JUMP.shareAlone);
 }
 
 /** How far the logarithm of the ratio may be off by chance. */

@@ -1,11 +1,12 @@
 /** Assembles the pair report, which compares two runs. */
-import { busyHostRatio } from "../../metrics/indicative.ts";
+import { busyHost } from "../../metrics/indicative.ts";
 import { formatDuration } from "../format.ts";
 import { reportPage } from "../frame.ts";
 import { type Html, html } from "../html.ts";
 import { indicativeBadge, statusBadge } from "../sections.ts";
 import { distributionCharts, timeCharts } from "./charts.ts";
 import { changesTable, comparedRows, metricsTable } from "./metrics.ts";
+import { isTooBusyToCompare } from "./noise.ts";
 import type { Pair, PairedRun } from "./runs.ts";
 import { PAIR_STYLE } from "./style.ts";
 import { checksTable, environmentTable, hostOf, thresholdsTable } from "./tables.ts";
@@ -21,7 +22,7 @@ export function pairPage(pair: Pair): string {
 ${differences(pair).map((text) => html`<p class="warning">${text}</p>`)}`,
     sections: [
       { id: "thresholds", title: "Thresholds", body: thresholdsTable(pair) },
-      { id: "changes", title: "Beyond the noise", body: changesTable(rows) },
+      { id: "changes", title: "Beyond the noise", body: changesTable(rows, isTooBusyToCompare(pair)) },
       { id: "metrics", title: "Metrics", body: metricsTable(rows) },
       { id: "charts", title: "Over time", body: timeCharts(pair) },
       { id: "distribution", title: "Latency distribution", body: distributionCharts(pair) },
@@ -44,14 +45,20 @@ function differences([a, b]: Pair): readonly string[] {
   const parts = [...new Set([...Object.keys(a.plan), ...Object.keys(b.plan)])].filter(
     (name) => !IGNORED_KEYS.has(name) && setting(a.plan, name) !== setting(b.plan, name),
   );
-  const busier = busyHostRatio(a.samples, b.samples);
-  const [lagA, lagB] = [a, b].map(({ samples }) => formatDuration(samples.startLag.p99Ns));
-  const busy = `The host was busier during one run (scheduling delay p99 ${lagA} and ${lagB}), so the noise is ${busier.toFixed(1)} times as wide.`;
   return [
     ...(hostOf(a) === hostOf(b) ? [] : ["The runs were made on different hosts, so their metrics are not comparable."]),
     ...(parts.length === 0 ? [] : [`The plans differ in: ${parts.join(", ")}.`]),
-    ...(busier >= 1.1 ? [busy] : []),
+    ...busyHostWarning([a, b]),
   ];
+}
+
+function busyHostWarning(pair: Pair): readonly string[] {
+  const busy = busyHost(pair[0].samples, pair[1].samples);
+  if (busy === null || busy.ratio < 1.1) return [];
+  const { ratio, percentile, lagsNs } = busy;
+  const cause = `The host was busier during run ${lagsNs[0] > lagsNs[1] ? "A" : "B"} (scheduling delay ${percentile} ${lagsNs.map(formatDuration).join(" and ")})`;
+  const effect = `the noise is ${ratio.toFixed(1)} times as wide`;
+  return [`${cause}, so ${effect}${isTooBusyToCompare(pair) ? " and the runs are not comparable" : ""}.`];
 }
 
 /** Plan keys that do not affect the metrics, and `target`, which is what is being compared. */

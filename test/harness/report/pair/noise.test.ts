@@ -2,8 +2,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../../src/base/prng.ts";
+import { busyHost } from "../../../../src/harness/metrics/indicative.ts";
 import type { Metric } from "../../../../src/harness/model/metric.ts";
-import { differenceOf } from "../../../../src/harness/report/pair/noise.ts";
+import { changesTable } from "../../../../src/harness/report/pair/metrics.ts";
+import { differenceOf, isTooBusyToCompare } from "../../../../src/harness/report/pair/noise.ts";
 import type { PairedRun } from "../../../../src/harness/report/pair/runs.ts";
 import { normal } from "../../metrics/trends/noise.ts";
 
@@ -16,14 +18,15 @@ interface Shape {
   /** The noise's deviation on the logarithmic scale, and its correlation between neighbouring buckets. */
   readonly deviation?: number;
   readonly correlation?: number;
-  readonly errors?: number;
+  /** The failures among the 100 puts of each bucket. */
+  readonly errors?: (i: number) => number;
   readonly lagNs?: number;
   readonly buckets?: number;
 }
 
 /** A run with one interval, and its value of each measure. */
 function simulated(rng: Prng, shape: Shape): { run: PairedRun; metric: (measure: string) => Metric } {
-  const { level = () => 1, deviation = 0.1, correlation = 0, errors = 0, lagNs = 1e6, buckets = BUCKETS } = shape;
+  const { level = () => 1, deviation = 0.1, correlation = 0, errors = () => 0, lagNs = 1e6, buckets = BUCKETS } = shape;
   let noise = normal(rng);
   const latencies = Array.from({ length: buckets }, (_, i) => {
     noise = correlation * noise + Math.sqrt(1 - correlation ** 2) * normal(rng);
@@ -32,7 +35,7 @@ function simulated(rng: Prng, shape: Shape): { run: PairedRun; metric: (measure:
   const timeline = latencies.map((ns, i) => ({
     startNs: i * BUCKET_NS,
     endNs: (i + 1) * BUCKET_NS,
-    classes: { put: { ok: 100 - errors, errors, p50Ns: ns, p99Ns: 3 * ns } },
+    classes: { put: { ok: 100 - errors(i), errors: errors(i), p50Ns: ns, p99Ns: 3 * ns } },
   }));
   const run = {
     samples: { startLag: { p50Ns: lagNs / 4, p99Ns: lagNs } },
@@ -41,10 +44,11 @@ function simulated(rng: Prng, shape: Shape): { run: PairedRun; metric: (measure:
     server: null,
   } as unknown as PairedRun;
   const median = latencies.toSorted((a, b) => a - b)[buckets >> 1] as number;
+  const failed = latencies.reduce((sum, _, i) => sum + errors(i), 0);
   const metric = (measure: string): Metric => {
-    const known = { name: `put.steady.${measure}`, samples: 1, better: "lower" } as const;
+    const known = { name: `put.steady.${measure}`, samples: 100 * buckets, better: "lower" } as const;
     return measure === "errors"
-      ? { ...known, value: errors / 100, unit: "share" }
+      ? { ...known, value: failed / known.samples, unit: "share" }
       : { ...known, value: median, unit: "ns" };
   };
   return { run, metric };
@@ -73,7 +77,7 @@ test("a change well beyond the noise is nearly always coloured, also on a ramp",
   const ramp = (i: number): number => 1 + i / 10;
   assert.ok((colours({}, { level: () => 1.3 }, "p50", 100)["worse"] ?? 0) >= 0.95);
   assert.ok((colours({ level: (i) => 1.3 * ramp(i) }, { level: ramp }, "p50", 100)["better"] ?? 0) >= 0.9);
-  assert.deepEqual(colours({}, { errors: 5 }, "errors"), { worse: 1, better: 0 });
+  assert.deepEqual(colours({}, { errors: () => 5 }, "errors"), { worse: 1, better: 0 });
 });
 
 test("a change is uncoloured if it is small, if the host was that much busier, or if there is no estimate", () => {
@@ -85,4 +89,39 @@ test("a change is uncoloured if it is small, if the host was that much busier, o
   assert.deepEqual(colours(exact, { ...doubled, buckets: 3 }), UNCOLOURED);
   for (const measure of ["max", "p99.9", "outage", "cpu"])
     assert.deepEqual(colours(exact, doubled, measure), UNCOLOURED);
+});
+
+/** The text of the summary of one measure. */
+function summaryOf(a: Shape, b: Shape, measure: string): string {
+  const rng = new Prng(1);
+  const [x, y] = [simulated(rng, a), simulated(rng, b)];
+  const [pair, both] = [[x.run, y.run] as const, [x.metric(measure), y.metric(measure)] as const];
+  const cells = new Map([[measure, { both, difference: differenceOf(pair, ...both) }]]);
+  const table = changesTable([{ what: "put", where: "steady", cells }], isTooBusyToCompare(pair));
+  return table?.markup.replace(/(<.*?>|\s)+/g, " ") ?? "";
+}
+
+test("failures in part of a run are worse, also on a busy host, unless they are few or much like the other run's", () => {
+  const outage = (buckets: number): Shape => ({ errors: (i) => (i < buckets ? 100 : 0) });
+  assert.match(summaryOf({}, outage(44), "errors"), /B is worse in 1 .* put.steady.errors 0 % 55 %/);
+  assert.match(summaryOf({ lagNs: 2e9 }, outage(2), "errors"), /not comparable.* B is worse in 1 /);
+  assert.deepEqual(colours(outage(60), outage(20), "errors"), { worse: 0, better: 1 });
+  assert.deepEqual(colours(outage(20), outage(30), "errors"), UNCOLOURED);
+  assert.deepEqual(colours({ buckets: 3 }, { buckets: 3, errors: () => 2 }, "errors"), UNCOLOURED);
+});
+
+test("a large difference without a usable noise estimate is listed", () => {
+  const listed = /1 metric differs by a factor of 2 or more.* put\.steady\./;
+  assert.match(summaryOf({}, { level: () => 9 }, "outage"), listed);
+  assert.match(summaryOf({}, { level: (i) => (i < 50 ? 1000 : 1) }, "p50"), listed);
+  assert.doesNotMatch(summaryOf({}, { level: () => 1.5 }, "outage"), listed);
+});
+
+test("a busy host is measured at a percentile that both runs have, and can make them not comparable", () => {
+  const lag = (p50Ns: number | null, p99Ns: number | null) => ({ startLag: { p50Ns, p99Ns } }) as PairedRun["samples"];
+  assert.deepEqual(busyHost(lag(30e6, 200e6), lag(3e6, 40e6)), { ratio: 10, percentile: "p50", lagsNs: [30e6, 3e6] });
+  assert.equal(busyHost(lag(30e6, 820e6), lag(30e6, null))?.ratio, 1);
+  assert.equal(busyHost(lag(30e6, 820e6), lag(null, null)), null);
+  assert.match(summaryOf({}, { lagNs: 20e6 }, "p50"), /^ The runs are not comparable: [^.]*\. The noise is/);
+  assert.match(summaryOf({}, { lagNs: 3e6 }, "p50"), /^ None of 1 /);
 });
