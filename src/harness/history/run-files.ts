@@ -58,8 +58,11 @@ export function writeVerdict(folder: string, verdict: Verdict): void {
   writeJson(folder, RUN_FILES.verdict, verdict);
 }
 
-// faultline wrote these files, so they are read without validation. Each reader throws a system error if the file is
-// missing, and a SyntaxError naming the file if it is not JSON.
+/** A damaged file of a run folder. The message is one line that names the file. */
+export class RunFileError extends SyntaxError {}
+
+// faultline wrote these files, so at most their outline is validated. Each reader throws a system error if the file is
+// missing, and a RunFileError if it is not JSON or lacks that outline.
 
 export function readPlan(folder: string): Plan {
   const plan = readJson<Plan>(folder, RUN_FILES.plan);
@@ -73,12 +76,45 @@ export function readEvents(folder: string): readonly RunEvent[] {
 }
 
 export function readSamples(folder: string): Samples {
-  return readJson<Samples>(folder, RUN_FILES.samples);
+  const samples = readJson<Samples>(folder, RUN_FILES.samples);
+  requireFields(samples, SAMPLES_FIELDS, join(folder, RUN_FILES.samples));
+  return samples;
 }
 
 /** Returns null for a run of release 2d1094b or earlier, which did not sample the server. */
 export function readServer(folder: string): ServerSamples | null {
-  return existsSync(join(folder, RUN_FILES.server)) ? readJson<ServerSamples>(folder, RUN_FILES.server) : null;
+  const path = join(folder, RUN_FILES.server);
+  if (!existsSync(path)) return null;
+  const server = readJson<ServerSamples>(folder, RUN_FILES.server);
+  requireFields(server, { members: "array" }, path);
+  for (const member of server.members) {
+    requireFields(member, { member: "string", process: "array", metrics: "array" }, path);
+    for (const sample of member.process)
+      requireFields(sample, { ...SPAN_FIELDS, cpuSeconds: "number", residentBytes: "number" }, path);
+    for (const sample of member.metrics) {
+      requireFields(sample, SPAN_FIELDS, path);
+      for (const durations of [sample.walFsync, sample.backendCommit])
+        if (durations !== undefined) requireFields(durations, { buckets: "object" }, path);
+    }
+  }
+  return server;
+}
+
+/** The server's samples for a report, which can do without them. */
+export interface OptionalServer {
+  /** Null for a run of an earlier release, and if the file is damaged. */
+  readonly server: ServerSamples | null;
+  /** A sentence on the damage, if there is any. */
+  readonly serverProblem?: string;
+}
+
+export function readOptionalServer(folder: string): OptionalServer {
+  try {
+    return { server: readServer(folder) };
+  } catch (error) {
+    if (!(error instanceof RunFileError)) throw error;
+    return { server: null, serverProblem: `The server's samples are left out: ${error.message}.` };
+  }
 }
 
 export function readVerdict(folder: string): Verdict {
@@ -98,6 +134,30 @@ function outcomeOfExitCode({ exitCode, headline, crashed = [] }: StoredVerdict):
   );
 }
 
+type Fields = Readonly<Record<string, "array" | "number" | "object" | "string">>;
+
+/** What the samples.json of every release has. */
+const SAMPLES_FIELDS: Fields = {
+  run: "string",
+  startedAt: "string",
+  durationNs: "number",
+  environment: "object",
+  capacity: "array",
+  windows: "array",
+  series: "array",
+  distributions: "array",
+  startLag: "object",
+};
+const SPAN_FIELDS: Fields = { startNs: "number", endNs: "number" };
+
+function requireFields(value: unknown, fields: Fields, path: string): void {
+  for (const [name, type] of Object.entries(fields)) {
+    const field = (value as Readonly<Record<string, unknown>> | null)?.[name] ?? undefined;
+    if ((Array.isArray(field) ? "array" : typeof field) !== type)
+      throw new RunFileError(`${path} is damaged: expected the ${type} "${name}"`);
+  }
+}
+
 function writeJson(folder: string, name: string, value: unknown): void {
   writeFileSync(join(folder, name), `${JSON.stringify(value, null, 1)}\n`);
 }
@@ -110,6 +170,6 @@ function parse<Value>(text: string, where: string): Value {
   try {
     return JSON.parse(text) as Value;
   } catch (error) {
-    throw new SyntaxError(`${where}: ${(error as Error).message}`);
+    throw new RunFileError(`${where}: ${(error as Error).message.replace(/\s+/g, " ")}`);
   }
 }

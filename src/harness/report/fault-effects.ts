@@ -33,11 +33,13 @@ function outageDuring({ fault, start, end }: FaultSpan, { overview, outage }: Sa
 
 function effect(fault: string, events: readonly RunEvent[], outage: Outage | null): Html {
   const own = events.filter((event) => "fault" in event && event.fault === fault);
-  // The outage that was polled during the run is up to 10 ms off, and would be a second value for the same quantity.
+  // The outage that was polled during the run is less exact, and would be a second value for the same quantity.
   const metrics = own
     .flatMap((event) => (event.kind === "fault-measured" ? event.figures : []))
     .map((one) =>
-      outage !== null && one.name === OUTAGE_METRIC ? { ...one, value: outage.endNs - outage.startNs } : one,
+      outage !== null && one.name === OUTAGE_METRIC
+        ? { ...one, name: "longest write outage", value: outage.endNs - outage.startNs }
+        : one,
     );
   return html`${own.map((event) => {
     if (event.kind === "fault-injected") return html`${event.description}`;

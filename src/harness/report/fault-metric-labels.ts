@@ -8,8 +8,10 @@ const LABELS: ReadonlyMap<string, string> = new Map([
   ["handovers", "leadership transfers"],
   ["handovers that failed", "failed leadership transfers"],
   ["held back", "blocked"],
-  ["longest without a write", "longest write outage"],
+  // This and the new leader are polled during the run, so they can differ from what the history shows.
+  ["longest without a write", "observed write outage"],
   ["lost", "unsynced data lost"],
+  ["new leader after", "new leader observed after"],
   ["room again after", "recovered after"],
   ["room taken", "space filled"],
   ["slowest handover", "slowest leadership transfer"],

@@ -78,10 +78,12 @@ export function formatMetric({ value, unit }: Pick<Metric, "value" | "unit">): s
   }
 }
 
-/** A ratio as a change: "+12 %", "-3.0 %", "3.40 times". A dash if either value was zero. */
+/** A ratio as a change: "+12 %", "-76 %", "3.40 times". A dash if either value was zero. */
 export function formatChange(ratio: number): string {
   if (!Number.isFinite(ratio) || ratio <= 0) return NO_VALUE;
-  if (ratio >= 2 || ratio <= 0.5) return `${significant(ratio)} times`;
+  if (ratio >= 2) return `${significant(ratio)} times`;
+  // "-100 %" would claim that nothing is left.
+  if (ratio < 0.01) return `-${Math.min(99.9, 100 * (1 - ratio)).toFixed(1)} %`;
   const percent = 100 * (ratio - 1);
   const size = Math.abs(percent).toFixed(Math.abs(percent) < 9.95 ? 1 : 0);
   return size === "0.0" ? "0 %" : `${percent < 0 ? "-" : "+"}${size} %`;

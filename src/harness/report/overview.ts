@@ -10,11 +10,17 @@ import type { Incident } from "./incidents/incidents.ts";
 import { indicativeText } from "./indicative-text.ts";
 import { classDot, type IntervalRow, intervalRows } from "./intervals.ts";
 import { indicativeBadge, statusBadge } from "./sections.ts";
+import { formatTarget } from "./target-text.ts";
 import { unresponsiveText } from "./unresponsive-text.ts";
 
 const READ_MODES = ["get-linearizable", "get-serializable"] as const;
 
-export function overview(samples: Samples, verdict: Verdict, incidents: readonly Incident[]): Html {
+export function overview(
+  samples: Samples,
+  verdict: Verdict,
+  incidents: readonly Incident[],
+  description: string,
+): Html {
   const indicative = indicativeText(samples);
   const warnings = [
     ...(verdict.silentPhases ?? []).map(unresponsiveText),
@@ -25,9 +31,10 @@ export function overview(samples: Samples, verdict: Verdict, incidents: readonly
   ];
   const scope = scopeOf(samples);
   return html`
-${statusBadge(verdict.outcome.status)} ${indicativeBadge(samples)}<span class="soft run-name">${samples.run} · ${samples.environment.target} · ${samples.startedAt}</span>
+${statusBadge(verdict.outcome.status)} ${indicativeBadge(samples)}<span class="soft run-name">${samples.run} · ${formatTarget(samples.environment.target)} · ${samples.startedAt}</span>
 <h1>${verdict.headline}</h1>
 ${reasons(verdict, incidents)}
+${description ? html`<p class="soft">${description}</p>` : null}
 ${warnings.map((text) => html`<p class="warning">${text}</p>`)}
 ${
   scope === null

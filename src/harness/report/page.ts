@@ -1,8 +1,8 @@
 /** Assembles the HTML report of one run. */
+import type { OptionalServer } from "../history/run-files.ts";
 import type { RunEvent } from "../model/events.ts";
 import type { Plan } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";
-import type { ServerSamples } from "../model/server.ts";
 import type { Verdict } from "../model/verdict.ts";
 import { checksSection } from "./checks-section.ts";
 import { distributionPlots } from "./distribution-plots.ts";
@@ -25,7 +25,7 @@ import { serverSection } from "./server/section.ts";
 import { timeAxis } from "./time-axis.ts";
 
 /** The contents of a run folder that the report displays. */
-export interface RunFiles {
+export interface RunFiles extends OptionalServer {
   readonly plan: Plan;
   readonly events: readonly RunEvent[];
   readonly samples: Samples;
@@ -33,8 +33,6 @@ export interface RunFiles {
   /** The evidence on leases that expired early. Null unless the lease check failed. */
   readonly leases: LeaseEvidence | null;
   readonly incidents: Incidents;
-  /** Null for a run of an earlier release. */
-  readonly server: ServerSamples | null;
   readonly profiles: readonly PhaseProfiles[];
 }
 
@@ -61,7 +59,7 @@ export function page(run: RunFiles): string {
   ];
   return reportPage({
     title: `${verdict.outcome.status}: ${samples.run}`,
-    header: overview(samples, verdict, incidents.all),
+    header: overview(samples, verdict, incidents.all, plan.description),
     sections,
     style: RUN_STYLE + (incidents.all.length === 0 ? "" : INCIDENT_STYLE),
   });

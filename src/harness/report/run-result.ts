@@ -1,4 +1,5 @@
 /** Adds the details of a single run that JUnit, Markdown and annotations show beyond the outcome in verdict.json. */
+
 import { findingLines } from "../checks/findings.ts";
 import { labelledBuildText } from "../model/build.ts";
 import { OPERATIONS } from "../model/operations.ts";
@@ -8,6 +9,7 @@ import { checkSubject, RUN_SUBJECT, type Verdict } from "../model/verdict.ts";
 import { formatDuration, formatRate, formatShare } from "./format.ts";
 import { intervalRows } from "./intervals.ts";
 import { plain, table } from "./markdown.ts";
+import { formatTarget } from "./target-text.ts";
 
 /** The run's outcome with each check's findings and duration, and the duration of the load. */
 export function detailedOutcome({ outcome, checks }: Verdict, { durationNs }: Samples): Outcome {
@@ -34,5 +36,5 @@ export function metricsMarkdown(samples: Samples): string {
   );
   const build = labelledBuildText(samples.environment);
   const metrics = table(["interval", "request", "ok/s", "p50", "p99", "error rate"], rows);
-  return `${plain(`${samples.environment.target}${build === null ? "" : `, build ${build}`}, run ${samples.run}`)}\n\n<details><summary>Metrics</summary>\n\n${metrics}\n\n</details>`;
+  return `${plain(`${formatTarget(samples.environment.target)}${build === null ? "" : `, build ${build}`}, run ${samples.run}`)}\n\n<details><summary>Metrics</summary>\n\n${metrics}\n\n</details>`;
 }

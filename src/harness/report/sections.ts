@@ -13,6 +13,7 @@ import { eventText } from "./event-text.ts";
 import { formatCount, formatDuration, formatMetric, formatShare, formatTimestamp } from "./format.ts";
 import { type Html, html } from "./html.ts";
 import { dataTable, factTable, folded } from "./table.ts";
+import { formatTarget } from "./target-text.ts";
 import { measuredText } from "./threshold-text.ts";
 
 /** A badge for a run on a noisy host; otherwise null. */
@@ -108,7 +109,7 @@ export function environment(plan: Plan, samples: Samples): Html {
   const { environment } = samples;
   const build = labelledBuildText(environment);
   const rows: readonly (readonly [string, string])[] = [
-    ["target", environment.target],
+    ["target", formatTarget(environment.target)],
     ...(build === null ? [] : [["build", build] as const]),
     ["proxy", environment.proxy],
     ["faultline", environment.faultlineVersion],

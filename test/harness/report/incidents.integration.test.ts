@@ -308,3 +308,10 @@ test("the section stays under 200 KB with many long, incompressible and hostile 
     assert.equal(/<script>alert|<b>bold/.test(page), false);
   }
 });
+
+test("anomalies that begin just after a fault healed name that fault", async () => {
+  const textAt = async (atNs: number): Promise<string> =>
+    textOf(await pageOf(withChecks(failedCheck("linearizable", [{ ...STALE_READ, atNs, byFault: { none: 11 } }]))));
+  assert.match(await textAt(8.05 * S), /By fault: outside faults 11 \(the first just after partition\)\./);
+  assert.match(await textAt(11.4 * S), /By fault: outside faults 11\./);
+});

@@ -50,7 +50,7 @@ test("the first screen has the outcome, the open loop's metrics and both read mo
     headerOf(PAGE),
     new RegExp(
       [
-        "^PASS .* All checks passed: watch",
+        "^PASS .* All checks passed: watch a test machine",
         "Throughput 371/s 3,712 succeeded p99 latency 9.00 ms p50 1.92 ms",
         "Error rate 7.20 % 128 failed, 160 unknown Longest outage 1.21 s no write from 4.999 s",
         "reads linearizable serializable throughput 160/s 80/s p50 .* max staleness – 1.77 s closed-loop max – 600/s",
@@ -179,7 +179,7 @@ test("thresholds come first, then checks, charts, fault effects and intervals", 
     `${places}`,
   );
   assert.match(textOf(sectionOf(page, "faults")), /partition 16\.000 s 5\.00 s/);
-  assert.match(page, /blocked <b>1\.25 MB<\/b> · new leader after <b>1\.40 s<\/b>/);
+  assert.match(page, /blocked <b>1\.25 MB<\/b> · new leader observed after <b>1\.40 s<\/b>/);
 });
 
 test("metrics from a noisy host are marked indicative only, and stale serializable reads are not a failure", async () => {

@@ -23,6 +23,8 @@ const SHARE_MIN = 0.01;
 const LISTED_MAX = 40;
 const SIMILAR_MAX = 19;
 const BREAKDOWN_MAX = 8;
+/** Requests that a fault held up return within about this time of its end. */
+const JUST_AFTER_NS = 3e9;
 
 interface Run {
   readonly plan: Plan;
@@ -63,7 +65,7 @@ function article(run: Run, folder: string, incident: Incident, details: Incident
   const commands = commandsFor(incident, { plan: run.plan, command: run.samples.command, folder }, operations);
   return html`<article class="incident" id="${id}">${heading(incident)}
 ${isInFigure ? null : html`<p>${findingText(finding, proof.steps.length === 0, 2000)}</p>`}
-${breakdown(finding)}
+${breakdown(finding, run.events)}
 ${proof.steps.length === 0 ? null : counterexampleFigure(proof, around)}
 ${surroundings === null ? null : surroundingsPlot(`${id}-surroundings`, proof, surroundings, around, share)}
 ${similarList(similar)}
@@ -82,17 +84,33 @@ function heading({ number, title, check, finding, atNs }: Incident): Html {
 }
 
 /** How often the anomaly occurred, and where: "313 in all, of which this is the first. By member: n1 313." */
-function breakdown({ count = 1, byMember, byFault }: Finding): Html | null {
+function breakdown({ count = 1, byMember, byFault, atNs }: Finding, events: readonly RunEvent[]): Html | null {
   if (count <= 1) return null;
-  const part = (name: string, counts: Readonly<Record<string, number>> = {}, none = "none"): Html | null => {
+  const part = (
+    name: string,
+    counts: Readonly<Record<string, number>> = {},
+    none = (total: string) => `none ${total}`,
+  ): Html | null => {
     const all = Object.entries(counts).sort((a, b) => b[1] - a[1]);
     if (all.length === 0) return null;
     const parts = all
       .slice(0, BREAKDOWN_MAX)
-      .map(([key, value]) => `${key === "none" ? none : clip(key, 60)} ${formatCount(value)}`);
+      .map(([key, value]) => (key === "none" ? none(formatCount(value)) : `${clip(key, 60)} ${formatCount(value)}`));
     return html` <span class="soft">By ${name}:</span> ${parts.join(", ")}${all.length > BREAKDOWN_MAX ? ", …" : ""}.`;
   };
-  return html`<p class="breakdown">This is the first of <b>${formatCount(count)}</b>.${part("member", byMember)}${part("fault", byFault, "outside faults")}</p>`;
+  const healed = atNs === null ? null : faultJustBefore(atNs, events);
+  const outside = (total: string): string =>
+    `outside faults ${total}${healed === null ? "" : ` (the first just after ${clip(healed, 60)})`}`;
+  return html`<p class="breakdown">This is the first of <b>${formatCount(count)}</b>.${part("member", byMember)}${part("fault", byFault, outside)}</p>`;
+}
+
+/** The fault that healed last, if that was just before `atNs` and no other fault is active. */
+function faultJustBefore(atNs: number, events: readonly RunEvent[]): string | null {
+  const before = events.filter((event) => event.atNs <= atNs);
+  const heals = before.filter((event) => event.kind === "fault-healed");
+  const isActive = before.filter(({ kind }) => kind === "fault-injected").length > heals.length;
+  const last = heals.at(-1);
+  return isActive || last === undefined || atNs - last.atNs > JUST_AFTER_NS ? null : last.fault;
 }
 
 function similarList(similar: readonly Finding[]): Html | null {

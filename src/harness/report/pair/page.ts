@@ -4,6 +4,7 @@ import { formatDuration } from "../format.ts";
 import { reportPage } from "../frame.ts";
 import { type Html, html } from "../html.ts";
 import { indicativeBadge, statusBadge } from "../sections.ts";
+import { formatTarget } from "../target-text.ts";
 import { distributionCharts, timeCharts } from "./charts.ts";
 import { changesTable, comparedRows, metricsTable } from "./metrics.ts";
 import { isTooBusyToCompare } from "./noise.ts";
@@ -34,7 +35,7 @@ ${differences(pair).map((text) => html`<p class="warning">${text}</p>`)}`,
 }
 
 function runCard({ letter, verdict, samples }: PairedRun): Html {
-  return html`<article class="run-${letter.toLowerCase()}"><h2>${letter}: ${samples.environment.target}</h2>
+  return html`<article class="run-${letter.toLowerCase()}"><h2>${letter}: ${formatTarget(samples.environment.target)}</h2>
 <p>${statusBadge(verdict.outcome.status)} ${indicativeBadge(samples)}${verdict.headline}</p><p class="soft">${samples.run}</p></article>
 `;
 }
@@ -49,6 +50,7 @@ function differences([a, b]: Pair): readonly string[] {
     ...(hostOf(a) === hostOf(b) ? [] : ["The runs were made on different hosts, so their metrics are not comparable."]),
     ...(parts.length === 0 ? [] : [`The plans differ in: ${parts.join(", ")}.`]),
     ...busyHostWarning([a, b]),
+    ...[a, b].flatMap(({ serverProblem }) => serverProblem ?? []),
   ];
 }
 

@@ -1,15 +1,21 @@
 /** Reads the two run folders of a pair report. */
-import { readEvents, readPlan, readSamples, readServer, readVerdict } from "../../history/run-files.ts";
+import {
+  type OptionalServer,
+  readEvents,
+  readOptionalServer,
+  readPlan,
+  readSamples,
+  readVerdict,
+} from "../../history/run-files.ts";
 import { type Interval, measuredIntervals } from "../../metrics/intervals.ts";
 import type { RunEvent } from "../../model/events.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Samples, Timeline } from "../../model/samples.ts";
-import type { ServerSamples } from "../../model/server.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { releasedTimeline } from "../request-plots.ts";
 
 /** One of the two runs being compared. */
-export interface PairedRun {
+export interface PairedRun extends OptionalServer {
   /** The run's label in every table and chart. */
   readonly letter: "A" | "B";
   readonly plan: Plan;
@@ -17,8 +23,6 @@ export interface PairedRun {
   readonly samples: Samples;
   readonly timeline: Timeline;
   readonly intervals: readonly Interval[];
-  /** Null for a run of an earlier release. */
-  readonly server: ServerSamples | null;
   readonly verdict: Verdict;
 }
 
@@ -38,7 +42,7 @@ export function readPaired(letter: PairedRun["letter"], folder: string): PairedR
     samples,
     timeline: samples.timeline ?? releasedTimeline({ plan, events, samples, verdict }),
     intervals: measuredIntervals(plan.phases, events, samples.durationNs),
-    server: readServer(folder),
+    ...readOptionalServer(folder),
     verdict,
   };
 }

@@ -6,6 +6,7 @@ import { formatDuration } from "../format.ts";
 import { type Html, html } from "../html.ts";
 import { badge, thresholdBadge } from "../sections.ts";
 import { dataTable, type Row } from "../table.ts";
+import { formatTarget } from "../target-text.ts";
 import { measuredText } from "../threshold-text.ts";
 import type { Pair, PairedRun } from "./runs.ts";
 
@@ -54,7 +55,7 @@ export function checksTable(pair: Pair): Html {
 /** Versions, host and command of both runs. Equal values are dimmed. */
 export function environmentTable(pair: Pair): Html {
   const rows: readonly (readonly [string, (run: PairedRun) => string])[] = [
-    ["target", ({ samples }) => samples.environment.target],
+    ["target", ({ samples }) => formatTarget(samples.environment.target)],
     ["build", ({ samples }) => labelledBuildText(samples.environment) ?? "not recorded"],
     ["faultline", ({ samples }) => samples.environment.faultlineVersion],
     ["started", ({ samples }) => samples.startedAt],

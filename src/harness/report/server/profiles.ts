@@ -3,7 +3,7 @@ import { type MemberProfile, profilePath, readProfiles, type UnreadableProfile }
 import type { Frame } from "../../history/profiles/profile.ts";
 import { profileFolders, topFunctions } from "../../metrics/profiles.ts";
 import type { Phase } from "../../model/plan.ts";
-import type { ServerSamples } from "../../model/server.ts";
+import type { MemberSamples } from "../../model/server.ts";
 import { hrefOf } from "../document.ts";
 import { clip, formatCount, formatDuration } from "../format.ts";
 import { type Html, html } from "../html.ts";
@@ -21,9 +21,9 @@ export interface PhaseProfiles {
 export function readPhaseProfiles(
   folder: string,
   phases: readonly Phase[],
-  server: ServerSamples | null,
+  server: { readonly members: readonly Pick<MemberSamples, "member">[] },
 ): readonly PhaseProfiles[] {
-  const members = server?.members.map(({ member }) => member) ?? [];
+  const members = server.members.map(({ member }) => member);
   return [...profileFolders(phases)]
     .map(([phase, name]) => ({ phase, profiles: readProfiles(folder, name, members) }))
     .filter(({ profiles }) => profiles.length > 0);

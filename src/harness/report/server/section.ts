@@ -17,6 +17,8 @@ interface Run {
   readonly plan: Pick<Plan, "phases">;
   readonly events: readonly RunEvent[];
   readonly samples: Pick<Samples, "durationNs">;
+  /** Why the samples of the server could not be read. */
+  readonly serverProblem?: string;
 }
 
 const COLUMNS = [
@@ -33,6 +35,7 @@ const COLUMNS = [
 
 /** Null for a run of an earlier release, which has no samples of the server. */
 export function serverSection(run: Run, server: ServerSamples | null, axis: Axis): Html | null {
+  if (run.serverProblem !== undefined) return html`<p class="warning">${run.serverProblem}</p>`;
   if (server === null) return null;
   const silent = server.members.filter(({ metrics }) => metrics.length === 0).map(({ member }) => member);
   const warning = html`<p class="warning">No etcd metrics could be read from <code>/metrics</code> on the client port of ${silent.join(", ")}.</p>

@@ -1,0 +1,25 @@
+/** Short texts of the reports and the terminal that readers could misread. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { eventText } from "../../../src/harness/report/event-text.ts";
+import { formatChange } from "../../../src/harness/report/format.ts";
+
+test("a fault's polled values are labelled as observed", () => {
+  const figures = ["new leader after", "longest without a write"].map(
+    (name) => ({ name, value: 1e9, unit: "ns" }) as const,
+  );
+  assert.equal(
+    eventText({ atNs: 0, kind: "fault-measured", fault: "kill", figures }),
+    "fault kill: new leader observed after 1.00 s, observed write outage 1.00 s",
+  );
+});
+
+test("every decrease is a percentage, and never rounds to all of it", () => {
+  assert.deepEqual([0.51, 0.45, 0.004, 4e-6, 3.4].map(formatChange), [
+    "-49 %",
+    "-55 %",
+    "-99.6 %",
+    "-99.9 %",
+    "3.40 times",
+  ]);
+});
