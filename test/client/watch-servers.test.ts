@@ -10,6 +10,8 @@ import { GrpcServer, type ServerStream } from "../../src/grpc/server.ts";
 import { GrpcError, StatusCode } from "../../src/grpc/status.ts";
 import {
   AuthenticateResponse,
+  LeaseGrantResponse,
+  LeaseRevokeResponse,
   PutResponse,
   RangeResponse,
   ResponseHeader,
@@ -18,7 +20,7 @@ import {
   WatchResponse,
 } from "../../src/proto/gen/etcdserverpb.ts";
 import { KeyValue } from "../../src/proto/gen/mvccpb.ts";
-import { Auth, KV, Watch } from "../../src/proto/gen/rpc.ts";
+import { Auth, KV, Lease, Watch } from "../../src/proto/gen/rpc.ts";
 import { LogicalNetwork, LogicalTime, track } from "./logical-network.ts";
 
 type Stream = ServerStream<WatchRequest, WatchResponse>;
@@ -188,4 +190,35 @@ test("a mirror overlaps its last revision, lists again after a restore, and repo
   store.network.reset();
   await store.until(() => mirror.signal.aborted, "the mirror ends");
   assert.equal(mirror.signal.reason.message, "etcdserver: permission denied");
+});
+
+test("a mirror of a quiet key notices a restore to below its last progress notification", async () => {
+  const store = new Store();
+  const etcd = store.connect();
+  await store.run(etcd.put("k", "backup"));
+  const mirror = await store.run(etcd.mirror("k"));
+  await store.until(() => store.watches.size > 0, "the watch");
+  for (const value of ["1", "2", "3", "4"]) await store.run(etcd.put("other", value));
+  for (const { stream, id } of store.watches)
+    stream.send(WatchResponse.create({ header: ResponseHeader.create({ revision: 6 }), watchId: id }));
+  await store.run(etcd.get("k"));
+  store.log = [store.log[0]!, KeyValue.create({ ...store.log[0]!, value: Buffer.from("new"), modRevision: 3 })];
+  store.network.reset();
+  await store.until(() => mirror.get("k") === "new", "the mirror has the value that was put after the restore");
+});
+
+test("closing a session repeats a revocation that a rate limit refused", async () => {
+  const store = new Store();
+  let revocations = 0;
+  store.server.unary(Lease.LeaseGrant, ({ ttl }) => LeaseGrantResponse.create({ id: 7n, ttl }));
+  store.server.streaming(Lease.LeaseKeepAlive, (stream) =>
+    stream.receive({ message() {}, ended() {}, cancelled() {} }),
+  );
+  store.server.unary(Lease.LeaseRevoke, () => {
+    if (++revocations <= 8) throw new GrpcError(StatusCode.RESOURCE_EXHAUSTED, "etcdserver: too many requests");
+    return LeaseRevokeResponse.create({});
+  });
+  const session = await store.run(store.connect().session({ ttl: 60 }));
+  await store.run(session.close());
+  assert.equal(revocations, 9);
 });

@@ -104,6 +104,10 @@ export class Replica {
           watching.cancel();
         },
         events: (events) => this.#apply(events),
+        // The watch resumes after this revision, so a restore to an earlier one must be noticed too.
+        progress: (revision) => {
+          this.#revision = Math.max(this.#revision, revision);
+        },
         closed: (error) => {
           if (error !== null && error.compactRevision !== 0) relist();
           else reject(error ?? clientClosed());

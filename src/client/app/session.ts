@@ -15,6 +15,10 @@ import { Held, Leadership, Lock } from "./lock.ts";
 import { asText, readFailure, type Scope } from "./scope.ts";
 import { formatRecord } from "./services.ts";
 
+/** How often, and after what pause, a revocation that the server refused as too many requests is repeated. */
+const REVOKE_RETRIES = 20;
+const REVOKE_PAUSE_MS = 250;
+
 export interface SessionOptions extends RequestOptions {
   /** The lease's TTL in seconds. The server may grant a longer one. Default: 60, as in etcd's Go client. */
   readonly ttl?: number | undefined;
@@ -102,8 +106,8 @@ export class Session {
   }
 
   /**
-   * Runs `work` while holding the lock `name`, and resolves with its result. If the lock is lost before `work` has
-   * returned, rejects with the reason of the lock's signal. Locks are fair, and not reentrant.
+   * Runs `work` while holding the lock `name`, and resolves with its result. If the lock's signal has aborted when
+   * `work` returns, rejects with its reason. Locks are fair between sessions, and not reentrant.
    */
   async lock<Result>(
     name: Bytes,
@@ -186,12 +190,20 @@ export class Session {
   }
 
   async #close(): Promise<void> {
-    const { client, resources } = this.#scope.root;
+    const { client, clock, resources } = this.#scope.root;
     this.#claims.close();
     this.#end(new LeaseLost("closed", "the session is closed"));
     // Keep the client open until the revocation has ended.
     resources.add(this);
-    await client.lease.revoke(this.lease).catch(() => {});
+    // A rate limit refuses at once, and the lease would then hold its locks for the whole TTL.
+    const isRefused = (error: unknown): boolean =>
+      error instanceof GrpcError && error.message.endsWith("too many requests");
+    for (
+      let left = REVOKE_RETRIES;
+      (await client.lease.revoke(this.lease).then(() => false, isRefused)) && left > 0;
+      left--
+    )
+      await new Promise<void>((resolve) => clock.after(REVOKE_PAUSE_MS, resolve));
     resources.delete(this);
   }
 

@@ -101,7 +101,10 @@ class Attempt<Value> implements Transaction<Value> {
     return kv === null ? null : this.#scope.decode(kv.value);
   }
 
-  put(given: Bytes, content: Bytes, { lease = 0n }: { readonly lease?: bigint | undefined } = {}): void {
+  put(given: Bytes, content: Bytes, options: { readonly lease?: bigint | undefined } = {}): void {
+    if ("ttl" in options)
+      throw new TypeError("tx.put: a transaction cannot grant a lease; pass `lease` instead of `ttl`");
+    const { lease = 0n } = options;
     const key = this.#key(given, "tx.put");
     const value = asBytes(toBytes(content, "tx.put", "value"));
     this.#writes.set(idOf(key), { value, op: op.put({ key, value, lease }) });
