@@ -1,8 +1,8 @@
 /**
  * Benchmark of the load generator's CPU time per request beside etcd's own `benchmark` tool (`npm run
  * bench:generator`). Both keep 100 requests in flight on 10 connections to the same single member, in alternating
- * rounds. faultline's time includes recording every request, and writing and compressing the history. Needs Linux, and
- * Go to build the tool once.
+ * rounds after a warm-up. faultline's time includes recording every request, and writing and compressing the history.
+ * Needs Linux, and Go to build the tool once.
  *
  * `--smoke` verifies in seconds that everything runs, and builds nothing. `--etcd 3.7.3` makes that release of Go etcd
  * the server instead of etcd-ts. `--workers N` sets `clients.workers`. `--only put,get-linearizable`, `--rounds N` and
@@ -18,7 +18,7 @@ import { PutRequest } from "../../src/proto/gen/etcdserverpb.ts";
 import { KV } from "../../src/proto/gen/rpc.ts";
 import { removeOnExit } from "../support/resources.ts";
 import { findTool, measureTool, TOOL_KEY, TOOL_VERSION } from "./generator/etcd-tool.ts";
-import { measureGenerator } from "./generator/faultline.ts";
+import { MeasuredGenerator } from "./generator/faultline.ts";
 import { type Cost, REQUESTS, type Request, VALUE_BYTES } from "./generator/shape.ts";
 import { call } from "./store/load.ts";
 import { type Measurement, measurementsJson, measurementsTable } from "./store/measurements.ts";
@@ -68,10 +68,11 @@ async function writeToolKey(member: BenchMember): Promise<void> {
   await call(connection, KV.Put, put).finally(() => connection.close());
 }
 
-async function measure(request: Request, port: number, tool: string | null, folder: string): Promise<Measurement[]> {
+async function measure(request: Request, generator: MeasuredGenerator, port: number, tool: string | null): Promise<Measurement[]> {
   const [ours, theirs]: [Cost[], Cost[]] = [[], []];
+  await generator.measure(request, total);
   for (let round = 1; round <= rounds; round++) {
-    ours.push(await measureGenerator({ port, request, total, workers, folder }));
+    ours.push(await generator.measure(request, total));
     if (tool !== null) theirs.push(await measureTool(tool, port, request, total));
     const micros = [ours, theirs].flatMap((costs) => costs.at(-1)?.cpuMicros.toFixed(1) ?? []);
     log(`${request}, round ${round}: ${micros.join(" µs against ")} µs`);
@@ -100,8 +101,10 @@ async function main(): Promise<void> {
   const cluster = await BenchCluster.start({ program: await findServer(flags.etcd), members: 1 });
   const member = await cluster.leader();
   await writeToolKey(member);
+  const generator = await MeasuredGenerator.open({ port: member.port, workers, phaseMs: flags.smoke ? 20 : 500, folder });
   const measurements: Measurement[] = [];
-  for (const request of requests) measurements.push(...(await measure(request, member.port, tool, folder)));
+  for (const request of requests) measurements.push(...(await measure(request, generator, member.port, tool)));
+  await generator.close();
   await cluster.stop();
   const server = flags.etcd === undefined ? "etcd-ts" : `etcd ${flags.etcd}`;
   if (flags.json) {

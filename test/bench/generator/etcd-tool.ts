@@ -36,15 +36,25 @@ export async function findTool(mayBuild: boolean, log: (text: string) => void): 
   return binary;
 }
 
-/** Sends `total` requests. No other child process may exit meanwhile. Rejects if a request fails. */
+/**
+ * Sends `total` requests. The cost of starting and connecting is measured separately and subtracted. No other child
+ * process may exit meanwhile. Rejects if a request fails.
+ */
 export async function measureTool(binary: string, port: number, request: Request, total: number): Promise<Cost> {
+  const startup = await runTool(binary, port, request, 1);
+  const { cpuMicros, perSecond } = await runTool(binary, port, request, total);
+  return { cpuMicros: (cpuMicros - startup.cpuMicros) / total, perSecond };
+}
+
+/** Like `measureTool`, with the CPU time of the whole process. */
+async function runTool(binary: string, port: number, request: Request, total: number): Promise<Cost> {
   const shape = [`--endpoints=127.0.0.1:${port}`, `--conns=${CONNECTIONS}`, `--clients=${CLIENTS}`, `--total=${total}`];
   const options = { environment: process.env, signal: new AbortController().signal, timeoutMs: TIMEOUT_MS };
   const before = childrenCpuMicros();
   const report = (await runCommand([binary, ...ARGUMENTS[request], ...shape], options)) ?? "";
   const perSecond = /Requests\/sec:\s*([\d.]+)/.exec(report)?.[1];
   if (perSecond === undefined || report.includes("Error distribution")) throw new Error(`${binary}: ${report}`);
-  return { cpuMicros: (childrenCpuMicros() - before) / total, perSecond: Number(perSecond) };
+  return { cpuMicros: childrenCpuMicros() - before, perSecond: Number(perSecond) };
 }
 
 /** The user and system CPU time of this process's children that have exited. */

@@ -4,7 +4,7 @@ import type { OperationClass } from "../../../src/harness/model/operations.ts";
 export const CONNECTIONS = 10;
 /** The number of requests in flight. */
 export const CLIENTS = 100;
-export const KEYS = 1000;
+export const KEYS = 64;
 export const KEY_BYTES = 32;
 export const VALUE_BYTES = 256;
 /** The limit on one round of one generator. */
