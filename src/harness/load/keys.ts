@@ -44,9 +44,10 @@ export class Keys {
 
   /** The index of a key of this run, or -1 for any other key. */
   indexOf(bytes: Uint8Array): number {
-    const start = this.prefixBytes.length;
+    const prefix = this.prefixBytes;
+    const start = prefix.length;
     if (bytes.length !== start + this.#digits) return -1;
-    for (let at = 0; at < start; at++) if (bytes[at] !== this.prefixBytes[at]) return -1;
+    for (let at = 0; at < start; at++) if (bytes[at] !== prefix[at]) return -1;
     const index = decimal(bytes, start, bytes.length);
     return index < this.count ? index : -1;
   }
