@@ -68,7 +68,12 @@ async function writeToolKey(member: BenchMember): Promise<void> {
   await call(connection, KV.Put, put).finally(() => connection.close());
 }
 
-async function measure(request: Request, generator: MeasuredGenerator, port: number, tool: string | null): Promise<Measurement[]> {
+async function measure(
+  request: Request,
+  generator: MeasuredGenerator,
+  port: number,
+  tool: string | null,
+): Promise<Measurement[]> {
   const [ours, theirs]: [Cost[], Cost[]] = [[], []];
   await generator.measure(request, total);
   for (let round = 1; round <= rounds; round++) {
@@ -101,7 +106,12 @@ async function main(): Promise<void> {
   const cluster = await BenchCluster.start({ program: await findServer(flags.etcd), members: 1 });
   const member = await cluster.leader();
   await writeToolKey(member);
-  const generator = await MeasuredGenerator.open({ port: member.port, workers, phaseMs: flags.smoke ? 20 : 500, folder });
+  const generator = await MeasuredGenerator.open({
+    port: member.port,
+    workers,
+    phaseMs: flags.smoke ? 20 : 500,
+    folder,
+  });
   const measurements: Measurement[] = [];
   for (const request of requests) measurements.push(...(await measure(request, generator, member.port, tool)));
   await generator.close();
