@@ -102,11 +102,13 @@ class Session {
 
   static async begin(context: Context, ttl: number): Promise<Session> {
     const client = context.client();
+    // Listen before the grant, so that a signal during it still leads to the revocation.
+    const signalled = context.world.whenInterrupted();
     const granted = await client.lease.grant({ ttl });
     const interrupted = new Promise<void>((resolve, reject) => {
       const lost = (): void => reject(new CommandError(ExitCode.ERROR, "session expired"));
       client.lease.keepAlive(granted.id, { lost }, granted.ttl);
-      void context.world.whenInterrupted().then(resolve);
+      void signalled.then(resolve);
     });
     return new Session(client, granted.id, interrupted);
   }
