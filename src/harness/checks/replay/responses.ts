@@ -33,7 +33,7 @@ export function checkResponses(replay: Replay): void {
     if (!operations.isOk(row)) continue;
     const check = operations.isSerializable(row) ? "serializable" : "linearizable";
     const isFinal = operations.phase.get(row) === final;
-    counts[isFinal ? "final" : check]++;
+    counts[isFinal && check === "linearizable" ? "final" : check]++;
     if (operations.isConditional(row)) counts.conditional++;
     if (duplicates.size > 0 && duplicates.has(row)) continue;
     const key = evidence.keyOf(operations.key.get(row));
