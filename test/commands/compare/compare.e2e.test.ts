@@ -18,11 +18,11 @@ for (const [name, cause] of [
   ["skip-sync", /^FAIL {2}mutant:skip-sync acknowledges puts before they are synced: /],
   [
     "read-locally",
-    /^FAIL {2}safety run of mutant:read-locally: Consistency violation \(linearizable\).*client \d+ read /s,
+    /^FAIL {2}safety run of mutant:read-locally: Consistency violation \(linearizable\).*stale read: client \d+'s get /s,
   ],
   [
     "answer-early",
-    /^FAIL {2}safety run of mutant:answer-early: Consistency violation \(linearizable\).*client \d+ read /s,
+    /^FAIL {2}safety run of mutant:answer-early: Consistency violation \(linearizable\).*stale read: client \d+'s get /s,
   ],
 ] as const)
   test(`mutant:${name} fails its safety checks, so no pair is measured`, async (t) => {

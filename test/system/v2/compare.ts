@@ -90,7 +90,10 @@ export class Comparison {
     const path = `/v2/keys/${this.#prng.pick(NAMES.slice(0, 2))}`;
     const { status } = await this.send({ method: "PUT", path, body: "ttl=0&prevExist=true" });
     if (status === 404) await this.send({ method: "PUT", path, body: "ttl=0" });
-    await this.send({ method: "GET", path: `${path}?wait=true&waitIndex=${this.#index + 1}` });
+    const wait = { method: "GET", path: `${path}?wait=true&waitIndex=${this.#index + 1}` };
+    // X-Etcd-Index depends on whether the wait arrived before the expiry, so only a second wait is compared.
+    await this.#both((client) => client.send(wait));
+    await this.send(wait);
   }
 
   /** Writes to every key that is waited on, so that no comparison depends on how long the test waits for an event. */
