@@ -27,11 +27,11 @@ faults:
   - { corrupt: { member: follower, file: snapshot, damage: truncate }, phase: steady, at: 1s, duration: 1s }
 `;
 
-async function run(t: TestContext, plan: string, target: string) {
+async function run(t: TestContext, plan: string, target: string, seed = "1") {
   const workspace = new Workspace(plan);
   t.after(() => workspace.remove());
   const junit = join(workspace.folder, "junit.xml");
-  const { code, stdout, stderr } = await workspace.run("--target", target, "--seed", "1", "--junit", junit, "--github")
+  const { code, stdout, stderr } = await workspace.run("--target", target, "--seed", seed, "--junit", junit, "--github")
     .ended;
   const folder = workspace.runs()[0] as string;
   const page = readFileSync(join(folder, "report.html"), "utf8");
@@ -56,7 +56,8 @@ test("a store that lets 95 % of puts time out meets no latency threshold", async
 });
 
 test("a member that refuses to start on a truncated database is not a failure", async (t) => {
-  const { code, stdout, folder } = await run(t, CORRUPTION, "ts");
+  // This seed keeps a third of the file. A cut near its end may remove only free pages, depending on the timing.
+  const { code, stdout, folder } = await run(t, CORRUPTION, "ts", "2");
   assert.equal(code, 0, stdout);
   const refusals = readEvents(folder).flatMap((event) => (event.kind === "member-refused" ? [event.reason] : []));
   assert.equal(refusals.length, 1);
