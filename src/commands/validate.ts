@@ -12,6 +12,7 @@ import { readPlanText } from "../harness/plan/text.ts";
 import { accessOf } from "../harness/run/access.ts";
 import { refuseTargets } from "../harness/run/extra-targets.ts";
 import { findPlan, loadPlanFile, readInputFile } from "../harness/run/plan-file.ts";
+import { refuseOutsideProfile } from "../harness/run/requirements.ts";
 import { comparedMetrics, readLimits, withDefaultLimits } from "../harness/series/compare/limits.ts";
 import { comparedPhase } from "../harness/series/compare/load.ts";
 import { loadSuite } from "../harness/series/suite/load.ts";
@@ -85,6 +86,7 @@ async function validatePlan(file: string, text: string, options: Options): Promi
     trust,
     text,
   });
+  refuseOutsideProfile(plan, registry);
   // Validation sends no requests, so remote endpoints do not need the user's `--yes` here.
   if (isExternal(plan.target)) accessOf({ plan, registry }, { yes: true });
   else refuseTargets(plan, registry, plan.target);

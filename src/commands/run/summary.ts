@@ -1,9 +1,11 @@
 /** Formats a run's verdict and its table of metrics for the terminal. */
+
 import { findingLines } from "../../harness/checks/findings.ts";
 import { labelledBuildText } from "../../harness/model/build.ts";
 import { OPERATIONS, type OperationClass } from "../../harness/model/operations.ts";
 import { evidenceOf } from "../../harness/model/outcome.ts";
 import type { ClassSummary, Samples } from "../../harness/model/samples.ts";
+import { traitNotes, traitsOf } from "../../harness/model/store-traits.ts";
 import type { Verdict } from "../../harness/model/verdict.ts";
 import {
   formatCount,
@@ -25,7 +27,8 @@ import { leaseLines } from "./lease-text.ts";
  * Returns the verdict line, a warning for each phase that got few responses, a line for each piece of evidence, up to
  * `findingsMax` findings of each check, and what the checks could not cover.
  */
-export function verdictLines({ outcome, headline, checks, silentPhases = [] }: Verdict, findingsMax = 3): string[] {
+export function verdictLines(verdict: Verdict, findingsMax = 3): string[] {
+  const { outcome, headline, checks, silentPhases = [] } = verdict;
   const warnings = silentPhases.map((phase) => paint(`  ${unresponsiveText(phase)}`, "yellow"));
   const findings = checks.flatMap(({ check, findings: own }) =>
     own
@@ -41,6 +44,7 @@ export function verdictLines({ outcome, headline, checks, silentPhases = [] }: V
     ...warnings,
     ...evidenceLines(evidenceOf(outcome)),
     ...findings,
+    ...traitNotes(traitsOf(verdict)).map((note) => `  ${note}`),
     ...[...unchecked].map((note) => `  Note: ${note}`),
     ...(idle.length > 0 ? [`  Not exercised: ${idle.join("; ")}.`] : []),
   ];

@@ -1,7 +1,9 @@
 /** Checks that all members hold the same data, by comparing their HashKV results. */
+
 import { Operations } from "../history/operations.ts";
 import { exemptMembers } from "../model/exempt.ts";
 import { compactionOf, hashesDiverge } from "../model/hashes.ts";
+import { traitsOf } from "../model/store-traits.ts";
 import { lacksWrites } from "../plan/checks.ts";
 import { count, Findings, NO_QUORUM } from "./findings.ts";
 import type { CheckKind } from "./kind.ts";
@@ -17,7 +19,10 @@ export const HASHES: CheckKind = {
   description:
     "All members have the same HashKV at the same revision, after the faults and whenever a fault compares them.",
   whenEmpty: "No write was acknowledged",
-  whyNotApplicable: lacksWrites,
+  whyNotApplicable: (plan) =>
+    traitsOf(plan.target).profile === "kubernetes"
+      ? "requires HashKV, which the profile kubernetes lacks"
+      : lacksWrites(plan),
   needsEvents: true,
   async observe(members) {
     const revisions = Object.values(await members.revisions()).filter((revision) => revision !== null);

@@ -1,5 +1,7 @@
 /** The check that writes and linearizable reads match the reference model, in an order that respects real time. */
+
 import { hasAnyOperation } from "../plan/checks.ts";
+import { ownIdentities } from "./deviations.ts";
 import { count } from "./findings.ts";
 import { identityAnomalies } from "./identity.ts";
 import type { ModelCheckKind } from "./kind.ts";
@@ -12,7 +14,7 @@ export const LINEARIZABLE: ModelCheckKind = {
   whyNotApplicable: () => null,
   isIdle: (plan) => !hasAnyOperation(plan, ({ serializable }) => !serializable),
   needsFinalReads: true,
-  check({ identities = [], events }, options) {
+  check({ header, identities = [], events }, options) {
     const analysis = options.analysis();
     const { evidence, clues } = analysis.replay;
     const operations = count(analysis.uses("linearizable"), "operation");
@@ -23,7 +25,7 @@ export const LINEARIZABLE: ModelCheckKind = {
       scope: `${operations} on ${count(evidence.store.keys.length, "key")} (${unknown})${finals}`,
       success: "linearizable",
       features: ["comparisons", "multi-key transactions", "range deletes", "prev_kv", "keys on leases"],
-      findings: identityAnomalies(identities, events),
+      findings: identityAnomalies(ownIdentities(header, identities), events),
     });
   },
 };

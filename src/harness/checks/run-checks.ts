@@ -1,10 +1,13 @@
 /** Runs the checks over a run's history and combines their results into a verdict. */
+
 import { Operations } from "../history/operations.ts";
 import { WatchEvents } from "../history/watch-events.ts";
 import type { RunEvent } from "../model/events.ts";
 import type { WindowSummary } from "../model/samples.ts";
+import { declares } from "../model/store-traits.ts";
 import type { Verdict, VerdictKind } from "../model/verdict.ts";
 import { CHECK_KINDS } from "./catalogue.ts";
+import { withinTraits } from "./deviations.ts";
 import { resultOf } from "./findings.ts";
 import type { CheckKind, RunHistory, RunRecords } from "./kind.ts";
 import { checkLiveness, type LivenessOptions } from "./liveness/liveness.ts";
@@ -58,7 +61,11 @@ export function runChecks(all: RunRecords | RunHistory, options: RunChecksOption
   let analysed: Analysis | null = null;
   const analysis = (): Analysis => {
     const budget = budgetOf(options, operations.length);
-    analysed ??= new Analysis(records, { checks: names, budget, hasUnrecordedCompactions });
+    analysed ??= new Analysis(withinTraits(records), {
+      checks: names,
+      budget,
+      hasUnrecordedCompactions: hasUnrecordedCompactions || declares(records.header, "own-compaction"),
+    });
     return analysed;
   };
   const checks = names
@@ -73,6 +80,7 @@ export function runChecks(all: RunRecords | RunHistory, options: RunChecksOption
   const crashes = records.events.flatMap((event) => (event.kind === "member-exited" && event.crashed ? [event] : []));
   return combine({
     run: records.header.run,
+    traits: records.header.traits,
     planned: options.unplanned ? [] : options.checks,
     checks,
     silentPhases: unresponsivePhases(operations, records.events),

@@ -67,7 +67,7 @@ export function reasonText(reason: string): string {
 
 /** For example: "k12 = 9 (mod revision 812, version 3)" or "no k12". */
 export function stateText(key: string, state: KeyState | null): string {
-  if (state === null || state.version === 0) return `no ${key}`;
+  if (state === null || (state.version === 0 && state.createRevision === 0)) return `no ${key}`;
   const fields = Object.entries({ "mod revision": state.modRevision, version: state.version });
   const known = fields.filter(([, value]) => value !== UNKNOWN).map((field) => field.join(" "));
   const value = state.value === UNKNOWN ? "" : ` = ${short(String(state.value), VALUE_MAX_CHARACTERS)}`;

@@ -1,4 +1,5 @@
 /** Combines the results of a run's checks with its crashes, signals and liveness into its verdict and outcome. */
+
 import type { StopSignal } from "../model/events.ts";
 import {
   decideOutcome,
@@ -9,6 +10,7 @@ import {
   withEvidence,
 } from "../model/outcome.ts";
 import type { CheckName } from "../model/plan.ts";
+import { type HasTraits, traitsField, traitsOf } from "../model/store-traits.ts";
 import {
   type CheckResult,
   checkSubject,
@@ -19,7 +21,7 @@ import {
   type VerdictKind,
 } from "../model/verdict.ts";
 
-export interface VerdictInput {
+export interface VerdictInput extends HasTraits {
   readonly run: string;
   /** The checks that the plan requires. One without a result is inconclusive. */
   readonly planned: readonly CheckName[];
@@ -63,6 +65,7 @@ export function combine(input: VerdictInput): Verdict {
   );
   return {
     run: input.run,
+    ...traitsField(traitsOf(input)),
     verdict,
     ...decided(outcome, checks),
     interrupted,

@@ -1,15 +1,18 @@
 /** A cluster that is already running, reached through `--target endpoints=...`. */
+
 import { assert } from "../../base/assert.ts";
 import type { Prng } from "../../base/prng.ts";
 import { EtcdClient } from "../../client/client.ts";
 import type { Credentials } from "../../client/credentials.ts";
 import { Login } from "../../client/login.ts";
+import { compare, op } from "../../client/txn.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import { nodeStreams } from "../../env/node/streams.ts";
 import { type TlsOptions, tlsStreams } from "../../env/node/streams-tls.ts";
 import { pollUntil } from "../../env/poll.ts";
 import type { StreamNetwork } from "../../env/streams.ts";
 import type { Member, StatusResponse } from "../../proto/gen/etcdserverpb.ts";
+import { declares, type HasTraits, traitsOf } from "../model/store-traits.ts";
 import type { Cluster, ClusterMember } from "./cluster.ts";
 import type { Logins } from "./credentials.ts";
 import { ProbedCluster } from "./probed-cluster.ts";
@@ -19,9 +22,11 @@ import { TargetError } from "./targets/target.ts";
 const STATUS_REQUESTS = 4;
 const STATUS_TIMEOUT_MS = 5000;
 const REMOVE_TIMEOUT_MS = 10_000;
+/** The keys per list, and the concurrent deletes, when keys are removed one by one. */
+const REMOVE_PAGE_KEYS = 100;
 const encoder = new TextEncoder();
 
-export interface EndpointsOptions {
+export interface EndpointsOptions extends HasTraits {
   /** The client URLs of the members of one cluster. */
   readonly endpoints: readonly string[];
   /** The CA bundle and the client certificate, for https endpoints. */
@@ -37,7 +42,7 @@ export interface EndpointsOptions {
 
 /**
  * Connects to a running cluster. Rejects with `TargetError` if an endpoint does not respond, or unless each endpoint is
- * a different voting member of the same cluster.
+ * a different voting member of the same cluster. Endpoints that report no member ID of their own count as different.
  */
 export async function connectEndpoints(options: EndpointsOptions): Promise<ExternalCluster> {
   const { endpoints, prng } = options;
@@ -50,11 +55,13 @@ export async function connectEndpoints(options: EndpointsOptions): Promise<Exter
     const seen: StatusResponse[] = [];
     for (let i = 0; i < STATUS_REQUESTS; i++) seen.push(await fetchStatus(endpoint, network, prng, login));
     const [first] = seen as [StatusResponse];
-    if (seen.some((each) => each.header?.memberId !== first.header?.memberId))
+    const hasOwnId = Boolean(first.header?.memberId) && !declares(options, "backend-member-ids");
+    if (hasOwnId && seen.some((each) => each.header?.memberId !== first.header?.memberId))
       throw new TargetError(`${endpoint} leads to several members: list the members, not their load balancer`);
     if (first.isLearner) throw new TargetError(`${endpoint} is a learner, which does not serve clients`);
     const same = statuses.findIndex((each) => each.header?.memberId === first.header?.memberId);
-    if (same >= 0) throw new TargetError(`${endpoint} and ${endpoints[same]} are the same member: name it once`);
+    if (hasOwnId && same >= 0)
+      throw new TargetError(`${endpoint} and ${endpoints[same]} are the same member: name it once`);
     if (statuses[0] !== undefined && statuses[0].header?.clusterId !== first.header?.clusterId)
       throw new TargetError(`${endpoint} and ${endpoints[0]} belong to different clusters`);
     statuses.push(first);
@@ -70,7 +77,8 @@ export async function connectEndpoints(options: EndpointsOptions): Promise<Exter
     user: login,
   });
   try {
-    const { members } = await client.cluster.memberList();
+    const canList = traitsOf(options).profile === "etcd" && !declares(options, "backend-member-ids");
+    const { members } = canList ? await client.cluster.memberList() : { members: [] };
     const names = namesOf(statuses, members);
     const version = [...new Set(statuses.map((status) => status.version))].join(", ");
     return new ExternalCluster({ ...options, login, network, client, names, version });
@@ -110,6 +118,24 @@ async function fetchStatus(
 function namesOf(statuses: readonly StatusResponse[], members: readonly Member[]): readonly string[] {
   const names = statuses.map(({ header }) => members.find(({ id }) => id === header?.memberId)?.name ?? "");
   return names.includes("") || new Set(names).size < names.length ? statuses.map((_, i) => `n${i + 1}`) : names;
+}
+
+/** Deletes a range as kube-apiserver would, by a compare-and-swap for each key. Yields the number for each page. */
+async function* deleteOneByOne({ kv }: EtcdClient, from: Uint8Array, rangeEnd: Uint8Array): AsyncGenerator<number> {
+  for (let start = from; ; ) {
+    const { kvs, more } = await kv.range({ key: start, rangeEnd, limit: REMOVE_PAGE_KEYS });
+    const deletes = kvs.map(({ key, modRevision }) =>
+      kv.txn({
+        compare: [compare(key, { modRevision })],
+        success: [op.deleteRange({ key })],
+        failure: [op.range({ key })],
+      }),
+    );
+    yield (await Promise.all(deletes)).filter(({ succeeded }) => succeeded).length;
+    const last = kvs.at(-1);
+    if (!more || last === undefined) return;
+    start = Uint8Array.of(...last.key, 0);
+  }
 }
 
 interface Connected extends EndpointsOptions {
@@ -189,7 +215,9 @@ export class ExternalCluster extends ProbedCluster implements Cluster {
     let removed = 0;
     const removeAll = async (): Promise<boolean> => {
       try {
-        removed += (await client.kv.deleteRange({ key, rangeEnd })).deleted;
+        if (traitsOf(this.#options).profile === "etcd")
+          removed += (await client.kv.deleteRange({ key, rangeEnd })).deleted;
+        else for await (const deleted of deleteOneByOne(client, key, rangeEnd)) removed += deleted;
         this.#removed = (await client.kv.range({ key, rangeEnd, countOnly: true })).count === 0;
       } catch (error) {
         reason = (error as Error).message;
@@ -203,6 +231,7 @@ export class ExternalCluster extends ProbedCluster implements Cluster {
 
   #warnKeysRemain(reason: string): void {
     const { keyPrefix, log } = this.#options;
-    log(`keys with the prefix ${keyPrefix} remain (${reason}); remove them: etcdctl del --prefix ${keyPrefix}`);
+    const advice = traitsOf(this.#options).profile === "etcd" ? `; remove them: etcdctl del --prefix ${keyPrefix}` : "";
+    log(`keys with the prefix ${keyPrefix} remain (${reason})${advice}`);
   }
 }

@@ -1,11 +1,14 @@
 /** Status, health and metrics queries to a single member. */
+
 import type { Prng } from "../../base/prng.ts";
 import { EtcdClient } from "../../client/client.ts";
 import type { Login } from "../../client/login.ts";
+import { compare, op } from "../../client/txn.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import { nodeStreams } from "../../env/node/streams.ts";
 import { type TlsOptions, tlsStreams } from "../../env/node/streams-tls.ts";
-import type { HashKVResponse } from "../../proto/gen/etcdserverpb.ts";
+import type { HashKVResponse, TxnRequest } from "../../proto/gen/etcdserverpb.ts";
+import type { Profile } from "../model/store-traits.ts";
 import { MemberHttp } from "./member-http.ts";
 import { parseScrape, SCRAPE_PATH, type Scrape } from "./scrape.ts";
 
@@ -16,6 +19,16 @@ const UNAUTHENTICATED_TIMEOUT_MS = 5000;
 /** etcd's error for an unauthenticated request while authentication is enabled. */
 const USER_EMPTY_ERROR = "etcdserver: user name is empty";
 const PROBE_READ = { key: new TextEncoder().encode("faultline/probe"), serializable: false };
+
+/**
+ * A compare-and-swap as kube-apiserver sends it, whose comparison always fails, since no key has the mod revision 1. It
+ * is replicated in full to a quorum, but writes nothing.
+ */
+export function noOpTxn(bytes: number): Partial<TxnRequest> {
+  const { key } = PROBE_READ;
+  const put = op.put({ key, value: new Uint8Array(bytes) });
+  return { compare: [compare(key, { modRevision: 1 })], success: [put], failure: [op.range({ key })] };
+}
 
 export interface MemberStatus {
   readonly memberId: bigint;
@@ -71,7 +84,8 @@ export class MemberProbe {
         memberId: header.memberId,
         leaderId: leader,
         term: raftTerm,
-        revision: header.revision,
+        // kine leaves the revision out of Status. An etcd starts at revision 1.
+        revision: header.revision || (await this.#readRevision()),
         applied,
         version,
       };
@@ -88,9 +102,13 @@ export class MemberProbe {
     );
   }
 
-  /** Whether the member commits a write in time. Deletes a key that does not exist, so the revision does not change. */
-  async servesWrites(timeoutMs: number): Promise<boolean> {
-    return await this.#client.kv.deleteRange({ key: PROBE_READ.key }, { timeoutMs }).then(
+  /** Whether the member commits a write in time. The write has no effect, so the revision does not change. */
+  async servesWrites(timeoutMs: number, profile: Profile = "etcd"): Promise<boolean> {
+    const { kv } = this.#client;
+    // Unlike a transaction with a put, a delete is accepted by a store that is over its quota.
+    const write =
+      profile === "etcd" ? kv.deleteRange({ key: PROBE_READ.key }, { timeoutMs }) : kv.txn(noOpTxn(0), { timeoutMs });
+    return await write.then(
       () => true,
       () => false,
     );
@@ -144,6 +162,11 @@ export class MemberProbe {
   close(): void {
     this.#client.close();
     this.http.close();
+  }
+
+  async #readRevision(): Promise<number> {
+    const { header } = await this.#client.kv.range(PROBE_READ, { timeoutMs: STATUS_TIMEOUT_MS });
+    return header?.revision ?? 0;
   }
 
   #connect(login: Login | undefined): EtcdClient {

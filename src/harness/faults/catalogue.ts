@@ -1,4 +1,6 @@
 /** The built-in kinds of fault. Their order determines which faults a seed selects. */
+import { CAPABILITIES } from "../model/capabilities.ts";
+import { traitsOf } from "../model/store-traits.ts";
 import type { FaultKind } from "./fault.ts";
 import { BRIDGE } from "./kinds/bridge.ts";
 import { CHANGE_USERS } from "./kinds/change-users.ts";
@@ -25,6 +27,18 @@ import { SHRINK } from "./kinds/shrink.ts";
 import { STOP } from "./kinds/stop.ts";
 import { UPGRADE } from "./kinds/upgrade.ts";
 
+/** Marks a fault that sends requests which kube-apiserver does not send. */
+function needsEtcdApi(kind: FaultKind): FaultKind {
+  return {
+    ...kind,
+    refuse(settings, builds) {
+      const { profile } = traitsOf(builds.initial);
+      if (profile !== "etcd") return `needs ${CAPABILITIES["etcd-api"]}, and the target has the profile ${profile}`;
+      return kind.refuse?.(settings, builds) ?? null;
+    },
+  };
+}
+
 const KINDS: readonly FaultKind[] = [
   PARTITION,
   BRIDGE,
@@ -35,19 +49,12 @@ const KINDS: readonly FaultKind[] = [
   POWER_LOSS,
   STOP,
   ROLLING_RESTART,
-  FALL_BEHIND,
+  needsEtcdApi(FALL_BEHIND),
   LATENCY,
   DISK,
   CORRUPT,
-  COMPACT,
-  DEFRAGMENT,
-  SAVE_SNAPSHOTS,
-  QUOTA,
-  CHANGE_USERS,
-  MOVE_LEADER,
-  REPLACE_MEMBER,
-  SHRINK,
-  GROW,
+  ...[COMPACT, DEFRAGMENT, SAVE_SNAPSHOTS, QUOTA, CHANGE_USERS, MOVE_LEADER].map(needsEtcdApi),
+  ...[REPLACE_MEMBER, SHRINK, GROW].map(needsEtcdApi),
   UPGRADE,
 ];
 

@@ -2,6 +2,7 @@
  * Validates the parsed JSON lines of a history. Hand-written rather than schema-driven, because it runs on millions of
  * records.
  */
+
 import type {
   CompactionRecord,
   Condition,
@@ -25,6 +26,14 @@ import type {
 } from "../model/history.ts";
 import { LOCK_ACTIONS } from "../model/history.ts";
 import { GET_FORMS, PUT_FORMS } from "../model/operations.ts";
+import {
+  DEFAULT_TRAITS,
+  DEVIATIONS,
+  PROFILES,
+  type Profile,
+  type StoreTraits,
+  traitsField,
+} from "../model/store-traits.ts";
 import { readCallRecord } from "./call-records.ts";
 import {
   boolean,
@@ -69,7 +78,17 @@ export function readHeader(input: unknown): HistoryHeader {
   const run = text(fields, "run", "");
   if (typeof exclusive !== "boolean") throw invalidField(fields, "exclusive", "true or false");
   const header = { type: "history", version: 1, run, members, initialRevision, watchers, watchEventsLost } as const;
-  return exclusive ? header : { ...header, exclusive };
+  return { ...header, ...(exclusive ? {} : { exclusive }), ...traitsField(readTraits(fields["traits"] ?? {})) };
+}
+
+/** An unknown name is an error: ignoring it would turn a declared deviation into a violation. */
+function readTraits(input: unknown): StoreTraits {
+  const { profile = DEFAULT_TRAITS.profile, deviations = [] } = object(input, "traits");
+  if (!PROFILES.includes(profile as Profile))
+    throw new RecordError(`traits.profile: expected ${PROFILES.join(" or ")}, not ${show(profile)}`);
+  if (!Array.isArray(deviations) || !deviations.every((name) => DEVIATIONS.includes(name)))
+    throw new RecordError(`traits.deviations: expected a list of these names: ${DEVIATIONS.join(", ")}`);
+  return { profile: profile as Profile, deviations };
 }
 
 /** Validates one record. The line number `line` is the default id of an operation. */

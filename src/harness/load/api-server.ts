@@ -13,7 +13,9 @@ import {
 import { KV, Lease } from "../../proto/gen/rpc.ts";
 import type { Recorder } from "../history/recorder.ts";
 import type { ListRecord } from "../model/history.ts";
+import type { Profile } from "../model/store-traits.ts";
 import { compact } from "./compact.ts";
+import { type Claim, CompactKey } from "./compact-key.ts";
 import type { Keys } from "./keys.ts";
 import { type KvWorkload, UPDATE } from "./kv.ts";
 import { leaseName } from "./leases.ts";
@@ -33,8 +35,8 @@ const POLL_MS = 20;
 const decoder = new TextDecoder();
 
 /**
- * The settings of the `kubernetes` workload. The run's last key serves as Kubernetes' `compact_rev_key`, and the
- * operation mix does not touch it.
+ * The settings of the `kubernetes` workload. The operation mix does not touch the run's last key, which stands in for
+ * Kubernetes' `compact_rev_key` unless the store has the profile `kubernetes`.
  */
 export interface KubernetesPlan {
   /** The number of API servers, assigned to the members round-robin. */
@@ -48,6 +50,8 @@ export interface KubernetesPlan {
 
 export interface ApiServerOptions {
   readonly plan: KubernetesPlan;
+  /** Default: etcd. */
+  readonly profile?: Profile | undefined;
   /** The index of this API server. Only the first one grants leases. */
   readonly index: number;
   readonly member: string;
@@ -69,11 +73,13 @@ export interface ApiServerOptions {
 /**
  * A Kubernetes API server as etcd sees it, except for single-object writes, which come from the operation mix. It lists
  * in pages at one revision, lists as a stream, counts, requests watch progress up to a list's revision, and reads
- * compacted and future revisions. API servers compete for each compaction with a transaction on the last key.
+ * compacted and future revisions. API servers compete for each compaction with a transaction on one key.
  */
 export class ApiServer {
   readonly #options: ApiServerOptions;
   readonly #link: Link;
+  /** Null if the last key stands in for it. */
+  readonly #compactKey: CompactKey | null;
   /** Set once the member has responded that it does not implement RangeStream. */
   #lacksRangeStream = false;
   /** The revision at the previous compaction round, which is the target of the next compaction. */
@@ -86,6 +92,7 @@ export class ApiServer {
   constructor(options: ApiServerOptions) {
     this.#options = options;
     this.#link = new Link(options.link);
+    this.#compactKey = options.profile === "kubernetes" ? new CompactKey(options) : null;
   }
 
   /** Runs until `ended` aborts, and resolves when its last request has finished. */
@@ -247,8 +254,18 @@ export class ApiServer {
    * the revision of its previous round.
    */
   async #compact(connection: Connection): Promise<void> {
+    const revision = this.#nextCompaction;
+    const claim = await (this.#compactKey?.claim(connection, revision) ?? this.#claimLastKey(connection));
+    if (claim === null) return;
+    this.#nextCompaction = claim.revision;
+    if (!claim.won || revision <= this.#compacted) return;
+    if (await compact(connection, this.#options.member, revision, this.#options)) this.#compacted = revision;
+  }
+
+  /** Like `CompactKey.claim`, on a key that lists and watches cover. */
+  async #claimLastKey(connection: Connection): Promise<Claim | null> {
     const { keys, client, nowNs, recorder, kv, deadlineMs } = this.#options;
-    if (recorder.full) return;
+    if (recorder.full) return null;
     const key = keys.count - 1;
     const startNs = nowNs();
     const id = recorder.begin(this.#phase, client, UPDATE, key, startNs, startNs);
@@ -260,13 +277,10 @@ export class ApiServer {
     });
     if (result instanceof GrpcError) {
       recorder.fail(id, nowNs(), outcomeOf(result), reasonOf(result));
-      return;
+      return null;
     }
     kv.record(UPDATE, key, id, nowNs(), result);
-    const revision = this.#nextCompaction;
-    this.#nextCompaction = result.header?.revision ?? 0;
-    if (!result.succeeded || revision <= this.#compacted) return;
-    if (await compact(connection, this.#options.member, revision, this.#options)) this.#compacted = revision;
+    return { won: result.succeeded, revision: result.header?.revision ?? 0 };
   }
 
   /**

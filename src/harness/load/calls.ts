@@ -103,8 +103,9 @@ export class Calls {
    * Starts an operation. `intendedNs` is its scheduled start, or null for now. `ended` may be called before this
    * returns.
    */
-  begin(phase: number, client: number, kind: number, key: number, intendedNs: number | null, lane: number): void {
+  begin(phase: number, client: number, wanted: number, key: number, intendedNs: number | null, lane: number): void {
     const { recorder, links, workload, nowNs } = this.#options;
+    const kind = workload.kindFor(wanted, key);
     const startNs = nowNs();
     if (lane === NO_LANE) this.#outsideLanes++;
     const id = recorder.begin(phase, client, kind, key, intendedNs ?? startNs, startNs);

@@ -17,6 +17,7 @@ import type { RecordCustom } from "../model/history.ts";
 import { FINAL_PHASE } from "../model/history.ts";
 import type { Phase, Plan } from "../model/plan.ts";
 import type { Starvation } from "../model/samples.ts";
+import type { Profile } from "../model/store-traits.ts";
 import { settingsOf } from "../plan/workloads.ts";
 import { type Calls, NO_LANE, type Tally } from "./calls.ts";
 import { type CatchUpOptions, waitForWatchers } from "./catch-up.ts";
@@ -25,7 +26,7 @@ import { finalReadSource } from "./final-reads.ts";
 import { Keys } from "./keys.ts";
 import type { WorkloadKind } from "./kind.ts";
 import { LoadError, type LoadMember } from "./kind.ts";
-import { KvWorkload, PUT_KIND } from "./kv.ts";
+import { KvWorkload, PUT_KIND, UPDATE } from "./kv.ts";
 import { runLanes } from "./loops.ts";
 import { Mix, type MixClient } from "./mix.ts";
 import { reasonOf } from "./outcomes.ts";
@@ -53,6 +54,8 @@ export interface LoadOptions {
   readonly spares?: readonly LoadMember[];
   /** The plan, including each workload's settings under the workload's name. */
   readonly plan: Pick<Plan, "keys" | "clients" | "phases"> & Readonly<Record<string, unknown>>;
+  /** The API that the store offers. The plan must fit it. Default: etcd. */
+  readonly profile?: Profile;
   /** The kinds of workload that the plan may name. */
   readonly workloads: readonly WorkloadKind[];
   /** The users that the clients log in as, round-robin, and root. Absent if authentication is off. */
@@ -147,7 +150,7 @@ export class LoadDriver {
   }
 
   private constructor(options: LoadOptions) {
-    const { members, spares = [], plan, prng, logins } = options;
+    const { members, spares = [], plan, prng, logins, profile } = options;
     const { deadlineMs, watchersPerMember, workers = 1 } = plan.clients;
     const isSecure = members.some(({ scheme }) => scheme === "https");
     assert(workers === 1 || !isSecure || options.tls !== undefined, "workers get the settings for TLS");
@@ -173,11 +176,20 @@ export class LoadDriver {
     const values = new Values(plan.keys.valueBytes);
     this.#workload = new KvWorkload(this.#keys, values, this.recorder, {
       perRange: plan.keys.perRange,
+      profile,
       prng: this.#otherPrng.fork(),
     });
     const common = {
       ...options,
-      plan: { keys: plan.keys, phases: plan.phases, deadlineMs, ordinaryKeys: this.#ordinaryKeys, clients, phaseSeeds },
+      plan: {
+        keys: plan.keys,
+        phases: plan.phases,
+        deadlineMs,
+        ordinaryKeys: this.#ordinaryKeys,
+        clients,
+        phaseSeeds,
+        profile,
+      },
       workload: this.#workload,
       recorder: this.recorder,
       nowNs: this.#nowNs,
@@ -342,11 +354,13 @@ export class LoadDriver {
 
   /** Puts the first key of each of these watchers, through its own member, and waits for the outcomes. */
   async #fence(watchers: readonly number[]): Promise<void> {
-    const { members, plan } = this.#options;
+    const { members, plan, profile } = this.#options;
+    // A compare-and-swap may fail, but it then learns the key's revision for the next fence.
+    const kind = profile === "kubernetes" ? UPDATE : PUT_KIND;
     const clientOfKey = new Map(watchers.map((i) => [(this.#watchers[i] as Watcher).firstKey, i % members.length]));
     for (const [key, client] of clientOfKey)
       if (key < this.#ordinaryKeys && this.#calls.hasCapacity)
-        this.#calls.begin(plan.phases.length, client, PUT_KIND, key, null, NO_LANE);
+        this.#calls.begin(plan.phases.length, client, kind, key, null, NO_LANE);
     while (this.#calls.inFlight > 0) {
       await this.#pause();
       this.#calls.expire();
@@ -417,7 +431,7 @@ export class LoadDriver {
   }
 
   async #connect(timeoutMs: number): Promise<void> {
-    const { members, plan, clock, network } = this.#options;
+    const { members, plan, clock, network, profile } = this.#options;
     // Workers time their own connections, from the moment at which they have loaded.
     const unreached = (await this.#pool?.opened()) ?? [];
     const until = clock.monotonicMs() + timeoutMs;
@@ -443,7 +457,8 @@ export class LoadDriver {
           // `prev_kv`.
           range: this.#randomWatchedKeys() ?? (Math.floor(watcher / members.length) % 2 === 0 ? "all" : "half"),
           start: plan.clients.watchFrom ?? "next",
-          prevKv: watcher % 2 === 1,
+          prevKv: watcher % 2 === 1 || profile === "kubernetes",
+          profile,
           progressEveryMs: plan.clients.progressEveryMs ?? null,
           rewatchEveryMs: plan.clients.watchAgainEveryMs ?? null,
         }),

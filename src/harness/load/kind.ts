@@ -1,4 +1,5 @@
 /** The interface that every kind of workload implements, built in or from a plugin. */
+
 import type { Prng } from "../../base/prng.ts";
 import type { EtcdClient } from "../../client/client.ts";
 import type { Login } from "../../client/login.ts";
@@ -8,6 +9,7 @@ import type { Recorder } from "../history/recorder.ts";
 import type { Capability } from "../model/capabilities.ts";
 import type { RunEvent } from "../model/events.ts";
 import type { RecordCustom } from "../model/history.ts";
+import type { Profile } from "../model/store-traits.ts";
 import type { WorkloadSpec } from "../plan/workloads.ts";
 import type { Keys } from "./keys.ts";
 import type { KvWorkload } from "./kv.ts";
@@ -42,6 +44,8 @@ export interface WorkloadKind<Settings = unknown> extends WorkloadSpec<Settings>
 /** What a workload may use. */
 export interface WorkloadContext {
   readonly members: readonly LoadMember[];
+  /** The API that the store offers. Default: etcd. */
+  readonly profile?: Profile | undefined;
   /** The current leader's name, or null if none is known. */
   leader(): Promise<string | null>;
   /**

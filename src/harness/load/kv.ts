@@ -1,4 +1,5 @@
 /** Sends the KV requests of the operation mix and records their responses. */
+
 import type { Codec, Method } from "../../base/codec.ts";
 import type { Prng } from "../../base/prng.ts";
 import { compare, op } from "../../client/txn.ts";
@@ -20,6 +21,7 @@ import { KV } from "../../proto/gen/rpc.ts";
 import type { OperationLog } from "../history/recorder.ts";
 import type { Condition, ObservedKeyValue } from "../model/history.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
+import type { Profile } from "../model/store-traits.ts";
 import type { Keys } from "./keys.ts";
 import { leaseName } from "./leases.ts";
 import type { Connection } from "./link.ts";
@@ -39,6 +41,7 @@ const TXN: Method<Uint8Array, TxnResponse> = { ...KV.Txn, request: ENCODED };
 export const GET_LINEARIZABLE: number = OPERATION_CLASSES.indexOf("get-linearizable");
 export const PUT_KIND: number = OPERATION_CLASSES.indexOf("put");
 export const UPDATE: number = OPERATION_CLASSES.indexOf("update");
+const REMOVE = OPERATION_CLASSES.indexOf("remove");
 const BY_NUMBER = OPERATION_CLASSES.map((name) => OPERATIONS[name]);
 const NO_DEADLINE = {};
 /** As a `range_end`, a zero byte selects all keys from `key` on. */
@@ -52,6 +55,8 @@ export type KvResponse = RangeResponse | PutResponse | DeleteRangeResponse | Txn
 
 export interface KvOptions {
   readonly perRange?: number | undefined;
+  /** Default: etcd. */
+  readonly profile?: Profile | undefined;
   /** Chooses the revisions that `look-back` operations read. */
   readonly prng: Prng;
   /**
@@ -99,6 +104,7 @@ export class KvWorkload {
   readonly #unexpected: UnexpectedFields;
   /** The recorder's code for the end of the key prefix. */
   readonly #prefixEnd: number;
+  readonly #isKubernetes: boolean;
   #newestChange = 0;
   #newestInHalf = 0;
 
@@ -106,6 +112,7 @@ export class KvWorkload {
     const { perRange = PER_RANGE, prng, keyStates = newKeyStates(keys.count), onChange = () => {} } = options;
     const tables = new Float64Array(keyStates);
     this.#onChange = onChange;
+    this.#isKubernetes = options.profile === "kubernetes";
     this.#keys = keys;
     this.#keyBytes = keys.bytes(0);
     this.#values = values;
@@ -131,6 +138,14 @@ export class KvWorkload {
   /** Like `newestChange`, for `count` keys starting at `first`. */
   newestChangeOf(first: number, count: number): number {
     return this.#ranges.newestChange(first, count);
+  }
+
+  /**
+   * The class of operation to send when the mix asks for `kind`. kube-apiserver deletes only an object that it has
+   * read, so under its profile a `remove` of a key that is not known to exist is just that read.
+   */
+  kindFor(kind: number, key: number): number {
+    return this.#isKubernetes && kind === REMOVE && this.#seenRevisions[key] === 0 ? GET_LINEARIZABLE : kind;
   }
 
   /** Sends operation `id`. `done` is called at most once. The caller enforces the deadline. */
@@ -179,7 +194,9 @@ export class KvWorkload {
     const { kind, key, id, target } = operation;
     const keyBytes = this.#keys.bytes(key);
     const ofVersion = target === "version";
-    const equals = (ofVersion ? this.#seenVersions[key] : this.#seenRevisions[key]) as number;
+    const seen = (ofVersion ? this.#seenVersions[key] : this.#seenRevisions[key]) as number;
+    // Another thread may have removed the key since `kindFor`. No key has the mod revision 1.
+    const equals = this.#isKubernetes && kind === REMOVE ? seen || 1 : seen;
     this.#recorder.condition(id, target, equals);
     const request = TxnRequest.create({
       compare: [compare(keyBytes, ofVersion ? { version: equals } : { modRevision: equals })],

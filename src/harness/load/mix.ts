@@ -1,4 +1,5 @@
 /** One thread's part of the operation mix: its clients' connections, and its share of each phase. */
+
 import { assert } from "../../base/assert.ts";
 import { Prng } from "../../base/prng.ts";
 import type { Login } from "../../client/login.ts";
@@ -6,6 +7,7 @@ import type { Clock } from "../../env/clock.ts";
 import type { StreamNetwork } from "../../env/streams.ts";
 import type { OperationLog } from "../history/recorder.ts";
 import type { Phase, Plan } from "../model/plan.ts";
+import type { Profile } from "../model/store-traits.ts";
 import { Calls, IN_FLIGHT_MAX, NO_LANE } from "./calls.ts";
 import { type Client, clientPicker } from "./clients.ts";
 import { type KeyPicker, keyPicker } from "./keys.ts";
@@ -30,6 +32,7 @@ export interface MixClient {
 /** The plain data from which every thread derives the same schedule. */
 export interface MixPlan extends Pick<Plan, "keys" | "phases"> {
   readonly deadlineMs: number;
+  readonly profile?: Profile | undefined;
   /** The number of keys that the mix uses: all but those that workloads reserve. */
   readonly ordinaryKeys: number;
   readonly clients: readonly MixClient[];

@@ -2,6 +2,7 @@
  * Finds the fields of a response that its record would drop, and that differ from what the request implies. A correct
  * store never causes any, whatever its state.
  */
+
 import type {
   DeleteRangeResponse,
   PutResponse,
@@ -13,6 +14,7 @@ import type {
 } from "../../proto/gen/etcdserverpb.ts";
 import { EventType, type KeyValue } from "../../proto/gen/mvccpb.ts";
 import type { UnexpectedField } from "../model/history.ts";
+import type { Profile } from "../model/store-traits.ts";
 import type { Keys } from "./keys.ts";
 
 type ResultKind = NonNullable<ResponseOp["response"]>["kind"];
@@ -114,10 +116,12 @@ export interface ExpectedWatch {
   /** Null until the member has confirmed the watch. */
   readonly watchId: bigint | null;
   readonly prevKv: boolean;
+  /** With `kubernetes`, a delete event may have a value, which kube-apiserver does not read. Default: etcd. */
+  readonly profile?: Profile | undefined;
 }
 
 /** Describes what no correct store sends in this response to a watch; null if there is nothing of the kind. */
-export function watchAnomaly(response: WatchResponse, { watchId, prevKv }: ExpectedWatch): string | null {
+export function watchAnomaly(response: WatchResponse, { watchId, prevKv, profile }: ExpectedWatch): string | null {
   const { header, created, canceled, events } = response;
   const isProgress = !created && !canceled && events.length === 0;
   if (header === null) return "a response without a header";
@@ -131,7 +135,8 @@ export function watchAnomaly(response: WatchResponse, { watchId, prevKv }: Expec
     if (kv === null) return "an event without a key";
     if (type !== EventType.PUT && type !== EventType.DELETE) return `an event of type ${type}`;
     if (kv.modRevision > header.revision) return `an event of rev ${kv.modRevision}, above the header's revision`;
-    if (type === EventType.DELETE && kv.value.length > 0) return `a delete event with a value for ${keysText([kv])}`;
+    if (type === EventType.DELETE && kv.value.length > 0 && profile !== "kubernetes")
+      return `a delete event with a value for ${keysText([kv])}`;
     if (previous === null) continue;
     if (!prevKv) return `a prev_kv for ${keysText([kv])}, which was not requested`;
     if (Buffer.compare(previous.key, kv.key) !== 0) return `${keysText([previous])} as prev_kv of ${keysText([kv])}`;

@@ -1,4 +1,5 @@
 /** A watcher that records every event and progress notification it receives, and resumes after a disconnect. */
+
 import type { Clock, Timer } from "../../env/clock.ts";
 import type { ClientStream } from "../../grpc/connection.ts";
 import type { GrpcError } from "../../grpc/status.ts";
@@ -9,6 +10,7 @@ import type { Recorder, WatcherDetail } from "../history/recorder.ts";
 import type { DeliveredEvent } from "../history/watch-events.ts";
 import type { WatchSelection } from "../model/history.ts";
 import type { WatchStart } from "../model/plan.ts";
+import type { Profile } from "../model/store-traits.ts";
 import type { Keys } from "./keys.ts";
 import { type KvWorkload, withLeaseOf } from "./kv.ts";
 import { type Connection, Link, type LinkOptions } from "./link.ts";
@@ -43,6 +45,8 @@ export interface WatcherOptions {
   readonly range: "all" | "half" | WatchedKeys;
   /** Whether to request each event's previous key-value pair. */
   readonly prevKv: boolean;
+  /** With `kubernetes`, the watch asks for periodic progress notifications, as kube-apiserver does. Default: etcd. */
+  readonly profile?: Profile | undefined;
   /** Interval between progress requests, or null for none. */
   readonly progressEveryMs: number | null;
   /** Interval after which the watch is cancelled and recreated, or null for never. */
@@ -137,7 +141,7 @@ export class Watcher {
   }
 
   #watch(connection: Connection): void {
-    const { prevKv, start, link } = this.#options;
+    const { prevKv, start, link, profile } = this.#options;
     const startRevision = this.#startRevision();
     const token = link.login?.token;
     if (start !== "next") this.#isRestarting = true;
@@ -159,7 +163,12 @@ export class Watcher {
     this.#responses = 0;
     this.#watchId = null;
     this.#streamStartNs = this.#options.nowNs();
-    const value = WatchCreateRequest.create({ ...this.#range(), startRevision, prevKv });
+    const value = WatchCreateRequest.create({
+      ...this.#range(),
+      startRevision,
+      prevKv,
+      progressNotify: profile === "kubernetes",
+    });
     stream.send(WatchRequest.create({ requestUnion: { kind: "createRequest", value } }));
     this.#scheduleProgress(stream);
     this.#scheduleRewatch(stream);
@@ -208,11 +217,11 @@ export class Watcher {
 
   #received(stream: ClientStream<WatchRequest>, startRevision: number, response: WatchResponse): void {
     if (this.#closed || this.#stream !== stream) return;
-    const { recorder, watcher, member, nowNs, prevKv } = this.#options;
+    const { recorder, watcher, member, nowNs, prevKv, profile } = this.#options;
     const atNs = nowNs();
     const revision = response.header?.revision ?? 0;
     const place = { response: this.#responses++ };
-    const anomaly = watchAnomaly(response, { watchId: this.#watchId, prevKv });
+    const anomaly = watchAnomaly(response, { watchId: this.#watchId, prevKv, profile });
     if (response.header !== null) recorder.identity(member, response.header, this.#streamStartNs, atNs);
     if (response.created && !response.canceled && this.#watchId === null) {
       this.#watchId = response.watchId;

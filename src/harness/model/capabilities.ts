@@ -5,5 +5,7 @@
 export const CAPABILITIES = {
   /** Needed to inject faults, or to change anything outside the plan's keys. */
   "own-cluster": "members that faultline launched",
+  /** Needed to send a request that kube-apiserver does not send. */
+  "etcd-api": "the whole etcd API",
 } as const;
 export type Capability = keyof typeof CAPABILITIES;

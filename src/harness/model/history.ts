@@ -1,10 +1,12 @@
 /**
  * The records of a run's history (history.jsonl.gz): the requests that clients sent and the responses they received.
  */
+
 import type { Call, CallResult } from "./calls.ts";
 import type { GetForm, PutForm } from "./operations.ts";
+import type { HasTraits } from "./store-traits.ts";
 
-export interface HistoryHeader {
+export interface HistoryHeader extends HasTraits {
   readonly type: "history";
   readonly version: 1;
   readonly run: string;

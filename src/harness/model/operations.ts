@@ -48,20 +48,22 @@ export type Form = GetForm | PutForm;
 export type OperationClass = "get-linearizable" | "get-serializable" | "put" | "delete" | "update" | "remove" | Form;
 
 const SIMPLE = { serializable: false, conditional: false, form: null, requires: [] } as const;
+/** kube-apiserver writes only by compare-and-swap, and sends no serializable reads. */
+const ETCD_ONLY = { ...SIMPLE, requires: ["etcd-api"] } as const;
 const CONDITIONAL = { ...SIMPLE, conditional: true } as const;
 
 /** The single definition of every operation class that the load generator supports. */
 export const OPERATIONS: Readonly<Record<OperationClass, Operation>> = {
   "get-linearizable": { ...SIMPLE, label: "linearizable get", request: "get", colours: ["#1f6fd1", "#6aa9f7"] },
   "get-serializable": {
-    ...SIMPLE,
+    ...ETCD_ONLY,
     label: "serializable get",
     request: "get",
     serializable: true,
     colours: ["#c2610a", "#f2a154"],
   },
-  put: { ...SIMPLE, label: "put", request: "put", colours: ["#22845a", "#5ccb96"] },
-  delete: { ...SIMPLE, label: "delete", request: "delete", colours: ["#8a4fb8", "#c79bec"] },
+  put: { ...ETCD_ONLY, label: "put", request: "put", colours: ["#22845a", "#5ccb96"] },
+  delete: { ...ETCD_ONLY, label: "delete", request: "delete", colours: ["#8a4fb8", "#c79bec"] },
   update: { ...CONDITIONAL, label: "update (txn)", request: "put", colours: ["#0b7a83", "#58c6cf"] },
   remove: { ...CONDITIONAL, label: "delete (txn)", request: "delete", colours: ["#a8438f", "#ee97d8"] },
   range: { ...SIMPLE, label: "range", request: "get", form: "range", colours: ["#7a6a00", "#d8c24a"] },
@@ -73,7 +75,7 @@ export const OPERATIONS: Readonly<Record<OperationClass, Operation>> = {
     colours: ["#5b6470", "#b3bdc9"],
   },
   "look-back": {
-    ...SIMPLE,
+    ...ETCD_ONLY,
     label: "put and historical get (txn)",
     request: "put",
     form: "look-back",
@@ -85,7 +87,7 @@ export const OPERATIONS: Readonly<Record<OperationClass, Operation>> = {
     request: "put",
     form: "rewrite",
     // The open-ended delete would remove other clients' keys from a shared store.
-    requires: ["own-cluster"],
+    requires: ["own-cluster", "etcd-api"],
     colours: ["#3d6b2f", "#9ccf8a"],
   },
 };

@@ -13,6 +13,7 @@
  * All times are integer nanoseconds since the start of the run, on one monotonic clock, unless a name says otherwise.
  */
 import type { OperationClass } from "./operations.ts";
+import type { HasTraits } from "./store-traits.ts";
 
 export interface Plan {
   readonly name: string;
@@ -76,31 +77,31 @@ export type Target = LaunchedTarget | ExternalTarget;
 /** A target that a run launches itself. */
 export type LaunchedTarget = EtcdTsTarget | MutantTarget | GoEtcdTarget | PluginTarget;
 
-export interface EtcdTsTarget {
+export interface EtcdTsTarget extends HasTraits {
   readonly kind: "ts";
   /** A built checkout or an installed package of faultline. Default: this package. */
   readonly directory?: string;
 }
 
 /** This package's server with one of the seeded bugs in src/mutants. */
-export interface MutantTarget {
+export interface MutantTarget extends HasTraits {
   readonly kind: "mutant";
   readonly name: string;
 }
 
-export interface GoEtcdTarget {
+export interface GoEtcdTarget extends HasTraits {
   readonly kind: "etcd";
   readonly source: EtcdSource;
 }
 
 /** A plugin's target, written `KIND` or `KIND=ARGUMENT`. */
-export interface PluginTarget {
+export interface PluginTarget extends HasTraits {
   readonly kind: string;
   readonly argument?: string;
 }
 
 /** A cluster that is already running. It gets load and checks but no faults, and other clients may write to it. */
-export interface ExternalTarget {
+export interface ExternalTarget extends HasTraits {
   readonly kind: "endpoints";
   /** The members' client URLs, each with a port, all http or all https. */
   readonly endpoints: readonly string[];

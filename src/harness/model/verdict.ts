@@ -1,7 +1,9 @@
 /** The result of checking a run (verdict.json): each check's findings, the thresholds and the exit code. */
+
 import type { Outcome, Status } from "./outcome.ts";
 import type { CheckName } from "./plan.ts";
 import type { WindowSummary } from "./samples.ts";
+import type { HasTraits } from "./store-traits.ts";
 import type { ThresholdResult } from "./threshold.ts";
 
 export type VerdictKind = "valid" | "invalid" | "unknown";
@@ -124,7 +126,7 @@ export function thresholdSubject(text: string): string {
   return `threshold ${text}`;
 }
 
-export interface Verdict {
+export interface Verdict extends HasTraits {
   readonly run: string;
   /** Covers the consistency checks only: a run that crashed or failed a threshold can be `valid`. */
   readonly verdict: VerdictKind;

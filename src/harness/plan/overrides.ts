@@ -1,8 +1,11 @@
 /** Applies a caller's overrides (target, seed, scale, thresholds) to a parsed plan, and validates the result. */
 
+import { isDeepStrictEqual } from "node:util";
 import { readThresholds } from "../metrics/thresholds.ts";
 import type { Plan, ProxyChoice, Runtime, Target } from "../model/plan.ts";
 import { isExternal } from "../model/plan.ts";
+import { traitsOf } from "../model/store-traits.ts";
+import { defaultChecks } from "./checks.ts";
 import { PlanError } from "./error.ts";
 import { validatePlan } from "./plan.ts";
 import { type Scale, scaled } from "./scale.ts";
@@ -36,9 +39,25 @@ export function withOverrides(plan: Plan, overrides: PlanOverrides, kinds: PlanK
   if (limited && runtime === "process" && !isExternal(target))
     throw new PlanError(`${file}: resources are container limits; run this plan with --runtime docker`);
   const faults = overrides.upgradeTo === undefined ? plan.faults : upgradingTo(overrides.upgradeTo, plan, file);
-  const overridden = { ...plan, faults, target, runtime, proxy, members, seed: overrides.seed ?? plan.seed };
+  const overridden = {
+    ...withTarget(plan, target, kinds),
+    faults,
+    runtime,
+    proxy,
+    members,
+    seed: overrides.seed ?? plan.seed,
+  };
   const resized = overrides.scale === undefined ? overridden : withScale(overridden, overrides.scale, kinds, file);
   return withThresholds(resized, overrides.thresholds ?? [], "--threshold");
+}
+
+/** Replaces the plan's target. Default checks are replaced by those that the new target's profile allows. */
+export function withTarget(plan: Plan, target: Target, kinds: PlanKinds): Plan {
+  const moved = { ...plan, target };
+  return isDeepStrictEqual(plan.checks, defaultChecks(plan, kinds)) &&
+    traitsOf(target).profile !== traitsOf(plan.target).profile
+    ? { ...moved, checks: defaultChecks(moved, kinds) }
+    : moved;
 }
 
 /** Adds thresholds to the plan's own. `source` is only named in errors. Throws `PlanError`. */

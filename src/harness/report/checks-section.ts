@@ -1,5 +1,7 @@
 /** The report's table of checks: what each found, what it could not check, and which ones the run did not use. */
+
 import { CHECK_KINDS } from "../checks/catalogue.ts";
+import { traitNotes, traitsOf } from "../model/store-traits.ts";
 import type { CheckResult, Verdict } from "../model/verdict.ts";
 import { formatCount, formatDuration } from "./format.ts";
 import { type Html, html } from "./html.ts";
@@ -8,7 +10,11 @@ import { checkLabel, type Incident } from "./incidents/incidents.ts";
 import { badge } from "./sections.ts";
 import { dataTable } from "./table.ts";
 
-export function checksSection({ checks }: Verdict, incidents: readonly Incident[]): Html {
+export function checksSection(verdict: Verdict, incidents: readonly Incident[]): Html {
+  const { checks } = verdict;
+  const declared = traitNotes(traitsOf(verdict)).map(
+    (note) => html`<p class="after"><b class="caveat">${note}</b></p>`,
+  );
   const rows = checks.map((check) => [
     html`${badge(check.verdict)} ${checkLabel(check)}`,
     html`${check.summary} <span class="soft took">(${formatDuration(check.tookMs * 1e6)})</span>${notes(check, incidents)}`,
@@ -20,7 +26,7 @@ export function checksSection({ checks }: Verdict, incidents: readonly Incident[
     { title: "check", kind: "name" },
     { title: "result", kind: "text" },
   ] as const;
-  return html`${rows.length === 0 ? null : dataTable(columns, rows)}
+  return html`${rows.length === 0 ? null : dataTable(columns, rows)}${declared}
 ${unused.length === 0 ? null : html`<p class="soft after">Not used in this run: ${unused}.</p>`}`;
 }
 

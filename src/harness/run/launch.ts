@@ -98,8 +98,8 @@ export async function connectMembers(
   const prefix = `${plan.keys.prefix}${run}-${randomBytes(3).toString("hex")}/`;
   const log = (text: string): void => journal.note(text);
   assert(isExternal(plan.target), "the target is external");
-  const { endpoints } = plan.target;
-  const cluster = await connectEndpoints({ endpoints, ...access, keyPrefix: prefix, prng: prng.fork(), log });
+  const { endpoints, traits } = plan.target;
+  const cluster = await connectEndpoints({ endpoints, traits, ...access, keyPrefix: prefix, prng: prng.fork(), log });
   journal.note(`all keys of this run have the prefix ${prefix}`);
   const description = `version ${cluster.version} at ${endpoints.join(", ")}, external cluster`;
   const machine = { ...inspectEnvironment(folder), ...UNKNOWN_STORAGE };

@@ -1,4 +1,5 @@
 /** Drives a plan's load and faults against a running cluster. */
+
 import type { Prng } from "../../base/prng.ts";
 import { parseEndpoint } from "../../client/endpoints.ts";
 import { nodeClock } from "../../env/node/clock.ts";
@@ -17,6 +18,7 @@ import { saturationWarnings } from "../load/saturation.ts";
 import type { RunEvent } from "../model/events.ts";
 import { isExternal, type Plan, SNAPSHOT } from "../model/plan.ts";
 import type { Starvation } from "../model/samples.ts";
+import { traitsOf } from "../model/store-traits.ts";
 import type { Registry } from "../registry.ts";
 import { formatCount, formatRate } from "../report/format.ts";
 import type { Progress } from "./hooks.ts";
@@ -95,6 +97,7 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
       members: cluster.members.map(loadMember),
       spares: cluster.launched?.spares.map(loadMember) ?? [],
       plan,
+      profile: traitsOf(plan.target).profile,
       workloads: context.registry.workloads,
       network: context.network,
       tls: context.tls,

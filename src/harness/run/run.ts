@@ -38,7 +38,7 @@ import { type Access, connectMembers, launchMembers, type SystemUnderTest } from
 import { type LoadContext, type LoadResult, runLoad } from "./load.ts";
 import { runtimeOfPlan } from "./plan-runtime.ts";
 import { Profiler, requireProfiledPhase } from "./profiler.ts";
-import { partsRequiring } from "./requirements.ts";
+import { partsRequiring, refuseOutsideProfile } from "./requirements.ts";
 import { isEnvironmentError, type Runtime } from "./runtime.ts";
 import { headerOf, samplesOfRun } from "./write.ts";
 
@@ -111,6 +111,7 @@ class Run {
     const { plan, registry, progress, reportsDir, interruption, profile = false } = this.#options;
     const journal = this.#journal;
     checkReportsDir(reportsDir);
+    refuseOutsideProfile(plan, registry);
     if (profile) requireProfiledPhase(plan.phases);
     const runtime = isExternal(plan.target) ? await this.#sweepOnly() : await this.#findRuntime(plan.target);
     const run = makeRunFolder(reportsDir, `${plan.name}-${plan.seed}`, journal.startedAt);

@@ -12,6 +12,7 @@ import { MemberProbe } from "../cluster/probe.ts";
 import type { LoadDriver, PhaseRun } from "../load/driver.ts";
 import { exemptMembers, hasQuorumWithout } from "../model/exempt.ts";
 import type { Plan } from "../model/plan.ts";
+import { traitsOf } from "../model/store-traits.ts";
 import type { Registry } from "../registry.ts";
 import type { Progress } from "./hooks.ts";
 import type { Journal } from "./journal.ts";
@@ -212,6 +213,7 @@ async function converge(context: Settling, needed: number | null): Promise<Conve
 async function membersFailingWrites(context: Settling, timeoutMs: number): Promise<readonly string[]> {
   const { cluster, prng, signal } = context;
   if (cluster.launched === null) return [];
+  const { profile } = traitsOf(cluster.launched.builds.initial);
   const failing = cluster.members.map(async ({ name, directClientEndpoint }) => {
     const probe = new MemberProbe(directClientEndpoint, prng.fork(), { login: cluster.logins?.operator });
     const isExcused = (): boolean => {
@@ -222,7 +224,7 @@ async function membersFailingWrites(context: Settling, timeoutMs: number): Promi
     };
     try {
       const polling = { clock: nodeClock, intervalMs: CONVERGE_POLL_MS, timeoutMs };
-      const commits = await pollUntil(() => isExcused() || probe.servesWrites(WRITE_TIMEOUT_MS), polling);
+      const commits = await pollUntil(() => isExcused() || probe.servesWrites(WRITE_TIMEOUT_MS, profile), polling);
       return commits || isExcused() ? [] : [name];
     } finally {
       probe.close();

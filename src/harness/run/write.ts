@@ -1,10 +1,12 @@
 /** Builds a run's history header and its samples.json. */
+
 import type { LoadDriver } from "../load/driver.ts";
 import { samplesOf } from "../metrics/samples.ts";
 import { percentilesIn, readThresholds } from "../metrics/thresholds.ts";
 import type { HistoryHeader } from "../model/history.ts";
 import type { Plan } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";
+import { traitsField, traitsOf } from "../model/store-traits.ts";
 import { settingsOf } from "../plan/workloads.ts";
 import type { Registry } from "../registry.ts";
 import type { Journal } from "./journal.ts";
@@ -43,6 +45,7 @@ export function headerOf(
     watchers: plan.clients.watchersPerMember * plan.members,
     watchEventsLost: 0,
     ...(sharesStore(plan) || hasUnrecordedWrites ? { exclusive: false } : {}),
+    ...traitsField(traitsOf(plan.target)),
   };
 }
 

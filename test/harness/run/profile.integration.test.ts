@@ -1,33 +1,100 @@
-/** Runs a real member with `profile`, and reads its samples and CPU profile back from the run folder. */
-import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+/** The profile `kubernetes` on the wire, against a store that rejects everything outside it. */
+import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { test } from "node:test";
-import { readProfiles } from "../../../src/harness/history/profiles/files.ts";
-import { readServer } from "../../../src/harness/history/run-files.ts";
-import { serverUsageIn } from "../../../src/harness/metrics/server.ts";
-import { run } from "../../../src/index.ts";
-import { whyUnavailable } from "../../support/etcd-server.ts";
-import { temporaryDirectory } from "../cluster/support.ts";
+import { Prng } from "../../../src/base/prng.ts";
+import { nodeClock } from "../../../src/env/node/clock.ts";
+import { nodeStreams } from "../../../src/env/node/streams.ts";
+import { MemberProbe } from "../../../src/harness/cluster/probe.ts";
+import { WORKLOAD_KINDS } from "../../../src/harness/load/catalogue.ts";
+import { LoadDriver } from "../../../src/harness/load/driver.ts";
+import type { Phase } from "../../../src/harness/model/plan.ts";
+import { check, loadPlan, run } from "../../../src/library/run.ts";
+import { eventually, freePorts, ServerProcess } from "../../support/etcd-server.ts";
+import { checkSome } from "../checks/check-one.ts";
+import { kubernetesStore } from "./kubernetes-store.ts";
 
-const PHASE = { name: "busy", closed: { concurrency: 8 }, duration: "1s", mix: { put: 1, "get-serializable": 3 } };
+const mix = { "get-linearizable": 1, range: 1, update: 6, remove: 2 };
+const PLAN = {
+  name: "p",
+  seed: 1,
+  keys: { count: 150, perRange: 8 },
+  clients: { deadline: "60s", watchersPerMember: 2 },
+  phases: [{ name: "load", closed: { concurrency: 4 }, duration: "500ms", mix }],
+};
 
-for (const [kind, target, extension, source] of [
-  ["etcd-ts", "ts", ".cpuprofile", /\/etcd\/.*\.js$/],
-  ["etcd", "etcd", ".pprof", /\/etcdserver\/.*\.go$/],
-] as const)
-  test(`${kind}: a run stores the member's samples and its CPU profile`, async (t) => {
-    const unavailable = whyUnavailable(kind);
-    if (unavailable !== null) return t.skip(unavailable);
-    const plan = { name: "profiled", target, members: 1, seed: 1, phases: [PHASE], checks: ["converged"] };
-    const { folder, samples, report } = await run(plan, { out: temporaryDirectory(t), profile: true });
-    assert.match(samples.environment.warnings.join(), /ran under a CPU profiler/);
-    const [usage] = serverUsageIn(readServer(folder) ?? { members: [] }, [{ startNs: 0, endNs: samples.durationNs }]);
-    assert.ok(usage !== undefined);
-    for (const [field, value] of Object.entries(usage)) assert.notEqual(value, null, field);
-    assert.equal(usage.role, "leader");
-    const [one] = readProfiles(folder, "1-busy", ["n1"]);
-    assert.ok(one !== undefined && "profile" in one, JSON.stringify(one));
-    assert.equal(one.format.extension, extension);
-    assert.ok(one.profile.stacks().some(({ frames }) => frames.some(({ file }) => source.test(file))));
-    assert.match(readFileSync(report, "utf8"), /id="server-fsync"[\s\S]*id="profiles"[\s\S]*<th>self<\/th>/);
+test("the profile kubernetes", async (t) => {
+  const [clientPort, peerPort] = (await freePorts(t, 2)) as [number, number];
+  const cluster = `a=http://127.0.0.1:${peerPort}`;
+  const server = new ServerProcess(t, { kind: "etcd-ts", name: "a", cluster, clientPort, peerPort });
+  server.start();
+  await server.ready();
+  const { address, rejected } = await kubernetesStore(t, { host: "127.0.0.1", port: clientPort });
+  const endpoint = `127.0.0.1:${address.port}`;
+  const out = mkdtempSync(join(tmpdir(), "faultline-profile-"));
+  t.after(() => rmSync(out, { recursive: true, force: true }));
+
+  await t.test("an external store passes with its deviation, also when checked again, and is left empty", async () => {
+    const lines: string[] = [];
+    const target = `endpoints=${endpoint}+kubernetes+no-key-version`;
+    const { verdict, folder } = await run(PLAN, { target, out, log: (line) => lines.push(line) });
+    equal(verdict.outcome.status, "PASS", verdict.headline);
+    const again = await check(folder);
+    deepEqual(
+      [again.outcome, again.traits],
+      [verdict.outcome, { profile: "kubernetes", deviations: ["no-key-version"] }],
+    );
+    match(lines.join("\n"), /removed [1-9]\d* keys with the prefix/);
+    deepEqual(rejected, []);
   });
+
+  await t.test("probes learn the revision and prove a write without changing the store", async () => {
+    const probe = new MemberProbe(`http://${endpoint}`, new Prng(1));
+    t.after(() => probe.close());
+    const revision = async (): Promise<number> => {
+      let seen = 0;
+      await eventually(async () => {
+        seen = (await probe.status())?.revision ?? 0;
+        return seen > 0;
+      }, "the probe has a revision");
+      return seen;
+    };
+    const before = await revision();
+    ok(await probe.servesWrites(60_000, "kubernetes"));
+    equal(await revision(), before);
+    deepEqual(rejected, []);
+  });
+
+  await t.test("API servers compact through compact_rev_key, and the history has those revisions", async () => {
+    const kubernetes = { apiServers: 2, pageKeys: 50, listEvery: "50ms", compactEvery: "50ms", keysPerLease: 50 };
+    const { plan } = await loadPlan({ ...PLAN, kubernetes });
+    const driver = await LoadDriver.open({
+      members: [{ name: "n1", address }],
+      plan,
+      profile: "kubernetes",
+      workloads: WORKLOAD_KINDS,
+      network: nodeStreams,
+      clock: nodeClock,
+      originMs: nodeClock.monotonicMs(),
+      prng: new Prng(1),
+      signal: new AbortController().signal,
+      onEvent: () => {},
+    });
+    t.after(() => driver.close());
+    const { recorder, initialRevision } = driver;
+    await eventually(async () => {
+      await driver.runPhase(plan.phases[0] as Phase);
+      return recorder.lists().compactions.some(({ outcome }) => outcome.kind === "ok");
+    }, "an API server has compacted");
+    const { operations, watchEvents } = recorder;
+    const verdictWith = (deviations: readonly "no-key-version"[]) => {
+      const header = { initialRevision, traits: { profile: "kubernetes", deviations } } as const;
+      const history = { header, operations, watchEvents, ...recorder.lists() };
+      return checkSome(["linearizable", "lists", "watch"], history as never).verdict;
+    };
+    deepEqual([verdictWith(["no-key-version"]), verdictWith([])], ["valid", "invalid"]);
+    deepEqual(rejected, []);
+  });
+});

@@ -1,5 +1,7 @@
 /** Everything that a history reveals about its gaps, indexed once before the search. */
+
 import { partitionPoint } from "../../../base/partition-point.ts";
+import { declares } from "../../model/store-traits.ts";
 import { type Change, type Key, UNKNOWN } from "../model/store.ts";
 import { Candidates } from "./candidates.ts";
 import { RevisionClock } from "./clock.ts";
@@ -23,7 +25,7 @@ export class Clues {
   /** The number of keys that existed before the history, and whether there may be others. */
   readonly oldKeys: number;
   readonly mayHaveOldKeys: boolean;
-  /** Whether a gap may change only keys that the history does not show. */
+  /** Whether a gap may change none of the keys that the history shows. */
   readonly hasOtherWriters: boolean;
 
   constructor(evidence: Evidence) {
@@ -36,7 +38,8 @@ export class Clues {
     this.leases = leasesOf(evidence);
     this.candidates = new Candidates(evidence, this.gaps, this.leases);
     const mayDelete = [...this.candidates.byKey.values()].flat().some(({ deletes }) => deletes.length > 0);
-    this.hasOtherWriters = !evidence.isExclusive || (this.mayHaveOldKeys && mayDelete);
+    const maySkip = declares(evidence.history.header, "revision-gaps");
+    this.hasOtherWriters = maySkip || !evidence.isExclusive || (this.mayHaveOldKeys && mayDelete);
     this.#addTimelines();
   }
 

@@ -199,7 +199,9 @@ export class Evidence {
   previousDelivered(row: number): KeyState | null | undefined {
     const previous = this.events.previous(row);
     if (previous == null) return previous;
-    const { createRevision, modRevision, version, lease = "" } = previous;
+    const { createRevision, modRevision, version } = previous;
+    // kube-apiserver does not read the lease of a prev_kv.
+    const lease = this.history.header.traits?.profile === "kubernetes" ? null : (previous.lease ?? "");
     return { value: this.valueOf(previous.value), createRevision, modRevision, version, lease };
   }
 

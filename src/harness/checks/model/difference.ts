@@ -23,7 +23,7 @@ export function isSameState(expected: KeyState | null, got: KeyState | null): bo
   return (
     (expected.modRevision === got.modRevision || expected.modRevision === UNKNOWN) &&
     (expected.value === got.value || expected.value === UNKNOWN || got.value === UNKNOWN) &&
-    (expected.version === got.version || expected.version === UNKNOWN) &&
+    (expected.version === got.version || expected.version === UNKNOWN || got.version === UNKNOWN) &&
     (expected.createRevision === got.createRevision || expected.createRevision === UNKNOWN) &&
     (expected.lease === got.lease || expected.lease === null || got.lease === null)
   );

@@ -1,4 +1,5 @@
 /** Checks the log itself: its revisions against real time, and its gaps. */
+import { declares } from "../../model/store-traits.ts";
 import { duration } from "../findings.ts";
 import { rowsWhere, sortedBy } from "../rows.ts";
 import type { Explanation } from "./anomalies.ts";
@@ -58,6 +59,7 @@ export function checkMonotonicReads(replay: Replay): void {
   const { evidence } = replay;
   const { operations, initialRevision } = evidence;
   if (!replay.exercised.serializable.get("responses")) return;
+  if (declares(evidence.history.header, "cached-serializable-reads")) return;
   const sessionOf = (i: number): number => {
     const record = evidence.entry(i)?.record;
     if (record?.type !== "call") return operations.client.get(i) * 0x10000 + operations.member.get(i);

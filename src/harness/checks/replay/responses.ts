@@ -1,6 +1,8 @@
 /** Compares the response to every request with the reference model's at the same revision. */
+
 import { addToDigest, type Call } from "../../model/calls.ts";
 import { FINAL_PHASE, type ResponseDetails } from "../../model/history.ts";
+import { declares } from "../../model/store-traits.ts";
 import { executedSteps, isSerializable, steps } from "../log/calls.ts";
 import type { Evidence } from "../log/evidence.ts";
 import { type Difference, isSameState, wrongField } from "../model/difference.ts";
@@ -147,20 +149,17 @@ function checkDetails(
   for (const { field, got, expected } of unexpected) add(wrongField(field, got, expected));
   if (range === undefined || unexpected.length > 0) return;
   const keys = replay.evidence.store.keysIn({ key: range.from, rangeEnd: range.to });
-  let [total, digest] = [0, 0];
+  const mayLackVersions = declares(replay.evidence.history.header, "no-key-version");
+  let [total, digest, versionless] = [0, 0, 0];
   for (const key of keys) {
     const kv = key.at(revision);
     if (kv === null) continue;
     total++;
-    digest = addToDigest(
-      digest,
-      typeof kv.value === "number" ? kv.value : UNKNOWN,
-      kv.createRevision,
-      kv.modRevision,
-      kv.version,
-    );
+    const value = typeof kv.value === "number" ? kv.value : UNKNOWN;
+    digest = addToDigest(digest, value, kv.createRevision, kv.modRevision, kv.version);
+    versionless = mayLackVersions ? addToDigest(versionless, value, kv.createRevision, kv.modRevision, 0) : digest;
   }
-  if (total === range.count && (digest | 0) === (range.digest | 0)) return;
+  if (total === range.count && [digest | 0, versionless | 0].includes(range.digest | 0)) return;
   if (replay.clues.mayHaveOldKeys || keys.some((key) => replay.sharedKeys.has(key))) {
     replay.skip(check, SHARED);
     return;

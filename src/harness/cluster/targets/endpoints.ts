@@ -1,6 +1,14 @@
 /** The target `endpoints=...`: an external cluster, which faultline connects to and does not launch. */
 
 import type { ExternalTarget } from "../../model/plan.ts";
+import {
+  DEFAULT_TRAITS,
+  DEVIATIONS,
+  PROFILES,
+  type StoreTraits,
+  traitsField,
+  traitsOf,
+} from "../../model/store-traits.ts";
 import { TargetError, type TargetKind } from "./target.ts";
 
 const PREFIX = "endpoints=";
@@ -14,23 +22,47 @@ export const ENDPOINTS: TargetKind<ExternalTarget> = {
   description: "An external cluster, by the client address of each member: load and checks, but no faults.",
   forms: [`${PREFIX}HOST:PORT,...`],
   parse: (text) => parseEndpoints(text, "http"),
-  format: ({ endpoints }) => `${PREFIX}${endpoints.join(",")}`,
+  whyInvalid(text) {
+    const traits = readSuffixes(text.split("+").slice(1));
+    return typeof traits === "string" ? traits : null;
+  },
+  format(target) {
+    const { profile, deviations } = traitsOf(target);
+    const suffixes = [...(profile === DEFAULT_TRAITS.profile ? [] : [profile]), ...deviations];
+    return [`${PREFIX}${target.endpoints.join(",")}`, ...suffixes].join("+");
+  },
   resolve() {
     throw new TargetError("an external cluster cannot be launched");
   },
 };
 
 /**
- * Parses "endpoints=A,B,C", with addresses as etcdctl takes them. Returns null if one is invalid or repeated, or if the
- * schemes differ.
+ * Parses "endpoints=A,B,C", with addresses as etcdctl takes them, and then "+PROFILE" and any "+DEVIATION". Returns
+ * null if an address is invalid or repeated, if the schemes differ, or if a suffix is unknown.
  */
 export function parseEndpoints(text: string, defaultScheme: "http" | "https"): ExternalTarget | null {
   if (!text.startsWith(PREFIX)) return null;
-  const addresses = text.slice(PREFIX.length).split(",");
+  const [list = "", ...suffixes] = text.slice(PREFIX.length).split("+");
+  const traits = readSuffixes(suffixes);
+  if (typeof traits === "string") return null;
+  const addresses = list.split(",");
   const endpoints = addresses.map((address) => normalized(address, defaultScheme));
   const schemes = new Set(endpoints.map((endpoint) => endpoint?.split(":", 1)[0]));
   if (endpoints.length > ENDPOINTS_MAX || new Set(endpoints).size < endpoints.length || schemes.size > 1) return null;
-  return endpoints.includes(null) ? null : { kind: "endpoints", endpoints: endpoints as string[] };
+  return endpoints.includes(null)
+    ? null
+    : { kind: "endpoints", endpoints: endpoints as string[], ...traitsField(traits) };
+}
+
+/** The traits that the names after the addresses declare, or why they are invalid. */
+function readSuffixes(names: readonly string[]): StoreTraits | string {
+  const known: readonly string[] = [...PROFILES, ...DEVIATIONS];
+  const unknown = names.find((name) => !known.includes(name));
+  if (unknown !== undefined)
+    return `"+${unknown}" is neither a profile (${PROFILES.join(", ")}) nor a deviation (${DEVIATIONS.join(", ")})`;
+  const [profile = DEFAULT_TRAITS.profile, other] = PROFILES.filter((name) => names.includes(name));
+  if (other !== undefined) return `a store has one profile, not both ${profile} and ${other}`;
+  return { profile, deviations: DEVIATIONS.filter((name) => names.includes(name)) };
 }
 
 function normalized(text: string, defaultScheme: string): string | null {

@@ -24,6 +24,7 @@ export function describeTarget(target: LaunchedTarget, kinds: Kinds, identity?: 
     isReady: agreeOnLeader,
     crashSignature,
     ...kindOf(target, kinds).describe?.(target, identity),
+    traits: target.traits,
   };
 }
 

@@ -3,8 +3,10 @@
  * rest of the harness never asks which target it has: it reads the `ServerBuild`, whose defaults describe a server that
  * takes etcd's flags.
  */
+
 import type { BuildIdentity } from "../../model/build.ts";
 import type { LogLevel, PluginTarget, Target } from "../../model/plan.ts";
+import type { HasTraits } from "../../model/store-traits.ts";
 import type { TargetSpec } from "../../plan/target.ts";
 import type { MemberStatus } from "../probe.ts";
 
@@ -97,7 +99,7 @@ export type KnownIssue =
   | "no-checksums";
 
 /** How a server is started and observed, and what it supports. */
-export interface ServerBuild {
+export interface ServerBuild extends HasTraits {
   /** Builds with the same format can take over each other's data in an upgrade. Default: the kind's name. */
   readonly dataFormat: string;
   /** The etcd release, as the Status RPC reports it. If set, upgrades follow etcd's version skew rules. */

@@ -4,6 +4,7 @@ import { z } from "zod";
 import type { EtcdClient } from "../../../client/client.ts";
 import { readMetrics } from "../../../client/metrics.ts";
 import { allMemberNames, initialMemberNames, isMember } from "../../cluster/cluster.ts";
+import { noOpTxn } from "../../cluster/probe.ts";
 import { CATCHUP_ENTRIES_FLAG } from "../../cluster/targets/command-line.ts";
 import type { MemberChoice } from "../../model/plan.ts";
 import { duration } from "../../plan/duration.ts";
@@ -14,7 +15,6 @@ import { lockMembership } from "../members/membership-lock.ts";
 import { Operator } from "../members/operator.ts";
 import { waitUntilServing } from "../members/rolling.ts";
 import { peerLinks } from "../network/links.ts";
-import { noOpTxn } from "../network/round-trips.ts";
 import { addToxics, type PlacedToxic, removeToxics } from "../network/toxics.ts";
 
 /** Members compact their Raft logs after this many entries, and keep as many for slow followers. */

@@ -1,11 +1,11 @@
 /** Measures round-trip times to members with requests that change nothing. */
+
 import type { Prng } from "../../../base/prng.ts";
 import { EtcdClient } from "../../../client/client.ts";
 import type { Login } from "../../../client/login.ts";
-import { compare, op } from "../../../client/txn.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { nodeStreams } from "../../../env/node/streams.ts";
-import type { TxnRequest } from "../../../proto/gen/etcdserverpb.ts";
+import { noOpTxn } from "../../cluster/probe.ts";
 
 const SAMPLES = 10;
 /** No further sample is started after this time. */
@@ -75,12 +75,4 @@ async function send({ kv }: EtcdClient, { confirmedBy, bytes, timeoutMs }: Probe
     await kv.range({ key: new Uint8Array(Math.max(1, bytes)).fill(46), serializable: true }, options);
   else if (bytes === 0) await kv.range({ key: PROBE_KEY }, options);
   else await kv.txn(noOpTxn(bytes), options);
-}
-
-/** A transaction whose comparison always fails: it is replicated in full to a quorum, but writes nothing. */
-export function noOpTxn(bytes: number): Partial<TxnRequest> {
-  return {
-    compare: [compare(PROBE_KEY, { version: -1 })],
-    success: [op.put({ key: PROBE_KEY, value: new Uint8Array(bytes) })],
-  };
 }

@@ -49,6 +49,7 @@ export const API: WorkloadKind<ApiPlan> = {
   description:
     "Clients that send random requests from the whole KV, lease and watch API to a few keys of their own, and record every field of every response.",
   settings,
+  requires: ["etcd-api"],
   recordsAllWrites: true,
   validate: (_, plan) =>
     hasOperation(plan, "rewrite")

@@ -62,6 +62,7 @@ export const LEASES: WorkloadKind<LeasePlan> = {
   name: "leases",
   description: "Leases that clients hold and keep alive while the phases run.",
   settings,
+  requires: ["etcd-api"],
   recordsAllWrites: true,
   validate({ count, keepAliveEveryMs, through, replaceEveryMs = Number.POSITIVE_INFINITY }, { members, phases }) {
     const durationMs = phases.reduce((sum, phase) => sum + phase.durationMs, 0);

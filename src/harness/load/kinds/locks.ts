@@ -54,6 +54,7 @@ export const LOCKS: WorkloadKind<LockPlan> = {
   description:
     "Clients that repeatedly acquire, hold and release locks through etcd's Lock service. A quarter of the attempts send no keepalives, so their lease can expire.",
   settings: settingsOf("lock", CLIENTS_MAX, "a lock is held"),
+  requires: ["etcd-api"],
   validate: (_, plan) => validate("locks", plan),
   open: async (plan, context) => workloadOf(new Locks(plan, context)),
 };
@@ -63,6 +64,7 @@ export const CAMPAIGNS: WorkloadKind<LockPlan> = {
   description:
     "Clients that repeatedly campaign, proclaim, ask for the leader and resign through etcd's Election service, and observe each election on every member. A quarter of the attempts send no keepalives.",
   settings: settingsOf("election", ELECTIONS_MAX, "a client leads"),
+  requires: ["etcd-api"],
   validate: (_, plan) => validate("campaigns", plan),
   open: async (plan, context) => workloadOf(new Campaigns(plan, context)),
 };

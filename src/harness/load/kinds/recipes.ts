@@ -37,6 +37,7 @@ export const RECIPES: WorkloadKind<RecipePlan> = {
   description:
     "Applications on faultline's client library, which take locks, lead elections, register and discover a service, and run transactions.",
   settings,
+  requires: ["etcd-api"],
   validate(_, plan) {
     const message = "cannot be combined with `rewrite`, whose open-ended delete may remove the workload's keys";
     return hasOperation(plan, "rewrite") ? [{ path: ["recipes"], message }] : [];

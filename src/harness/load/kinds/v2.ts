@@ -38,7 +38,7 @@ export const V2_REGISTERS: WorkloadKind<V2Settings> = {
   name: "v2",
   description: "Clients that read, write and compare-and-swap registers through etcd's v2 API.",
   settings,
-  requires: ["own-cluster"],
+  requires: ["own-cluster", "etcd-api"],
   // v2 writes create no v3 revision.
   recordsAllWrites: true,
   validate: (_, { flags, clients }) => [

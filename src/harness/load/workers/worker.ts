@@ -39,6 +39,7 @@ const mix = new Mix({
   values,
   workload: new KvWorkload(new Keys(plan.keys), values, recorder, {
     perRange: plan.keys.perRange,
+    profile: plan.profile,
     prng: new Prng(setup.seed),
     keyStates: setup.keyStates,
     onChange: (key, revision, isDeletion) => recorder.change(key, revision, isDeletion),

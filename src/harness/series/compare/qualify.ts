@@ -2,9 +2,11 @@
 
 import { type Evidence, statusOf } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
+import { withTarget } from "../../plan/overrides.ts";
 import { scaled } from "../../plan/scale.ts";
 import { memberFlags } from "../../run/extra-targets.ts";
 import type { Progress } from "../../run/hooks.ts";
+import { refuseOutsideProfile } from "../../run/requirements.ts";
 import { type RunResult, runPlan } from "../../run/run.ts";
 import { findRuntime, type Runtime } from "../../run/runtime.ts";
 import type { Bench, BenchResult } from "./bench.ts";
@@ -34,6 +36,7 @@ export async function findBuild(
 ): Promise<ResolvedBuild> {
   const { plan, environment, reportsDir, progress, interruption } = options;
   const log = (text: string): void => progress.log(text);
+  refuseOutsideProfile(withTarget(plan, named.target, options.registry), options.registry);
   const launch = { ...plan, target: named.target, flags: memberFlags(plan, options.registry), keep: false };
   const request = { ...launch, registry: options.registry, environment, log, signal: interruption.signal };
   return { ...named, runtime: await findRuntime(request, reportsDir) };
@@ -73,7 +76,7 @@ export async function qualifyBuild(
   const attempt = (number: number, attemptProgress: Progress): Promise<RunResult> =>
     runPlan({
       ...options,
-      plan: { ...safety, target, seed: seed + number },
+      plan: { ...withTarget(safety, target, options.registry), seed: seed + number },
       command,
       label,
       keep: false,

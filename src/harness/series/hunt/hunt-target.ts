@@ -7,8 +7,10 @@ import { whyNoDiskFault } from "../../cluster/disks/process-disks.ts";
 import { findProgram } from "../../cluster/targets/resolve.ts";
 import type { KnownIssue } from "../../cluster/targets/target.ts";
 import type { LaunchedTarget, Plan } from "../../model/plan.ts";
+import { traitsOf } from "../../model/store-traits.ts";
 import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
+import { withinKubernetes } from "../../run/requirements.ts";
 import { isEnvironmentError } from "../../run/runtime.ts";
 import { Series, type SeriesContext } from "../series.ts";
 import { SHRUNK_FILE, shrinkWith, shrunkText } from "../shrink/shrink-run.ts";
@@ -56,7 +58,8 @@ export async function huntTarget(
     plansMax,
     run: (index) => {
       const name = `${PLAN_NAME_PREFIX}${seed + index}`;
-      return run({ ...randomPlan(seed + index, name, avoided, kinds, registry), target }, `plan ${index + 1}`);
+      const plan = { ...randomPlan(seed + index, name, avoided, kinds, registry), target };
+      return run(traitsOf(target).profile === "etcd" ? plan : withinKubernetes(plan, registry), `plan ${index + 1}`);
     },
     shrink: async ({ plan, folder }, failure, stopped) => {
       context.progress.log(`shrinking ${plan.name}: ${failure}`);

@@ -18,6 +18,7 @@ import {
   readInputFile,
   readThresholdFile,
 } from "../../run/plan-file.ts";
+import { refuseOutsideProfile } from "../../run/requirements.ts";
 import { type PlanFinder, type PlanRequest, parseSuite } from "./parse.ts";
 import type { Suite } from "./suite.ts";
 import { withThresholds } from "./thresholds.ts";
@@ -96,6 +97,7 @@ async function load(
     scale: scaleOf(scale),
   });
   accessOf(loaded, {});
+  refuseOutsideProfile(loaded.plan, loaded.registry);
   return loaded;
 }
 

@@ -1,0 +1,56 @@
+/** What a target declares about its store: the API that it offers, and where it departs from etcd by design. */
+
+/** The APIs that a store may offer. The harness sends nothing outside the target's profile. */
+export const PROFILE_MEANINGS = {
+  etcd: "The whole etcd v3 API.",
+  kubernetes: "Only the requests that kube-apiserver sends.",
+} as const;
+export type Profile = keyof typeof PROFILE_MEANINGS;
+
+/** The departures from etcd that a target may declare. Each switches off one rule of the checks. */
+export const DEVIATION_MEANINGS = {
+  "no-key-version": "A key's version may be reported as 0.",
+  "revision-gaps": "A revision may be skipped, without a write.",
+  "cached-serializable-reads": "A serializable read may be older than an earlier response to the same client.",
+  "own-compaction": "The store decides when it compacts, whatever Compact requests it has acknowledged.",
+  "backend-member-ids": "The member id and term in a response header may be those of any member behind the endpoint.",
+} as const;
+export type Deviation = keyof typeof DEVIATION_MEANINGS;
+
+export const PROFILES = Object.keys(PROFILE_MEANINGS) as readonly Profile[];
+export const DEVIATIONS = Object.keys(DEVIATION_MEANINGS) as readonly Deviation[];
+
+export interface StoreTraits {
+  readonly profile: Profile;
+  readonly deviations: readonly Deviation[];
+}
+
+/** The traits of etcd itself, and of every target that declares none. */
+export const DEFAULT_TRAITS: StoreTraits = { profile: "etcd", deviations: [] };
+
+/** Something that may declare traits: a target, or the history or verdict of a run against it. */
+export interface HasTraits {
+  /** The store's profile and declared deviations. Default: the whole etcd API, without deviations. */
+  readonly traits?: StoreTraits | undefined;
+}
+
+export function traitsOf({ traits = DEFAULT_TRAITS }: HasTraits): StoreTraits {
+  return traits;
+}
+
+export function declares(subject: HasTraits, deviation: Deviation): boolean {
+  return traitsOf(subject).deviations.includes(deviation);
+}
+
+/** The field `traits` for a stored record, which omits the default so that older readers see no difference. */
+export function traitsField(traits: StoreTraits): HasTraits {
+  return traits.profile === DEFAULT_TRAITS.profile && traits.deviations.length === 0 ? {} : { traits };
+}
+
+/** One sentence for each thing that the traits exclude from a verdict. Empty for the default. */
+export function traitNotes({ profile, deviations }: StoreTraits): readonly string[] {
+  return [
+    ...(profile === DEFAULT_TRAITS.profile ? [] : [`Profile ${profile}: ${PROFILE_MEANINGS[profile]}`]),
+    ...deviations.map((name) => `Declared deviation ${name}: ${DEVIATION_MEANINGS[name]}`),
+  ];
+}

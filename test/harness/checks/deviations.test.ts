@@ -1,0 +1,156 @@
+/** Each declared deviation excuses its own anomaly, only if it is declared, and no other. */
+import { deepEqual, equal, match, throws } from "node:assert/strict";
+import { test } from "node:test";
+import { verdictLines } from "../../../src/commands/run/summary.ts";
+import { readHeader } from "../../../src/harness/history/records.ts";
+import { addToDigest } from "../../../src/harness/model/calls.ts";
+import type { IdentityRecord, ListRecord, OperationRecord } from "../../../src/harness/model/history.ts";
+import { DEVIATIONS, type Deviation, type Profile } from "../../../src/harness/model/store-traits.ts";
+import type { Verdict } from "../../../src/harness/model/verdict.ts";
+import { checksSection } from "../../../src/harness/report/checks-section.ts";
+import { HistoryBuilder, kv } from "./builder.ts";
+import { checkSome, type PartialHistory } from "./check-one.ts";
+
+const at = (ms: number) => ({ at: [ms, ms + 5] }) as const;
+const recordsOf = ({ operations, watchEvents, watchers }: HistoryBuilder) => ({ operations, watchEvents, watchers });
+/** The key `a` is written at the revisions 2 and `second`. */
+const written = (second = 3) => new HistoryBuilder().put("a", "1", 2, at(0)).put("a", "2", second, at(10));
+const read = (shown: ReturnType<typeof kv>, revision = 3, second = 3) =>
+  recordsOf(written(second).get("a", shown, revision, at(20)));
+const watched = () => written().opened(0, 2, 0);
+
+function verdictOf(history: PartialHistory, deviations: readonly Deviation[], profile: Profile = "etcd"): Verdict {
+  const header = { traits: { profile, deviations } };
+  return checkSome(["linearizable", "serializable", "watch", "lists"], { ...history, header }, { unplanned: true });
+}
+
+function listed(revision: number, outcome: ListRecord["outcome"]): ListRecord {
+  const request = { from: "a", to: "b", limit: 0, revision, countOnly: false, stream: false };
+  return { type: "list", member: "n1", request, startNs: 40e6, endNs: 45e6, outcome };
+}
+
+function list(revision: number, shown: ReturnType<typeof kv>): PartialHistory {
+  const kvs = [{ key: "a", ...shown }];
+  return {
+    ...recordsOf(written()),
+    lists: [listed(revision, { kind: "ok", revision: 3, count: 1, more: false, kvs })],
+  };
+}
+
+/** A `range` whose sample is right, and whose digest has this value and version. */
+function range(value: number, version: number): PartialHistory {
+  const [first, second, get] = read(kv("2", 3, 2, 2)).operations as [OperationRecord, OperationRecord, OperationRecord];
+  const summary = { from: "a", to: "b", count: 1, digest: addToDigest(0, value, 2, 3, version) };
+  const response = { kind: "get", revision: 3, kv: kv("2", 3, 2, 2), range: summary } as const;
+  return { operations: [first, second, { ...get, outcome: { kind: "ok", response } }] };
+}
+
+function goesBack(shown: ReturnType<typeof kv>, serializable: boolean): PartialHistory {
+  const history = written().get("a", kv("2", 3, 2, 2), 3, { ...at(20), client: 9, serializable });
+  return recordsOf(history.get("a", shown, 2, { ...at(30), client: 9, serializable }));
+}
+
+function identities(...later: readonly Partial<IdentityRecord>[]): PartialHistory {
+  const first = { type: "identity", member: "n1", clusterId: "c", memberId: "1", term: 2 } as const;
+  const all = [{}, ...later].map((own, i) => ({ ...first, startNs: 10 * i, endNs: 10 * i + 5, ...own }));
+  return { ...recordsOf(written()), identities: all, events: [{ atNs: 0, kind: "note", text: "a run" }] };
+}
+
+const compactions = [
+  { type: "compaction", member: "n1", revision: 3, startNs: 20e6, endNs: 25e6, outcome: { kind: "ok" } },
+] as const;
+const failure = (error: string) =>
+  ({ kind: "failed", reason: `out of range: etcdserver: mvcc: required revision ${error}` }) as const;
+
+type Histories = Readonly<Record<string, PartialHistory>>;
+
+const EXCUSED: Readonly<Record<Deviation, Histories>> = {
+  "no-key-version": {
+    get: read(kv("2", 3, 0, 2)),
+    list: list(0, kv("2", 3, 0, 2)),
+    range: range(2, 0),
+    events: recordsOf(
+      watched()
+        .event(0, "a", "1", 2, 0, 20, { createRevision: 2, previous: null })
+        .event(0, "a", "2", 3, 0, 21, { createRevision: 2, previous: kv("1", 2, 0) }),
+    ),
+  },
+  "revision-gaps": { gap: read(kv("2", 7, 2, 2), 9, 7) },
+  "cached-serializable-reads": { "older read": goesBack(kv("1", 2), true) },
+  "own-compaction": {
+    "served after a compaction": { ...list(2, kv("1", 2)), compactions },
+    "compacted unasked": { ...recordsOf(written()), lists: [listed(2, failure("has been compacted"))] },
+  },
+  "backend-member-ids": {
+    "changed id": identities({ memberId: "2" }),
+    "shared id": identities({ member: "n2" }),
+    "lower term": identities({ term: 1 }),
+  },
+};
+
+/** Violations that are close to the excused ones. */
+const VIOLATIONS: Histories = {
+  "a wrong version other than 0": read(kv("2", 3, 5, 2)),
+  "a wrong value without a version": read(kv("1", 3, 0, 2)),
+  "a wrong create revision without a version": read(kv("2", 3, 0, 3)),
+  "a list that lacks a write": list(0, kv("1", 2, 0)),
+  "a wrong digest without versions": range(1, 0),
+  "a missed event": recordsOf(watched().event(0, "a", "2", 3, 0, 21, { createRevision: 2 })),
+  "a lost write after a gap": read(kv("1", 2, 0), 9, 7),
+  "a value from nowhere in a gap": read(kv("9", 8, 0, 2), 9, 7),
+  "a revision that two writes got": recordsOf(written(2)),
+  "a stale linearizable read": goesBack(kv("1", 2), false),
+  "a serializable read that is wrong at its revision": goesBack(kv("2", 2), true),
+  "a wrong read of a compacted revision": { ...list(2, kv("2", 3, 2, 2)), compactions },
+  "a wrong error": { ...recordsOf(written()), lists: [listed(2, failure("is a future revision"))] },
+  "a changed cluster id": identities({ clusterId: "d" }),
+};
+
+test("a deviation's anomalies pass if it is declared, and fail under all other traits together", () => {
+  for (const deviation of DEVIATIONS)
+    for (const [name, history] of Object.entries(EXCUSED[deviation])) {
+      const others = DEVIATIONS.filter((one) => one !== deviation);
+      equal(verdictOf(history, [deviation]).verdict, "valid", `${deviation}: ${name}`);
+      equal(verdictOf(history, others, "kubernetes").verdict, "invalid", `without ${deviation}: ${name}`);
+    }
+});
+
+test("other violations are found with every deviation declared", () => {
+  for (const [name, history] of Object.entries(VIOLATIONS))
+    equal(verdictOf(history, DEVIATIONS, "kubernetes").verdict, "invalid", name);
+});
+
+test("a store that has no need of its declared deviations passes", () => {
+  for (const history of [read(kv("2", 3, 2, 2)), range(2, 2)]) equal(verdictOf(history, DEVIATIONS).verdict, "valid");
+});
+
+test("the profile kubernetes ignores only the fields of an event that kube-apiserver does not read", () => {
+  const deleted = (createRevision: number, previous: ReturnType<typeof kv>): PartialHistory => {
+    const history = new HistoryBuilder().put("a", "1", 2, at(0)).delete("a", 1, 3, at(10)).opened(0, 3, 0);
+    return recordsOf(history.event(0, "a", null, 3, 0, 20, { createRevision, previous }));
+  };
+  const verdicts = (history: PartialHistory) =>
+    (["etcd", "kubernetes"] as const).map((profile) => verdictOf(history, [], profile).verdict);
+  deepEqual(verdicts(deleted(0, kv("1", 2))), ["valid", "valid"]);
+  deepEqual(verdicts(deleted(2, kv("1", 2))), ["invalid", "valid"]);
+  deepEqual(verdicts(deleted(0, { ...kv("1", 2), lease: "a" })), ["invalid", "valid"]);
+  deepEqual(verdicts(deleted(0, kv("7", 2))), ["invalid", "invalid"]);
+});
+
+test("the terminal and the report show the traits, and a verdict without any has no such field", () => {
+  const verdict = verdictOf(read(kv("2", 3, 0, 2)), ["no-key-version"], "kubernetes");
+  for (const shown of [verdictLines(verdict).join("\n"), checksSection(verdict, []).markup])
+    match(shown, /Profile kubernetes: .*Declared deviation no-key-version: /s);
+  equal("traits" in verdictOf(read(kv("2", 3, 2, 2)), []), false);
+});
+
+test("a history's header stores the traits, and an unknown name is refused", () => {
+  const headerWith = (traits: string) =>
+    readHeader(JSON.parse(`{"type":"history","initialRevision":2,"traits":${traits}}`));
+  deepEqual(headerWith('{"profile":"kubernetes","deviations":["revision-gaps"]}').traits, {
+    profile: "kubernetes",
+    deviations: ["revision-gaps"],
+  });
+  throws(() => headerWith('{"profile":"k8s"}'), /traits\.profile: expected etcd or kubernetes/);
+  throws(() => headerWith('{"deviations":["toString"]}'), /traits\.deviations: expected a list of these names/);
+});
