@@ -9,6 +9,7 @@ import type { Plan } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";
 import type { ServerSamples } from "../model/server.ts";
 import { RUN_SUBJECT, type Verdict } from "../model/verdict.ts";
+import { RunFileError } from "./run-file-error.ts";
 
 /** The names of the files in a run folder, from which every stage after the load can be repeated. */
 export const RUN_FILES = {
@@ -57,9 +58,6 @@ export function writeServer(folder: string, server: ServerSamples): void {
 export function writeVerdict(folder: string, verdict: Verdict): void {
   writeJson(folder, RUN_FILES.verdict, verdict);
 }
-
-/** A damaged file of a run folder. The message is one line that names the file. */
-export class RunFileError extends SyntaxError {}
 
 // faultline wrote these files, so at most their outline is validated. Each reader throws a system error if the file is
 // missing, and a RunFileError if it is not JSON or lacks that outline.

@@ -1,6 +1,6 @@
 /** The error that ends a run without a result, and its exit code. */
 
-import { RunFileError } from "../history/run-files.ts";
+import { RunFileError } from "../history/run-file-error.ts";
 import type { StopSignal } from "../model/events.ts";
 import { EXIT, SIGNAL_EXITS } from "../model/exit.ts";
 import { PlanError } from "../plan/error.ts";
