@@ -70,6 +70,7 @@ const MODULES = [
   "src/mutants",
   "src/mutants/names.ts",
   "src/mutants/main.ts",
+  "src/mutants/gofail-endpoint.ts",
   "src/library",
   "src/index.ts",
   "src/commands",
@@ -385,7 +386,14 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
   ],
   "src/mutants/names.ts": [],
   // Starts a real server with a mutant's mutation hooks.
-  "src/mutants/main.ts": ["src/mutants", "src/etcd", "src/etcd/server", "src/env/node"],
+  "src/mutants/main.ts": [
+    "src/mutants",
+    "src/mutants/gofail-endpoint.ts",
+    "src/etcd",
+    "src/etcd/server",
+    "src/env/node",
+  ],
+  "src/mutants/gofail-endpoint.ts": ["src/mutants"],
   "src/library": [
     "src/base",
     "src/harness/history",

@@ -6,7 +6,14 @@ import { waitForLeader } from "../harness/faults/members/leaders.ts";
 import type { PlanFlags, PlannedFault } from "../harness/model/plan.ts";
 import { PlanError } from "../harness/plan/error.ts";
 import { RunError } from "../harness/run/error.ts";
-import { diskNeeds, memberFlags, otherTargets, refuseBuilds, spareCount } from "../harness/run/extra-targets.ts";
+import {
+  diskNeeds,
+  memberFlags,
+  otherTargets,
+  refuseBuilds,
+  spareCount,
+  usesFailpoints,
+} from "../harness/run/extra-targets.ts";
 import { clusterPlanText, ManagedCluster } from "../harness/run/managed-cluster.ts";
 import { type LoadedPlan, loadPlanText } from "../harness/run/plan-file.ts";
 import {
@@ -127,7 +134,7 @@ export async function launchCluster(options: LaunchOptions = {}): Promise<TestCl
 }
 
 function launchNeedsOf({ plan, registry }: LoadedPlan): readonly unknown[] {
-  return [memberFlags, diskNeeds, spareCount, otherTargets].map((needsOf) => needsOf(plan, registry));
+  return [memberFlags, diskNeeds, spareCount, otherTargets, usesFailpoints].map((needsOf) => needsOf(plan, registry));
 }
 
 function testCluster(

@@ -1,7 +1,8 @@
 #!/usr/bin/env node
 /**
  * Starts etcd-ts with a deliberate bug: `main.js NAME [server flags]`. The name `healthy` adds no bug. If
- * FAULTLINE_DISK is set, it names the file through which the harness controls disk faults (faulty-disk.ts).
+ * FAULTLINE_DISK is set, it names the file through which the harness controls disk faults (faulty-disk.ts). If
+ * GOFAIL_HTTP is set, the server has failpoints (failpoints.ts), which GOFAIL_FAILPOINTS can arm at the start.
  */
 import { openSync, readFileSync, writeSync } from "node:fs";
 import { nodeClock } from "../env/node/clock.ts";
@@ -9,7 +10,9 @@ import { serve } from "../etcd/server/process.ts";
 import type { MutationHooks } from "../etcd/service/mutation-hooks.ts";
 import { mutantOf } from "./catalogue.ts";
 import { delayedOf } from "./delayed.ts";
+import { withFailpoints } from "./failpoints.ts";
 import { type DiskFaults, faultyDisk } from "./faulty-disk.ts";
+import { serveFailpoints } from "./gofail-endpoint.ts";
 import { slower } from "./slower.ts";
 import { unavailableOf } from "./unavailable.ts";
 
@@ -27,7 +30,17 @@ const hooks =
 if (hooks === null) {
   process.stderr.write(`unknown mutant "${name}"\n`);
   process.exitCode = EXIT_USAGE;
-} else serve(flags, process.env, withFaultyDisk(hooks, process.env["FAULTLINE_DISK"]));
+} else serve(flags, process.env, withServedFailpoints(withFaultyDisk(hooks, process.env["FAULTLINE_DISK"])));
+
+function withServedFailpoints(hooks: MutationHooks): MutationHooks {
+  const { GOFAIL_HTTP: address = "", GOFAIL_FAILPOINTS: atStart = "" } = process.env;
+  if (address === "") return hooks;
+  const failed = (reason: string): never => {
+    process.stderr.write(`etcd-ts: ${reason}\n`);
+    return process.exit(EXIT_USAGE);
+  };
+  return withFailpoints(hooks, serveFailpoints(address, atStart, failed));
+}
 
 function cpuMicros(): number {
   const { user, system } = process.cpuUsage();

@@ -338,6 +338,7 @@ class LmdbBackend implements Backend {
         if (difference !== null) throw this.#damaged(difference);
         compact = await openToWrite(path, { base, checksums, manifest: "matching" }, this.#options);
         await sync(path);
+        this.#options.mutationPoints?.beforeRename?.();
         await rename(path, this.#path);
       } catch (error) {
         await compact?.close();

@@ -8,6 +8,8 @@ export interface BackendMutationPoints {
    * (see `openToWrite`).
    */
   readonly needsFreeList: (lists: number) => boolean;
+  /** Called when a defragmented copy is synced and about to replace the file. Only failpoints set it. */
+  readonly beforeRename?: () => void;
 }
 
 export const CORRECT_BACKEND: BackendMutationPoints = {

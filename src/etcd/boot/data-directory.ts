@@ -91,7 +91,7 @@ export async function openData(
   config: Config,
   events: StorageEvents,
   trace: Trace,
-  { disk: wrap = (disk) => disk, backend }: Pick<MutationHooks, "disk" | "backend"> = {},
+  { disk: wrap = (disk) => disk, backend, openStore = (open) => open() }: MutationHooks = {},
 ): Promise<MemberData> {
   const folder = join(config.dataDir, MEMBER_FOLDER);
   const disk = timedDisk(wrap(await memberDisk(config)), (seconds) => events.synced(seconds));
@@ -108,11 +108,13 @@ export async function openData(
       openBackend: async (name) => {
         // LMDB memory-maps the file it creates, and on a full disk that kills the process with SIGBUS.
         if (isDiskFull(folder)) throw new BackendError(`cannot open ${name}: the disk is full`);
-        return openLmdbBackend(join(folder, name), {
-          mutationPoints: backend,
-          damaged: (error) => events.failed(error),
-          migrated: () => trace.info("added checksums to a store written by an earlier release", { file: name }),
-        });
+        return openStore(() =>
+          openLmdbBackend(join(folder, name), {
+            mutationPoints: backend,
+            damaged: (error) => events.failed(error),
+            migrated: () => trace.info("added checksums to a store written by an earlier release", { file: name }),
+          }),
+        );
       },
       verifySnapshot: (name) => verifyLmdbFile(join(folder, name)),
       failed: (error) => events.failed(error),

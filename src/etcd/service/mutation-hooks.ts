@@ -1,5 +1,6 @@
 /** The hooks through which a mutant (a deliberately broken server) alters the production server. */
 import type { Disk } from "../../env/disk.ts";
+import type { Backend } from "../backend/backend.ts";
 import type { BackendMutationPoints } from "../backend/mutation-points.ts";
 import type { Member } from "../member/member.ts";
 import type { MemberOptions } from "../member/options.ts";
@@ -10,6 +11,8 @@ export interface MutationHooks {
   readonly disk?: (disk: Disk) => Disk;
   /** Mutation points of the store's file. Unused in the simulator, which has no such file. */
   readonly backend?: BackendMutationPoints;
+  /** Wraps each opening of the store's file: at startup, and to install a snapshot. Unused in the simulator. */
+  readonly openStore?: (open: () => Promise<Backend>) => Promise<Backend>;
   /** Wraps the member's options, including the storage with the entries recovered from the WAL. */
   readonly member?: (options: MemberOptions) => MemberOptions;
   readonly requests?: (requests: ClientRequests) => ClientRequests;

@@ -3,6 +3,7 @@ import type { ProcessExit } from "../host/managed-process.ts";
 import type { ProcessUsage } from "../host/pid.ts";
 import type { Logins } from "./credentials.ts";
 import type { DiskFaultType, MemberDisks } from "./disk-faults.ts";
+import type { MemberFailpoints } from "./failpoints.ts";
 import type { HttpResponse } from "./member-http.ts";
 import type { Scrape } from "./scrape.ts";
 import type { ServerBuild } from "./targets/target.ts";
@@ -129,6 +130,8 @@ export interface LaunchedCluster extends Cluster {
   readonly helperPids?: readonly number[] | undefined;
   readonly builds: ClusterBuilds;
   readonly disks: MemberDisks;
+  /** Absent unless one of the plan's faults has `usesFailpoints`. */
+  readonly failpoints?: MemberFailpoints | undefined;
   readonly spares: readonly SpareMember[];
   /** The path of the member's log, which continues across restarts. */
   logFile(member: string): string;

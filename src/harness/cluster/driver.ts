@@ -2,6 +2,7 @@
 import type { ProcessExit } from "../host/managed-process.ts";
 import type { MemberExit, SpareMember } from "./cluster.ts";
 import type { DiskFaultType, MemberDisks } from "./disk-faults.ts";
+import type { MemberFailpoints } from "./failpoints.ts";
 import type { ProxyControl } from "./proxies.ts";
 import type { MemberSettings } from "./targets/target.ts";
 
@@ -22,6 +23,7 @@ export interface Driver<Server> {
   readonly proxyUrl: string;
   readonly control: ProxyControl;
   readonly disks: MemberDisks;
+  readonly failpoints?: MemberFailpoints | undefined;
   /** See `LaunchedCluster.helperPids`. Default: none. */
   readonly helperPids?: readonly number[];
   whyNoDiskFault(fault: DiskFaultType): string | null;
@@ -50,6 +52,8 @@ export interface MemberConfig<Server> {
   readonly server: Server;
   /** Counts the member's joins. When it changes, the member gets an empty data directory. */
   readonly generation: number;
+  /** The plan's `env`. Default: none. */
+  readonly environment?: Readonly<Record<string, string>>;
   readonly settings: Pick<
     MemberSettings,
     "name" | "initialCluster" | "initialClusterState" | "logLevel" | "extraFlags"

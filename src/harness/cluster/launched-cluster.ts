@@ -2,7 +2,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { Prng } from "../../base/prng.ts";
 import { type ProcessUsage, processUsage } from "../host/pid.ts";
-import type { LogLevel } from "../model/plan.ts";
+import type { LogLevel, Plan } from "../model/plan.ts";
 import type { ClusterBuilds, ClusterMember, LaunchedCluster, MemberExit, SpareMember } from "./cluster.ts";
 import type { Logins } from "./credentials.ts";
 import type { DiskNeeds } from "./disk-faults.ts";
@@ -23,7 +23,7 @@ const TERMINATE_GRACE_MS = 15_000;
 const HEAL_TIMEOUT_MS = 2000;
 
 /** The launch options that all runtimes share. */
-export interface ClusterOptions<Server> {
+export interface ClusterOptions<Server> extends Pick<Plan, "env" | "peerTls"> {
   readonly members: number;
   /** The number of additional members that faults may add. Default: 0. */
   readonly spares?: number;
@@ -39,6 +39,8 @@ export interface ClusterOptions<Server> {
   readonly logLevel?: LogLevel;
   readonly flags?: MemberFlags;
   readonly disks?: DiskNeeds;
+  /** Whether members serve their failpoints. Default: false. */
+  readonly failpoints?: boolean;
   /** If given, authentication is enabled with these users. */
   readonly logins?: Logins | undefined;
   /** Keeps the members' data in the run folder. */
@@ -85,6 +87,7 @@ export class DrivenCluster<Server extends ServerBuild & BuildName, D extends Dri
   readonly builds: ClusterBuilds;
   readonly logins: Logins | undefined;
   readonly disks: D["disks"];
+  readonly failpoints: LaunchedCluster["failpoints"];
   readonly spares: readonly SpareMember[];
   /** Describes the proxy for the report. Empty until the proxy has started. */
   proxyVersion = "";
@@ -109,6 +112,7 @@ export class DrivenCluster<Server extends ServerBuild & BuildName, D extends Dri
     this.builds = { initial: target, others, whyNoDiskFault: (fault) => driver.whyNoDiskFault(fault) };
     this.logins = options.logins;
     this.disks = driver.disks;
+    this.failpoints = driver.failpoints;
     this.spares = driver.members
       .slice(options.members)
       .map((spare) => ({ ...addressesOf(spare), peerUrl: spare.peerUrl }));
@@ -262,7 +266,7 @@ export class DrivenCluster<Server extends ServerBuild & BuildName, D extends Dri
   }
 
   #configOf(name: string): MemberConfig<Server> {
-    const { logLevel = "info", flags = {} } = this.#options;
+    const { logLevel = "info", flags = {}, env = {} } = this.#options;
     const { server, generation, peerUrls } = this.#states.get(name) as MemberState<Server>;
     const peers = this.driver.members.filter(({ peerUrl }) => peerUrls.includes(peerUrl));
     const settings = {
@@ -272,7 +276,8 @@ export class DrivenCluster<Server extends ServerBuild & BuildName, D extends Dri
       logLevel,
       extraFlags: formatFlags(server, flags),
     } as const;
-    return { server, generation, settings };
+    const environment = Object.fromEntries(Object.entries(env).map(([key, value]) => [key, String(value)]));
+    return { server, generation, settings, environment };
   }
 
   #member(name: string): DriverMember<Server> {

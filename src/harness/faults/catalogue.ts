@@ -9,6 +9,7 @@ import { CORRUPT } from "./kinds/corrupt.ts";
 import { CUT_CLIENTS } from "./kinds/cut-clients.ts";
 import { DEFRAGMENT } from "./kinds/defragment.ts";
 import { DISK } from "./kinds/disk.ts";
+import { FAILPOINT } from "./kinds/failpoint.ts";
 import { FALL_BEHIND } from "./kinds/fall-behind.ts";
 import { GROW } from "./kinds/grow.ts";
 import { KILL } from "./kinds/kill.ts";
@@ -56,6 +57,7 @@ const KINDS: readonly FaultKind[] = [
   ...[COMPACT, DEFRAGMENT, SAVE_SNAPSHOTS, QUOTA, CHANGE_USERS, MOVE_LEADER].map(needsEtcdApi),
   ...[REPLACE_MEMBER, SHRINK, GROW].map(needsEtcdApi),
   UPGRADE,
+  FAILPOINT,
 ];
 
 /** Every built-in fault, including a nemesis that chooses among the others. */

@@ -6,7 +6,7 @@ import type { DiskNeeds } from "../cluster/disk-faults.ts";
 import type { FaultMetric } from "../model/events.ts";
 import type { MemberHashes } from "../model/hashes.ts";
 import type { RecordCustom } from "../model/history.ts";
-import type { PlannedFault } from "../model/plan.ts";
+import type { Fault, PlannedFault } from "../model/plan.ts";
 import type { FaultSpec } from "../plan/faults.ts";
 import type { FlagNumbers } from "./members/requirements.ts";
 import type { RoundTrips } from "./network/round-trips.ts";
@@ -14,7 +14,7 @@ import type { RoundTrips } from "./network/round-trips.ts";
 /** A kind of fault that plans can name. Faults apply only to clusters that faultline launched. */
 export interface FaultKind<Settings = unknown> extends FaultSpec<Settings> {
   /** The fault compacts the store without a history record, so a "compacted" error is not a violation. */
-  readonly compacts?: true;
+  readonly compacts?: true | ((fault: Fault) => boolean);
   /**
    * Flags that members must be started with. If two faults set the same flag, the smaller value applies. `settings` may
    * be empty when a nemesis chooses them later.
@@ -24,6 +24,8 @@ export interface FaultKind<Settings = unknown> extends FaultSpec<Settings> {
   diskNeeds?(settings: Partial<Settings>): DiskNeeds;
   /** The number of members that the fault may add. `settings` may be empty, as for `memberFlags`. */
   spares?(settings: Partial<Settings>): number;
+  /** Whether the fault needs `cluster.failpoints`. `settings` may be empty, as for `memberFlags`. */
+  usesFailpoints?(settings: Partial<Settings>): boolean;
   /** Called before the run. Returns why the fault is impossible with these builds, or null if it is possible. */
   refuse?(settings: Settings, builds: ClusterBuilds): string | null;
   /** Injects the fault. A rejection makes the run inconclusive; the registered undo steps run either way. */

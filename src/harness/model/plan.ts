@@ -26,6 +26,10 @@ export interface Plan {
   readonly logLevel: LogLevel;
   /** Extra command-line flags for the members. */
   readonly flags?: PlanFlags;
+  /** Extra environment variables for the members. */
+  readonly env?: Readonly<Record<string, string | number | boolean>> | undefined;
+  /** Whether members use TLS between each other. Default: false. */
+  readonly peerTls?: boolean | undefined;
   /** Absolute paths of the plugin files that the plan was loaded with. Absent if there are none. */
   readonly plugins?: readonly string[] | undefined;
   readonly seed: number;
@@ -92,6 +96,8 @@ export interface MutantTarget extends HasTraits {
 export interface GoEtcdTarget extends HasTraits {
   readonly kind: "etcd";
   readonly source: EtcdSource;
+  /** The server is built with gofail's failpoints. */
+  readonly failpoints?: true;
 }
 
 /** A plugin's target, written `KIND` or `KIND=ARGUMENT`. */

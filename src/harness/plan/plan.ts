@@ -119,9 +119,15 @@ function crossChecks(plan: Plan): ValidationError[] {
         message: `"${FINAL_PHASE}" is reserved for the reads after the load`,
       });
   });
-  if (isExternal(plan.target) && Object.keys(plan.flags ?? {}).length > 0)
-    errors.push({ path: ["flags"], message: "cannot be set for an external cluster, which is already running" });
+  for (const key of isExternal(plan.target) ? startSettingsOf(plan) : [])
+    errors.push({ path: [key], message: "cannot be set for an external cluster, which is already running" });
   return errors;
+}
+
+/** The keys with which the plan changes how members are started. */
+function startSettingsOf({ flags = {}, env = {}, peerTls = false }: Plan): readonly string[] {
+  const isSet = { flags: Object.keys(flags).length > 0, env: Object.keys(env).length > 0, peerTls };
+  return Object.entries(isSet).flatMap(([key, set]) => (set ? [key] : []));
 }
 
 /** The JSON schema of a plan file, for editors. It accepts aliases, and marks them as deprecated. */

@@ -16,6 +16,7 @@ import type { CheckSpec } from "./checks.ts";
 import { duration } from "./duration.ts";
 import { type FaultSpec, faultsSchema, type WrittenFault } from "./faults.ts";
 import { type JsonSchema, jsonSchemaOf } from "./json-schema.ts";
+import { envSchema, RESERVED_FLAGS } from "./member-env.ts";
 import { parseTarget, type TargetSpecs, targetForms, whyNotTarget } from "./target.ts";
 import { type WorkloadSpec, workloadFields } from "./workloads.ts";
 
@@ -31,8 +32,6 @@ export const VALUE_MAX_BYTES: number = 1 << 20;
 export const VALUE_MIN_BYTES = 16;
 const MEGABYTES_MAX = 1 << 20;
 const FLAG_MAX_LENGTH = 1000;
-/** The flags that faultline controls: a member's identity, directories, addresses, bootstrap and logging. */
-const RESERVED_FLAGS = /^(name|data-dir|wal-dir|config-file|log.*|(listen|advertise|initial|discovery)-.*)$/;
 const THRESHOLDS_MAX = 200;
 const THRESHOLD_MAX_LENGTH = 200;
 const NO_WEIGHT = "at least one weight must be above 0";
@@ -230,6 +229,10 @@ const planSchema = (kinds: PlanKinds) =>
       .describe("Limits for each member's container. Requires `runtime: docker`. Default: no limits."),
     logLevel: z.enum(["info", "debug"]).default("info").describe("The members' log level."),
     flags: flagsSchema.default({}).describe("Extra etcd flags for every member, such as `snapshot-count: 100`."),
+    env: envSchema
+      .describe("Environment variables for every member, such as `ETCD_VERIFY: all`. Most need `--trust`.")
+      .optional(),
+    peerTls: z.boolean().describe("Members use TLS between each other, with self-signed certificates.").optional(),
     plugins: pluginPaths
       .describe("Plugin files, relative to the plan. They run only with `--trust`, or if `--plugin` names them too.")
       .optional(),

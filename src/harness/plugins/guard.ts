@@ -58,7 +58,16 @@ export function guardTarget(kind: TargetKind): TargetKind {
 }
 
 export function guardFault(kind: FaultKind): FaultKind {
-  const hooks = ["minMembers", "validate", "programs", "memberFlags", "diskNeeds", "spares", "refuse"] as const;
+  const hooks = [
+    "minMembers",
+    "validate",
+    "programs",
+    "memberFlags",
+    "diskNeeds",
+    "spares",
+    "usesFailpoints",
+    "refuse",
+  ] as const;
   return {
     ...withHooks(kind, `fault ${kind.name}`, hooks),
     async inject(settings, context) {

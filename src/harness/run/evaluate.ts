@@ -81,8 +81,10 @@ export function livenessOptionsOf(
 
 /** Whether a fault, the members themselves or other clients may compact the store, which the history does not show. */
 function compactsUnrecorded(plan: Plan, registry: Registry): boolean {
-  const byFault = registry.faults.some(
-    (kind) => kind.compacts && plan.faults.some(({ fault }) => fault.kind === kind.name),
+  const byFault = registry.faults.some(({ name, compacts }) =>
+    plan.faults.some(
+      ({ fault }) => fault.kind === name && (typeof compacts === "function" ? compacts(fault) : compacts),
+    ),
   );
   return byFault || sharesStore(plan) || "--auto-compaction-retention" in memberFlags(plan, registry);
 }

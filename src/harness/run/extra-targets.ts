@@ -17,10 +17,10 @@ export function otherTargets({ faults }: Plan, registry: Registry): ReadonlyMap<
 }
 
 /** The plan's `flags` and those that its faults need. A fault's value overrides the plan's. */
-export function memberFlags({ faults, flags = {} }: Plan, registry: Registry): MemberFlags {
+export function memberFlags({ faults, flags = {}, peerTls }: Plan, registry: Registry): MemberFlags {
   const own = Object.entries(flags).map(([name, value]) => [`--${name}`, value] as const);
   const needed = mergeFlags(faults.map(({ fault }) => kindOf(fault.kind, registry)?.memberFlags?.(fault) ?? {}));
-  return { ...Object.fromEntries(own), ...needed };
+  return { ...Object.fromEntries(own), ...needed, ...(peerTls === true && { "--peer-auto-tls": true }) };
 }
 
 /** The disk setup that the plan's faults need. */
@@ -33,6 +33,22 @@ export function diskNeeds({ faults }: Plan, registry: Registry): DiskNeeds {
  */
 export function spareCount({ faults }: Plan, registry: Registry): number {
   return Math.max(0, ...faults.map(({ fault }) => kindOf(fault.kind, registry)?.spares?.(fault) ?? 0));
+}
+
+/** Whether one of the plan's faults needs the members' failpoints. */
+export function usesFailpoints({ faults }: Plan, registry: Registry): boolean {
+  return faults.some(({ fault }) => kindOf(fault.kind, registry)?.usesFailpoints?.(fault) === true);
+}
+
+/** Throws `RunError` if the plan asks for failpoints or peer TLS, and its runtime or one of its builds lacks them. */
+export function refuseSetup(plan: Plan, registry: Registry, target: LaunchedTarget): void {
+  if (plan.runtime !== "process" && usesFailpoints(plan, registry))
+    throw new RunError("failpoints are served on 127.0.0.1 only: run this plan with --runtime process", "usage");
+  if (plan.peerTls !== true) return;
+  if (plan.runtime !== "process") throw new RunError("peerTls: run this plan with --runtime process", "usage");
+  for (const one of [target, ...otherTargets(plan, registry).values()])
+    if (!describeTarget(one, registry.targets).capabilities.includes("peer-tls"))
+      throw new RunError(`peerTls: ${formatTarget(one, registry.targets)} does not support it`, "usage");
 }
 
 /** Applies `refuseBuilds` to what is known of the targets before anything is found or built. */

@@ -9,6 +9,7 @@ import { displayName, readTextFile, STANDARD_INPUT } from "../../env/node/text-f
 import { RUN_FILES } from "../history/run-files.ts";
 import type { Plan } from "../model/plan.ts";
 import { PlanError } from "../plan/error.ts";
+import { refuseUntrustedEnv } from "../plan/member-env.ts";
 import { type PlanOverrides, withOverrides, withThresholds } from "../plan/overrides.ts";
 import { parsePlan, pluginsNamedIn } from "../plan/plan.ts";
 import { noSuchPlan, releasedName, shippedFile } from "../plan/shipped.ts";
@@ -25,7 +26,7 @@ export interface LoadPlanOptions extends PlanOverrides {
   readonly thresholdFile?: string | undefined;
   /** The kinds of target, fault, workload and check that the plan may name. Default: the built-in ones. */
   readonly registry?: Registry | undefined;
-  /** The user's consent to load the plugins that the plan names. Default: false. */
+  /** The user's consent to load the plugins that the plan names, and to set any variable in its `env`. Default: false. */
   readonly trust?: boolean | undefined;
   /** The file's content, if the caller has read it already. */
   readonly text?: string | undefined;
@@ -72,6 +73,7 @@ export async function loadPlanText(
     if (error instanceof PlanError || registry === BUILT_IN) throw error;
     throw new PluginError(`${name}: a plugin failed while the plan was validated: ${messageOf(error)}`);
   }
+  if (!trust) refuseUntrustedEnv(plan, name);
   if (thresholdFile === undefined) return { plan, registry };
   return { plan: withThresholds(plan, await readThresholdFile(thresholdFile), displayName(thresholdFile)), registry };
 }

@@ -6,8 +6,10 @@ import {
   otherTargets,
   refuseBuilds,
   refuseProfiling,
+  refuseSetup,
   refuseTargets,
   spareCount,
+  usesFailpoints,
 } from "./extra-targets.ts";
 import type { LoadedPlan } from "./plan-file.ts";
 import { findRuntime, type Runtime, type RuntimeOptions } from "./runtime.ts";
@@ -28,6 +30,7 @@ export interface PlanRuntimeOptions
 export async function runtimeOfPlan(options: PlanRuntimeOptions): Promise<Runtime> {
   const { plan, registry, target, keep, environment, log, signal, profile = false } = options;
   refuseTargets(plan, registry, target);
+  refuseSetup(plan, registry, target);
   if (profile) refuseProfiling(plan, registry, target);
   const { users = 0 } = plan.clients;
   const runtime = await findRuntime(
@@ -41,6 +44,7 @@ export async function runtimeOfPlan(options: PlanRuntimeOptions): Promise<Runtim
       others: otherTargets(plan, registry),
       flags: { ...memberFlags(plan, registry), ...(profile && { "--enable-pprof": true }) },
       disks: diskNeeds(plan, registry),
+      failpoints: usesFailpoints(plan, registry),
       spares: spareCount(plan, registry),
       logins: users > 0 ? makeLogins(users) : undefined,
       keep,

@@ -20,7 +20,8 @@ import type { LaunchedTarget, Plan } from "../model/plan.ts";
 import type { MachineEnvironment } from "../model/samples.ts";
 import type { Registry } from "../registry.ts";
 
-export interface RuntimeOptions extends Pick<Plan, "runtime" | "proxy" | "members" | "resources" | "logLevel"> {
+export interface RuntimeOptions
+  extends Pick<Plan, "runtime" | "proxy" | "members" | "resources" | "logLevel" | "env" | "peerTls"> {
   readonly registry: Pick<Registry, "targets">;
   readonly target: LaunchedTarget;
   /** The targets that faults switch members to, keyed as the plan writes them. */
@@ -29,6 +30,8 @@ export interface RuntimeOptions extends Pick<Plan, "runtime" | "proxy" | "member
   readonly flags?: MemberFlags;
   /** The disk setup that the plan's faults need. */
   readonly disks?: DiskNeeds;
+  /** Whether the plan's faults use failpoints. */
+  readonly failpoints?: boolean;
   /** The number of members that faults may add. */
   readonly spares?: number;
   /** The users that the harness logs in as. Absent if authentication is disabled. */
@@ -82,7 +85,7 @@ export function isEnvironmentError(error: unknown): error is Error {
 async function findProcesses(options: RuntimeOptions): Promise<Runtime> {
   const { environment, log, signal, registry } = options;
   const { megabytes, ...needs } = options.disks ?? {};
-  const context = { environment, log, signal, diskHooks: needs.injectable === true };
+  const context = { environment, log, signal, diskHooks: needs.injectable === true || options.failpoints === true };
   const { target, others } = await findServers(options, (one) => findProgram(one, registry.targets, context));
   // Disks that this host cannot provide are left out: a fault that needs one is refused, and a nemesis picks another.
   const isSmall = megabytes !== undefined && whyNoDiskFault(target, "full") === null;

@@ -95,7 +95,8 @@ export class ClusterLayout {
     ];
   }
 
-  memberContainer(member: MemberNode, { server, generation, settings }: MemberConfig<MemberImage>): ContainerSpec {
+  memberContainer(member: MemberNode, config: MemberConfig<MemberImage>): ContainerSpec {
+    const { server, generation, settings, environment } = config;
     const { name, objectName } = member;
     const flags = server.flags({
       ...settings,
@@ -116,7 +117,7 @@ export class ClusterLayout {
       networks: [{ name: objectName, aliases: memberAliases(member) }],
       ports: new Map([[CLIENT_PORT, this.#published.direct.get(name) as number]]),
       volumes: new Map([[objectName, DATA_DIR], ...this.#sharedVolumes]),
-      environment: hasHooks ? { [DISK_HOOKS_VARIABLE]: `${HOOKS_DIR}/${hookFileName(name)}` } : {},
+      environment: { ...environment, ...(hasHooks && { [DISK_HOOKS_VARIABLE]: `${HOOKS_DIR}/${hookFileName(name)}` }) },
       limits: this.#options.resources,
     };
   }

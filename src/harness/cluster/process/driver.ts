@@ -19,6 +19,7 @@ import {
   type MemberConfig,
   PROXY_NAME,
 } from "../driver.ts";
+import type { MemberFailpoints } from "../failpoints.ts";
 import type { ClusterOptions } from "../launched-cluster.ts";
 import { memberDataDir, memberLogFile } from "../paths.ts";
 import { createProxies, localUrl, type MemberAddresses, type ProxyControl, type ProxyProgram } from "../proxies.ts";
@@ -38,6 +39,7 @@ interface Network {
   readonly ports: Ports;
   readonly addresses: readonly MemberAddresses[];
   readonly proxyPort: number;
+  readonly failpoints?: MemberFailpoints | undefined;
 }
 
 interface ProcessMember extends DriverMember<Program> {
@@ -78,6 +80,10 @@ export class ProcessDriver implements Driver<Program> {
 
   get helperPids(): readonly number[] {
     return this.#helpers.map(({ pid }) => pid);
+  }
+
+  get failpoints(): MemberFailpoints | undefined {
+    return this.#network.failpoints;
   }
 
   whyNoDiskFault(fault: DiskFaultType): string | null {
@@ -166,6 +172,7 @@ export class ProcessDriver implements Driver<Program> {
       member: name,
       start: () => this.#spawn(addresses),
       clock: nodeClock,
+      acceptPanic: this.failpoints?.acceptPanic.bind(this.failpoints, name),
       started: (pid) => this.#events.started(name, pid),
       exited: (exit) => this.#events.exited(exit),
     });
@@ -173,7 +180,7 @@ export class ProcessDriver implements Driver<Program> {
       name,
       clientEndpoint: localUrl(addresses.proxiedClientPort),
       directClientEndpoint: localUrl(addresses.clientPort),
-      peerUrl: peerUrlOf(this.#options.target, addresses),
+      peerUrl: this.#peerUrl(peerUrlOf(this.#options.target, addresses)),
       supervisor,
       configure: async (config) => {
         const generation = this.#configs.get(name)?.generation ?? 0;
@@ -189,7 +196,7 @@ export class ProcessDriver implements Driver<Program> {
   }
 
   #spawn(addresses: MemberAddresses): ManagedProcess {
-    const { runDir, target, disks } = this.#options;
+    const { runDir, target, disks, peerTls } = this.#options;
     const { name, dialPorts } = addresses;
     const config = this.#configs.get(name);
     assert(config !== undefined, "a spare is prepared to join before it is started", { name });
@@ -197,16 +204,18 @@ export class ProcessDriver implements Driver<Program> {
       ...config.settings,
       token: basename(runDir),
       dataDir: memberDataDir(runDir, name),
-      listenPeerUrl: localUrl(addresses.peerPort),
+      listenPeerUrl: this.#peerUrl(localUrl(addresses.peerPort)),
       listenClientUrl: localUrl(addresses.clientPort),
       advertiseClientUrl: localUrl(addresses.proxiedClientPort),
       peerRoutes: this.members.flatMap((peer) => {
         const port = dialPorts.get(peer.name);
-        return port === undefined ? [] : [{ name: peer.name, peerUrl: peer.peerUrl, proxyUrl: localUrl(port) }];
+        return port === undefined
+          ? []
+          : [{ name: peer.name, peerUrl: peer.peerUrl, proxyUrl: this.#peerUrl(localUrl(port)) }];
       }),
     });
-    let environment = memberEnvironment();
-    if (target.peerDialing === "socks5") environment = dialerEnvironment(environment, addresses.socksPort);
+    let environment = { ...memberEnvironment(), ...config.environment, ...this.failpoints?.environmentAtStart(name) };
+    if (target.peerDialing === "socks5") environment = dialerEnvironment(environment, addresses.socksPort, peerTls);
     if (disks?.injectable === true) environment[DISK_HOOKS_VARIABLE] = hookFile(runDir, name);
     return ManagedProcess.start({
       name,
@@ -215,6 +224,11 @@ export class ProcessDriver implements Driver<Program> {
       logFile: memberLogFile(runDir, name),
       registry: this.#registry,
     });
+  }
+
+  /** Gives a URL for peer traffic the scheme that the members use between each other. */
+  #peerUrl(url: string): string {
+    return this.#options.peerTls === true ? url.replace("http:", "https:") : url;
   }
 
   #supervisorOf(name: string): Supervisor {

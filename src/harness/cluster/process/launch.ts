@@ -1,5 +1,6 @@
 /** Launches a cluster whose members are processes on 127.0.0.1. */
 import { Ports } from "../../host/ports.ts";
+import { MemberFailpoints } from "../failpoints.ts";
 import { ClusterEvents, DrivenCluster } from "../launched-cluster.ts";
 import { reserveAddresses } from "../proxies.ts";
 import type { Program } from "../targets/target.ts";
@@ -15,7 +16,8 @@ export async function launchCluster(options: LaunchOptions): Promise<ProcessClus
   let driver: ProcessDriver;
   try {
     const addresses = await reserveAddresses(options.members + (options.spares ?? 0), ports);
-    driver = new ProcessDriver(options, { ports, addresses, proxyPort: await ports.reserve() }, events);
+    const failpoints = options.failpoints === true ? await MemberFailpoints.reserve(addresses, ports) : undefined;
+    driver = new ProcessDriver(options, { ports, addresses, failpoints, proxyPort: await ports.reserve() }, events);
   } catch (error) {
     await ports.close();
     throw error;

@@ -12,6 +12,8 @@ export interface SupervisorOptions {
   /** Starts the member's process. Throws if it cannot. */
   readonly start: () => ManagedProcess;
   readonly clock: Clock;
+  /** Gets the crash signature at each exit, and returns true if a fault armed that panic. The exit is then planned. */
+  readonly acceptPanic?: ((signature: string | null) => boolean) | undefined;
   readonly started: (pid: number) => void;
   readonly exited: (exit: MemberExit) => void;
 }
@@ -108,13 +110,15 @@ export class Supervisor implements MemberSupervisor {
   }
 
   #ended(exit: ProcessExit, logFile: string): void {
-    const { member, clock, exited } = this.#options;
+    const { member, clock, exited, acceptPanic } = this.#options;
     this.#process = null;
+    // etcd-ts ends a failpoint's panic with SIGKILL, so with failpoints every exit may have a signature.
+    const reason = this.#reasons.ended(logFile, isCrash(exit) || acceptPanic !== undefined);
     // A crash during a requested shutdown still counts as a crash, except in the final `stop`.
     const planned =
+      acceptPanic?.(reason) === true ||
       (this.#exitRequested && this.#stopped) ||
       (isCrash(exit) ? this.crashAllowed : this.#exitRequested || this.removalExpected);
-    const reason = this.#reasons.ended(logFile, isCrash(exit));
     const crashed = !planned && isCrash(exit) && !foundNoCluster(reason);
     this.#crashed = crashed;
     exited({ member, ...exit, planned, crashed });

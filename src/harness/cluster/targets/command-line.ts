@@ -1,5 +1,5 @@
 /** The flags and the environment that members are started with. */
-import type { MemberFlags, MemberSettings, ServerBuild } from "./target.ts";
+import type { MemberFlags, MemberSettings, ServerBuild, ServerCapability } from "./target.ts";
 
 const HEARTBEAT_INTERVAL_MS = 100;
 export const ELECTION_TIMEOUT_MS = 1000;
@@ -9,11 +9,17 @@ export const ELECTION_TIMEOUT_MS = 1000;
  * it is left out for servers without the "catch-up-entries" capability, which keep 5,000.
  */
 export const CATCHUP_ENTRIES_FLAG = "--snapshot-catchup-entries?";
+/** Likewise: how many revisions one batch of a compaction examines. Only builds with failpoints need it. */
+export const COMPACTION_BATCH_FLAG = "--compaction-batch-limit?";
+const OPTIONAL_FLAGS: Readonly<Record<string, ServerCapability>> = {
+  [CATCHUP_ENTRIES_FLAG]: "catch-up-entries",
+  [COMPACTION_BATCH_FLAG]: "failpoints",
+};
 
 /** Formats `flags` as `--name=value`, without the optional ones that the server does not accept. */
 export function formatFlags({ capabilities }: ServerBuild, flags: MemberFlags): readonly string[] {
   return Object.entries(flags)
-    .filter(([name]) => name !== CATCHUP_ENTRIES_FLAG || capabilities.includes("catch-up-entries"))
+    .filter(([name]) => OPTIONAL_FLAGS[name] === undefined || capabilities.includes(OPTIONAL_FLAGS[name]))
     .map(([name, value]) => `${name.replace("?", "")}=${value}`);
 }
 
@@ -45,9 +51,9 @@ export function goEtcdFlags(member: MemberSettings): readonly string[] {
 }
 
 /**
- * The environment for a member, without ETCD_* variables: settings meant for another etcd must not configure the one
+ * The environment for a member, without ETCD_* and GOFAIL_* variables: settings meant for another etcd must not configure the one
  * under test.
  */
 export function memberEnvironment(environment: NodeJS.ProcessEnv = process.env): NodeJS.ProcessEnv {
-  return Object.fromEntries(Object.entries(environment).filter(([name]) => !name.startsWith("ETCD_")));
+  return Object.fromEntries(Object.entries(environment).filter(([name]) => !/^(ETCD|GOFAIL)_/.test(name)));
 }

@@ -80,7 +80,7 @@ function fatalIn(line: string): Fatal | null {
   if (!/^\{"level":"(?:d?panic|fatal)"/.test(line)) return null;
   try {
     const { msg, error, panic, stacktrace } = JSON.parse(line) as Readonly<Record<string, unknown>>;
-    const parts = msg === JOB_PANICKED && typeof panic === "string" ? [panic] : [msg, error];
+    const parts = msg === JOB_PANICKED && typeof panic === "string" ? [panic] : [msg, error, panic];
     const message = parts.filter((part) => typeof part === "string" && part !== "").join(": ");
     return message === "" ? null : { message, stack: String(stacktrace).split("\n") };
   } catch {

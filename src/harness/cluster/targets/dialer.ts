@@ -80,9 +80,9 @@ function accepts(port: number): Promise<void> {
   });
 }
 
-/** Returns `environment` with the member's SOCKS5 server as the only proxy. */
-export function dialerEnvironment(environment: NodeJS.ProcessEnv, socksPort: number): NodeJS.ProcessEnv {
+/** Returns `environment` with the member's SOCKS5 server as the only proxy, for https peer URLs if `tls`. */
+export function dialerEnvironment(environment: NodeJS.ProcessEnv, socksPort: number, tls = false): NodeJS.ProcessEnv {
   const proxies = /^((HTTPS?|ALL|NO)_PROXY|REQUEST_METHOD)$/i;
   const kept = Object.entries(environment).filter(([name]) => !proxies.test(name));
-  return { ...Object.fromEntries(kept), HTTP_PROXY: `socks5://127.0.0.1:${socksPort}` };
+  return { ...Object.fromEntries(kept), [tls ? "HTTPS_PROXY" : "HTTP_PROXY"]: `socks5://127.0.0.1:${socksPort}` };
 }

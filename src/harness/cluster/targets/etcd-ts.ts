@@ -21,10 +21,14 @@ import {
   TargetError,
   type TargetKind,
 } from "./target.ts";
+import { variedFlags } from "./variations.ts";
 
 const VERSION_TIMEOUT_MS = 20_000;
 const MUTANT_PREFIX = "mutant:";
-/** The mutant without a bug. Only the mutants' program has disk hooks, so `ts` runs as this one when it needs them. */
+/**
+ * The mutant without a bug. Only the mutants' program has disk hooks and failpoints, so `ts` runs as this one when it
+ * needs them.
+ */
 export const HEALTHY = "healthy";
 
 /**
@@ -91,7 +95,8 @@ function etcdTsFlags(member: MemberSettings): readonly string[] {
 function ownBuild(mutant: string | null): Partial<ServerBuild> {
   return {
     ...ANY_PACKAGE,
-    capabilities: [...ANY_PACKAGE.capabilities, "disk-hooks", "catch-up-entries"],
+    capabilities: [...ANY_PACKAGE.capabilities, "disk-hooks", "catch-up-entries", "failpoints", "peer-tls"],
+    variations: { flags: variedFlags(7) },
     async image(context, builder) {
       const variant = variantOf(mutant, context);
       const image = await builder.fromStage(variant === null ? "etcd-ts" : "etcd-ts-mutant");

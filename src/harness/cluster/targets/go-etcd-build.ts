@@ -4,6 +4,7 @@ import { homedir } from "node:os";
 import { isAbsolute, join } from "node:path";
 import { makeDirectories } from "../../../env/node/directories.ts";
 import { runCommand } from "../../host/exec.ts";
+import { enableFailpoints, type Go } from "./go-etcd-failpoints.ts";
 import { TargetError } from "./target.ts";
 
 const MODULE = "go.etcd.io/etcd/server/v3";
@@ -49,16 +50,27 @@ export interface GoProgram {
   readonly version: string;
   /** The import path of its main package, or the source of one. */
   readonly main: { readonly path: string } | { readonly source: string };
+  /** Whether to switch on the module's failpoints. Default: false. */
+  readonly failpoints?: boolean;
   /** The error message if there is no Go toolchain. */
   readonly withoutGo: string;
 }
 
 /** Builds etcd `version` as `folder`/etcd. Rejects as `buildGoProgram` does. */
-export async function buildEtcd(version: string, folder: string, options: BuildOptions): Promise<void> {
+export async function buildEtcd(
+  version: string,
+  folder: string,
+  options: BuildOptions,
+  failpoints = false,
+): Promise<void> {
   const advice = "install that release and name it with --target etcd=BINARY";
   if (!BUILDABLE.test(version)) throw new TargetError(`etcd ${version} is too old to be built here: ${advice}`);
   const withoutGo = `etcd ${version} is not on this machine and there is no Go toolchain to build it: install Go, or ${advice}`;
-  await buildGoProgram({ name: "etcd", module: MODULE, version, main: { source: MAIN }, withoutGo }, folder, options);
+  await buildGoProgram(
+    { name: "etcd", module: MODULE, version, main: { source: MAIN }, failpoints, withoutGo },
+    folder,
+    options,
+  );
 }
 
 /**
@@ -72,16 +84,20 @@ export async function buildGoProgram(program: GoProgram, folder: string, options
   removeAbandoned(cache);
   const work = mkdtempSync(join(cache, `${BUILD_PREFIX}${version}-`));
   const environment = { ...options.environment, CGO_ENABLED: "0", GO111MODULE: "on", GOWORK: "off" };
-  const go = async (...args: readonly string[]): Promise<void> => {
+  const go: Go = async (...args) => {
     const command = { environment, folder: work, signal: options.signal, timeoutMs: BUILD_TIMEOUT_MS };
-    if ((await runCommand(["go", ...args], command)) === null) throw new TargetError(program.withoutGo);
+    const output = await runCommand(["go", ...args], command);
+    if (output === null) throw new TargetError(program.withoutGo);
+    return output;
   };
   try {
     if ("source" in main) writeFileSync(join(work, "main.go"), main.source);
     await go("mod", "init", `faultline/${name}`);
     options.log(`building ${name} ${version} from its Go module: this takes a minute or more, and is cached`);
     await go("get", `${module}@v${version}`);
+    const copy = program.failpoints === true ? await enableFailpoints(module, work, go) : null;
     await go("build", "-mod=mod", "-trimpath", "-ldflags=-s -w", "-o", name, "path" in main ? main.path : ".");
+    if (copy !== null) rmSync(copy, { recursive: true });
     moveInto(work, folder, name);
   } finally {
     rmSync(work, { recursive: true, force: true });

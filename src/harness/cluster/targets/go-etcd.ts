@@ -1,4 +1,4 @@
-/** The targets `etcd`, `etcd=BINARY` and `etcd@VERSION`: Go etcd. */
+/** The targets `etcd`, `etcd=BINARY` and `etcd@VERSION`: Go etcd, with `+failpoints` if it is built with gofail. */
 
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -15,11 +15,15 @@ import {
   TargetError,
   type TargetKind,
 } from "./target.ts";
+import { variedFlags } from "./variations.ts";
 
 /**
  * Matches a release version. The pattern is strict, because a version becomes a folder name and a Go module version.
  */
 const RELEASE = /^\d{1,3}\.\d{1,3}\.\d{1,3}(-(alpha|beta|rc)\.\d{1,3})?$/;
+const WITH_FAILPOINTS = "+failpoints";
+/** Earlier releases lack many of the points, and the flags that trigger them. */
+const HAS_FAILPOINTS = /^3\.([6-9]|\d\d+)\./;
 const VERSION_TIMEOUT_MS = 20_000;
 const ADVICE = "name another with --target etcd=BINARY, or build one with --target etcd@3.7.3";
 
@@ -37,36 +41,57 @@ export interface GoEtcd {
 export const GO_ETCD: TargetKind<GoEtcdTarget> = {
   name: "etcd",
   description: "Go etcd: the one on the PATH, a given binary, or a release, which is built on first use.",
-  forms: ["etcd", "etcd=BINARY", "etcd@3.7.3"],
+  forms: ["etcd", "etcd=BINARY", "etcd@3.7.3", "etcd@3.7.5+failpoints"],
   parse(text) {
-    const argument = text.slice("etcd=".length);
-    if (text === "etcd" || (text.startsWith("etcd=") && argument !== ""))
-      return { kind: "etcd", source: { kind: "binary", binary: argument || "etcd" } };
-    const isRelease = text.startsWith("etcd@") && RELEASE.test(argument);
-    return isRelease ? { kind: "etcd", source: { kind: "version", version: argument } } : null;
+    if (!text.endsWith(WITH_FAILPOINTS)) return parsePlain(text);
+    const plain = parsePlain(text.slice(0, -WITH_FAILPOINTS.length));
+    if (plain === null || (plain.source.kind === "version" && !HAS_FAILPOINTS.test(plain.source.version))) return null;
+    return { ...plain, failpoints: true };
   },
-  format({ source }) {
-    if ("version" in source) return `etcd@${source.version}`;
-    return source.binary === "etcd" ? "etcd" : `etcd=${source.binary}`;
+  whyInvalid: (text) =>
+    text.endsWith(WITH_FAILPOINTS) && parsePlain(text.slice(0, -WITH_FAILPOINTS.length)) !== null
+      ? `"${text}": failpoints need etcd 3.6 or newer`
+      : null,
+  format({ source, failpoints }) {
+    const suffix = failpoints ? WITH_FAILPOINTS : "";
+    if ("version" in source) return `etcd@${source.version}${suffix}`;
+    return source.binary === "etcd" && !failpoints ? "etcd" : `etcd=${source.binary}${suffix}`;
   },
-  async resolve({ source }, context) {
-    const etcd = await findGoEtcd(source, context);
-    return { command: [etcd.binary], ...nameOf(etcd) };
+  async resolve({ source, failpoints }, context) {
+    const etcd = await findGoEtcd(source, context, failpoints);
+    return { command: [etcd.binary], ...nameOf(etcd, failpoints) };
   },
-  describe({ source }, identity) {
+  describe(target, identity) {
+    const { source, failpoints } = target;
     const version = identity?.version ?? (source.kind === "version" ? source.version : undefined);
     const [, minor = 0, patch = 0] = (version ?? "").split(".").map(Number);
-    const capabilities: ServerCapability[] = ["membership", "disk-faults", "disk-throttling", "cpu-profiles"];
+    const capabilities: ServerCapability[] = [
+      "membership",
+      "disk-faults",
+      "disk-throttling",
+      "cpu-profiles",
+      "peer-tls",
+    ];
     if (minor >= 6) capabilities.push("catch-up-entries");
+    if (failpoints) capabilities.push("failpoints");
     return {
       dataFormat: "Go etcd",
       ...(version === undefined ? {} : { version }),
       capabilities,
       knownIssues: knownIssuesOf(minor, patch),
-      image: (context, builder) => findImage(source, context, builder),
+      variations: { ...(minor >= 5 && { assertions: { ETCD_VERIFY: "all" } }), flags: variedFlags(minor) },
+      image: (context, builder) => findImage(target, context, builder),
     };
   },
 };
+
+function parsePlain(text: string): GoEtcdTarget | null {
+  const argument = text.slice("etcd=".length);
+  if (text === "etcd" || (text.startsWith("etcd=") && argument !== ""))
+    return { kind: "etcd", source: { kind: "binary", binary: argument || "etcd" } };
+  const isRelease = text.startsWith("etcd@") && RELEASE.test(argument);
+  return isRelease ? { kind: "etcd", source: { kind: "version", version: argument } } : null;
+}
 
 function knownIssuesOf(minor: number, patch: number): readonly KnownIssue[] {
   /** `fixedIn` has the first fixed patch release of each affected minor release. Nothing was fixed before 3.4. */
@@ -83,28 +108,35 @@ function knownIssuesOf(minor: number, patch: number): readonly KnownIssue[] {
  * Finds the container image for a Go etcd: the release's official image if available, or else one built from the
  * binary.
  */
-async function findImage(source: EtcdSource, context: ResolveContext, builder: ImageBuilder): Promise<ContainerImage> {
-  if (source.kind === "version") {
+async function findImage(
+  { source, failpoints }: GoEtcdTarget,
+  context: ResolveContext,
+  builder: ImageBuilder,
+): Promise<ContainerImage> {
+  if (source.kind === "version" && !failpoints) {
     const { version } = source;
     const image = await builder.fromRelease(version);
     const identity = { version, commit: null, dirty: false };
     if (image !== null) return { image, label: `etcd ${version} (official image)`, identity };
   }
-  const etcd = await findGoEtcd(source, context);
-  return { image: await builder.fromBinary(etcd.binary, etcd.version), ...nameOf(etcd) };
+  const etcd = await findGoEtcd(source, context, failpoints);
+  return { image: await builder.fromBinary(etcd.binary, etcd.version), ...nameOf(etcd, failpoints) };
 }
 
-function nameOf({ version, compiler, commit }: GoEtcd): BuildName {
-  return { label: `etcd ${version} (${compiler})`, identity: { version, commit: commit ?? null, dirty: false } };
+function nameOf({ version, compiler, commit }: GoEtcd, failpoints = false): BuildName {
+  const label = `etcd ${version}${failpoints ? WITH_FAILPOINTS : ""} (${compiler})`;
+  return { label, identity: { version, commit: commit ?? null, dirty: false } };
 }
 
 /**
  * Finds the binary and reads its version. A release comes from the user's cache or from the PATH, or else is built into
  * the cache, which takes minutes. Rejects with `TargetError`, or with the signal's reason.
  */
-export async function findGoEtcd(source: EtcdSource, context: ResolveContext): Promise<GoEtcd> {
+export async function findGoEtcd(source: EtcdSource, context: ResolveContext, failpoints = false): Promise<GoEtcd> {
   try {
-    return await (source.kind === "binary" ? findBinary(source.binary, context) : findRelease(source.version, context));
+    return await (source.kind === "binary"
+      ? findBinary(source.binary, context)
+      : findRelease(source.version, failpoints, context));
   } catch (error) {
     context.signal.throwIfAborted();
     if (error instanceof CommandFailure) throw new TargetError(error.message);
@@ -123,13 +155,13 @@ async function findBinary(name: string, context: ResolveContext): Promise<GoEtcd
   return etcd;
 }
 
-async function findRelease(version: string, context: ResolveContext): Promise<GoEtcd> {
-  const folder = join(cacheFolder(context.environment), version);
+async function findRelease(version: string, failpoints: boolean, context: ResolveContext): Promise<GoEtcd> {
+  const folder = join(cacheFolder(context.environment), `${version}${failpoints ? WITH_FAILPOINTS : ""}`);
   const cached = join(folder, "etcd");
   if (!existsSync(cached)) {
-    const installed = await readVersion("etcd", context).catch(() => null);
+    const installed = failpoints ? null : await readVersion("etcd", context).catch(() => null);
     if (installed?.version === version) return installed;
-    await buildEtcd(version, folder, context);
+    await buildEtcd(version, folder, context, failpoints);
   }
   const etcd = await readVersion(cached, context);
   if (etcd?.version === version) return etcd;

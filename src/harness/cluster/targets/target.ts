@@ -5,8 +5,8 @@
  */
 
 import type { BuildIdentity } from "../../model/build.ts";
-import type { LogLevel, PluginTarget, Target } from "../../model/plan.ts";
 import type { HasTraits } from "../../model/store-traits.ts";
+import type { LogLevel, PlanFlags, PluginTarget, Target } from "../../model/plan.ts";
 import type { TargetSpec } from "../../plan/target.ts";
 import type { MemberStatus } from "../probe.ts";
 
@@ -27,7 +27,7 @@ export interface ResolveContext {
   /** Shows a line of progress. Call it before a slow step. */
   readonly log: (text: string) => void;
   readonly signal: AbortSignal;
-  /** The plan's faults will use the "disk-hooks" capability. Default: false. */
+  /** The plan's faults will use the "disk-hooks" or "failpoints" capability. Default: false. */
   readonly diskHooks?: boolean;
 }
 
@@ -76,6 +76,10 @@ export type ServerCapability =
   | "disk-hooks"
   /** The server accepts `--snapshot-catchup-entries`. */
   | "catch-up-entries"
+  /** The server has etcd's failpoints, and serves gofail's endpoint at GOFAIL_HTTP (../failpoints.ts). */
+  | "failpoints"
+  /** The server accepts `--peer-auto-tls`. */
+  | "peer-tls"
   /** With `--enable-pprof`, the server serves CPU profiles on its client port, for `--profile`. */
   | "cpu-profiles";
 
@@ -98,6 +102,14 @@ export type KnownIssue =
   /** The database has no checksums, so corrupted data is served. */
   | "no-checksums";
 
+/** Settings with which a server is correct too, and runs code that its defaults rarely reach. */
+export interface ServerVariations {
+  /** The variables that switch on its internal assertions. */
+  readonly assertions?: Readonly<Record<string, string>>;
+  /** Groups of alternatives, each written like a plan's `flags`. A random plan takes at most one of each group. */
+  readonly flags: readonly (readonly PlanFlags[])[];
+}
+
 /** How a server is started and observed, and what it supports. */
 export interface ServerBuild extends HasTraits {
   /** Builds with the same format can take over each other's data in an upgrade. Default: the kind's name. */
@@ -108,6 +120,8 @@ export interface ServerBuild extends HasTraits {
   readonly capabilities: readonly ServerCapability[];
   /** The server's known bugs, which `faultline hunt` avoids. Default: none. */
   readonly knownIssues: readonly KnownIssue[];
+  /** What `faultline hunt` varies in how members are started. Default: nothing. */
+  readonly variations?: ServerVariations;
   /**
    * How a process is made to dial its peers through the proxies. "socks5", the default, sets HTTP_PROXY, which Go etcd
    * honours. With "routes", `flags` must pass `MemberSettings.peerRoutes` to the server.

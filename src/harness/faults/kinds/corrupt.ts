@@ -7,6 +7,7 @@ import { pollUntil } from "../../../env/poll.ts";
 import { isMember } from "../../cluster/cluster.ts";
 import { CORRUPTIBLE_FILES, type Corruption, DAMAGES } from "../../cluster/disk-faults.ts";
 import { isCrash } from "../../cluster/driver.ts";
+import { panickedAt } from "../../cluster/failpoints.ts";
 import { readLogEnd } from "../../host/managed-process.ts";
 import type { MemberChoice } from "../../model/plan.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
@@ -87,8 +88,9 @@ async function othersAreCurrent(member: string, { cluster }: FaultContext): Prom
 function allowRefusal(member: string, { cluster, recordRefusal }: FaultContext): void {
   cluster.allowCrash(member, true);
   cluster.onExit((exit) => {
-    if (exit.member === member && exit.planned && isCrash(exit))
-      recordRefusal(member, cluster.builds.initial.crashSignature(readLogEnd(cluster.logFile(member))));
+    if (exit.member !== member || !exit.planned || !isCrash(exit)) return;
+    const reason = cluster.builds.initial.crashSignature(readLogEnd(cluster.logFile(member)));
+    if (panickedAt(reason) === undefined) recordRefusal(member, reason);
   });
 }
 

@@ -4,11 +4,11 @@ import { z } from "zod";
 import type { EtcdClient } from "../../../client/client.ts";
 import { readMetrics } from "../../../client/metrics.ts";
 import { allMemberNames, initialMemberNames, isMember } from "../../cluster/cluster.ts";
-import { noOpTxn } from "../../cluster/probe.ts";
 import { CATCHUP_ENTRIES_FLAG } from "../../cluster/targets/command-line.ts";
 import type { MemberChoice } from "../../model/plan.ts";
 import { duration } from "../../plan/duration.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
+import { appendEntries } from "../members/behind.ts";
 import { chooseMember, memberText, oneMember, validateMember } from "../members/choose.ts";
 import { keepDown } from "../members/down.ts";
 import { lockMembership } from "../members/membership-lock.ts";
@@ -21,8 +21,6 @@ import { addToxics, type PlacedToxic, removeToxics } from "../network/toxics.ts"
 const SNAPSHOT_COUNT = 300;
 /** The number of log entries that a member keeps for slow followers, in builds without `--snapshot-catchup-entries`. */
 const KEPT_ENTRIES = 5000;
-const WRITERS = 64;
-const WRITE_TIMEOUT_MS = 5000;
 const FALL_BEHIND_TIMEOUT_MS = 90_000;
 /** Time allowed for the member to start and for the leader to find that it needs a snapshot. */
 const START_MS = 5000;
@@ -112,32 +110,6 @@ async function forceSnapshot(
     if (context.interrupted.aborted || (await hadSnapshot())) return;
     if (performance.now() > untilMs) throw new Error(`${member} came back without a snapshot`);
   }
-}
-
-/**
- * Appends transactions that change nothing, so that the checks still know every revision. Resolves with their number.
- */
-async function appendEntries(
-  operator: Operator,
-  members: readonly string[],
-  behind: number,
-  untilMs: number,
-  { interrupted }: FaultContext,
-): Promise<number> {
-  let written = 0;
-  let reason = "";
-  const write = async (_: unknown, writer: number): Promise<void> => {
-    const { kv } = operator.at(members[writer % members.length] ?? "");
-    while (written < behind && !interrupted.aborted) {
-      if (performance.now() > untilMs) throw new Error(`the other members appended only ${written} entries: ${reason}`);
-      await kv.txn(noOpTxn(0), { timeoutMs: WRITE_TIMEOUT_MS }).then(
-        () => written++,
-        (error: Error) => (reason = error.message),
-      );
-    }
-  };
-  await Promise.all(Array.from({ length: WRITERS }, write));
-  return written;
 }
 
 /**

@@ -72,6 +72,8 @@ function everySimplification(plan: Plan, workloads: readonly string[]): readonly
     (from) => ({ ...from, clients: { ...from.clients, watchAgainEveryMs: null } }),
     (from) => ({ ...from, clients: { ...from.clients, watchFrom: "next" } }),
     (from) => ({ ...from, flags: {} }),
+    ({ env: _, ...from }) => from,
+    ({ peerTls: _, ...from }) => from,
     ...plan.phases.flatMap((phase, i) =>
       simplerPhases(phase).map(
         (simplify): Simplify =>

@@ -1,0 +1,133 @@
+/**
+ * Controls the members' failpoints through gofail's protocol, which etcd-ts's fault-injectable entry point speaks too.
+ * The endpoint has no authentication, so it listens on 127.0.0.1, and only in runs whose faults need it.
+ */
+import type { Ports } from "../host/ports.ts";
+import { localUrl } from "./proxies.ts";
+
+/** The time that a member gets to respond, besides the time for which a failpoint makes it sleep. */
+const REQUEST_TIMEOUT_MS = 2000;
+
+/** What a member does when it reaches an armed failpoint. */
+export interface Arming {
+  readonly point: string;
+  /** Sleep for this long, once. Null: panic. */
+  readonly sleepMs: number | null;
+}
+
+/** A failpoint that one fault has claimed on one member. */
+export interface Failpoint {
+  /** Whether the member has exited with this failpoint's panic. */
+  readonly hasPanicked: boolean;
+  /** Arms the point in the running process, and resets its count. Rejects if the member is down or lacks the point. */
+  arm(): Promise<void>;
+  /** Arms the point in the member's next process, before that opens its data. */
+  armAtNextStart(): void;
+  /** How often the point fired since it was armed. Null if it is not armed, as after a restart. Rejects like `arm`. */
+  count(): Promise<number | null>;
+  /** Disarms the point in the running process, if there is one. Rejects if that does not respond. */
+  disarm(): Promise<void>;
+  /** Ends the claim: from now on, this point's panic is a crash like any other. */
+  release(): void;
+}
+
+interface Claim extends Arming {
+  readonly member: string;
+  hasPanicked: boolean;
+  isDueAtStart: boolean;
+}
+
+/** The failpoints of one cluster's members. */
+export class MemberFailpoints {
+  readonly #ports: ReadonlyMap<string, number>;
+  readonly #claims = new Set<Claim>();
+
+  /** `ports` has the port of each member's endpoint. */
+  constructor(ports: ReadonlyMap<string, number>) {
+    this.#ports = ports;
+  }
+
+  /** Reserves a port for each member's endpoint. */
+  static async reserve(members: readonly { readonly name: string }[], ports: Ports): Promise<MemberFailpoints> {
+    const reserved = new Map<string, number>();
+    for (const { name } of members) reserved.set(name, await ports.reserve());
+    for (const port of reserved.values()) await ports.release(port);
+    return new MemberFailpoints(reserved);
+  }
+
+  /** The variables for a process of the member. Call it once per start. */
+  environmentAtStart(member: string): Readonly<Record<string, string>> {
+    const due = [...this.#claims].filter((claim) => claim.member === member && claim.isDueAtStart);
+    for (const claim of due) claim.isDueAtStart = false;
+    return {
+      GOFAIL_HTTP: `127.0.0.1:${this.#ports.get(member)}`,
+      GOFAIL_FAILPOINTS: due.map((claim) => `${claim.point}=${termsOf(claim)}`).join(";"),
+    };
+  }
+
+  /** Call with the signature of each crash. Returns whether it is the panic that a fault is waiting for. */
+  acceptPanic(member: string, signature: string | null): boolean {
+    const claim = this.#claimOf(member, panickedAt(signature));
+    if (claim === undefined || claim.sleepMs !== null) return false;
+    claim.hasPanicked = true;
+    return true;
+  }
+
+  /** Claims a point without arming it. Throws if another fault has it, because the two could not tell who fired it. */
+  claim(member: string, arming: Arming): Failpoint {
+    const { point, sleepMs } = arming;
+    if (this.#claimOf(member, point) !== undefined) throw new Error(`another fault has armed ${point} on ${member}`);
+    const claim: Claim = { ...arming, member, hasPanicked: false, isDueAtStart: false };
+    this.#claims.add(claim);
+    const url = `${localUrl(this.#ports.get(member) as number)}/${point}`;
+    // etcd-ts has one thread, so it does not respond while it sleeps.
+    const timeoutMs = REQUEST_TIMEOUT_MS + (sleepMs ?? 0);
+    return {
+      get hasPanicked() {
+        return claim.hasPanicked;
+      },
+      async arm() {
+        const { ok, text } = await request(url, { method: "PUT", body: termsOf(arming) }, timeoutMs);
+        if (!ok) throw new Error(text);
+      },
+      armAtNextStart() {
+        claim.isDueAtStart = true;
+      },
+      async count() {
+        const { ok, text } = await request(`${url}/count`, {}, timeoutMs);
+        return ok ? Number(text) : null;
+      },
+      async disarm() {
+        claim.isDueAtStart = false;
+        // An error response means that the point was not armed.
+        await request(url, { method: "DELETE" }, timeoutMs);
+      },
+      release: () => void this.#claims.delete(claim),
+    };
+  }
+
+  #claimOf(member: string, point: string | undefined): Claim | undefined {
+    return [...this.#claims].find((claim) => claim.member === member && claim.point === point);
+  }
+}
+
+/** The failpoint whose panic has this crash signature, if any. */
+export function panickedAt(signature: string | null): string | undefined {
+  return /\bfailpoint panic: (\w+)/.exec(signature ?? "")?.[1];
+}
+
+/** gofail serializes the sleeps at one point, so an unlimited one would hold each waiting goroutine in turn. */
+function termsOf({ sleepMs }: Arming): string {
+  return sleepMs === null ? "panic" : `1*sleep(${sleepMs})`;
+}
+
+async function request(url: string, init: RequestInit, timeoutMs: number): Promise<{ ok: boolean; text: string }> {
+  try {
+    // No connection is kept, because the member may exit at any moment.
+    const headers = { connection: "close" };
+    const response = await fetch(url, { ...init, headers, signal: AbortSignal.timeout(timeoutMs) });
+    return { ok: response.ok, text: (await response.text()).trim() };
+  } catch (cause) {
+    throw new Error("its failpoint endpoint does not respond", { cause });
+  }
+}

@@ -1,0 +1,144 @@
+/** The fault `failpoint`: makes a member panic or sleep at a named line of its code. */
+import { setTimeout as delay } from "node:timers/promises";
+import { z } from "zod";
+import { nodeClock } from "../../../env/node/clock.ts";
+import { pollUntil } from "../../../env/poll.ts";
+import { initialMemberNames } from "../../cluster/cluster.ts";
+import type { MemberChoice } from "../../model/plan.ts";
+import { duration } from "../../plan/duration.ts";
+import type { FaultKind } from "../fault.ts";
+import { chooseMember, memberText, oneMember, unknownMember } from "../members/choose.ts";
+import { keepDown } from "../members/down.ts";
+import { TRIGGERS, type Trigger, type TriggerContext } from "../members/failpoint-triggers.ts";
+import { FAILPOINTS, POINT_NAMES, type PointName } from "../members/failpoints.ts";
+import { Operator } from "../members/operator.ts";
+import { mergeFlags } from "../members/requirements.ts";
+
+const SLEEP_MAX_MS = 10_000;
+const POLL_INTERVAL_MS = 20;
+/** A trigger gets this many attempts even if the fault's time is over, because the first may only prepare it. */
+const ATTEMPTS_MIN = 2;
+
+interface Settings {
+  readonly point: PointName;
+  readonly member?: MemberChoice | undefined;
+  readonly sleep?: number | undefined;
+}
+
+type Context = Omit<TriggerContext, "attempt">;
+
+const settings: z.ZodType<Settings> = z
+  .strictObject({
+    point: z.enum(POINT_NAMES).describe("The failpoint, by its name in Go etcd."),
+    member: oneMember
+      .describe("The affected member, by role or name. Default: the role that reaches the point, or a random member.")
+      .meta({ examples: ["leader", "follower"] })
+      .optional(),
+    sleep: duration
+      .refine((ms) => Number.isInteger(ms) && ms <= SLEEP_MAX_MS, "must be whole milliseconds, at most 10s")
+      .describe("Sleep for this long at the point. Default: panic.")
+      .optional(),
+  })
+  .superRefine(({ point, member }, context) => {
+    const { role } = FAILPOINTS[point];
+    if (role !== undefined && member === (role === "leader" ? "follower" : "leader"))
+      context.addIssue({ code: "custom", path: ["member"], message: `only a ${role} reaches ${point}` });
+  });
+
+export const FAILPOINT: FaultKind<Settings> = {
+  name: "failpoint",
+  description:
+    "Arms a [failpoint](failpoints.md) and triggers it. A member that panics there is restarted on its data directory when the fault ends. This can outlast the fault's duration.",
+  settings,
+  compacts: ({ point }) => triggerOf(point as PointName).compacts === true,
+  usesFailpoints: () => true,
+  minMembers: ({ point, member = FAILPOINTS[point].role }) =>
+    triggerOf(point).minMembers ?? (member === "follower" ? 2 : 1),
+  memberFlags: ({ point }) =>
+    mergeFlags((point === undefined ? POINT_NAMES : [point]).map((each) => triggerOf(each).flags ?? {})),
+  validate: ({ member = null }, plan) => unknownMember(member, plan, "member"),
+  refuse: (_, { initial, others }) =>
+    [initial, ...others.values()].every(({ capabilities }) => capabilities.includes("failpoints"))
+      ? null
+      : "every build in the run must have failpoints, such as ts or etcd@3.7.5+failpoints",
+  async inject({ point, member: wanted = FAILPOINTS[point].role, sleep: sleepMs = null }, faultContext) {
+    const { cluster, prng, undo } = faultContext;
+    if (cluster.failpoints === undefined) throw new Error("the cluster was launched without failpoints");
+    const initial = initialMemberNames(cluster);
+    const choice = wanted ?? (prng.pick(initial) as MemberChoice);
+    const member = await chooseMember(choice, faultContext, initial);
+    const failpoint = cluster.failpoints.claim(member, { point, sleepMs });
+    undo(async () => failpoint.release());
+    const context = { ...faultContext, member, failpoint, operator: new Operator(faultContext) };
+    const action = sleepMs === null ? "panics" : `sleeps for ${sleepMs} ms`;
+    return {
+      members: [member],
+      description: `${memberText(choice, member)} ${action} at ${point}`,
+      sustain: (ended) => (sleepMs === null ? panic(point, context, ended) : sleep(point, sleepMs, context, ended)),
+    };
+  },
+};
+
+function triggerOf(point: PointName): Trigger {
+  return TRIGGERS[FAILPOINTS[point].trigger];
+}
+
+/** Resolves when the member has panicked, and keeps it down until the fault is undone. Rejects if it did not panic. */
+async function panic(point: PointName, context: Context, ended: AbortSignal): Promise<void> {
+  const { cluster, member, failpoint, undo, metric, log } = context;
+  const startMs = performance.now();
+  const whyNot = await fire(point, context, ended, async () => failpoint.hasPanicked);
+  undo(await keepDown(cluster, [member]));
+  if (whyNot !== null) {
+    // Disarming would not do: the panic may be under way, and would then count as a crash.
+    await cluster.kill(member);
+    throw new Error(whyNot);
+  }
+  log(`${member} panicked at ${point}, as planned`);
+  metric({ name: "panicked after", value: Math.round((performance.now() - startMs) * 1e6), unit: "ns" });
+}
+
+/** Makes the member sleep once, or again and again if the load is the trigger. Rejects if it never slept. */
+async function sleep(point: PointName, sleepMs: number, context: Context, ended: AbortSignal): Promise<void> {
+  const { failpoint, interrupted, undo, metric } = context;
+  // A member that does not respond is down, which disarms it, or paused, and then sleeps at most once more.
+  undo(() => failpoint.disarm().catch(() => undefined));
+  const hasSlept = async (): Promise<boolean> => ((await failpoint.count().catch(() => null)) ?? 0) > 0;
+  const whyNot = await fire(point, context, ended, hasSlept);
+  if (whyNot !== null) throw new Error(whyNot);
+  for (let sleeps = 1; ; sleeps++) {
+    metric({ name: "sleeps", value: sleeps, unit: "count" });
+    await delay(sleepMs, undefined, { signal: interrupted }).catch(() => undefined);
+    if (ended.aborted || FAILPOINTS[point].trigger !== "load") return;
+    await failpoint.disarm().catch(() => undefined);
+    if ((await fire(point, context, ended, hasSlept)) !== null) return;
+  }
+}
+
+/**
+ * Arms the point and pulls its trigger until `hasFired`, and resolves with null. Resolves with the reason if the
+ * fault's time ran out first.
+ */
+async function fire(
+  point: PointName,
+  context: Context,
+  ended: AbortSignal,
+  hasFired: () => Promise<boolean>,
+): Promise<string | null> {
+  const { member, failpoint, interrupted } = context;
+  const { pull, waitMs } = triggerOf(point);
+  const polling = { clock: nodeClock, intervalMs: POLL_INTERVAL_MS, timeoutMs: waitMs, signal: interrupted };
+  let obstacle = "";
+  for (let attempt = 0; !interrupted.aborted && (attempt < ATTEMPTS_MIN || !ended.aborted); attempt++) {
+    try {
+      // Another fault may have restarted the member, which disarms it.
+      if ((await failpoint.count()) === null) await failpoint.arm();
+      await pull({ ...context, attempt });
+      obstacle = "";
+    } catch (error) {
+      obstacle = `: ${(error as Error).message}`;
+    }
+    if ((await pollUntil(hasFired, polling)) !== null) return null;
+  }
+  return `${point} did not fire on ${member}${obstacle}`;
+}

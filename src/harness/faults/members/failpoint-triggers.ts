@@ -1,0 +1,114 @@
+/** Makes a member do the work in which a failpoint lies: compact, defragment, install a snapshot or replay its log. */
+import { allMemberNames, initialMemberNames } from "../../cluster/cluster.ts";
+import type { Failpoint } from "../../cluster/failpoints.ts";
+import { CATCHUP_ENTRIES_FLAG, COMPACTION_BATCH_FLAG } from "../../cluster/targets/command-line.ts";
+import type { FaultContext } from "../fault.ts";
+import { Cut } from "../network/cut.ts";
+import { peerLinks } from "../network/links.ts";
+import { appendEntries } from "./behind.ts";
+import { keepDown } from "./down.ts";
+import type { FailpointTrigger } from "./failpoints.ts";
+import { lockMembership } from "./membership-lock.ts";
+import type { Operator } from "./operator.ts";
+import type { FlagNumbers } from "./requirements.ts";
+import { waitUntilServing } from "./rolling.ts";
+
+/** Members compact their Raft logs after this many entries, and keep as many for slow followers. */
+const SNAPSHOT_COUNT = 100;
+/** The number of revisions that Go etcd examines in one batch of a compaction. */
+const BATCH_REVISIONS = 10;
+const REQUEST_TIMEOUT_MS = 5000;
+const APPEND_TIMEOUT_MS = 30_000;
+
+export interface TriggerContext extends FaultContext {
+  readonly member: string;
+  readonly failpoint: Failpoint;
+  readonly operator: Operator;
+  /** Counts the attempts, from 0. */
+  readonly attempt: number;
+}
+
+export interface Trigger {
+  /** Makes one attempt. May reject because the member panicked, or because of another fault. */
+  pull(context: TriggerContext): Promise<unknown>;
+  /** How long the point may take to fire after an attempt. */
+  readonly waitMs: number;
+  readonly flags?: FlagNumbers;
+  readonly compacts?: true;
+  /** The smallest cluster in which it works. Default: 1. */
+  readonly minMembers?: number;
+}
+
+const COMPACTION: Trigger = { pull: compact, waitMs: 500, compacts: true };
+
+export const TRIGGERS: Readonly<Record<FailpointTrigger, Trigger>> = {
+  load: { pull: async () => undefined, waitMs: 100 },
+  compaction: COMPACTION,
+  batches: { ...COMPACTION, flags: { [COMPACTION_BATCH_FLAG]: BATCH_REVISIONS } },
+  defragmentation: {
+    pull: ({ operator, member }) => operator.at(member).maintenance.defragment({ timeoutMs: REQUEST_TIMEOUT_MS }),
+    waitMs: 200,
+  },
+  snapshot: {
+    pull: leaveBehind,
+    waitMs: 3000,
+    flags: { "--snapshot-count": SNAPSHOT_COUNT, [CATCHUP_ENTRIES_FLAG]: SNAPSHOT_COUNT },
+    minMembers: 3,
+  },
+  replay: { pull: replayConfigChange, waitMs: 200 },
+};
+
+async function compact({ operator, member }: TriggerContext): Promise<void> {
+  const { kv, maintenance } = operator.at(member);
+  const options = { timeoutMs: REQUEST_TIMEOUT_MS };
+  const { header } = await maintenance.status(options);
+  await kv.compact({ revision: header?.revision ?? 0 }, options);
+}
+
+/** Cuts the running member off until its peers have compacted the entries that it lacks. */
+async function leaveBehind(context: TriggerContext): Promise<void> {
+  const { cluster, member, operator, attempt } = context;
+  const links = allMemberNames(cluster).flatMap((other) =>
+    other === member ? [] : [...peerLinks(member, other), ...peerLinks(other, member)],
+  );
+  const others = initialMemberNames(cluster).filter((name) => name !== member);
+  // A membership change during the partition could cost the quorum.
+  const unlock = await lockMembership(cluster);
+  const cut = new Cut(context, "refusal", links);
+  try {
+    await cut.place();
+    // Members compact their logs only up to what their backends have persisted, so each attempt writes more.
+    const entries = 4 * SNAPSHOT_COUNT * (attempt + 1);
+    await appendEntries(operator, others, entries, performance.now() + APPEND_TIMEOUT_MS, context);
+  } finally {
+    await cut.lift().finally(unlock);
+  }
+}
+
+/**
+ * Restarts the member with the point armed, so that it fires while the member replays its log. The log may hold no
+ * configuration change any more, so a MemberUpdate that changes nothing follows.
+ */
+async function replayConfigChange(context: TriggerContext): Promise<void> {
+  const { cluster, member, operator, failpoint, attempt, undo } = context;
+  if (attempt === 0) {
+    const start = await keepDown(cluster, [member]);
+    undo(start);
+    await cluster.kill(member);
+    failpoint.armAtNextStart();
+    await start();
+    const interrupted = AbortSignal.any([context.interrupted, AbortSignal.timeout(REQUEST_TIMEOUT_MS)]);
+    await waitUntilServing(member, { cluster, interrupted });
+    return;
+  }
+  const options = { timeoutMs: REQUEST_TIMEOUT_MS };
+  const client = operator.at(member).cluster;
+  const unlock = await lockMembership(cluster);
+  try {
+    const own = (await client.memberList({}, options)).members.find(({ name }) => name === member);
+    if (own === undefined) throw new Error(`${member} is not in the member list`);
+    await client.memberUpdate(own.id, own.peerUrls, options);
+  } finally {
+    unlock();
+  }
+}

@@ -1,0 +1,49 @@
+/**
+ * A plan's `env`: variables for the members' processes. Many variables make a process load code (LD_PRELOAD,
+ * NODE_OPTIONS, PATH) or write files, and no list of them is complete, so all but a few need the user's consent.
+ */
+import { z } from "zod";
+import type { Plan } from "../model/plan.ts";
+import { PlanError } from "./error.ts";
+
+const VARIABLES_MAX = 50;
+const VALUE_MAX_LENGTH = 4096;
+/** The variables that need no consent. Whatever their values, they only switch on assertions or tune a runtime. */
+const HARMLESS: readonly string[] = ["ETCD_VERIFY", "GOGC", "GOMAXPROCS", "GOMEMLIMIT"];
+/** faultline routes peer traffic and controls the fault hooks through these. */
+const RESERVED = /^((HTTPS?|ALL|NO)_PROXY|REQUEST_METHOD|GOFAIL_.*|FAULTLINE_.*)$/i;
+/** The flags that faultline controls: a member's identity, directories, addresses, bootstrap and logging. */
+export const RESERVED_FLAGS: RegExp =
+  /^(name|data-dir|wal-dir|config-file|log.*|(listen|advertise|initial|discovery)-.*)$/;
+
+export const envSchema: z.ZodType<NonNullable<Plan["env"]>> = z
+  .record(
+    z
+      .string()
+      .regex(/^[A-Za-z]\w{0,79}$/, "must be the name of an environment variable, such as ETCD_VERIFY")
+      .refine((name) => !isReserved(name), "faultline controls this setting itself"),
+    z.union([
+      z
+        .string()
+        .max(VALUE_MAX_LENGTH)
+        .refine((value) => !value.includes("\0"), "must not contain a NUL character"),
+      z.number(),
+      z.boolean(),
+    ]),
+  )
+  .refine((env) => Object.keys(env).length <= VARIABLES_MAX, `must have at most ${VARIABLES_MAX} variables`);
+
+/** etcd also reads each flag from a variable: ETCD_DATA_DIR is --data-dir. */
+function isReserved(name: string): boolean {
+  const flag = /^ETCD_(.+)/.exec(name)?.[1]?.toLowerCase().replaceAll("_", "-");
+  return RESERVED.test(name) || (flag !== undefined && RESERVED_FLAGS.test(flag));
+}
+
+/** Throws `PlanError` if the plan sets a variable that needs consent. `source` names the plan in the message. */
+export function refuseUntrustedEnv({ env = {} }: Plan, source: string): void {
+  const names = Object.keys(env).filter((name) => !HARMLESS.includes(name));
+  if (names.length === 0) return;
+  throw new PlanError(
+    `${source} sets ${names.join(", ")} for the members, and a variable can make them run code with your permissions; to allow it, add --trust`,
+  );
+}

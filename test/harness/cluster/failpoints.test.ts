@@ -1,0 +1,66 @@
+/** Which panics a cluster accepts, and which plans with failpoints are refused before the run. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { MemberFailpoints } from "../../../src/harness/cluster/failpoints.ts";
+import { TARGET_KINDS } from "../../../src/harness/cluster/targets/catalogue.ts";
+import { crashSignature } from "../../../src/harness/cluster/targets/crash-signature.ts";
+import type { LaunchedTarget } from "../../../src/harness/model/plan.ts";
+import { parsePlan } from "../../../src/harness/plan/plan.ts";
+import { formatTarget, readTarget } from "../../../src/harness/plan/target.ts";
+import { BUILT_IN } from "../../../src/harness/registry.ts";
+import { refuseSetup, refuseTargets } from "../../../src/harness/run/extra-targets.ts";
+
+const failpoints = (): MemberFailpoints => new MemberFailpoints(new Map([["n1", 11_001]]));
+
+test("only the armed panic of the armed member is expected, and only until its fault is over", () => {
+  const cluster = failpoints();
+  const point = cluster.claim("n1", { point: "raftAfterSave", sleepMs: null });
+  cluster.claim("n1", { point: "afterCommit", sleepMs: 10 });
+  const own = "failpoint panic: raftAfterSave";
+  for (const other of [null, "tocommit(7) is out of range", `${own}Snap`, "failpoint panic: afterCommit"])
+    assert.equal(cluster.acceptPanic("n1", other), false, String(other));
+  assert.deepEqual([cluster.acceptPanic("n2", own), point.hasPanicked], [false, false]);
+  assert.deepEqual([cluster.acceptPanic("n1", own), point.hasPanicked], [true, true]);
+  assert.throws(() => cluster.claim("n1", { point: "raftAfterSave", sleepMs: 1 }), /another fault has armed/);
+  point.release();
+  assert.equal(cluster.acceptPanic("n1", own), false);
+});
+
+test("a panic that Go etcd recovers and logs keeps its point in the signature", () => {
+  const log = '{"level":"fatal","msg":"unexpected panic during defrag","panic":"failpoint panic: defragBeforeCopy"}';
+  assert.equal(crashSignature(log), "unexpected panic during defrag: failpoint panic: defragBeforeCopy");
+});
+
+test("a point is armed for one start only, and the endpoint is on 127.0.0.1", () => {
+  const cluster = failpoints();
+  cluster.claim("n1", { point: "afterCommit", sleepMs: null }).armAtNextStart();
+  const GOFAIL_HTTP = "127.0.0.1:11001";
+  assert.deepEqual(cluster.environmentAtStart("n1"), { GOFAIL_HTTP, GOFAIL_FAILPOINTS: "afterCommit=panic" });
+  assert.deepEqual(cluster.environmentAtStart("n1"), { GOFAIL_HTTP, GOFAIL_FAILPOINTS: "" });
+});
+
+test("+failpoints is part of a target's name, from etcd 3.6 on", () => {
+  for (const text of ["etcd@3.7.5+failpoints", "etcd=bin/etcd+failpoints"])
+    assert.equal(formatTarget(readTarget(text, TARGET_KINDS, "t"), TARGET_KINDS), text);
+  assert.throws(() => readTarget("etcd@3.5.4+failpoints", TARGET_KINDS, "t"), /failpoints need etcd 3.6 or newer/);
+});
+
+test("a failpoint that cannot fire is refused before anything is built", () => {
+  const prepare = (keys: string, settings = "point: afterCommit", more = ""): void => {
+    const phases = "phases: [{ name: p, open: { ratePerSecond: 1 }, duration: 1s, mix: { put: 1 } }]";
+    const text = `{ name: p, ${keys}, ${phases}, faults: [{ failpoint: { ${settings} }, phase: p }, ${more}] }`;
+    const plan = parsePlan(text, "p", () => 1, BUILT_IN);
+    refuseTargets(plan, BUILT_IN, plan.target as LaunchedTarget);
+    refuseSetup(plan, BUILT_IN, plan.target as LaunchedTarget);
+  };
+  const withPoints = "target: etcd@3.7.5+failpoints";
+  prepare(withPoints);
+  assert.throws(() => prepare("target: etcd@3.7.5"), /must have failpoints/);
+  assert.throws(
+    () => prepare(withPoints, undefined, "{ upgrade: { to: etcd@3.7.3 }, phase: p }"),
+    /must have failpoints/,
+  );
+  assert.throws(() => prepare("runtime: docker"), /127\.0\.0\.1 only/);
+  assert.throws(() => prepare("members: 2", "point: raftAfterSaveSnap"), /needs at least 3 members/);
+  assert.throws(() => prepare("members: 3", "point: raftAfterSaveSnap, member: leader"), /only a follower reaches/);
+});
