@@ -8,8 +8,9 @@ import { headlineOf, type Outcome } from "../harness/model/outcome.ts";
 import { readLaunchedTarget } from "../harness/plan/target.ts";
 import { randomSeed } from "../harness/run/plan-file.ts";
 import type { FailureGroup } from "../harness/series/hunt/hunt.ts";
-import { huntTarget, PLAN_NAME_PREFIX } from "../harness/series/hunt/hunt-target.ts";
+import { huntTarget, savedPlanFile } from "../harness/series/hunt/hunt-target.ts";
 import { outcomeOfHunt } from "../harness/series/hunt/outcome.ts";
+import { PLAN_NAME_PREFIX } from "../harness/series/hunt/plan-source.ts";
 import { SHRUNK_FILE } from "../harness/series/shrink/shrink-run.ts";
 import { parseCount, parseSeed, parseTime } from "./shared/option-values.ts";
 import { evidenceLines, statusLine } from "./shared/outcome-text.ts";
@@ -22,6 +23,8 @@ interface HuntCommandOptions extends OutputOptions, PluginOptions {
   readonly budget?: number;
   readonly plans?: number;
   readonly seed?: number;
+  readonly upgradeTo?: string;
+  readonly includeKnownBugs?: true;
   readonly out: string;
 }
 
@@ -37,6 +40,8 @@ export function addHunt(program: Command, exit: (code: number) => void): void {
     .option("--budget <time>", "total time limit including shrinking, such as 30m or 3h (default: 1h)", parseBudget)
     .option("--plans <n>", "maximum number of plans", (text: string) => parseCount(text, PLANS_MAX, "plans"))
     .option("--seed <n>", "seed of the first plan; each further plan uses the next one (default: random)", parseSeed)
+    .option("--upgrade-to <target>", "a second build, to which some plans upgrade, so that they run mixed versions")
+    .option("--include-known-bugs", "also use the features that trigger the target's known bugs")
     .option("--out <dir>", "directory for the folders of failed runs", "reports")
     .option("--json", "print the findings as JSON")
     .action(async (options: HuntCommandOptions) => exit(await huntFor(options)));
@@ -46,12 +51,18 @@ async function huntFor(options: HuntCommandOptions): Promise<number> {
   const registry = await registryOf(options);
   const target = readLaunchedTarget(options.target, registry.targets, "faultline: --target");
   const seed = options.seed ?? randomSeed();
+  const { upgradeTo } = options;
   const request = {
     target,
     targetText: options.target,
     seed,
     budgetMs: options.budget ?? BUDGET_DEFAULT_MS,
     plansMax: options.plans,
+    upgrade:
+      upgradeTo === undefined
+        ? undefined
+        : { text: upgradeTo, target: readLaunchedTarget(upgradeTo, registry.targets, "faultline: --upgrade-to") },
+    includeKnownBugs: options.includeKnownBugs,
   };
   const trials = { registry, reportsDir: options.out, pluginArguments: pluginArguments(options) };
   return await withSeriesContext("stopping", async (context) => {
@@ -60,7 +71,7 @@ async function huntFor(options: HuntCommandOptions): Promise<number> {
     const interruptedBy = context.interruption.by;
     const detailsOf = (kind: FailureGroup): readonly string[] => reproductionLines(kind, options);
     const outcome = outcomeOfHunt(result, { interruptedBy, durationMs: performance.now(), detailsOf });
-    const tally = `${result.plans} plans on ${options.target} from seed ${seed}, ${result.passed} of them passed`;
+    const tally = `${result.plans} plans on ${options.target} from seed ${seed}, ${result.passed} of them passed, ${result.states.length} states reached`;
     const headline = headlineOf(outcome, `Nothing found: ${tally}`);
     const text = huntText(outcome, headline, tally);
     return await publishResult({ name: "hunt", outcome, headline, text, json: { seed, ...result } }, options);
@@ -79,10 +90,17 @@ function reproductionLines(
   { first: { plan, folder }, shrunk }: FailureGroup,
   options: HuntCommandOptions,
 ): readonly string[] {
-  const number = plan.name.slice(PLAN_NAME_PREFIX.length);
-  const args = ["--target", options.target, "--seed", number, "--plans", "1", ...pluginArguments(options)];
+  const { target, upgradeTo, includeKnownBugs, out } = options;
+  const choices = [
+    ...(upgradeTo === undefined ? [] : ["--upgrade-to", upgradeTo]),
+    ...(includeKnownBugs ? ["--include-known-bugs"] : []),
+  ];
+  // A variant depends on the runs before it, so only its saved plan repeats it.
+  const args = plan.name.startsWith(PLAN_NAME_PREFIX)
+    ? ["hunt", "--target", target, ...choices, "--seed", plan.name.slice(PLAN_NAME_PREFIX.length), "--plans", "1"]
+    : ["run", folder === "" ? savedPlanFile(out, plan) : folder];
   return [
-    `repeat   faultline hunt ${args.map(shellWord).join(" ")}`,
+    `repeat   faultline ${[...args, ...pluginArguments(options)].map(shellWord).join(" ")}`,
     ...(folder === "" ? [] : [`first    ${folder}`]),
     ...(shrunk === null ? [] : [`shrunk   ${join(folder, SHRUNK_FILE)}`]),
   ];

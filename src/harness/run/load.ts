@@ -47,6 +47,8 @@ export interface LoadContext {
   readonly scrapeEveryMs?: number;
   /** Receives every event of the load as it happens. */
   readonly onEvent?: ((event: RunEvent, cluster: Cluster) => void) | undefined;
+  /** Records snapshot transfers in every plan with faults, even if none waits for one. Default: false. */
+  readonly recordsSnapshots?: boolean | undefined;
   /** Called once all clients are connected, before the first request. */
   readonly opened?: (driver: LoadDriver) => void;
 }
@@ -83,7 +85,7 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
   });
   const leadersEnd = new AbortController();
   const leaders = watchLeaders({ cluster, nowNs, record, signal: leadersEnd.signal });
-  const awaitsSnapshot = plan.faults.some(({ after }) => after === SNAPSHOT);
+  const awaitsSnapshot = plan.faults.some(({ after }) => after === SNAPSHOT || context.recordsSnapshots === true);
   const snapshots =
     awaitsSnapshot && cluster.launched !== null
       ? watchSnapshots({ cluster: cluster.launched, nowNs, record, signal: leadersEnd.signal })

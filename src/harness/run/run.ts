@@ -64,6 +64,7 @@ export interface RunOptions {
   /** Skip the HTML report whatever the outcome; `writeReport` can write it later. Default: false. */
   readonly noPage?: boolean;
   readonly onEvent?: LoadContext["onEvent"];
+  readonly recordsSnapshots?: LoadContext["recordsSnapshots"];
   readonly environment: NodeJS.ProcessEnv;
   readonly progress: Progress;
   readonly interruption: Interruption;
@@ -138,6 +139,7 @@ class Run {
         signal: interruption.signal,
         progress,
         diskFolder: runtime === null ? undefined : this.#folder,
+        recordsSnapshots: this.#options.recordsSnapshots,
         onEvent: (event, cluster) => {
           profiler?.happened(event);
           this.#options.onEvent?.(event, cluster);

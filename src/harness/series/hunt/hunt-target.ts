@@ -5,9 +5,12 @@ import { join } from "node:path";
 import type { DiskFaultType } from "../../cluster/disk-faults.ts";
 import { whyNoDiskFault } from "../../cluster/disks/process-disks.ts";
 import { findProgram } from "../../cluster/targets/resolve.ts";
-import type { KnownIssue } from "../../cluster/targets/target.ts";
+import type { KnownIssue, Program } from "../../cluster/targets/target.ts";
+import { whyNoUpgrade } from "../../faults/members/upgrades.ts";
+import type { RunEvent } from "../../model/events.ts";
 import type { LaunchedTarget, Plan } from "../../model/plan.ts";
 import { traitsOf } from "../../model/store-traits.ts";
+import { planText } from "../../plan/plan.ts";
 import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
 import { withinKubernetes } from "../../run/requirements.ts";
@@ -17,10 +20,10 @@ import { SHRUNK_FILE, shrinkWith, shrunkText } from "../shrink/shrink-run.ts";
 import { type TrialOptions, TrialRunner } from "../trials/runner.ts";
 import type { TrialRecord } from "../trials/trial.ts";
 import { type HuntResult, hunt } from "./hunt.ts";
-import { type Avoided, randomKinds, randomPlan } from "./random-plan.ts";
+import { PlanSource, VARIANT_NAME_PREFIX } from "./plan-source.ts";
+import { type Avoided, randomKinds } from "./random-plan.ts";
+import { reachedBy } from "./states.ts";
 
-/** A random plan's name is this prefix followed by its seed. */
-export const PLAN_NAME_PREFIX = "drawn-";
 const SHRINK_RUNS_MAX = 200;
 
 export interface HuntRequest {
@@ -33,33 +36,57 @@ export interface HuntRequest {
   readonly budgetMs: number;
   /** The maximum number of plans. Default: unlimited. */
   readonly plansMax?: number | undefined;
+  /** A second build, and how the user wrote it. Some plans upgrade to it. Default: none. */
+  readonly upgrade?: { readonly target: LaunchedTarget; readonly text: string } | undefined;
+  /** Whether plans may use the features that trigger the builds' known bugs. Default: false. */
+  readonly includeKnownBugs?: boolean | undefined;
+}
+
+export interface TargetHuntResult extends HuntResult {
+  /** The states that the runs reached (states.ts), sorted. */
+  readonly states: readonly string[];
+}
+
+/** Where the plan of a variant is saved if its run ended without a folder. */
+export function savedPlanFile(reportsDir: string, { name }: Plan): string {
+  return join(reportsDir, `${name}.yaml`);
 }
 
 /**
  * Runs random plans on one target and shrinks those that fail. Rejects with `RunError` if the target cannot be found or
- * the first run cannot start.
+ * upgraded, or the first run cannot start.
  */
 export async function huntTarget(
   request: HuntRequest,
   options: TrialOptions,
   context: SeriesContext,
-): Promise<HuntResult> {
+): Promise<TargetHuntResult> {
   const { target, targetText, seed, budgetMs, plansMax = Infinity } = request;
   const { registry } = options;
-  const avoided = await avoidedOn(target, registry, context);
+  const avoided = await avoidedOn(request, registry, context);
   context.progress.log(`running random plans on ${targetText}, from seed ${seed}`);
   const kinds = randomKinds(registry);
   for (const note of kinds.notes) context.progress.log(note);
   const series = new Series(context, { budgetMs, firstSeed: seed });
   const trials = new TrialRunner(series, options);
-  const run = (plan: Plan, what: string): Promise<TrialRecord> =>
-    trials.run(plan, `${what}, ${Math.max(0, Math.ceil(series.leftMs / 60_000))} min left`);
-  return await hunt(series, {
+  const run = (plan: Plan, what: string, observe?: (events: readonly RunEvent[]) => void): Promise<TrialRecord> =>
+    trials.run(plan, `${what}, ${Math.max(0, Math.ceil(series.leftMs / 60_000))} min left`, observe);
+  const source = new PlanSource(avoided, kinds, registry);
+  const result = await hunt(series, {
     plansMax,
-    run: (index) => {
-      const name = `${PLAN_NAME_PREFIX}${seed + index}`;
-      const plan = { ...randomPlan(seed + index, name, avoided, kinds, registry), target };
-      return run(traitsOf(target).profile === "etcd" ? plan : withinKubernetes(plan, registry), `plan ${index + 1}`);
+    run: async (index) => {
+      let events: readonly RunEvent[] = [];
+      const drawn = { ...source.next(index, seed + index), target };
+      const supported = traitsOf(target).profile === "etcd" ? drawn : withinKubernetes(drawn, registry);
+      const record = await run(supported, `plan ${index + 1}`, (all) => {
+        events = all;
+      });
+      const { plan, folder, passed, odd } = record;
+      const fresh = source.learn(plan, reachedBy(plan, events), passed);
+      if (fresh.length > 0) context.progress.log(`${plan.name}: first to reach ${fresh.join("; ")}`);
+      if (folder === "" && odd.length > 0 && plan.name.startsWith(VARIANT_NAME_PREFIX))
+        writeFileSync(savedPlanFile(options.reportsDir, plan), planText(plan, registry));
+      return record;
     },
     shrink: async ({ plan, folder }, failure, stopped) => {
       context.progress.log(`shrinking ${plan.name}: ${failure}`);
@@ -74,22 +101,32 @@ export async function huntTarget(
       if (folder !== "") rmSync(folder, { recursive: true, force: true });
     },
   });
+  return { ...result, states: source.states };
 }
 
 /** What random plans must avoid on this target: its known bugs would otherwise be found again and again. */
-async function avoidedOn(target: LaunchedTarget, registry: Registry, context: SeriesContext): Promise<Avoided> {
+async function avoidedOn(request: HuntRequest, registry: Registry, context: SeriesContext): Promise<Avoided> {
   const { progress, interruption, environment } = context;
   const options = { environment, log: (text: string) => progress.log(text), signal: interruption.signal };
-  const program = await findProgram(target, registry.targets, options).catch((error: unknown) => {
-    if (interruption.by !== null) throw new RunError("interrupted before the first run", interruption.by);
-    throw isEnvironmentError(error) ? new RunError(error.message, "environment") : error;
-  });
+  const { target, upgrade, includeKnownBugs = false } = request;
+  const find = (one: LaunchedTarget): Promise<Program> =>
+    findProgram(one, registry.targets, options).catch((error: unknown) => {
+      if (interruption.by !== null) throw new RunError("interrupted before the first run", interruption.by);
+      throw isEnvironmentError(error) ? new RunError(error.message, "environment") : error;
+    });
+  const program = await find(target);
+  const other = upgrade === undefined ? undefined : { target: upgrade.text, build: await find(upgrade.target) };
+  const whyNot = other === undefined ? null : whyNoUpgrade(program, other.build, false);
+  if (whyNot !== null) throw new RunError(`--upgrade-to: ${whyNot}`, "usage");
   const builds = {
     initial: program,
     others: new Map(),
     whyNoDiskFault: (type: DiskFaultType) => whyNoDiskFault(program, type),
   };
-  const has = (issue: KnownIssue): boolean => program.knownIssues.includes(issue);
+  const has = (issue: KnownIssue): boolean =>
+    // Serving corrupted data is a limitation of the design, which no fix is expected for.
+    (!includeKnownBugs || issue === "no-checksums") &&
+    [program, other?.build].some((each) => each?.knownIssues.includes(issue));
   const ifHas = <Name extends string>(issue: KnownIssue, name: Name): Name[] => (has(issue) ? [name] : []);
   return {
     progress: has("progress-overtakes-events"),
@@ -97,6 +134,8 @@ async function avoidedOn(target: LaunchedTarget, registry: Registry, context: Se
     locks: has("lock-without-lease"),
     operations: [...ifHas("compacted-read-in-txn", "look-back"), ...ifHas("compaction-loses-rewrite", "rewrite")],
     faults: [...ifHas("removed-member-panics", "grow"), ...ifHas("no-checksums", "corrupt")],
+    shortLeases: includeKnownBugs,
     builds,
+    other,
   };
 }

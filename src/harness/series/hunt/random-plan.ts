@@ -1,15 +1,25 @@
 /** Generates the random plans of `faultline hunt`. The order of the random choices decides which plan a seed gives. */
 import { stringify } from "yaml";
+import { namedPrng } from "../../../base/named-prng.ts";
 import { Prng } from "../../../base/prng.ts";
 import type { ClusterBuilds } from "../../cluster/cluster.ts";
 import type { FaultKind } from "../../faults/fault.ts";
 import { CORRUPT } from "../../faults/kinds/corrupt.ts";
+import { FAILPOINT } from "../../faults/kinds/failpoint.ts";
 import { randomSettings } from "../../faults/random-settings.ts";
 import { DEFAULT_MIX, STEP_KINDS, type StepKind } from "../../load/api/plan.ts";
 import { OPERATION_CLASSES, type OperationClass } from "../../model/operations.ts";
 import type { Plan } from "../../model/plan.ts";
 import { parsePlan } from "../../plan/plan.ts";
 import type { Registry } from "../../registry.ts";
+import {
+  FAULT_MS,
+  FAULT_PHASE,
+  type OtherBuild,
+  type WrittenFault,
+  type WrittenPlan,
+  withServerSetup,
+} from "./server-setup.ts";
 
 type Mix = Partial<Record<OperationClass, number>>;
 
@@ -47,8 +57,18 @@ export interface Avoided {
    * without checksums serves the data that `corrupt` damaged. Default: none.
    */
   readonly faults?: readonly string[];
-  /** The builds under test. Faults that they do not support are left out. If absent, all faults are supported. */
+  /**
+   * Whether leases may be shorter than faults, although a leader that is paused for longer than their TTL revokes them
+   * (etcd issue 15247). Default: false.
+   */
+  readonly shortLeases?: boolean;
+  /**
+   * The builds under test. Faults that they do not support are left out. If absent, all faults are supported, and
+   * members are started with their defaults.
+   */
   readonly builds?: ClusterBuilds;
+  /** The build to which some plans upgrade. Default: none. */
+  readonly other?: OtherBuild | undefined;
 }
 
 /** The kinds whose settings random plans generate from their schemas. */
@@ -64,7 +84,7 @@ const TUNED_WORKLOADS = ["kubernetes", "leases", "compactions", "locks", "campai
 /** The workloads that most targets cannot run, or that test the client library instead of the store. */
 const SKIPPED_WORKLOADS = ["v2", "recipes"];
 
-/** Selects the kinds for random plans. Faults that need other builds, which may be missing, are left out silently. */
+/** Selects the kinds for random plans. Failpoints and faults that need other builds are left to `withServerSetup`. */
 export function randomKinds({ faults, workloads }: Registry): RandomKinds {
   const notes: string[] = [];
   const canGenerate = (what: string) => (kind: Parameters<typeof randomSettings>[1]) => {
@@ -77,7 +97,7 @@ export function randomKinds({ faults, workloads }: Registry): RandomKinds {
     }
   };
   return {
-    faults: faults.filter(({ programs }) => programs === undefined).filter(canGenerate("fault")),
+    faults: faults.filter((kind) => kind.programs === undefined && kind !== FAILPOINT).filter(canGenerate("fault")),
     workloads: workloads
       .filter(({ name }) => ![...TUNED_WORKLOADS, ...SKIPPED_WORKLOADS].includes(name))
       .filter(canGenerate("workload")),
@@ -96,26 +116,30 @@ export function randomPlan(seed: number, name: string, known: Avoided, kinds: Ra
   const prng = new Prng(seed);
   for (let attempt = 1; ; attempt++) {
     try {
-      return parsePlan(stringify(generatePlan(prng, name, known, kinds)), name, () => seed, registry);
+      const plan = generatePlan(prng, name, known, kinds);
+      const { builds, other } = known;
+      const whole =
+        builds === undefined ? plan : withServerSetup(plan, namedPrng(seed, "server"), builds.initial, other);
+      return parsePlan(stringify(whole), name, () => seed, registry);
     } catch (error) {
       if (registry.pluginFiles.length === 0 || attempt === ATTEMPTS_MAX) throw error;
     }
   }
 }
 
-/** A fault lasts at least two seconds, because verifying injected latency takes several delayed responses. */
-const FAULT_MS = { min: 2000, max: 3000, latestStart: 2000 };
 /**
  * The lease TTL exceeds every fault, because a leader that is paused for longer revokes live leases (etcd issue 15247).
  */
 const LEASE_SECONDS = 6;
+/** etcd's minimum TTL, which most faults exceed. */
+const SHORT_LEASE_SECONDS = 2;
 
 /**
  * Generates a plan of a few seconds in plan-file syntax, with few keys and many clients for contention. It has one,
  * three or five members, and any mix of operations, workloads, watchers and faults. It names no checks, so every
  * applicable check runs.
  */
-export function generatePlan(prng: Prng, name: string, known: Avoided, kinds: RandomKinds): object {
+export function generatePlan(prng: Prng, name: string, known: Avoided, kinds: RandomKinds): WrittenPlan {
   const withPercent = (percent: number): boolean => prng.below(100) < percent;
   const members = prng.pick([1, 1, 3, 3, 3, 5]);
   const watchersPerMember = prng.below(3);
@@ -150,7 +174,7 @@ export function generatePlan(prng: Prng, name: string, known: Avoided, kinds: Ra
       ...(starts ? randomWatchStarts(prng) : {}),
     },
     ...(kubernetes ? { kubernetes: randomApiServers(prng) } : {}),
-    ...(leases ? { leases: randomLeases(prng, members) } : {}),
+    ...(leases ? { leases: randomLeases(prng, members, avoided) } : {}),
     ...(compactions ? { compactions: { every: prng.pick(["50ms", "500ms"]) } } : {}),
     phases,
     faults,
@@ -213,7 +237,7 @@ function steady(prng: Prng, members: number, ms: number, avoided: Avoided): Writ
   const change = prng.pick<object>([{}, {}, { to: 600 }, { to: 100, steps: 3 }]);
   const open = { ratePerSecond: prng.pick([50, 300, 800]), ...change };
   const via = prng.pick(members === 1 ? ["any", "leader"] : ["any", "any", "leader", "follower"]);
-  return { name: "steady", open, via, duration: `${ms}ms`, mix: randomMix(prng, avoided) };
+  return { name: FAULT_PHASE, open, via, duration: `${ms}ms`, mix: randomMix(prng, avoided) };
 }
 
 function randomMix(prng: Prng, { operations }: Avoided): Mix {
@@ -230,11 +254,12 @@ function randomApiServers(prng: Prng): object {
   return { apiServers: 1 + prng.below(3), pageKeys, listEvery, compactEvery, keysPerLease };
 }
 
-function randomLeases(prng: Prng, members: number): object {
+function randomLeases(prng: Prng, members: number, { shortLeases = false }: Avoided): object {
+  const ttl = `${shortLeases ? SHORT_LEASE_SECONDS : LEASE_SECONDS}s`;
   const keepAliveEvery = prng.pick(["50ms", "300ms"]);
   const via = prng.pick(members === 1 ? ["any", "every"] : ["any", "followers", "every"]);
   const replaced = prng.below(3) === 0 ? { replaceEvery: "500ms" } : {};
-  return { count: 1 + prng.below(30), ttl: `${LEASE_SECONDS}s`, keepAliveEvery, via, ...replaced };
+  return { count: 1 + prng.below(30), ttl, keepAliveEvery, via, ...replaced };
 }
 
 function randomLocks(prng: Prng): object {
@@ -243,12 +268,12 @@ function randomLocks(prng: Prng): object {
 }
 
 /** One or two faults, which may overlap. */
-function randomFaults(
+export function randomFaults(
   prng: Prng,
   kinds: readonly FaultKind[],
   members: number,
   { builds, faults = [] }: Avoided,
-): object[] {
+): WrittenFault[] {
   const chosen = Array.from({ length: 1 + prng.below(2) }, () => {
     const kind = prng.pick(kinds);
     const written = randomSettings(prng, kind);
@@ -258,7 +283,7 @@ function randomFaults(
     // Filter only after the random choices, so that the rest of the plan is the same for every target and host.
     if (faults.includes(kind.name)) return [];
     if (builds !== undefined && (kind.refuse?.(kind.settings.parse(written), builds) ?? null) !== null) return [];
-    return [{ [kind.name]: written, phase: "steady", ...times }];
+    return [{ [kind.name]: written, phase: FAULT_PHASE, ...times }];
   }).flat();
   // A corrupted member may stay down for good, which a second fault could not distinguish from a stuck cluster.
   const corruption = chosen.find((fault) => CORRUPT.name in fault);

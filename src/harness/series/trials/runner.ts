@@ -3,6 +3,7 @@ import { existsSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { shellWord } from "../../../base/shell-word.ts";
 import { RUN_FILES, readEvents, readVerdict } from "../../history/run-files.ts";
+import type { RunEvent } from "../../model/events.ts";
 import { EXIT } from "../../model/exit.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Registry } from "../../registry.ts";
@@ -36,17 +37,24 @@ export class TrialRunner {
   }
 
   /**
+   * `observe` gets the run's events, including snapshot transfers, before its folder is deleted.
+   *
    * Rejects with `RunError` if the first run of the series cannot start, and after a second signal. Any other run that
    * cannot start counts as inconclusive.
    */
-  async run(planned: Plan, label = `run ${this.series.runs + 1}`): Promise<TrialRecord> {
+  async run(
+    planned: Plan,
+    label = `run ${this.series.runs + 1}`,
+    observe?: (events: readonly RunEvent[]) => void,
+  ): Promise<TrialRecord> {
     const { series } = this;
     const { registry, reportsDir, pluginArguments = [] } = this.options;
     const plan = { ...planned, seed: series.nextSeed() };
     const command = (folder: string): string =>
       ["faultline", "run", folder, ...pluginArguments].map(shellWord).join(" ");
+    const options = { plan, registry, command, reportsDir, recordsSnapshots: observe !== undefined };
     const { result, error } = await series.run(label, (progress) =>
-      runPlan({ ...series.context, progress, plan, registry, command, reportsDir, keep: false, noPageOfPass: true }),
+      runPlan({ ...series.context, ...options, progress, keep: false, noPageOfPass: true }),
     );
     if (error !== null) {
       if (!(error.cause instanceof RunError) || series.runs === 1 || this.#isForced) throw error.cause;
@@ -58,7 +66,9 @@ export class TrialRunner {
     const { verdict, reportPath } = result;
     const broken = failuresOf(verdict);
     const folder = dirname(reportPath);
-    const unproven = readEvents(folder).flatMap((event) =>
+    const events = readEvents(folder);
+    observe?.(events);
+    const unproven = events.flatMap((event) =>
       event.kind === "fault-unproven" ? [`fault ${event.fault} could not be verified: ${event.reason}`] : [],
     );
     const odd = series.isInterrupted ? [] : anomaliesOf(verdict, unproven);
