@@ -9,14 +9,14 @@ const STDERR = 2;
 
 /**
  * Serves the endpoint at `address`, which must be on 127.0.0.1 because it has no authentication, and arms the points
- * in `atStart`. Calls `failed` with a one-line reason if either is invalid or the port is in use.
+ * in `atStart`. Returns a one-line reason if either is invalid. A port that is in use ends the process.
  */
-export function serveFailpoints(address: string, atStart: string, failed: (reason: string) => never): Reach {
+export function serveFailpoints(address: string, atStart: string): Reach | string {
   const port = Number(/^127\.0\.0\.1:(\d{1,5})$/.exec(address)?.[1]);
-  if (!(port <= 65_535)) failed(`GOFAIL_HTTP must be 127.0.0.1:PORT, not ${address}`);
+  if (!(port <= 65_535)) return `GOFAIL_HTTP must be 127.0.0.1:PORT, not ${address}`;
   const gofail = new Gofail(FAILPOINT_NAMES, { panic, sleep });
   const invalid = gofail.armAll(atStart);
-  if (invalid !== null) failed(`GOFAIL_FAILPOINTS: ${invalid}`);
+  if (invalid !== null) return `GOFAIL_FAILPOINTS: ${invalid}`;
   const server = createServer((request, response) => {
     let body = "";
     request.on("data", (part: Buffer) => {
@@ -27,7 +27,6 @@ export function serveFailpoints(address: string, atStart: string, failed: (reaso
       response.writeHead(status).end(text);
     });
   });
-  server.on("error", ({ message }) => failed(`GOFAIL_HTTP: ${message}`));
   server.listen(port, "127.0.0.1").unref();
   return (...points) => gofail.reach(points);
 }

@@ -47,7 +47,7 @@ export class Gofail {
     }
   }
 
-  /** Arms the points in a list such as "beforeCommit=panic;raftAfterSave=sleep(10)". Returns the first error, or null. */
+  /** Arms a list such as "beforeCommit=panic;raftAfterSave=sleep(10)". Returns the first error, or null. */
   armAll(list: string): string | null {
     for (const item of list.split(";").filter((each) => each !== "")) {
       const [point, terms = ""] = item.split("=");

@@ -27,19 +27,19 @@ const hooks =
     : name === "slower"
       ? slower(cpuMicros)
       : (unavailableOf(name, nodeClock) ?? delayedOf(name, nodeClock) ?? mutantOf(name));
-if (hooks === null) {
-  process.stderr.write(`unknown mutant "${name}"\n`);
+const started = hooks === null ? `unknown mutant "${name}"` : withFaultHooks(hooks);
+if (typeof started === "string") {
+  process.stderr.write(`${started}\n`);
   process.exitCode = EXIT_USAGE;
-} else serve(flags, process.env, withServedFailpoints(withFaultyDisk(hooks, process.env["FAULTLINE_DISK"])));
+} else serve(flags, process.env, started);
 
-function withServedFailpoints(hooks: MutationHooks): MutationHooks {
-  const { GOFAIL_HTTP: address = "", GOFAIL_FAILPOINTS: atStart = "" } = process.env;
+/** Adds the disk hooks and failpoints that the environment asks for. Returns the reason if a variable is invalid. */
+function withFaultHooks(own: MutationHooks): MutationHooks | string {
+  const { FAULTLINE_DISK: file, GOFAIL_HTTP: address = "", GOFAIL_FAILPOINTS: atStart = "" } = process.env;
+  const hooks = withFaultyDisk(own, file);
   if (address === "") return hooks;
-  const failed = (reason: string): never => {
-    process.stderr.write(`etcd-ts: ${reason}\n`);
-    return process.exit(EXIT_USAGE);
-  };
-  return withFailpoints(hooks, serveFailpoints(address, atStart, failed));
+  const reach = serveFailpoints(address, atStart);
+  return typeof reach === "string" ? reach : withFailpoints(hooks, reach);
 }
 
 function cpuMicros(): number {

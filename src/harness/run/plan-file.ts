@@ -26,7 +26,7 @@ export interface LoadPlanOptions extends PlanOverrides {
   readonly thresholdFile?: string | undefined;
   /** The kinds of target, fault, workload and check that the plan may name. Default: the built-in ones. */
   readonly registry?: Registry | undefined;
-  /** The user's consent to load the plugins that the plan names, and to set any variable in its `env`. Default: false. */
+  /** The user's consent to the plugins that the plan names, and to any variable in its `env`. Default: false. */
   readonly trust?: boolean | undefined;
   /** The file's content, if the caller has read it already. */
   readonly text?: string | undefined;

@@ -51,8 +51,8 @@ export function goEtcdFlags(member: MemberSettings): readonly string[] {
 }
 
 /**
- * The environment for a member, without ETCD_* and GOFAIL_* variables: settings meant for another etcd must not configure the one
- * under test.
+ * The environment for a member, without ETCD_* and GOFAIL_* variables: settings meant for another etcd must not
+ * configure the one under test.
  */
 export function memberEnvironment(environment: NodeJS.ProcessEnv = process.env): NodeJS.ProcessEnv {
   return Object.fromEntries(Object.entries(environment).filter(([name]) => !/^(ETCD|GOFAIL)_/.test(name)));

@@ -5,8 +5,8 @@
  */
 
 import type { BuildIdentity } from "../../model/build.ts";
-import type { HasTraits } from "../../model/store-traits.ts";
 import type { LogLevel, PlanFlags, PluginTarget, Target } from "../../model/plan.ts";
+import type { HasTraits } from "../../model/store-traits.ts";
 import type { TargetSpec } from "../../plan/target.ts";
 import type { MemberStatus } from "../probe.ts";
 

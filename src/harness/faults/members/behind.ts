@@ -1,6 +1,7 @@
 /** Advances the Raft log while a member is away, so that it can catch up only by snapshot. */
-import type { FaultContext } from "../fault.ts";
+
 import { noOpTxn } from "../../cluster/probe.ts";
+import type { FaultContext } from "../fault.ts";
 import type { Operator } from "./operator.ts";
 
 const WRITERS = 64;
