@@ -27,6 +27,8 @@ export interface Resources {
   readonly proxyCores: number | null;
   /** All processes on the load generator's host. */
   readonly hostCores: number | null;
+  /** CPU steal: the time for which a hypervisor ran other guests while that host had work. */
+  readonly stolenCores: number | null;
   readonly walFsync: DiskUse | null;
   readonly backendCommit: DiskUse | null;
 }

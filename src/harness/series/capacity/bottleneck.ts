@@ -110,11 +110,12 @@ function generatorText({ resources: { generatorCores }, schedulingDelayP99Ns }: 
 }
 
 function hostText(step: Step, setting: Setting): string {
-  const { hostCores } = step.resources;
+  const { hostCores, stolenCores } = step.resources;
   if (hostCores === null) return "not measured";
   const others = otherCores(step.resources, setting);
   const busy = Math.min(100, Math.round((100 * hostCores) / setting.cores));
-  return `other programs used ${cores(others)}; in all, the host's ${setting.cores} cores were ${busy} % busy`;
+  const steal = (stolenCores ?? 0) < 0.005 ? "" : `, and CPU steal took ${cores(Number(stolenCores))}`;
+  return `other programs used ${cores(others)}${steal}; in all, the host's ${setting.cores} cores were ${busy} % busy`;
 }
 
 function cores(used: number): string {

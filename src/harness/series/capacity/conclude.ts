@@ -15,6 +15,8 @@ import type { Searched } from "./series.ts";
 
 /** Contradictory steps further apart than this factor mean that another search may well find another limit. */
 const OVERLAP_MAX = 1.1;
+/** CPU steal comes as pauses of several milliseconds, so this share of the busy time already raises a p99. */
+const STEAL_SHARE_MAX = 0.02;
 
 export function conclude(
   all: readonly Searched[],
@@ -140,6 +142,11 @@ function warningsOf(searches: readonly Capacity[]): readonly Evidence[] {
       "Only a lower bound: other programs used more CPU than the store, so repeat the search on a quiet host",
     ),
     ...warning(
+      "CPU steal",
+      hadSteal,
+      "A hypervisor withheld over 2 % of the CPU time at the limit (CPU steal), so a quiet host may sustain more",
+    ),
+    ...warning(
       "noisy",
       ({ overlap }) => overlap !== null && overlap.to / overlap.from > OVERLAP_MAX,
       "Noisy result: a step missed at a rate more than 10 % below one that held",
@@ -150,4 +157,10 @@ function warningsOf(searches: readonly Capacity[]): readonly Evidence[] {
       "The limit was not confirmed by repeated steps; raise --budget",
     ),
   ];
+}
+
+function hadSteal({ steps, missedAt }: Capacity): boolean {
+  const sum = (field: "stolenCores" | "hostCores"): number =>
+    steps.reduce((total, { rate, resources }) => total + (rate === missedAt ? (resources[field] ?? 0) : 0), 0);
+  return sum("stolenCores") > STEAL_SHARE_MAX * sum("hostCores");
 }

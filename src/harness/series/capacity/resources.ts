@@ -2,6 +2,7 @@
 import { cpus } from "node:os";
 import type { Cluster } from "../../cluster/cluster.ts";
 import { processUsage } from "../../host/pid.ts";
+import { stolenSeconds } from "../../host/steal.ts";
 import { serverUsageIn } from "../../metrics/server.ts";
 import type { DiskUse, Resources } from "../../model/capacity.ts";
 import type { RunEvent } from "../../model/events.ts";
@@ -13,6 +14,7 @@ interface Reading {
   readonly generator: number;
   /** Null if the OS reports no CPUs. */
   readonly host: number | null;
+  readonly stolen: number | null;
   readonly helpers: readonly (number | undefined)[];
 }
 
@@ -33,6 +35,7 @@ export class ResourceMeter {
       atNs: event.atNs,
       generator: (user + system) / 1e6,
       host: busyMs.length === 0 ? null : busyMs.reduce((sum, ms) => sum + ms) / 1000,
+      stolen: stolenSeconds(),
       helpers: (launched?.helperPids ?? []).map((pid) => processUsage(pid)?.cpuSeconds),
     });
   };
@@ -60,6 +63,7 @@ export class ResourceMeter {
       generatorCores: cores(start?.generator, end?.generator),
       proxyCores: helpers.length === 0 ? null : Math.max(...helpers),
       hostCores: cores(start?.host, end?.host),
+      stolenCores: cores(start?.stolen, end?.stolen),
       walFsync: slowest("walFsync"),
       backendCommit: slowest("backendCommit"),
     };

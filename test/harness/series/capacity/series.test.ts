@@ -72,6 +72,14 @@ test("a limit that the harness caused is reported as a lower bound, everywhere",
   }
 });
 
+test("CPU steal at the limit is a warning, and part of the evidence", async () => {
+  const withSteal = (stolenCores: number) => simulate(cliff({ p99Ms: 80, resources: { stolenCores } }));
+  assert.deepEqual(warnings(await withSteal(0.01)), []);
+  const result = await withSteal(0.1);
+  assert.deepEqual([result.outcome.exitCode, warnings(result)], [0, ["CPU steal"]]);
+  assert.match(JSON.stringify(first(result).bottleneck), /CPU steal took 0\.10 cores/);
+});
+
 test("thresholds that hold at every allowed rate give a lower bound", async () => {
   const { headline, outcome } = await simulate(() => FAST, { maxRate: 3000 });
   assert.deepEqual([headline, outcome.exitCode], ["ts sustains at least 3,000/s (the highest rate allowed)", 0]);

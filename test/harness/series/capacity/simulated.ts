@@ -60,6 +60,7 @@ export const IDLE: Resources = {
   generatorCores: 0.2,
   proxyCores: 0.1,
   hostCores: 0.8,
+  stolenCores: 0,
   walFsync: { member: "n1", meanNs: 0.5e6, p99BoundNs: 2e6 },
   backendCommit: { member: "n1", meanNs: 2e6, p99BoundNs: 4e6 },
 };
