@@ -115,7 +115,8 @@ function million(): void {
   for (const watched of [false, true])
     for (const percent of [0, 1, 5]) {
       const unknown = Math.floor((operations * percent) / 100);
-      const { cells } = measure({ operations, keys: 512, clients: 30, writes: MIXED, unknown, watched });
+      const shape = { operations, keys: 512, clients: 30, writes: MIXED, unknown, watched, swapsSeenRevisions: true };
+      const { cells } = measure(shape);
       rows.push([`${percent} %`, watched ? "yes" : "no", ...cells]);
     }
   console.log(formatTable(rows));

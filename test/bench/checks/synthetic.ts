@@ -25,6 +25,11 @@ export interface Shape {
   readonly outage?: boolean;
   /** Whether a watcher receives every change, which reveals the writes that took effect. */
   readonly watched?: boolean;
+  /**
+   * Whether a compare-and-swap names only revisions that a response has shown, as a real client's must. By default it
+   * also names those of unobserved writes, which makes the search harder.
+   */
+  readonly swapsSeenRevisions?: boolean;
   /** A violation in the last read. A wrong version is certain to be one only if there is a single key. */
   readonly violation?: "wrong version" | "lost write" | null;
 }
@@ -52,8 +57,10 @@ export function synthesize(prng: Prng, shape: Shape): RunRecords {
   for (const { id, effectNs, endNs } of schedule) {
     const isUnknown = timedOut.has(id);
     const kind = isUnknown || prng.below(2) === 0 ? prng.pick(shape.writes) : "get";
-    const request = store.request(kind, String(prng.below(shape.keys)), id, prng.below(4) === 0);
+    const key = String(prng.below(shape.keys));
+    const request = store.request(kind, key, id, prng.below(4) === 0);
     const result = isUnknown && prng.below(2) === 0 ? null : store.apply(request, effectNs);
+    if (!isUnknown || !shape.swapsSeenRevisions) store.show(key);
     const unknown = { request, outcome: { kind: "unknown", reason: DEADLINE_REASON } } as const;
     record(id, id * SPACING_NS, endNs, result === null || isUnknown ? unknown : result);
   }
@@ -101,8 +108,8 @@ function unknownIds(prng: Prng, { operations, unknown, outage }: Shape): Set<num
 class Registers {
   readonly kvs = new Map<string, ObservedKeyValue>();
   readonly events: WatchEventRecord[] = [];
-  /** Each key's mod revision before its last change, with which a compare-and-swap that loses a race compares. */
-  readonly #outdated = new Map<string, number>();
+  /** Each key's last two known mod revisions. A compare-and-swap that loses a race compares with the older. */
+  readonly #known = new Map<string, readonly [newest: number, outdated: number]>();
   readonly #isWatched: boolean;
   #revision = 1;
 
@@ -114,8 +121,14 @@ class Registers {
     if (kind === "get") return { kind, key, serializable: false };
     if (kind === "delete") return { kind, key };
     if (kind === "put") return { kind, key, value: String(id) };
-    const equals = (isOutdated ? this.#outdated.get(key) : this.kvs.get(key)?.modRevision) ?? 0;
+    const equals = this.#known.get(key)?.[isOutdated ? 1 : 0] ?? 0;
     return { kind: "put", key, value: String(id), condition: { target: "mod-revision", equals, wanted: "put" } };
+  }
+
+  /** Makes the key's current mod revision known to the clients. */
+  show(key: string): void {
+    const [current, known] = [this.kvs.get(key)?.modRevision ?? 0, this.#known.get(key)?.[0] ?? 0];
+    if (current !== known) this.#known.set(key, [current, known]);
   }
 
   /** Returns the request as a history records it, which is a get if its comparison failed, and its outcome. */
@@ -132,7 +145,6 @@ class Registers {
     if (kind === "get") return { kind, revision: this.#revision, kv: old };
     if (kind === "delete" && old === null) return { kind, revision: this.#revision, deleted: 0 };
     const revision = ++this.#revision;
-    this.#outdated.set(key, old?.modRevision ?? 0);
     const written =
       request.kind === "put"
         ? { value: request.value, createRevision: old?.createRevision ?? revision, version: (old?.version ?? 0) + 1 }
