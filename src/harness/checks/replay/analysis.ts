@@ -46,7 +46,7 @@ export class Analysis {
   constructor(history: RunHistory, { checks, budget, hasUnrecordedCompactions }: AnalysisOptions) {
     const oracle = new Oracle(history);
     const { evidence, clues, certainty } = oracle;
-    const compactions = new Compactions(evidence, hasUnrecordedCompactions);
+    const compactions = new Compactions(clues, hasUnrecordedCompactions);
     let latest: { readonly replay: Replay; readonly rewinds: number } | null = null;
     const replayed = (): Replay => {
       if (latest?.rewinds !== search.rewinds)

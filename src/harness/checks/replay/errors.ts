@@ -2,6 +2,7 @@
 import { partitionPoint } from "../../../base/partition-point.ts";
 import type { CompactionRecord } from "../../model/history.ts";
 import { comparisons, executedSteps, isSerializable, rangesOf, type Step } from "../log/calls.ts";
+import type { Clues } from "../log/clues.ts";
 import type { Entry, Evidence } from "../log/evidence.ts";
 import type { Lease } from "../log/leases.ts";
 import { Execution } from "../model/execute.ts";
@@ -43,7 +44,9 @@ export class Compactions {
   readonly #unrecordedUntil: number;
 
   /** `isIncomplete` means that compactions happened that the history does not record. */
-  constructor(evidence: Evidence, isIncomplete: boolean) {
+  constructor({ evidence, clock, candidates, hasOtherWriters }: Clues, isIncomplete: boolean) {
+    const writesMax = hasOtherWriters ? Number.POSITIVE_INFINITY : evidence.writes.length + candidates.startsNs.length;
+    const revisionMax = Math.max(clock.lastRevision, evidence.initialRevision + writesMax);
     const all = (outcomes: readonly string[], time: "startNs" | "endNs"): Compaction[] =>
       evidence.entries
         .flatMap(({ record }, at) =>
@@ -53,7 +56,9 @@ export class Compactions {
         )
         .sort((a, b) => a.ns - b.ns);
     const acknowledged = all(["ok"], "endNs");
-    this.#begun = all(["ok", "unknown"], "startNs").sort((a, b) => a.revision - b.revision);
+    this.#begun = all(["ok", "unknown"], "startNs")
+      .filter(({ revision }) => revision <= revisionMax)
+      .sort((a, b) => a.revision - b.revision);
     this.#ended = rises(acknowledged);
     this.#byRevision = new Map(acknowledged.toReversed().map((one) => [one.revision, one]));
     this.#unrecordedUntil = isIncomplete

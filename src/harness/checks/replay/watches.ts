@@ -221,11 +221,14 @@ class SessionCheck {
   #contents(row: number, change: Change): void {
     const { evidence } = this.#replay;
     const { key, modRevision, writer } = change;
-    const delivered = evidence.stateDelivered(row);
-    const got =
-      delivered.createRevision === UNKNOWN ? { ...delivered, createRevision: change.createRevision } : delivered;
+    const got = evidence.stateDelivered(row);
+    // etcd's robustness reports have these two fields only for an event that says that it created its key.
+    if (got.version === UNKNOWN && got.createRevision === UNKNOWN && change.version === 1) {
+      this.#wrong("IsCreate", row, key, "that revision created the key", writer);
+      return;
+    }
     if (!isSameState(change, got)) {
-      const isRightValue = change.value === got.value && change.lease === got.lease;
+      const isRightValue = change.value === got.value && change.lease === (got.lease ?? change.lease);
       const rule =
         isRightValue && (got.version === 1 || change.version <= 1 || got.version === change.version)
           ? "IsCreate"
@@ -295,15 +298,7 @@ class SessionCheck {
       if (row >= 0) passedBy = row;
       if (row >= 0 || this.#altered.has(change.modRevision)) continue;
       const isOverwritten = change.key.lastChange(change.modRevision) !== change;
-      // A compaction at this revision keeps only the key's last change in it.
-      if (
-        isOverwritten &&
-        this.#compactions.mayHaveReached(
-          change.modRevision,
-          passedBy < 0 ? Number.POSITIVE_INFINITY : evidence.events.atNs.get(passedBy),
-        )
-      )
-        continue;
+      if (isOverwritten && this.#mayBeCompactedAt(change.modRevision, passedBy)) continue;
       if (isOverwritten && passedBy >= 0 && evidence.events.revision.get(passedBy) === change.modRevision) {
         this.#wrong(
           "IsCreate",
@@ -324,6 +319,18 @@ class SessionCheck {
         firstDelivered >= this.#begin;
       this.#miss(isAtStart ? "Resumable" : "Reliable", source, change, "missed event");
     }
+  }
+
+  /**
+   * Whether a compaction to exactly `revision`, which keeps only each key's last change in it, may have come before the
+   * session passed that revision. After a later compaction, the watch would have been cancelled.
+   */
+  #mayBeCompactedAt(revision: number, passedBy: number): boolean {
+    const progress = this.session.notices.find(
+      ({ record }) => record.what === "progress" && record.revision >= revision,
+    );
+    const eventNs = passedBy < 0 ? Number.POSITIVE_INFINITY : this.#replay.evidence.events.atNs.get(passedBy);
+    return this.#compactions.mayHaveReached(revision, Math.min(eventNs, progress?.record.atNs ?? eventNs), revision);
   }
 
   #miss(rule: string, source: Source, change: Change, name: string): void {

@@ -15,6 +15,11 @@ test("the checks report a violation in a random history exactly if brute force d
   assertAgreement("histories", 1500);
 });
 
+test("a compaction excuses only what it can have removed", () => {
+  for (const seed of [60881, 71559, 76812, 95460, 96954, 98672])
+    equal(compareCases("histories", seed, 1).disagreements.length, 0, `seed ${seed}`);
+});
+
 test("the checks find every change of one field that is a violation, and report no other", () => {
   assertAgreement("mutations", 1000);
 });

@@ -245,6 +245,10 @@ function isWatchLegal(opened: WatcherRecord, prefix: Prefix, history: SmallHisto
   let last: WatchEventRecord | null = null;
   for (const record of history) {
     if (isRequest(record) || record.watcher !== opened.watcher || record === opened) continue;
+    const isOwn = (event: EventContent): boolean => record.type === "event" && isSameEvent(record, event, history);
+    for (let one = expected[delivered]; one && !isOwn(one) && isCompactedAway(one, record.atNs, prefix, history); )
+      if (one.revision > record.revision) break;
+      else one = expected[++delivered];
     const next = expected[delivered];
     if (record.revision < reached || !isVisible(record.revision, record.atNs, prefix)) return false;
     reached = record.revision;
@@ -258,6 +262,19 @@ function isWatchLegal(opened: WatcherRecord, prefix: Prefix, history: SmallHisto
     delivered++;
   }
   return last === null || expected[delivered]?.revision !== last.revision;
+}
+
+/** A compaction to a revision that deletes a key and puts it again keeps only the put. */
+function isCompactedAway(
+  { kind, key, revision }: EventContent,
+  atNs: number,
+  prefix: Prefix,
+  history: SmallHistory,
+): boolean {
+  const isPutAgain =
+    eventsOf(prefix.store, revision, { from: key, to: `${key}\0`, kinds: "puts" })[0]?.revision === revision;
+  const exact = history.filter((record) => record.type === "compaction" && record.revision === revision);
+  return kind === "delete" && isPutAgain && mayBeCompacted(exact, atNs) === revision;
 }
 
 function isSameEvent(got: WatchEventRecord, expected: EventContent, history: SmallHistory): boolean {
