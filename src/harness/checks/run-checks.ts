@@ -38,6 +38,8 @@ export interface RunChecksOptions {
   /** Timeout of each check's search, after which it is inconclusive. */
   readonly timeoutMs?: number;
   readonly steps?: number;
+  /** Replaces `timeoutMs` and `steps`. */
+  readonly budget?: Budget;
   /** Number of leases that the plan holds. */
   readonly leases?: number;
   /** Whether the store may have been compacted without a history record. Default: true if a run recorded it. */
@@ -122,6 +124,7 @@ function serializableAsLinearizable(lags: Float64Array, analysis: () => Analysis
 }
 
 function budgetOf(options: RunChecksOptions, operations: number): Budget {
+  if (options.budget !== undefined) return options.budget;
   const {
     nowMs,
     timeoutMs = SEARCH_TIMEOUT_MS + operations * TIMEOUT_PER_OPERATION_MS,

@@ -58,6 +58,10 @@ export interface TxnCall {
 
 export type Call = RangeCall | PutCall | DeleteCall | TxnCall;
 
+/** Stand for a number and a lease that another tool's history does not record. They match anything. */
+export const UNRECORDED = -0x3fffffff;
+export const UNRECORDED_LEASE = "?";
+
 export interface RecordedKeyValue {
   readonly key: string;
   /** Empty in a `keysOnly` response. */

@@ -6,10 +6,12 @@ import { type Budget, runPartitions } from "../search/partitions.ts";
 import { combine, guarded } from "../verdict.ts";
 import { keySubject, registerProblem, stringProblem } from "./keys.ts";
 import { ProblemSearch } from "./problem.ts";
-import { storeProblem, whyNoProof } from "./store.ts";
+import { checkReport } from "./store.ts";
 
 const CHECK = { name: "linearizable", whenEmpty: "No operation succeeded" } as const;
 const SUBJECTS_SHOWN = 5;
+
+type KeyedHistory = Exclude<ImportedHistory, { model: "etcd" }>;
 
 interface Partition {
   readonly subject: string;
@@ -17,14 +19,17 @@ interface Partition {
 }
 
 export function checkImported(history: ImportedHistory, budget: Budget, nowMs: () => number): Verdict {
-  const result = guarded(CHECK.name, nowMs, () => linearizable(history, budget));
+  const checks =
+    history.model === "etcd"
+      ? checkReport(history.entries, history.hasAllClients, budget, nowMs)
+      : [guarded(CHECK.name, nowMs, () => linearizable(history, budget))];
   const verdict = combine({
     run: "",
     planned: [CHECK.name],
-    checks: [result],
+    checks,
     silentPhases: [],
     staleness: [],
-    serializableAsLinearizable: result.verdict,
+    serializableAsLinearizable: checks[0]?.verdict ?? "unknown",
     interruptedBy: null,
     crashed: [],
     doubts: history.doubts,
@@ -34,7 +39,7 @@ export function checkImported(history: ImportedHistory, budget: Budget, nowMs: (
   return { ...verdict, outcome: { ...verdict.outcome, notes } };
 }
 
-function linearizable(history: ImportedHistory, budget: Budget): CheckResult {
+function linearizable(history: KeyedHistory, budget: Budget): CheckResult {
   const partitions = partitionsOf(history, budget.expired);
   const verdicts = runPartitions(
     partitions.map(({ search }) => search),
@@ -42,16 +47,11 @@ function linearizable(history: ImportedHistory, budget: Budget): CheckResult {
   );
   const violations = partitions.flatMap(({ search }) => search.finding ?? []);
   const undecided = partitions.filter((_, i) => verdicts[i] === "unknown").map(({ subject }) => subject);
-  const all: readonly { readonly end: number | null }[] =
-    history.model === "etcd" ? history.operations : [...history.keys.values()].flat();
+  const all: readonly { readonly end: number | null }[] = [...history.keys.values()].flat();
   const checked = all.filter(({ end }) => end !== null).length;
-  const keys = history.model === "etcd" ? "" : ` on ${count(partitions.length, "key")}`;
-  const scope = `${count(checked, "operation")} and ${count(all.length - checked, "write")} of unknown outcome${keys} (${history.model} model)`;
+  const scope = `${count(checked, "operation")} and ${count(all.length - checked, "write")} of unknown outcome on ${count(partitions.length, "key")} (${history.model} model)`;
   const findings = new Findings();
   const [first] = violations;
-  const noProof = first && history.model === "etcd" ? whyNoProof(history.operations, history.hasAllClients) : null;
-  if (first !== undefined && noProof !== null)
-    return findings.result(CHECK, checked, "unknown", `Inconclusive, because ${noProof}. ${first.text}`);
   for (const finding of violations) findings.addFinding(finding);
   const more = undecided.length > SUBJECTS_SHOWN ? ` and ${undecided.length - SUBJECTS_SHOWN} more` : "";
   const sentences = [
@@ -63,9 +63,7 @@ function linearizable(history: ImportedHistory, budget: Budget): CheckResult {
   return findings.result(CHECK, checked, undecided.length === 0 ? "valid" : "unknown", sentences.join(" "));
 }
 
-function partitionsOf(history: ImportedHistory, expired: () => boolean): Partition[] {
-  if (history.model === "etcd")
-    return [{ subject: "all keys", search: new ProblemSearch(storeProblem(history.operations), expired) }];
+function partitionsOf(history: KeyedHistory, expired: () => boolean): Partition[] {
   if (history.model === "register")
     return [...history.keys].map(([key, operations]) => ({
       subject: keySubject(key),

@@ -1,154 +1,68 @@
-/**
- * The search problem of a report of etcd's robustness tests: one search over the whole store, in which the recorded
- * revisions leave few choices.
- */
-import { partitionPoint } from "../../../base/partition-point.ts";
-import type { ImportedOperation, StoreAction, StoredKey, TxnOperation } from "../../history/import/imported.ts";
-import type { Model } from "../search/wgl.ts";
-import type { Problem } from "./problem.ts";
-import { EMPTY_STORE, execute, inRange, matches, type Store } from "./store-model.ts";
-import { describeAction, describeStore, spansOf, storeSubject } from "./store-text.ts";
+/** Checks a report of etcd's robustness tests against the reference model, and cites the report's lines. */
+import type { ReportEntry, StoreRecord } from "../../history/import/imported.ts";
+import type { CallRecord } from "../../model/history.ts";
+import type { CheckResult, Finding, SourceLine } from "../../model/verdict.ts";
+import { writes } from "../log/calls.ts";
+import { runChecks } from "../run-checks.ts";
+import type { Budget } from "../search/partitions.ts";
 
-type Operation = ImportedOperation<StoreAction>;
-
-/** Replaces the values that no read returned. Real values are quoted or hashes, so it equals none of them. */
-const UNREAD_VALUE = "(never read)";
-
-export function storeProblem(recorded: readonly Operation[]): Problem<Store, StoreAction> {
-  const reads = recorded.flatMap(({ action }) => action.response?.results.flatMap(({ kvs }) => kvs) ?? []);
-  const readValues = new Set(reads.map(({ value }) => value));
-  const hasCompactedError = recorded.some(({ action }) => action.response?.error === "compacted");
-  const writes = recorded.filter(({ action }) => keysWritten(action).length > 0);
-  writes.sort((a, b) => revisionOf(a) - revisionOf(b));
-  const operations = recorded.flatMap((operation): Operation[] => {
-    const { request, response } = operation.action;
-    if (response !== null) return splitHistoricalRead(operation, writes);
-    // A compaction of unknown outcome can only explain a "compacted" error.
-    if (request.kind === "compact" && !hasCompactedError) return [];
-    if (request.kind !== "txn") return [operation];
-    // Puts of unknown outcome that differ only in a value that was never read become interchangeable.
-    const blur = (part: TxnOperation): TxnOperation =>
-      part.kind === "put" && !readValues.has(part.value) ? { ...part, value: UNREAD_VALUE } : part;
-    const blurred = { ...request, success: request.success.map(blur), failure: request.failure.map(blur) };
-    return [{ ...operation, action: { request: blurred, response } }];
-  });
-  return {
-    model: storeModel(operations, reads),
-    operations,
-    subject: storeSubject,
-    describe: describeAction,
-    describeState: describeStore,
-    affects: (action: StoreAction, blocked: StoreAction) =>
-      keysWritten(action).some((key) => spansOf(blocked.request).some((span) => inRange(key, span))) ||
-      (keysWritten(action).length > 0 && action.response?.revision === blocked.response?.revision),
-  };
-}
-
-/**
- * Returns why a failed search would not prove a violation, or null if it would. The model starts empty and needs every
- * write.
- */
-export function whyNoProof(operations: readonly Operation[], hasAllClients: boolean): string | null {
-  const startsEmpty = operations.some(
-    (operation) => revisionOf(operation) === (keysWritten(operation.action).length > 0 ? 2 : 1),
-  );
-  if (!startsEmpty) return "no response shows that the store was empty at the start";
-  const possibleWrites = operations.filter(({ action }) => !isPure(action) && canWrite(action)).length;
-  if (hasAllClients || operations.every((operation) => revisionOf(operation) <= 1 + possibleWrites)) return null;
-  return "there are more revisions than writes, so a client's operations may be missing: check the report's folder";
-}
-
-function storeModel(operations: readonly Operation[], reads: readonly StoredKey[]): Model<Store, StoreAction> {
-  const hasVersions = reads.some(({ version }) => version > 0);
-  const isPlausible = unknownWriteFilter(operations, reads);
-  return {
-    initial: EMPTY_STORE,
-    step(store: Store, { request, response }: StoreAction): Store | undefined {
-      const next = execute(store, request);
-      if (next === null) return undefined;
-      if (response !== null) return matches(request, response, next.response, hasVersions) ? next.store : undefined;
-      if (!canWrite({ request, response })) return next.store;
-      return next.store.revision > store.revision && isPlausible(next.store) ? next.store : undefined;
+/** `hasAllClients` is false for a single file, which may lack the operations of some clients. */
+export function checkReport(
+  entries: readonly ReportEntry[],
+  hasAllClients: boolean,
+  budget: Budget,
+  nowMs: () => number,
+): CheckResult[] {
+  const all = <Type extends StoreRecord["type"]>(type: Type): Extract<StoreRecord, { type: Type }>[] =>
+    entries.flatMap(({ record }) => (record.type === type ? (record as Extract<StoreRecord, { type: Type }>) : []));
+  const [calls, leases] = [all("call"), all("lease")];
+  const { checks } = runChecks(
+    {
+      header: {
+        type: "history",
+        version: 1,
+        run: "",
+        members: [],
+        initialRevision: 1,
+        watchers: 0,
+        watchEventsLost: 0,
+      },
+      operations: [],
+      events: [],
+      calls,
+      leases,
+      compactions: all("compaction"),
+      watchEvents: all("event"),
+      watchers: all("watcher"),
     },
-    isPure,
-    stateKey: (store: Store) => JSON.stringify(store),
-    inputKey: (action: StoreAction) => JSON.stringify(action),
-  };
-}
-
-/**
- * Prunes the search: returns whether a write of unknown outcome can have produced a store. Its revision must be one
- * that matters and that no acknowledged write has, and must hold what reads saw at that revision.
- */
-function unknownWriteFilter(operations: readonly Operation[], reads: readonly StoredKey[]): (store: Store) => boolean {
-  const last = lastRevision(operations);
-  const taken = new Set(operations.filter(({ action }) => keysWritten(action).length > 0).map(revisionOf));
-  const unknownValues = new Set(
-    operations.flatMap(({ action: { request, response } }) =>
-      response === null && request.kind === "txn"
-        ? [...request.success, ...request.failure].flatMap((part) => (part.kind === "put" ? [part.value] : []))
-        : [],
-    ),
+    { checks: ["linearizable", "lists", "watch"], unplanned: true, windows: [], interruptedBy: null, nowMs, budget },
   );
-  // A read of any other value is no evidence here, so that if it is wrong, the search fails at that read. The empty
-  // value is none either, because a keys-only read returns it.
-  const seen = new Map(
-    reads.filter(({ value }) => unknownValues.has(value) && value !== '""').map((kv) => [kv.modRevision, kv]),
+  if (checks.every(({ verdict }) => verdict !== "invalid")) return [...checks];
+  const doubt = whyNoProof(calls, hasAllClients ? Number.POSITIVE_INFINITY : calls.length + leases.length);
+  const sources = new Map(
+    entries.map(({ record, source }) => ["atNs" in record ? record.atNs : record.startNs, source]),
   );
-  return ({ revision, keys }) => {
-    if (revision > last || taken.has(revision)) return false;
-    const read = seen.get(revision);
-    return read === undefined || keys.some(({ key, value }) => key === read.key && value === read.value);
-  };
+  return checks.map((check) => {
+    const findings = check.findings.map((finding) => cited(finding, sources));
+    if (doubt === null || check.verdict !== "invalid") return { ...check, findings };
+    const summary = `Inconclusive, because ${doubt}. ${findings[0]?.text ?? ""}`.trim();
+    return { ...check, verdict: "unknown", summary, findings: [], findingsTotal: 0 };
+  });
 }
 
-/**
- * Splits a read at an explicit revision in two: its header, which is checked at the time of the request, and its
- * result, which is checked as a current read at the time when the store had that revision. That time lies between the
- * call of the last write up to the revision and the return of the next. `writes` is sorted by revision.
- */
-function splitHistoricalRead(operation: Operation, writes: readonly Operation[]): Operation[] {
-  const { request, response } = operation.action;
-  if (request.kind !== "range" || request.revision === 0 || response === null || response.error !== null)
-    return [operation];
-  const next = partitionPoint(writes, (write) => revisionOf(write) <= request.revision);
-  const end = Math.min(operation.end as number, writes[next]?.end ?? Number.POSITIVE_INFINITY);
-  const start = Math.min(end, writes[next - 1]?.start ?? Number.NEGATIVE_INFINITY);
-  const result = { request: { ...request, revision: 0 }, response: { ...response, revision: request.revision } };
-  return [
-    { ...operation, action: { request, response: { ...response, results: [] } } },
-    { ...operation, action: result, start, end },
-  ];
-}
-
-/** The keys that an acknowledged transaction changed, according to its response. */
-function keysWritten({ request, response }: StoreAction): string[] {
-  if (request.kind !== "txn" || response === null) return [];
-  return (response.succeeded ? request.success : request.failure).flatMap((part, i) =>
-    part.kind === "put" || (part.kind === "delete" && (response.results[i]?.deleted ?? 0) > 0) ? [part.key] : [],
+/** Why a finding would not prove a violation, or null if it would. The model starts empty and needs every write. */
+function whyNoProof(calls: readonly CallRecord[], writesMax: number): string | null {
+  const revisions = calls.flatMap(({ request, outcome }) =>
+    outcome.kind === "ok" ? outcome.response.revision - (writes(request, outcome.response) ? 1 : 0) : [],
   );
+  if (!revisions.includes(1)) return "no response shows that the store was empty at the start";
+  if (revisions.every((revision) => revision <= writesMax)) return null;
+  return "there are more revisions than requests, so a client's operations may be missing: check the report's folder";
 }
 
-function isPure(action: StoreAction): boolean {
-  const { request, response } = action;
-  if (response === null) return false;
-  if (request.kind === "txn") return keysWritten(action).length === 0;
-  return request.kind === "range" || response.error !== null;
-}
-
-/** Whether the request is of a kind that can create a revision. */
-function canWrite({ request }: StoreAction): boolean {
-  return request.kind === "txn" || request.kind === "revoke";
-}
-
-function revisionOf({ action }: Operation): number {
-  return action.response?.revision ?? 0;
-}
-
-/** The highest revision that a response can depend on. A "compacted" error depends on a compaction at or above it. */
-function lastRevision(operations: readonly Operation[]): number {
-  return operations.reduce((last, operation) => {
-    const { request } = operation.action;
-    return Math.max(last, revisionOf(operation), request.kind === "compact" ? request.revision : 0);
-  }, 1);
+/** `byStart` has each record's line by its time, which a report gives in nanoseconds. */
+function cited(finding: Finding, byStart: ReadonlyMap<number, SourceLine>): Finding {
+  const sources = [...new Set(finding.counterexample?.steps.flatMap(({ startNs }) => byStart.get(startNs) ?? []))];
+  const text = `${finding.text} (${sources.map(({ file, line }) => `${file}:${line}`).join(", ")})`;
+  return { ...finding, text, operations: sources.map(({ line }) => line), sources };
 }

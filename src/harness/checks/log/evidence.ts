@@ -13,7 +13,7 @@ import type {
   WatcherRecord,
 } from "../../model/history.ts";
 import type { RunHistory } from "../kind.ts";
-import { type Key, type KeyState, Store, toValue, UNKNOWN, type Value } from "../model/store.ts";
+import { type Key, type KeyState, leaseOf, Store, toValue, UNKNOWN, type Value } from "../model/store.ts";
 import { numbersOf, type Rows, rowsWhere, sortedBy } from "../rows.ts";
 import { callOfRecord, isSerializable, steps, writes } from "./calls.ts";
 import { type Session, sessionsOf } from "./sessions.ts";
@@ -191,7 +191,7 @@ export class Evidence {
       createRevision: events.createRevision(row) ?? UNKNOWN,
       modRevision: events.revision.get(row),
       version: events.version.get(row),
-      lease: events.lease(row),
+      lease: leaseOf(events.lease(row)),
     };
   }
 
@@ -201,7 +201,7 @@ export class Evidence {
     if (previous == null) return previous;
     const { createRevision, modRevision, version } = previous;
     // kube-apiserver does not read the lease of a prev_kv.
-    const lease = this.history.header.traits?.profile === "kubernetes" ? null : (previous.lease ?? "");
+    const lease = this.history.header.traits?.profile === "kubernetes" ? null : leaseOf(previous.lease);
     return { value: this.valueOf(previous.value), createRevision, modRevision, version, lease };
   }
 

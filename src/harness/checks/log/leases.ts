@@ -17,8 +17,6 @@ export interface Lease {
   endsFromNs: number;
   /** Its acknowledged revocation as an index of `Evidence`, or -1. */
   revocation: number;
-  /** A second one, which cannot be, or -1. */
-  revokedAgain: number;
   /** How many times it may have been granted. Ids can be reused, and the model follows only a single lifetime. */
   grants: number;
 }
@@ -28,7 +26,7 @@ export function leasesOf(evidence: Evidence): ReadonlyMap<string, Lease> {
   const { operations } = evidence;
   const leases = new Map<string, Lease>();
   const attach = (id: string, key: Key, put: number, isAcknowledged: boolean): void => {
-    const fresh = { lastPut: 0, origin: put, grantedNs: 0, endsFromNs: 0, revocation: -1, revokedAgain: -1, grants: 0 };
+    const fresh = { lastPut: 0, origin: put, grantedNs: 0, endsFromNs: 0, revocation: -1, grants: 0 };
     const lease = leases.get(id) ?? { keys: new Set<Key>(), ...fresh };
     leases.set(id, lease);
     lease.keys.add(key);
@@ -53,7 +51,7 @@ export function leasesOf(evidence: Evidence): ReadonlyMap<string, Lease> {
     const lease = record.type === "lease" && record.outcome.kind !== "failed" ? leases.get(record.lease) : undefined;
     if (lease === undefined || record.type !== "lease") continue;
     if (record.action === "grant") lease.origin = operations.length + at;
-    else if (revision > 0 && lease.grants === 1 && lease.revocation >= 0) lease.revokedAgain = operations.length + at;
+    else if (revision > 0 && lease.grants === 1 && lease.revocation >= 0) continue;
     else if (revision > 0 && lease.grants <= 1) lease.revocation = operations.length + at;
     else lease.endsFromNs = Math.min(lease.endsFromNs, record.startNs);
   }

@@ -1,7 +1,7 @@
 /** Compares every field of a recorded response with the response of the reference model. */
 import type { Call, CallResult, RangeCall, RecordedKeyValue, TxnCall } from "../../model/calls.ts";
 import { type Expected, sortField } from "./execute.ts";
-import { type Change, inRange, type Key, type KeyState, type Store, stateOf, UNKNOWN } from "./store.ts";
+import { type Change, inRange, type Key, type KeyState, leaseOf, type Store, stateOf, UNKNOWN } from "./store.ts";
 
 export type Difference =
   /** The response shows `key` as `got` (null: absent), which is not its state at `revision`. */
@@ -24,14 +24,16 @@ export function isSameState(expected: KeyState | null, got: KeyState | null): bo
     (expected.modRevision === got.modRevision || expected.modRevision === UNKNOWN) &&
     (expected.value === got.value || expected.value === UNKNOWN || got.value === UNKNOWN) &&
     (expected.version === got.version || expected.version === UNKNOWN || got.version === UNKNOWN) &&
-    (expected.createRevision === got.createRevision || expected.createRevision === UNKNOWN) &&
+    (expected.createRevision === got.createRevision ||
+      expected.createRevision === UNKNOWN ||
+      got.createRevision === UNKNOWN) &&
     (expected.lease === got.lease || expected.lease === null || got.lease === null)
   );
 }
 
 /** What a range response reveals of a key. With `keysOnly`, etcd 3.7 omits the lease as well as the value. */
 export function shownState(kv: RecordedKeyValue, keysOnly: boolean | undefined): KeyState {
-  return keysOnly ? { ...stateOf(kv), value: UNKNOWN, lease: kv.lease ?? null } : stateOf(kv);
+  return keysOnly ? { ...stateOf(kv), value: UNKNOWN, lease: leaseOf(kv.lease) || null } : stateOf(kv);
 }
 
 export function wrongField(field: string, got: unknown, expected: unknown, isMalformed = true): Difference {

@@ -1,11 +1,11 @@
 /** The reference model's state: every version of every key. It shares no code with the server. */
 import { partitionPoint } from "../../../base/partition-point.ts";
-import type { KeyRange, RecordedKeyValue } from "../../model/calls.ts";
+import { type KeyRange, type RecordedKeyValue, UNRECORDED, UNRECORDED_LEASE } from "../../model/calls.ts";
 
 /**
  * A field that the history does not reveal, such as the version of a key that existed before it. It matches anything.
  */
-export const UNKNOWN = -1;
+export const UNKNOWN: number = UNRECORDED;
 
 /** A value. Most are small decimal numbers, which need no string. */
 export type Value = number | string;
@@ -27,8 +27,12 @@ export interface KeyState {
 }
 
 export function stateOf(kv: Omit<RecordedKeyValue, "key">): KeyState {
-  const { createRevision, modRevision, version, lease = "" } = kv;
-  return { value: toValue(kv.value), createRevision, modRevision, version, lease };
+  const { createRevision, modRevision, version, lease } = kv;
+  return { value: toValue(kv.value), createRevision, modRevision, version, lease: leaseOf(lease) };
+}
+
+export function leaseOf(recorded = ""): string | null {
+  return recorded === UNRECORDED_LEASE ? null : recorded;
 }
 
 /** The `writer` of a change that happened before the history, and of one that no request explains. */

@@ -1,4 +1,5 @@
 /** Checks that a key can be put only on a live lease, and goes when its lease ends. */
+import { groupBy } from "../../../base/group-by.ts";
 import { steps } from "../log/calls.ts";
 import type { Change } from "../model/store.ts";
 import { stateText } from "../steps.ts";
@@ -14,6 +15,7 @@ interface End {
 
 export function checkLeasedKeys(replay: Replay): void {
   const { evidence, clues, certainty, anomalies } = replay;
+  checkRevocations(replay);
   if (clues.leases.size === 0) return;
   const add = (
     source: number,
@@ -32,14 +34,7 @@ export function checkLeasedKeys(replay: Replay): void {
       explain: () => explanation,
     });
   const ends = endsOf(replay);
-  for (const [id, { keys, revocation, revokedAgain }] of clues.leases) {
-    const explain = (): Explanation => ({
-      class: "lost revocation",
-      reason: "it had been revoked",
-      against: revocation,
-    });
-    if (revokedAgain >= 0)
-      anomalies.add({ check: "linearizable", rule: "Revocation", source: revokedAgain, revision: 0, explain });
+  for (const [id, { keys }] of clues.leases) {
     const { request, revision } = ends.get(id) ?? { request: -1, revision: Number.POSITIVE_INFINITY };
     for (const key of revision > clues.clock.lastRevision ? [] : keys) {
       const left = key.at(revision);
@@ -68,6 +63,21 @@ export function checkLeasedKeys(replay: Replay): void {
     const reason = `lease ${id} did not exist at revision ${modRevision}`;
     const explanation = { class: "put on a dead lease", reason, against: end?.request ?? lease.origin };
     add(writer, change, isKnown && (isLate || ended >= modRevision || clues.gaps.pins.has(ended)), explanation);
+  }
+}
+
+/** A lease can be revoked only as often as it was granted, whether or not it has keys. */
+function checkRevocations({ evidence, anomalies }: Replay): void {
+  const requests = evidence.entries.flatMap(({ record }, at) =>
+    record.type === "lease" && record.outcome.kind !== "failed" ? { record, i: evidence.operations.length + at } : [],
+  );
+  for (const own of groupBy(requests, ({ record }) => record.lease).values()) {
+    const grants = own.filter(({ record }) => record.action === "grant").length;
+    const revocations = own.filter(({ record }) => record.action === "revoke" && record.outcome.kind === "ok");
+    const [last, surplus] = [revocations[grants - 1], revocations[grants]];
+    if (last === undefined || surplus === undefined) continue;
+    const explain = (): Explanation => ({ class: "lost revocation", reason: "it had been revoked", against: last.i });
+    anomalies.add({ check: "linearizable", rule: "Revocation", source: surplus.i, revision: 0, explain });
   }
 }
 

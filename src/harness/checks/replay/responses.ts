@@ -6,7 +6,7 @@ import { declares } from "../../model/store-traits.ts";
 import { executedSteps, isSerializable, steps } from "../log/calls.ts";
 import type { Evidence } from "../log/evidence.ts";
 import { type Difference, isSameState, wrongField } from "../model/difference.ts";
-import { type Change, type Key, live, UNKNOWN } from "../model/store.ts";
+import { type Change, type Key, live } from "../model/store.ts";
 import { stateText } from "../steps.ts";
 import type { Explanation, ModelCheck } from "./anomalies.ts";
 import { type Replay, SHARED } from "./replay.ts";
@@ -155,7 +155,7 @@ function checkDetails(
     const kv = key.at(revision);
     if (kv === null) continue;
     total++;
-    const value = typeof kv.value === "number" ? kv.value : UNKNOWN;
+    const value = typeof kv.value === "number" ? kv.value : -1;
     digest = addToDigest(digest, value, kv.createRevision, kv.modRevision, kv.version);
     versionless = mayLackVersions ? addToDigest(versionless, value, kv.createRevision, kv.modRevision, 0) : digest;
   }

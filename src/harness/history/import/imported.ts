@@ -1,4 +1,11 @@
 /** What the importers make of other tools' histories: operations with real-time intervals and source locations. */
+import type {
+  CallRecord,
+  CompactionRecord,
+  LeaseRecord,
+  WatchEventRecord,
+  WatcherRecord,
+} from "../../model/history.ts";
 import type { SourceLine } from "../../model/verdict.ts";
 
 export interface ImportedOperation<Action> {
@@ -30,67 +37,12 @@ export type KeyedOperations<Action> = ReadonlyMap<string, readonly ImportedOpera
 /** The key of a history that has only one register. */
 export const SINGLE_REGISTER = "";
 
-export interface KeyRange {
-  readonly key: string;
-  /** As in etcd: "" for a single key, "\0" for no upper bound. */
-  readonly end: string;
-  /** 0 for no limit. */
-  readonly limit: number;
-  readonly keysOnly: boolean;
-}
+export type StoreRecord = CallRecord | LeaseRecord | CompactionRecord | WatchEventRecord | WatcherRecord;
 
-export type TxnOperation =
-  | { readonly kind: "range"; readonly range: KeyRange }
-  | { readonly kind: "put"; readonly key: string; readonly value: string; readonly lease: string | null }
-  | { readonly kind: "delete"; readonly key: string };
-
-export interface TxnRequest {
-  readonly kind: "txn";
-  readonly compares: readonly {
-    readonly key: string;
-    readonly target: "modRevision" | "version";
-    readonly equals: number;
-  }[];
-  readonly success: readonly TxnOperation[];
-  readonly failure: readonly TxnOperation[];
-}
-
-export type StoreRequest =
-  | TxnRequest
-  /** `revision` is 0 for the current revision. */
-  | { readonly kind: "range"; readonly range: KeyRange; readonly revision: number }
-  | { readonly kind: "grant" | "revoke"; readonly lease: string }
-  | { readonly kind: "compact"; readonly revision: number };
-
-export interface StoredKey {
-  readonly key: string;
-  /** A quoted string, or the hash of a long value. */
-  readonly value: string;
-  readonly modRevision: number;
-  /** 0 in reports that do not record versions. */
-  readonly version: number;
-}
-
-/** The result of a range or of one operation of a transaction. Fields that do not apply are empty or 0. */
-export interface OperationResult {
-  readonly kvs: readonly StoredKey[];
-  readonly count: number;
-  readonly deleted: number;
-}
-
-export interface StoreResponse {
-  /** A definite rejection, in which case the other fields are meaningless. */
-  readonly error: "compacted" | "future revision" | null;
-  /** The header's revision. Meaningless for a compaction. */
-  readonly revision: number;
-  readonly succeeded: boolean;
-  readonly results: readonly OperationResult[];
-}
-
-/** A request to an etcd store. `response` is null if the outcome is unknown. */
-export interface StoreAction {
-  readonly request: StoreRequest;
-  readonly response: StoreResponse | null;
+/** A record of a report of etcd's robustness tests, with the line at which its operation or watch starts. */
+export interface ReportEntry {
+  readonly record: StoreRecord;
+  readonly source: SourceLine;
 }
 
 export type ImportedHistory = {
@@ -101,7 +53,7 @@ export type ImportedHistory = {
   | { readonly model: "key-value"; readonly keys: KeyedOperations<StringAction> }
   | {
       readonly model: "etcd";
-      readonly operations: readonly ImportedOperation<StoreAction>[];
+      readonly entries: readonly ReportEntry[];
       /** Whether the input is a report's folder. A single file may lack the operations of some clients. */
       readonly hasAllClients: boolean;
     }

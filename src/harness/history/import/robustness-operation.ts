@@ -1,40 +1,21 @@
-/**
- * Decodes one operation of a report of etcd's robustness tests. The schemas are strict: an unknown field could change
- * what a request means, so it is refused.
- */
+/** Decodes one operation of a report of etcd's robustness tests into a history record. */
 import { z } from "zod";
-import type { SourceLine } from "../../model/verdict.ts";
-import {
-  excerpt,
-  type ImportedOperation,
-  type KeyRange,
-  type OperationResult,
-  type StoreAction,
-  type StoreRequest,
-  type StoreResponse,
-  type TxnOperation,
-} from "./imported.ts";
+import type { Call, CallResult, Comparison, RangeCall } from "../../model/calls.ts";
+import { excerpt, type StoreRecord } from "./imported.ts";
 import { ImportError } from "./input.ts";
+import { ANY_MEMBER, flag, key, list, natural, observed, parse, state, value } from "./robustness-fields.ts";
 
-/** The length in bytes from which a report may store a value's hash instead of the value. */
-const HASHED_FROM_BYTES = 20;
+/** Reports have no TTLs. Their tests grant leases for two hours, and end long before that. */
+const LEASE_SECONDS = 7200;
 
-const list = <Item extends z.ZodType>(item: Item) =>
-  z
-    .array(item)
-    .nullish()
-    .transform((items) => items ?? []);
-const natural = z.int().nonnegative().default(0);
-/** Go writes U+FFFD for invalid UTF-8, and from U+D800 on JavaScript's string order differs from etcd's byte order. */
-const key = z
+const leaseId = z
   .string()
-  .regex(/^[^\ud800-\uffff]*$/, "binary keys and characters above U+D7FF are not supported")
-  .default("");
-const value = z.strictObject({ Value: z.string().default(""), Hash: natural }).prefault({});
-const leaseId = z.string().default("0");
+  .regex(/^-?\d{1,20}$/)
+  .default("0")
+  .transform((id) => BigInt.asUintN(64, BigInt(id)).toString(16));
 const lease = z.strictObject({ LeaseID: leaseId });
 const empty = z.strictObject({});
-const rangeFields = { Start: key, End: key, Limit: natural, KeysOnly: z.boolean().default(false) };
+const rangeFields = { Start: key, End: key, Limit: natural, KeysOnly: flag };
 const range = z.strictObject(rangeFields);
 const txnOperation = z.strictObject({
   Type: z.enum(["range-operation", "put-operation", "delete-operation"]),
@@ -58,13 +39,13 @@ const input = z.strictObject({
   Compact: z.strictObject({ Revision: z.int() }).nullish(),
 });
 const result = z.strictObject({
-  KVs: list(z.strictObject({ Key: key, Value: value, ModRevision: natural, Version: natural })),
+  KVs: list(state.extend({ Key: key })),
   Count: natural,
   Deleted: natural,
 });
 const output = z.strictObject({
   Range: result.nullish(),
-  Txn: z.strictObject({ Failure: z.boolean().default(false), Results: list(result) }).nullish(),
+  Txn: z.strictObject({ Failure: flag, Results: list(result) }).nullish(),
   LeaseGrant: lease.nullish(),
   LeaseRevoke: empty.nullish(),
   Defragment: empty.nullish(),
@@ -77,102 +58,91 @@ const output = z.strictObject({
   PersistedRevision: z.literal(0).optional(),
   Error: z.string().default(""),
 });
-const operation = z.object({ Input: input, Call: z.int(), Output: output, Return: z.number() });
+const operation = z.object({ ClientId: natural, Input: input, Call: z.int(), Output: output, Return: z.number() });
 
-/** Returns null for an operation that can neither change nor observe the store. Throws `ImportError`. */
-export function decodeOperation(json: string, source: SourceLine): ImportedOperation<StoreAction> | null {
-  try {
-    // Lease ids are 64-bit and consecutive, so as doubles they would collide.
-    const parsed = operation.safeParse(JSON.parse(json.replace(/("LeaseID"\s*:\s*)(-?\d+)/g, '$1"$2"')));
-    if (!parsed.success) {
-      const { path, message } = parsed.error.issues[0] as z.core.$ZodIssue;
-      throw new ImportError(`unsupported operation: ${path.join(".")}: ${message.slice(0, 200)}`);
-    }
-    const { Input, Call, Output, Return } = parsed.data;
-    if (Input.Type === "defragment") return null;
+type Input = z.infer<typeof input>;
+type Output = z.infer<typeof output>;
+
+/** Returns nothing for an operation that can neither change nor observe the store. Throws `ImportError`. */
+export function decodeOperation(json: string): StoreRecord[] {
+  const { ClientId, Input, Call, Output, Return } = parse(operation, json, "operation");
+  if (Input.Type === "defragment" || (Input.Type === "range" && Output.Error !== "")) return [];
+  const failure = failureOf(Input, Output);
+  // The return time of a failed operation may be a placeholder.
+  const endNs = failure?.kind === "unknown" ? Call : Return;
+  if (endNs < Call) throw new ImportError(`Return ${Return} is before Call ${Call}`);
+  const common = { member: Output["member-id"] ?? ANY_MEMBER, startNs: Call, endNs };
+  if (Input.Type === "range" || Input.Type === "txn") {
     const request = requestOf(Input);
-    if (Output.Error !== "") {
-      // The id of a lease whose grant failed is unknown to every client.
-      const isInert = request.kind === "range" || (request.kind === "grant" && request.lease === "0");
-      return isInert ? null : { action: { request, response: null }, start: Call, end: null, source };
-    }
-    if (Return < Call) throw new ImportError(`Return ${Return} is before Call ${Call}`);
-    return { action: { request, response: responseOf(request, Output) }, start: Call, end: Return, source };
-  } catch (error) {
-    if (error instanceof ImportError) throw new ImportError(error.message.replace(/\s+/g, " "), source.line);
-    if (error instanceof SyntaxError) throw new ImportError("the object that starts here is not JSON", source.line);
-    throw error;
+    const outcome = failure ?? { kind: "ok", response: { ...responseOf(request, Output), revision: Output.Revision } };
+    return [{ type: "call", client: ClientId, ...common, request, outcome }];
   }
+  const field = ({ leaseGrant: "LeaseGrant", leaseRevoke: "LeaseRevoke", compact: "Compact" } as const)[Input.Type];
+  const request = required(Input[field], `Input.${field}`);
+  if (failure === null) required(Output[field], `Output.${field}`);
+  if ("Revision" in request)
+    return [{ type: "compaction", ...common, revision: request.Revision, outcome: failure ?? { kind: "ok" } }];
+  const [action, response] =
+    field === "LeaseGrant"
+      ? (["grant", { ttlSeconds: LEASE_SECONDS }] as const)
+      : (["revoke", { ttlSeconds: 0, revision: Output.Revision }] as const);
+  const outcome = failure ?? { kind: "ok", ...response };
+  // No client knows the id of a lease whose grant failed.
+  return request.LeaseID === "0" ? [] : [{ type: "lease", lease: request.LeaseID, action, ...common, outcome }];
 }
 
-function requestOf(request: z.infer<typeof input>): StoreRequest {
+function failureOf({ Type }: Input, response: Output): { kind: "unknown" | "failed"; reason: string } | null {
+  if (response.Error !== "") return { kind: "unknown", reason: response.Error };
+  if (response.ClientError === "") return null;
+  const [error] = /mvcc: required revision (has been compacted|is a future revision)$/.exec(response.ClientError) ?? [];
+  if (error !== undefined && (Type === "range" || Type === "compact"))
+    return { kind: "failed", reason: `etcdserver: ${error}` };
+  throw new ImportError(`unsupported Output.ClientError for a ${Type}: ${excerpt(response.ClientError)}`);
+}
+
+function requestOf(request: Input): Call {
   if (request.Type === "range") {
     const options = required(request.Range, "Input.Range");
-    return { kind: "range", range: rangeOf(options), revision: options.Revision };
+    return { ...rangeOf(options), revision: options.Revision };
   }
-  if (request.Type === "leaseGrant")
-    return { kind: "grant", lease: required(request.LeaseGrant, "Input.LeaseGrant").LeaseID };
-  if (request.Type === "leaseRevoke")
-    return { kind: "revoke", lease: required(request.LeaseRevoke, "Input.LeaseRevoke").LeaseID };
-  if (request.Type === "compact")
-    return { kind: "compact", revision: required(request.Compact, "Input.Compact").Revision };
   const txn = required(request.Txn, "Input.Txn");
   return {
     kind: "txn",
-    compares: txn.Conditions.map(({ Key, ExpectedRevision, ExpectedVersion }) =>
-      ExpectedVersion > 0
-        ? { key: Key, target: "version", equals: ExpectedVersion }
-        : { key: Key, target: "modRevision", equals: ExpectedRevision },
+    compare: txn.Conditions.map(
+      ({ Key, ExpectedRevision, ExpectedVersion }): Comparison => ({
+        key: Key,
+        target: ExpectedVersion > 0 ? "version" : "mod",
+        result: "=",
+        operand: ExpectedVersion || ExpectedRevision,
+      }),
     ),
-    success: txn.OperationsOnSuccess.map(txnOperationOf),
-    failure: txn.OperationsOnFailure.map(txnOperationOf),
+    success: txn.OperationsOnSuccess.map(stepOf),
+    failure: txn.OperationsOnFailure.map(stepOf),
   };
 }
 
-function txnOperationOf({ Type, Range, Put, Delete }: z.infer<typeof txnOperation>): TxnOperation {
-  if (Type === "range-operation") return { kind: "range", range: rangeOf(Range) };
+function stepOf({ Type, Range, Put, Delete }: z.infer<typeof txnOperation>): Call {
+  if (Type === "range-operation") return rangeOf(Range);
   if (Type === "delete-operation") return { kind: "delete", key: Delete.Key };
-  return { kind: "put", key: Put.Key, value: valueText(Put.Value), lease: Put.LeaseID === "0" ? null : Put.LeaseID };
+  return { kind: "put", key: Put.Key, value: Put.Value, ...(Put.LeaseID === "0" ? {} : { lease: Put.LeaseID }) };
 }
 
-function rangeOf({ Start, End, Limit, KeysOnly }: z.infer<typeof range>): KeyRange {
-  return { key: Start, end: End, limit: Limit, keysOnly: KeysOnly };
+function rangeOf({ Start, End, Limit, KeysOnly }: z.infer<typeof range>): RangeCall {
+  return { kind: "range", key: Start, rangeEnd: End, limit: Limit, keysOnly: KeysOnly };
 }
 
-function responseOf({ kind }: StoreRequest, response: z.infer<typeof output>): StoreResponse {
-  const plain = { error: null, revision: response.Revision, succeeded: true, results: [] };
-  if (response.ClientError !== "") {
-    const canBeRejected = kind === "range" || kind === "compact";
-    if (canBeRejected && response.ClientError.endsWith("has been compacted")) return { ...plain, error: "compacted" };
-    if (canBeRejected && response.ClientError.endsWith("future revision"))
-      return { ...plain, error: "future revision" };
-    throw new ImportError(`unsupported Output.ClientError for a ${kind}: ${excerpt(response.ClientError)}`);
-  }
-  if (kind === "range") return { ...plain, results: [resultOf(required(response.Range, "Output.Range"))] };
-  if (kind === "txn") {
-    const { Failure, Results } = required(response.Txn, "Output.Txn");
-    return { ...plain, succeeded: !Failure, results: Results.map(resultOf) };
-  }
-  const field = ({ grant: "LeaseGrant", revoke: "LeaseRevoke", compact: "Compact" } as const)[kind];
-  required(response[field], `Output.${field}`);
-  return plain;
+function responseOf(request: Call, response: Output): CallResult {
+  if (request.kind !== "txn") return resultOf("range", required(response.Range, "Output.Range"));
+  const { Failure, Results } = required(response.Txn, "Output.Txn");
+  const branch = Failure ? request.failure : request.success;
+  return { kind: "txn", succeeded: !Failure, responses: Results.map((one, i) => resultOf(branch[i]?.kind, one)) };
 }
 
-function resultOf({ KVs, Count, Deleted }: z.infer<typeof result>): OperationResult {
-  const kvs = KVs.map((kv) => ({
-    key: kv.Key,
-    value: valueText(kv.Value),
-    modRevision: kv.ModRevision,
-    version: kv.Version,
-  }));
-  return { kvs, count: Count, deleted: Deleted };
-}
-
-/** Reads record a long value as its 32-bit FNV-1a hash, but transactions record it whole, so it is hashed here. */
-function valueText({ Value, Hash }: z.infer<typeof value>): string {
-  if (Hash !== 0) return `hash ${Hash}`;
-  if (Buffer.byteLength(Value) < HASHED_FROM_BYTES) return JSON.stringify(Value);
-  return `hash ${Buffer.from(Value).reduce((hash, byte) => Math.imul(hash ^ byte, 0x01000193), 0x811c9dc5) >>> 0}`;
+function resultOf(kind: Call["kind"] | undefined, { KVs, Count, Deleted }: z.infer<typeof result>): CallResult {
+  if (kind === "put") return { kind };
+  if (kind === "delete") return { kind, deleted: Deleted };
+  const kvs = KVs.map((kv) => ({ key: kv.Key, ...observed(kv) }));
+  return { kind: "range", kvs, count: Count, more: Count > kvs.length };
 }
 
 function required<Value>(field: Value | null | undefined, name: string): Value {

@@ -1,11 +1,12 @@
-/** Reads a report of etcd's robustness tests: a folder with `client-N/operations.json` for each client. */
+/** Reads a report of etcd's robustness tests: a folder with `operations.json` and `watch.json` in each `client-N`. */
 import { existsSync, readdirSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { displayName, readBytes, STANDARD_INPUT } from "../../../env/node/text-files.ts";
 import { HistoryError } from "../reader.ts";
-import type { ImportedHistory, ImportedOperation, StoreAction } from "./imported.ts";
+import type { ImportedHistory, ReportEntry, StoreRecord } from "./imported.ts";
 import { ImportError, type LineParser, OPERATION_MAX_CHARACTERS, parseLines } from "./input.ts";
 import { decodeOperation } from "./robustness-operation.ts";
+import { decodeWatch } from "./robustness-watch.ts";
 
 const CLIENT_FOLDER = /^client-\d+$/;
 
@@ -25,28 +26,38 @@ export async function importReportFolder(folder: string): Promise<ImportedHistor
   const files = clientFiles(folder, "operations.json");
   if (files.length === 0)
     throw new HistoryError(`${folder} has no client-N/operations.json: expected a report of etcd's robustness tests`);
-  const operations: ImportedOperation<StoreAction>[] = [];
-  for (const file of files) await parseLines(file, readBytes(file), operationsParser(file, operations));
-  const watches = clientFiles(folder, "watch.json").length;
-  const doubts = watches === 0 ? [] : [`watches were not checked (watch.json of ${watches} of the clients)`];
-  return { model: "etcd", operations, hasAllClients: true, doubts };
+  const entries: ReportEntry[] = [];
+  for (const file of files) await parseLines(file, readBytes(file), objectsParser(file, decodeOperation, entries));
+  let watchers = 0;
+  const decode = (json: string): StoreRecord[] => decodeWatch(json, watchers++);
+  for (const file of clientFiles(folder, "watch.json"))
+    await parseLines(file, readBytes(file), objectsParser(file, decode, entries));
+  return { model: "etcd", entries, hasAllClients: true, doubts: [] };
 }
 
 /** Reads the concatenated operations.json of all clients. */
 export async function importReportFile(file: string, bytes: AsyncIterable<Uint8Array>): Promise<ImportedHistory> {
-  const operations: ImportedOperation<StoreAction>[] = [];
-  await parseLines(file, bytes, operationsParser(displayName(file), operations));
+  const entries: ReportEntry[] = [];
+  await parseLines(file, bytes, objectsParser(displayName(file), decodeOperation, entries));
   const parent = dirname(resolve(file));
   if (file !== STANDARD_INPUT && CLIENT_FOLDER.test(basename(parent)))
     throw new HistoryError(`${file} has only one client's operations: check the report's folder, ${dirname(parent)}`);
-  return { model: "etcd", operations, hasAllClients: false, doubts: [] };
+  return { model: "etcd", entries, hasAllClients: false, doubts: [] };
 }
 
-/** Splits a sequence of JSON objects, indented or not, and appends their operations to `operations`. */
-function operationsParser(file: string, operations: ImportedOperation<StoreAction>[]): LineParser {
+/** Splits a sequence of JSON objects, indented or not, and appends their records to `entries`. */
+function objectsParser(file: string, decode: (json: string) => StoreRecord[], entries: ReportEntry[]): LineParser {
   let depth = 0;
   let json = "";
   let line = 0;
+  const append = (object: string): void => {
+    const source = { file, line };
+    try {
+      for (const record of decode(object)) entries.push({ record, source });
+    } catch (error) {
+      throw error instanceof ImportError ? new ImportError(error.message.replace(/\s+/g, " "), line) : error;
+    }
+  };
   return {
     line(text: string, number: number): void {
       let from = 0;
@@ -62,8 +73,7 @@ function operationsParser(file: string, operations: ImportedOperation<StoreActio
           if (character !== " " && character !== "\t") throw new ImportError("expected a sequence of JSON objects");
         } else if (character === '"') isInString = true;
         else if (character === "}" && --depth === 0) {
-          const operation = decodeOperation(json + text.slice(from, at + 1), { file, line });
-          if (operation !== null) operations.push(operation);
+          append(json + text.slice(from, at + 1));
           json = "";
         }
       }

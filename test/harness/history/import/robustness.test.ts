@@ -104,6 +104,11 @@ test("each kind of request accepts etcd's response and rejects a wrong one", asy
     [[get("a", 1, []), lost, get("a", 1, []), get("a", 2, [A])], get("b", 2, [B]), get("b", 2, [])],
     [leased, lease("leaseRevoke", NEXT_LEASE, 2), lease("leaseRevoke", NEXT_LEASE, 3)],
     [[...leased, lease("leaseRevoke", LEASE, 3)], get("a", 3, []), get("a", 3, [A])],
+    [
+      [lease("leaseGrant", LEASE, 1), get("a", 1, []), lease("leaseRevoke", LEASE, 1)],
+      lease("leaseGrant", NEXT_LEASE, 1),
+      lease("leaseRevoke", LEASE, 1),
+    ],
     [[...TWO_PUTS, compact(3)], compact(2, compacted), get("a", 3, [A], { Revision: 2 })],
     [[...TWO_PUTS, compact(2, TIMED_OUT)], compact(2, compacted), compact(3, compacted)],
     [[put("a", "x".repeat(20), 2)], hashed(1525680021), hashed(1)],
@@ -119,18 +124,53 @@ test("a violation names the key, and each operation's file and line", async () =
   const line = serialize(steps)[0]?.split("\n").length;
   assert.equal(
     relative((await checkReport(steps)).checks[0]?.findings[0]?.text ?? ""),
-    `key "a": get "a" -> "a" = "1" (mod 2, version 1), revision 2 (r/client-0/operations.json:${line}) cannot be ` +
-      'linearized. Possible states before it include: revision 3 with "a" = "2" (mod 3, version 2). ' +
-      'Last write acknowledged before it: put "a" = "2" -> revision 3 (r/client-1/operations.json:1).',
+    "stale read: client 2's get a (a member, 0.000 s) returned a = 1 (mod revision 2, version 1) at revision 2, but " +
+      "revision 3 was known 0.000 ms before the request: client 1's txn {put a = 2} (a member, 0.000 s) returned " +
+      `revision 3 (r/client-1/operations.json:1, r/client-0/operations.json:${line})`,
   );
 });
 
-test("a report with watches does not pass, and says that they were not checked", async () => {
-  await checkReport(TWO_PUTS);
+test("each watch guarantee accepts etcd's responses and rejects wrong ones", async () => {
+  await checkReport([BOTH, put("a", "2", 3)]);
+  const event = (Key: string, Value: string, Revision: number, rest = {}) => ({
+    Type: "put-operation",
+    Key,
+    Value: { Value },
+    Revision,
+    IsCreate: Revision === 2,
+    ...rest,
+  });
+  const [a, b, update] = [event("a", "1", 2), event("b", '}"', 2), event("a", "2", 3)];
+  const previous = (ModRevision: number) => ({ PrevValue: { Value: { Value: "1" }, ModRevision, Version: 1 } });
+  const cases: readonly (readonly [rule: string | undefined, request: object, ...(object[] | number)[]])[] = [
+    [undefined, {}, [a, b], 2, [update], 3],
+    [undefined, { Revision: 0 }, [update]],
+    [undefined, { Key: "a", WithPrevKV: true }, [a], [{ ...update, ...previous(2) }]],
+    ["Filter", { Key: "a", WithPrefix: false }, [a, b]],
+    ["Ordered", {}, [update], [a, b]],
+    ["Unique", {}, [a, b], [update], [update]],
+    ["Atomic", {}, [a], [b]],
+    ["Bookmarkable", {}, [a, b], 3, [update]],
+    ["Resumable", {}, [update]],
+    ["Reliable", {}, [a], [update]],
+    ["IsCreate", {}, [a, { ...b, IsCreate: false }]],
+    ["IsCreate", {}, [a, b], [{ ...update, IsCreate: true }]],
+    ["PrevKV", { WithPrevKV: true }, [a, b], [update]],
+    ["PrevKV", { WithPrevKV: true }, [a, b], [{ ...update, ...previous(1) }]],
+  ];
+  for (const [rule, request, ...responses] of cases) {
+    const Responses = responses.map((one, i) => ({
+      ...(Array.isArray(one) ? { Events: one, Revision: 3 } : { IsProgressNotify: true, Revision: one }),
+      Time: 100 + i,
+    }));
+    const Request = { Key: "", Revision: 1, WithPrefix: true, ...request };
+    write("r/client-2/watch.json", JSON.stringify({ Request, Responses }));
+    const { exitCode, checks } = await check(join(folder, "r"));
+    const rules = checks.find((one) => one.check === "watch")?.rules;
+    assert.deepEqual([exitCode, rules], rule === undefined ? [0, undefined] : [2, [rule]], JSON.stringify(responses));
+  }
   write("r/client-2/watch.json", "{}");
-  const { exitCode, headline, checks } = await check(join(folder, "r"));
-  assert.deepEqual([exitCode, checks[0]?.verdict], [3, "valid"]);
-  assert.match(headline, /watches were not checked/);
+  assert.match(await refusal(check(join(folder, "r"))), /^r\/client-2\/watch\.json:1: unsupported watch: Request/);
 });
 
 test("a store that was not empty, or a missing client, is not reported as a violation", async () => {

@@ -1,0 +1,69 @@
+/** Decodes one watch of a report of etcd's robustness tests into history records. */
+import { z } from "zod";
+import { UNRECORDED, UNRECORDED_LEASE } from "../../model/calls.ts";
+import type { StoreRecord } from "./imported.ts";
+import { ANY_MEMBER, flag, key, list, natural, observed, parse, state, value } from "./robustness-fields.ts";
+
+const event = z.strictObject({
+  Type: z.enum(["put-operation", "delete-operation"]),
+  Key: key,
+  Value: value,
+  Revision: natural,
+  IsCreate: flag,
+  PrevValue: state.nullish(),
+});
+const watch = z.strictObject({
+  Request: z.strictObject({
+    Key: key,
+    Revision: z.int().default(0),
+    WithPrefix: flag,
+    WithProgressNotify: flag,
+    WithPrevKV: flag,
+  }),
+  Responses: list(
+    z.strictObject({
+      Events: list(event),
+      IsProgressNotify: flag,
+      Revision: z.int().default(0),
+      Time: natural,
+      Error: z.string().default(""),
+    }),
+  ),
+});
+
+/** `watcher` is the id for its records. Returns nothing for a watch that received nothing. Throws `ImportError`. */
+export function decodeWatch(json: string, watcher: number): StoreRecord[] {
+  const { Request, Responses } = parse(watch, json, "watch");
+  const common = { watcher, member: ANY_MEMBER };
+  const records = Responses.flatMap(({ Events, IsProgressNotify, Revision, Time: atNs }, response): StoreRecord[] => {
+    if (IsProgressNotify)
+      return [{ type: "watcher", ...common, atNs, response, what: "progress", revision: Revision, reason: "" }];
+    return Events.map(({ Type, Key, Value, Revision: revision, IsCreate, PrevValue }) => ({
+      type: "event",
+      ...common,
+      atNs,
+      response,
+      key: Key,
+      value: Value,
+      revision,
+      ...(Type === "delete-operation"
+        ? { kind: "delete", version: 0 }
+        : { kind: "put", version: IsCreate ? 1 : UNRECORDED, lease: UNRECORDED_LEASE }),
+      ...(PrevValue ? { previous: observed(PrevValue) } : Request.WithPrevKV ? { previous: null } : {}),
+    }));
+  });
+  const [first] = records;
+  if (first?.type !== "event" && first?.type !== "watcher") return [];
+  // A report does not say where a watch without a revision started, so it is checked from its first response on.
+  const revision = Request.Revision > 0 ? Request.Revision : first.revision + (first.type === "event" ? 0 : 1);
+  const to = Request.WithPrefix ? prefixEnd(Request.Key) : `${Request.Key}\0`;
+  const selects = { from: Request.Key, to, kinds: "all" } as const;
+  return [{ type: "watcher", ...common, atNs: first.atNs, what: "opened", revision, reason: "", selects }, ...records];
+}
+
+/** The first key after all that start with `prefix`, or null if there is none. */
+function prefixEnd(prefix: string): string | null {
+  const points = Array.from(prefix, (character) => character.codePointAt(0) as number);
+  const last = points.findLastIndex((point) => point < 0x10ffff);
+  return last < 0 ? null : String.fromCodePoint(...points.slice(0, last), (points[last] as number) + 1);
+}
