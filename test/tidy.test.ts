@@ -339,6 +339,9 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
   ],
   // Everything that runs a plan more than once, such as suites, hunts and shrinking.
   "src/harness/series": [
+    // The conformance rows send raw gRPC requests.
+    "src/grpc",
+    "src/proto",
     "src/harness/load",
     "src/harness/plugins",
     "src/harness/registry.ts",

@@ -42,6 +42,11 @@ const COMMANDS: readonly CommandEntry[] = [
     load: async () => (await import("./compare/compare.ts")).addCompare,
   },
   {
+    usage: "conformance [options]",
+    description: "test which calls and guarantees of etcd a store supports, and whether it is safe under Kubernetes",
+    load: async () => (await import("./conformance/conformance.ts")).addConformance,
+  },
+  {
     usage: "validate [options] <file>",
     description: "validate a plan or a suite without running it, and list its metrics",
     load: async () => (await import("./validate.ts")).addValidate,

@@ -16,7 +16,7 @@ export function parseBudget(text: string): number {
 
 /** `--target`, which may be repeated or list several targets. Its value is in the option `targets`. */
 export function targetsOption(ifAbsent: string): Option {
-  const description = `the stores to measure, comma-separated or repeated (default: ${ifAbsent}): ${TARGET_FORMS}`;
+  const description = `the stores to test, comma-separated or repeated (default: ${ifAbsent}): ${TARGET_FORMS}`;
   return new Option("--target, --targets <list>", description).argParser((text, before: readonly string[] = []) => {
     // An external cluster is itself a comma-separated list, so it extends to the end of the text.
     const [, listed = "", endpoints] = /^(.*?)(?:(?:^|,)(endpoints=.*))?$/s.exec(text) ?? [];

@@ -1,0 +1,138 @@
+/** Launches or connects to the store that a conformance run tests. */
+import { randomBytes } from "node:crypto";
+import { GrpcError } from "../../../grpc/status.ts";
+import { KV, Maintenance } from "../../../proto/gen/rpc.ts";
+import { isExternal } from "../../model/plan.ts";
+import { traitsOf } from "../../model/store-traits.ts";
+import { RunError } from "../../run/error.ts";
+import { clusterPlanText, ManagedCluster } from "../../run/managed-cluster.ts";
+import type { BenchTarget } from "../bench-target.ts";
+import type { SeriesContext } from "../series.ts";
+import { errorText } from "./exchange.ts";
+import type { Outage, ProbeContext } from "./probe.ts";
+import { cleanUp } from "./runner.ts";
+import { Scope } from "./scope.ts";
+import { channelTo, Store } from "./store.ts";
+import type { StoreFacts } from "./verdict.ts";
+
+export interface SubjectOptions {
+  /** The run's keys go below this prefix, in a folder with a random name. */
+  readonly keyPrefix: string;
+  /** How long to wait for each response. */
+  readonly timeoutMs: number;
+  /** Where a launched cluster keeps its data. */
+  readonly reportsDir: string;
+}
+
+/** A store that is ready for rows. */
+export interface Subject extends StoreFacts, Pick<ProbeContext, "store" | "outage"> {
+  /** Describes the store for the report. */
+  readonly description: string;
+  /** The members that have crashed so far. */
+  crashed(): readonly string[];
+  /** Stops a launched cluster, or removes the run's keys from an external one. */
+  close(): Promise<void>;
+  killAll(): void;
+}
+
+/** The plan of a target's cluster. It names the outages, so that the disks are set up for them at launch. */
+export function subjectPlanText(outages: readonly Outage[]): string {
+  const faults = outages.map((kind, i) => ({ [kind]: { member: "all" }, at: `${i}m` }));
+  return clusterPlanText({}, faults);
+}
+
+/** Rejects with `RunError`, leaving nothing running. */
+export async function openSubject(
+  target: BenchTarget,
+  options: SubjectOptions,
+  { progress, interruption, environment }: SeriesContext,
+): Promise<Subject> {
+  const { plan, registry, access } = target;
+  const { reportsDir, timeoutMs } = options;
+  const log = (text: string): void => progress.log(text);
+  const scope = new Scope(`${options.keyPrefix}conformance-${randomBytes(4).toString("hex")}/`);
+  const storeAt = (endpoints: readonly string[], isDisposable: boolean): Store =>
+    new Store({ channels: endpoints.map((one) => channelTo(one, access.tls)), scope, isDisposable, timeoutMs });
+  const { deviations } = traitsOf(plan.target);
+  if (isExternal(plan.target)) {
+    const { endpoints } = plan.target;
+    const store = storeAt(endpoints, false);
+    const version = await greet(store, endpoints, target, async () => store.close());
+    log(`all keys of this run have the prefix ${scope.prefix}`);
+    const warn = (reason: string): void => log(`keys with the prefix ${scope.prefix} remain (${reason})`);
+    const close = async (): Promise<void> => {
+      const reason = await cleanUp(store).finally(() => store.close());
+      if (reason !== null) warn(reason);
+    };
+    const description = `external cluster, version ${version ?? "unknown"}, not disposable`;
+    const killAll = (): void => warn("there was no time to remove them");
+    return {
+      store,
+      description,
+      version,
+      knownIssues: [],
+      deviations,
+      outage: null,
+      crashed: () => [],
+      close,
+      killAll,
+    };
+  }
+  const { signal } = interruption;
+  const launch = { plan, registry, reportsDir, keep: false, environment, log, signal };
+  const managed = await ManagedCluster.launch(launch).catch((error: unknown) => {
+    throw interruption.by === null ? error : new RunError("interrupted before the cluster was up", interruption.by);
+  });
+  const endpoints = managed.cluster.members.map(({ directClientEndpoint }) => directClientEndpoint);
+  const store = storeAt(endpoints, true);
+  const close = (): Promise<void> => {
+    store.close();
+    return managed.stop();
+  };
+  return {
+    store,
+    description: `${managed.label}, ${endpoints.length} ${endpoints.length === 1 ? "endpoint" : "endpoints"}`,
+    version: await greet(store, endpoints, target, close),
+    knownIssues: managed.cluster.builds.initial.knownIssues,
+    deviations,
+    outage: (kind) => outage(managed, target, kind),
+    crashed: () => managed.crashed,
+    close,
+    killAll: () => managed.cluster.killAll(),
+  };
+}
+
+async function outage(managed: ManagedCluster, { plan }: BenchTarget, kind: Outage): Promise<void> {
+  const planned = plan.faults.find(({ fault }) => fault.kind === kind);
+  if (planned === undefined) throw new RunError(`the cluster was not launched for the fault ${kind}`, "bug");
+  const { unproven, healed } = await (await managed.inject(planned)).heal();
+  if (unproven !== null || !healed)
+    throw new RunError(`fault ${kind}: ${unproven ?? "the members did not come back"}`, "environment");
+}
+
+/**
+ * Logs in, and makes sure that the endpoints serve reads and belong to one cluster. Resolves with the version that
+ * Status reports, if any. Otherwise calls `close`, and rejects with `RunError`.
+ */
+async function greet(
+  store: Store,
+  endpoints: readonly string[],
+  { access: { user } }: BenchTarget,
+  close: () => Promise<void>,
+): Promise<string | null> {
+  let at = endpoints[0];
+  try {
+    if (user !== undefined && "password" in user) await store.logIn(user.username, user.password);
+    const clusterIds = new Set<bigint | undefined>();
+    for (const [via, endpoint] of endpoints.entries()) {
+      at = endpoint;
+      clusterIds.add((await store.unary(KV.Range, { key: store.scope.prefix }, { via })).header?.clusterId);
+      if (clusterIds.size > 1) throw new RunError(`${at} and ${endpoints[0]} belong to different clusters`, "usage");
+    }
+    return (await store.unary(Maintenance.Status, {}).catch(() => null))?.version || null;
+  } catch (error) {
+    await close();
+    if (!(error instanceof GrpcError)) throw error;
+    throw new RunError(`cannot read ${store.scope.prefix} from ${at}: ${errorText(error)}`, "environment");
+  }
+}
