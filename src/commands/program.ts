@@ -93,7 +93,7 @@ const COMMANDS: readonly CommandEntry[] = [
   },
   {
     usage: "schema [options] <what>",
-    description: "print the JSON Schema of plan or suite files",
+    description: "print the JSON Schema of plan, suite or target files",
     load: async () => (await import("./schema.ts")).addSchema,
   },
   {

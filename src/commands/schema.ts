@@ -1,5 +1,7 @@
-/** `faultline schema plan|suite`: prints a JSON Schema, for completion and validation of YAML files in editors. */
+/** `faultline schema plan|suite|target`: prints a JSON Schema, for completion and validation in editors. */
+
 import type { Command } from "commander";
+import { targetJsonSchema } from "../harness/cluster/targets/file/schema.ts";
 import { planJsonSchema } from "../harness/plan/plan.ts";
 import type { Registry } from "../harness/registry.ts";
 import { suiteJsonSchema } from "../harness/series/suite/schema.ts";
@@ -9,6 +11,7 @@ import { print } from "./shared/print.ts";
 const SCHEMAS: ReadonlyMap<string, (registry: Registry) => object> = new Map([
   ["plan", planJsonSchema],
   ["suite", suiteJsonSchema],
+  ["target", targetJsonSchema],
 ]);
 
 export function addSchema(program: Command): void {

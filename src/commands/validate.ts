@@ -1,12 +1,14 @@
-/** `faultline validate`: checks a plan, or a suite with its plans, without starting anything, and lists its metrics. */
+/** `faultline validate`: checks a plan, a suite with its plans, or a target file, without starting anything. */
 
 import type { Command } from "commander";
 import { displayName } from "../env/node/text-files.ts";
 import { TARGET_FORMS } from "../harness/cluster/targets/catalogue.ts";
+import { parseTargetFile } from "../harness/cluster/targets/file/parse.ts";
 import { planMetrics } from "../harness/metrics/known.ts";
 import { type MetricUnit, splitMetricName } from "../harness/model/metric.ts";
 import type { Plan } from "../harness/model/plan.ts";
 import { isExternal } from "../harness/model/plan.ts";
+import { isDeclaredDisposable } from "../harness/model/roles.ts";
 import { noSuchPlan } from "../harness/plan/shipped.ts";
 import { readPlanText } from "../harness/plan/text.ts";
 import { accessOf } from "../harness/run/access.ts";
@@ -29,9 +31,9 @@ export interface Options extends PluginOptions {
 
 /** The result of a validation, as `--json` prints it. */
 export interface Validated {
-  readonly kind: "plan" | "suite";
+  readonly kind: "plan" | "suite" | "target";
   readonly name: string;
-  /** The plan itself, or a suite's entries without its self-checks. */
+  /** The plan itself, or a suite's entries without its self-checks. Empty for a target file. */
   readonly plans: readonly ValidatedPlan[];
 }
 
@@ -48,10 +50,12 @@ interface ValidatedPlan {
  * a plan.
  */
 const SUITE_KEYS = ["budget", "targets", ...LISTS];
+/** The same for a target file. */
+const TARGET_KEYS = ["roles", "profile", "deviations", "disposable", "commands"];
 
 export function addValidate(program: Command): void {
   addPluginOptions(program.command("validate"))
-    .argument("<file>", "a plan or suite: a file, - for standard input, or a built-in name")
+    .argument("<file>", "a plan, suite or target file: a file, - for standard input, or a built-in name")
     .option("--target <target>", `the store to test (overrides the file): ${TARGET_FORMS}`)
     .option("--thresholds <file>", "also validate the thresholds in this file against the available metrics")
     .option("--json", "print the result as JSON")
@@ -73,8 +77,15 @@ export async function validate(argument: string, options: Options): Promise<Vali
     throw new CommandError(
       `${displayName(file)}: thresholds need their plan: faultline validate PLAN --thresholds FILE`,
     );
+  if (!keys.includes("phases") && (TARGET_KEYS.some((key) => keys.includes(key)) || listsMembers(value)))
+    return { kind: "target", name: parseTargetFile(text, displayName(file)).name, plans: [] };
   const isSuite = !keys.includes("phases") && SUITE_KEYS.some((key) => keys.includes(key));
   return isSuite ? await validateSuite(file, text, keys, options) : await validatePlan(file, text, options);
+}
+
+/** A plan has `members` too, but as a number. */
+function listsMembers(value: unknown): boolean {
+  return Array.isArray((value as { readonly members?: unknown } | null)?.members);
 }
 
 async function validatePlan(file: string, text: string, options: Options): Promise<Validated> {
@@ -87,8 +98,9 @@ async function validatePlan(file: string, text: string, options: Options): Promi
     text,
   });
   refuseOutsideProfile(plan, registry);
-  // Validation sends no requests, so remote endpoints do not need the user's `--yes` here.
-  if (isExternal(plan.target)) accessOf({ plan, registry }, { yes: true });
+  // Validation sends no requests, so remote endpoints do not need the user's confirmation here.
+  const disposable = isDeclaredDisposable(plan.target) ? plan.target.name : undefined;
+  if (isExternal(plan.target)) accessOf({ plan, registry }, { yes: true, disposable });
   else refuseTargets(plan, registry, plan.target);
   return { kind: "plan", name: plan.name, plans: [described(plan.name, plan, [])] };
 }
@@ -132,6 +144,7 @@ function listed(metrics: ReadonlyMap<string, MetricUnit>): ValidatedPlan["metric
 }
 
 function validatedText({ kind, name, plans }: Validated): string {
+  if (kind === "target") return `target file ${name} has no errors`;
   const list = (title: string, lines: readonly string[]): readonly string[] =>
     lines.map((line, i) => `  ${(i === 0 ? title : "").padEnd(10)}  ${line}`);
   return [

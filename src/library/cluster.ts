@@ -101,6 +101,8 @@ export async function launchCluster(options: LaunchOptions = {}): Promise<TestCl
   const planWith = (caller: string, faults: readonly FaultRequest[]): Promise<LoadedPlan> =>
     loadPlanText(clusterPlanText({ target, members, runtime, proxy, seed, flags }, faults), caller, ".", {
       registry,
+      // The caller named the target, and this plan names nothing else that runs.
+      trust: true,
     }).catch((error: unknown) => {
       // Strip line and column numbers from the error: they refer to a generated plan that the caller never sees.
       if (error instanceof PlanError)

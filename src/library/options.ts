@@ -13,7 +13,7 @@ export interface PluginOptions {
 }
 
 export interface TrustOptions extends PluginOptions {
-  /** Allows the plugins that a plan or run folder names to run. Default: false. */
+  /** Allows the plugins and the target file that a plan or run folder names to run. Default: false. */
   readonly trust?: boolean | undefined;
 }
 

@@ -53,8 +53,8 @@ export interface RunOptions extends LoadPlanOptions, OutputOptions {
    * Aborting this ends the load early. Faults are still healed and the run is checked and written, but it cannot pass.
    */
   readonly signal?: AbortSignal | undefined;
-  /** For an `endpoints=` target: the flags of `faultline run` of the same names. */
-  readonly access?: Pick<AccessOptions, "cacert" | "cert" | "key" | "user" | "yes"> | undefined;
+  /** For an external cluster: the flags of `faultline run` of the same names. */
+  readonly access?: Pick<AccessOptions, "cacert" | "cert" | "key" | "user" | "yes" | "disposable"> | undefined;
 }
 
 export interface RunResult {
@@ -90,7 +90,9 @@ const RUN_FIELDS: z.ZodRawShape = {
   label: z.string().min(1).max(100),
   profile: z.boolean(),
   signal: z.instanceof(AbortSignal),
-  access: z.strictObject({ cacert: text, cert: text, key: text, user: text, yes: z.literal(true) }).partial(),
+  access: z
+    .strictObject({ cacert: text, cert: text, key: text, user: text, yes: z.literal(true), disposable: text })
+    .partial(),
 };
 
 /** The plans that `loadPlan` has returned, and therefore validated. */

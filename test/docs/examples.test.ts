@@ -16,6 +16,7 @@ import { parseConfig } from "../../src/etcd/config/config.ts";
 import { parseConfigFile } from "../../src/etcd/config/file.ts";
 import type { World } from "../../src/etcdctl/context.ts";
 import { run as runEtcdctl } from "../../src/etcdctl/program.ts";
+import { parseTargetFile } from "../../src/harness/cluster/targets/file/parse.ts";
 import { readRecord } from "../../src/harness/history/records.ts";
 import { parsePlan, planText } from "../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../src/harness/registry.ts";
@@ -66,6 +67,10 @@ async function yamlProblem({ place, text }: Block): Promise<string | null> {
     return config.kind === "error" ? config.message : null;
   }
   try {
+    if (keys.includes("roles") || keys.includes("commands")) {
+      parseTargetFile(text, place);
+      return null;
+    }
     if (keys.includes("budget")) {
       const file = join(folder, "suite.yaml");
       writeFileSync(file, text);

@@ -7,5 +7,6 @@ export function addAccessOptions(command: Command): Command {
     .option("--cert <file>", "client certificate for https endpoints")
     .option("--key <file>", "private key of the client certificate")
     .option("--user <name[:password]>", "user for endpoints with auth enabled (default password: $ETCDCTL_PASSWORD)")
-    .option("--yes", "confirm sending load to endpoints on other machines");
+    .option("--yes", "confirm sending load to endpoints on other machines")
+    .option("--disposable <name>", "confirm that faults may stop and destroy the running cluster of this target file");
 }

@@ -18,7 +18,7 @@ export function addPluginOption(command: Command): Command {
 }
 
 export function addPluginOptions(command: Command): Command {
-  return addPluginOption(command).option("--trust", "allow a plan's plugins and environment variables");
+  return addPluginOption(command).option("--trust", "allow a plan's plugins, target file and environment variables");
 }
 
 /** Returns a registry of the built-in kinds plus those of every `--plugin`. Rejects with `PluginError`. */

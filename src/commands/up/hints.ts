@@ -14,6 +14,8 @@ export interface HintOptions {
   readonly members: readonly Pick<ClusterMember, "name" | "clientEndpoint">[];
   /** The member that the examples query for health and partition from its peers. */
   readonly subject: string;
+  /** Whether the members connect to each other. Default: true. */
+  readonly hasPeers?: boolean | undefined;
   readonly proxyUrl: string;
   /** Whether Go's etcdctl is on the PATH. */
   readonly etcdctl: boolean;
@@ -22,7 +24,7 @@ export interface HintOptions {
 const ETCDCTL_TS: string = fileURLToPath(new URL("../../etcdctl/main.js", import.meta.url));
 
 /** Returns commands that work when pasted into a shell on this machine, from any directory. */
-export function hints({ members, subject, proxyUrl, etcdctl }: HintOptions): readonly Hint[] {
+export function hints({ members, subject, proxyUrl, etcdctl, hasPeers = true }: HintOptions): readonly Hint[] {
   const endpoints = members.map(({ clientEndpoint }) => new URL(clientEndpoint).host).join(",");
   const url = members.find(({ name }) => name === subject)?.clientEndpoint;
   const others = members.map(({ name }) => name).filter((name) => name !== subject);
@@ -37,7 +39,7 @@ export function hints({ members, subject, proxyUrl, etcdctl }: HintOptions): rea
       about: `check ${subject}'s health with a linearizable and a serializable read`,
       commands: [`curl '${url}/health'`, `curl '${url}/health?serializable=true'`],
     },
-    ...(others.length === 0 ? [] : partition(subject, others, proxyUrl)),
+    ...(others.length === 0 || !hasPeers ? [] : partition(subject, others, proxyUrl)),
   ];
 }
 

@@ -14,10 +14,13 @@ export function overview(cluster: LaunchedCluster, folder: string, leader: strin
   ]);
   const subject = leader ?? (members[0] as (typeof members)[number]).name;
   const etcdctl = onPath("etcdctl", process.env) !== null;
-  const examples = hints({ members, subject, proxyUrl, etcdctl }).flatMap(({ about, commands }) => [
-    `  # ${about}`,
-    ...commands.map((command) => `  ${command}`),
-  ]);
+  const examples = hints({
+    members,
+    subject,
+    hasPeers: cluster.builds.initial.role?.hasPeers,
+    proxyUrl,
+    etcdctl,
+  }).flatMap(({ about, commands }) => [`  # ${about}`, ...commands.map((command) => `  ${command}`)]);
   return [
     formatTable([["member", "endpoint (via proxy)", "endpoint (direct)", "pid"], ...rows]),
     "",

@@ -1,4 +1,5 @@
 /** The interfaces of a running cluster: what every cluster can be asked, and what can be done to a launched one. */
+import type { TlsOptions } from "../../env/node/streams-tls.ts";
 import type { ProcessExit } from "../host/managed-process.ts";
 import type { ProcessUsage } from "../host/pid.ts";
 import type { Logins } from "./credentials.ts";
@@ -19,7 +20,7 @@ export interface ClusterMember {
   readonly clientEndpoint: string;
   /** The client URL that bypasses the proxy, for probes that faults must not affect. */
   readonly directClientEndpoint: string;
-  /** The member's process ID. Null while the member is down, and in an external cluster. */
+  /** The member's process ID. Null while the member is down, and in an external cluster; 0 in a disposable one. */
   readonly pid: number | null;
   /** The member crashed, and is not restarted automatically. */
   readonly hasCrashed: boolean;
@@ -51,6 +52,11 @@ export function allMemberNames({ members, spares }: Pick<LaunchedCluster, "membe
   return [...new Set([...members, ...spares].map(({ name }) => name))];
 }
 
+/** The names of all members, spares, and processes of a target file's other roles. */
+export function allProcessNames(cluster: LaunchedCluster): readonly string[] {
+  return [...(cluster.roles?.values() ?? [cluster])].flatMap(allMemberNames);
+}
+
 /** The names of the members that the cluster was launched with, which excludes spares. */
 export function initialMemberNames({
   members,
@@ -68,12 +74,14 @@ export function mayHaveQuorum(members: readonly Pick<ClusterMember, "hasCrashed"
 export interface Cluster {
   /** The current members, to which this interface's queries are sent. */
   readonly members: readonly ClusterMember[];
-  /** The same cluster with the operations that faults need. Null for an external cluster. */
+  /** The same cluster with the operations that faults need. Null for an external cluster, unless disposable. */
   readonly launched: LaunchedCluster | null;
   /** Describes the proxy between the members, for the report. */
   readonly proxyVersion: string;
   /** The users that the harness logs in as. Absent if authentication is disabled. */
   readonly logins?: Logins | undefined;
+  /** The TLS settings for the members' endpoints, if those are https. */
+  readonly tls?: TlsOptions | undefined;
   /** The leader named by the member with the highest term. Resolves with null if no member knows a leader. */
   leader(): Promise<{ readonly member: string; readonly term: number } | null>;
   /** Each member's current revision; null for a member that does not respond. */
@@ -122,7 +130,15 @@ export function whyNoMembershipChange({ initial }: ClusterBuilds): string | null
   return initial.capabilities.includes("membership") ? null : "this target does not support membership changes";
 }
 
-/** A cluster that faultline launched, so that faults can be injected. Methods fail for an unknown member name. */
+/** Partitions one member at a time, by whatever means the cluster's owner has. */
+export interface Isolator {
+  readonly isolate: (member: string) => Promise<void>;
+  readonly rejoin: (member: string) => Promise<void>;
+  /** Whether the member has lost its leader or, in a store that has none, serves no reads. */
+  readonly isCutOff: (member: string) => Promise<boolean>;
+}
+
+/** A launched or disposable cluster, into which faults can be injected. Methods fail for an unknown member name. */
 export interface LaunchedCluster extends Cluster {
   /** The HTTP API of the Toxiproxy between the members. `clientProxy` and `peerProxy` (proxies.ts) name its proxies. */
   readonly proxyUrl: string;
@@ -133,6 +149,19 @@ export interface LaunchedCluster extends Cluster {
   /** Absent unless one of the plan's faults has `usesFailpoints`. */
   readonly failpoints?: MemberFailpoints | undefined;
   readonly spares: readonly SpareMember[];
+  /**
+   * For a target file: the processes of each role as a cluster of their own, by the role's name. This cluster is one of
+   * them.
+   */
+  readonly roles?: ReadonlyMap<string, LaunchedCluster>;
+  /** What precedes n1, n2 and so on in the members' names, such as "database-". Default: nothing. */
+  readonly namePrefix?: string;
+  /** The processes of other roles that the members connect to. Default: none. */
+  readonly linkedMembers?: readonly string[];
+  /** The proxies, possibly none, that carry the traffic of a `clientProxy` or `peerProxy`. Default: that one. */
+  proxiesFor?(proxy: string): readonly string[];
+  /** Cuts members off from their peers in a cluster that has no proxies. */
+  readonly isolator?: Isolator;
   /** The path of the member's log, which continues across restarts. */
   logFile(member: string): string;
   /**

@@ -38,6 +38,8 @@ export interface MemberDisks {
   freeBytes(member: string): Promise<number>;
   /** Adds `delayMs` to every sync from now on. 0 removes the delay. */
   slow(member: string, delayMs: number): Promise<void>;
+  /** The number of device writes that `slow` has delayed with an I/O limit. Null if it set none for this process. */
+  delayedWrites?(member: string): number | null;
   /** While enabled, a kill loses the member's unsynced WAL writes. */
   dropUnsyncedWrites(member: string, enabled: boolean): Promise<void>;
   /**

@@ -13,7 +13,7 @@ import { pollUntil } from "../../env/poll.ts";
 import type { StreamNetwork } from "../../env/streams.ts";
 import type { Member, StatusResponse } from "../../proto/gen/etcdserverpb.ts";
 import { declares, type HasTraits, traitsOf } from "../model/store-traits.ts";
-import type { Cluster, ClusterMember } from "./cluster.ts";
+import type { Cluster, ClusterMember, LaunchedCluster } from "./cluster.ts";
 import type { Logins } from "./credentials.ts";
 import { ProbedCluster } from "./probed-cluster.ts";
 import { TargetError } from "./targets/target.ts";
@@ -44,7 +44,10 @@ export interface EndpointsOptions extends HasTraits {
  * Connects to a running cluster. Rejects with `TargetError` if an endpoint does not respond, or unless each endpoint is
  * a different voting member of the same cluster. Endpoints that report no member ID of their own count as different.
  */
-export async function connectEndpoints(options: EndpointsOptions): Promise<ExternalCluster> {
+export async function connectEndpoints(
+  options: EndpointsOptions,
+  create: (connected: Connected) => ExternalCluster = (connected) => new ExternalCluster(connected),
+): Promise<ExternalCluster> {
   const { endpoints, prng } = options;
   const login = options.user === undefined ? undefined : new Login(options.user);
   const network = endpoints.some((endpoint) => endpoint.startsWith("https:")) ? tlsStreams(options.tls) : nodeStreams;
@@ -81,7 +84,7 @@ export async function connectEndpoints(options: EndpointsOptions): Promise<Exter
     const { members } = canList ? await client.cluster.memberList() : { members: [] };
     const names = namesOf(statuses, members);
     const version = [...new Set(statuses.map((status) => status.version))].join(", ");
-    return new ExternalCluster({ ...options, login, network, client, names, version });
+    return create({ ...options, login, network, client, names, version });
   } catch (error) {
     client.close();
     throw new TargetError(`cannot list the members of ${endpoints[0]}: ${(error as Error).message}`);
@@ -138,7 +141,7 @@ async function* deleteOneByOne({ kv }: EtcdClient, from: Uint8Array, rangeEnd: U
   }
 }
 
-interface Connected extends EndpointsOptions {
+export interface Connected extends EndpointsOptions {
   readonly login: Login | undefined;
   readonly network: StreamNetwork;
   readonly client: EtcdClient;
@@ -152,8 +155,9 @@ interface Connected extends EndpointsOptions {
  * the cluster is changed.
  */
 export class ExternalCluster extends ProbedCluster implements Cluster {
-  readonly members: readonly ClusterMember[];
-  readonly launched = null;
+  members: readonly ClusterMember[];
+  readonly launched: LaunchedCluster | null = null;
+  readonly tls: TlsOptions;
   readonly proxyVersion = "none (external cluster)";
   readonly logins: Logins | undefined;
   /** The versions that the members report, comma-separated. */
@@ -170,6 +174,7 @@ export class ExternalCluster extends ProbedCluster implements Cluster {
     super(new Map(endpoints.map((endpoint, i) => [names[i] as string, endpoint])), options.prng.fork(), { tls, login });
     this.#options = options;
     this.logins = login === undefined ? undefined : { operator: login, clients: [login] };
+    this.tls = tls;
     this.version = options.version;
     this.network = options.network;
     this.members = options.endpoints.map((endpoint, i) => ({

@@ -129,10 +129,10 @@ export class DrivenCluster<Server extends ServerBuild & BuildName, D extends Dri
    */
   async launch(): Promise<this> {
     const { driver } = this;
-    const { logins, signal } = this.#options;
+    const { logins } = this.#options;
     try {
       this.proxyVersion = await driver.start(new Map([...this.#roster].map((name) => [name, this.#configOf(name)])));
-      await waitUntilReady({ cluster: this, prng: this.#prng, signal, logTail: (name) => driver.logTail(name) });
+      await this.waitUntilReady(this.#prng);
       if (logins !== undefined) await enableAuth(this, logins, this.#prng);
       return this;
     } catch (error) {
@@ -238,6 +238,11 @@ export class DrivenCluster<Server extends ServerBuild & BuildName, D extends Dri
   killAll(): void {
     this.#abandonMembers();
     this.driver.killAll();
+  }
+
+  protected async waitUntilReady(prng: Prng): Promise<void> {
+    const { signal } = this.#options;
+    await waitUntilReady({ cluster: this, prng, signal, logTail: (name) => this.driver.logTail(name) });
   }
 
   async #stop(): Promise<void> {

@@ -35,7 +35,7 @@ export abstract class ProbedCluster {
   }
 
   async servesLinearizable(member: string, timeoutMs: number): Promise<boolean> {
-    return await this.#probeOf(member).servesLinearizable(timeoutMs);
+    return await this.probeOf(member).servesLinearizable(timeoutMs);
   }
 
   servesUnauthenticated(): Promise<ByMember<boolean | null>> {
@@ -47,11 +47,11 @@ export abstract class ProbedCluster {
   }
 
   scrape(member: string, timeoutMs: number, signal?: AbortSignal): Promise<Scrape | null> {
-    return this.#probeOf(member).scrape(timeoutMs, signal);
+    return this.probeOf(member).scrape(timeoutMs, signal);
   }
 
   httpGet(member: string, path: string, timeoutMs: number, signal?: AbortSignal): Promise<HttpResponse | null> {
-    return this.#probeOf(member).http.get(path, timeoutMs, signal);
+    return this.probeOf(member).http.get(path, timeoutMs, signal);
   }
 
   protected closeProbes(): void {
@@ -65,11 +65,11 @@ export abstract class ProbedCluster {
   }
 
   async #probeAll<T>(query: (probe: MemberProbe, name: string) => Promise<T>): Promise<ByMember<T>> {
-    const results = this.members.map(async ({ name }) => [name, await query(this.#probeOf(name), name)] as const);
+    const results = this.members.map(async ({ name }) => [name, await query(this.probeOf(name), name)] as const);
     return Object.fromEntries(await Promise.all(results));
   }
 
-  #probeOf(member: string): MemberProbe {
+  protected probeOf(member: string): MemberProbe {
     const probe = this.#probes.get(member);
     if (probe === undefined) throw new Error(`the cluster has no member ${member}`);
     return probe;

@@ -7,6 +7,7 @@ import { LaunchError, type LaunchedCluster } from "./cluster.ts";
 import { MemberProbe } from "./probe.ts";
 
 const READY_TIMEOUT_MS = 30_000;
+export const NOT_READY: string = `was not ready within ${READY_TIMEOUT_MS / 1000} s`;
 
 export interface ReadyOptions {
   readonly cluster: Pick<LaunchedCluster, "members" | "builds" | "leader" | "onExit">;
@@ -44,8 +45,7 @@ export async function waitUntilReady({ cluster, prng, signal, logTail }: ReadyOp
     return !statuses.some((status) => status?.leaderId) || (await cluster.leader()) !== null;
   };
   try {
-    if (!(await pollStartup(isReady, signal)))
-      throw await failure(unready, `was not ready within ${READY_TIMEOUT_MS / 1000} s`);
+    if (!(await pollStartup(isReady, signal))) throw await failure(unready, NOT_READY);
   } finally {
     for (const { probe } of probes) probe.close();
   }
@@ -73,7 +73,10 @@ export async function firstResponse<T>(
 }
 
 /** Polls `attempt` until it returns a value. Resolves with null on timeout, and rejects with the signal's reason. */
-async function pollStartup<T>(attempt: () => Promise<T | null>, signal: AbortSignal | undefined): Promise<T | null> {
+export async function pollStartup<T>(
+  attempt: () => Promise<T | null>,
+  signal: AbortSignal | undefined,
+): Promise<T | null> {
   const result = await pollUntil(attempt, { clock: nodeClock, intervalMs: 25, timeoutMs: READY_TIMEOUT_MS, signal });
   if (result === null) signal?.throwIfAborted();
   return result;

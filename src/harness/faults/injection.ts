@@ -24,7 +24,7 @@ export interface InjectionOptions extends Pick<FaultContext, "cluster" | "toxipr
 }
 
 /** A planned fault without its schedule, which is up to the caller. */
-type Injected = Pick<PlannedFault, "name" | "fault" | "durationMs">;
+type Injected = Pick<PlannedFault, "name" | "fault" | "durationMs" | "role">;
 
 /** The outcome of one planned fault. */
 export interface FaultResult {
@@ -63,7 +63,9 @@ export class Injection {
    * healing is still done.
    */
   static async begin(planned: Injected, options: InjectionOptions, interrupted: AbortSignal): Promise<Injection> {
-    const injection = new Injection(options, planned.name, interrupted);
+    const cluster = planned.role === undefined ? options.cluster : options.cluster.roles?.get(planned.role);
+    assert(cluster !== undefined, "a plan with an unknown role is refused before its run", { role: planned.role });
+    const injection = new Injection({ ...options, cluster }, planned.name, interrupted);
     await injection.#inject(planned);
     return injection;
   }

@@ -15,7 +15,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { deviceOf, wholeDiskOf } from "./device.ts";
-import { processStart } from "./pid.ts";
+import { descendantsOf, processStart } from "./pid.ts";
 
 const CGROUP_V1 = "/sys/fs/cgroup/blkio";
 const CGROUP_V2 = "/sys/fs/cgroup";
@@ -55,14 +55,14 @@ export function whyNoThrottle(): string | null {
 }
 
 /**
- * Limits the process's writes per second to the disk under `folder`. Returns a function that removes the limit. Throws
- * system errors.
+ * Limits the writes per second of a process and its descendants to the disk under `folder`. Returns a function that
+ * removes the limit. Throws system errors.
  */
 export function throttle(pid: number, folder: string, writesPerSecond: number): () => void {
   const found = hierarchy();
   if (found === null) throw new Error(whyNoThrottle() ?? "");
   const { root, file, rule } = found;
-  const group = join(root, `${PREFIX}${process.pid}-${pid}`);
+  const group = groupOf(root, pid);
   // Linux accepts limits only for whole disks, not for partitions.
   const device = wholeDiskOf(deviceOf(statSync(folder).dev));
   mkdirSync(group);
@@ -73,10 +73,25 @@ export function throttle(pid: number, folder: string, writesPerSecond: number): 
     rmdirSync(group);
     throw error;
   }
+  for (const descendant of descendantsOf(pid)) moveInto(group, String(descendant.pid));
   return () => {
     writeFileSync(join(group, file), rule(device, null));
     removeGroup(root, group);
   };
+}
+
+/** The number of device writes that have passed the limit which `throttle` set for this process. */
+export function throttledWrites(pid: number): number {
+  const root = hierarchy()?.root ?? CGROUP_V2;
+  const counters = readFileSync(
+    join(groupOf(root, pid), root === CGROUP_V1 ? "blkio.throttle.io_serviced" : "io.stat"),
+    "utf8",
+  );
+  return [...counters.matchAll(/(?: Write |wios=)(\d+)/g)].reduce((sum, [, count]) => sum + Number(count), 0);
+}
+
+function groupOf(root: string, pid: number): string {
+  return join(root, `${PREFIX}${process.pid}-${pid}`);
 }
 
 /** Removes the cgroups of faultline processes that were killed. */
@@ -91,12 +106,15 @@ export function sweepThrottles(): void {
 
 /** Removes a cgroup, after moving any remaining processes to the root group. */
 function removeGroup(root: string, group: string): void {
-  for (const pid of readFileSync(join(group, "cgroup.procs"), "utf8").split("\n").filter(Boolean))
-    try {
-      writeFileSync(join(root, "cgroup.procs"), pid);
-    } catch (error) {
-      // The process has exited.
-      if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
-    }
+  for (const pid of readFileSync(join(group, "cgroup.procs"), "utf8").split("\n").filter(Boolean)) moveInto(root, pid);
   rmdirSync(group);
+}
+
+function moveInto(group: string, pid: string): void {
+  try {
+    writeFileSync(join(group, "cgroup.procs"), pid);
+  } catch (error) {
+    // The process has exited.
+    if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
+  }
 }

@@ -1,12 +1,19 @@
 /** Starts, signals and stops a run's long-lived processes, and reads the end of their logs. */
+
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 import { dirname } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { nodeClock } from "../../env/node/clock.ts";
 import { makeDirectories } from "../../env/node/directories.ts";
+import { pollUntil } from "../../env/poll.ts";
+import { descendantsOf, isRunning, type ProcessIdentity, signalEach } from "./pid.ts";
 import type { ProcessRegistry } from "./pid-registry.ts";
 
 const LOG_END_MAX_BYTES = 4 * 1024 * 1024;
+const DESCENDANTS_TIMEOUT_MS = 10_000;
+/** The signals that a process cannot pass on to its children itself. */
+const FORCED_SIGNALS: readonly NodeJS.Signals[] = ["SIGKILL", "SIGSTOP", "SIGCONT"];
 
 /** The program does not exist, or is not executable. */
 export class SpawnError extends Error {
@@ -22,6 +29,10 @@ export interface ProcessOptions {
   /** stdout and stderr are appended to this file. */
   readonly logFile: string;
   readonly registry: ProcessRegistry;
+  /** The signal for a graceful shutdown. Default: SIGTERM. */
+  readonly stopSignal?: NodeJS.Signals;
+  /** Also kills and pauses descendants that have left the process group, as PostgreSQL's do. Default: false. */
+  readonly withDescendants?: boolean;
 }
 
 /** How a process ended. Exactly one of its exit code and its signal is not null. */
@@ -40,7 +51,10 @@ export class ManagedProcess {
   readonly logFile: string;
   /** Resolves once the process has exited and has been removed from the registry. */
   readonly exited: Promise<ProcessExit>;
+  readonly #options: ProcessOptions;
   #exit: ProcessExit | null = null;
+  /** The descendants that were sent SIGKILL. */
+  #killed: readonly ProcessIdentity[] = [];
 
   static readonly #running: Set<ManagedProcess> = new Set();
 
@@ -53,6 +67,7 @@ export class ManagedProcess {
   private constructor(options: ProcessOptions, child: ChildProcess, pid: number) {
     this.name = options.name;
     this.pid = pid;
+    this.#options = options;
     this.logFile = options.logFile;
     this.exited = new Promise((resolve) => {
       child.once("exit", (code, signal) => {
@@ -95,21 +110,24 @@ export class ManagedProcess {
     return this.#exit;
   }
 
-  /** Sends SIGTERM, and SIGKILL after `graceMs`. A paused process is resumed so that it can handle the signal. */
+  /** Sends the stop signal, and SIGKILL after `graceMs`. A paused process is resumed so that it can handle it. */
   async stop(graceMs: number): Promise<ProcessExit> {
-    this.#signal("SIGTERM");
+    this.#signal(this.#options.stopSignal ?? "SIGTERM");
     this.#signal("SIGCONT");
     const abort = new AbortController();
     const late = delay(graceMs, "late", { signal: abort.signal }).catch(() => "stopped");
     const outcome = await Promise.race([this.exited, late]);
     abort.abort();
-    if (outcome === "late") this.#signal("SIGKILL");
-    return await this.exited;
+    return await (outcome === "late" ? this.kill() : this.exited);
   }
 
   async kill(): Promise<ProcessExit> {
     this.#signal("SIGKILL");
-    return await this.exited;
+    const exit = await this.exited;
+    // Until they are gone, descendants hold the files and the shared memory that a restart needs.
+    const polling = { clock: nodeClock, intervalMs: 2, timeoutMs: DESCENDANTS_TIMEOUT_MS };
+    if (this.#killed.length > 0) await pollUntil(() => !this.#killed.some(isRunning), polling);
+    return exit;
   }
 
   /** Sends SIGSTOP. The process's sockets stay open and its clocks keep running. */
@@ -124,6 +142,17 @@ export class ManagedProcess {
   /** Signals the whole group. Sends nothing after the exit, when the pid may have been reused. */
   #signal(signal: NodeJS.Signals): void {
     if (this.#exit !== null) return;
+    if (this.#options.withDescendants === true && FORCED_SIGNALS.includes(signal)) {
+      // A stopped parent forks no more children, and a dead one would no longer list them.
+      if (signal !== "SIGCONT") this.#signalGroup("SIGSTOP");
+      const descendants = descendantsOf(this.pid);
+      signalEach(descendants, signal);
+      if (signal === "SIGKILL") this.#killed = [...this.#killed, ...descendants];
+    }
+    this.#signalGroup(signal);
+  }
+
+  #signalGroup(signal: NodeJS.Signals): void {
     try {
       process.kill(-this.pid, signal);
     } catch (error) {

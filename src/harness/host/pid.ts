@@ -1,6 +1,6 @@
 /** Identifies processes and reads their state, from /proc on Linux and from `ps` elsewhere. */
 import { execFileSync } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 
 /** Identifies a process reliably: a pid may be reused, but not with the same start time. */
 export interface ProcessIdentity {
@@ -60,6 +60,31 @@ export function processUsage(pid: number): ProcessUsage | null {
     residentBytes += usage?.residentBytes ?? 0;
   }
   return { process: `${pid}@${field(START_FIELD)}`, cpuSeconds, residentBytes };
+}
+
+/** All descendants of a process, parents first. Empty on systems without /proc. */
+export function descendantsOf(pid: number): readonly ProcessIdentity[] {
+  let threads: readonly string[];
+  try {
+    threads = readdirSync(`/proc/${pid}/task`);
+  } catch {
+    return [];
+  }
+  const children = threads.flatMap((thread) => procFile(pid, `task/${thread}/children`).match(/\d+/g) ?? []);
+  return children.map(Number).flatMap((child) => {
+    const start = processStart(child);
+    return start === null ? [] : [{ pid: child, start }, ...descendantsOf(child)];
+  });
+}
+
+/** Sends a signal to each of these processes, unless it has exited or belongs to another user. */
+export function signalEach(processes: readonly ProcessIdentity[], signal: NodeJS.Signals): void {
+  for (const { pid } of processes)
+    try {
+      process.kill(pid, signal);
+    } catch {
+      // Callers that depend on the effect ask the OS for the process's state.
+    }
 }
 
 /** Whether the process with this pid on this host runs in the container. It does not if the engine is on another. */

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { nodeClock } from "../../env/node/clock.ts";
 import { pollUntil } from "../../env/poll.ts";
 import { sweepThrottles } from "./cgroup-io.ts";
-import { isRunning, type ProcessIdentity } from "./pid.ts";
+import { descendantsOf, isRunning, type ProcessIdentity, signalEach } from "./pid.ts";
 import { type RegistryFile, readRegistry, removeRegistry } from "./pid-registry.ts";
 
 const EXIT_TIMEOUT_MS = 5000;
@@ -50,8 +50,9 @@ async function sweepRun(runDir: string, run: string): Promise<string | null> {
   return `${run} was killed: ${stopped}, data ${removesData ? "removed" : "left in place"}`;
 }
 
-/** Kills the process group that this process leads. SIGKILL also ends a paused group. */
+/** Kills the process group that this process leads, and its descendants. SIGKILL also ends a paused group. */
 function killGroup({ pid }: ProcessIdentity): void {
+  signalEach(descendantsOf(pid), "SIGKILL");
   try {
     process.kill(-pid, "SIGKILL");
   } catch {

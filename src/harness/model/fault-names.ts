@@ -19,7 +19,7 @@ export function withNames(
   const used = new Map<string, number>();
   const names = new Map<MaybeNamed, string>();
   for (const each of [...faults].sort((a, b) => phaseIndex(a) - phaseIndex(b))) {
-    const generated = Object.values(each.fault)
+    const generated = [...Object.values(each.fault), each.role]
       .filter((word) => typeof word === "string")
       .join("-")
       .replace(/[^A-Za-z0-9]+/g, "-")

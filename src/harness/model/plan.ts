@@ -13,7 +13,8 @@
  * All times are integer nanoseconds since the start of the run, on one monotonic clock, unless a name says otherwise.
  */
 import type { OperationClass } from "./operations.ts";
-import type { HasTraits } from "./store-traits.ts";
+import type { Role } from "./roles.ts";
+import type { HasTraits, StoreTraits } from "./store-traits.ts";
 
 export interface Plan {
   readonly name: string;
@@ -79,7 +80,7 @@ export interface Resources {
 export type Target = LaunchedTarget | ExternalTarget;
 
 /** A target that a run launches itself. */
-export type LaunchedTarget = EtcdTsTarget | MutantTarget | GoEtcdTarget | PluginTarget;
+export type LaunchedTarget = EtcdTsTarget | MutantTarget | GoEtcdTarget | FileTarget | PluginTarget;
 
 export interface EtcdTsTarget extends HasTraits {
   readonly kind: "ts";
@@ -98,6 +99,27 @@ export interface GoEtcdTarget extends HasTraits {
   readonly source: EtcdSource;
   /** The server is built with gofail's failpoints. */
   readonly failpoints?: true;
+}
+
+/** A store that a target file describes. The file's commands are not stored, because they may hold passwords. */
+export interface FileTarget {
+  readonly kind: "target-file";
+  /** The file's absolute path, or the name of a shipped one. */
+  readonly source: string;
+  /** Overrides the file's `version`. */
+  readonly version?: string;
+  /** The hash of the file's text. */
+  readonly sha256: string;
+  readonly name: string;
+  readonly traits: StoreTraits;
+  /** In the order in which they start. The last one serves the clients. */
+  readonly roles: readonly Role[];
+}
+
+/** A target file that lists the members of a running cluster. It is an `ExternalTarget` too. */
+export interface ExternalFileTarget extends FileTarget, Pick<ExternalTarget, "endpoints"> {
+  /** The file permits faults and compaction, if the user confirms that on the command line. */
+  readonly disposable: boolean;
 }
 
 /** A plugin's target, written `KIND` or `KIND=ARGUMENT`. */
@@ -221,6 +243,8 @@ export interface PlannedFault {
    * The trigger that the fault waits for: one of FAULT_TRIGGERS, or the name of another fault, which must heal first.
    */
   readonly after?: string | undefined;
+  /** The role of a target file that the fault affects. Default: the one that serves the clients. */
+  readonly role?: string | undefined;
 }
 
 /** Fault trigger: a new leader is elected. */

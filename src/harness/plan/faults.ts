@@ -1,7 +1,9 @@
 /** The plan's side of faults: the schema of the `faults` list, its defaults, and its validation. */
+
 import { z } from "zod";
 import { type MaybeNamed, withNames } from "../model/fault-names.ts";
 import { FAULT_TRIGGERS, LEADER_CHANGE, type Phase, type Plan, type PlannedFault, SNAPSHOT } from "../model/plan.ts";
+import { type Role, roleOf } from "../model/roles.ts";
 import { duration, durationOrZero } from "./duration.ts";
 import { suggestion } from "./issues.ts";
 import type { ValidationError } from "./text.ts";
@@ -54,6 +56,11 @@ export function faultsSchema(kinds: readonly FaultSpec[]): z.ZodType<readonly Wr
         .describe("Names the fault in reports and metrics. Default: its kind and target, such as `partition-leader`.")
         .optional(),
       phase: z.string().describe("The name of the phase in which the fault is injected."),
+      role: z
+        .string()
+        .max(30)
+        .describe("The role of a target file that the fault affects. Default: the one that serves the clients.")
+        .optional(),
       after: z
         .string()
         .describe(
@@ -63,7 +70,7 @@ export function faultsSchema(kinds: readonly FaultSpec[]): z.ZodType<readonly Wr
       at: durationOrZero.describe("Delay from the start of the phase, or from the trigger. Default: 0s.").optional(),
       duration: duration.describe("How long the fault lasts. Default: until the phase ends.").optional(),
     })
-    .transform(({ name, phase, after, at, duration, ...byKind }, context): WrittenFault => {
+    .transform(({ name, phase, role, after, at, duration, ...byKind }, context): WrittenFault => {
       const given = Object.entries(byKind).filter(([, settings]) => settings !== undefined);
       const [first] = given;
       if (first === undefined || given.length > 1) {
@@ -77,7 +84,13 @@ export function faultsSchema(kinds: readonly FaultSpec[]): z.ZodType<readonly Wr
         return z.NEVER;
       }
       const times = { atMs: at, durationMs: duration, ...(after === undefined ? {} : { after }) };
-      return { name, fault: { kind, ...(settings as object) }, phase, ...times };
+      return {
+        name,
+        fault: { kind, ...(settings as object) },
+        phase,
+        ...times,
+        ...(role === undefined ? {} : { role }),
+      };
     });
   return z.array(fault).max(100).prefault([]);
 }
@@ -94,7 +107,7 @@ export function plannedFaults(written: readonly WrittenFault[], phases: readonly
 
 /** Checks each fault against the phases, the other faults and the cluster size. */
 export function faultErrors(plan: Plan, kinds: readonly FaultSpec[]): readonly ValidationError[] {
-  const { faults, phases, members } = plan;
+  const { faults, phases } = plan;
   const names = faults.map(({ name }) => name);
   return faults.flatMap((planned, i) => {
     const { name, fault } = planned;
@@ -106,13 +119,20 @@ export function faultErrors(plan: Plan, kinds: readonly FaultSpec[]): readonly V
     const unknown = triggerError(planned, faults);
     if (unknown !== null) errors.push({ path: ["faults", i, "after"], message: unknown });
     const kind = kinds.find((each) => each.name === fault.kind);
-    const fewest = kind?.minMembers?.(fault) ?? 1;
+    const role = roleOf(plan.target, planned.role);
+    const members = role?.count ?? plan.members;
+    const fewest = fewestMembers(kind, fault, role);
     if (members < fewest)
       errors.push({ path: ["members"], message: `the fault ${name} needs at least ${fewest} members` });
-    for (const { path, message } of kind?.validate?.(fault, plan) ?? [])
+    for (const { path, message } of kind?.validate?.(fault, { ...plan, members }) ?? [])
       errors.push({ path: ["faults", i, fault.kind, ...path], message });
     return errors;
   });
+}
+
+/** The smallest cluster for a fault. The limits keep a quorum, which a role without peers does not have. */
+export function fewestMembers(kind: FaultSpec | undefined, settings: unknown, role: Role | undefined): number {
+  return role?.hasPeers === false ? 1 : (kind?.minMembers?.(settings) ?? 1);
 }
 
 function triggerError({ name, phase, after }: PlannedFault, faults: readonly PlannedFault[]): string | null {

@@ -4,6 +4,7 @@ import { isDeepStrictEqual } from "node:util";
 import { readThresholds } from "../metrics/thresholds.ts";
 import type { Plan, ProxyChoice, Runtime, Target } from "../model/plan.ts";
 import { isExternal } from "../model/plan.ts";
+import { memberCount, roleOf } from "../model/roles.ts";
 import { traitsOf } from "../model/store-traits.ts";
 import { defaultChecks } from "./checks.ts";
 import { PlanError } from "./error.ts";
@@ -32,7 +33,7 @@ export function withOverrides(plan: Plan, overrides: PlanOverrides, kinds: PlanK
   const target = typeof wanted === "string" ? readTarget(wanted, kinds.targets, "faultline: --target") : wanted;
   if (overrides.upgradeTo !== undefined)
     readLaunchedTarget(overrides.upgradeTo, kinds.targets, "faultline: --upgrade-to");
-  const members = isExternal(target) ? target.endpoints.length : plan.members;
+  const members = isExternal(target) ? target.endpoints.length : memberCount(target, plan.members);
   const runtime = overrides.runtime ?? plan.runtime;
   const proxy = overrides.proxy ?? plan.proxy;
   const limited = Object.values(plan.resources).some((limit) => limit !== null);
@@ -53,7 +54,7 @@ export function withOverrides(plan: Plan, overrides: PlanOverrides, kinds: PlanK
 
 /** Replaces the plan's target. Default checks are replaced by those that the new target's profile allows. */
 export function withTarget(plan: Plan, target: Target, kinds: PlanKinds): Plan {
-  const moved = { ...plan, target };
+  const moved = { ...plan, target, members: memberCount(target, plan.members) };
   return isDeepStrictEqual(plan.checks, defaultChecks(plan, kinds)) &&
     traitsOf(target).profile !== traitsOf(plan.target).profile
     ? { ...moved, checks: defaultChecks(moved, kinds) }
@@ -77,6 +78,9 @@ function upgradingTo(to: string, { faults }: Plan, file: string): Plan["faults"]
 function withScale(plan: Plan, scale: Scale, kinds: PlanKinds, file: string): Plan {
   if (scale.members !== undefined && isExternal(plan.target))
     throw new PlanError("--members applies only to clusters that faultline launches, not to endpoints");
+  const { name, count = null } = roleOf(plan.target) ?? {};
+  if (scale.members !== undefined && count !== null && count !== scale.members)
+    throw new PlanError(`--members: the target file sets the count of ${name} to ${count}`);
   const resized = scaled(plan, scale);
   if (resized === null)
     throw new PlanError(`${file}: --rate and --duration apply to open-loop phases, and the plan has none`);

@@ -1,15 +1,17 @@
 /** Parses, validates and writes plans. */
+
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
 import { readThresholds } from "../metrics/thresholds.ts";
 import { FINAL_PHASE } from "../model/history.ts";
 import { isExternal, type Plan } from "../model/plan.ts";
+import { memberCount } from "../model/roles.ts";
 import { forEditors, standardize } from "./aliases.ts";
 import { checkErrors, defaultChecks } from "./checks.ts";
 import { parseLeniently } from "./coerce.ts";
 import { faultErrors, plannedFaults } from "./faults.ts";
 import { validationErrorsOf } from "./issues.ts";
-import { type Fields, schemaAt } from "./json-schema.ts";
+import { type Fields, isFields, schemaAt } from "./json-schema.ts";
 import { fromStoredPlan, survivesStoring } from "./record.ts";
 import { type PlanKinds, planSchemas, pluginPaths } from "./schema.ts";
 import { whyNotLaunched } from "./target.ts";
@@ -30,11 +32,19 @@ export function pluginsNamedIn(text: string, file: string): readonly string[] {
 /**
  * Parses a plan file, or the plan.json of a run. `file` is only named in errors. `randomSeed` is called if the plan has
  * no seed, and must return a safe integer. Throws `PlanError` with one "file:line:column path: message" line per error.
+ * `retarget` may replace the plan's `target`, which is undefined if absent, before that is parsed.
  */
-export function parsePlan(text: string, file: string, randomSeed: () => number, kinds: PlanKinds): Plan {
+export function parsePlan(
+  text: string,
+  file: string,
+  randomSeed: () => number,
+  kinds: PlanKinds,
+  retarget?: (named: string | undefined) => string | undefined,
+): Plan {
   const { parser, json } = planSchemas(kinds);
   const written = readPlanText(text, file);
-  const standard = standardize(withoutExtensions(fromStoredPlan(written.value, json, kinds.targets)), json);
+  const value = withoutExtensions(fromStoredPlan(written.value, json, kinds.targets));
+  const standard = standardize(retargeted(value, retarget), json);
   const failure = (errors: readonly ValidationError[]): Error =>
     written.toError(errors.map(({ path, message }) => ({ path: standard.asWritten(path), message })));
   if (standard.errors.length > 0) throw failure(standard.errors);
@@ -44,6 +54,7 @@ export function parsePlan(text: string, file: string, randomSeed: () => number, 
   const { pluginFiles: plugins = [] } = kinds;
   const withoutChecks = {
     ...rest,
+    members: memberCount(rest.target, rest.members),
     ...(plugins.length === 0 ? {} : { plugins }),
     faults: plannedFaults(faults, rest.phases),
     seed: seed ?? randomSeed(),
@@ -53,6 +64,12 @@ export function parsePlan(text: string, file: string, randomSeed: () => number, 
   const errors = [...validatePlan(plan, kinds), ...storageErrors(plan, kinds)];
   if (errors.length > 0) throw failure(errors);
   return plan;
+}
+
+function retargeted(plan: unknown, retarget?: (named: string | undefined) => string | undefined): unknown {
+  if (retarget === undefined || !isFields(plan)) return plan;
+  const named = plan["target"] ?? undefined;
+  return named === undefined || typeof named === "string" ? { ...plan, target: retarget(named) } : plan;
 }
 
 /** Checks the constraints between settings, which the schema cannot express. */

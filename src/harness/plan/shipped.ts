@@ -28,7 +28,7 @@ export function shippedSuites(): readonly ShippedPlan[] {
 /** Lists the shipped plans, or the shipped suites. They share one folder; a suite is recognized by its `budget`. */
 function shipped(suites: boolean): readonly ShippedPlan[] {
   return readdirSync(FOLDER, { recursive: true, encoding: "utf8" })
-    .filter((file) => file.endsWith(".yaml"))
+    .filter((file) => file.endsWith(".yaml") && dirname(file) !== "targets")
     .flatMap((file) => {
       const { value } = readPlanText(readFileSync(join(FOLDER, file), "utf8"), file);
       const { description = "", budget } = value as { readonly description?: string; readonly budget?: string };

@@ -11,6 +11,8 @@ export interface TargetSpec<Stored extends Target = PluginTarget> {
   readonly description: string;
   /** The ways to write this target, for help and errors, such as "kine=DSN". Default: its name. */
   readonly forms?: readonly string[];
+  /** Whether a text that starts with no kind's name is of this kind, as a path is. Default: false. */
+  claims?(text: string): boolean;
   /** Parses a text that starts with the kind's name. Returns null if it is invalid. */
   parse?(text: string): Stored | null;
   /** Explains why `parse` rejected a text. Returns null to use the general message. */
@@ -77,7 +79,7 @@ export function whyNotLaunched(text: string, kinds: TargetSpecs): string | null 
 }
 
 function kindNamedIn(text: string, kinds: TargetSpecs): TargetSpec<Target> | undefined {
-  return kinds.find(({ name }) => name === nameIn(text));
+  return kinds.find(({ name }) => name === nameIn(text)) ?? kinds.find((kind) => kind.claims?.(text));
 }
 
 function nameIn(text: string): string {

@@ -8,7 +8,9 @@ import { parseEndpoints } from "../cluster/targets/endpoints.ts";
 import { CAPABILITIES } from "../model/capabilities.ts";
 import type { Target } from "../model/plan.ts";
 import { isExternal } from "../model/plan.ts";
+import { isDeclaredDisposable, isFileTarget } from "../model/roles.ts";
 import { PlanError } from "../plan/error.ts";
+import { whyNotOnRoles } from "../plan/roles.ts";
 import type { Access } from "./launch.ts";
 import type { LoadedPlan } from "./plan-file.ts";
 import { partsRequiring } from "./requirements.ts";
@@ -23,6 +25,8 @@ export interface AccessOptions {
   /** The user, as NAME or NAME:PASSWORD. */
   readonly user?: string | undefined;
   readonly yes?: true | undefined;
+  /** The name of the target file's cluster, which confirms that faults and compaction may destroy it. */
+  readonly disposable?: string | undefined;
   /** `runtime` and `proxy` apply only to launched clusters, and are rejected for an external one. */
   readonly runtime?: string | undefined;
   readonly proxy?: string | undefined;
@@ -46,7 +50,9 @@ export function accessOf(
   environment: NodeJS.ProcessEnv = process.env,
 ): Access {
   const { target } = plan;
-  const given = (["cacert", "cert", "key", "user", "yes"] as const).filter((name) => options[name] !== undefined);
+  const given = (["cacert", "cert", "key", "user", "yes", "disposable"] as const).filter(
+    (name) => options[name] !== undefined,
+  );
   if (!isExternal(target)) {
     if (given.length === 0) return { tls: {} };
     throw new PlanError(`--${given[0]} requires an external cluster: --target endpoints=HOST:PORT,...`);
@@ -56,17 +62,18 @@ export function accessOf(
     throw new PlanError(
       `--${launchOption} applies only to clusters that faultline launches, not to external endpoints`,
     );
-  const unsupported = partsRequiring("own-cluster", plan, registry);
+  const disposable = isConfirmedDisposable({ plan, registry }, options);
+  const unsupported = disposable ? [] : partsRequiring("own-cluster", plan, registry);
   if (unsupported.length > 0)
     throw new PlanError(
       `plan ${plan.name} cannot run against external endpoints: it uses ${unsupported.join(" and ")}, which requires ${CAPABILITIES["own-cluster"]}; try a plan such as steady`,
     );
   const secure = target.endpoints.every((endpoint) => endpoint.startsWith("https:"));
-  const tlsOption = given.find((name) => name !== "yes" && name !== "user");
+  const tlsOption = given.find((name) => name === "cacert" || name === "cert" || name === "key");
   if (!secure && tlsOption !== undefined)
     throw new PlanError(`--${tlsOption} requires https endpoints: use https://HOST:PORT`);
   const remote = target.endpoints.find((endpoint) => !isLoopback(new URL(endpoint).hostname));
-  if (remote !== undefined && options.yes !== true)
+  if (remote !== undefined && options.yes !== true && !disposable)
     throw new PlanError(`${remote} is not a loopback address; pass --yes to confirm sending load to it`);
   if ((options.cert === undefined) !== (options.key === undefined))
     throw new PlanError("--cert and --key must be given together");
@@ -78,10 +85,35 @@ export function accessOf(
   const user = userOf(options, environment);
   try {
     if (secure) tlsStreams(pem);
-    return { tls: pem, ...(user === null ? {} : { user }) };
+    return { tls: pem, ...(user === null ? {} : { user }), ...(disposable && { disposable }) };
   } catch (error) {
     throw new PlanError(`invalid --cacert, --cert or --key: ${(error as Error).message}`);
   }
+}
+
+/**
+ * Whether the target file declares its cluster disposable and the user has confirmed that by the cluster's name. Throws
+ * `PlanError` if only one of the two holds and it matters, or if the cluster cannot have the plan's faults.
+ */
+function isConfirmedDisposable({ plan, registry }: LoadedPlan, { disposable: confirmed }: AccessOptions): boolean {
+  const { target } = plan;
+  const parts = partsRequiring("own-cluster", plan, registry);
+  const uses = `plan ${plan.name} uses ${parts.join(" and ")}, which may stop the cluster and destroy any of its data`;
+  if (!isDeclaredDisposable(target)) {
+    if (confirmed !== undefined) throw new PlanError("--disposable requires a target file with `disposable: true`");
+    if (isFileTarget(target) && parts.length > 0)
+      throw new PlanError(`${uses}; ${target.source} does not declare it \`disposable\``);
+    return false;
+  }
+  if (confirmed === undefined && parts.length === 0) return false;
+  if (confirmed === undefined) throw new PlanError(`${uses}; to confirm, add --disposable ${target.name}`);
+  if (confirmed !== target.name)
+    throw new PlanError(`--disposable ${confirmed}: ${target.source} describes the cluster ${target.name}`);
+  const impossible = parts.includes("clients.users")
+    ? "clients.users needs a cluster that faultline launches; log in with --user"
+    : whyNotOnRoles(plan);
+  if (impossible !== null) throw new PlanError(impossible);
+  return true;
 }
 
 /**
@@ -106,7 +138,8 @@ export function accessArguments(options: AccessOptions): readonly string[] {
     return file === undefined ? [] : [`--${name}`, file];
   });
   const user = options.user === undefined ? [] : ["--user", options.user.split(":")[0] as string];
-  return [...files, ...user, ...(options.yes === true ? ["--yes"] : [])];
+  const disposable = options.disposable === undefined ? [] : ["--disposable", options.disposable];
+  return [...files, ...user, ...disposable, ...(options.yes === true ? ["--yes"] : [])];
 }
 
 function read(option: "cacert" | "cert" | "key", file: string): string {

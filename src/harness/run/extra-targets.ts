@@ -1,4 +1,5 @@
 /** Collects what a plan's faults need from the cluster at launch, and refuses faults that the target cannot support. */
+
 import type { ClusterBuilds } from "../cluster/cluster.ts";
 import type { DiskNeeds } from "../cluster/disk-faults.ts";
 import { describeTarget } from "../cluster/targets/resolve.ts";
@@ -6,6 +7,8 @@ import type { MemberFlags } from "../cluster/targets/target.ts";
 import type { FaultKind } from "../faults/fault.ts";
 import { mergeDiskNeeds, mergeFlags } from "../faults/members/requirements.ts";
 import type { LaunchedTarget, Plan } from "../model/plan.ts";
+import { roleOf } from "../model/roles.ts";
+import { whyNotOnRoles } from "../plan/roles.ts";
 import { formatTarget, readLaunchedTarget } from "../plan/target.ts";
 import type { Registry } from "../registry.ts";
 import { RunError } from "./error.ts";
@@ -60,9 +63,13 @@ export function refuseTargets(plan: Plan, registry: Registry, target: LaunchedTa
 }
 
 /** Throws `RunError` if one of the plan's faults is impossible with these builds. */
-export function refuseBuilds({ faults }: Plan, registry: Registry, builds: ClusterBuilds): void {
-  for (const { name, fault } of faults) {
-    const reason = kindOf(fault.kind, registry)?.refuse?.(fault, builds) ?? null;
+export function refuseBuilds(plan: Plan, registry: Registry, builds: ClusterBuilds): void {
+  const impossible = whyNotOnRoles(plan);
+  if (impossible !== null) throw new RunError(impossible, "usage");
+  for (const { name, fault, role: roleName } of plan.faults) {
+    const role = roleOf(plan.target, roleName);
+    const affected = role === undefined ? builds : { ...builds, initial: { ...builds.initial, role } };
+    const reason = kindOf(fault.kind, registry)?.refuse?.(fault, affected) ?? null;
     if (reason !== null) throw new RunError(`fault ${name}: ${reason}`, "usage");
   }
 }

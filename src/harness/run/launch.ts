@@ -1,4 +1,5 @@
 /** Launches or connects to a run's cluster, and records its members' starts and exits. */
+
 import { randomBytes } from "node:crypto";
 import { assert } from "../../base/assert.ts";
 import type { Prng } from "../../base/prng.ts";
@@ -6,7 +7,8 @@ import type { Credentials } from "../../client/credentials.ts";
 import { nodeStreams } from "../../env/node/streams.ts";
 import type { TlsOptions } from "../../env/node/streams-tls.ts";
 import type { StreamNetwork } from "../../env/streams.ts";
-import { allMemberNames, type Cluster } from "../cluster/cluster.ts";
+import { allProcessNames, type Cluster } from "../cluster/cluster.ts";
+import { connectDisposable } from "../cluster/commanded-cluster.ts";
 import { connectEndpoints } from "../cluster/external-cluster.ts";
 import { memberLogFile } from "../cluster/paths.ts";
 import { CrashReasons } from "../cluster/targets/crash-signature.ts";
@@ -15,6 +17,7 @@ import { logTail } from "../host/managed-process.ts";
 import type { BuildIdentity } from "../model/build.ts";
 import type { Plan } from "../model/plan.ts";
 import { isExternal } from "../model/plan.ts";
+import { isDeclaredDisposable } from "../model/roles.ts";
 import type { MachineEnvironment } from "../model/samples.ts";
 import type { Journal } from "./journal.ts";
 import type { Runtime } from "./runtime.ts";
@@ -25,6 +28,8 @@ export interface Access {
   readonly tls: TlsOptions;
   /** The user to log in as. Required if authentication is enabled. */
   readonly user?: Credentials | undefined;
+  /** The target file declares the cluster disposable, and the user has confirmed that. Default: false. */
+  readonly disposable?: boolean;
 }
 
 /** The cluster under load, and what the report says about it. */
@@ -68,7 +73,7 @@ export async function launchMembers(
     const log = memberLogFile(folder, member);
     const reason = reasons.ended(log, crashed);
     if (planned) return;
-    if (allMemberNames(cluster).includes(member)) {
+    if (allProcessNames(cluster).includes(member)) {
       const exit = { atNs, kind: "member-exited", member, code, signal, planned, crashed } as const;
       journal.record(reason === null ? exit : { ...exit, reason });
       journal.note(`the end of ${member}'s log:\n${logTail(log, LAST_LINES)}`);
@@ -97,9 +102,13 @@ export async function connectMembers(
 ): Promise<SystemUnderTest> {
   const prefix = `${plan.keys.prefix}${run}-${randomBytes(3).toString("hex")}/`;
   const log = (text: string): void => journal.note(text);
+  const disposable = access.disposable === true && isDeclaredDisposable(plan.target) ? plan.target : null;
   assert(isExternal(plan.target), "the target is external");
   const { endpoints, traits } = plan.target;
-  const cluster = await connectEndpoints({ endpoints, traits, ...access, keyPrefix: prefix, prng: prng.fork(), log });
+  const options = { endpoints, traits, ...access, keyPrefix: prefix, prng: prng.fork(), log };
+  const cluster = await (disposable === null
+    ? connectEndpoints(options)
+    : connectDisposable(disposable, folder, options));
   journal.note(`all keys of this run have the prefix ${prefix}`);
   const description = `version ${cluster.version} at ${endpoints.join(", ")}, external cluster`;
   const machine = { ...inspectEnvironment(folder), ...UNKNOWN_STORAGE };

@@ -1,9 +1,13 @@
 /** Packs a run into one plan file that also carries the evidence of what happened. */
+
 import { readFileSync } from "node:fs";
-import { basename, join } from "node:path";
+import { basename, isAbsolute, join } from "node:path";
 import { parseDocument, stringify } from "yaml";
 import { RUN_FILES, readPlan } from "../history/run-files.ts";
+import type { Plan, Target } from "../model/plan.ts";
+import { isFileTarget } from "../model/roles.ts";
 import { planText } from "../plan/plan.ts";
+import { formatTarget } from "../plan/target.ts";
 import { BUILT_IN } from "../registry.ts";
 import { readEvidence } from "../report/evidence.ts";
 
@@ -11,24 +15,33 @@ import { readEvidence } from "../report/evidence.ts";
 export async function packRun(folder: string): Promise<string> {
   const evidence = await readEvidence(folder);
   const comment = `${evidence.headline}\n\`faultline run FILE\` runs this plan again; the evidence is below.`;
-  const plan = readPlan(folder);
+  const stored = readPlan(folder);
+  const plan = { ...stored, target: besidePack(stored.target) };
   const text =
     plan.plugins === undefined
       ? planText(plan, BUILT_IN, { comment, seeded: true })
-      : storedPlanText(folder, plan.plugins, comment);
+      : storedPlanText(folder, plan, comment);
   return `${text}\n${stringify({ "x-evidence": evidence }, { lineWidth: 0 })}`;
+}
+
+/** Rewrites a target file's path as a file next to the pack. */
+function besidePack(target: Target): Target {
+  return isFileTarget(target) && isAbsolute(target.source)
+    ? { ...target, source: `./${basename(target.source)}` }
+    : target;
 }
 
 /**
  * Reads the text from plan.yaml, so that packing runs no plugin code, and rewrites plugin paths as files next to the
  * pack.
  */
-function storedPlanText(folder: string, plugins: readonly string[], comment: string): string {
+function storedPlanText(folder: string, { plugins = [], target }: Plan, comment: string): string {
   const document = parseDocument(readFileSync(join(folder, RUN_FILES.planText), "utf8"));
   document.commentBefore = comment.replaceAll(/^/gm, " ");
   document.set(
     "plugins",
     plugins.map((file) => basename(file)),
   );
+  if (isFileTarget(target)) document.set("target", formatTarget(target, BUILT_IN.targets));
   return document.toString({ lineWidth: 0 });
 }

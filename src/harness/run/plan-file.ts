@@ -6,16 +6,20 @@ import { dirname, join } from "node:path";
 import { nearest } from "../../base/nearest.ts";
 import { TextError } from "../../base/text.ts";
 import { displayName, readTextFile, STANDARD_INPUT } from "../../env/node/text-files.ts";
+import { locatedTarget, refuseUntrusted } from "../cluster/targets/file/consent.ts";
+import { isTargetPath } from "../cluster/targets/file/kind.ts";
 import { RUN_FILES } from "../history/run-files.ts";
-import type { Plan } from "../model/plan.ts";
+import type { Plan, Target } from "../model/plan.ts";
+import { isFileTarget } from "../model/roles.ts";
 import { PlanError } from "../plan/error.ts";
 import { refuseUntrustedEnv } from "../plan/member-env.ts";
 import { type PlanOverrides, withOverrides, withThresholds } from "../plan/overrides.ts";
 import { parsePlan, pluginsNamedIn } from "../plan/plan.ts";
 import { noSuchPlan, releasedName, shippedFile } from "../plan/shipped.ts";
+import { formatTarget, readTarget } from "../plan/target.ts";
 import { PLAN_MAX_BYTES, readPlanText } from "../plan/text.ts";
 import { messageOf, PluginError } from "../plugins/error.ts";
-import { loadNamedPlugins } from "../plugins/load.ts";
+import { loadNamedPlugins, type NamedPlugins } from "../plugins/load.ts";
 import { BUILT_IN, type Registry } from "../registry.ts";
 
 /** Random seeds have at most six digits, so that they are easy to copy. */
@@ -26,7 +30,7 @@ export interface LoadPlanOptions extends PlanOverrides {
   readonly thresholdFile?: string | undefined;
   /** The kinds of target, fault, workload and check that the plan may name. Default: the built-in ones. */
   readonly registry?: Registry | undefined;
-  /** The user's consent to the plugins that the plan names, and to any variable in its `env`. Default: false. */
+  /** The user's consent to the plan's plugins, its target file, and any variable in its `env`. Default: false. */
   readonly trust?: boolean | undefined;
   /** The file's content, if the caller has read it already. */
   readonly text?: string | undefined;
@@ -67,7 +71,9 @@ export async function loadPlanText(
   const registry = await loadNamedPlugins(options.registry ?? BUILT_IN, named);
   let plan: Plan;
   try {
-    plan = withOverrides(parsePlan(text, name, randomSeed, registry), options, registry, name);
+    const retarget = (target: string | undefined): string | undefined =>
+      targetToParse(target, { folder, source: name, trust }, options.target ?? null, registry);
+    plan = withOverrides(parsePlan(text, name, randomSeed, registry, retarget), options, registry, name);
   } catch (error) {
     // A plugin's settings schema runs inside the plan's, where it cannot be wrapped.
     if (error instanceof PlanError || registry === BUILT_IN) throw error;
@@ -76,6 +82,27 @@ export async function loadPlanText(
   if (!trust) refuseUntrustedEnv(plan, name);
   if (thresholdFile === undefined) return { plan, registry };
   return { plan: withThresholds(plan, await readThresholdFile(thresholdFile), displayName(thresholdFile)), registry };
+}
+
+/**
+ * The target to parse a plan with. A target file decides which members a fault may name, so one that overrides the
+ * plan's target takes its place at once. One that the plan names needs consent, and is not even read if overridden.
+ */
+function targetToParse(
+  named: string | undefined,
+  { folder, source, trust }: Omit<NamedPlugins, "paths">,
+  override: Target | string | null,
+  { targets }: Registry,
+): string | undefined {
+  const namesFile = named !== undefined && isTargetPath(named);
+  if (override !== null) {
+    const target = typeof override === "string" ? readTarget(override, targets, "faultline: --target") : override;
+    return namesFile || isFileTarget(target) ? formatTarget(target, targets) : named;
+  }
+  if (!namesFile) return named;
+  const located = locatedTarget(named, folder);
+  if (!trust) refuseUntrusted(located, source);
+  return located;
 }
 
 /** Reads a YAML list of thresholds, or a map with such a list under `thresholds`. Rejects with `PlanError`. */

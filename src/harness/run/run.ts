@@ -173,8 +173,8 @@ class Run {
   #open(runtime: Runtime | null, run: string, prng: Prng): Promise<SystemUnderTest> {
     const { plan, registry, access = { tls: {} } } = this.#options;
     assert(
-      runtime !== null || partsRequiring("own-cluster", plan, registry).length === 0,
-      "in an external cluster a run touches only its own keys",
+      runtime !== null || access.disposable === true || partsRequiring("own-cluster", plan, registry).length === 0,
+      "unless an external cluster is disposable, a run touches only its own keys",
     );
     return runtime === null
       ? connectMembers(plan, access, run, this.#folder, prng, this.#journal)

@@ -1,18 +1,27 @@
 /** The container runtime: connects to the Docker engine, and finds or builds the cluster's images. */
+import { join } from "node:path";
 import { ToxiproxyClient } from "../../toxiproxy/client.ts";
 import { sweepEngine } from "../cluster/docker/cleanup.ts";
 import { whyNoDiskFault } from "../cluster/docker/disks.ts";
 import { connectEngine } from "../cluster/docker/engine/engine.ts";
-import { findMemberImage, findProxyImage } from "../cluster/docker/images/images.ts";
+import { findMemberImage, findProxyImage, requireImage } from "../cluster/docker/images/images.ts";
 import { launchInContainers } from "../cluster/docker/launch.ts";
-import { describeTarget, findServers } from "../cluster/targets/resolve.ts";
+import { ContainerRoles, NO_DISK_FAULTS } from "../cluster/docker/roles.ts";
+import { launchRoles } from "../cluster/roles/launch.ts";
+import { findRoles } from "../cluster/targets/file/programs.ts";
+import { describeFound, describeTarget, findServers } from "../cluster/targets/resolve.ts";
 import { TargetError } from "../cluster/targets/target.ts";
-import { inspectMachine } from "../host/environment.ts";
+import { proxyProgram } from "../faults/network/proxy-program.ts";
+import { RUN_FILES } from "../history/run-files.ts";
+import { inspectEnvironment, inspectMachine } from "../host/environment.ts";
+import type { FileTarget } from "../model/plan.ts";
+import { isFileTarget } from "../model/roles.ts";
 import { formatTarget } from "../plan/target.ts";
 import type { Runtime, RuntimeOptions } from "./runtime.ts";
 
 /** Prepares a launch in containers, on the engine that the Docker CLI would use. */
 export async function findContainers(options: RuntimeOptions): Promise<Runtime> {
+  if (isFileTarget(options.target)) return await findRoleContainers(options.target, options);
   const { log, signal, disks } = options;
   const kinds = options.registry.targets;
   for (const target of [options.target, ...(options.others?.values() ?? [])])
@@ -41,6 +50,32 @@ export async function findContainers(options: RuntimeOptions): Promise<Runtime> 
       const cluster = await launchInContainers({ ...launchOptions, runDir, seed });
       const machine = { ...inspectMachine(), ...(await cluster.driver.storage()) };
       return { cluster, machine, runsAs: `containers (Docker ${engine.version})` };
+    },
+  };
+}
+
+/** Prepares a target file's roles, whose containers share this host's network with a proxy that is a process. */
+async function findRoleContainers(file: FileTarget, options: RuntimeOptions): Promise<Runtime> {
+  const { log, signal, resources, environment } = options;
+  const { roles, ...name } = await findRoles(file, { environment, log, signal }, "docker");
+  if (resources.dataMegabytes !== null)
+    throw new TargetError("resources.dataMegabytes does not apply to a target file, whose data is in the run folder");
+  const engine = await connectEngine(environment);
+  if (process.platform !== "linux" || !engine.url.startsWith("unix:"))
+    throw new TargetError(`a target file's containers need a local engine on Linux, and this one is at ${engine.url}`);
+  for (const line of await sweepEngine(engine)) log(`cleaned up: ${line}`);
+  for (const { image = "" } of roles) await requireImage(image, { ...engine, log, signal });
+  const target = { ...describeFound(file, options.registry.targets, name), command: [] };
+  const proxy = proxyProgram(options.proxy, environment);
+  const launchOptions = { ...options, target, others: new Map(), disks: {}, proxy, keepData: options.keep };
+  return {
+    ...name,
+    builds: { initial: target, others: new Map(), whyNoDiskFault: () => NO_DISK_FAULTS },
+    launch: async (runDir, seed) => {
+      const machine = inspectEnvironment(join(runDir, RUN_FILES.data));
+      const runtime = new ContainerRoles({ engine, runDir, resources, log });
+      const cluster = await launchRoles({ ...launchOptions, runDir, seed }, roles, runtime);
+      return { cluster, machine, runsAs: "containers on the host's network" };
     },
   };
 }

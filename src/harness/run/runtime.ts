@@ -1,4 +1,5 @@
 /** Prepares a cluster's launch in the plan's runtime: finds the target, the proxy and what the host supports. */
+
 import { join } from "node:path";
 import { type ClusterBuilds, LaunchError, type LaunchedCluster } from "../cluster/cluster.ts";
 import type { Logins } from "../cluster/credentials.ts";
@@ -6,7 +7,10 @@ import type { DiskNeeds } from "../cluster/disk-faults.ts";
 import { whyNoDiskFault } from "../cluster/disks/process-disks.ts";
 import { ImageError } from "../cluster/docker/images/model.ts";
 import { launchCluster } from "../cluster/process/launch.ts";
-import { findProgram, findServers } from "../cluster/targets/resolve.ts";
+import { launchRoles } from "../cluster/roles/launch.ts";
+import { processRuntime } from "../cluster/roles/processes.ts";
+import { findRoles } from "../cluster/targets/file/programs.ts";
+import { describeFound, findProgram, findServers } from "../cluster/targets/resolve.ts";
 import type { MemberFlags } from "../cluster/targets/target.ts";
 import { TargetError } from "../cluster/targets/target.ts";
 import { proxyProgram } from "../faults/network/proxy-program.ts";
@@ -17,6 +21,7 @@ import { sweep } from "../host/sweep.ts";
 import { LoadError } from "../load/kind.ts";
 import type { BuildIdentity } from "../model/build.ts";
 import type { LaunchedTarget, Plan } from "../model/plan.ts";
+import { isFileTarget } from "../model/roles.ts";
 import type { MachineEnvironment } from "../model/samples.ts";
 import type { Registry } from "../registry.ts";
 
@@ -86,7 +91,12 @@ async function findProcesses(options: RuntimeOptions): Promise<Runtime> {
   const { environment, log, signal, registry } = options;
   const { megabytes, ...needs } = options.disks ?? {};
   const context = { environment, log, signal, diskHooks: needs.injectable === true || options.failpoints === true };
-  const { target, others } = await findServers(options, (one) => findProgram(one, registry.targets, context));
+  const described = isFileTarget(options.target) ? await findRoles(options.target, context, "process") : null;
+  const { target, others } = await findServers(options, async (one) =>
+    described !== null && one === options.target
+      ? { ...describeFound(one, registry.targets, described), command: [] }
+      : await findProgram(one, registry.targets, context),
+  );
   // Disks that this host cannot provide are left out: a fault that needs one is refused, and a nemesis picks another.
   const isSmall = megabytes !== undefined && whyNoDiskFault(target, "full") === null;
   const powerLoss = needs.powerLoss === true && whyNoDiskFault(target, "power-loss") === null;
@@ -101,7 +111,11 @@ async function findProcesses(options: RuntimeOptions): Promise<Runtime> {
       const mounted =
         powerLoss || isSmall ? storageEnvironment(powerLoss ? "ext4 on a loop device" : "tmpfs", null) : {};
       const machine = { ...inspectEnvironment(join(runDir, RUN_FILES.data)), ...mounted };
-      return { cluster: await launchCluster({ ...launchOptions, runDir, seed }), machine, runsAs: "processes" };
+      const launch = { ...launchOptions, runDir, seed };
+      const cluster = await (described === null
+        ? launchCluster(launch)
+        : launchRoles(launch, described.roles, processRuntime(target)));
+      return { cluster, machine, runsAs: "processes" };
     },
   };
 }

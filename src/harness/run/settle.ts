@@ -112,7 +112,7 @@ async function verifyProxies(context: Settling): Promise<void> {
   const { nowNs, record } = journal;
   if (cluster.launched === null) return;
   const probeOf = (endpoint: string): MemberProbe =>
-    new MemberProbe(endpoint, prng.fork(), { login: cluster.logins?.operator });
+    new MemberProbe(endpoint, prng.fork(), { login: cluster.logins?.operator, tls: cluster.tls });
   const seen = cluster.members.map(async ({ name, clientEndpoint, directClientEndpoint }) => {
     if (!expectedMembers(context).includes(name)) return;
     const probe = probeOf(clientEndpoint);
@@ -215,7 +215,10 @@ async function membersFailingWrites(context: Settling, timeoutMs: number): Promi
   if (cluster.launched === null) return [];
   const { profile } = traitsOf(cluster.launched.builds.initial);
   const failing = cluster.members.map(async ({ name, directClientEndpoint }) => {
-    const probe = new MemberProbe(directClientEndpoint, prng.fork(), { login: cluster.logins?.operator });
+    const probe = new MemberProbe(directClientEndpoint, prng.fork(), {
+      login: cluster.logins?.operator,
+      tls: cluster.tls,
+    });
     const isExcused = (): boolean => {
       // Look up the members again: one may have crashed meanwhile, and the cluster may have lost its quorum.
       const expected = expectedMembers(context);

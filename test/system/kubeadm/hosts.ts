@@ -9,6 +9,7 @@ const OUTPUT_MAX_BYTES = 64 * 1024 ** 2;
 export interface Host {
   readonly name: string;
   readonly address: string;
+  readonly namespace: string;
   /** Starts a command on the host. It is killed when this process exits. */
   start(command: readonly string[], options: SpawnOptions): ChildProcess;
   /** Runs a command on the host and returns its stdout. Rejects if the command fails. */
@@ -55,6 +56,7 @@ function hostIn(namespace: string, name: string, address: string): Host {
   return {
     name,
     address,
+    namespace,
     start(command, options) {
       const child = spawn("ip", inside(command), options);
       killOnExit(child);

@@ -2,7 +2,7 @@
 import { mkdir, open, readdir, readFile, rename, rm, statfs, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { Prng } from "../../../base/prng.ts";
-import { throttle, whyNoThrottle } from "../../host/cgroup-io.ts";
+import { throttle, throttledWrites, whyNoThrottle } from "../../host/cgroup-io.ts";
 import type { Corruption, CorruptionSite, DiskFaultType, MemberDisks } from "../disk-faults.ts";
 import { whyUnsupported } from "../disk-faults.ts";
 import type { MemberSupervisor } from "../driver.ts";
@@ -33,8 +33,8 @@ export interface ProcessDisksOptions {
  */
 export class ProcessDisks extends DiskHooks implements MemberDisks {
   readonly #options: ProcessDisksOptions;
-  /** For each throttled member, the function that removes the limit. */
-  readonly #throttles = new Map<string, () => void>();
+  /** For each throttled member, its process and the function that removes the limit. */
+  readonly #throttles = new Map<string, { readonly pid: number; readonly end: () => void }>();
 
   constructor(options: ProcessDisksOptions) {
     super(filesIn(join(options.runDir, HOOKS_FOLDER)));
@@ -77,6 +77,11 @@ export class ProcessDisks extends DiskHooks implements MemberDisks {
     else await this.use(member, async (folder) => this.#throttle(member, folder, delayMs));
   }
 
+  delayedWrites(member: string): number | null {
+    const { pid } = this.#throttles.get(member) ?? {};
+    return pid === undefined || pid !== this.#options.supervisorOf(member).pid ? null : throttledWrites(pid);
+  }
+
   async cutPower(members: readonly string[]): Promise<number | null> {
     const { runDir, supervisorOf } = this.#options;
     const folders = members.map((member) => memberDataDir(runDir, member));
@@ -91,18 +96,18 @@ export class ProcessDisks extends DiskHooks implements MemberDisks {
 
   /** Removes all I/O limits. */
   close(): void {
-    for (const end of this.#throttles.values()) end();
+    for (const { end } of this.#throttles.values()) end();
     this.#throttles.clear();
   }
 
   #throttle(member: string, folder: string, delayMs: number): void {
-    this.#throttles.get(member)?.();
+    this.#throttles.get(member)?.end();
     this.#throttles.delete(member);
     if (delayMs === 0) return;
     const { pid } = this.#options.supervisorOf(member);
     if (pid === null) throw new Error(`${member} is down`);
     const writesPerSecond = Math.max(1, Math.round((WRITES_PER_SYNC * 1000) / delayMs));
-    this.#throttles.set(member, throttle(pid, folder, writesPerSecond));
+    this.#throttles.set(member, { pid, end: throttle(pid, folder, writesPerSecond) });
   }
 
   get #mounts(): MountedDisks {

@@ -1,5 +1,7 @@
 /** Removes a cluster's containers, networks and volumes from the engine, including those of killed runs. */
+import { spawn } from "node:child_process";
 import { hostname } from "node:os";
+import { fileURLToPath } from "node:url";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import { isRunning } from "../../host/pid.ts";
@@ -41,6 +43,14 @@ export async function removeCluster(engine: Engine, cluster: string): Promise<Re
     throw failure ?? new Error(`timed out removing cluster ${cluster}`);
   const count = (kind: string): number => [...removed.values()].filter((each) => each === kind).length;
   return { containers: count("containers"), networks: count("networks"), volumes: count("volumes") };
+}
+
+/** Leaves the removal to a detached process, because requests to the engine take time and the caller is exiting. */
+export function removeLater(cluster: string): void {
+  const program = fileURLToPath(new URL("./remove-main.js", import.meta.url));
+  const child = spawn(process.execPath, [program, cluster], { detached: true, stdio: "ignore" });
+  child.on("error", () => undefined);
+  child.unref();
 }
 
 /** Removes the clusters that killed faultline processes of this host left behind. Resolves with a message for each. */

@@ -1,4 +1,5 @@
 /** Creates and starts one container. */
+import type Dockerode from "dockerode";
 import type { Resources } from "../../model/plan.ts";
 import type { Engine } from "./engine/engine.ts";
 
@@ -53,7 +54,7 @@ export async function startContainer(
   const [first, ...others] = networks;
   if (first !== undefined)
     createOpts.NetworkingConfig = { EndpointsConfig: { [first.name]: { Aliases: [...first.aliases] } } };
-  hostConfig.LogConfig = LOG_OPTIONS;
+  Object.assign(hostConfig, commonHostConfig(limits));
   // An image's health check would spawn processes in every container during the measurement.
   createOpts.Healthcheck = { Test: ["NONE"] };
   // Lookups of stopped members must not leave the host, so the upstream DNS server is an address where nothing listens.
@@ -61,16 +62,20 @@ export async function startContainer(
   hostConfig.DnsSearch = ["."];
   // With no upstream server, Docker 20.10's DNS never responds, and glibc would wait 10 s by default.
   hostConfig.DnsOptions = ["timeout:1", "attempts:1"];
-  if (limits.cpus !== null) hostConfig.NanoCpus = Math.round(limits.cpus * 1e9);
-  if (limits.memoryMegabytes !== null) {
-    hostConfig.Memory = limits.memoryMegabytes * MEGABYTE;
-    // A combined limit equal to the memory limit disables swap.
-    hostConfig.MemorySwap = hostConfig.Memory;
-  }
   container.containerCreated = async (id) => {
     for (const { name: network, aliases } of others)
       await dockerode.getNetwork(network).connect({ Container: id, EndpointConfig: { Aliases: [...aliases] } });
     await beforeStart();
   };
   await container.start();
+}
+
+/** The log's and the container's resource limits. */
+export function commonHostConfig({ cpus, memoryMegabytes }: ContainerSpec["limits"]): Dockerode.HostConfig {
+  return {
+    LogConfig: LOG_OPTIONS,
+    ...(cpus === null ? {} : { NanoCpus: Math.round(cpus * 1e9) }),
+    // A combined limit equal to the memory limit disables swap.
+    ...(memoryMegabytes === null ? {} : { Memory: memoryMegabytes * MEGABYTE, MemorySwap: memoryMegabytes * MEGABYTE }),
+  };
 }

@@ -1,11 +1,8 @@
 /** The driver that runs members and the proxy as containers, in the star of networks that topology.ts describes. */
-import { spawn } from "node:child_process";
 import { createWriteStream } from "node:fs";
 import { dirname } from "node:path";
 import type { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
-import { setTimeout as delay } from "node:timers/promises";
-import { fileURLToPath } from "node:url";
 import { assert } from "../../../base/assert.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { makeDirectories } from "../../../env/node/directories.ts";
@@ -25,21 +22,20 @@ import {
 import { memberDataDir, memberLogFile } from "../paths.ts";
 import type { ProxyControl } from "../proxies.ts";
 import { exitText, firstResponse } from "../ready.ts";
-import { removeCluster } from "./cleanup.ts";
+import { removeCluster, removeLater } from "./cleanup.ts";
 import { type ContainerSpec, startContainer } from "./container.ts";
 import { type DieEventWatch, watchDieEvents } from "./die-events.ts";
 import { DockerDisks, whyNoDiskFault } from "./disks.ts";
 import { type EngineContainer, engineErrorText, withTimeout } from "./engine/engine.ts";
 import type { MemberImage } from "./images/model.ts";
 import type { ClusterLayout, DockerLaunchOptions } from "./layout.ts";
-import { LogFile } from "./log-file.ts";
+import { flushed, LogFile } from "./log-file.ts";
 import { exitOf, MemberContainer } from "./member-container.ts";
 import { inspectStorage } from "./storage.ts";
 import { DATA_DIR, type MemberNode, memberAliases, peerUrl, proxySpecs } from "./topology.ts";
 
 /** The name in the exit event that reports a lost connection to the engine. */
 const ENGINE_NAME = "docker engine";
-const LOG_FLUSH_TIMEOUT_MS = 2000;
 
 interface ContainerMember extends DriverMember<MemberImage> {
   readonly node: MemberNode;
@@ -153,13 +149,9 @@ export class DockerDriver implements Driver<MemberImage> {
     await this.#release();
   }
 
-  /** Leaves the removal to a detached process, because requests to the engine take time and the caller is exiting. */
   killAll(): void {
     this.#isClosing = true;
-    const program = fileURLToPath(new URL("./remove-main.js", import.meta.url));
-    const child = spawn(process.execPath, [program, this.#layout.topology.id], { detached: true, stdio: "ignore" });
-    child.on("error", () => undefined);
-    child.unref();
+    removeLater(this.#layout.topology.id);
   }
 
   /** Creates the networks and volumes, and then the containers, each group concurrently. */
@@ -304,9 +296,4 @@ export class DockerDriver implements Driver<MemberImage> {
     if (member === undefined) throw new Error(`the cluster has no member ${name}`);
     return member.node;
   }
-}
-
-/** Waits until the log of a container that has exited is complete. Times out for a container that is still running. */
-async function flushed(log: LogFile): Promise<void> {
-  await Promise.race([log.ended, delay(LOG_FLUSH_TIMEOUT_MS, undefined, { ref: false })]);
 }

@@ -1,8 +1,10 @@
 /** Copies a container's log into the run folder. */
+
 import { appendFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { type Readable, Writable } from "node:stream";
 import { finished } from "node:stream/promises";
+import { setTimeout as delay } from "node:timers/promises";
 import type Dockerode from "dockerode";
 import { makeDirectories } from "../../../env/node/directories.ts";
 import type { EngineContainer } from "./engine/engine.ts";
@@ -10,6 +12,7 @@ import type { EngineContainer } from "./engine/engine.ts";
 /** The engine's timestamp before each line: RFC 3339 with nine decimals, so timestamps compare as strings. */
 const STAMP = /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{9}Z) /;
 const STAMP_BYTES = 31;
+const FLUSH_TIMEOUT_MS = 2000;
 
 /**
  * Appends a container's stdout and stderr to a file, across restarts. It reads the engine's log and does not attach to
@@ -75,4 +78,9 @@ export class LogFile {
     this.#lastStamp = stamp;
     appendFileSync(this.path, piece.subarray(STAMP_BYTES));
   }
+}
+
+/** Waits until the log of a container that has exited is complete. Times out for a container that is still running. */
+export async function flushed(log: LogFile): Promise<void> {
+  await Promise.race([log.ended, delay(FLUSH_TIMEOUT_MS, undefined, { ref: false })]);
 }

@@ -1,44 +1,24 @@
 /** The driver that runs members, the proxy and the other helpers as processes on 127.0.0.1. */
-import { mkdirSync } from "node:fs";
 import { basename } from "node:path";
 import { assert } from "../../../base/assert.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
-import { describeLogTail, logTail, ManagedProcess } from "../../host/managed-process.ts";
-import { ProcessRegistry } from "../../host/pid-registry.ts";
-import type { Ports } from "../../host/ports.ts";
-import { LaunchError } from "../cluster.ts";
+import { describeLogTail, ManagedProcess } from "../../host/managed-process.ts";
 import type { DiskFaultType } from "../disk-faults.ts";
 import { DISK_HOOKS_VARIABLE } from "../disks/disk-hooks.ts";
-import { MountedDisks } from "../disks/mounts.ts";
-import { hookFile, ProcessDisks, whyNoDiskFault } from "../disks/process-disks.ts";
-import {
-  type Driver,
-  type DriverEvents,
-  type DriverMember,
-  HELPER_GRACE_MS,
-  type MemberConfig,
-  PROXY_NAME,
-} from "../driver.ts";
+import { hookFile, type ProcessDisks, whyNoDiskFault } from "../disks/process-disks.ts";
+import type { Driver, DriverEvents, DriverMember, MemberConfig } from "../driver.ts";
 import type { MemberFailpoints } from "../failpoints.ts";
-import type { ClusterOptions } from "../launched-cluster.ts";
 import { memberDataDir, memberLogFile } from "../paths.ts";
-import { createProxies, localUrl, type MemberAddresses, type ProxyControl, type ProxyProgram } from "../proxies.ts";
-import { firstResponse } from "../ready.ts";
+import { createProxies, localUrl, type MemberAddresses, type ProxyControl } from "../proxies.ts";
 import { memberEnvironment } from "../targets/command-line.ts";
-import { dialerEnvironment, peerUrlOf, pingDialer, startDialer } from "../targets/dialer.ts";
+import { dialerEnvironment, peerUrlOf } from "../targets/dialer.ts";
 import type { Program } from "../targets/target.ts";
+import { type HostPorts, type LaunchOptions, ProcessHost } from "./host.ts";
 import { Supervisor } from "./supervisor.ts";
 
-export interface LaunchOptions extends ClusterOptions<Program> {
-  /** The Toxiproxy to run between the members (faults/network/proxy-program.ts). */
-  readonly proxy: ProxyProgram;
-}
-
 /** The ports reserved for a cluster. */
-interface Network {
-  readonly ports: Ports;
+interface Network extends HostPorts {
   readonly addresses: readonly MemberAddresses[];
-  readonly proxyPort: number;
   readonly failpoints?: MemberFailpoints | undefined;
 }
 
@@ -54,32 +34,23 @@ export class ProcessDriver implements Driver<Program> {
   readonly #options: LaunchOptions;
   readonly #network: Network;
   readonly #events: DriverEvents;
-  readonly #registry: ProcessRegistry;
-  /** The proxy, and where needed the peer dialer and the process that holds the mounts. */
-  readonly #helpers: ManagedProcess[] = [];
+  readonly #host: ProcessHost;
   readonly #configs = new Map<string, MemberConfig<Program>>();
-  /** The members' dedicated file systems. Null if they write to the host's own. */
-  #mounts: MountedDisks | null = null;
 
   /** Takes ownership of `network.ports`. */
   constructor(options: LaunchOptions, network: Network, events: DriverEvents) {
     this.#options = options;
     this.#network = network;
     this.#events = events;
-    this.#registry = new ProcessRegistry(options.runDir, options);
+    this.#host = new ProcessHost(options, network, events, (member) => this.#supervisorOf(member));
     this.members = network.addresses.map((addresses) => this.#createMember(addresses));
-    this.proxyUrl = localUrl(network.proxyPort);
-    this.control = options.proxy.connect(this.proxyUrl);
-    this.disks = new ProcessDisks({
-      runDir: options.runDir,
-      target: options.target,
-      mounts: () => this.#mounts,
-      supervisorOf: (member) => this.#supervisorOf(member),
-    });
+    this.proxyUrl = this.#host.proxyUrl;
+    this.control = this.#host.control;
+    this.disks = this.#host.disks;
   }
 
   get helperPids(): readonly number[] {
-    return this.#helpers.map(({ pid }) => pid);
+    return this.#host.helperPids;
   }
 
   get failpoints(): MemberFailpoints | undefined {
@@ -91,17 +62,12 @@ export class ProcessDriver implements Driver<Program> {
   }
 
   async start(configs: ReadonlyMap<string, MemberConfig<Program>>): Promise<string> {
-    const { runDir, target, disks } = this.#options;
+    const { target } = this.#options;
     const { ports, addresses } = this.#network;
-    const dataDirs = addresses.map(({ name }) => memberDataDir(runDir, name));
-    for (const dataDir of dataDirs) mkdirSync(dataDir, { recursive: true });
-    const proxyVersion = await this.#startProxy();
-    if (target.peerDialing === "socks5") await this.#startDialer();
-    if (disks?.megabytes !== undefined || disks?.powerLoss === true) {
-      const logFile = memberLogFile(runDir, "own-disks");
-      this.#mounts = await MountedDisks.mount(dataDirs, disks, { logFile, registry: this.#registry });
-      this.#addHelper(this.#mounts.process);
-    }
+    const proxyVersion = await this.#host.startProxy();
+    await createProxies(addresses, ports, this.control);
+    if (target.peerDialing === "socks5") await this.#host.startDialer(addresses);
+    await this.#host.createDisks(addresses.map(({ name }) => name));
     for (const [name, config] of configs) this.#configs.set(name, config);
     for (const { name, clientPort, peerPort } of addresses) {
       await ports.release(clientPort);
@@ -117,53 +83,11 @@ export class ProcessDriver implements Driver<Program> {
   }
 
   async close(): Promise<void> {
-    this.disks.close();
-    // Failing to save the data must not keep the run from its verdict.
-    await this.#mounts?.save().catch(() => undefined);
-    await Promise.all(this.#helpers.map((helper) => helper.stop(HELPER_GRACE_MS)));
-    await this.#network.ports.close();
-    this.#registry.close();
+    await this.#host.close();
   }
 
   killAll(): void {
-    for (const helper of this.#helpers) void helper.kill();
-  }
-
-  async #startProxy(): Promise<string> {
-    const { proxy, runDir, seed } = this.#options;
-    const { ports, addresses, proxyPort } = this.#network;
-    await ports.release(proxyPort);
-    const helper = ManagedProcess.start({
-      name: PROXY_NAME,
-      command: proxy.command(proxyPort, seed),
-      logFile: memberLogFile(runDir, PROXY_NAME),
-      registry: this.#registry,
-    });
-    const version = await this.#awaitHelper(helper, "the proxy", () => this.control.version());
-    await createProxies(addresses, ports, this.control);
-    return `${proxy.name} ${proxy.version ?? version}`;
-  }
-
-  async #startDialer(): Promise<void> {
-    const { ports, addresses } = this.#network;
-    for (const { socksPort } of addresses) await ports.release(socksPort);
-    const helper = startDialer(addresses, (name) => memberLogFile(this.#options.runDir, name), this.#registry);
-    await this.#awaitHelper(helper, "the peer dialer", () => pingDialer(addresses));
-  }
-
-  /** Takes ownership of a helper that is starting, and retries `request` until it responds. */
-  async #awaitHelper<T>(helper: ManagedProcess, what: string, request: () => Promise<T>): Promise<T> {
-    const { signal } = this.#options;
-    this.#addHelper(helper);
-    return await firstResponse(request, signal, () => helper.exit !== null).catch((error: Error) => {
-      signal?.throwIfAborted();
-      throw new LaunchError(`${what} did not start: ${error.message}\n${logTail(helper.logFile)}`);
-    });
-  }
-
-  #addHelper(helper: ManagedProcess): void {
-    this.#helpers.push(helper);
-    void helper.exited.then((exit) => this.#events.helperExited(helper.name, exit));
+    this.#host.killAll();
   }
 
   #createMember(addresses: MemberAddresses): ProcessMember {
@@ -219,10 +143,10 @@ export class ProcessDriver implements Driver<Program> {
     if (disks?.injectable === true) environment[DISK_HOOKS_VARIABLE] = hookFile(runDir, name);
     return ManagedProcess.start({
       name,
-      command: [...(this.#mounts?.commandPrefix ?? []), ...config.server.command, ...flags],
+      command: [...this.#host.commandPrefix, ...config.server.command, ...flags],
       environment,
       logFile: memberLogFile(runDir, name),
-      registry: this.#registry,
+      registry: this.#host.registry,
     });
   }
 

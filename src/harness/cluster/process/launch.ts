@@ -4,7 +4,8 @@ import { MemberFailpoints } from "../failpoints.ts";
 import { ClusterEvents, DrivenCluster } from "../launched-cluster.ts";
 import { reserveAddresses } from "../proxies.ts";
 import type { Program } from "../targets/target.ts";
-import { type LaunchOptions, ProcessDriver } from "./driver.ts";
+import { ProcessDriver } from "./driver.ts";
+import type { LaunchOptions } from "./host.ts";
 
 export type ProcessCluster = DrivenCluster<Program, ProcessDriver>;
 

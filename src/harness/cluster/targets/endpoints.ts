@@ -46,7 +46,7 @@ export function parseEndpoints(text: string, defaultScheme: "http" | "https"): E
   const traits = readSuffixes(suffixes);
   if (typeof traits === "string") return null;
   const addresses = list.split(",");
-  const endpoints = addresses.map((address) => normalized(address, defaultScheme));
+  const endpoints = addresses.map((address) => normalizedEndpoint(address, defaultScheme));
   const schemes = new Set(endpoints.map((endpoint) => endpoint?.split(":", 1)[0]));
   if (endpoints.length > ENDPOINTS_MAX || new Set(endpoints).size < endpoints.length || schemes.size > 1) return null;
   return endpoints.includes(null)
@@ -65,7 +65,8 @@ function readSuffixes(names: readonly string[]): StoreTraits | string {
   return { profile, deviations: DEVIATIONS.filter((name) => names.includes(name)) };
 }
 
-function normalized(text: string, defaultScheme: string): string | null {
+/** An address as etcdctl takes it, as a URL with a port. Null if it is invalid. */
+export function normalizedEndpoint(text: string, defaultScheme: string): string | null {
   const match = ENDPOINT.exec(text);
   if (match === null) return null;
   const [, scheme = defaultScheme, host, port = DEFAULT_PORT] = match;

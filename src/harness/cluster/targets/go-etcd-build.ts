@@ -52,6 +52,8 @@ export interface GoProgram {
   readonly main: { readonly path: string } | { readonly source: string };
   /** Whether to switch on the module's failpoints. Default: false. */
   readonly failpoints?: boolean;
+  /** Builds with cgo and these build tags. Default: without cgo. */
+  readonly cgoTags?: readonly string[];
   /** The error message if there is no Go toolchain. */
   readonly withoutGo: string;
 }
@@ -83,7 +85,12 @@ export async function buildGoProgram(program: GoProgram, folder: string, options
   makeDirectories(cache);
   removeAbandoned(cache);
   const work = mkdtempSync(join(cache, `${BUILD_PREFIX}${version}-`));
-  const environment = { ...options.environment, CGO_ENABLED: "0", GO111MODULE: "on", GOWORK: "off" };
+  const environment = {
+    ...options.environment,
+    CGO_ENABLED: program.cgoTags === undefined ? "0" : "1",
+    GO111MODULE: "on",
+    GOWORK: "off",
+  };
   const go: Go = async (...args) => {
     const command = { environment, folder: work, signal: options.signal, timeoutMs: BUILD_TIMEOUT_MS };
     const output = await runCommand(["go", ...args], command);
@@ -96,7 +103,8 @@ export async function buildGoProgram(program: GoProgram, folder: string, options
     options.log(`building ${name} ${version} from its Go module: this takes a minute or more, and is cached`);
     await go("get", `${module}@v${version}`);
     const copy = program.failpoints === true ? await enableFailpoints(module, work, go) : null;
-    await go("build", "-mod=mod", "-trimpath", "-ldflags=-s -w", "-o", name, "path" in main ? main.path : ".");
+    const tags = program.cgoTags === undefined ? [] : [`-tags=${program.cgoTags.join(",")}`];
+    await go("build", "-mod=mod", "-trimpath", ...tags, "-ldflags=-s -w", "-o", name, "path" in main ? main.path : ".");
     if (copy !== null) rmSync(copy, { recursive: true });
     moveInto(work, folder, name);
   } finally {

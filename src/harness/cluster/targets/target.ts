@@ -6,6 +6,7 @@
 
 import type { BuildIdentity } from "../../model/build.ts";
 import type { LogLevel, PlanFlags, PluginTarget, Target } from "../../model/plan.ts";
+import type { Role } from "../../model/roles.ts";
 import type { HasTraits } from "../../model/store-traits.ts";
 import type { TargetSpec } from "../../plan/target.ts";
 import type { MemberStatus } from "../probe.ts";
@@ -135,6 +136,8 @@ export interface ServerBuild extends HasTraits {
    * The cause of a crash in one line, from the end of the log; null if there is none. Default: Go's and Node's formats.
    */
   crashSignature(log: string): string | null;
+  /** The role that these members have in a target file. Absent for any other target. */
+  readonly role?: Role;
   /** Finds or builds the image for `--runtime docker`. Default: none, so the target runs only as processes. */
   image?(context: ResolveContext, builder: ImageBuilder): ContainerImage | Promise<ContainerImage>;
 }

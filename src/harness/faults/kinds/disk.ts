@@ -154,6 +154,12 @@ const slow: InjectMode = async (members, diskName, { cluster, undo, metric }, sy
   return {
     description: `each fsync on ${diskName} takes about ${syncMs} ms longer`,
     async verifyAtEnd() {
+      // A target file's store need not have etcd's metrics, so the kernel is asked instead.
+      if (cluster.builds.initial.role !== undefined) {
+        const writes = members.map((member) => cluster.disks.delayedWrites?.(member) ?? 0);
+        metric({ name: "writes delayed", value: writes.reduce((sum, count) => sum + count, 0), unit: "count" });
+        return writes.includes(0) ? `no write of ${members[writes.indexOf(0)]} was delayed` : null;
+      }
       const after = await readAll();
       const took = members.map((_, i) => ({
         count: (after[i]?.count ?? Number.NaN) - (before[i]?.count ?? Number.NaN),

@@ -9,7 +9,7 @@ import { durationOrZero } from "../../plan/duration.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
 import { chooseMember, memberText, unknownMember, wordOrMember } from "../members/choose.ts";
 import { every, flap, flapText } from "../network/flap.ts";
-import { clientLinks, type DirectedLink, peerLinks } from "../network/links.ts";
+import { clientLinks, type DirectedLink, linksIn, peerLinks, reachableNames } from "../network/links.ts";
 import { measureRoundTrips, type Probe, type RoundTrips } from "../network/round-trips.ts";
 import { addToxics, type PlacedToxic, putToxics, removeToxics } from "../network/toxics.ts";
 
@@ -93,7 +93,7 @@ export const LATENCY: FaultKind<Latency> = {
     const measure = await roundTripMeter(latency, chosen, context);
     const measureBaseline = (): Promise<RoundTrips> => measure(AbortSignal.timeout(BASELINE_TIMEOUT_MS));
     recordRoundTrips("before", await measureBaseline());
-    const links = affectedLinks(latency, allMemberNames(cluster), chosen);
+    const links = linksIn(cluster, affectedLinks(latency, cluster, chosen));
     const toxics = toxicsOf(latency).map((toxic) => links.map(placed(toxic, name)));
     for (const each of toxics) await addToxics(context, each);
     const lift = (): Promise<void> => removeToxics(context.toxiproxy, toxics.flat());
@@ -124,13 +124,18 @@ export const LATENCY: FaultKind<Latency> = {
 
 function affectedLinks(
   { between, way }: Latency,
-  members: readonly string[],
+  cluster: FaultContext["cluster"],
   chosen: string | null,
 ): readonly DirectedLink[] {
+  const [members, ends] = [allMemberNames(cluster), reachableNames(cluster)];
   const links =
     between === "clients"
       ? members.flatMap(clientLinks)
-      : members.flatMap((from) => members.filter((to) => to !== from).flatMap((to) => peerLinks(from, to)));
+      : ends.flatMap((from) =>
+          ends
+            .filter((to) => to !== from && (members.includes(from) || members.includes(to)))
+            .flatMap((to) => peerLinks(from, to)),
+        );
   const isAffected = ({ from, to }: DirectedLink): boolean =>
     chosen === null || (way !== "in" && from === chosen) || (way !== "out" && to === chosen);
   return links.filter(isAffected);

@@ -4,9 +4,11 @@ import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import { Prng } from "../../../base/prng.ts";
 import { type ClusterBuilds, initialMemberNames } from "../../cluster/cluster.ts";
-import type { Fault } from "../../model/plan.ts";
+import { type Fault, MEMBERS_MAX, memberNames } from "../../model/plan.ts";
 import { withKeyAliases } from "../../plan/aliases.ts";
 import { duration, durationOrZero } from "../../plan/duration.ts";
+import { fewestMembers } from "../../plan/faults.ts";
+import { isRaftRole, whyNotOnRole } from "../../plan/roles.ts";
 import type { FaultKind } from "../fault.ts";
 import { mergeDiskNeeds, mergeFlags } from "../members/requirements.ts";
 import { randomSettings } from "../random-settings.ts";
@@ -99,11 +101,26 @@ function randomFault(
   let reason: string | null = null;
   for (let tries = 0; tries < TRIES; tries++) {
     const kind = pick(all, weights, prng);
-    const settings = kind.settings.parse(randomSettings(prng, kind)) as object;
-    reason = kind.refuse?.(settings, builds) ?? null;
-    if (reason === null && (kind.minMembers?.(settings) ?? 1) <= members) return { kind: kind.name, ...settings };
+    const { role } = builds.initial;
+    const written = randomSettings(prng, kind);
+    const settings = kind.settings.parse(
+      role?.hasLeader === false ? byName(written, members, prng) : written,
+    ) as object;
+    const fault = { kind: kind.name, ...settings };
+    reason = (role === undefined ? null : whyNotOnRole(fault, role)) ?? kind.refuse?.(settings, builds) ?? null;
+    // A single member has no minority to isolate.
+    const isEmpty = members < 3 && Object.values(settings).includes("minority");
+    if (reason === null && !isEmpty && fewestMembers(kind, settings, role) <= members) return fault;
   }
   return reason ?? `none of these kinds of fault is possible with ${members} members`;
+}
+
+/** Replaces `leader` and `follower` with a random member's name, for a cluster that has neither. */
+function byName(settings: object, members: number, prng: Prng): object {
+  const names = memberNames(Math.min(members, MEMBERS_MAX));
+  return Object.fromEntries(
+    Object.entries(settings).map(([key, value]) => [key, isRaftRole(value) ? prng.pick(names) : value]),
+  );
 }
 
 function pick(kinds: readonly FaultKind[], weights: Nemesis["kinds"], prng: Prng): FaultKind {

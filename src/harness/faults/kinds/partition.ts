@@ -8,6 +8,7 @@ import { memberText, unknownMember, wordOrMember } from "../members/choose.ts";
 import { cutMode } from "../network/cut.ts";
 import { every, withEvery } from "../network/flap.ts";
 import { GROUP_CHOICES, type GroupChoice, isolate } from "../network/isolate.ts";
+import { isolateByCommand } from "../network/isolator.ts";
 import { injectPartition, type PartitionSettings } from "../network/separation.ts";
 
 interface Partition extends PartitionSettings {
@@ -61,8 +62,12 @@ export const PARTITION: FaultKind<Partition> = {
     const { members } = isolation;
     const direction = how.way === undefined ? "both directions" : how.way === "in" ? "inbound only" : "outbound only";
     const apart = choice === "majority" ? "each cut off" : "cut off";
-    const others = members.length === 1 ? "its peers" : "the others";
+    const { linkedMembers = [], builds } = context.cluster;
+    const peers = builds.initial.role?.hasPeers === false ? [] : [members.length === 1 ? "its peers" : "the others"];
+    const others = [...peers, ...linkedMembers].join(", ");
     const who = typeof choice === "string" ? memberText(choice, members.join(", ")) : choice.join(", ");
+    const { isolator } = context.cluster;
+    if (isolator !== undefined) return await isolateByCommand(isolator, members, `${who} ${apart}`, context);
     return await injectPartition(isolation, how, `${who} ${apart} from ${others}, ${direction}`, context);
   },
 };

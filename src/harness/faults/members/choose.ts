@@ -62,8 +62,9 @@ export async function chooseMember(
   preferred: readonly string[] = [],
 ): Promise<string> {
   if (isMemberName(choice)) {
-    if (!isMember(cluster, choice)) throw new Error(`the cluster has no member ${choice}`);
-    return choice;
+    const name = `${cluster.namePrefix ?? ""}${choice}`;
+    if (!isMember(cluster, name)) throw new Error(`the cluster has no member ${name}`);
+    return name;
   }
   const order = shuffled(
     cluster.members.map(({ name }) => name),

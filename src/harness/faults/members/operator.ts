@@ -1,9 +1,11 @@
 /** Admin clients for faults that perform maintenance, and the loop that repeats a maintenance task. */
+
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import { EtcdClient } from "../../../client/client.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { nodeStreams } from "../../../env/node/streams.ts";
+import { tlsStreams } from "../../../env/node/streams-tls.ts";
 import { duration } from "../../plan/duration.ts";
 import type { ActiveFault, FaultContext } from "../fault.ts";
 
@@ -38,6 +40,7 @@ export class Operator {
     const client = new EtcdClient({
       endpoints: [directClientEndpoint],
       network: nodeStreams,
+      ...(directClientEndpoint.startsWith("https:") ? { secureNetwork: tlsStreams(cluster.tls ?? {}) } : {}),
       clock: nodeClock,
       prng: prng.fork(),
       pinned: true,

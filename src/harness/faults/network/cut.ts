@@ -7,7 +7,7 @@ import { enumWithAliases, standardValue } from "../../plan/aliases.ts";
 import type { ActiveFault, FaultContext } from "../fault.ts";
 import { hold, type Release } from "../holds.ts";
 import { flap } from "./flap.ts";
-import { type DirectedLink, proxiesOf } from "./links.ts";
+import { type DirectedLink, linksIn, proxiesOf } from "./links.ts";
 import { probeLinks } from "./probe-link.ts";
 import { type PlacedToxic, putToxics, removeToxics } from "./toxics.ts";
 
@@ -58,8 +58,8 @@ export class Cut {
   constructor(context: FaultContext, as: CutMode, links: readonly DirectedLink[], open: readonly DirectedLink[] = []) {
     this.#context = context;
     this.#as = as;
-    this.#links = links;
-    this.#open = open;
+    this.#links = linksIn(context.cluster, links);
+    this.#open = linksIn(context.cluster, open);
     const { min, max } = TRUNCATE_BYTES;
     const bytes = as === "break" ? min + context.prng.below(max - min) : 0;
     this.#toxic = toxicOf(as, bytes);

@@ -1,10 +1,9 @@
 /** Partition topologies: which directed member pairs are cut for an isolation, a bridge or a ring. */
 import type { Prng } from "../../../base/prng.ts";
-import { allMemberNames } from "../../cluster/cluster.ts";
 import type { MemberName } from "../../model/plan.ts";
 import type { FaultContext } from "../fault.ts";
 import { chooseMember, shuffled } from "../members/choose.ts";
-import { type DirectedLink, peerLinks } from "./links.ts";
+import { type DirectedLink, peerLinks, reachableNames } from "./links.ts";
 
 export const GROUP_CHOICES = ["leader", "follower", "minority", "majority"] as const;
 /** A role, a random group, one member's name, or a list of names. */
@@ -31,7 +30,7 @@ export async function isolate(
   const apart = choice === "majority";
   // Spares are included, so that a member that joins during the partition cannot reach across it.
   const pairs = members.flatMap((inside) =>
-    allMemberNames(context.cluster)
+    reachableNames(context.cluster)
       .filter((other) => other !== inside && (apart || !members.includes(other)))
       .flatMap((other) => [
         ...(way === "in" ? [] : [[inside, other] as const]),

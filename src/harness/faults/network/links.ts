@@ -1,4 +1,5 @@
 /** Maps the traffic between two parties to the proxies and streams that carry it. */
+import { allMemberNames, type LaunchedCluster } from "../../cluster/cluster.ts";
 import { clientProxy, peerProxy } from "../../cluster/proxies.ts";
 
 /** One direction of the connections through one proxy. */
@@ -24,6 +25,18 @@ export function clientLinks(member: string): readonly DirectedLink[] {
     { proxy, stream: "upstream", from: "clients", to: member },
     { proxy, stream: "downstream", from: member, to: "clients" },
   ];
+}
+
+/** These links as the cluster has them: a target file's processes are not all connected, and dial other roles. */
+export function linksIn(cluster: LaunchedCluster, links: readonly DirectedLink[]): readonly DirectedLink[] {
+  return links.flatMap((link) =>
+    (cluster.proxiesFor?.(link.proxy) ?? [link.proxy]).map((proxy) => ({ ...link, proxy })),
+  );
+}
+
+/** Everything that a member may connect to: the other members, spares, and the roles that its own depends on. */
+export function reachableNames(cluster: LaunchedCluster): readonly string[] {
+  return [...allMemberNames(cluster), ...(cluster.linkedMembers ?? [])];
 }
 
 /** The distinct proxies of these links. */

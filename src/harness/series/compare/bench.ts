@@ -14,6 +14,7 @@ import type { RunEvent } from "../../model/events.ts";
 import type { Metric } from "../../model/metric.ts";
 import { type Evidence, statusOf } from "../../model/outcome.ts";
 import type { Phase, Plan } from "../../model/plan.ts";
+import { memberCount } from "../../model/roles.ts";
 import type { Samples } from "../../model/samples.ts";
 import { RUN_SUBJECT } from "../../model/verdict.ts";
 import type { Registry } from "../../registry.ts";
@@ -67,7 +68,13 @@ export class Bench {
   async launch(runtime: Runtime, plan: Plan): Promise<Cluster> {
     this.#journal = new Journal(statusOnly(() => {}));
     try {
-      this.#subject = await launchMembers(runtime, plan, this.folder, new Prng(plan.seed), this.#journal);
+      this.#subject = await launchMembers(
+        runtime,
+        { ...plan, members: memberCount(plan.target, plan.members) },
+        this.folder,
+        new Prng(plan.seed),
+        this.#journal,
+      );
       return this.#subject.cluster;
     } catch (error) {
       this.throwIfInterrupted();

@@ -48,9 +48,13 @@ export async function loadSuite(argument: string, options: LoadSuiteOptions, con
   if (against !== null) readTarget(against, kinds, "faultline: --against");
   const file = findSuite(argument);
   if (file === null) throw new PlanError(noSuchSuite(argument));
-  const find = finderIn(file === STANDARD_INPUT ? "." : dirname(file), options);
+  const folder = file === STANDARD_INPUT ? "." : dirname(file);
+  const find = finderIn(folder, options);
   const text = content ?? (await readInputFile(file));
-  const parsed = await parseSuite(text, displayName(file), find, { targets: target, against }, kinds);
+  const parsed = await parseSuite(text, displayName(file), find, { targets: target, against }, kinds, {
+    folder,
+    trust: options.trust === true,
+  });
   const suite = { ...parsed, budgetMs: budget ?? parsed.budgetMs, label, pluginArguments };
   if (thresholds === undefined) return suite;
   const extended = withThresholds(suite, await readThresholdFile(thresholds));

@@ -1,6 +1,8 @@
 /** Parses a suite file into a validated `Suite`, with its plans loaded and its self-checks added. */
+
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
+import { locatedTarget, refuseUntrusted } from "../../cluster/targets/file/consent.ts";
 import { parseTarget, type TargetSpecs, whyNotTarget } from "../../plan/target.ts";
 import { readPlanText, type ValidationError } from "../../plan/text.ts";
 import { withSuiteMetrics } from "./metrics.ts";
@@ -15,6 +17,12 @@ export type PlanRequest = Pick<SuitePlan, "part" | "argument" | "scale" | "targe
 /** Loads a plan, and returns it with the argument that `faultline run` needs for it. Returns a string on error. */
 export type PlanFinder = (request: PlanRequest) => Promise<Pick<SuitePlan, "plan" | "registry" | "argument"> | string>;
 
+/** The folder that a suite's paths are relative to, and whether the user allows its target files to run. */
+export interface SuiteSource {
+  readonly folder: string;
+  readonly trust: boolean;
+}
+
 /** The reference run tracks CPU per request, which depends on the build and the host but not on time spent waiting. */
 const REFERENCE = { plan: "steady", duration: "4s", metrics: ["request.steady.cpu"] } as const;
 
@@ -28,9 +36,11 @@ export async function parseSuite(
   find: PlanFinder,
   overrides: SuiteOverrides,
   targetKinds: TargetSpecs,
+  { folder, trust }: SuiteSource = { folder: ".", trust: false },
 ): Promise<Suite> {
   const written = readPlanText(text, file, "suite");
-  const data = readSettings(written);
+  const data = withTargetsIn(folder, readSettings(written));
+  if (!trust) refuseTargetFiles(data, overrides, file);
   const invalid = targetErrors(data, targetKinds);
   if (invalid.length > 0) throw written.toError(invalid);
   const against = overrides.against ?? data.against ?? null;
@@ -64,6 +74,32 @@ export async function parseSuite(
   ];
   if (errors.length > 0) throw written.toError(errors);
   return extended.suite;
+}
+
+/** Rewrites the paths of target files, which are relative to the suite, for the working directory. */
+function withTargetsIn(folder: string, data: SuiteSettings): SuiteSettings {
+  const locate = (text: string): string => locatedTarget(text, folder);
+  const one = <T extends { readonly target?: string | undefined }>(item: T): T =>
+    item.target === undefined ? item : { ...item, target: locate(item.target) };
+  const list = (part: (typeof LISTS)[number]): readonly EntrySettings[] =>
+    data[part].map((entry) => (entry.targets === undefined ? entry : { ...entry, targets: entry.targets.map(locate) }));
+  return {
+    ...data,
+    ...Object.fromEntries(LISTS.map((part) => [part, list(part)])),
+    targets: data.targets.map(locate),
+    against: data.against && locate(data.against),
+    reference: data.reference && locate(data.reference),
+    mustFail: data.mustFail && one(data.mustFail),
+    known: data.known.map(one),
+    accepted: data.accepted.map(one),
+  };
+}
+
+/** Throws `PlanError` if the suite would run a target file that the command line does not name. */
+function refuseTargetFiles(data: SuiteSettings, { targets, against }: SuiteOverrides, file: string): void {
+  const allowed = [...(targets ?? []), against];
+  const used = [...entriesOf(data, targets).flatMap((entry) => entry.targets), against ?? data.against ?? ""];
+  for (const text of used) if (!allowed.includes(text)) refuseUntrusted(text, file, "--trust");
 }
 
 function targetErrors(data: SuiteSettings, kinds: TargetSpecs): readonly ValidationError[] {

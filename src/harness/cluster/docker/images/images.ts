@@ -44,9 +44,14 @@ export async function findMemberImage(
   });
   assert(found !== undefined, "targets without an image have been refused", { target: target.kind });
   const { image: reference, args = [] } = found;
+  await requireImage(reference, options);
+  return { ...describeFound(target, kinds, found), reference, args };
+}
+
+/** Pulls the image unless the engine has it. Rejects with `ImageError` if that fails. */
+export async function requireImage(reference: string, options: ImageOptions): Promise<void> {
   if (!(await ensurePulled(reference, options)))
     throw new ImageError(`${reference} is not in the Docker engine and cannot be pulled`);
-  return { ...describeFound(target, kinds, found), reference, args };
 }
 
 /** Pulls the image unless the engine has it. Resolves with whether the engine has it now. */

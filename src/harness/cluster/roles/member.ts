@@ -1,0 +1,122 @@
+/** One process of a target file's role, whatever runs it: its addresses, its placeholders and its readiness. */
+import { connect } from "node:net";
+import type { ProcessExit } from "../../host/managed-process.ts";
+import { LaunchError } from "../cluster.ts";
+import type { DiskFaultType } from "../disk-faults.ts";
+import type { DriverEvents, DriverMember, MemberConfig, MemberSupervisor } from "../driver.ts";
+import type { LaunchOptions, ProcessHost } from "../process/host.ts";
+import { localUrl } from "../proxies.ts";
+import { exitText } from "../ready.ts";
+import { dialerEnvironment } from "../targets/dialer.ts";
+import { expand } from "../targets/file/placeholders.ts";
+import type { CommandLine } from "../targets/file/schema.ts";
+import type { Program } from "../targets/target.ts";
+import { type Instance, peerUrlFor, valuesOf } from "./layout.ts";
+
+const PREPARE_TIMEOUT_MS = 120_000;
+
+/** What all processes of a target file share. */
+export interface RoleContext {
+  readonly options: LaunchOptions;
+  readonly host: ProcessHost;
+  readonly events: DriverEvents;
+  readonly instances: readonly Instance[];
+}
+
+/** Runs the processes of one launch, directly or in containers, and owns what that takes besides them. */
+export interface RoleRuntime {
+  createMember(instance: Instance, context: RoleContext): RoleMember;
+  whyNoDiskFault(fault: DiskFaultType): string | null;
+  /** Called before any member starts. */
+  open?(events: DriverEvents): Promise<void>;
+  /** Called after all members have stopped, also if `open` was not. */
+  close?(): Promise<void>;
+  killAll?(): void;
+}
+
+export abstract class RoleMember implements DriverMember<Program> {
+  abstract readonly supervisor: MemberSupervisor;
+  readonly instance: Instance;
+  readonly name: string;
+  readonly clientEndpoint: string;
+  readonly directClientEndpoint: string;
+  readonly peerUrl: string;
+  protected readonly context: RoleContext;
+  readonly #values: ReadonlyMap<string, string>;
+  #config: MemberConfig<Program> | null = null;
+
+  /** `dataDir` is the data directory's path as the process sees it. */
+  constructor(instance: Instance, context: RoleContext, dataDir: string) {
+    this.instance = instance;
+    this.name = instance.name;
+    this.clientEndpoint = localUrl(instance.proxiedClientPort);
+    this.directClientEndpoint = localUrl(instance.clientPort);
+    this.peerUrl = peerUrlFor(instance, instance);
+    this.context = context;
+    this.#values = valuesOf(instance, context.instances, dataDir);
+  }
+
+  /** Starts the member for the first time. */
+  abstract start(): Promise<void>;
+  abstract restart(): Promise<void>;
+  /** The end of the member's log, for an error message. */
+  abstract logTail(): Promise<string>;
+  /** Makes the data directory writable for the role's user. Rejects with `LaunchError`. */
+  protected abstract handOverData(): Promise<void>;
+  /** Runs a command beside the member, and kills it when `signal` aborts. Its output goes to the log if `isLogged`. */
+  protected abstract runToEnd(line: CommandLine, signal: AbortSignal, isLogged: boolean): Promise<ProcessExit>;
+
+  async configure(config: MemberConfig<Program>): Promise<void> {
+    this.#config = config;
+  }
+
+  /** Runs the role's `prepare` command. Rejects with `LaunchError`, or with the reason of the launch's signal. */
+  async prepare(): Promise<void> {
+    const { signal } = this.context.options;
+    const { prepare } = this.instance.role;
+    await this.handOverData();
+    signal?.throwIfAborted();
+    if (prepare === undefined) return;
+    const late = AbortSignal.timeout(PREPARE_TIMEOUT_MS);
+    const exit = await this.runToEnd(prepare, signal === undefined ? late : AbortSignal.any([late, signal]), true);
+    signal?.throwIfAborted();
+    if (exit.code === 0) return;
+    const how = late.aborted ? `did not finish within ${PREPARE_TIMEOUT_MS / 1000} s` : exitText(exit);
+    throw new LaunchError(`the prepare command of ${this.name} ${how}; ${await this.logTail()}`);
+  }
+
+  /** Whether the process accepts a connection, and the role's `ready` command, if it has one, succeeds in time. */
+  async responds(timeoutMs: number): Promise<boolean> {
+    const { ready } = this.instance.role;
+    if (!(await accepts(this.instance.clientPort, timeoutMs))) return false;
+    return typeof ready === "string" || (await this.runToEnd(ready, AbortSignal.timeout(timeoutMs), false)).code === 0;
+  }
+
+  /** The role's command with the plan's flags. */
+  protected get mainCommand(): CommandLine {
+    return [...this.instance.role.command, ...(this.#config?.settings.extraFlags ?? [])];
+  }
+
+  /** A command with its program found and its placeholders replaced. */
+  protected expanded([program = "", ...args]: CommandLine): readonly string[] {
+    const found = this.instance.role.programs.get(program) ?? program;
+    return [found, ...args.map((argument) => expand(argument, this.#values))];
+  }
+
+  /** `inherited` with the role's variables and the plan's `env`. */
+  protected environment(inherited: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+    const { role, socksPort } = this.instance;
+    const own = Object.entries(role.environment).map(([name, value]) => [name, expand(value, this.#values)]);
+    const environment = { ...inherited, ...Object.fromEntries(own), ...this.#config?.environment };
+    return role.peerDialing === "socks5" ? dialerEnvironment(environment, socksPort) : environment;
+  }
+}
+
+function accepts(port: number, timeoutMs: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = connect({ host: "127.0.0.1", port, timeout: timeoutMs });
+    socket.on("connect", () => resolve(true));
+    for (const end of ["connect", "timeout", "error"] as const) socket.on(end, () => socket.destroy());
+    socket.on("close", () => resolve(false));
+  });
+}

@@ -1,0 +1,100 @@
+/** Launches target files: two fronts on one etcd-ts with faults on each role and link, and launches that fail. */
+import assert from "node:assert/strict";
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { fileURLToPath } from "node:url";
+import { isStopped, processStart } from "../../../../src/harness/host/pid.ts";
+import { clusterPlanText, ManagedCluster } from "../../../../src/harness/run/managed-cluster.ts";
+import { loadPlanText } from "../../../../src/harness/run/plan-file.ts";
+import { eventually } from "../../../support/etcd-server.ts";
+
+const folder = mkdtempSync(join(tmpdir(), "faultline-test-"));
+const reportsDir = join(folder, "reports");
+after(() => rmSync(folder, { recursive: true }));
+const [SERVER, FRONT] = [
+  new URL("../../../../src/etcd/main.js", import.meta.url),
+  new URL("./front.js", import.meta.url),
+].map((url) => fileURLToPath(url));
+
+async function launch(roles: readonly object[], faults: readonly object[] = []) {
+  const target = join(folder, "store.json");
+  writeFileSync(target, JSON.stringify({ name: "store", roles }));
+  const loaded = await loadPlanText(clusterPlanText({ members: 2, proxy: "embedded" }, faults), "plan", ".", {
+    target,
+  });
+  const options = { reportsDir, keep: false, environment: process.env, log: () => undefined };
+  const managed = await ManagedCluster.launch({ ...loaded, ...options, signal: new AbortController().signal });
+  return { managed, faults: loaded.plan.faults };
+}
+
+test("faults reach each role's processes and each link between them", async (t) => {
+  const urls = ["--listen-client-urls=http://{client}", "--advertise-client-urls=http://{client}"];
+  const { managed, faults } = await launch(
+    [
+      {
+        name: "db",
+        prepare: ["mkdir", "{data}/a b;$HOME"],
+        command: [process.execPath, SERVER, "--listen-peer-urls=http://{peer}", ...urls],
+        environment: { ETCD_DATA_DIR: "{data}/a b;$HOME" },
+      },
+      {
+        name: "front",
+        command: [process.execPath, FRONT, "{client.port}", "{link.db}", "{data}/child"],
+        stopSignal: "SIGINT",
+      },
+    ],
+    [
+      { partition: { isolate: "n1", as: "reject" } },
+      { "cut-clients": { member: "n1", as: "reject" }, role: "db" },
+      { pause: { member: "n2" } },
+      { kill: { member: "n2" } },
+      { kill: { member: "n1" }, role: "db" },
+    ],
+  );
+  t.after(() => managed.stop());
+  const { cluster } = managed;
+  const exits: string[] = [];
+  cluster.onExit(({ member, code, signal }) => exits.push(`${member} ${signal ?? code}`));
+  const serves = (name: string): Promise<boolean> => cluster.servesLinearizable(name, 300);
+  const during = async (index: number, members: readonly string[], check: () => Promise<void>): Promise<void> => {
+    const fault = await managed.inject(faults[index] as (typeof faults)[number]);
+    assert.deepEqual(fault.members, members);
+    await check();
+    assert.equal((await fault.heal()).unproven, null);
+  };
+  const bothServe = (): Promise<unknown> =>
+    eventually(async () => (await serves("n1")) && (await serves("n2")), "both fronts serve");
+
+  assert.ok(existsSync(join(managed.folder, "data/db-n1/a b;$HOME/member")));
+  assert.equal(await cluster.leader(), null, "the fronts pass on the leader behind them, but have none");
+  await bothServe();
+  await during(0, ["n1"], async () => {
+    assert.equal(await serves("n1"), false);
+    await eventually(() => serves("n2"), "n2 serves");
+  });
+  await during(1, ["db-n1"], async () => assert.equal(await serves("n2"), false));
+  const child = Number(readFileSync(join(managed.folder, "data/n2/child"), "utf8"));
+  await during(2, ["n2"], () => eventually(() => isStopped(child), "the child is paused"));
+  await during(3, ["n2"], async () => assert.equal(processStart(child), null));
+  await during(4, ["db-n1"], async () => assert.equal(await serves("n1"), false));
+  await bothServe();
+  await managed.stop();
+  assert.deepEqual(exits.slice(0, 4).sort(), ["db-n1 SIGKILL", "n1 0", "n2 0", "n2 SIGKILL"]);
+  assert.match(exits[4] ?? "", /^db-n1 /);
+  assert.deepEqual(readdirSync(reportsDir), []);
+});
+
+test("a launch that fails names the process and the cause, and leaves nothing running", async () => {
+  const role = { name: "store", command: ["sh", "-c", "echo no licence; exit 3", "{client}"] };
+  await assert.rejects(launch([{ ...role, command: ["no-such-store", "{client}"] }]), {
+    message: "role store: no-such-store is not on the PATH as an executable program",
+  });
+  await assert.rejects(
+    launch([{ ...role, prepare: role.command }]),
+    /prepare command of n1 exited with code 3; .*\nno licence$/,
+  );
+  await assert.rejects(launch([{ ...role, name: "db" }, role]), /: db-n1 exited with code 3; .*\nno licence$/);
+  for (const run of readdirSync(reportsDir)) assert.ok(!existsSync(join(reportsDir, run, "processes.json")));
+});

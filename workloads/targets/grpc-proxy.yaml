@@ -1,0 +1,27 @@
+name: grpc-proxy
+description: One `etcd grpc-proxy` for each of the plan's members, in front of three members of Go etcd.
+version: 3.7.5
+deviations: [cached-serializable-reads, backend-member-ids]
+roles:
+  - name: etcd
+    count: 3
+    command:
+      - etcd@{version}
+      - --name={name}
+      - --data-dir={data}
+      - --listen-client-urls=http://{client}
+      - --advertise-client-urls=http://{client}
+      - --listen-peer-urls=http://{peer}
+      - --initial-advertise-peer-urls={peerUrl}
+      - --initial-cluster={peers}
+    peerDialing: socks5
+    ready: leader
+  - name: proxy
+    command:
+      - etcd@{version}
+      - grpc-proxy
+      - start
+      - --endpoints={link.etcd}
+      - --listen-addr={client}
+      - --advertise-client-url={client}
+      - --data-dir={data}
