@@ -21,9 +21,13 @@ export function withinTraits(history: RunHistory): RunHistory {
   return relaxed;
 }
 
-/** With `backend-member-ids`, only the cluster id of a response header says something about the endpoint. */
+/**
+ * With `backend-member-ids`, only the cluster id of a response header says something about the endpoint. A response
+ * that the proxy made itself has none.
+ */
 export function ownIdentities(header: HasTraits, records: readonly IdentityRecord[]): readonly IdentityRecord[] {
-  return declares(header, "backend-member-ids") ? records.map((one) => ({ ...one, memberId: "0", term: 0 })) : records;
+  if (!declares(header, "backend-member-ids")) return records;
+  return records.flatMap((one) => (/^0*$/.test(one.clusterId) ? [] : { ...one, memberId: "0", term: 0 }));
 }
 
 /** Of a delete event's key-value pair, kube-apiserver reads only the key and the revision. */

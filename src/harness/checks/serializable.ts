@@ -1,4 +1,5 @@
 /** The check of serializable reads: they may be stale, but must be consistent and monotonic per session. */
+import { declares } from "../model/store-traits.ts";
 import { hasAnyOperation } from "../plan/checks.ts";
 import { count } from "./findings.ts";
 import type { ModelCheckKind } from "./kind.ts";
@@ -11,12 +12,12 @@ export const SERIALIZABLE: ModelCheckKind = {
   whenEmpty: "No serializable read succeeded",
   whyNotApplicable: () => null,
   isIdle: (plan) => !hasAnyOperation(plan, ({ serializable }) => serializable),
-  check(_, options) {
+  check({ header }, options) {
     const analysis = options.analysis();
     const reads = count(analysis.uses("serializable"), "serializable read");
     return analysis.result(SERIALIZABLE, {
       scope: `${reads} over ${count(analysis.uses("serializable", "sessions"), "session")}`,
-      success: "all consistent with their revisions, and monotonic",
+      success: `all consistent with their revisions${declares(header, "cached-serializable-reads") ? "" : ", and monotonic"}`,
     });
   },
 };

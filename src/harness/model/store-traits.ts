@@ -13,7 +13,7 @@ export const DEVIATION_MEANINGS = {
   "revision-gaps": "A revision may be skipped, without a write.",
   "cached-serializable-reads": "A serializable read may be older than an earlier response to the same client.",
   "own-compaction": "The store decides when it compacts, whatever Compact requests it has acknowledged.",
-  "backend-member-ids": "The member id and term in a response header may be those of any member behind the endpoint.",
+  "backend-member-ids": "A response header may have the ids and the term of any member behind the endpoint, or none.",
 } as const;
 export type Deviation = keyof typeof DEVIATION_MEANINGS;
 

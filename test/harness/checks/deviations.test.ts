@@ -84,6 +84,7 @@ const EXCUSED: Readonly<Record<Deviation, Histories>> = {
   "backend-member-ids": {
     "changed id": identities({ memberId: "2" }),
     "shared id": identities({ member: "n2" }),
+    "no ids": identities({ clusterId: "0", memberId: "0", term: 0 }),
     "lower term": identities({ term: 1 }),
   },
 };

@@ -59,7 +59,6 @@ export function checkMonotonicReads(replay: Replay): void {
   const { evidence } = replay;
   const { operations, initialRevision } = evidence;
   if (!replay.exercised.serializable.get("responses")) return;
-  if (declares(evidence.history.header, "cached-serializable-reads")) return;
   const sessionOf = (i: number): number => {
     const record = evidence.entry(i)?.record;
     if (record?.type !== "call") return operations.client.get(i) * 0x10000 + operations.member.get(i);
@@ -74,6 +73,7 @@ export function checkMonotonicReads(replay: Replay): void {
   const byEnd = sortedBy(responses, (i) => evidence.endNs(i));
   const newest = new Map<number, number>();
   replay.exercise("serializable", "sessions", new Set(Array.from(reads, sessionOf)).size);
+  if (declares(evidence.history.header, "cached-serializable-reads")) return;
   let next = 0;
   for (const read of sortedBy(reads, (i) => evidence.startNs(i))) {
     for (
