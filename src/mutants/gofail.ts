@@ -1,6 +1,7 @@
 /**
  * The state of the failpoints, and the part of gofail's protocol that controls it: `PUT /NAME` arms a point with
  * `panic` or `[COUNT*]sleep(MS)`, `DELETE /NAME` disarms it, `GET /NAME/count` counts its hits, and `GET /` lists all.
+ * A panic always names its point, so its argument is ignored.
  */
 
 export interface FailpointActions {
@@ -23,7 +24,7 @@ interface Armed {
   hits: number;
 }
 
-const TERMS = /^(?:(\d{1,9})\*)?(?:panic|sleep\((\d{1,6})\))$/;
+const TERMS = /^(?:(\d{1,9})\*)?(?:panic(?:\("\w+"\))?|sleep\((\d{1,6})\))$/;
 const DONE: Reply = { status: 204, text: "" };
 
 export class Gofail {

@@ -116,9 +116,12 @@ export function panickedAt(signature: string | null): string | undefined {
   return /\bfailpoint panic: (\w+)/.exec(signature ?? "")?.[1];
 }
 
-/** gofail serializes the sleeps at one point, so an unlimited one would hold each waiting goroutine in turn. */
-function termsOf({ sleepMs }: Arming): string {
-  return sleepMs === null ? "panic" : `1*sleep(${sleepMs})`;
+/**
+ * gofail's panic names its point only if that is the argument. A sleep happens once, because gofail serializes the
+ * sleeps at one point, and would hold each waiting goroutine in turn.
+ */
+function termsOf({ point, sleepMs }: Arming): string {
+  return sleepMs === null ? `panic("${point}")` : `1*sleep(${sleepMs})`;
 }
 
 async function request(url: string, init: RequestInit, timeoutMs: number): Promise<{ ok: boolean; text: string }> {

@@ -35,7 +35,10 @@ test("a point is armed for one start only, and the endpoint is on 127.0.0.1", ()
   const cluster = failpoints();
   cluster.claim("n1", { point: "afterCommit", sleepMs: null }).armAtNextStart();
   const GOFAIL_HTTP = "127.0.0.1:11001";
-  assert.deepEqual(cluster.environmentAtStart("n1"), { GOFAIL_HTTP, GOFAIL_FAILPOINTS: "afterCommit=panic" });
+  assert.deepEqual(cluster.environmentAtStart("n1"), {
+    GOFAIL_HTTP,
+    GOFAIL_FAILPOINTS: 'afterCommit=panic("afterCommit")',
+  });
   assert.deepEqual(cluster.environmentAtStart("n1"), { GOFAIL_HTTP, GOFAIL_FAILPOINTS: "" });
 });
 

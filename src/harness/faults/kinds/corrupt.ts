@@ -4,7 +4,6 @@
 import { z } from "zod";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
-import { isMember } from "../../cluster/cluster.ts";
 import { CORRUPTIBLE_FILES, type Corruption, DAMAGES } from "../../cluster/disk-faults.ts";
 import { isCrash } from "../../cluster/driver.ts";
 import { panickedAt } from "../../cluster/failpoints.ts";
@@ -12,7 +11,7 @@ import { readLogEnd } from "../../host/managed-process.ts";
 import type { MemberChoice } from "../../model/plan.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
 import { chooseMember, memberText, oneMember, validateMember } from "../members/choose.ts";
-import { isDown, keepDown } from "../members/down.ts";
+import { isDown, keepDown, waitUntilStarted } from "../members/down.ts";
 
 /**
  * The members' `--snapshot-count`. By default Go etcd writes its first `.snap` file after 10,000 entries, which a short
@@ -57,9 +56,7 @@ export const CORRUPT: FaultKind<Corrupt> = {
     const start = await keepDown(cluster, [member]);
     undo(async () => {
       await start();
-      const hasLeft = (): boolean => isDown(cluster, member) || !isMember(cluster, member);
-      // A member that neither serves nor exits is left to the liveness check.
-      await waitFor(context, async () => hasLeft() || (await cluster.servesLinearizable(member, SERVES_TIMEOUT_MS)));
+      await waitUntilStarted(member, context);
     });
     await cluster.terminate(member);
     // No server can tell a lost WAL tail from a crash, so the entries in it must be safe elsewhere first.

@@ -8,7 +8,7 @@ import type { MemberChoice } from "../../model/plan.ts";
 import { duration } from "../../plan/duration.ts";
 import type { FaultKind } from "../fault.ts";
 import { chooseMember, memberText, oneMember, unknownMember } from "../members/choose.ts";
-import { keepDown } from "../members/down.ts";
+import { keepDown, waitUntilStarted } from "../members/down.ts";
 import { TRIGGERS, type Trigger, type TriggerContext } from "../members/failpoint-triggers.ts";
 import { FAILPOINTS, POINT_NAMES, type PointName } from "../members/failpoints.ts";
 import { Operator } from "../members/operator.ts";
@@ -16,8 +16,6 @@ import { mergeFlags } from "../members/requirements.ts";
 
 const SLEEP_MAX_MS = 10_000;
 const POLL_INTERVAL_MS = 20;
-/** A trigger gets this many attempts even if the fault's time is over, because the first may only prepare it. */
-const ATTEMPTS_MIN = 2;
 
 interface Settings {
   readonly point: PointName;
@@ -88,12 +86,14 @@ async function panic(point: PointName, context: Context, ended: AbortSignal): Pr
   const { cluster, member, failpoint, undo, metric, log } = context;
   const startMs = performance.now();
   const whyNot = await fire(point, context, ended, async () => failpoint.hasPanicked);
-  undo(await keepDown(cluster, [member]));
-  if (whyNot !== null) {
-    // Disarming would not do: the panic may be under way, and would then count as a crash.
-    await cluster.kill(member);
-    throw new Error(whyNot);
-  }
+  const start = await keepDown(cluster, [member]);
+  undo(async () => {
+    await start();
+    await waitUntilStarted(member, context);
+  });
+  // Disarming would not do: the panic may be under way, and would then count as a crash.
+  if (whyNot !== null) await cluster.kill(member);
+  if (whyNot !== null && !failpoint.hasPanicked) throw new Error(whyNot);
   log(`${member} panicked at ${point}, as planned`);
   metric({ name: "panicked after", value: Math.round((performance.now() - startMs) * 1e6), unit: "ns" });
 }
@@ -126,10 +126,10 @@ async function fire(
   hasFired: () => Promise<boolean>,
 ): Promise<string | null> {
   const { member, failpoint, interrupted } = context;
-  const { pull, waitMs } = triggerOf(point);
+  const { pull, waitMs, attemptsMin = 1 } = triggerOf(point);
   const polling = { clock: nodeClock, intervalMs: POLL_INTERVAL_MS, timeoutMs: waitMs, signal: interrupted };
   let obstacle = "";
-  for (let attempt = 0; !interrupted.aborted && (attempt < ATTEMPTS_MIN || !ended.aborted); attempt++) {
+  for (let attempt = 0; !interrupted.aborted && (attempt < attemptsMin || !ended.aborted); attempt++) {
     try {
       // Another fault may have restarted the member, which disarms it.
       if ((await failpoint.count()) === null) await failpoint.arm();

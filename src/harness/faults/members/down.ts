@@ -1,10 +1,15 @@
 /** Takes members down for a fault, and restarts them once no fault holds them down. */
 import { z } from "zod";
-import type { LaunchedCluster } from "../../cluster/cluster.ts";
+import { nodeClock } from "../../../env/node/clock.ts";
+import { pollUntil } from "../../../env/poll.ts";
+import { isMember, type LaunchedCluster } from "../../cluster/cluster.ts";
 import type { MemberChoice } from "../../model/plan.ts";
 import type { ActiveFault, FaultContext } from "../fault.ts";
 import { hold, type Release } from "../holds.ts";
 import { chooseMember, memberText, oneOrAllMembers } from "./choose.ts";
+
+const SERVES_TIMEOUT_MS = 1000;
+const START_TIMEOUT_MS = 30_000;
 
 export interface TakeDownSettings {
   readonly member: MemberChoice | "all";
@@ -42,6 +47,19 @@ export function keepDown(cluster: LaunchedCluster, members: readonly string[]): 
   return hold(cluster, members, "down", async (member) => {
     if (isDown(cluster, member)) await cluster.restart(member);
   });
+}
+
+/**
+ * Waits for at most 30 s until a restarted member serves, or is down again. One that does neither is left to the
+ * liveness check.
+ */
+export async function waitUntilStarted(
+  member: string,
+  { cluster, interrupted }: Pick<FaultContext, "cluster" | "interrupted">,
+): Promise<void> {
+  const isSettled = async (): Promise<boolean> =>
+    isDown(cluster, member) || !isMember(cluster, member) || cluster.servesLinearizable(member, SERVES_TIMEOUT_MS);
+  await pollUntil(isSettled, { clock: nodeClock, intervalMs: 50, timeoutMs: START_TIMEOUT_MS, signal: interrupted });
 }
 
 /** Whether the member belongs to the cluster and has no process. */

@@ -6,12 +6,11 @@ import type { FaultContext } from "../fault.ts";
 import { Cut } from "../network/cut.ts";
 import { peerLinks } from "../network/links.ts";
 import { appendEntries } from "./behind.ts";
-import { keepDown } from "./down.ts";
+import { keepDown, waitUntilStarted } from "./down.ts";
 import type { FailpointTrigger } from "./failpoints.ts";
 import { lockMembership } from "./membership-lock.ts";
 import type { Operator } from "./operator.ts";
 import type { FlagNumbers } from "./requirements.ts";
-import { waitUntilServing } from "./rolling.ts";
 
 /** Members compact their Raft logs after this many entries, and keep as many for slow followers. */
 const SNAPSHOT_COUNT = 100;
@@ -33,6 +32,8 @@ export interface Trigger {
   pull(context: TriggerContext): Promise<unknown>;
   /** How long the point may take to fire after an attempt. */
   readonly waitMs: number;
+  /** The number of attempts that are made even if the fault's time is over. Default: 1. */
+  readonly attemptsMin?: number;
   readonly flags?: FlagNumbers;
   readonly compacts?: true;
   /** The smallest cluster in which it works. Default: 1. */
@@ -52,10 +53,12 @@ export const TRIGGERS: Readonly<Record<FailpointTrigger, Trigger>> = {
   snapshot: {
     pull: leaveBehind,
     waitMs: 3000,
+    // A Go etcd leader does not compact its log for 30 s after it has sent a snapshot.
+    attemptsMin: 12,
     flags: { "--snapshot-count": SNAPSHOT_COUNT, [CATCHUP_ENTRIES_FLAG]: SNAPSHOT_COUNT },
     minMembers: 3,
   },
-  replay: { pull: replayConfigChange, waitMs: 200 },
+  replay: { pull: replayConfigChange, waitMs: 200, attemptsMin: 2 },
 };
 
 async function compact({ operator, member }: TriggerContext): Promise<void> {
@@ -77,8 +80,8 @@ async function leaveBehind(context: TriggerContext): Promise<void> {
   const cut = new Cut(context, "refusal", links);
   try {
     await cut.place();
-    // Members compact their logs only up to what their backends have persisted, so each attempt writes more.
-    const entries = 4 * SNAPSHOT_COUNT * (attempt + 1);
+    // Members compact their logs only up to what their backends have persisted, so later attempts write more.
+    const entries = 4 * SNAPSHOT_COUNT * Math.min(attempt + 1, 3);
     await appendEntries(operator, others, entries, performance.now() + APPEND_TIMEOUT_MS, context);
   } finally {
     await cut.lift().finally(unlock);
@@ -97,8 +100,7 @@ async function replayConfigChange(context: TriggerContext): Promise<void> {
     await cluster.kill(member);
     failpoint.armAtNextStart();
     await start();
-    const interrupted = AbortSignal.any([context.interrupted, AbortSignal.timeout(REQUEST_TIMEOUT_MS)]);
-    await waitUntilServing(member, { cluster, interrupted });
+    await waitUntilStarted(member, context);
     return;
   }
   const options = { timeoutMs: REQUEST_TIMEOUT_MS };
