@@ -1,4 +1,5 @@
 /** The profile `kubernetes` on the wire, against a store that rejects everything outside it. */
+import { measureRoundTrips } from "../../../src/harness/faults/network/round-trips.ts";
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -50,7 +51,7 @@ test("the profile kubernetes", async (t) => {
     deepEqual(rejected, []);
   });
 
-  await t.test("probes learn the revision and prove a write without changing the store", async () => {
+  await t.test("probes learn the revision, prove a write and measure round trips without changing the store", async () => {
     const probe = new MemberProbe(`http://${endpoint}`, new Prng(1));
     t.after(() => probe.close());
     const revision = async (): Promise<number> => {
@@ -63,6 +64,11 @@ test("the profile kubernetes", async (t) => {
     };
     const before = await revision();
     ok(await probe.servesWrites(60_000, "kubernetes"));
+    for (const confirmedBy of ["member", "quorum"] as const) {
+      const sent = { confirmedBy, bytes: 100, timeoutMs: 60_000, profile: "kubernetes" } as const;
+      const trips = await measureRoundTrips(new Map([["n1", `http://${endpoint}`]]), sent, new Prng(1), t.signal);
+      ok(trips["n1"] !== null, confirmedBy);
+    }
     equal(await revision(), before);
     deepEqual(rejected, []);
   });

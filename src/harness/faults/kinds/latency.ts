@@ -1,5 +1,6 @@
 /** The fault `latency`: adds delay, jitter or a bandwidth limit to links, and verifies it by measuring round trips. */
 
+import { traitsOf } from "../../model/store-traits.ts";
 import { z } from "zod";
 import type { ToxicSettings } from "../../../toxiproxy/client.ts";
 import { allMemberNames } from "../../cluster/cluster.ts";
@@ -181,7 +182,8 @@ async function roundTripMeter(
   );
   const timeoutMs = PROBE_TIMEOUT_MS + 10 * delayMs;
   const user = cluster.logins?.operator;
-  const probe: Probe = { confirmedBy: isClients ? "member" : "quorum", bytes, timeoutMs, user };
+  const { profile } = traitsOf(cluster.builds.initial);
+  const probe: Probe = { confirmedBy: isClients ? "member" : "quorum", bytes, timeoutMs, user, profile };
   const probePrng = prng.fork();
   return (ended) => measureRoundTrips(new Map(urls), probe, probePrng, ended);
 }

@@ -1,5 +1,6 @@
 /** Measures round-trip times to members with requests that change nothing. */
 
+import type { Profile } from "../../model/store-traits.ts";
 import type { Prng } from "../../../base/prng.ts";
 import { EtcdClient } from "../../../client/client.ts";
 import type { Login } from "../../../client/login.ts";
@@ -19,6 +20,8 @@ export interface Probe {
   /** The payload size. 0 sends a minimal request. */
   readonly bytes: number;
   readonly timeoutMs: number;
+  /** With `kubernetes`, which has no serializable reads, every probe is linearizable. Default: etcd. */
+  readonly profile?: Profile;
   /** The credentials, if authentication is on. */
   readonly user?: Login | undefined;
 }
@@ -69,10 +72,11 @@ async function timed(client: EtcdClient, probe: Probe): Promise<number> {
   return nodeClock.monotonicMs() - startMs;
 }
 
-async function send({ kv }: EtcdClient, { confirmedBy, bytes, timeoutMs }: Probe): Promise<void> {
+async function send({ kv }: EtcdClient, { confirmedBy, bytes, timeoutMs, profile }: Probe): Promise<void> {
   const options = { timeoutMs };
+  const serializable = profile !== "kubernetes";
   if (confirmedBy === "member")
-    await kv.range({ key: new Uint8Array(Math.max(1, bytes)).fill(46), serializable: true }, options);
+    await kv.range({ key: new Uint8Array(Math.max(1, bytes)).fill(46), serializable }, options);
   else if (bytes === 0) await kv.range({ key: PROBE_KEY }, options);
   else await kv.txn(noOpTxn(bytes), options);
 }
