@@ -1,15 +1,13 @@
 /** Finds the parts of a plan that require a capability of the target, and refuses those outside its profile. */
 
 import type { Capability } from "../model/capabilities.ts";
-import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../model/operations.ts";
+import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
 import type { Plan } from "../model/plan.ts";
 import { traitsOf } from "../model/store-traits.ts";
-import { checkErrors, defaultChecks, hasOperation } from "../plan/checks.ts";
+import { checkErrors, hasOperation } from "../plan/checks.ts";
 import { settingsOf } from "../plan/workloads.ts";
 import type { Registry } from "../registry.ts";
 import { RunError } from "./error.ts";
-
-const NEAREST = { get: "get-linearizable", put: "update", delete: "remove" } as const;
 
 /**
  * The plan keys (faults, workloads, operation classes) that require `capability`. Every fault requires `own-cluster`.
@@ -27,27 +25,6 @@ export function partsRequiring(capability: Capability, plan: Plan, registry: Reg
   );
   const users = (plan.clients.users ?? 0) > 0 ? ["clients.users"] : [];
   return [...[...faults, ...workloads].map(({ name }) => name), ...classes, ...users];
-}
-
-/**
- * The plan without what the profile `kubernetes` lacks: plain writes become conditional, serializable reads
- * linearizable, and other workloads and users go. For generated plans; a user's plan is refused instead.
- */
-export function withinKubernetes(plan: Plan, registry: Registry): Plan {
-  const phases = plan.phases.map((phase) => {
-    const mix: Partial<Record<OperationClass, number>> = {};
-    for (const [name, weight] of Object.entries(phase.mix) as [OperationClass, number][]) {
-      const { requires, request } = OPERATIONS[name];
-      const sent = requires.includes("etcd-api") ? NEAREST[request] : name;
-      mix[sent] = (mix[sent] ?? 0) + weight;
-    }
-    return { ...phase, mix };
-  });
-  const off = registry.workloads.flatMap(({ name, requires }) =>
-    requires?.includes("etcd-api") ? [[name, null]] : [],
-  );
-  const fitted: Plan = { ...plan, ...Object.fromEntries(off), phases, clients: { ...plan.clients, users: 0 } };
-  return { ...fitted, checks: defaultChecks(fitted, registry) };
 }
 
 /**

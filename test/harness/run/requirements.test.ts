@@ -1,13 +1,12 @@
 /** A target's profile: how it is written for endpoints, and which plans it admits. */
-import { deepEqual, doesNotThrow, equal, ok, throws } from "node:assert/strict";
+import { deepEqual, doesNotThrow, throws } from "node:assert/strict";
 import { test } from "node:test";
 import type { LaunchedTarget, Plan } from "../../../src/harness/model/plan.ts";
 import { withOverrides } from "../../../src/harness/plan/overrides.ts";
-import { parsePlan, planText, validatePlan } from "../../../src/harness/plan/plan.ts";
+import { parsePlan, planText } from "../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { refuseTargets } from "../../../src/harness/run/extra-targets.ts";
-import { refuseOutsideProfile, withinKubernetes } from "../../../src/harness/run/requirements.ts";
-import { randomKinds, randomPlan } from "../../../src/harness/series/hunt/random-plan.ts";
+import { refuseOutsideProfile } from "../../../src/harness/run/requirements.ts";
 
 const KINE = "endpoints=127.0.0.1:2379+no-key-version+kubernetes";
 const LAUNCHED: LaunchedTarget = { kind: "ts", traits: { profile: "kubernetes", deviations: [] } };
@@ -41,16 +40,4 @@ test("faults that need the whole API are refused under the profile kubernetes", 
   doesNotThrow(refuse("kill: { member: n1 }"));
   for (const fault of ["defragment: {}", "nemesis: { kinds: { compact: 1 } }"])
     throws(refuse(fault), /needs the whole etcd API, and the target has the profile kubernetes/);
-});
-
-test("random plans can be fitted to the profile kubernetes", () => {
-  const avoided = { progress: false, starts: false, locks: false, operations: [] };
-  const kinds = randomKinds(BUILT_IN);
-  for (let seed = 0; seed < 10; seed++) {
-    const drawn = { ...randomPlan(seed, "p", avoided, kinds, BUILT_IN), target: LAUNCHED };
-    const plan = withinKubernetes(drawn, BUILT_IN);
-    refuseOutsideProfile(plan, BUILT_IN);
-    equal(validatePlan(plan, BUILT_IN).length, 0);
-    ok(plan.checks.length > 0);
-  }
 });

@@ -9,11 +9,9 @@ import type { KnownIssue, Program } from "../../cluster/targets/target.ts";
 import { whyNoUpgrade } from "../../faults/members/upgrades.ts";
 import type { RunEvent } from "../../model/events.ts";
 import type { LaunchedTarget, Plan } from "../../model/plan.ts";
-import { traitsOf } from "../../model/store-traits.ts";
 import { planText } from "../../plan/plan.ts";
 import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
-import { withinKubernetes } from "../../run/requirements.ts";
 import { isEnvironmentError } from "../../run/runtime.ts";
 import { Series, type SeriesContext } from "../series.ts";
 import { SHRUNK_FILE, shrinkWith, shrunkText } from "../shrink/shrink-run.ts";
@@ -77,8 +75,7 @@ export async function huntTarget(
     run: async (index) => {
       let events: readonly RunEvent[] = [];
       const drawn = { ...source.next(index, seed + index), target };
-      const supported = traitsOf(target).profile === "etcd" ? drawn : withinKubernetes(drawn, registry);
-      const record = await run(supported, `plan ${index + 1}`, (all) => {
+      const record = await run(drawn, `plan ${index + 1}`, (all) => {
         events = all;
       });
       const { plan, folder, passed, odd } = record;
