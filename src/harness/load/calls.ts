@@ -13,6 +13,7 @@ export const IN_FLIGHT_MAX = 10_000;
 
 const CONNECT = OPERATION_CLASSES.indexOf("connect");
 const NEEDS_SPACE = OPERATION_CLASSES.map((name) => OPERATIONS[name].request === "put");
+const IS_CONDITIONAL = OPERATION_CLASSES.map((name) => OPERATIONS[name].conditional);
 const NOT_CONNECTED = "not connected";
 
 /** Called when an operation has finished. `sent` is false if it was never sent because there was no connection. */
@@ -113,6 +114,8 @@ export class Calls {
     const own = kind === CONNECT ? (link?.openExtra() ?? null) : null;
     const connection = own ?? link?.connection ?? null;
     if (connection === null) {
+      // Without its condition, an `update` would be counted as a `put`.
+      if (IS_CONDITIONAL[kind] === true) recorder.condition(id, "mod-revision", 0);
       recorder.fail(id, startNs, "failed", NOT_CONNECTED);
       this.tally.failed++;
       this.#notifyEnded(lane, startNs, false);

@@ -3,9 +3,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
 import { GrpcError, StatusCode } from "../../../src/grpc/status.ts";
-import { IN_FLIGHT_MAX } from "../../../src/harness/load/calls.ts";
+import { IN_FLIGHT_MAX, NO_LANE } from "../../../src/harness/load/calls.ts";
+import { UPDATE } from "../../../src/harness/load/kv.ts";
 import { type LaneSource, runLanes, runOpenLoop } from "../../../src/harness/load/loops.ts";
 import { Arrivals } from "../../../src/harness/load/schedule.ts";
+import type { OperationRecord } from "../../../src/harness/model/history.ts";
 import { Bench } from "./manual.ts";
 
 const MS = 1e6;
@@ -154,4 +156,12 @@ test("a full recorder ends a closed loop", async () => {
   }
   await loop;
   assert.equal(bench.operations().length, 20);
+});
+
+test("an update that finds no connection is still recorded as an update", () => {
+  const bench = new Bench(1000);
+  bench.connected = false;
+  bench.calls.begin(0, 0, UPDATE, 0, null, NO_LANE);
+  const [{ request, outcome }] = bench.operations() as [OperationRecord];
+  assert.deepEqual([request.condition?.wanted, outcome.kind], ["put", "failed"]);
 });

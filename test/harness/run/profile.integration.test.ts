@@ -1,5 +1,5 @@
 /** The profile `kubernetes` on the wire, against a store that rejects everything outside it. */
-import { measureRoundTrips } from "../../../src/harness/faults/network/round-trips.ts";
+
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -9,6 +9,7 @@ import { Prng } from "../../../src/base/prng.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
 import { MemberProbe } from "../../../src/harness/cluster/probe.ts";
+import { measureRoundTrips } from "../../../src/harness/faults/network/round-trips.ts";
 import { WORKLOAD_KINDS } from "../../../src/harness/load/catalogue.ts";
 import { LoadDriver } from "../../../src/harness/load/driver.ts";
 import type { Phase } from "../../../src/harness/model/plan.ts";
@@ -51,27 +52,30 @@ test("the profile kubernetes", async (t) => {
     deepEqual(rejected, []);
   });
 
-  await t.test("probes learn the revision, prove a write and measure round trips without changing the store", async () => {
-    const probe = new MemberProbe(`http://${endpoint}`, new Prng(1));
-    t.after(() => probe.close());
-    const revision = async (): Promise<number> => {
-      let seen = 0;
-      await eventually(async () => {
-        seen = (await probe.status())?.revision ?? 0;
-        return seen > 0;
-      }, "the probe has a revision");
-      return seen;
-    };
-    const before = await revision();
-    ok(await probe.servesWrites(60_000, "kubernetes"));
-    for (const confirmedBy of ["member", "quorum"] as const) {
-      const sent = { confirmedBy, bytes: 100, timeoutMs: 60_000, profile: "kubernetes" } as const;
-      const trips = await measureRoundTrips(new Map([["n1", `http://${endpoint}`]]), sent, new Prng(1), t.signal);
-      ok(trips["n1"] !== null, confirmedBy);
-    }
-    equal(await revision(), before);
-    deepEqual(rejected, []);
-  });
+  await t.test(
+    "probes learn the revision, prove a write and measure round trips without changing the store",
+    async () => {
+      const probe = new MemberProbe(`http://${endpoint}`, new Prng(1));
+      t.after(() => probe.close());
+      const revision = async (): Promise<number> => {
+        let seen = 0;
+        await eventually(async () => {
+          seen = (await probe.status())?.revision ?? 0;
+          return seen > 0;
+        }, "the probe has a revision");
+        return seen;
+      };
+      const before = await revision();
+      ok(await probe.servesWrites(60_000, "kubernetes"));
+      for (const confirmedBy of ["member", "quorum"] as const) {
+        const sent = { confirmedBy, bytes: 100, timeoutMs: 60_000, profile: "kubernetes" } as const;
+        const trips = await measureRoundTrips(new Map([["n1", `http://${endpoint}`]]), sent, new Prng(1), t.signal);
+        ok(trips["n1"] !== null, confirmedBy);
+      }
+      equal(await revision(), before);
+      deepEqual(rejected, []);
+    },
+  );
 
   await t.test("API servers compact through compact_rev_key, and the history has those revisions", async () => {
     const kubernetes = { apiServers: 2, pageKeys: 50, listEvery: "50ms", compactEvery: "50ms", keysPerLease: 50 };

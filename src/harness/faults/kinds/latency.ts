@@ -1,10 +1,10 @@
 /** The fault `latency`: adds delay, jitter or a bandwidth limit to links, and verifies it by measuring round trips. */
 
-import { traitsOf } from "../../model/store-traits.ts";
 import { z } from "zod";
 import type { ToxicSettings } from "../../../toxiproxy/client.ts";
 import { allMemberNames } from "../../cluster/cluster.ts";
 import { MEMBER_ROLES, type MemberChoice } from "../../model/plan.ts";
+import { traitsOf } from "../../model/store-traits.ts";
 import { withKeyAliases } from "../../plan/aliases.ts";
 import { durationOrZero } from "../../plan/duration.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";

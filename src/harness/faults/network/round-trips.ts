@@ -1,12 +1,12 @@
 /** Measures round-trip times to members with requests that change nothing. */
 
-import type { Profile } from "../../model/store-traits.ts";
 import type { Prng } from "../../../base/prng.ts";
 import { EtcdClient } from "../../../client/client.ts";
 import type { Login } from "../../../client/login.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { nodeStreams } from "../../../env/node/streams.ts";
 import { noOpTxn } from "../../cluster/probe.ts";
+import type { Profile } from "../../model/store-traits.ts";
 
 const SAMPLES = 10;
 /** No further sample is started after this time. */
