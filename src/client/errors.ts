@@ -4,23 +4,34 @@ import { GrpcError, StatusCode } from "../grpc/status.ts";
 /** A read is always safe to retry; a write only if it definitely was not applied. */
 export type Effect = "read" | "write";
 
-/** A learner's response to all calls but a few. etcd 3.4 sends it as UNAVAILABLE, later ones as FAILED_PRECONDITION. */
-const LEARNER = "etcdserver: rpc not supported for learner";
-const TOO_MANY_REQUESTS = "etcdserver: too many requests";
+const PREFIX = "etcdserver: ";
+const LEARNER = "rpc not supported for learner";
+const TOO_MANY_REQUESTS = "too many requests";
 
 /**
- * The codes with which etcd rejects a request before it changes anything. RESOURCE_EXHAUSTED is not among them: Go etcd
- * applies the write that exceeds the quota, and then reports "database space exceeded".
+ * The errors that guarantee that a request had no effect, by code and, if given, by text without `PREFIX`. After any
+ * other it may have taken effect, or still may: leader changes, timeouts, disconnects and shutdowns can all follow a
+ * proposal, and Go etcd applies the write that exceeds the quota before it reports "database space exceeded".
  */
-const REJECTIONS: ReadonlySet<number> = new Set([
-  StatusCode.INVALID_ARGUMENT,
-  StatusCode.NOT_FOUND,
-  StatusCode.PERMISSION_DENIED,
-  StatusCode.FAILED_PRECONDITION,
-  StatusCode.OUT_OF_RANGE,
-  StatusCode.UNIMPLEMENTED,
-  StatusCode.UNAUTHENTICATED,
-]);
+const REJECTIONS: readonly (readonly [code: number, text?: string])[] = [
+  // Validated before it is proposed.
+  [StatusCode.INVALID_ARGUMENT],
+  // A read of a revision that is compacted or in the future.
+  [StatusCode.OUT_OF_RANGE],
+  [StatusCode.UNIMPLEMENTED],
+  [StatusCode.UNAUTHENTICATED],
+  // Checked before it is proposed, and again when it is applied.
+  [StatusCode.PERMISSION_DENIED],
+  [StatusCode.NOT_FOUND, "requested lease not found"],
+  // The guard of a Proclaim failed.
+  [StatusCode.UNKNOWN, "election: not leader"],
+  // etcd declares this error as RESOURCE_EXHAUSTED but sends it as UNKNOWN.
+  [StatusCode.RESOURCE_EXHAUSTED, TOO_MANY_REQUESTS],
+  [StatusCode.UNKNOWN, TOO_MANY_REQUESTS],
+  // etcd 3.4 sends it as UNAVAILABLE, later releases as FAILED_PRECONDITION.
+  [StatusCode.UNAVAILABLE, LEARNER],
+  [StatusCode.FAILED_PRECONDITION, LEARNER],
+];
 
 /**
  * etcd's retry policy: only UNAVAILABLE is retried, for reads always, and for writes only if the request never reached
@@ -30,18 +41,30 @@ export function isRetriable(error: GrpcError, effect: Effect): boolean {
   return error.code === StatusCode.UNAVAILABLE && (effect === "read" || !error.reached);
 }
 
-export function isFromLearner({ message }: GrpcError): boolean {
-  return message === LEARNER;
+/** Whether the error is a learner's response to all calls but a few. */
+export function isFromLearner(error: GrpcError): boolean {
+  return textOf(error) === LEARNER;
+}
+
+/** Whether the server refused the request because of a rate limit or overload. */
+export function isTooManyRequests(error: GrpcError): boolean {
+  return textOf(error) === TOO_MANY_REQUESTS;
 }
 
 /** Whether etcd sent the error, as opposed to the transport or a proxy. */
 export function isFromEtcd({ message }: GrpcError): boolean {
-  return message.startsWith("etcdserver: ");
+  return message.startsWith(PREFIX);
 }
 
-/** Whether the request definitely was not applied, and never will be. */
+/** The error's message without etcd's prefix. */
+export function textOf(error: GrpcError): string {
+  return isFromEtcd(error) ? error.message.slice(PREFIX.length) : error.message;
+}
+
+/** Whether the request definitely was not applied, and never will be. The harness's histories rely on this too. */
 export function hadNoEffect(error: GrpcError): boolean {
-  return !error.reached || REJECTIONS.has(error.code) || isFromLearner(error) || error.message === TOO_MANY_REQUESTS;
+  if (!error.reached) return true;
+  return REJECTIONS.some(([code, text]) => code === error.code && (text === undefined || text === textOf(error)));
 }
 
 /** Whether the error can end with an outage, so that a long-running operation should try again. */
@@ -53,8 +76,8 @@ export function isTransient(error: GrpcError): boolean {
       return true;
     default:
       // Go etcd reports the end of a request's context, and a proposal dropped without a leader, as UNKNOWN.
-      return /^(context (deadline exceeded|canceled)|raft proposal dropped|etcdserver: too many requests)$/.test(
-        error.message,
+      return (
+        isTooManyRequests(error) || /^(context (deadline exceeded|canceled)|raft proposal dropped)$/.test(error.message)
       );
   }
 }

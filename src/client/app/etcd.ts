@@ -23,7 +23,7 @@ export class Etcd extends Keyspace<string> {
 
   /**
    * Closes all watches, mirrors and sessions, which revokes their leases, and then the connections; calls still in
-   * flight reject. Takes at most the client's timeout, and never rejects.
+   * flight reject. Takes at most the client's timeout, plus 5 s under a rate limit, and never rejects.
    */
   close(): Promise<void> {
     this.#closing ??= this.#close();

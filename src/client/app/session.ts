@@ -4,6 +4,7 @@ import { GrpcError, StatusCode } from "../../grpc/status.ts";
 import { KeyValue } from "../../proto/gen/mvccpb.ts";
 import { KV } from "../../proto/gen/rpc.ts";
 import type { Cancellation } from "../cancellation.ts";
+import { isTooManyRequests } from "../errors.ts";
 import { type Keeping, LeaseLost } from "../lease-keeper.ts";
 import { type Bytes, toBytes } from "../request.ts";
 import { op } from "../txn.ts";
@@ -196,14 +197,12 @@ export class Session {
     // Keep the client open until the revocation has ended.
     resources.add(this);
     // A rate limit refuses at once, and the lease would then hold its locks for the whole TTL.
-    const isRefused = (error: unknown): boolean =>
-      error instanceof GrpcError && error.message.endsWith("too many requests");
-    for (
-      let left = REVOKE_RETRIES;
-      (await client.lease.revoke(this.lease).then(() => false, isRefused)) && left > 0;
-      left--
-    )
+    const isRefused = (error: unknown): boolean => error instanceof GrpcError && isTooManyRequests(error);
+    for (let retries = 0; ; retries++) {
+      const mayRetry = await client.lease.revoke(this.lease).then(() => false, isRefused);
+      if (!mayRetry || retries === REVOKE_RETRIES) break;
       await new Promise<void>((resolve) => clock.after(REVOKE_PAUSE_MS, resolve));
+    }
     resources.delete(this);
   }
 

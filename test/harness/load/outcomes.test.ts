@@ -15,6 +15,9 @@ test("errors raised before the proposal are definite failures", () => {
     [StatusCode.OUT_OF_RANGE, "etcdserver: mvcc: required revision has been compacted"],
     [StatusCode.UNKNOWN, "etcdserver: too many requests"],
     [StatusCode.UNAVAILABLE, "etcdserver: no leader"],
+    [StatusCode.NOT_FOUND, "etcdserver: requested lease not found"],
+    [StatusCode.FAILED_PRECONDITION, "etcdserver: rpc not supported for learner"],
+    [StatusCode.UNKNOWN, "election: not leader"],
   ];
   for (const [code, text] of refused) assert.equal(outcomeOf(new GrpcError(code, text)), "failed", text);
 });
@@ -31,6 +34,8 @@ test("everything else is unknown: it may have taken effect", () => {
     [StatusCode.DEADLINE_EXCEEDED, "context deadline exceeded"],
     [StatusCode.CANCELLED, "canceled"],
     [StatusCode.INTERNAL, "no"],
+    [StatusCode.NOT_FOUND, "etcdserver: member not found"],
+    [StatusCode.FAILED_PRECONDITION, "etcdserver: lease already exists"],
     [StatusCode.DATA_LOSS, "etcdserver: corrupt cluster"],
     [StatusCode.UNKNOWN, "etcdserver: no leader"],
     [99, "etcdserver: too many requests"],
