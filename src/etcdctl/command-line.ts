@@ -4,6 +4,7 @@
  * because it reads `--no-password` as the negation of `--password`, and takes a command's flags only after its name.
  */
 import type { Command, Option } from "commander";
+import { parseBoolean } from "../base/boolean.ts";
 import { CommandError, ExitCode } from "./errors.ts";
 
 /** The command that the words of a command line select. */
@@ -105,12 +106,6 @@ function readFlag(command: Command, word: string, rest: string[]): readonly [Opt
   const value = parseBoolean(inline ?? "true");
   if (value === null) throw usage(`invalid argument "${inline}" for "${name}" flag: expected true or false`);
   return [option, value];
-}
-
-/** Parses like Go's strconv.ParseBool. Returns null if the text is invalid. */
-export function parseBoolean(text: string): boolean | null {
-  if (/^(1|t|T|true|True|TRUE)$/.test(text)) return true;
-  return /^(0|f|F|false|False|FALSE)$/.test(text) ? false : null;
 }
 
 /** The flags that `command` takes: its own, then those of its parents. */

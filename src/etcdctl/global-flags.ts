@@ -1,8 +1,9 @@
 /** The flags that every command takes, from the command line or from ETCDCTL_ variables. */
 import { Option } from "commander";
+import { parseBoolean } from "../base/boolean.ts";
 import { durationError, parseDurationMs } from "../base/duration.ts";
 import { splitEndpoints } from "../client/endpoints.ts";
-import { type CommandLine, type FlagValue, parseBoolean } from "./command-line.ts";
+import type { CommandLine, FlagValue } from "./command-line.ts";
 import { FORMATS, type Format, type GlobalFlags, type World } from "./context.ts";
 import { DISCOVERY_OPTIONS, discoverEndpoints } from "./discovery.ts";
 import { badArguments, CommandError, ExitCode } from "./errors.ts";

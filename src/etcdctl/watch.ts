@@ -1,7 +1,6 @@
 /** The `watch` command, which can run a program for each event, or read its watches from standard input. */
 
 import { Command } from "commander";
-import { prefixEnd } from "../base/bytes.ts";
 import type { EtcdClient } from "../client/client.ts";
 import { WatchError } from "../client/watch.ts";
 import { ResponseHeader, WatchCreateRequest, WatchResponse } from "../proto/gen/etcdserverpb.ts";
@@ -10,11 +9,12 @@ import { optionValues, parseWords } from "./command-line.ts";
 import type { Context } from "./context.ts";
 import { badArguments, CommandError, ExitCode } from "./errors.ts";
 import { fieldLines, goQuoted, watchEventLines } from "./fields.ts";
+import { keyRange } from "./get.ts";
 import { goJson, goString } from "./json.ts";
 import { pacedWatch } from "./paced-watch.ts";
 import { printKeyValue } from "./print.ts";
 import { Lines } from "./stdin.ts";
-import { bytesOf, parseInteger } from "./text.ts";
+import { parseInteger } from "./text.ts";
 import { splitWords } from "./txn-parse.ts";
 
 export interface WatchOptions {
@@ -76,14 +76,11 @@ function parseWatch(
   // Without a key before it, `--` only ends the flags, as in `watch -- -key`.
   const split = separator === null || separator + preset.length === 0 ? args.length : separator;
   if (preset.length > 0 && split > 0) throw badArguments("bad number of arguments (found conflicting environment key)");
-  const [key, end, ...excess] = [...preset, ...args.slice(0, split)];
-  if (key === undefined || excess.length > 0) throw badArguments("bad number of arguments");
-  if (end !== undefined && options.prefix) throw badArguments("`range_end` and `--prefix` are mutually exclusive");
-  const bytes = bytesOf(key);
-  const everything = options.prefix && bytes.length === 0;
+  const keys = [...preset, ...args.slice(0, split)];
+  if (keys.length === 0 || keys.length > 2) throw badArguments("bad number of arguments");
+  if (keys.length === 2 && options.prefix) throw badArguments("`range_end` and `--prefix` are mutually exclusive");
   const request = WatchCreateRequest.create({
-    key: everything ? new Uint8Array(1) : bytes,
-    rangeEnd: options.prefix ? prefixEnd(bytes) : bytesOf(end ?? ""),
+    ...keyRange("watch", keys, { prefix: options.prefix, fromKey: false }),
     startRevision: parseInteger(options.rev, "rev"),
     prevKv: options.prevKv,
     progressNotify: options.progressNotify,

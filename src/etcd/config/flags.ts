@@ -2,6 +2,7 @@
  * Reads flags from the command line in the syntax of Go's flag package (one or two dashes, `--name=value` or `--name
  * value`), and from ETCD_* environment variables.
  */
+import { parseBoolean } from "../../base/boolean.ts";
 import { type FlagRow, GATES, ONCE_EXPERIMENTAL, TABLE, type UnsupportedFlag } from "./table.ts";
 
 /** An invalid configuration. The message names the flag, the problem and the fix. */
@@ -133,7 +134,7 @@ function warningsFor(name: string, row: FlagRow, text: string): readonly string[
 
 /** Parses a boolean like Go's strconv.ParseBool. Throws `ConfigError`. */
 export function bool(name: string, text: string): boolean {
-  if (/^(1|t|T|true|TRUE|True)$/.test(text)) return true;
-  if (/^(0|f|F|false|FALSE|False)$/.test(text)) return false;
+  const value = parseBoolean(text);
+  if (value !== null) return value;
   throw new ConfigError(`${name}: "${text}" must be true or false`);
 }

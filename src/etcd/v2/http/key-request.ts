@@ -1,4 +1,5 @@
 /** Turns the method and parameters of a `/v2/keys` request into a read, a wait or a write, with etcd's errors. */
+import { parseBoolean } from "../../../base/boolean.ts";
 import { V2Action } from "../../../proto/gen/v2pb.ts";
 import { TTL_MAX_SECONDS } from "../../lease/leases.ts";
 import { DEPTH_MAX, depthOf, inOrderKey, KEY_MAX_BYTES, type V2Error, v2Error } from "../model.ts";
@@ -10,9 +11,6 @@ export type KeyRequest =
   | { readonly kind: "wait"; readonly recursive: boolean; readonly stream: boolean; readonly fromIndex: number }
   | { readonly kind: "write"; readonly write: V2Write; readonly noValueOnSuccess: boolean };
 
-/** The spellings that Go's strconv.ParseBool accepts. */
-const TRUE = new Set(["1", "t", "T", "true", "True", "TRUE"]);
-const FALSE = new Set(["0", "f", "F", "false", "False", "FALSE"]);
 const UINT64_MAX = 2n ** 64n - 1n;
 
 export function parseKeyRequest(method: string, key: string, form: Form): KeyRequest | V2Error {
@@ -48,7 +46,7 @@ function writeOf(method: string, key: string, form: Form): V2Write {
 /** Checks all parameters, whether or not the method uses them, in etcd's order. */
 function validateForm(method: string, form: Form): V2Error | null {
   const invalid = (error: V2Error["error"], name: string): V2Error => v2Error(error, `invalid value for "${name}"`);
-  const isBadFlag = (name: string): boolean => form.has(name) && !isSet(form, name) && !FALSE.has(form.get(name) ?? "");
+  const isBadFlag = (name: string): boolean => parseBoolean(form.get(name) ?? "false") === null;
   const index = ["prevIndex", "waitIndex"].find((name) => !isUint64(form.get(name) ?? "0"));
   if (index !== undefined) return invalid("invalidIndex", index);
   const flag = ["recursive", "sorted", "wait", "dir", "quorum", "stream"].find(isBadFlag);
@@ -73,7 +71,7 @@ function validateKey(key: string): V2Error | null {
 }
 
 function isSet(form: Form, name: string): boolean {
-  return TRUE.has(form.get(name) ?? "");
+  return parseBoolean(form.get(name) ?? "false") === true;
 }
 
 function isUint64(text: string): boolean {
