@@ -1,25 +1,29 @@
 /** The RangeStream RPC of etcd 3.7, which sends one range in chunks. */
+import type { Timer } from "../env/clock.ts";
 import type { GrpcError } from "../grpc/status.ts";
 import type { RangeRequest, RangeResponse } from "../proto/gen/etcdserverpb.ts";
 import { KV } from "../proto/gen/rpc.ts";
 import { isRetriable } from "./errors.ts";
 import { type CallerOptions, ROUND_PAUSE_MS } from "./retry.ts";
+import type { Route } from "./route.ts";
 
 /**
  * Passes each chunk to `take`. Like other reads it is retried until `timeoutMs`, but only before the first chunk.
  * @internal
  */
 export async function streamRange(
-  { balancer, clock, pinned }: CallerOptions,
+  options: CallerOptions,
   request: RangeRequest,
   take: (chunk: RangeResponse) => void,
   timeoutMs: number,
 ): Promise<void> {
+  const { balancer, clock, pinned } = options;
   const deadlineMs = clock.monotonicMs() + timeoutMs;
   let hasBegun = false;
   for (;;) {
+    const healthy = request.serializable ? null : await healthyRoute(options, deadlineMs);
     const nowMs = clock.monotonicMs();
-    const route = balancer.pickAny(nowMs);
+    const route = healthy ?? balancer.pickAny(nowMs);
     const error = await new Promise<GrpcError | null>((closed, reject) => {
       const limit = { timeoutMs: Math.max(1, Math.ceil(deadlineMs - nowMs)) };
       const stream = route.channel.stream(KV.RangeStream, limit, {
@@ -40,7 +44,20 @@ export async function streamRange(
     if (error === null) return;
     balancer.report(route, error);
     const isLate = clock.monotonicMs() + ROUND_PAUSE_MS >= deadlineMs;
-    if (hasBegun || isLate || pinned || balancer.closed || !isRetriable(error, "read")) throw error;
+    const mayRetry = isRetriable(error, "read") || balancer.canAvoid(error);
+    if (hasBegun || isLate || pinned || balancer.closed || !mayRetry) throw error;
     await new Promise<void>((resume) => clock.after(ROUND_PAUSE_MS, resume));
+  }
+}
+
+/** Waits for a healthy route, since a stream that is sent to a frozen member is not hedged. Null at the deadline. */
+async function healthyRoute({ balancer, clock }: CallerOptions, deadlineMs: number): Promise<Route | null> {
+  for (;;) {
+    const nowMs = clock.monotonicMs();
+    const route = balancer.pickHealthy(nowMs);
+    if (route !== null || nowMs >= deadlineMs) return route;
+    const timers: Timer[] = [];
+    await new Promise<void>((resume) => timers.push(balancer.wait(resume), clock.after(deadlineMs - nowMs, resume)));
+    for (const timer of timers) timer.cancel();
   }
 }

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import type { Interceptor } from "../../src/client/interceptor.ts";
 import { GrpcError, StatusCode } from "../../src/grpc/status.ts";
 import { KV } from "../../src/proto/gen/rpc.ts";
-import { LogicalCluster } from "./logical-cluster.ts";
+import { LogicalCluster, type TestClient } from "./logical-cluster.ts";
 import { track } from "./logical-network.ts";
 
 const RECOVERY_MS = 5000;
@@ -129,6 +129,31 @@ for (const healthChecks of [true, false])
     await cluster.run(putOften());
     assert.ok(sent.includes("Put@n1"));
   });
+
+test("a streamed range skips a learner and a frozen member, and ends at its timeout without a quorum", async () => {
+  const cluster = await LogicalCluster.start();
+  const endpoints = cluster.startingWith(cluster.follower);
+  await cluster.run(cluster.connect().etcd.put("k", "v"));
+  const count = async ({ etcd }: TestClient): Promise<number> => {
+    let keys = 0;
+    await cluster.run(etcd.client.kv.rangeStream({ key: "k" }, ({ kvs }) => (keys += kvs.length)));
+    return keys;
+  };
+  cluster.learners.add(cluster.follower);
+  assert.equal(await count(cluster.connect({ endpoints, healthChecks: false })), 1);
+  cluster.learners.clear();
+  // An open connection to a frozen member has no dial timeout to end it. Each client's turn is at another member.
+  const clients = endpoints.map(() => cluster.connect({ endpoints }));
+  for (const [i, client] of clients.entries()) for (let n = 0; n < 3 + i; n++) await count(client);
+  await cluster.advance(3000);
+  cluster.freeze(cluster.follower);
+  for (const client of clients) assert.equal(await count(client), 1);
+  const last = cluster.connect({ endpoints });
+  cluster.freeze(cluster.leader);
+  const startMs = cluster.clock.nowMs;
+  await assert.rejects(count(last), GrpcError);
+  assert.equal(Math.round((cluster.clock.nowMs - startMs) / 100), 50);
+});
 
 test("a call waits for a connection until its timeout, and names each address and cause", async () => {
   const cluster = await LogicalCluster.start(1);
