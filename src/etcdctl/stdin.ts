@@ -1,14 +1,19 @@
 /** Reads standard input, whole or by lines. */
 import { CommandError, ExitCode } from "./errors.ts";
 
-/** Far above any request that a server accepts, so that a stream without line breaks cannot fill the memory. */
-const LINE_MAX_CHARACTERS = 128 * 1024 * 1024;
+/** Far above any request that a server accepts, so that an endless value or line cannot fill the memory. */
+const LENGTH_MAX = 128 * 1024 * 1024;
 const NEWLINE = 10;
 
-/** All of standard input as bytes. */
+/** All of standard input as bytes. Rejects with CommandError beyond 128 MiB. */
 export async function readAll(stdin: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];
-  for await (const chunk of stdin) chunks.push(chunk);
+  let length = 0;
+  for await (const chunk of stdin) {
+    chunks.push(chunk);
+    length += chunk.length;
+    checkLength(length, "standard input");
+  }
   return new Uint8Array(Buffer.concat(chunks));
 }
 
@@ -62,7 +67,6 @@ async function* splitLines(stdin: AsyncIterable<Uint8Array>): AsyncGenerator<str
   }
 }
 
-function checkLength(length: number): void {
-  if (length > LINE_MAX_CHARACTERS)
-    throw new CommandError(ExitCode.INVALID_INPUT, "a line of standard input is longer than 128 MiB");
+function checkLength(length: number, what = "a line of standard input"): void {
+  if (length > LENGTH_MAX) throw new CommandError(ExitCode.INVALID_INPUT, `${what} is longer than 128 MiB`);
 }

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { Readable } from "node:stream";
 import { test } from "node:test";
 import { goString } from "../../src/etcdctl/json.ts";
-import { Lines } from "../../src/etcdctl/stdin.ts";
+import { Lines, readAll } from "../../src/etcdctl/stdin.ts";
 import { bytesOf, formatDuration, formatSize, leaseName, parseLease } from "../../src/etcdctl/text.ts";
 import { parseCompare, parseOperation, splitWords } from "../../src/etcdctl/txn-parse.ts";
 
@@ -80,4 +80,12 @@ test("a txn operation takes its command's flags and refuses others", async () =>
   ]);
   for (const line of ["put k", "bogus k", "get k --nope"])
     await assert.rejects(parseOperation(line), { exitCode: 3 }, line);
+});
+
+test("an endless value on standard input is refused", async () => {
+  const chunk = new Uint8Array(2 ** 20);
+  async function* endless(): AsyncGenerator<Uint8Array> {
+    for (;;) yield chunk;
+  }
+  await assert.rejects(readAll(endless()), { message: "standard input is longer than 128 MiB" });
 });
