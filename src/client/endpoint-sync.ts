@@ -35,17 +35,17 @@ export function syncEndpoints({ cluster, balancer, clock, intervalMs, secure }: 
 }
 
 function endpointsOf(members: readonly Member[], secure: boolean): Endpoint[] {
+  // A Unix socket that a member advertises is on that member's host.
   return members
     .flatMap(({ isLearner, clientUrls }) => (isLearner ? [] : clientUrls))
     .flatMap((url) => {
       try {
         return [parseEndpoint(url)];
       } catch (error) {
-        // A member may also advertise a Unix socket.
         if (error instanceof EndpointError) return [];
         throw error;
       }
     })
-    .filter((endpoint) => endpoint.secure === secure)
+    .filter((endpoint) => endpoint.secure === secure && endpoint.address.path === undefined)
     .slice(0, DISCOVERED_MAX);
 }

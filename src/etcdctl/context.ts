@@ -2,7 +2,7 @@
 import type { Prng } from "../base/prng.ts";
 import { EtcdClient } from "../client/client.ts";
 import type { Credentials } from "../client/credentials.ts";
-import { type Endpoint, withDefaultScheme } from "../client/endpoints.ts";
+import { type Endpoint, parseEndpoint, withDefaultScheme } from "../client/endpoints.ts";
 import { Login } from "../client/login.ts";
 import type { Clock } from "../env/clock.ts";
 import type { StreamNetwork } from "../env/streams.ts";
@@ -139,7 +139,7 @@ export class Context {
     const endpoints = texts.map((text) => this.urlOf(text, access));
     const shared = this.#shared.get(access) ?? { login: access.user === null ? undefined : new Login(access.user) };
     this.#shared.set(access, shared);
-    if (endpoints.some((url) => /^https:/i.test(url))) shared.secureNetwork ??= this.#secureNetwork(access);
+    if (endpoints.some((url) => parseEndpoint(url).secure)) shared.secureNetwork ??= this.#secureNetwork(access);
     const { login: user, ...secure } = shared;
     const settings = { timeoutMs, dialTimeoutMs, messageLimits, healthChecks };
     const client = new EtcdClient({ endpoints, network, ...secure, clock, prng, user, ...settings });

@@ -92,8 +92,8 @@ export async function makeMirror(context: Context, args: readonly string[], opti
 
 function isSameAddress(a: string, b: string): boolean {
   const [first, second] = [a, b].map((text) => {
-    const { host, port } = parseEndpoint(text).address;
-    return `${host === "localhost" ? "127.0.0.1" : host}:${port}`;
+    const { host, port, path } = parseEndpoint(text).address;
+    return path ?? `${host === "localhost" ? "127.0.0.1" : host}:${port}`;
   });
   return first === second;
 }

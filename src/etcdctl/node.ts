@@ -74,9 +74,9 @@ export async function readMetrics(endpoint: Endpoint, flags: TlsFlags | null, ti
   const { get } = endpoint.secure ? await import("node:https") : await import("node:http");
   const tls = endpoint.secure ? tlsOptions(flags ?? DEFAULT_TLS) : null;
   const secure = tls && { ...contextOptions(tls), rejectUnauthorized: tls.verifyServer, servername: tls.serverName };
-  const { host, port } = endpoint.address;
+  const { host, port, path: socketPath } = endpoint.address;
   return new Promise<string>((resolve, reject) => {
-    const request = get({ host, port, path: "/metrics", agent: false, ...secure }, (response) => {
+    const request = get({ host, port, socketPath, path: "/metrics", agent: false, ...secure }, (response) => {
       let text = "";
       if (response.statusCode !== 200) fail(new Error(`HTTP status ${response.statusCode} from /metrics`));
       response.setEncoding("latin1").on("error", fail);

@@ -1,9 +1,16 @@
 /** Endpoints, balancing and retries of the client, against fake members. */
 import assert from "node:assert/strict";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { test } from "node:test";
-import { EndpointError, parseEndpoint, splitEndpoints } from "../../src/client/endpoints.ts";
+import { EndpointError, parseEndpoint, splitEndpoints, withDefaultScheme } from "../../src/client/endpoints.ts";
 import { isRetriable } from "../../src/client/errors.ts";
 import { compare } from "../../src/client/txn.ts";
+import { nodeClock } from "../../src/env/node/clock.ts";
+import { nodeStreams } from "../../src/env/node/streams.ts";
+import { SILENT } from "../../src/env/trace.ts";
+import { GrpcServer } from "../../src/grpc/server.ts";
 import { GrpcError, StatusCode } from "../../src/grpc/status.ts";
 import {
   Compare,
@@ -36,6 +43,33 @@ test("endpoints are parsed with and without scheme and port", () => {
   assert.deepEqual(read("http://[::1]"), ["::1", 2379, false]);
   for (const bad of ["", "ftp://x:1", "http://", "a:b:c"]) assert.throws(() => parseEndpoint(bad), EndpointError, bad);
   assert.deepEqual(splitEndpoints("a:1, b:2,,"), ["a:1", "b:2"]);
+});
+
+test("an endpoint may be a Unix socket, whose name is its host", () => {
+  const read = (text: string): unknown[] => {
+    const { address, secure } = parseEndpoint(text);
+    return [address.path, address.host, address.port, secure];
+  };
+  assert.deepEqual(read("unix:///run/etcd.sock"), ["/run/etcd.sock", "etcd.sock", 0, false]);
+  assert.deepEqual(read("unixs://localhost:2379"), ["localhost:2379", "localhost", 2379, true]);
+  assert.deepEqual(read(withDefaultScheme("unix:run/é", "https")), ["run/é", "localhost", 0, true]);
+  assert.deepEqual(read("unix:2379"), [undefined, "unix", 2379, false]);
+  assert.throws(() => parseEndpoint("unix://"), EndpointError);
+});
+
+test("a client reaches a member over a Unix socket", async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "faultline-"));
+  const path = join(folder, "etcd.sock");
+  const server = new GrpcServer({ trace: SILENT, clock: nodeClock });
+  server.unary(KV.Range, () => RangeResponse.create({ count: 7 }));
+  const listener = await nodeStreams.listen({ host: "", port: 0, path }, (stream) => server.accept(stream));
+  const client = clientOf([`unix://${path}`]);
+  t.after(async () => {
+    client.close();
+    await Promise.all([listener.close(), server.close(0)]);
+    rmSync(folder, { recursive: true });
+  });
+  assert.equal((await client.kv.range({ key: "k" })).count, 7);
 });
 
 test("a client needs an endpoint, and a pinned one exactly one", () => {

@@ -1,4 +1,5 @@
 /** Parses the URLs in etcd's flags: http, https, unix and unixs. */
+import { parseUnixUrl } from "../../base/unix-url.ts";
 import { ConfigError } from "./flags.ts";
 
 /** A URL such as `http://127.0.0.1:2380`. `text` is kept verbatim, because member ids are hashes of it. */
@@ -12,7 +13,6 @@ export interface Url {
   readonly secure: boolean;
 }
 
-const UNIX_SHAPE = /^(unixs?):(?:\/\/|(?!\/\/))([^\s?#,]+)$/;
 const URL_SHAPE = /^([a-z]+):\/\/(\[[0-9A-Fa-f:.%a-z]+\]|[^\s/?#:[\]@]+):([0-9]{1,5})$/;
 
 /** Parses a comma-separated list of at least one URL. Throws `ConfigError`. */
@@ -21,9 +21,8 @@ export function parseUrls(flag: string, text: string): readonly Url[] {
 }
 
 export function parseUrl(flag: string, text: string): Url {
-  const unix = UNIX_SHAPE.exec(text);
-  if (unix !== null)
-    return { text, host: unix[2] as string, port: 0, path: unix[2] as string, secure: unix[1] === "unixs" };
+  const unix = parseUnixUrl(text);
+  if (unix !== null) return { text, host: unix.path, port: 0, ...unix };
   const match = URL_SHAPE.exec(text);
   if (match === null) throw new ConfigError(`--${flag}: "${text}" is not of the form http://HOST:PORT`);
   const [, scheme, host, digits] = match as unknown as [string, string, string, string];
