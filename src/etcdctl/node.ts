@@ -1,7 +1,6 @@
 /** Runs an etcdctl command line with real I/O. Used by `etcdctl-ts` and by `etcd-ts snapshot`. */
 
 import { spawn } from "node:child_process";
-import { resolveSrv } from "node:dns/promises";
 import { fstatSync } from "node:fs";
 import { basename } from "node:path";
 import { createInterface } from "node:readline";
@@ -13,7 +12,6 @@ import { randomPrng } from "../env/node/random-prng.ts";
 import { nodeStreams } from "../env/node/streams.ts";
 import { contextOptions, type TlsOptions, tlsStreams } from "../env/node/streams-tls.ts";
 import type { StreamNetwork } from "../env/streams.ts";
-import { summaryOfFile } from "../etcd/backup/file.ts";
 import { ExitCode } from "./errors.ts";
 import { run } from "./program.ts";
 import { DEFAULT_TLS, type TlsFlags } from "./tls.ts";
@@ -27,7 +25,7 @@ export async function runEtcdctl(name: string, argv: readonly string[]): Promise
     executable: executableName(),
     network: nodeStreams,
     secureNetwork,
-    resolveSrv,
+    resolveSrv: async (domain) => (await import("node:dns/promises")).resolveSrv(domain),
     readMetrics,
     clock: nodeClock,
     prng: randomPrng(),
@@ -36,12 +34,9 @@ export async function runEtcdctl(name: string, argv: readonly string[]): Promise
     askPassword,
     run: runProgram,
     whenInterrupted,
-    readBackup: summaryOfFile,
-    async restoreBackup(path, options) {
-      // Import the restore code lazily, because it loads much of the server.
-      const { restore } = await import("../etcd/restore/restore.ts");
-      return restore(path, options);
-    },
+    // Imported lazily, because they load parts of the server, and loading modules is most of a command's time.
+    readBackup: async (path) => (await import("../etcd/backup/file.ts")).summaryOfFile(path),
+    restoreBackup: async (path, options) => (await import("../etcd/restore/restore.ts")).restore(path, options),
     out: (data) => process.stdout.write(data),
     error: (text) => process.stderr.write(`${text}\n`),
     sharesOutput,
