@@ -10,7 +10,7 @@ import { CommandError, ExitCode, errorText } from "./errors.ts";
 import { fieldLines, goQuoted } from "./fields.ts";
 import { goJson, goString } from "./json.ts";
 import { printTable } from "./table.ts";
-import { formatDuration, formatSize, parseInt64 } from "./text.ts";
+import { formatDuration, formatSize, parseInt64, parseInteger } from "./text.ts";
 
 export interface EndpointOptions {
   readonly cluster: boolean;
@@ -233,11 +233,12 @@ interface HashOptions extends EndpointOptions {
 const HASH_COLUMNS = { "3.4": ["ENDPOINT", "HASH"], "3.7": ["ENDPOINT", "HASH", "HASH REVISION"] };
 
 export async function endpointHashKv(context: Context, _args: readonly string[], options: HashOptions): Promise<void> {
-  const revision = parseInt64(options.rev, 10);
-  if (typeof revision === "string")
-    throw new CommandError(ExitCode.ERROR, `invalid argument "${options.rev}" for "--rev" flag: ${revision}`);
+  const parsed = parseInt64(options.rev, 10);
+  if (typeof parsed === "string")
+    throw new CommandError(ExitCode.ERROR, `invalid argument "${options.rev}" for "--rev" flag: ${parsed}`);
+  const revision = parseInteger(String(parsed), "rev");
   const { reports, failure } = await collect(context, options, "hash", async ({ maintenance }, endpoint) => {
-    const response = await maintenance.hashKv({ revision: Number(revision) });
+    const response = await maintenance.hashKv({ revision });
     const { header, hash, hashRevision } = response;
     return {
       json: `{"Endpoint":${goString(endpoint)},"HashKV":${goJson(HashKVResponse, response)}}`,
