@@ -110,27 +110,26 @@ export class Choices {
         yield { candidate, changes };
       }
     if (hasOtherWriters) yield OTHER_CLIENT;
-    const later: Choice[] = [];
+    // In this order: harmless, with a write to undo it, without one, and needed later by its own key.
+    const later: Choice[][] = [[], [], [], []];
     for (const candidate of isPostponed ? this.#byDeadline(revision) : this.#byRecency(revision)) {
       const changes = tried.has(candidate) ? null : this.#fit(candidate, revision, trustsWatches);
       tried.add(candidate);
       if (changes === null) continue;
       const effect = this.#effect(changes);
       const { key, version } = changes[0] as Change;
+      const isSpare = (effect >= 0 || isPostponed) && this.#isSpare(candidate, key, revision);
       // The key's last delete would end its chance to take puts.
-      const isEarly = isPostponed && version === 0 && effect < 0 && !this.#isSpare(candidate, key, revision);
-      const isHarmless = effect < 0 || (effect === 0 && this.#isSpare(candidate, key, revision));
-      const isPair =
-        isPostponed &&
-        effect > 0 &&
-        urgentUntil === 0 &&
-        this.#isSpare(candidate, key, revision) &&
-        this.#canUndo(key, version > 0, revision);
+      const isEarly = isPostponed && version === 0 && effect < 0 && !isSpare;
+      const isHarmless = effect < 0 || (effect === 0 && isSpare);
+      const isUndoable = effect > 0 && isSpare && this.#canUndo(key, version > 0, revision);
+      const isPair = isUndoable && isPostponed && urgentUntil === 0;
       if (isPair) this.#raised.add(key);
       if ((isHarmless && !isEarly) || isPair) yield { candidate, changes };
-      else later.splice(isHarmless ? 0 : later.length, 0, { candidate, changes, isLastResort: !isHarmless });
+      else if (isHarmless) later[0]?.unshift({ candidate, changes });
+      else later[isUndoable ? 1 : isSpare ? 2 : 3]?.push({ candidate, changes, isLastResort: true });
     }
-    for (const choice of later) {
+    for (const choice of later.flat()) {
       for (const { key } of choice.changes) if (this.#clues.timelines.has(key)) this.#raised.add(key);
       yield choice;
     }
