@@ -237,7 +237,10 @@ export interface LeaseRecord {
   readonly member: string;
   readonly startNs: number;
   readonly endNs: number;
-  /** A `revoke` has a `ttlSeconds` of 0, and the header's `revision`: that in which its keys were deleted, if any. */
+  /**
+   * A `revoke` has a `ttlSeconds` of 0, and the header's `revision`: that in which its keys were deleted, if any. An
+   * imported `grant` has its header's too.
+   */
   readonly outcome: { readonly kind: "ok"; readonly ttlSeconds: number; readonly revision?: number } | Unsuccessful;
 }
 

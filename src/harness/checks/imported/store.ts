@@ -1,12 +1,12 @@
 /** Checks a report of etcd's robustness tests against the reference model, and cites the report's lines. */
 import type { ReportEntry, StoreRecord } from "../../history/import/imported.ts";
-import type { CallRecord } from "../../model/history.ts";
+import type { CallRecord, LeaseRecord } from "../../model/history.ts";
 import type { CheckResult, Finding, SourceLine } from "../../model/verdict.ts";
-import { writes } from "../log/calls.ts";
+import { steps, writes } from "../log/calls.ts";
 import { runChecks } from "../run-checks.ts";
 import type { Budget } from "../search/partitions.ts";
 
-/** `hasAllClients` is false for a single file, which may lack the operations of some clients. */
+/** Without `hasAllClients`, a revision that no request explains makes a violation inconclusive. */
 export function checkReport(
   entries: readonly ReportEntry[],
   hasAllClients: boolean,
@@ -30,7 +30,7 @@ export function checkReport(
       operations: [],
       events: [],
       calls,
-      leases,
+      leases: [...leases, ...ungranted(calls, leases)],
       compactions: all("compaction"),
       watchEvents: all("event"),
       watchers: all("watcher"),
@@ -38,7 +38,7 @@ export function checkReport(
     { checks: ["linearizable", "lists", "watch"], unplanned: true, windows: [], interruptedBy: null, nowMs, budget },
   );
   if (checks.every(({ verdict }) => verdict !== "invalid")) return [...checks];
-  const doubt = whyNoProof(calls, hasAllClients ? Number.POSITIVE_INFINITY : calls.length + leases.length);
+  const doubt = whyNoProof(calls, leases, hasAllClients);
   const sources = new Map(
     entries.map(({ record, source }) => ["atNs" in record ? record.atNs : record.startNs, source]),
   );
@@ -51,13 +51,40 @@ export function checkReport(
 }
 
 /** Why a finding would not prove a violation, or null if it would. The model starts empty and needs every write. */
-function whyNoProof(calls: readonly CallRecord[], writesMax: number): string | null {
+function whyNoProof(
+  calls: readonly CallRecord[],
+  leases: readonly LeaseRecord[],
+  hasAllClients: boolean,
+): string | null {
   const revisions = calls.flatMap(({ request, outcome }) =>
-    outcome.kind === "ok" ? outcome.response.revision - (writes(request, outcome.response) ? 1 : 0) : [],
+    outcome.kind === "ok" ? { revision: outcome.response.revision, isWrite: writes(request, outcome.response) } : [],
   );
-  if (!revisions.includes(1)) return "no response shows that the store was empty at the start";
-  if (revisions.every((revision) => revision <= writesMax)) return null;
-  return "there are more revisions than requests, so a client's operations may be missing: check the report's folder";
+  if (!revisions.some(({ revision, isWrite }) => revision === (isWrite ? 2 : 1)))
+    return "no response shows that the store was empty at the start";
+  const writesMax =
+    revisions.filter(({ isWrite }) => isWrite).length +
+    calls.filter(({ outcome }) => outcome.kind === "unknown").length +
+    leases.filter(({ action }) => action === "revoke").length;
+  if (hasAllClients || revisions.every(({ revision }) => revision <= 1 + writesMax)) return null;
+  return "there are more revisions than writes, so a client's operations may be missing: check the report's whole folder";
+}
+
+/** The model takes a lease without any grant to be older than the history, so each gets a grant that failed. */
+function ungranted(calls: readonly CallRecord[], leases: readonly LeaseRecord[]): LeaseRecord[] {
+  const ids = new Set(
+    calls.flatMap(({ request }) => steps(request).flatMap((step) => (step.kind === "put" && step.lease) || [])),
+  );
+  for (const { action, lease } of leases) if (action === "grant") ids.delete(lease);
+  const outcome = { kind: "failed", reason: "it was never requested" } as const;
+  return [...ids].map((lease) => ({
+    type: "lease",
+    lease,
+    action: "grant",
+    member: "",
+    startNs: 0,
+    endNs: 0,
+    outcome,
+  }));
 }
 
 /** `byStart` has each record's line by its time, which a report gives in nanoseconds. */

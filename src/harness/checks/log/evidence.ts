@@ -246,7 +246,7 @@ function entriesOf({ calls = [], lists = [], leases, compactions = [], watchers 
     ...compactions.map((record) => other(record, record.outcome.kind === "ok" ? record.revision : 0)),
     ...leases.flatMap((record) => {
       const { action, outcome } = record;
-      if (action !== "revoke") return action === "grant" ? [other(record, 0)] : [];
+      if (action !== "revoke" && action !== "grant") return [];
       const revision = (outcome.kind === "ok" && outcome.revision) || 0;
       return [other(record, revision, revision > 0 ? "read" : "witness")];
     }),

@@ -54,7 +54,7 @@ export type ImportedHistory = {
   | {
       readonly model: "etcd";
       readonly entries: readonly ReportEntry[];
-      /** Whether the input is a report's folder. A single file may lack the operations of some clients. */
+      /** False for a single file, and for a folder with a gap in its clients' numbers. */
       readonly hasAllClients: boolean;
     }
 );

@@ -25,7 +25,7 @@ const txnOperation = z.strictObject({
 });
 const input = z.strictObject({
   Type: z.enum(["range", "txn", "leaseGrant", "leaseRevoke", "defragment", "compact"]),
-  Range: z.strictObject({ ...rangeFields, Revision: natural }).nullish(),
+  Range: z.strictObject({ ...rangeFields, Revision: z.int().default(0) }).nullish(),
   Txn: z
     .strictObject({
       Conditions: list(z.strictObject({ Key: key, ExpectedRevision: natural, ExpectedVersion: natural })),
@@ -82,11 +82,8 @@ export function decodeOperation(json: string): StoreRecord[] {
   if (failure === null) required(Output[field], `Output.${field}`);
   if ("Revision" in request)
     return [{ type: "compaction", ...common, revision: request.Revision, outcome: failure ?? { kind: "ok" } }];
-  const [action, response] =
-    field === "LeaseGrant"
-      ? (["grant", { ttlSeconds: LEASE_SECONDS }] as const)
-      : (["revoke", { ttlSeconds: 0, revision: Output.Revision }] as const);
-  const outcome = failure ?? { kind: "ok", ...response };
+  const [action, ttlSeconds] = field === "LeaseGrant" ? (["grant", LEASE_SECONDS] as const) : (["revoke", 0] as const);
+  const outcome = failure ?? { kind: "ok", ttlSeconds, revision: Output.Revision };
   // No client knows the id of a lease whose grant failed.
   return request.LeaseID === "0" ? [] : [{ type: "lease", lease: request.LeaseID, action, ...common, outcome }];
 }
@@ -103,7 +100,7 @@ function failureOf({ Type }: Input, response: Output): { kind: "unknown" | "fail
 function requestOf(request: Input): Call {
   if (request.Type === "range") {
     const options = required(request.Range, "Input.Range");
-    return { ...rangeOf(options), revision: options.Revision };
+    return { ...rangeOf(options), revision: Math.max(options.Revision, 0) };
   }
   const txn = required(request.Txn, "Input.Txn");
   return {
@@ -138,7 +135,10 @@ function responseOf(request: Call, response: Output): CallResult {
   return { kind: "txn", succeeded: !Failure, responses: Results.map((one, i) => resultOf(branch[i]?.kind, one)) };
 }
 
-function resultOf(kind: Call["kind"] | undefined, { KVs, Count, Deleted }: z.infer<typeof result>): CallResult {
+/** A result with the fields of another kind of request gets that kind, which the checks then report. */
+function resultOf(requested: Call["kind"] | undefined, { KVs, Count, Deleted }: z.infer<typeof result>): CallResult {
+  const isRange = KVs.length > 0 || Count > 0;
+  const kind = Deleted > 0 && !(requested === "delete" && isRange) ? "delete" : isRange ? "range" : requested;
   if (kind === "put") return { kind };
   if (kind === "delete") return { kind, deleted: Deleted };
   const kvs = KVs.map((kv) => ({ key: kv.Key, ...observed(kv) }));

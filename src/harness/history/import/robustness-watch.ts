@@ -35,23 +35,30 @@ const watch = z.strictObject({
 export function decodeWatch(json: string, watcher: number): StoreRecord[] {
   const { Request, Responses } = parse(watch, json, "watch");
   const common = { watcher, member: ANY_MEMBER };
-  const records = Responses.flatMap(({ Events, IsProgressNotify, Revision, Time: atNs }, response): StoreRecord[] => {
-    if (IsProgressNotify)
-      return [{ type: "watcher", ...common, atNs, response, what: "progress", revision: Revision, reason: "" }];
-    return Events.map(({ Type, Key, Value, Revision: revision, IsCreate, PrevValue }) => ({
-      type: "event",
-      ...common,
-      atNs,
-      response,
-      key: Key,
-      value: Value,
-      revision,
-      ...(Type === "delete-operation"
-        ? { kind: "delete", version: 0 }
-        : { kind: "put", version: IsCreate ? 1 : UNRECORDED, lease: UNRECORDED_LEASE }),
-      ...(PrevValue ? { previous: observed(PrevValue) } : Request.WithPrevKV ? { previous: null } : {}),
-    }));
-  });
+  const records = Responses.flatMap(
+    ({ Events, IsProgressNotify, Revision, Time: atNs, Error: error }, response): StoreRecord[] => {
+      const notice = { type: "watcher", ...common, atNs, response, revision: Revision, reason: "" } as const;
+      // A report omits the compaction's revision, so this is the lowest that can have cancelled the watch.
+      if (error.endsWith("has been compacted") && Request.Revision > 0)
+        return [{ ...notice, what: "closed", compactRevision: Request.Revision + 1 }];
+      if (IsProgressNotify && Events.length === 0) return [{ ...notice, what: "progress" }];
+      const reason = malformation(Events, Revision);
+      const events: StoreRecord[] = Events.map(({ Type, Key, Value, Revision: revision, IsCreate, PrevValue }) => ({
+        type: "event",
+        ...common,
+        atNs,
+        response,
+        key: Key,
+        value: Value,
+        revision,
+        ...(Type === "delete-operation"
+          ? { kind: "delete", version: 0 }
+          : { kind: "put", version: IsCreate ? 1 : UNRECORDED, lease: UNRECORDED_LEASE }),
+        ...(PrevValue ? { previous: observed(PrevValue) } : Request.WithPrevKV ? { previous: null } : {}),
+      }));
+      return reason === null ? events : [...events, { ...notice, what: "unexpected", reason }];
+    },
+  );
   const [first] = records;
   if (first?.type !== "event" && first?.type !== "watcher") return [];
   // A report does not say where a watch without a revision started, so it is checked from its first response on.
@@ -59,6 +66,12 @@ export function decodeWatch(json: string, watcher: number): StoreRecord[] {
   const to = Request.WithPrefix ? prefixEnd(Request.Key) : `${Request.Key}\0`;
   const selects = { from: Request.Key, to, kinds: "all" } as const;
   return [{ type: "watcher", ...common, atNs: first.atNs, what: "opened", revision, reason: "", selects }, ...records];
+}
+
+function malformation(events: readonly z.infer<typeof event>[], header: number): string | null {
+  if (events.some(({ Revision }) => Revision > header)) return `an event above its header's revision ${header}`;
+  const isOdd = events.some(({ Type, Value, IsCreate }) => Type === "delete-operation" && (Value !== "" || IsCreate));
+  return isOdd ? "a delete event with a value or a create revision" : null;
 }
 
 /** The first key after all that start with `prefix`, or null if there is none. */

@@ -32,7 +32,11 @@ export async function importReportFolder(folder: string): Promise<ImportedHistor
   const decode = (json: string): StoreRecord[] => decodeWatch(json, watchers++);
   for (const file of clientFiles(folder, "watch.json"))
     await parseLines(file, readBytes(file), objectsParser(file, decode, entries));
-  return { model: "etcd", entries, hasAllClients: true, doubts: [] };
+  // The clients are numbered from 1, and each has a folder even if it sent nothing.
+  const numbers = readdirSync(folder).flatMap((entry) =>
+    CLIENT_FOLDER.test(entry) ? Number(entry.slice("client-".length)) : [],
+  );
+  return { model: "etcd", entries, hasAllClients: numbers.every((number) => number <= numbers.length), doubts: [] };
 }
 
 /** Reads the concatenated operations.json of all clients. */

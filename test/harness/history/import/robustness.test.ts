@@ -109,6 +109,9 @@ test("each kind of request accepts etcd's response and rejects a wrong one", asy
       lease("leaseGrant", NEXT_LEASE, 1),
       lease("leaseRevoke", LEASE, 1),
     ],
+    [TWO_PUTS, lease("leaseGrant", LEASE, 3), lease("leaseGrant", LEASE, 2)],
+    [leased, [txn([putOp("b", "1", LEASE)]), applied(3)], [txn([putOp("b", "1", NEXT_LEASE)]), applied(3)]],
+    [TWO_PUTS, put("b", "1", 4), [txn([putOp("b", "1")]), applied(4, [{ ...NO_RESULT, Count: 1 }])]],
     [[...TWO_PUTS, compact(3)], compact(2, compacted), get("a", 3, [A], { Revision: 2 })],
     [[...TWO_PUTS, compact(2, TIMED_OUT)], compact(2, compacted), compact(3, compacted)],
     [[put("a", "x".repeat(20), 2)], hashed(1525680021), hashed(1)],
@@ -152,6 +155,7 @@ test("each watch guarantee accepts etcd's responses and rejects wrong ones", asy
     ["Atomic", {}, [a], [b]],
     ["Bookmarkable", {}, [a, b], 3, [update]],
     ["Resumable", {}, [update]],
+    ["Resumable", {}, [a, b], -1],
     ["Reliable", {}, [a], [update]],
     ["IsCreate", {}, [a, { ...b, IsCreate: false }]],
     ["IsCreate", {}, [a, b], [{ ...update, IsCreate: true }]],
@@ -161,6 +165,9 @@ test("each watch guarantee accepts etcd's responses and rejects wrong ones", asy
   for (const [rule, request, ...responses] of cases) {
     const Responses = responses.map((one, i) => ({
       ...(Array.isArray(one) ? { Events: one, Revision: 3 } : { IsProgressNotify: true, Revision: one }),
+      ...(one === -1
+        ? { IsProgressNotify: false, Error: "etcdserver: mvcc: required revision has been compacted" }
+        : {}),
       Time: 100 + i,
     }));
     const Request = { Key: "", Revision: 1, WithPrefix: true, ...request };
@@ -180,6 +187,10 @@ test("a store that was not empty, or a missing client, is not reported as a viol
   assert.match(partial.checks[0]?.summary ?? "", /a client's operations may be missing/);
   assert.equal((await checkContent(serialize(TWO_PUTS).join(""))).exitCode, 0);
   assert.equal((await checkContent(serialize([...TWO_PUTS, get("a", 2, [A])]).join(""))).exitCode, 2);
+  await checkReport([put("a", "1", 2), put("a", "2", 4)]);
+  assert.equal((await check(join(folder, "r"))).exitCode, 2);
+  write("r/client-9/operations.json", serialize([get("b", 1, [])]).join(""));
+  assert.equal((await check(join(folder, "r"))).exitCode, 3);
   assert.match(await refusal(check(join(folder, "r/client-0/operations.json"))), /only one client's operations/);
 });
 
