@@ -47,3 +47,11 @@ for (const [name, { options, verdict, detectedBy, checks }] of Object.entries(RE
     equal(now.verdict, verdict, results);
     if (detectedBy !== null) equal(now.checks.find(({ check }) => check === detectedBy)?.verdict, "invalid", results);
   });
+
+// These are from hunts on an overloaded host. Most writes timed out, and few orders of them fit the responses.
+for (const name of ["put-needed-later", "delete-needed-later"])
+  test(`the search finds the log of ${name}`, async () => {
+    const history = await readTables(`test/harness/checks/tight/${name}.jsonl.gz`, []);
+    const options = { checks: ["linearizable", "serializable"], windows: [], interruptedBy: null, nowMs: () => 0 };
+    equal(runChecks(history, options).verdict, "valid");
+  });

@@ -1,6 +1,6 @@
 /** The writes that can fill one gap, best first. The order only saves backtracking. */
 import { partitionPoint } from "../../../base/partition-point.ts";
-import type { Change, Key } from "../model/store.ts";
+import { type Change, type Key, live } from "../model/store.ts";
 import { type Candidate, isUnconditional } from "./candidates.ts";
 import type { Clues } from "./clues.ts";
 import { fulfils } from "./gaps.ts";
@@ -122,6 +122,7 @@ export class Choices {
       // The key's last delete would end its chance to take puts.
       const isEarly = isPostponed && version === 0 && effect < 0 && !isSpare;
       const isHarmless = effect < 0 || (effect === 0 && isSpare);
+      if (!isHarmless && changes.some((change) => this.#starves(candidate, change, changes))) continue;
       const isUndoable = effect > 0 && isSpare && this.#canUndo(key, version > 0, revision);
       const isPair = isUndoable && isPostponed && urgentUntil === 0;
       if (isPair) this.#raised.add(key);
@@ -247,6 +248,34 @@ export class Choices {
       if (left > needed + LOOKAHEAD) break;
     }
     return true;
+  }
+
+  /**
+   * Whether `change`, one of the candidate's `changes`, leaves its key with fewer unused writes than it needs. Unlike
+   * `#isSpare`, this is certain, and saves backtracking from a need that may be thousands of revisions later.
+   */
+  #starves(candidate: Candidate, change: Change, changes: readonly Change[]): boolean {
+    const { timelines, candidates, clock } = this.#clues;
+    const { key, modRevision } = change;
+    const timeline = timelines.get(key);
+    if (timeline === undefined || changes.findLast((one) => one.key === key) !== change) return false;
+    const next = timeline.needAfter(live(change), modRevision);
+    const first = partitionPoint(timeline.needs, ({ to }) => to <= next.to);
+    const later = timeline.needs.slice(first, first + LOOKAHEAD).filter(({ from, to }) => from > next.to && from < to);
+    const needed = { puts: 0, deletes: 0 };
+    return [next, ...later].some(({ count, isDelete, to }) => {
+      if (count === 0) return false;
+      const [kind, deadlineNs] = [isDelete ? "deletes" : "puts", clock.deadlineNs(to)] as const;
+      needed[kind] += count;
+      let left = 0;
+      for (const one of candidates.byKey.get(key) ?? [])
+        if (one[kind].includes(key))
+          left += Math.max(
+            0,
+            partitionPoint(one.startsNs, (ns) => ns <= deadlineNs) - one.used - Number(one === candidate),
+          );
+      return left < needed[kind];
+    });
   }
 
   /** The candidate's changes as the write of `revision`, or null if it cannot be that write. */
