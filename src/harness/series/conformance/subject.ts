@@ -1,4 +1,5 @@
 /** Launches or connects to the store that a conformance run tests. */
+import { isFileTarget } from "../../model/roles.ts";
 import { randomBytes } from "node:crypto";
 import { GrpcError } from "../../../grpc/status.ts";
 import { KV, Maintenance } from "../../../proto/gen/rpc.ts";
@@ -56,7 +57,7 @@ export async function openSubject(
   const { deviations } = traitsOf(plan.target);
   if (isExternal(plan.target)) {
     const { endpoints } = plan.target;
-    const store = storeAt(endpoints, false);
+    const store = storeAt(endpoints, access.disposable === true);
     const version = await greet(store, endpoints, target, async () => store.close());
     log(`all keys of this run have the prefix ${scope.prefix}`);
     const warn = (reason: string): void => log(`keys with the prefix ${scope.prefix} remain (${reason})`);
@@ -64,7 +65,7 @@ export async function openSubject(
       const reason = await cleanUp(store).finally(() => store.close());
       if (reason !== null) warn(reason);
     };
-    const description = `external cluster, version ${version ?? "unknown"}, not disposable`;
+    const description = `external cluster, version ${version ?? "unknown"}, ${store.isDisposable ? "" : "not "}disposable`;
     const killAll = (): void => warn("there was no time to remove them");
     return {
       store,
@@ -105,9 +106,15 @@ export async function openSubject(
 async function outage(managed: ManagedCluster, { plan }: BenchTarget, kind: Outage): Promise<void> {
   const planned = plan.faults.find(({ fault }) => fault.kind === kind);
   if (planned === undefined) throw new RunError(`the cluster was not launched for the fault ${kind}`, "bug");
-  const { unproven, healed } = await (await managed.inject(planned)).heal();
-  if (unproven !== null || !healed)
-    throw new RunError(`fault ${kind}: ${unproven ?? "the members did not come back"}`, "environment");
+  // The data may be in any role of a target file, so an outage that spared one would prove nothing about durability.
+  const roles = isFileTarget(plan.target) ? plan.target.roles.map(({ name }) => name) : [undefined];
+  const injected = [];
+  for (const role of roles) injected.push(await managed.inject({ ...planned, role }));
+  for (const fault of injected) {
+    const { unproven, healed } = await fault.heal();
+    if (unproven !== null || !healed)
+      throw new RunError(`fault ${kind}: ${unproven ?? "the members did not come back"}`, "environment");
+  }
 }
 
 /**

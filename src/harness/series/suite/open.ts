@@ -1,4 +1,5 @@
 /** Starts a new suite run, or resumes an interrupted one. */
+import { isFileTarget } from "../../model/roles.ts";
 import { createHash } from "node:crypto";
 import { realpathSync } from "node:fs";
 import { join } from "node:path";
@@ -85,7 +86,8 @@ export function openSuiteRun(options: SuiteRunOptions): OpenSuiteRun {
  */
 export function digestOf({ entries, against, known, failsOnRegression, accepted, pluginHashes }: Suite): string {
   const plans = entries.map(({ part, name, scale, targets, thresholds, limits, metrics, plan }) => {
-    const hashed = { ...plan, plugins: plan.plugins?.map((file) => pluginHashes.get(file)) };
+    const target = isFileTarget(plan.target) ? { ...plan.target, source: "" } : plan.target;
+    const hashed = { ...plan, target, plugins: plan.plugins?.map((file) => pluginHashes.get(file)) };
     return { part, name, scale, targets, thresholds, limits, figures: metrics, plan: hashed };
   });
   const text = JSON.stringify([plans, against, known, failsOnRegression, accepted]);

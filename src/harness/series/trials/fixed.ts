@@ -1,4 +1,5 @@
 /** The statistical test behind `faultline fixed`: whether a new build no longer shows a failure of an old one. */
+import { memberCount } from "../../model/roles.ts";
 import type { Plan, Target } from "../../model/plan.ts";
 import { RunError } from "../../run/error.ts";
 import { CLEAN_RUNS_MAX, cleanRunsNeeded, failureRateBound, type Rate, runsToReproduce } from "../../stats/binomial.ts";
@@ -45,7 +46,7 @@ export function verifyFix(
 ): Promise<FixedResult> {
   const { progress, interruption } = trials.series.context;
   const runOn = (target: Target) => async (): Promise<Trial> => {
-    const trial = await trials.run({ ...plan, target });
+    const trial = await trials.run({ ...plan, target, members: memberCount(target, plan.members) });
     if (interruption.by !== null) throw new RunError("interrupted before there was a result", interruption.by);
     return trial;
   };

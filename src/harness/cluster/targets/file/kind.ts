@@ -84,7 +84,7 @@ function whyInvalid(text: string): string | null {
   const named = split(text);
   if (named === null) return null;
   const { source, version } = named;
-  if (version !== undefined && !VERSION.test(version)) return `"${version}" is not a release; write ${source}@1.2.3`;
+  if (version !== undefined && !VERSION.test(version)) return `"${version}" is not a version; write ${source}@1.2.3`;
   try {
     const stats = statSync(fileOf(source));
     if (!stats.isFile()) return `${source} is not a regular file`;

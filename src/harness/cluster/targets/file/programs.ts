@@ -10,10 +10,12 @@ import { type BuildName, type ResolveContext, TargetError } from "../target.ts";
 import { descriptionOf } from "./kind.ts";
 import { commandsOf } from "./parse.ts";
 import { expand } from "./placeholders.ts";
-import { type RoleDescription, VERSION } from "./schema.ts";
+import type { RoleDescription } from "./schema.ts";
 
 /** The programs that are built from their Go module. */
 const RELEASE = /^(etcd|kine)@(.*)$/;
+/** The pattern is strict, because the version becomes a folder name and a Go module version. */
+const MODULE_VERSION = /^\d{1,3}\.\d{1,3}\.\d{1,3}(-(alpha|beta|rc)\.?\d{1,3})?$/;
 const ID_TIMEOUT_MS = 10_000;
 
 export interface Account {
@@ -77,7 +79,7 @@ async function findProgram(
   context: ResolveContext,
 ): Promise<string> {
   const [, store, version = ""] = RELEASE.exec(program) ?? [];
-  if (store !== undefined && !VERSION.test(version))
+  if (store !== undefined && !MODULE_VERSION.test(version))
     throw new TargetError(`role ${role.name}: "${version}" is not a release; write ${store}@1.2.3`);
   if (store === "kine") return await findKine(version, context);
   if (store === "etcd") return (await findGoEtcd({ kind: "version", version }, context)).binary;

@@ -6,8 +6,8 @@ import type { Action } from "../../../model/roles.ts";
 import { DEVIATIONS, PROFILES, type StoreTraits } from "../../../model/store-traits.ts";
 import { jsonSchemaOf } from "../../../plan/json-schema.ts";
 
-/** A version becomes a folder name and a Go module version, so the pattern is strict. */
-export const VERSION: RegExp = /^\d{1,3}\.\d{1,3}\.\d{1,3}(-(alpha|beta|rc)\.?\d{1,3})?$/;
+/** A version may become part of a path, so it has no slash and does not start with a dot. */
+export const VERSION: RegExp = /^\w[\w.+-]{0,39}$/;
 const ROLES_MAX = 5;
 const ARGUMENTS_MAX = 200;
 const ARGUMENT_MAX_LENGTH = 4096;
@@ -126,7 +126,7 @@ export const targetFileSchema: z.ZodType<TargetDescription> = z.strictObject({
   description: z.string().max(500).default("").describe("One sentence on the store and its set-up."),
   version: z
     .string()
-    .regex(VERSION, "must be a release such as 1.2.3")
+    .regex(VERSION, "must be a version such as 1.2.3")
     .describe("The store's release, for reports and `{version}`. `--target FILE@VERSION` overrides it.")
     .optional(),
   profile: z.enum(PROFILES).default("etcd").describe("The API that the store offers."),
