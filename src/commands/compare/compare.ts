@@ -6,12 +6,11 @@ import { parseDurationMs } from "../../base/duration.ts";
 import { TARGET_FORMS } from "../../harness/cluster/targets/catalogue.ts";
 import { faultlineVersion } from "../../harness/host/package.ts";
 import { decideOutcome, headlineOf, interruptEvidence } from "../../harness/model/outcome.ts";
-import { isFileTarget } from "../../harness/model/roles.ts";
 import { withTarget } from "../../harness/plan/overrides.ts";
+import { whyNotOnRoles } from "../../harness/plan/roles.ts";
 import { readLaunchedTarget } from "../../harness/plan/target.ts";
 import type { Registry } from "../../harness/registry.ts";
 import { codeBlock } from "../../harness/report/markdown.ts";
-import { refuseTargets } from "../../harness/run/extra-targets.ts";
 import { randomSeed } from "../../harness/run/plan-file.ts";
 import { calibrate } from "../../harness/series/compare/calibrate.ts";
 import { COMPARISON_FILES, compare } from "../../harness/series/compare/compare.ts";
@@ -100,9 +99,11 @@ async function run(a: string, b: string, options: Options): Promise<number> {
     version: faultlineVersion(),
   };
   // A safety plan that a target file rules out would otherwise be refused only after the capacity run.
-  for (const { target } of [request.a, request.b])
-    if (isFileTarget(target))
-      refuseTargets(withTarget(request.safety, target, request.registry), request.registry, target);
+  for (const { target } of [request.a, request.b]) {
+    const reason = whyNotOnRoles(withTarget(request.safety, target, request.registry));
+    if (reason !== null)
+      throw new CommandError(`safety plan ${request.safety.name}: ${reason}; choose another with --safety-plan`);
+  }
   return await withSeriesContext("stopping", async (context) => {
     const comparison = await compare({ ...request, ...context });
     context.progress.end();

@@ -1,29 +1,40 @@
 /** A target file's roles in containers. */
 import assert from "node:assert/strict";
-import { readdirSync, writeFileSync } from "node:fs";
+import { copyFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { findMemberImage } from "../../../src/harness/cluster/docker/images/images.ts";
-import { TARGET_KINDS } from "../../../src/harness/cluster/targets/catalogue.ts";
+import { ensureBase } from "../../../src/harness/cluster/docker/images/images.ts";
+import { launchCluster } from "../../../src/harness/cluster/process/launch.ts";
+import { proxyProgram } from "../../../src/harness/faults/network/proxy-program.ts";
 import { clusterPlanText, ManagedCluster } from "../../../src/harness/run/managed-cluster.ts";
 import { loadPlanText } from "../../../src/harness/run/plan-file.ts";
+import { ETCD_TS } from "../../harness/cluster/programs.ts";
 import { eventually, temporaryDirectory } from "../../harness/cluster/support.ts";
 import { clustersOf, engineFor, timeout } from "./support.ts";
 
-test("a role is prepared, paused and killed in its image, and keeps its data", { timeout }, async (t) => {
+test("a role is prepared, paused and killed in its image", { timeout }, async (t) => {
   const engine = await engineFor(t);
   if (engine === null) return;
   const context = { environment: engine.environment, log: () => undefined, signal: new AbortController().signal };
-  const { reference: image } = await findMemberImage({ kind: "ts" }, TARGET_KINDS, { ...engine, ...context });
-  const { Entrypoint } = (await engine.dockerode.getImage(image).inspect()).Config;
-  const folder = temporaryDirectory(t, () => managed.stop());
-  const urls = ["--listen-client-urls=http://{client}", "--advertise-client-urls=http://{client}"];
+  const { reference: image } = await ensureBase({ ...engine, ...context });
+  const folder = temporaryDirectory(t, () => Promise.all([managed.stop(), store.stop()]));
+  const proxy = proxyProgram("embedded", process.env);
+  const runDir = join(folder, "store");
+  const store = await launchCluster({ members: 1, runDir, target: ETCD_TS, seed: 1, keepData: false, proxy });
+  copyFileSync(new URL("../../harness/cluster/roles/front.js", import.meta.url), join(folder, "front.mjs"));
   const role = {
-    name: "store",
+    name: "front",
     count: 1,
     image,
-    prepare: ["node", "-e", "fs.copyFileSync('{dir}/store.json', '{data}/prepared')"],
-    command: [Entrypoint, "--data-dir={data}/etcd", "--listen-peer-urls=http://{peer}", urls].flat(),
+    prepare: ["node", "-e", "fs.copyFileSync('{dir}/front.mjs', '{data}/front.mjs')"],
+    command: [
+      "node",
+      "{data}/front.mjs",
+      "{client.port}",
+      new URL(store.members[0]?.directClientEndpoint ?? "").host,
+      "{data}/child",
+    ],
+    stopSignal: "SIGINT",
   };
   const target = join(folder, "store.json");
   writeFileSync(target, JSON.stringify({ name: "store", roles: [role] }));
@@ -32,7 +43,7 @@ test("a role is prepared, paused and killed in its image, and keeps its data", {
   const managed = await ManagedCluster.launch({ ...loaded, ...context, reportsDir: folder, keep: false });
   const { cluster } = managed;
   const data = cluster.members[0]?.dataDir as string;
-  assert.deepEqual(readdirSync(data).sort(), ["etcd", "prepared"]);
+  assert.deepEqual(readdirSync(data).sort(), ["child", "front.mjs"]);
   for (const fault of loaded.plan.faults) {
     const injected = await managed.inject(fault);
     assert.equal(await cluster.servesLinearizable("n1", 200), false);

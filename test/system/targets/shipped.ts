@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { chmodSync, mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { faultline } from "../../support/faultline.ts";
+import { Faultline } from "../../support/faultline.ts";
 import { removeOnExit } from "../../support/resources.ts";
 import { assertAllTookEffect, planWith, type Written } from "./runs.ts";
 
@@ -53,8 +53,10 @@ for (const target of wanted.length > 0 ? wanted : Object.keys(FAULTS)) {
   // The stores' known watch bugs have plans of their own, so this run has no watchers.
   const settings = { clients: { watchersPerMember: 0 }, checks: ["linearizable", "converged"] };
   writeFileSync(plan, planWith(faults, 2, 3, { ...settings, flags: target === "kine" ? { endpoint: DURABLE } : {} }));
-  const { code, stdout, stderr } = await faultline("run", plan, "--target", target, "--out", reports);
-  assert.equal(code, 0, `${stderr}${stdout}`);
+  const run = new Faultline(["run", plan, "--target", target, "--out", reports]);
+  run.process.stderr?.pipe(process.stderr);
+  const { code, stdout } = await run.ended;
+  assert.equal(code, 0, stdout);
   assertAllTookEffect(reports, faults.length);
   console.log(`${target}: ${faults.length} faults took effect, and the run passed`);
   remove();

@@ -1,9 +1,10 @@
 /** Launches or connects to the store that a conformance run tests. */
-import { isFileTarget } from "../../model/roles.ts";
+
 import { randomBytes } from "node:crypto";
 import { GrpcError } from "../../../grpc/status.ts";
 import { KV, Maintenance } from "../../../proto/gen/rpc.ts";
 import { isExternal } from "../../model/plan.ts";
+import { isFileTarget } from "../../model/roles.ts";
 import { traitsOf } from "../../model/store-traits.ts";
 import { RunError } from "../../run/error.ts";
 import { clusterPlanText, ManagedCluster } from "../../run/managed-cluster.ts";

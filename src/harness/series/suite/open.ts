@@ -1,10 +1,11 @@
 /** Starts a new suite run, or resumes an interrupted one. */
-import { isFileTarget } from "../../model/roles.ts";
+
 import { createHash } from "node:crypto";
 import { realpathSync } from "node:fs";
 import { join } from "node:path";
 import { readSuiteHistory } from "../../history/suite-history.ts";
 import { filesystemOf, inspectMachine } from "../../host/environment.ts";
+import { isFileTarget } from "../../model/roles.ts";
 import type { Shard } from "../../model/suite-run.ts";
 import { RunError } from "../../run/error.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";

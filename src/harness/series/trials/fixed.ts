@@ -1,6 +1,7 @@
 /** The statistical test behind `faultline fixed`: whether a new build no longer shows a failure of an old one. */
-import { memberCount } from "../../model/roles.ts";
+
 import type { Plan, Target } from "../../model/plan.ts";
+import { memberCount } from "../../model/roles.ts";
 import { RunError } from "../../run/error.ts";
 import { CLEAN_RUNS_MAX, cleanRunsNeeded, failureRateBound, type Rate, runsToReproduce } from "../../stats/binomial.ts";
 import type { Failure } from "./failure.ts";

@@ -7,7 +7,7 @@ import { writeFileSync } from "node:fs";
 import { connect, createServer } from "node:net";
 
 const [port, upstream = "", file = ""] = process.argv.slice(2);
-const child = spawn("sleep", ["600"], { detached: true, stdio: "ignore" });
+const child = spawn(process.execPath, ["-e", "setTimeout(() => {}, 600_000)"], { detached: true, stdio: "ignore" });
 writeFileSync(file, String(child.pid));
 process.on("SIGTERM", () => undefined);
 process.on("SIGINT", () => {
