@@ -9,7 +9,7 @@ import type { EtcdClient } from "../../../../src/client/client.ts";
 import type { MemberExit } from "../../../../src/harness/cluster/cluster.ts";
 import { LaunchError, type LaunchedCluster } from "../../../../src/harness/cluster/cluster.ts";
 import { MemberProbe } from "../../../../src/harness/cluster/probe.ts";
-import type { LaunchOptions } from "../../../../src/harness/cluster/process/driver.ts";
+import type { LaunchOptions } from "../../../../src/harness/cluster/process/host.ts";
 import { launchCluster } from "../../../../src/harness/cluster/process/launch.ts";
 import { EMBEDDED_TOXIPROXY } from "../../../../src/harness/faults/network/proxy-program.ts";
 import { processStart } from "../../../../src/harness/host/pid.ts";
