@@ -48,6 +48,20 @@ test("a stored plan has no commands, needs consent again, and keeps its faults' 
   }
 });
 
+test("a target as plan.json has recorded it is found again by its source and version", async () => {
+  const recorded =
+    '{"kind":"target-file","source":"kine-postgres","version":"0.17.7","name":"kine-postgres","sha256":"fc3f1c08ad0d95092978d27e9d6e3974e12c90ce312f819e4359c62fee4a6ea5","traits":{"profile":"kubernetes","deviations":["no-key-version","revision-gaps","own-compaction"]},"roles":[{"name":"database","count":1,"hasApi":false,"hasLeader":false,"hasPeers":false,"links":[]},{"name":"kine","count":null,"hasApi":true,"hasLeader":false,"hasPeers":false,"links":["database"]}]}';
+  const stored = JSON.parse(recorded) as FileTarget;
+  const { plan } = await loadPlanText(
+    JSON.stringify({ ...(await load("", { target: "kine" })), target: stored }),
+    "plan.json",
+    ".",
+    {},
+  );
+  const { source, version, roles } = plan.target as FileTarget;
+  assert.deepEqual([source, version, roles], [stored.source, stored.version, stored.roles]);
+});
+
 test("a file that changed after the plan was loaded is not run", async () => {
   const edited = join(folder, "edited.yaml");
   writeFileSync(edited, STORE);
