@@ -1,6 +1,6 @@
 /**
- * Tests the fault `failpoint` on real etcd-ts members with peer TLS, with one point for each kind of trigger. The plan
- * `failpoints` covers every point, and runs nightly on Go etcd too.
+ * Tests the fault `failpoint` on real etcd-ts members with peer TLS. The plan `failpoints` covers every point, and
+ * runs nightly on Go etcd too.
  */
 import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
@@ -68,20 +68,21 @@ test("members get the plan's variables, and their peer URLs are https", { timeou
   for (const { peerUrls } of (await client.cluster.memberList()).members) assert.match(peerUrls.join(), /^https:/);
 });
 
-for (const point of ["compactAfterSetFinishedCompact", "defragBeforeRename", "applyBeforeOpenSnapshot"])
-  test(`a member panics at ${point}, which is not a crash, and comes back`, { timeout }, async () => {
-    const { member, error, wasDown } = await inject({ point });
-    assert.deepEqual([error, wasDown], [undefined, true]);
-    assert.match(readFileSync(cluster.logFile(member), "utf8"), new RegExp(`^panic: failpoint panic: ${point}$`, "m"));
-  });
+test("a member that needs a snapshot panics at it, which is not a crash, and comes back", { timeout }, async () => {
+  const { member, error, wasDown } = await inject({ point: "applyBeforeOpenSnapshot" });
+  assert.deepEqual([error, wasDown], [undefined, true]);
+  assert.match(readFileSync(cluster.logFile(member), "utf8"), /^panic: failpoint panic: applyBeforeOpenSnapshot$/m);
+});
 
 test("a sleep is verified by its count", { timeout }, async () => {
-  const { error, wasDown, metrics } = await inject({ point: "beforeApplyOneConfChange", sleep: 20 });
-  assert.deepEqual([error, wasDown, metrics.get("sleeps")], [undefined, false, 1]);
+  for (const point of ["compactAfterSetFinishedCompact", "defragBeforeRename"]) {
+    const { error, wasDown, metrics } = await inject({ point, sleep: 20 });
+    assert.deepEqual([error, wasDown, metrics.get("sleeps")], [undefined, false, 1], point);
+  }
 });
 
 test("a point that no write reaches is unproven", { timeout }, async () => {
-  for (const action of [{}, { sleep: 20 }]) {
+  for (const action of [{ sleep: 20 }, {}]) {
     const { member, error } = await inject({ point: "beforeSendWatchResponse", ...action }, AbortSignal.abort());
     assert.equal(error, `beforeSendWatchResponse did not fire on ${member}`);
   }

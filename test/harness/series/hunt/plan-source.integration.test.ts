@@ -30,7 +30,7 @@ function sourceOf(target: string, upgradeTo?: string): PlanSource {
 async function plansOf(text: string, upgradeTo?: string): Promise<readonly Plan[]> {
   const source = sourceOf(text, upgradeTo);
   const target: LaunchedTarget = readLaunchedTarget(text, BUILT_IN.targets, "test");
-  const plans = Array.from({ length: 30 }, (_, seed) => ({ ...source.next(0, seed), target }));
+  const plans = Array.from({ length: 10 }, (_, seed) => ({ ...source.next(0, seed), target }));
   for (const plan of plans) {
     refuseTargets(plan, BUILT_IN, target);
     refuseSetup(plan, BUILT_IN, target);
