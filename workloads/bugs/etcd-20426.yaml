@@ -1,7 +1,7 @@
 # etcd issue 20426: a leader that has committed nothing since its restart sends a snapshot that fails an assertion.
 #
 # The assertion is one of those that ETCD_VERIFY switches on, as in etcd's own tests. The load is light, so that all
-# members are killed in a quiet moment. The control is the same plan with --target ts.
+# members are killed in a quiet moment. The control is the same plan without `flags`: no member needs a snapshot.
 name: etcd-20426
 description: A follower is behind when all members are killed; it must catch up from the new leader's first snapshot.
 target: etcd@3.7.5

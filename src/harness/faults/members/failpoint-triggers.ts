@@ -17,7 +17,8 @@ const SNAPSHOT_COUNT = 100;
 /** The number of revisions that Go etcd examines in one batch of a compaction. */
 const BATCH_REVISIONS = 10;
 const REQUEST_TIMEOUT_MS = 5000;
-const APPEND_TIMEOUT_MS = 30_000;
+/** Timeout for a compaction, a defragmentation, or the entries that leave a member behind. */
+const WORK_TIMEOUT_MS = 30_000;
 
 export interface TriggerContext extends FaultContext {
   readonly member: string;
@@ -47,7 +48,7 @@ export const TRIGGERS: Readonly<Record<FailpointTrigger, Trigger>> = {
   compaction: COMPACTION,
   batches: { ...COMPACTION, flags: { [COMPACTION_BATCH_FLAG]: BATCH_REVISIONS } },
   defragmentation: {
-    pull: ({ operator, member }) => operator.at(member).maintenance.defragment({ timeoutMs: REQUEST_TIMEOUT_MS }),
+    pull: ({ operator, member }) => operator.at(member).maintenance.defragment({ timeoutMs: WORK_TIMEOUT_MS }),
     waitMs: 200,
   },
   snapshot: {
@@ -65,7 +66,8 @@ async function compact({ operator, member }: TriggerContext): Promise<void> {
   const { kv, maintenance } = operator.at(member);
   const options = { timeoutMs: REQUEST_TIMEOUT_MS };
   const { header } = await maintenance.status(options);
-  await kv.compact({ revision: header?.revision ?? 0 }, options);
+  // A physical compaction responds after its last batch, and so after the last of its points.
+  await kv.compact({ revision: header?.revision ?? 0, physical: true }, { timeoutMs: WORK_TIMEOUT_MS });
 }
 
 /** Cuts the running member off until its peers have compacted the entries that it lacks. */
@@ -82,7 +84,7 @@ async function leaveBehind(context: TriggerContext): Promise<void> {
     await cut.place();
     // Members compact their logs only up to what their backends have persisted, so later attempts write more.
     const entries = 4 * SNAPSHOT_COUNT * Math.min(attempt + 1, 3);
-    await appendEntries(operator, others, entries, performance.now() + APPEND_TIMEOUT_MS, context);
+    await appendEntries(operator, others, entries, performance.now() + WORK_TIMEOUT_MS, context);
   } finally {
     await cut.lift().finally(unlock);
   }
