@@ -143,7 +143,8 @@ class CommandedCluster extends ExternalCluster implements LaunchedCluster {
 
   async #isCutOff(member: string): Promise<boolean> {
     if (!this.builds.initial.role?.hasLeader) return !(await this.servesLinearizable(member, READ_TIMEOUT_MS));
-    return ((await this.probeOf(member).status())?.leaderId ?? 0n) === 0n;
+    // Silence is no proof: a member that is merely overloaded does not respond either.
+    return (await this.probeOf(member).status())?.leaderId === 0n;
   }
 
   async #disrupt(action: Action, member: string): Promise<void> {
