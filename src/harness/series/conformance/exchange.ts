@@ -7,18 +7,21 @@ import { type Exchange, type Json, RowEnded } from "./result.ts";
 
 const ERROR_MAX_CHARACTERS = 300;
 
-/** An error that etcd returns. Clients recognise it by its exact text. */
+/**
+ * An error that etcd returns. etcd's clients recognise it by its text alone, so the code is only compared if it is
+ * given, which one row does.
+ */
 export class EtcdError {
-  readonly code: number;
   readonly message: string;
+  readonly code: number | null;
 
-  constructor(code: number, message: string) {
-    this.code = code;
+  constructor(message: string, code: number | null = null) {
     this.message = message;
+    this.code = code;
   }
 
   matches(error: unknown): boolean {
-    return error instanceof GrpcError && error.code === this.code && error.message === this.message;
+    return error instanceof GrpcError && error.message === this.message && error.code === (this.code ?? error.code);
   }
 }
 
@@ -40,6 +43,7 @@ const NO_RESPONSE_CODES: readonly number[] = [
 const NO_RESPONSE_TEXT = /deadline exceeded|context canceled|timed out|too many requests/;
 /** Errors that are about the caller or the cluster's state, and say nothing about the call. */
 const NOT_ADMITTED_TEXT = /permission denied|user name is empty|invalid auth token|auth store is old|space exceeded/;
+const REVISION_TEXT = /mvcc: required revision/;
 /** Not every store uses the code UNIMPLEMENTED: kine sends UNKNOWN and INVALID_ARGUMENT. */
 export const UNSUPPORTED_TEXT: RegExp = /unsupported|not supported|not implemented/i;
 
@@ -80,6 +84,8 @@ export function endingOf<Request, Response>(
   const text = errorText(actual);
   if (NO_RESPONSE_CODES.includes(actual.code) || NO_RESPONSE_TEXT.test(actual.message)) return end("no-response", text);
   if (NOT_ADMITTED_TEXT.test(actual.message)) return end("prerequisite", text);
+  // Rows only name revisions that the store has acknowledged and must still have.
+  if (!expectsError && REVISION_TEXT.test(actual.message)) return end("wrong", text);
   const isUnsupported = actual.code === StatusCode.UNIMPLEMENTED || UNSUPPORTED_TEXT.test(actual.message);
   return expectsError && !isUnsupported
     ? end("wrong", `${text}, expected ${errorText(expected)}`)
@@ -88,5 +94,5 @@ export function endingOf<Request, Response>(
 
 export function errorText({ code, message }: EtcdError | GrpcError): string {
   const name = Object.entries(StatusCode).find(([, number]) => number === code)?.[0] ?? `code ${code}`;
-  return `${name} ${JSON.stringify(clip(message, ERROR_MAX_CHARACTERS))}`;
+  return `${code ? `${name} ` : ""}'${clip(message, ERROR_MAX_CHARACTERS).replaceAll(/\p{Cc}/gu, " ")}'`;
 }

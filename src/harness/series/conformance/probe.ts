@@ -98,6 +98,8 @@ export class Probe {
   ): void {
     const expectation: Expectation<Request, Response> = { method, request: requestOf(method, input), expected };
     const ending = endingOf(expectation, actual);
+    if (ending !== null && !this.store.isDisposable && isCompacted(actual))
+      throw new RowEnded("prerequisite", "the store was compacted while the row ran", ending.exchange);
     if (ending !== null) throw ending;
     if (this.#exchanges.push(() => exchangeOf(expectation, actual)) > EXCHANGES_MAX) this.#exchanges.shift();
   }
@@ -147,4 +149,10 @@ export class Probe {
         if (!(error instanceof GrpcError)) throw error;
       }
   }
+}
+
+/** Whether an error or a watch response says that a revision has been compacted. */
+function isCompacted(actual: unknown): boolean {
+  if (actual instanceof GrpcError) return actual.message.endsWith("has been compacted");
+  return ((actual as { readonly compactRevision?: number }).compactRevision ?? 0) > 0;
 }

@@ -13,6 +13,7 @@ import { evidenceOfTarget, type TargetConformance } from "../../../../src/harnes
 import { conformanceReport } from "../../../../src/harness/series/conformance/page.ts";
 import type { Observation, RowStatus } from "../../../../src/harness/series/conformance/result.ts";
 import type { Row } from "../../../../src/harness/series/conformance/row.ts";
+import { COMPACTED, FUTURE_REVISION } from "../../../../src/harness/series/conformance/rows/errors.ts";
 import { runRows } from "../../../../src/harness/series/conformance/runner.ts";
 import { Scope } from "../../../../src/harness/series/conformance/scope.ts";
 import { type Channel, requestOf, Store } from "../../../../src/harness/series/conformance/store.ts";
@@ -66,6 +67,8 @@ test("an error makes a row unsupported, wrong or not tested, according to what t
     ["put.create", StatusCode.PERMISSION_DENIED, "etcdserver: permission denied", "not-tested"],
     ["range.key", StatusCode.UNIMPLEMENTED, "its setup fails", "not-tested"],
     ["lease.revoke-unknown", StatusCode.UNKNOWN, "lease revoke is not supported", "unsupported"],
+    ["range.future-revision", StatusCode.UNKNOWN, FUTURE_REVISION.message, "supported"],
+    ["range.error-code", StatusCode.UNKNOWN, FUTURE_REVISION.message, "wrong"],
     ["lease.revoke-unknown", StatusCode.NOT_FOUND, "no such lease", "wrong"],
     ["lease.revoke-unknown", StatusCode.NOT_FOUND, "etcdserver: requested lease not found", "supported"],
   ] as const) {
@@ -74,6 +77,13 @@ test("an error makes a row unsupported, wrong or not tested, according to what t
     ).values();
     assert.equal(observation?.status, expected, `${id}: ${message}`);
   }
+});
+
+test("a compaction that the row did not ask for is wrong, unless other clients share the cluster", async () => {
+  const row: Row = { id: "range.past", title: "", run: (t) => t.call(KV.Range, { ...t.all, revision: 2 }) };
+  const error = new GrpcError(StatusCode.OUT_OF_RANGE, COMPACTED.message);
+  assert.equal((await runRows([row], failing(error, true).context)).get(row)?.status, "wrong");
+  assert.equal((await runRows([row], failing(error, false).context)).get(row)?.status, "not-tested");
 });
 
 test("the scope allows only the run's own keys and leases", () => {

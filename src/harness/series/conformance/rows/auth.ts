@@ -11,8 +11,8 @@ import { etcdError } from "./errors.ts";
 
 const ROOT = "root";
 const PASSWORD = "conformance";
-const DENIED = etcdError("PERMISSION_DENIED", "permission denied");
-const BAD_PASSWORD = etcdError("INVALID_ARGUMENT", "authentication failed, invalid user ID or password");
+const DENIED = etcdError("permission denied");
+const BAD_PASSWORD = etcdError("authentication failed, invalid user ID or password");
 
 function including(name: string): Condition {
   return new Condition(`a list with ${name}`, (names: string[]) => names.includes(name));
@@ -68,7 +68,7 @@ export const AUTH_ROWS: readonly Row[] = [
     await t.call(Auth.RoleRevokePermission, { role, ...t.all });
     await t.call(Auth.RoleGet, { role }, { perm: [] });
     await t.call(Auth.RoleDelete, { role });
-    await t.rejects(Auth.RoleGet, { role }, etcdError("FAILED_PRECONDITION", "role name not found"));
+    await t.rejects(Auth.RoleGet, { role }, etcdError("role name not found"));
   }),
   row("auth.users", "Users and their roles can be added, listed and removed", CLUSTER_WIDE, async (t) => {
     const name = newName();
@@ -78,11 +78,11 @@ export const AUTH_ROWS: readonly Row[] = [
     await t.call(Auth.UserRevokeRole, { name, role: name });
     await t.call(Auth.UserGet, { name }, { roles: [] });
     await t.call(Auth.UserDelete, { name });
-    await t.rejects(Auth.UserGet, { name }, etcdError("FAILED_PRECONDITION", "user name not found"));
+    await t.rejects(Auth.UserGet, { name }, etcdError("user name not found"));
   }),
   row("auth.login", "While authentication is enabled, a request needs a valid login", CLUSTER_WIDE, async (t) => {
     const { reader: name, root } = await enable(t);
-    await t.rejects(KV.Range, t.all, etcdError("INVALID_ARGUMENT", "user name is empty"));
+    await t.rejects(KV.Range, t.all, etcdError("user name is empty"));
     await t.call(Auth.UserChangePassword, { name, password: "changed" }, null, root);
     await t.rejects(Auth.Authenticate, { name, password: PASSWORD }, BAD_PASSWORD);
     await t.call(KV.Range, t.all, { kvs: [] }, await logIn(t, name, "changed"));

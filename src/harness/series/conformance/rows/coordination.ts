@@ -1,5 +1,4 @@
 /** The rows for the Lock and Election services. */
-import { StatusCode } from "../../../../grpc/status.ts";
 import { Election, KV, Lease, Lock } from "../../../../proto/gen/rpc.ts";
 import type { LeaderKey } from "../../../../proto/gen/v3electionpb.ts";
 import { EtcdError } from "../exchange.ts";
@@ -10,8 +9,8 @@ import { type Row, row } from "../row.ts";
 import { Stream } from "../stream.ts";
 import { grant } from "./lease.ts";
 
-const NO_LEADER = new EtcdError(StatusCode.UNKNOWN, "election: no leader");
-const NOT_LEADER = new EtcdError(StatusCode.UNKNOWN, "election: not leader");
+const NO_LEADER = new EtcdError("election: no leader");
+const NOT_LEADER = new EtcdError("election: not leader");
 
 function keyFor(name: string, lease: bigint): string {
   return `${name}/${lease.toString(16)}`;
@@ -66,7 +65,7 @@ export const LOCK_ROWS: readonly Row[] = [
       const { key, request, waiting } = await contended(t);
       await t.given(t.call(Lease.LeaseRevoke, { id: request.lease }));
       await t.call(Lock.Unlock, { key });
-      const expired = new EtcdError(StatusCode.UNKNOWN, "mutex: session is expired");
+      const expired = new EtcdError("mutex: session is expired");
       t.check(Lock.Lock, request, expired, await waiting);
     },
   ),

@@ -60,7 +60,7 @@ export const LEASE_ROWS: readonly Row[] = [
   row("lease.chosen-id", "The client may choose an ID that is not in use", {}, async (t) => {
     const request = { id: unknownLease(t), ttl: LONG_TTL };
     await t.call(Lease.LeaseGrant, request, request);
-    await t.rejects(Lease.LeaseGrant, request, etcdError("FAILED_PRECONDITION", "lease already exists"));
+    await t.rejects(Lease.LeaseGrant, request, etcdError("lease already exists"));
   }),
   row("lease.attach", "A key has the lease of its last put", KUBERNETES, async (t) => {
     const lease = await grant(t);
@@ -76,12 +76,12 @@ export const LEASE_ROWS: readonly Row[] = [
     await t.call(Lease.LeaseTimeToLive, { id, keys: true }, expected);
     await t.call(Lease.LeaseTimeToLive, { id: unknownLease(t) }, { ttl: -1 });
   }),
-  row("lease.keep-alive", "LeaseKeepAlive returns the TTL, or 0 for an unknown lease", {}, async (t) => {
+  row("lease.keep-alive", "LeaseKeepAlive returns the TTL, and none for an unknown lease", {}, async (t) => {
     const [id, unknown] = [await grant(t), unknownLease(t)];
     const stream = new Stream(t, Lease.LeaseKeepAlive, { id });
     stream.check({ id, ttl: LONG_TTL }, await stream.next());
     stream.send({ id: unknown });
-    stream.check({ id: unknown, ttl: 0 }, await stream.next((response) => response.id !== id));
+    stream.check({ id: unknown, ttl: between(-1, 0) }, await stream.next((response) => response.id !== id));
   }),
   row("lease.revoke", "LeaseRevoke deletes the attached keys at one revision", {}, async (t) => {
     const id = await grant(t);

@@ -22,8 +22,8 @@ import { Stream } from "../stream.ts";
 import { etcdError } from "./errors.ts";
 
 const VERSION = new Condition("a version such as 3.7.0", (text: string) => /^\d+\.\d+\.\d+/.test(text));
-const UNHEALTHY = etcdError("UNAVAILABLE", "unhealthy cluster");
-const MEMBER_NOT_FOUND = etcdError("NOT_FOUND", "member not found");
+const UNHEALTHY = etcdError("unhealthy cluster");
+const MEMBER_NOT_FOUND = etcdError("member not found");
 
 function statuses(t: Probe): Promise<readonly StatusResponse[]> {
   return Promise.all(t.store.endpoints.map((via) => t.call(Maintenance.Status, {}, null, { via })));
@@ -90,7 +90,7 @@ export const MAINTENANCE_ROWS: readonly Row[] = [
     await t.call(Maintenance.Alarm, { ...alarm, action: AlarmAction.ACTIVATE }, { alarms: [alarm] });
     await t.call(Maintenance.Alarm, list, { alarms: [alarm] });
     const txn = createTxn(t.key("a"), "1");
-    await t.rejects(KV.Txn, txn, etcdError("RESOURCE_EXHAUSTED", "mvcc: database space exceeded"));
+    await t.rejects(KV.Txn, txn, etcdError("mvcc: database space exceeded"));
     await t.call(Maintenance.Alarm, clear, { alarms: [alarm] });
     await t.call(KV.Txn, txn, { succeeded: true });
   }),
@@ -135,7 +135,7 @@ export const MAINTENANCE_ROWS: readonly Row[] = [
       // With one endpoint, the leader transfers to itself.
       const targetId = ids[(via + 1) % ids.length] as bigint;
       const response = await t.attempt(Maintenance.MoveLeader, { targetId }, { via });
-      if (etcdError("FAILED_PRECONDITION", "not leader").matches(response))
+      if (etcdError("not leader").matches(response))
         throw new RowEnded("prerequisite", "no endpoint leads to the leader");
       t.check(Maintenance.MoveLeader, { targetId }, null, response);
       const after = await t.poll(
@@ -146,7 +146,7 @@ export const MAINTENANCE_ROWS: readonly Row[] = [
     },
   ),
   row("maintenance.downgrade", "Downgrade validates the target version", { clusterWide: true, since: 5 }, (t) => {
-    const invalid = etcdError("INVALID_ARGUMENT", "invalid downgrade target version");
+    const invalid = etcdError("invalid downgrade target version");
     return t.rejects(Maintenance.Downgrade, { action: DowngradeAction.VALIDATE, version: "3.0.0" }, invalid);
   }),
 ];
@@ -175,7 +175,7 @@ export const MEMBER_ROWS: readonly Row[] = [
       t.check(Cluster.MemberAdd, request, { member: { ...request, id: NOT_ZERO } }, added);
       const members = having(id, `at ${second}`, (one) => one?.peerUrls[0] === second);
       await t.call(Cluster.MemberUpdate, { id, peerUrls: [second] }, { members });
-      const behind = etcdError("FAILED_PRECONDITION", "can only promote a learner member which is in sync with leader");
+      const behind = etcdError("can only promote a learner member which is in sync with leader");
       await t.rejects(Cluster.MemberPromote, { id }, behind);
       await t.call(Cluster.MemberRemove, { id }, { members: having(id, "is absent", (one) => one === undefined) });
     },

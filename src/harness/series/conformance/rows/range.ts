@@ -1,6 +1,8 @@
 /** The rows for Range and RangeStream. */
+import { StatusCode } from "../../../../grpc/status.ts";
 import { RangeResponse, SortOrder, SortTarget } from "../../../../proto/gen/etcdserverpb.ts";
 import { KV } from "../../../../proto/gen/rpc.ts";
+import { EtcdError } from "../exchange.ts";
 import { atLeast } from "../pattern.ts";
 import { create, createThree, expectKeys, remove, type Stored, update } from "../requests.ts";
 import { CLUSTER_WIDE, KUBERNETES, type Row, row } from "../row.ts";
@@ -69,6 +71,10 @@ export const RANGE_ROWS: readonly Row[] = [
   row("range.future-revision", "A future revision is an error", KUBERNETES, (t) =>
     t.rejects(KV.Range, { ...t.all, revision: FAR_FUTURE }, FUTURE_REVISION),
   ),
+  row("range.error-code", "An error has etcd's gRPC status code, and not only its text", {}, (t) => {
+    const expected = new EtcdError(FUTURE_REVISION.message, StatusCode.OUT_OF_RANGE);
+    return t.rejects(KV.Range, { ...t.all, revision: FAR_FUTURE }, expected);
+  }),
   row("range.count-only", "count_only returns the count and no keys", KUBERNETES, async (t) => {
     await remove(t, (await createThree(t))[0]);
     await t.call(KV.Range, { ...t.all, countOnly: true }, { kvs: [], count: 2 });

@@ -183,11 +183,11 @@ export const TXN_ROWS: readonly Row[] = [
   }),
   row("txn.duplicate-key", "Two puts of one key are an error", {}, (t) => {
     const success = ["1", "2"].map((value) => op.put({ key: t.key("a"), value }));
-    return t.rejects(KV.Txn, { success }, etcdError("INVALID_ARGUMENT", "duplicate key given in txn request"));
+    return t.rejects(KV.Txn, { success }, etcdError("duplicate key given in txn request"));
   }),
   row("txn.operation-limit", "128 operations are accepted, and 129 are an error", CLUSTER_WIDE, async (t) => {
     const success = Array.from({ length: OPERATIONS_MAX + 1 }, (_, i) => op.put({ key: t.key(`${i}`) }));
     await t.call(KV.Txn, { success: success.slice(1) }, { succeeded: true });
-    await t.rejects(KV.Txn, { success }, etcdError("INVALID_ARGUMENT", "too many operations in txn request"));
+    await t.rejects(KV.Txn, { success }, etcdError("too many operations in txn request"));
   }),
 ];

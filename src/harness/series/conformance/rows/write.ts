@@ -101,7 +101,7 @@ export const KEY_ROWS: readonly Row[] = [
   }),
   row("key.too-large", "A request over 1.5 MiB is an error", CLUSTER_WIDE, (t) => {
     const txn = createTxn(t.key("a"), "x".repeat(1.75 * MIB));
-    return t.rejects(KV.Txn, txn, etcdError("INVALID_ARGUMENT", "request is too large"));
+    return t.rejects(KV.Txn, txn, etcdError("request is too large"));
   }),
   row(
     "key.consecutive-revisions",
