@@ -10,13 +10,14 @@ import { faultline } from "../support/faultline.ts";
 
 const PAGE = "docs/conformance.md";
 const TARGETS = ["etcd@3.4.23", "etcd@3.7.5", "ts", "kine", "kine-postgres", "grpc-proxy"];
+const OPTIONS = ["--power-loss", "--duration", "1s", "--json"];
 const GENERATED = /(?<=<!-- generated: conformance -->\n).*?(?=<!-- end -->)/s;
 
 const files = process.argv.slice(2);
 const outputs =
   files.length > 0
     ? files.map((file) => readFileSync(file, "utf8"))
-    : [(await faultline("conformance", "--target", TARGETS.join(","), "--power-loss", "--json")).stdout];
+    : [(await faultline("conformance", "--target", TARGETS.join(","), ...OPTIONS)).stdout];
 const results = outputs.map((text) => JSON.parse(text) as ConformanceResult);
 const targets = results.flatMap((result) => result.targets ?? []);
 const errors = results.flatMap(({ outcome }) => outcome.reasons.filter(({ durationMs }) => durationMs === undefined));

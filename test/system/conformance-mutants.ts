@@ -11,7 +11,7 @@ const CAUGHT_BY: Readonly<Partial<Record<MutantName, string>>> = {
   "answer-early": "consistency.reads",
   "stale-cache": "consistency.serializable",
   "newest-page": "range.pages",
-  "compact-too-much": "compact.physical",
+  "compact-too-much": "compact",
   "store-zeros": "consistency.put-delete",
   "keep-deleted": "consistency.put-delete",
   drift: "consistency.put-delete",

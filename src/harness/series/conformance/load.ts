@@ -56,8 +56,6 @@ export function tasks(count: number, task: (index: number) => Promise<unknown>):
 /** Writers that create, update and delete the keys under `load/` through all endpoints. */
 export class Load {
   readonly range: { readonly key: string; readonly rangeEnd: string };
-  /** The highest acknowledged revision. */
-  revision = 0;
   readonly #probe: Probe;
   readonly #style: "txn" | "plain";
   readonly #budget: Budget;
@@ -109,7 +107,6 @@ export class Load {
       const after = value === null ? null : afterPut(key, value, revision, before);
       current.set(key, after);
       this.#writes.push({ key, revision, before, after });
-      this.revision = Math.max(this.revision, revision);
     }
   }
 

@@ -18,6 +18,7 @@ const INLINE_MAX_CHARACTERS = 40;
 const STYLE = `
 header h1, h2, .store b, .row summary { overflow-wrap: anywhere; }
 .store { margin: 12px 0; } .store p { margin: 6px 0 0; max-width: none; } .store b { font-size: 17px; }
+.store .badge { color: var(--badge-ink); }
 .is-supported { color: var(--valid); } .is-wrong { color: var(--invalid); font-weight: 600; }
 .is-unsupported { color: var(--unknown); } .is-not-tested { color: var(--soft); }
 .matrix a { text-decoration: none; } .matrix a:hover { text-decoration: underline; }
@@ -77,9 +78,10 @@ function matrix(targets: readonly TargetConformance[]): Html {
   return html`<div class="matrix">${dataTable(columns, rows)}</div>`;
 }
 
-function details({ rows }: TargetConformance, target: number): Html {
+function details({ rows, profile }: TargetConformance, target: number): Html {
+  const rank = ({ profiles }: RowResult): number => (profiles.includes(profile) ? 0 : 1);
   const parts = ORDER.flatMap((status) => {
-    const those = rows.filter((row) => row.status === status);
+    const those = rows.filter((row) => row.status === status).sort((a, b) => rank(a) - rank(b));
     if (those.length === 0) return [];
     return html`<h3 class="is-${status}">${those.length} ${statusText(status)}</h3>
 ${those.map((row) => rowDetails(row, target))}`;

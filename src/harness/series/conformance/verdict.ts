@@ -97,7 +97,8 @@ export function verdictOf(
     yes: exceptions.length === 0 ? "" : `, apart from ${exceptionsText(exceptions)}`,
   };
   const ids = (rows: readonly { readonly id: string }[]): readonly string[] => rows.map(({ id }) => id);
-  const summary = `${QUESTIONS[profile]}: ${answer}${reasons[answer]}`;
+  const omitsPowerLoss = answer === "yes" && !complete.some(({ outage }) => outage === "power-loss");
+  const summary = `${QUESTIONS[profile]}: ${answer}${reasons[answer]}${omitsPowerLoss ? " (power loss not tested)" : ""}`;
   return { profile, answer, summary, failed: ids(failed), untested: ids(untested), exceptions: ids(exceptions) };
 }
 

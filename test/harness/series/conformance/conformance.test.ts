@@ -174,6 +174,7 @@ test("the exit code follows the chosen profile, and each verdict follows its own
     ] as const
   ).entries())
     assert.deepEqual(summary, expected, `case ${i}`);
+  assert.equal(targetWith({}).target.verdicts[1]?.summary, "safe under Kubernetes: yes (power loss not tested)");
   assert.equal(
     targetWith({ "range.key": "unsupported", "txn.update": "wrong", "txn.delete": "wrong" }).target.verdicts[1]
       ?.summary,

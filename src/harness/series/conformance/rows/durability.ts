@@ -1,16 +1,19 @@
 /** The rows for what survives when all members go down at once. */
 import { op } from "../../../../client/txn.ts";
 import { GrpcError } from "../../../../grpc/status.ts";
+import type { TxnResponse } from "../../../../proto/gen/etcdserverpb.ts";
+import { formatCount } from "../../../report/format.ts";
 import { KV } from "../../../../proto/gen/rpc.ts";
 import { RunError } from "../../../run/error.ts";
-import { Load } from "../load.ts";
-import { atLeast } from "../pattern.ts";
+import { Budget, tasks, WRITERS } from "../load.ts";
+import { textOf } from "../pattern.ts";
 import type { Outage, Probe } from "../probe.ts";
-import { create, revisionOf } from "../requests.ts";
+import { afterPut, create, createTxn, revisionOf, type Stored } from "../requests.ts";
 import { RowEnded } from "../result.ts";
 import { type Row, type RowTraits, row } from "../row.ts";
 
 const RESTART_EXTRA_MS = 20_000;
+const WRITES_PER_WRITER_MAX = 1250;
 const RESTARTS: RowTraits = { clusterWide: true, slow: true, outage: "kill" };
 
 /** Returns a function that takes the members down, and waits until each endpoint serves reads again. */
@@ -30,12 +33,38 @@ function restarter(t: Probe, kind: Outage): () => Promise<void> {
   };
 }
 
+/** Creates keys until the members go down in the middle of it. Every acknowledged key must exist afterwards. */
 async function survives(t: Probe, kind: Outage): Promise<void> {
-  const [restart, load] = [restarter(t, kind), new Load(t)];
-  await load.run();
-  await restart();
-  const expected = { header: { revision: atLeast(load.revision) }, kvs: load.stateAt(load.revision) };
-  for (const via of t.store.endpoints) await t.call(KV.Range, load.range, expected, { via });
+  const [restart, budget] = [restarter(t, kind), new Budget(t)];
+  const acknowledged: Stored[] = [];
+  let restarting: Promise<void> | undefined;
+  const write = async (via: number): Promise<void> => {
+    for (let i = 0; i < WRITES_PER_WRITER_MAX; i++) {
+      if (!budget.take()) restarting ??= restart();
+      // The row awaits the restart only after its writers have stopped.
+      restarting?.catch(() => undefined);
+      const key = t.key(`${via}-${i}`);
+      const response = await t.attempt(KV.Txn, createTxn(key, "1"), { via });
+      if (response instanceof GrpcError && restarting !== undefined) return;
+      t.check(KV.Txn, createTxn(key, "1"), { succeeded: true }, response);
+      acknowledged.push(afterPut(key, "1", revisionOf(response as TxnResponse), null));
+    }
+  };
+  await t.together(tasks(WRITERS, write)).finally(() => restarting);
+  if (restarting === undefined) await restart();
+  t.detail = `${formatCount(acknowledged.length)} writes`;
+  for (const via of t.store.endpoints) {
+    const { kvs } = await t.call(KV.Range, t.all, null, { via });
+    const found = new Map(kvs.map(({ key, modRevision }) => [textOf(key), modRevision]));
+    const lost = acknowledged.filter(({ key, modRevision }) => found.get(key) !== modRevision);
+    const shown = lost[0] ?? (acknowledged.at(-1) as Stored);
+    const counted = `${formatCount(lost.length)} of ${t.detail} that were acknowledged are lost`;
+    await t.call(KV.Range, { key: shown.key }, { kvs: [shown] }, { via }).catch((error: unknown) => {
+      const isWrong = error instanceof RowEnded && error.status === "wrong" && lost.length > 0;
+      throw isWrong ? new RowEnded("wrong", `${counted}. ${error.message}`, error.exchange) : error;
+    });
+    if (lost.length > 0) throw new RowEnded("wrong", counted);
+  }
 }
 
 /** Runs only on request, because it needs root, and a file system of its own for each member. */

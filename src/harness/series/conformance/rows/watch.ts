@@ -78,7 +78,7 @@ export const WATCH_ROWS: readonly Row[] = [
     const events = [putEvent(b), putEvent(c), deleteEvent(a.key, deletedAt)];
     await expectEvents(stream, [...events, putEvent(await create(t, "d"))]);
   }),
-  row("watch.future", "A future start revision skips the changes before it", KUBERNETES, async (t) => {
+  row("watch.future", "A future start revision skips the changes before it", {}, async (t) => {
     let kv = await create(t, "a");
     const startRevision = kv.modRevision + 3;
     const { stream } = await watch(t, { ...t.all, startRevision });
