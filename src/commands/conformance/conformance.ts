@@ -4,10 +4,11 @@ import { join } from "node:path";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { EXIT } from "../../harness/model/exit.ts";
 import { headlineOf, withEvidence } from "../../harness/model/outcome.ts";
-import { isExternal, type Runtime } from "../../harness/model/plan.ts";
+import type { Runtime } from "../../harness/model/plan.ts";
 import type { Profile } from "../../harness/model/store-traits.ts";
 import { type AccessOptions, accessArguments, targetOf } from "../../harness/run/access.ts";
 import { checkReportsDir, makeRunFolder } from "../../harness/run/folder.ts";
+import { clusterPlanText } from "../../harness/run/managed-cluster.ts";
 import { loadPlanText } from "../../harness/run/plan-file.ts";
 import type { BenchTarget } from "../../harness/series/bench-target.ts";
 import { completeRows, type Selection, selectRows, tagsOf } from "../../harness/series/conformance/catalogue.ts";
@@ -145,9 +146,8 @@ async function targetsOf(options: ConformanceOptions, rows: readonly Row[]): Pro
   for (const name of names) {
     const load = (text: string) =>
       loadPlanText(text, "conformance", ".", { ...overrides, target: targetOf(name, options) });
-    const withoutFaults = await load(subjectPlanText([]));
-    const loaded = isExternal(withoutFaults.plan.target) ? withoutFaults : await load(subjectPlanText(outages));
-    targets.push({ name, ...loaded });
+    const { target } = (await load(clusterPlanText({}))).plan;
+    targets.push({ name, ...(await load(subjectPlanText(target, outages))) });
   }
   return withAccess(targets, options);
 }

@@ -17,8 +17,11 @@ export interface ProbeContext {
   readonly store: Store;
   /** How long each guarantee is tested under load. */
   readonly loadMs: number;
-  /** Takes all members down and starts them again. Null if faultline does not control them. Rejects with `RunError`. */
-  readonly outage: ((kind: Outage) => Promise<void>) | null;
+  /**
+   * Takes all members down and starts them again, one role after the other, and awaits `recovered` after each. Rejects
+   * with `RunError`. Null if faultline does not control the members.
+   */
+  readonly outage: ((kind: Outage, recovered: () => Promise<void>) => Promise<void>) | null;
   readonly signal: AbortSignal;
 }
 

@@ -1,9 +1,9 @@
 /** Launches or connects to the store that a conformance run tests. */
-
 import { randomBytes } from "node:crypto";
+import { assert } from "../../../base/assert.ts";
 import { GrpcError } from "../../../grpc/status.ts";
 import { KV, Maintenance } from "../../../proto/gen/rpc.ts";
-import { isExternal } from "../../model/plan.ts";
+import { isExternal, type Target } from "../../model/plan.ts";
 import { isFileTarget } from "../../model/roles.ts";
 import { traitsOf } from "../../model/store-traits.ts";
 import { RunError } from "../../run/error.ts";
@@ -37,9 +37,15 @@ export interface Subject extends StoreFacts, Pick<ProbeContext, "store" | "outag
   killAll(): void;
 }
 
-/** The plan of a target's cluster. It names the outages, so that the disks are set up for them at launch. */
-export function subjectPlanText(outages: readonly Outage[]): string {
-  const faults = outages.map((kind, i) => ({ [kind]: { member: "all" }, at: `${i}m` }));
+/**
+ * The plan of a target's cluster. It names the outages, so that the disks are set up for them at launch. Each reaches
+ * every role of a target file, because the role that serves the clients may not be the one that stores the data.
+ */
+export function subjectPlanText(target: Target, outages: readonly Outage[]): string {
+  const roles = isFileTarget(target) ? target.roles.map(({ name }) => name) : [undefined];
+  const faults = (isExternal(target) ? [] : outages)
+    .flatMap((kind) => roles.map((role) => ({ [kind]: { member: "all" }, role })))
+    .map((fault, i) => ({ ...fault, name: `outage-${i + 1}`, at: `${i}m` }));
   return clusterPlanText({}, faults);
 }
 
@@ -97,24 +103,26 @@ export async function openSubject(
     version: await greet(store, endpoints, target, close),
     knownIssues: managed.cluster.builds.initial.knownIssues,
     deviations,
-    outage: (kind) => outage(managed, target, kind),
+    outage: (kind, recovered) => outage(managed, target, kind, recovered),
     crashed: () => managed.crashed,
     close,
     killAll: () => managed.cluster.killAll(),
   };
 }
 
-async function outage(managed: ManagedCluster, { plan }: BenchTarget, kind: Outage): Promise<void> {
-  const planned = plan.faults.find(({ fault }) => fault.kind === kind);
-  if (planned === undefined) throw new RunError(`the cluster was not launched for the fault ${kind}`, "bug");
-  // The data may be in any role of a target file, so an outage that spared one would prove nothing about durability.
-  const roles = isFileTarget(plan.target) ? plan.target.roles.map(({ name }) => name) : [undefined];
-  const injected = [];
-  for (const role of roles) injected.push(await managed.inject({ ...planned, role }));
-  for (const fault of injected) {
-    const { unproven, healed } = await fault.heal();
+async function outage(
+  managed: ManagedCluster,
+  { plan }: BenchTarget,
+  kind: Outage,
+  recovered: () => Promise<void>,
+): Promise<void> {
+  const faults = plan.faults.filter(({ fault }) => fault.kind === kind);
+  assert(faults.length > 0, "the cluster was launched for the row's outage", { kind });
+  for (const planned of faults) {
+    const { unproven, healed } = await (await managed.inject(planned)).heal();
     if (unproven !== null || !healed)
       throw new RunError(`fault ${kind}: ${unproven ?? "the members did not come back"}`, "environment");
+    await recovered();
   }
 }
 

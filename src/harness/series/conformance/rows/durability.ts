@@ -20,10 +20,7 @@ const RESTARTS: RowTraits = { clusterWide: true, slow: true, outage: "kill" };
 function restarter(t: Probe, kind: Outage): () => Promise<void> {
   const { outage } = t.context;
   if (outage === null) throw new RowEnded("prerequisite", "faultline cannot restart this cluster's members");
-  return async () => {
-    await outage(kind).catch((error: unknown) => {
-      throw error instanceof RunError ? new RowEnded("prerequisite", error.message) : error;
-    });
+  const recovered = async (): Promise<void> => {
     for (const via of t.store.endpoints) {
       const read = () => t.attempt(KV.Range, t.all, { via });
       const response = await t.poll(read, (one) => !(one instanceof GrpcError), RESTART_EXTRA_MS);
@@ -31,6 +28,10 @@ function restarter(t: Probe, kind: Outage): () => Promise<void> {
         throw new RowEnded("no-response", `no read succeeded after the restart: ${response.message}`);
     }
   };
+  return () =>
+    outage(kind, recovered).catch((error: unknown) => {
+      throw error instanceof RunError ? new RowEnded("prerequisite", error.message) : error;
+    });
 }
 
 /** Creates keys until the members go down in the middle of it. Every acknowledged key must exist afterwards. */
@@ -38,11 +39,17 @@ async function survives(t: Probe, kind: Outage): Promise<void> {
   const [restart, budget] = [restarter(t, kind), new Budget(t)];
   const acknowledged: Stored[] = [];
   let restarting: Promise<void> | undefined;
+  let isOver = false;
+  // Behind a proxy that retries, the writers may never see an error.
+  const end = (): void => {
+    isOver = true;
+  };
   const write = async (via: number): Promise<void> => {
-    for (let i = 0; i < WRITES_PER_WRITER_MAX; i++) {
-      if (!budget.take()) restarting ??= restart();
-      // The row awaits the restart only after its writers have stopped.
-      restarting?.catch(() => undefined);
+    for (let i = 0; i < WRITES_PER_WRITER_MAX && !isOver; i++) {
+      if (!budget.take() && restarting === undefined) {
+        restarting = restart();
+        restarting.then(end, end);
+      }
       const key = t.key(`${via}-${i}`);
       const response = await t.attempt(KV.Txn, createTxn(key, "1"), { via });
       if (response instanceof GrpcError && restarting !== undefined) return;
