@@ -36,7 +36,7 @@ async function serve(owner: Owner): Promise<string> {
 }
 
 function storeOn(owner: Owner, channel: Channel, prefix = "/test/", isDisposable = true): Store {
-  owner.after(() => channel.close());
+  owner.after(async () => channel.close());
   return new Store({ channels: [channel], scope: new Scope(prefix), isDisposable, timeoutMs: 30_000 });
 }
 
