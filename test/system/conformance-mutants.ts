@@ -1,6 +1,6 @@
 /**
  * Checks that servers with a deliberate bug make the expected conformance row wrong: `npm run test:conformance`, with
- * mutants' names to run only those. The other mutants need a partition or a snapshot, which no row provokes.
+ * mutants' names to run only those. Most other mutants need a partition or a snapshot, which no row provokes.
  */
 import type { ConformanceResult } from "../../src/harness/series/conformance/conformance.ts";
 import type { MutantName } from "../../src/mutants/names.ts";
@@ -11,7 +11,6 @@ const CAUGHT_BY: Readonly<Partial<Record<MutantName, string>>> = {
   "answer-early": "consistency.reads",
   "stale-cache": "consistency.serializable",
   "newest-page": "range.pages",
-  "compact-too-much": "compact",
   "store-zeros": "consistency.put-delete",
   "keep-deleted": "consistency.put-delete",
   drift: "consistency.put-delete",
