@@ -94,12 +94,22 @@ async function testSubject(
   { progress, interruption: { signal } }: SeriesContext,
 ): Promise<TargetConformance> {
   const { store, outage, description, version, deviations } = subject;
-  const observations = await runRows(selected, { store, outage, loadMs, signal }, (row) =>
-    progress.status(`${name}: row ${selected.indexOf(row) + 1} of ${selected.length}, ${row.id}`),
-  );
+  const crashedIn = new Map<string, Row | undefined>();
+  let current: Row | undefined;
+  const noteCrashes = (): void => {
+    for (const member of subject.crashed()) if (!crashedIn.has(member)) crashedIn.set(member, current);
+  };
+  const observations = await runRows(selected, { store, outage, loadMs, signal }, (row) => {
+    noteCrashes();
+    current = row;
+    progress.status(`${name}: row ${selected.indexOf(row) + 1} of ${selected.length}, ${row.id}`);
+  });
+  noteCrashes();
   const rows = [...observations].map(([row, observation]) => resultOf(row, observation, subject));
-  const crashed = [...subject.crashed()];
-  const verdicts = (["etcd", "kubernetes"] as const).map((one) => verdictOf(one, rows, complete, crashed));
+  const crashed = [...crashedIn.keys()];
+  // A crash says nothing about Kubernetes if a request that it never sends provoked it.
+  const underKubernetes = crashed.filter((member) => crashedIn.get(member)?.kubernetes !== undefined);
+  const verdicts = [verdictOf("etcd", rows, complete, crashed), verdictOf("kubernetes", rows, complete, underKubernetes)];
   const disposable = store.isDisposable;
   return { target: name, description, version, disposable, profile, deviations, crashed, verdicts, rows };
 }

@@ -89,6 +89,8 @@ export const DURABILITY_ROWS: readonly Row[] = [
     { ...RESTARTS, kubernetes: "required" },
     (t) => survives(t, "kill"),
   ),
+  POWER_LOSS_ROW,
+  // The last row of all, because its bug can also crash a member.
   row(
     "durability.rewritten-key",
     "A key that one transaction deleted and put survives a compaction and a restart",
@@ -106,5 +108,4 @@ export const DURABILITY_ROWS: readonly Row[] = [
       await t.call(KV.Range, { key }, { kvs: [{ value: "2", modRevision: revision }] });
     },
   ),
-  POWER_LOSS_ROW,
 ];
