@@ -109,7 +109,10 @@ async function testSubject(
   const crashed = [...crashedIn.keys()];
   // A crash says nothing about Kubernetes if a request that it never sends provoked it.
   const underKubernetes = crashed.filter((member) => crashedIn.get(member)?.kubernetes !== undefined);
-  const verdicts = [verdictOf("etcd", rows, complete, crashed), verdictOf("kubernetes", rows, complete, underKubernetes)];
+  const verdicts = [
+    verdictOf("etcd", rows, complete, crashed),
+    verdictOf("kubernetes", rows, complete, underKubernetes),
+  ];
   const disposable = store.isDisposable;
   return { target: name, description, version, disposable, profile, deviations, crashed, verdicts, rows };
 }
