@@ -49,7 +49,7 @@ for (const [name, { options, verdict, detectedBy, checks }] of Object.entries(RE
   });
 
 // These are from hunts on an overloaded host. Most writes timed out, and few orders of them fit the responses.
-for (const name of ["put-needed-later", "delete-needed-later"])
+for (const name of ["put-needed-later", "delete-needed-later", "rewrite-needed-later", "no-delete-left"])
   test(`the search finds the log of ${name}`, async () => {
     const history = await readTables(`test/harness/checks/tight/${name}.jsonl.gz`, []);
     const options = { checks: ["linearizable", "serializable"], windows: [], interruptedBy: null, nowMs: () => 0 };

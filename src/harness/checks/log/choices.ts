@@ -1,6 +1,6 @@
 /** The writes that can fill one gap, best first. The order only saves backtracking. */
 import { partitionPoint } from "../../../base/partition-point.ts";
-import { type Change, type Key, live } from "../model/store.ts";
+import { type Change, type Key, live, UNKNOWN } from "../model/store.ts";
 import { type Candidate, isUnconditional } from "./candidates.ts";
 import type { Clues } from "./clues.ts";
 import { fulfils } from "./gaps.ts";
@@ -229,15 +229,34 @@ export class Choices {
   /** Whether the candidate has a write left over after the later needs of its key. */
   #isSpare(candidate: Candidate, key: Key, revision: number): boolean {
     if (!isUnconditional(candidate)) return true;
-    const { timelines, candidates, clock } = this.#clues;
+    const own = this.#clues.candidates.byKey.get(key)?.filter(isUnconditional) ?? [];
     const isDelete = candidate.puts.length === 0;
-    const pool =
-      candidates.byKey.get(key)?.filter((one) => isUnconditional(one) && (one.puts.length === 0) === isDelete) ?? [];
+    const sameKind = own.filter((one) => (one.puts.length === 0) === isDelete);
+    if (!this.#hasSurplus(sameKind, key, revision, (need) => need.isDelete === isDelete)) return false;
+    if (isDelete || !candidate.deletes.includes(key)) return true;
+    // A request that deletes the key and puts it again may be the only way to a later version 1.
+    const deleting = own.filter(({ deletes }) => deletes.includes(key));
+    return this.#hasSurplus(
+      deleting,
+      key,
+      revision,
+      (need) => need.isDelete || (need.from === need.to && need.anchor.version === 1),
+    );
+  }
+
+  /** Whether `pool` has more unused writes than the key's later needs take, of those that it `serves`. */
+  #hasSurplus(
+    pool: readonly Candidate[],
+    key: Key,
+    revision: number,
+    serves: (need: Timeline["needs"][number]) => boolean,
+  ): boolean {
+    const { timelines, clock } = this.#clues;
     const needs = timelines.get(key)?.needs ?? [];
     const first = partitionPoint(needs, ({ to }) => to < revision);
     let needed = 1;
     for (const need of needs.slice(first, first + LOOKAHEAD)) {
-      if (need.isDelete !== isDelete) continue;
+      if (!serves(need)) continue;
       needed += need.count;
       const deadlineNs = clock.deadlineNs(need.to);
       const left = pool.reduce(
@@ -269,7 +288,7 @@ export class Choices {
       needed[kind] += count;
       let left = 0;
       for (const one of candidates.byKey.get(key) ?? [])
-        if (one[kind].includes(key))
+        if (one[kind].includes(key) && mayStillApply(one, modRevision))
           left += Math.max(
             0,
             partitionPoint(one.startsNs, (ns) => ns <= deadlineNs) - one.used - Number(one === candidate),
@@ -293,4 +312,9 @@ export class Choices {
       if (this.#clues.isOnDeadLease(change) || timelines.get(change.key)?.allows(change) === false) return null;
     return trustsWatches && changes.some((change) => gaps.isUndelivered(change)) ? null : changes;
   }
+}
+
+/** Whether a compare-and-swap can succeed, and change its key, once that key has changed at `revision`. */
+function mayStillApply({ requires, puts }: Candidate, revision: number): boolean {
+  return requires === UNKNOWN || requires >= revision || (requires === 0 && puts.length > 0);
 }
