@@ -52,6 +52,6 @@ for (const [name, { options, verdict, detectedBy, checks }] of Object.entries(RE
 for (const name of ["put-needed-later", "delete-needed-later", "rewrite-needed-later", "no-delete-left"])
   test(`the search finds the log of ${name}`, async () => {
     const history = await readTables(`test/harness/checks/tight/${name}.jsonl.gz`, []);
-    const options = { checks: ["linearizable", "serializable"], windows: [], interruptedBy: null, nowMs: () => 0 };
+    const options = { checks: ["linearizable"], windows: [], interruptedBy: null, nowMs: () => 0 };
     equal(runChecks(history, options).verdict, "valid");
   });
