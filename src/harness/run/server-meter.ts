@@ -1,7 +1,7 @@
 /** Samples the members during a run's load: their processes from the OS, and their /metrics. */
 import { setMaxListeners } from "node:events";
 import type { Clock, Timer } from "../../env/clock.ts";
-import type { Cluster, ClusterMember } from "../cluster/cluster.ts";
+import { type Cluster, type ClusterMember, isMember } from "../cluster/cluster.ts";
 import type { Scrape } from "../cluster/scrape.ts";
 import type { ProcessUsage } from "../host/pid.ts";
 import type { CpuReading } from "../metrics/cpu.ts";
@@ -64,7 +64,8 @@ export class ServerMeter {
     // Every scrape in flight listens, and coinciding boundaries start several for each member.
     setMaxListeners(0, this.#abandon.signal);
     options.cluster.onStart((member) => {
-      if (this.#isStopped) return;
+      // The other roles of a target file are not sampled.
+      if (this.#isStopped || !isMember(options.cluster, member)) return;
       this.#starts++;
       this.#watch(member).track.missedScrape();
       this.#readUsage(member);

@@ -1,13 +1,16 @@
 /** Launches target files: two fronts on one etcd-ts with faults on each role and link, and launches that fail. */
+
 import assert from "node:assert/strict";
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
+import { nodeClock } from "../../../../src/env/node/clock.ts";
 import { isStopped, processStart } from "../../../../src/harness/host/pid.ts";
 import { clusterPlanText, ManagedCluster } from "../../../../src/harness/run/managed-cluster.ts";
 import { loadPlanText } from "../../../../src/harness/run/plan-file.ts";
+import { ServerMeter } from "../../../../src/harness/run/server-meter.ts";
 import { eventually } from "../../../support/etcd-server.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "faultline-test-"));
@@ -55,6 +58,9 @@ test("faults reach each role's processes and each link between them", async (t) 
   );
   t.after(() => managed.stop());
   const { cluster } = managed;
+  // A run's meter hears of every start, also of those in a role that it does not sample.
+  const meter = new ServerMeter({ cluster, clock: nodeClock, nowNs: () => 0 });
+  t.after(() => meter.stop());
   const exits: string[] = [];
   cluster.onExit(({ member, code, signal }) => exits.push(`${member} ${signal ?? code}`));
   const serves = (name: string): Promise<boolean> => cluster.servesLinearizable(name, 300);
@@ -62,7 +68,8 @@ test("faults reach each role's processes and each link between them", async (t) 
     const fault = await managed.inject(faults[index] as (typeof faults)[number]);
     assert.deepEqual(fault.members, members);
     await check();
-    assert.equal((await fault.heal()).unproven, null);
+    const { unproven, healed } = await fault.heal();
+    assert.deepEqual([unproven, healed], [null, true]);
   };
   const bothServe = (): Promise<unknown> =>
     eventually(async () => (await serves("n1")) && (await serves("n2")), "both fronts serve");
