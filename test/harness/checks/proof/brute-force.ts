@@ -214,17 +214,19 @@ function isVisible(revision: number, atNs: number, { earliestNs }: Prefix): bool
 }
 
 /** The highest revision to which a member may have compacted by `atNs`. */
-function mayBeCompacted(history: SmallHistory, atNs: number): number {
+function mayBeCompacted(history: SmallHistory, atNs: number, { store }: Prefix): number {
   const begun = history
     .filter((record) => record.type === "compaction")
-    .filter(({ outcome, startNs }) => outcome.kind !== "failed" && startNs <= atNs);
+    .filter(
+      ({ outcome, startNs, revision }) => outcome.kind !== "failed" && startNs <= atNs && revision <= revisionOf(store),
+    );
   return Math.max(0, ...begun.map(({ revision }) => revision));
 }
 
 /** A lagging member may be at any visible revision, and may or may not have applied the compactions. */
 function isLocalReadLegal(read: LocalRead, prefix: Prefix, history: SmallHistory): boolean {
   const { revisions } = prefix.store;
-  return [0, mayBeCompacted(history, read.endNs)].some((compacted) =>
+  return [0, mayBeCompacted(history, read.endNs, prefix)].some((compacted) =>
     revisions.some(
       (_, revision) =>
         isVisible(revision, read.endNs, prefix) &&
@@ -245,7 +247,8 @@ function isWatchLegal(opened: WatcherRecord, prefix: Prefix, history: SmallHisto
   let last: WatchEventRecord | null = null;
   for (const record of history) {
     if (isRequest(record) || record.watcher !== opened.watcher || record === opened) continue;
-    const isOwn = (event: EventContent): boolean => record.type === "event" && isSameEvent(record, event, history);
+    const isOwn = (event: EventContent): boolean =>
+      record.type === "event" && isSameEvent(record, event, prefix, history);
     for (let one = expected[delivered]; one && !isOwn(one) && isCompactedAway(one, record.atNs, prefix, history); )
       if (one.revision > record.revision) break;
       else one = expected[++delivered];
@@ -256,7 +259,7 @@ function isWatchLegal(opened: WatcherRecord, prefix: Prefix, history: SmallHisto
       if (next !== undefined && next.revision <= record.revision) return false;
       continue;
     }
-    if (next === undefined || !isSameEvent(record, next, history)) return false;
+    if (next === undefined || !isSameEvent(record, next, prefix, history)) return false;
     if (last?.revision === record.revision && last.response !== record.response) return false;
     last = record;
     delivered++;
@@ -274,13 +277,13 @@ function isCompactedAway(
   const isPutAgain =
     eventsOf(prefix.store, revision, { from: key, to: `${key}\0`, kinds: "puts" })[0]?.revision === revision;
   const exact = history.filter((record) => record.type === "compaction" && record.revision === revision);
-  return kind === "delete" && isPutAgain && mayBeCompacted(exact, atNs) === revision;
+  return kind === "delete" && isPutAgain && mayBeCompacted(exact, atNs, prefix) === revision;
 }
 
-function isSameEvent(got: WatchEventRecord, expected: EventContent, history: SmallHistory): boolean {
+function isSameEvent(got: WatchEventRecord, expected: EventContent, prefix: Prefix, history: SmallHistory): boolean {
   const fields = ["kind", "key", "value", "revision", "version", "createRevision", "lease", "anew"] as const;
   if (fields.some((field) => got[field] !== expected[field])) return false;
   if (got.previous === undefined || isDeepStrictEqual(got.previous, expected.previous)) return true;
   // etcd reads prev_kv at the revision before the event's when it sends the event, and omits it if that read fails.
-  return got.previous === null && mayBeCompacted(history, got.atNs) >= got.revision;
+  return got.previous === null && mayBeCompacted(history, got.atNs, prefix) >= got.revision;
 }
