@@ -1,31 +1,22 @@
-# The plan of this run, its seed included: `faultline run` takes this file, or the run's folder.
+# The plan of this run, including its seed. To repeat it, pass this file or its folder to `faultline run`.
 
 name: short
-description: Reads in both modes, writes and watches while the leader is cut off from its peers for four seconds.
+description: Reads in both modes, writes and watches, with a 4 s leader partition.
 keys: { prefix: short/, count: 512, distribution: zipfian, valueBytes: 256 }
-clients: { connectionsPerMember: 2, deadline: 2s }
+clients: { connectionsPerMember: 2 }
 phases:
   - name: warm-up
     closed: { concurrency: 60 }
     duration: 500ms
     mix: { get-linearizable: 1, get-serializable: 1, put: 2 }
     measured: false
-  - name: serializable capacity
-    closed: { concurrency: 60 }
-    duration: 1s
-    mix: { get-serializable: 1 }
-  - name: linearizable capacity
-    closed: { concurrency: 60 }
-    duration: 1s
-    mix: { get-linearizable: 1 }
+  - { name: serializable capacity, closed: { concurrency: 60 }, duration: 1s, mix: { get-serializable: 1 } }
+  - { name: linearizable capacity, closed: { concurrency: 60 }, duration: 1s, mix: { get-linearizable: 1 } }
   - name: steady
     open: { ratePerSecond: 1200 }
     duration: 11s
     mix: { get-linearizable: 45, get-serializable: 45, put: 9, delete: 1 }
 faults:
-  - partition: { isolate: leader }
-    phase: steady
-    at: 3s
-    duration: 4s
+  - { partition: { isolate: leader }, phase: steady, at: 3s, duration: 4s }
 checks: [ linearizable, serializable, watch, converged ]
 seed: 7

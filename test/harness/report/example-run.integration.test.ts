@@ -4,8 +4,8 @@ import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { gunzipSync } from "node:zlib";
 import { RUN_FILES, readVerdict } from "../../../src/harness/history/run-files.ts";
+import { unpackedPage } from "./pages.ts";
 import { EXAMPLE, renew } from "./renew-example.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "faultline-example-"));
@@ -27,9 +27,7 @@ test("re-checking and re-rendering the example run reproduces its stored verdict
 /** The report's lines with its plots' data decompressed, since gzip output differs between Node versions. */
 function linesOfPage(run: string): string[] {
   const page = readFileSync(join(run, RUN_FILES.report), "utf8");
-  const unpacked = page.replace(/(?<=data-plots=")[^"]+/g, (data) =>
-    gunzipSync(Buffer.from(data, "base64")).toString(),
-  );
+  const unpacked = unpackedPage(page);
   assert.notEqual(unpacked, page, "the report embeds its plots' data");
   return unpacked.split("\n");
 }

@@ -36,6 +36,11 @@ export function textOf(markup: string): string {
     .trim();
 }
 
+/** The page with its plots' data as JSON, since base64 can spell any word. */
+export function unpackedPage(page: string): string {
+  return page.replace(/(?<=data-plots=")[^"]+/g, (data) => gunzipSync(Buffer.from(data, "base64")).toString());
+}
+
 export function plotsOf(markup: string): readonly (Plot & Pick<PlotData, "axis">)[] {
   return [...markup.matchAll(/data-plots="([^"]*)"/g)].flatMap(([, packed = ""]) => {
     const { axis, plots } = JSON.parse(gunzipSync(Buffer.from(packed, "base64")).toString()) as PlotData;

@@ -18,6 +18,7 @@ import { OPERATION_CLASSES } from "../../../../src/harness/model/operations.ts";
 import { writePair } from "../../../../src/harness/report/pair/write.ts";
 import { exampleRun, HOSTILE } from "../example.ts";
 import { fitsItsWindow, inBrowser, NO_BROWSER } from "../in-browser.ts";
+import { unpackedPage } from "../pages.ts";
 import { onlyOwnScripts } from "../scripts-of-page.ts";
 
 const EXAMPLE = "reports/example";
@@ -81,7 +82,7 @@ test("a run of an earlier release can be compared with a current one", () => {
   const [plan, events, samples] = [readPlan(released), readEvents(released), readSamples(released)];
   const page = readFileSync(beside({ plan, events, samples, verdict: readVerdict(released) }, example), "utf8");
   assert.match(page, /id="metrics".*id="latency-put".*id="environment"/s);
-  assert.doesNotMatch(page, /class="(worse|better)"|NaN|undefined</);
+  assert.doesNotMatch(unpackedPage(page), /class="(worse|better)"|NaN|undefined</);
 });
 
 test("the report warns if the hosts or the plans differ", () => {
