@@ -111,7 +111,7 @@ export class Choices {
       }
     if (hasOtherWriters) yield OTHER_CLIENT;
     // In this order: harmless, with a write to undo it, without one, and needed later by its own key.
-    const later: Choice[][] = [[], [], [], []];
+    const later: (Choice & { readonly candidate: Candidate })[][] = [[], [], [], []];
     for (const candidate of isPostponed ? this.#byDeadline(revision) : this.#byRecency(revision)) {
       const changes = tried.has(candidate) ? null : this.#fit(candidate, revision, trustsWatches);
       tried.add(candidate);
@@ -122,7 +122,6 @@ export class Choices {
       // The key's last delete would end its chance to take puts.
       const isEarly = isPostponed && version === 0 && effect < 0 && !isSpare;
       const isHarmless = effect < 0 || (effect === 0 && isSpare);
-      if (!isHarmless && changes.some((change) => this.#starves(candidate, change, changes))) continue;
       const isUndoable = effect > 0 && isSpare && this.#canUndo(key, version > 0, revision);
       const isPair = isUndoable && isPostponed && urgentUntil === 0;
       if (isPair) this.#raised.add(key);
@@ -131,7 +130,9 @@ export class Choices {
       else later[isUndoable ? 1 : isSpare ? 2 : 3]?.push({ candidate, changes, isLastResort: true });
     }
     for (const choice of later.flat()) {
-      for (const { key } of choice.changes) if (this.#clues.timelines.has(key)) this.#raised.add(key);
+      const { candidate, changes, isLastResort } = choice;
+      if (isLastResort && changes.some((change) => this.#starves(candidate, change, changes))) continue;
+      for (const { key } of changes) if (this.#clues.timelines.has(key)) this.#raised.add(key);
       yield choice;
     }
   }
@@ -200,15 +201,22 @@ export class Choices {
    * there is none.
    */
   #tightUntil(revision: number, due: readonly Due[]): number {
-    const first = partitionPoint(this.#needs, ({ need }) => need.to < revision);
-    const coming = this.#needs
-      .slice(first, first + due.length + LOOKAHEAD)
-      .flatMap(({ need: { from, to, count } }) => (from >= revision && from < to ? { deadline: to, count } : []));
+    let at = partitionPoint(this.#needs, ({ need }) => need.to < revision);
+    const end = Math.min(this.#needs.length, at + due.length + LOOKAHEAD);
     let [needed, room] = [0, 0];
-    for (const { deadline, count } of [...due, ...coming].sort((a, b) => a.deadline - b.deadline)) {
+    const isTight = (deadline: number, count: number): boolean => {
       needed += count;
       if (needed + 1 >= room) room = this.#clues.openBetween(revision - 1, deadline);
-      if (needed + 1 >= room) return deadline;
+      return needed + 1 >= room;
+    };
+    // The needs are in order already, so the due keys are merged into them.
+    for (const one of [...due.toSorted((a, b) => a.deadline - b.deadline), null]) {
+      for (; at < end; at++) {
+        const { from, to, count } = (this.#needs[at] as KeyNeed).need;
+        if (one !== null && to >= one.deadline) break;
+        if (from >= revision && from < to && isTight(to, count)) return to;
+      }
+      if (one !== null && isTight(one.deadline, one.count)) return one.deadline;
     }
     return 0;
   }
