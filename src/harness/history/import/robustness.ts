@@ -36,7 +36,9 @@ export async function importReportFolder(folder: string): Promise<ImportedHistor
   const numbers = readdirSync(folder).flatMap((entry) =>
     CLIENT_FOLDER.test(entry) ? Number(entry.slice("client-".length)) : [],
   );
-  return { model: "etcd", entries, hasAllClients: numbers.every((number) => number <= numbers.length), doubts: [] };
+  const hasAllClients = numbers.every((number) => number <= numbers.length);
+  const doubts = hasAllClients ? [] : ["a client's folder is missing from the report"];
+  return { model: "etcd", entries, hasAllClients, doubts };
 }
 
 /** Reads the concatenated operations.json of all clients. */

@@ -194,6 +194,14 @@ test("a store that was not empty, or a missing client, is not reported as a viol
   assert.match(await refusal(check(join(folder, "r/client-0/operations.json"))), /only one client's operations/);
 });
 
+test("a report that lacks a client's folder does not pass, even if the rest is correct", async () => {
+  assert.equal((await checkReport(TWO_PUTS)).exitCode, 0);
+  write("r/client-9/operations.json", serialize([get("b", 1, [])]).join(""));
+  const { exitCode, headline } = await check(join(folder, "r"));
+  assert.equal(exitCode, 3);
+  assert.match(headline, /a client's folder is missing/);
+});
+
 test("unknown requests and fields, and truncated files, are refused", async () => {
   const cases: readonly (readonly [Step, RegExp])[] = [
     [[{ Type: "moveLeader" }, {}], /Input\.Type/],
