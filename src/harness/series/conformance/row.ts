@@ -21,6 +21,8 @@ export interface RowTraits {
   readonly bug?: readonly [KnownIssue, number];
   /** The deviation that a target declares if it fails the row by design. */
   readonly deviation?: Deviation;
+  /** The difference that the bug or the deviation causes. It excuses no other. Default: any. */
+  readonly symptom?: RegExp;
 }
 
 export interface Row extends RowTraits {

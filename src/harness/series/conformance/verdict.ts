@@ -53,11 +53,12 @@ export function resultOf(row: Row, observation: Observation, facts: StoreFacts):
   return { id: row.id, title: row.title, profiles, ...observation, ...(exemption === null ? {} : { exemption }) };
 }
 
-function exemptionOf({ since, bug, deviation }: Row, { status }: Observation, facts: StoreFacts): Exemption | null {
+function exemptionOf(row: Row, { status, detail }: Observation, facts: StoreFacts): Exemption | null {
+  const { since, bug, deviation, symptom } = row;
   const minor = Number(/^3\.(\d+)\./.exec(facts.version ?? "")?.[1]);
   if (status === "unsupported" && since !== undefined && minor < since)
     return { kind: "newer-call", text: `added in etcd 3.${since}` };
-  if (status !== "wrong") return null;
+  if (status !== "wrong" || symptom?.test(detail) === false) return null;
   if (bug !== undefined && facts.knownIssues.includes(bug[0]))
     return { kind: "known-bug", text: `known bug, etcd issue ${bug[1]}` };
   const isDeclared = deviation !== undefined && facts.deviations.includes(deviation);

@@ -154,6 +154,7 @@ function targetWith(
 test("the exit code follows the chosen profile, and each verdict follows its own rows", () => {
   const profile = "kubernetes";
   const old: StoreFacts = { version: "3.4.23", knownIssues: ["lock-without-lease"], deviations: ["no-key-version"] };
+  const granted = { facts: old, text: "Lock.Lock: succeeded, expected an error" };
   for (const [i, [{ summary }, ...expected]] of (
     [
       [targetWith({}), 0, "yes", "yes"],
@@ -167,10 +168,12 @@ test("the exit code follows the chosen profile, and each verdict follows its own
       [targetWith({}, { selected: selectRows({ only: ["lock"] }), profile }), 3, "unknown", "unknown"],
       [targetWith({ "range.stream": "unsupported" }), 1, "no", "yes"],
       [targetWith({ "range.stream": "wrong" }, { facts: old }), 2, "no", "no"],
-      [targetWith({ "range.stream": "unsupported", "lock.lost-lease": "wrong" }, { facts: old }), 0, "yes", "yes"],
+      [targetWith({ "range.stream": "unsupported", "lock.lost-lease": "wrong" }, granted), 0, "yes", "yes"],
+      [targetWith({ "lock.lost-lease": "wrong" }, { facts: old, text: "Lock.Unlock: another error" }), 2, "no", "yes"],
       [targetWith({ "lock.lost-lease": "not-tested" }, { facts: old }), 3, "unknown", "yes"],
       [targetWith({ "lock.lost-lease": "wrong" }), 2, "no", "yes"],
-      [targetWith({ "key.version": "wrong" }, { facts: old }), 0, "no", "yes"],
+      [targetWith({ "key.version": "wrong" }, { facts: old, text: "version is 0, expected 2" }), 0, "no", "yes"],
+      [targetWith({ "key.version": "wrong" }, { facts: old, text: "version is 3, expected 2" }), 2, "no", "yes"],
     ] as const
   ).entries())
     assert.deepEqual(summary, expected, `case ${i}`);

@@ -63,7 +63,7 @@ export const COMPACT_ROWS: readonly Row[] = [
   row(
     "compact.watch-delete",
     "A watcher from the compaction's revision gets a delete at that revision",
-    { clusterWide: true, bug: ["watch-start-revision", 18089] },
+    { clusterWide: true, bug: ["watch-start-revision", 18089], symptom: /events has length 1,/ },
     async (t) => {
       const a = await create(t, "a");
       const [revision, b] = [await remove(t, a), await create(t, "b")];

@@ -77,13 +77,18 @@ export const DELETE_ROWS: readonly Row[] = [
 ];
 
 export const KEY_ROWS: readonly Row[] = [
-  row("key.version", "version counts the puts since the key's creation", { deviation: "no-key-version" }, async (t) => {
-    const a = await update(t, await create(t, "a"), "2");
-    await t.call(KV.Range, { key: a.key }, { kvs: [{ version: 2 }] });
-    await remove(t, a);
-    await create(t, "a");
-    await t.call(KV.Range, { key: a.key }, { kvs: [{ version: 1 }] });
-  }),
+  row(
+    "key.version",
+    "version counts the puts since the key's creation",
+    { deviation: "no-key-version", symptom: /version is 0,/ },
+    async (t) => {
+      const a = await update(t, await create(t, "a"), "2");
+      await t.call(KV.Range, { key: a.key }, { kvs: [{ version: 2 }] });
+      await remove(t, a);
+      await create(t, "a");
+      await t.call(KV.Range, { key: a.key }, { kvs: [{ version: 1 }] });
+    },
+  ),
   row("key.recreate", "A key that is deleted and created gets a new create revision", KUBERNETES, async (t) => {
     await remove(t, await update(t, await create(t, "a"), "2"));
     await expectKeys(t, [await create(t, "a", "3")]);
@@ -106,7 +111,7 @@ export const KEY_ROWS: readonly Row[] = [
   row(
     "key.consecutive-revisions",
     "Each write takes the next revision, and a failed one takes none",
-    { clusterWide: true, deviation: "revision-gaps" },
+    { clusterWide: true, deviation: "revision-gaps", symptom: /header.revision is/ },
     async (t) => {
       let { key, modRevision: revision } = await create(t, "a");
       for (let i = 0; i < GAP_ROUNDS; i++) {
