@@ -14,7 +14,10 @@ export interface HuntOptions {
   readonly discard: (found: TrialRecord) => void;
 }
 
-/** Runs that failed in the same way: grouped by their first violation or crash, or else by their first anomaly. */
+/**
+ * Runs that failed in the same way: grouped by their first violation or crash, or else by their first anomaly. One that
+ * no earlier run had takes precedence, so that a frequent bug does not hide a rare one.
+ */
 export interface FailureGroup {
   readonly failure: Failure;
   readonly count: number;
@@ -39,7 +42,7 @@ const SHRINKING_SHARE = 0.4;
 const KEPT_PER_FAILURE = 10;
 
 /**
- * Runs random plans one after the other, groups the failed runs by their first failure, and shrinks the first run of
+ * Runs random plans one after the other, groups the failed runs, and shrinks the first run of
  * each group. Rejects as `options.run` does.
  */
 export async function hunt(series: Series, options: HuntOptions): Promise<HuntResult> {
@@ -49,6 +52,7 @@ export async function hunt(series: Series, options: HuntOptions): Promise<HuntRe
    * For each check: the number of runs in which it had nothing to check, minus the number in which it had something.
    */
   const idleness = new Map<string, number>();
+  const seen = new Set<Failure>();
   let [plans, passed] = [0, 0];
   // Only violations and crashes can be shrunk, because the search has to recognize them again.
   let toShrink = 0;
@@ -62,8 +66,9 @@ export async function hunt(series: Series, options: HuntOptions): Promise<HuntRe
     for (const check of one.plan.checks)
       idleness.set(check, (idleness.get(check) ?? 0) + (one.idle.includes(check) ? 1 : -1));
     const failures = [...one.broken, ...one.odd];
-    const [failure] = failures;
+    const failure = one.broken.find((each) => !seen.has(each)) ?? failures[0];
     if (failure === undefined) continue;
+    for (const each of failures) seen.add(each);
     const { first = one, count = 0 } = found.get(failure) ?? {};
     found.set(failure, { first, count: count + 1 });
     if (count === 0 && one.broken.includes(failure)) toShrink++;

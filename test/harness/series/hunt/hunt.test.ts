@@ -106,6 +106,15 @@ test("only ten runs of a group keep their folders, but all are counted", async (
   );
 });
 
+test("a new violation gets a group of its own, even behind a frequent one", async () => {
+  const ends = Array.from({ length: 12 }, (_, i) => ({ broken: ["watch (Ordered)", i < 11 ? "lease" : "crash (x)"] }));
+  const { kinds } = await runHunt(20_000, ends);
+  assert.deepEqual(
+    kinds.map(({ failure, count }) => `${failure}: ${count}`),
+    ["watch (Ordered): 11", "crash (x): 1"],
+  );
+});
+
 test("a hunt passes only if no run failed and at least half were conclusive", async () => {
   const exitCodeOf = async (ends: Ends, interruptedBy: "SIGINT" | null = null) =>
     outcomeOfHunt(await runHunt(10_000, ends), { interruptedBy, durationMs: 0, detailsOf: () => [] }).exitCode;
