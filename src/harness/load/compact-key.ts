@@ -36,7 +36,7 @@ export class CompactKey {
 
   /**
    * Tries to store `target`, the revision to compact to. Resolves with null on an error, or if the history is full. The
-   * record has only the branch and the revision: an API server reads no more, except the version for its next round.
+   * record has only the branch and the revision, because such stores leave the key's revisions out of the result.
    */
   claim(connection: Connection, target: number): Promise<Claim | null> {
     const { member, client, recorder, nowNs, deadlineMs } = this.#options;

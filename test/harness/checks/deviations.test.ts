@@ -116,6 +116,11 @@ test("a deviation's anomalies pass if it is declared, and fail under all other t
     }
 });
 
+test("an undeclared version 0 is wrong metadata, not a lost write", () => {
+  const report = JSON.stringify(verdictOf(read(kv("2", 3, 0, 2)), []));
+  equal(/"class":"(.*?)"/.exec(report)?.[1], "wrong metadata");
+});
+
 test("other violations are found with every deviation declared", () => {
   for (const [name, history] of Object.entries(VIOLATIONS))
     equal(verdictOf(history, DEVIATIONS, "kubernetes").verdict, "invalid", name);

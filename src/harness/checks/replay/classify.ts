@@ -62,7 +62,8 @@ export class Classifier {
     const { key, modRevision, version, writer } = original;
     const reason = `its ${mismatchText(original, got)}`;
     const proof = { reason, against: writer, context: [key.lastChange(modRevision - 1)?.writer ?? -1] };
-    if ([version, UNKNOWN].includes(got.version) || this.#survives(original, modRevision))
+    // No lost write explains version 0: the store does not count versions.
+    if ([version, UNKNOWN, 0].includes(got.version) || this.#survives(original, modRevision))
       return { ...proof, class: "wrong metadata" };
     const cause = { revision: Math.min(got.createRevision, original.createRevision), scope: "key" } as const;
     return { ...proof, cause, class: got.version > version ? "duplicate write" : "lost write" };
