@@ -16,10 +16,10 @@ import { TARGET_FILE } from "./targets/file/kind.ts";
 import { describeTarget } from "./targets/resolve.ts";
 
 const COMMAND_TIMEOUT_MS = 60_000;
-/** How long a member may go on responding after a command that should silence it has returned. */
+/** How long a member may take to respond before a command, and to fall silent after it. */
 const EFFECT_TIMEOUT_MS = 15_000;
 const READ_TIMEOUT_MS = 1000;
-const POLL_MS = 100;
+const EFFECT_POLLING = { clock: nodeClock, intervalMs: 100, timeoutMs: EFFECT_TIMEOUT_MS };
 const NO_ACCESS = "faultline reaches this cluster only through its target file's commands";
 
 const refuse = (): Promise<never> => Promise.reject(new Error(NO_ACCESS));
@@ -53,7 +53,7 @@ class CommandedCluster extends ExternalCluster implements LaunchedCluster {
     corrupt: refuse,
   };
   readonly isolator: Isolator = {
-    isolate: (member) => this.#disrupt("isolate", member),
+    isolate: (member) => this.#isolate(member),
     rejoin: (member) => this.#reverse("rejoin", member),
     isCutOff: (member) => this.#isCutOff(member),
   };
@@ -103,6 +103,7 @@ class CommandedCluster extends ExternalCluster implements LaunchedCluster {
   }
 
   async pause(member: string): Promise<void> {
+    await this.#waitForResponse("pause", member);
     await this.#disrupt("pause", member);
     await this.#waitForSilence("pause", member);
   }
@@ -129,15 +130,30 @@ class CommandedCluster extends ExternalCluster implements LaunchedCluster {
   }
 
   async #takeDown(action: "kill" | "stop", member: string): Promise<void> {
+    await this.#waitForResponse(action, member);
     // A command that fails may have stopped the member all the same, so it counts as down and is started again.
     this.#setRunning(member, false);
     await this.#disrupt(action, member);
     await this.#waitForSilence(action, member);
   }
 
+  /** A member that had no leader before proves nothing by having none afterwards. */
+  async #isolate(member: string): Promise<void> {
+    const isFirst = this.#pending.size === 0;
+    if (isFirst && !(await pollUntil(() => this.servesLinearizable(member, READ_TIMEOUT_MS), EFFECT_POLLING)))
+      throw new Error(`${member} served no read even before the isolate command, so its effect could not be seen`);
+    await this.#disrupt("isolate", member);
+  }
+
+  /** Silence proves a command's effect only if the member responded before it, or before an earlier one in force. */
+  async #waitForResponse(action: Action, member: string): Promise<void> {
+    if (this.#pending.has(`start ${member}`) || this.#pending.has(`resume ${member}`)) return;
+    if (await pollUntil(async () => (await this.probeOf(member).status()) !== null, EFFECT_POLLING)) return;
+    throw new Error(`${member} did not respond even before the ${action} command, so its effect could not be seen`);
+  }
+
   async #waitForSilence(action: Action, member: string): Promise<void> {
-    const polling = { clock: nodeClock, intervalMs: POLL_MS, timeoutMs: EFFECT_TIMEOUT_MS };
-    if (await pollUntil(async () => (await this.probeOf(member).status()) === null, polling)) return;
+    if (await pollUntil(async () => (await this.probeOf(member).status()) === null, EFFECT_POLLING)) return;
     throw new Error(`${member} still responds ${EFFECT_TIMEOUT_MS / 1000} s after the ${action} command`);
   }
 
@@ -154,6 +170,7 @@ class CommandedCluster extends ExternalCluster implements LaunchedCluster {
   }
 
   async #reverse(action: Action, member: string): Promise<void> {
+    if (!this.#pending.has(`${action} ${member}`)) return;
     await this.#run(action, member);
     this.#pending.delete(`${action} ${member}`);
   }

@@ -42,7 +42,12 @@ test("commands act on the member, a failed one hides its arguments, and what is 
   await commanded.isolator.isolate("n1");
   assert.equal(await commanded.isolator.isCutOff("n1"), false, "a command without an effect is no proof");
   await assert.rejects(commanded.isolator.rejoin("n1"), { message: "the rejoin command of n1 exited with 1: denied" });
-  await commanded.pause("n1");
+  await launched.pause("n1");
+  const pausing = commanded.pause("n1");
+  assert.ok(await commanded.isPaused("n1"));
+  assert.doesNotMatch(readFileSync(commanded.logFile("n1"), "utf8"), / pause\n/, "earlier silence is no proof");
+  await launched.resume("n1");
+  await pausing;
   assert.ok(await launched.isPaused("n1"));
   await cluster.stop();
   assert.equal(await launched.isPaused("n1"), false);
