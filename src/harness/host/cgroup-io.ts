@@ -54,44 +54,74 @@ export function whyNoThrottle(): string | null {
   }
 }
 
+/** A limit on a cgroup's writes. */
+export interface Throttle {
+  /** The number of device writes that have passed the limit. */
+  writes(): number;
+  /** Removes the limit. */
+  end(): void;
+}
+
 /**
- * Limits the writes per second of a process and its descendants to the disk under `folder`. Returns a function that
- * removes the limit. Throws system errors.
+ * Limits the writes per second of a process and its descendants to the disk under `folder`, by moving them into a new
+ * cgroup. Throws system errors.
  */
-export function throttle(pid: number, folder: string, writesPerSecond: number): () => void {
-  const found = hierarchy();
-  if (found === null) throw new Error(whyNoThrottle() ?? "");
-  const { root, file, rule } = found;
-  const group = groupOf(root, pid);
-  // Linux accepts limits only for whole disks, not for partitions.
-  const device = wholeDiskOf(deviceOf(statSync(folder).dev));
+export function throttleProcess(pid: number, folder: string, writesPerSecond: number): Throttle {
+  const found = requireHierarchy();
+  const group = join(found.root, `${PREFIX}${process.pid}-${pid}`);
   mkdirSync(group);
+  let limit: Throttle;
   try {
-    writeFileSync(join(group, file), rule(device, writesPerSecond));
+    limit = limitGroup(found, group, folder, writesPerSecond);
     writeFileSync(join(group, "cgroup.procs"), String(pid));
   } catch (error) {
     rmdirSync(group);
     throw error;
   }
   for (const descendant of descendantsOf(pid)) moveInto(group, String(descendant.pid));
-  return () => {
-    writeFileSync(join(group, file), rule(device, null));
-    removeGroup(root, group);
+  const end = (): void => {
+    limit.end();
+    removeGroup(found.root, group);
   };
+  return { ...limit, end };
 }
 
-/** The number of device writes that have passed the limit which `throttle` set for this process. */
-export function throttledWrites(pid: number): number {
-  const root = hierarchy()?.root ?? CGROUP_V2;
-  const counters = readFileSync(
-    join(groupOf(root, pid), root === CGROUP_V1 ? "blkio.throttle.io_serviced" : "io.stat"),
-    "utf8",
-  );
-  return [...counters.matchAll(/(?: Write |wios=)(\d+)/g)].reduce((sum, [, count]) => sum + Number(count), 0);
+/** The same for a container, whose processes must stay in the cgroup through which its engine controls them. */
+export function throttleContainer(pid: number, folder: string, writesPerSecond: number): Throttle {
+  const found = requireHierarchy();
+  const line = found.root === CGROUP_V1 ? /^\d+:blkio:(\/.+)$/m : /^0::(\/.+)$/m;
+  const path = line.exec(readFileSync(`/proc/${pid}/cgroup`, "utf8"))?.[1];
+  if (path === undefined) throw new Error("the container has no cgroup for its disk I/O");
+  return limitGroup(found, join(found.root, path), folder, writesPerSecond);
 }
 
-function groupOf(root: string, pid: number): string {
-  return join(root, `${PREFIX}${process.pid}-${pid}`);
+function requireHierarchy(): Hierarchy {
+  const found = hierarchy();
+  if (found === null) throw new Error(whyNoThrottle() ?? "");
+  return found;
+}
+
+function limitGroup({ root, file, rule }: Hierarchy, group: string, folder: string, writesPerSecond: number): Throttle {
+  // Linux accepts limits only for whole disks, not for partitions.
+  const device = wholeDiskOf(deviceOf(statSync(folder).dev));
+  const countWrites = (): number => {
+    const counters = readFileSync(join(group, root === CGROUP_V1 ? "blkio.throttle.io_serviced" : "io.stat"), "utf8");
+    const ofDevice = new RegExp(`^${device}(?: Write | .*wios=)(\\d+)`, "m");
+    return Number(ofDevice.exec(counters)?.[1] ?? 0);
+  };
+  writeFileSync(join(group, file), rule(device, writesPerSecond));
+  const before = countWrites();
+  return {
+    writes: () => countWrites() - before,
+    end() {
+      try {
+        writeFileSync(join(group, file), rule(device, null));
+      } catch (error) {
+        // A container's cgroup ends with the container.
+        if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
+      }
+    },
+  };
 }
 
 /** Removes the cgroups of faultline processes that were killed. */

@@ -1,6 +1,6 @@
 /** Looks up Linux block devices by number. */
 import { existsSync, readFileSync, realpathSync } from "node:fs";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 
 /** Decodes `stat.dev` into "major:minor", such as "259:2". */
 export function deviceOf(dev: number): string {
@@ -15,6 +15,11 @@ export function wholeDiskOf(device: string, devices = "/sys/dev/block"): string 
   const folder = join(devices, device);
   if (!existsSync(join(folder, "partition"))) return device;
   return readFileSync(join(realpathSync(folder), "..", "dev"), "utf8").trim();
+}
+
+/** The path of a block device, such as "/dev/loop0". Throws if there is no such device. */
+export function devicePath(device: string): string {
+  return join("/dev", basename(realpathSync(join("/sys/dev/block", device))));
 }
 
 /** The backing file of a loop device, or null for any other device. */

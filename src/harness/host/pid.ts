@@ -78,7 +78,7 @@ export function descendantsOf(pid: number): readonly ProcessIdentity[] {
 }
 
 /** Sends a signal to each of these processes, unless it has exited or belongs to another user. */
-export function signalEach(processes: readonly ProcessIdentity[], signal: NodeJS.Signals): void {
+export function signalEach(processes: readonly { readonly pid: number }[], signal: NodeJS.Signals): void {
   for (const { pid } of processes)
     try {
       process.kill(pid, signal);

@@ -6,14 +6,14 @@ import { whyNoDiskFault } from "../cluster/docker/disks.ts";
 import { connectEngine } from "../cluster/docker/engine/engine.ts";
 import { findMemberImage, findProxyImage, requireImage } from "../cluster/docker/images/images.ts";
 import { launchInContainers } from "../cluster/docker/launch.ts";
-import { ContainerRoles, NO_DISK_FAULTS } from "../cluster/docker/roles.ts";
+import { ContainerRoles, whyNoRoleDiskFault } from "../cluster/docker/roles.ts";
 import { launchRoles } from "../cluster/roles/launch.ts";
 import { findRoles } from "../cluster/targets/file/programs.ts";
 import { describeFound, describeTarget, findServers } from "../cluster/targets/resolve.ts";
 import { TargetError } from "../cluster/targets/target.ts";
 import { proxyProgram } from "../faults/network/proxy-program.ts";
 import { RUN_FILES } from "../history/run-files.ts";
-import { inspectEnvironment, inspectMachine } from "../host/environment.ts";
+import { inspectEnvironment, inspectMachine, storageEnvironment } from "../host/environment.ts";
 import type { FileTarget } from "../model/plan.ts";
 import { isFileTarget } from "../model/roles.ts";
 import { formatTarget } from "../plan/target.ts";
@@ -67,13 +67,17 @@ async function findRoleContainers(file: FileTarget, options: RuntimeOptions): Pr
   for (const { image = "" } of roles) await requireImage(image, { ...engine, log, signal });
   const target = { ...describeFound(file, options.registry.targets, name), command: [] };
   const proxy = proxyProgram(options.proxy, environment);
-  const launchOptions = { ...options, target, others: new Map(), disks: {}, proxy, keepData: options.keep };
+  const needsOwnDisks = options.disks?.powerLoss === true || options.disks?.megabytes !== undefined;
+  const hasOwnDisks = needsOwnDisks && whyNoRoleDiskFault(target, "power-loss") === null;
+  const disks = hasOwnDisks ? { ...options.disks, powerLoss: true } : {};
+  const launchOptions = { ...options, target, others: new Map(), disks, proxy, keepData: options.keep };
   return {
     ...name,
-    builds: { initial: target, others: new Map(), whyNoDiskFault: () => NO_DISK_FAULTS },
+    builds: { initial: target, others: new Map(), whyNoDiskFault: (fault) => whyNoRoleDiskFault(target, fault) },
     launch: async (runDir, seed) => {
-      const machine = inspectEnvironment(join(runDir, RUN_FILES.data));
-      const runtime = new ContainerRoles({ engine, runDir, resources, log });
+      const mounted = hasOwnDisks ? storageEnvironment("ext4 on a loop device", null) : {};
+      const machine = { ...inspectEnvironment(join(runDir, RUN_FILES.data)), ...mounted };
+      const runtime = new ContainerRoles({ engine, target, runDir, resources, log });
       const cluster = await launchRoles({ ...launchOptions, runDir, seed }, roles, runtime);
       return { cluster, machine, runsAs: "containers on the host's network" };
     },

@@ -1,9 +1,12 @@
 /** A target file's roles in containers. */
 import assert from "node:assert/strict";
-import { copyFileSync, readdirSync, writeFileSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { copyFileSync, existsSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { whyNoPowerCut } from "../../../src/harness/cluster/disks/power-cut.ts";
 import { ensureBase } from "../../../src/harness/cluster/docker/images/images.ts";
+import { LABEL } from "../../../src/harness/cluster/docker/labels.ts";
 import { launchCluster } from "../../../src/harness/cluster/process/launch.ts";
 import { proxyProgram } from "../../../src/harness/faults/network/proxy-program.ts";
 import { clusterPlanText, ManagedCluster } from "../../../src/harness/run/managed-cluster.ts";
@@ -12,7 +15,7 @@ import { ETCD_TS } from "../../harness/cluster/programs.ts";
 import { eventually, temporaryDirectory } from "../../harness/cluster/support.ts";
 import { clustersOf, engineFor, timeout } from "./support.ts";
 
-test("a role is prepared, paused and killed in its image", { timeout }, async (t) => {
+test("a role is prepared in its image, and takes process and disk faults", { timeout }, async (t) => {
   const engine = await engineFor(t);
   if (engine === null) return;
   const context = { environment: engine.environment, log: () => undefined, signal: new AbortController().signal };
@@ -38,17 +41,40 @@ test("a role is prepared, paused and killed in its image", { timeout }, async (t
   };
   const target = join(folder, "store.json");
   writeFileSync(target, JSON.stringify({ name: "store", roles: [role] }));
-  const text = clusterPlanText({ runtime: "docker" }, [{ pause: { member: "n1" } }, { kill: { member: "n1" } }]);
+  const outages = [{ pause: { member: "n1" } }, { kill: { member: "n1" } }];
+  const diskFaults = [{ "power-loss": { member: "n1" } }, { disk: { is: "full", member: "n1", megabytes: 16 } }];
+  const whyNoDisks = whyNoPowerCut();
+  if (whyNoDisks !== null) t.diagnostic(`skipped the disk faults: ${whyNoDisks}`);
+  const faults = [...outages, ...(whyNoDisks === null ? diskFaults : [])].map((fault, i) => ({
+    ...fault,
+    at: `${i}m`,
+  }));
+  const text = clusterPlanText({ runtime: "docker" }, faults);
   const loaded = await loadPlanText(text, "plan", ".", { target });
   const managed = await ManagedCluster.launch({ ...loaded, ...context, reportsDir: folder, keep: false });
   const { cluster } = managed;
-  const data = cluster.members[0]?.dataDir as string;
-  assert.deepEqual(readdirSync(data).sort(), ["child", "front.mjs"]);
+  const inContainer = (path: string): string => `/proc/${cluster.members[0]?.pid}/root/data/${path}`;
+  assert.ok(existsSync(inContainer("child")));
+  execFileSync("sync", ["--file-system", inContainer("")]);
   for (const fault of loaded.plan.faults) {
+    const { kind } = fault.fault;
+    if (kind === "power-loss") writeFileSync(inContainer("unsynced"), "lost");
     const injected = await managed.inject(fault);
-    assert.equal(await cluster.servesLinearizable("n1", 200), false);
+    if (kind === "disk") assert.throws(() => writeFileSync(inContainer("more"), Buffer.alloc(1 << 20)), /ENOSPC/);
+    else assert.equal(await cluster.servesLinearizable("n1", 200), false);
     assert.equal((await injected.heal()).unproven, null);
     await eventually(() => cluster.servesLinearizable("n1", 1000));
+    if (kind === "power-loss")
+      assert.ok(!existsSync(inContainer("unsynced")) || statSync(inContainer("unsynced")).size === 0);
+  }
+  if (whyNoDisks === null) {
+    await cluster.disks.slow("n1", 10);
+    const write = "dd if=/dev/zero of=/data/synced count=1 conv=fsync".split(" ");
+    const [{ Id = "" } = {}] = await engine.dockerode.listContainers({
+      filters: { ancestor: [image], label: [`${LABEL.pid}=${process.pid}`] },
+    });
+    await engine.client.container.exec(engine.dockerode.getContainer(Id), write);
+    assert.ok((cluster.disks.delayedWrites?.("n1") ?? 0) > 0);
   }
   await managed.stop();
   assert.deepEqual(await clustersOf(engine, process.pid), []);

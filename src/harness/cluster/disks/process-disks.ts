@@ -1,11 +1,10 @@
-/** Disk faults for members that run as processes. */
+/** Disk faults for members whose data is in the run folder: processes, and the containers of a target file. */
 import { mkdir, open, readdir, readFile, rename, rm, statfs, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { Prng } from "../../../base/prng.ts";
-import { throttle, throttledWrites, whyNoThrottle } from "../../host/cgroup-io.ts";
+import { type Throttle, throttleContainer, throttleProcess, whyNoThrottle } from "../../host/cgroup-io.ts";
 import type { Corruption, CorruptionSite, DiskFaultType, MemberDisks } from "../disk-faults.ts";
 import { whyUnsupported } from "../disk-faults.ts";
-import type { MemberSupervisor } from "../driver.ts";
 import { memberDataDir } from "../paths.ts";
 import type { ServerBuild } from "../targets/target.ts";
 import { corruptFile } from "./corrupt-file.ts";
@@ -19,12 +18,21 @@ const HOOKS_FOLDER = "disks";
 /** The minimum number of device writes for one WAL sync: the record and the file system's journal. */
 const WRITES_PER_SYNC = 2;
 
+/** What writes to a member's disk. */
+export interface DiskWriter {
+  /** The ID of its first process on this host. Null while the member is down. */
+  readonly pid: number | null;
+  readonly isContainer?: boolean;
+  /** Sends SIGKILL before it returns, and resolves when the member has exited. */
+  kill(): Promise<void>;
+}
+
 export interface ProcessDisksOptions {
   readonly runDir: string;
   readonly target: ServerBuild;
   /** Returns the members' dedicated file systems, or null if they write to the host's own. */
   readonly mounts: () => MountedDisks | null;
-  readonly supervisorOf: (member: string) => Pick<MemberSupervisor, "pid" | "kill">;
+  readonly writerOf: (member: string) => DiskWriter;
 }
 
 /**
@@ -33,8 +41,8 @@ export interface ProcessDisksOptions {
  */
 export class ProcessDisks extends DiskHooks implements MemberDisks {
   readonly #options: ProcessDisksOptions;
-  /** For each throttled member, its process and the function that removes the limit. */
-  readonly #throttles = new Map<string, { readonly pid: number; readonly end: () => void }>();
+  /** For each throttled member, the limit and the process that it applies to. */
+  readonly #throttles = new Map<string, Throttle & { readonly pid: number }>();
 
   constructor(options: ProcessDisksOptions) {
     super(filesIn(join(options.runDir, HOOKS_FOLDER)));
@@ -78,16 +86,14 @@ export class ProcessDisks extends DiskHooks implements MemberDisks {
   }
 
   delayedWrites(member: string): number | null {
-    const { pid } = this.#throttles.get(member) ?? {};
-    return pid === undefined || pid !== this.#options.supervisorOf(member).pid ? null : throttledWrites(pid);
+    const throttle = this.#throttles.get(member);
+    return throttle?.pid === this.#options.writerOf(member).pid ? throttle.writes() : null;
   }
 
   async cutPower(members: readonly string[]): Promise<number | null> {
-    const { runDir, supervisorOf } = this.#options;
+    const { runDir, writerOf } = this.#options;
     const folders = members.map((member) => memberDataDir(runDir, member));
-    return await this.#mounts.cutPower(folders, () =>
-      Promise.all(members.map((member) => supervisorOf(member).kill())),
-    );
+    return await this.#mounts.cutPower(folders, () => Promise.all(members.map((member) => writerOf(member).kill())));
   }
 
   async corrupt(member: string, corruption: Corruption, prng: Prng): Promise<CorruptionSite> {
@@ -104,10 +110,11 @@ export class ProcessDisks extends DiskHooks implements MemberDisks {
     this.#throttles.get(member)?.end();
     this.#throttles.delete(member);
     if (delayMs === 0) return;
-    const { pid } = this.#options.supervisorOf(member);
+    const { pid, isContainer } = this.#options.writerOf(member);
     if (pid === null) throw new Error(`${member} is down`);
     const writesPerSecond = Math.max(1, Math.round((WRITES_PER_SYNC * 1000) / delayMs));
-    this.#throttles.set(member, { pid, end: throttle(pid, folder, writesPerSecond) });
+    const throttle = isContainer ? throttleContainer : throttleProcess;
+    this.#throttles.set(member, { pid, ...throttle(pid, folder, writesPerSecond) });
   }
 
   get #mounts(): MountedDisks {

@@ -102,17 +102,18 @@ export class MemberContainer implements MemberSupervisor {
   /** Removes a stopped member's container. At the next start, `make` creates and starts a new one. */
   async replace(make: () => Promise<void>): Promise<void> {
     await this.#enqueue(async () => {
-      if (this.#up) throw new Error(`${this.#options.member} is running`);
-      // The data is in a named volume, which survives the removal.
-      const remove = (): Promise<unknown> => this.#options.container.remove({ force: true, ...withTimeout() });
-      await this.#options.log.ended;
-      await ignoreAlreadyDone(remove());
+      await this.#remove();
       this.#next = async () => {
         // A container from an earlier failed start would block the name.
-        await ignoreAlreadyDone(remove());
+        await this.#removeContainer();
         await make();
       };
     });
+  }
+
+  /** Removes a stopped member's container. It starts again only after `replace`. */
+  async remove(): Promise<void> {
+    await this.#enqueue(() => this.#remove());
   }
 
   async kill(): Promise<void> {
@@ -170,6 +171,17 @@ export class MemberContainer implements MemberSupervisor {
     // Handle the exit in the operation queue, so that an operation requested meanwhile runs afterwards and is not
     // undone by the automatic restart.
     else void this.#enqueue(async () => this.#ended(exit, false, await this.#hasCrashedWith(exit)));
+  }
+
+  async #remove(): Promise<void> {
+    if (this.#up) throw new Error(`${this.#options.member} is running`);
+    await this.#options.log.ended;
+    await this.#removeContainer();
+  }
+
+  /** The data survives: only anonymous volumes go with the container, and those merely mount a device. */
+  #removeContainer(): Promise<void> {
+    return ignoreAlreadyDone(this.#options.container.remove({ force: true, v: true, ...withTimeout() }));
   }
 
   async #hasCrashedWith(exit: ProcessExit): Promise<boolean> {

@@ -1,23 +1,27 @@
 /**
  * Runs the roles of a target file in containers. They share this host's network, so their addresses and proxies are
- * those of processes, and each has its data directory in the run folder as a bind mount.
+ * those of processes, and each has its data directory in the run folder.
  */
 import { randomBytes } from "node:crypto";
-import { chown } from "node:fs/promises";
+import { chown, stat } from "node:fs/promises";
 import { hostname } from "node:os";
 import { basename, resolve } from "node:path";
 import type Dockerode from "dockerode";
 import { nodeClock } from "../../../env/node/clock.ts";
+import { deviceOf, devicePath } from "../../host/device.ts";
 import { describeLogTail, type ProcessExit } from "../../host/managed-process.ts";
-import { processStart } from "../../host/pid.ts";
+import { descendantsOf, processStart, signalEach } from "../../host/pid.ts";
 import type { Resources } from "../../model/plan.ts";
 import { LaunchError } from "../cluster.ts";
+import type { DiskFaultType } from "../disk-faults.ts";
+import { type DiskWriter, whyNoDiskFault } from "../disks/process-disks.ts";
 import type { DriverEvents } from "../driver.ts";
-import { memberDataDir, memberLogFile } from "../paths.ts";
+import { memberLogFile } from "../paths.ts";
 import type { Instance } from "../roles/layout.ts";
 import { type RoleContext, RoleMember, type RoleRuntime } from "../roles/member.ts";
 import { uses } from "../targets/file/parse.ts";
 import type { CommandLine } from "../targets/file/schema.ts";
+import type { ServerBuild } from "../targets/target.ts";
 import { removeCluster, removeLater } from "./cleanup.ts";
 import { commonHostConfig } from "./container.ts";
 import { type DieEventWatch, watchDieEvents } from "./die-events.ts";
@@ -27,10 +31,14 @@ import { flushed, LogFile } from "./log-file.ts";
 import { exitOf, MemberContainer } from "./member-container.ts";
 import { DATA_DIR } from "./topology.ts";
 
-export const NO_DISK_FAULTS = "a target file's disk faults need its roles to run as processes: use --runtime process";
+/** Returns why a role's containers cannot have the disk fault, or null. A full disk needs a loop device too. */
+export function whyNoRoleDiskFault(build: ServerBuild, fault: DiskFaultType): string | null {
+  return whyNoDiskFault(build, fault === "full" ? "power-loss" : fault);
+}
 
 export interface ContainerRolesOptions {
   readonly engine: Engine;
+  readonly target: ServerBuild;
   readonly runDir: string;
   readonly resources: Resources;
   /** Shows errors during cleanup, when it is too late to fail the run. */
@@ -56,8 +64,8 @@ export class ContainerRoles implements RoleRuntime {
     return member;
   }
 
-  whyNoDiskFault(): string {
-    return NO_DISK_FAULTS;
+  whyNoDiskFault(fault: DiskFaultType): string | null {
+    return whyNoRoleDiskFault(this.#options.target, fault);
   }
 
   async open(events: DriverEvents): Promise<void> {
@@ -105,13 +113,30 @@ class ContainerMember extends RoleMember {
     });
   }
 
-  async start(): Promise<void> {
-    await this.supervisor.startFirst(async () => void (await this.#run(this.mainCommand, this.#containerName)));
+  override get diskWriter(): DiskWriter {
+    const { supervisor } = this;
+    const pid = supervisor.localPid;
+    const kill = (): Promise<void> => {
+      const killed = supervisor.kill();
+      // The engine's signal would arrive after a power cut, and the member would see I/O errors first.
+      if (pid !== null) signalEach([{ pid }, ...descendantsOf(pid)], "SIGKILL");
+      // Until the engine has removed its volume, a mount of it keeps the dead file system from being mounted afresh.
+      return killed.then(() => supervisor.remove());
+    };
+    return { pid, isContainer: true, kill };
   }
 
+  async start(): Promise<void> {
+    await this.#withData((folder) => this.supervisor.startFirst(() => this.#runMain(folder)));
+  }
+
+  /** Replaces the container, because its disk may be on another loop device after a power loss. */
   async restart(): Promise<void> {
-    await this.supervisor.kill();
-    await this.supervisor.start();
+    await this.#withData(async (folder) => {
+      await this.supervisor.kill();
+      await this.supervisor.replace(() => this.#runMain(folder));
+      await this.supervisor.start();
+    });
   }
 
   async logTail(): Promise<string> {
@@ -121,11 +146,19 @@ class ContainerMember extends RoleMember {
 
   protected async handOverData(): Promise<void> {
     const { account } = this.instance.role;
-    if (account !== null) await chown(memberDataDir(this.#options.runDir, this.name), account.uid, account.gid);
+    if (account !== null) await this.#withData((folder) => chown(folder, account.uid, account.gid));
   }
 
-  protected async runToEnd(line: CommandLine, signal: AbortSignal, isLogged: boolean): Promise<ProcessExit> {
-    const container = await this.#run(line);
+  protected runToEnd(line: CommandLine, signal: AbortSignal, isLogged: boolean): Promise<ProcessExit> {
+    return this.#withData(async (folder) => this.#waitForExit(await this.#run(line, folder), signal, isLogged));
+  }
+
+  /** Keeps a power cut from remounting the disk while `work` has a container mount it. */
+  #withData<T>(work: (folder: string) => Promise<T>): Promise<T> {
+    return this.context.host.disks.use(this.name, work);
+  }
+
+  async #waitForExit(container: Dockerode.Container, signal: AbortSignal, isLogged: boolean): Promise<ProcessExit> {
     const log = isLogged ? this.#logOf(container) : null;
     log?.follow();
     try {
@@ -134,22 +167,36 @@ class ContainerMember extends RoleMember {
       return exitOf(StatusCode);
     } catch (error) {
       if (signal.aborted) return { code: null, signal: "SIGKILL" };
-      throw new LaunchError(`cannot wait for ${line[0]} in ${this.name}'s image: ${engineErrorText(error)}`);
+      throw new LaunchError(`cannot wait for a command in ${this.name}'s image: ${engineErrorText(error)}`);
     } finally {
       // Whatever is left is removed by its label at the end of the run.
       await container.remove({ force: true, v: true, ...withTimeout() }).catch(() => undefined);
     }
   }
 
+  async #runMain(dataFolder: string): Promise<void> {
+    await this.#run(this.mainCommand, dataFolder, this.#containerName);
+  }
+
+  /** The engine cannot see the namespace in which a member's own file system is mounted, so it mounts the device. */
+  async #dataMount(folder: string): Promise<Dockerode.MountSettings> {
+    if (this.context.options.disks?.powerLoss !== true)
+      return { Type: "bind", Source: resolve(folder), Target: DATA_DIR };
+    const device = devicePath(deviceOf((await stat(folder)).dev));
+    const DriverConfig = { Name: "local", Options: { type: "ext4", device } };
+    const VolumeOptions = { NoCopy: true, Labels: labelsOf(this.#owner, `${this.name} data`), DriverConfig };
+    return { Type: "volume", Source: "", Target: DATA_DIR, VolumeOptions };
+  }
+
   /** Creates and starts a container: the member's own if it gets a `name`, or else one for a single command. */
-  async #run(line: CommandLine, name?: string): Promise<Dockerode.Container> {
-    const { engine, runDir, resources } = this.#options;
+  async #run(line: CommandLine, dataFolder: string, name?: string): Promise<Dockerode.Container> {
+    const { engine, resources } = this.#options;
     const { role } = this.instance;
     const { uid, gid } = role.account ?? { uid: process.getuid?.() ?? 0, gid: process.getgid?.() ?? 0 };
     const [program = "", ...args] = this.expanded(line);
     const folder = role.values.get("dir") as string;
     const mounts: Dockerode.MountSettings[] = [
-      { Type: "bind", Source: resolve(memberDataDir(runDir, this.name)), Target: DATA_DIR },
+      await this.#dataMount(dataFolder),
       ...(uses(role, "dir") ? [{ Type: "bind", Source: folder, Target: folder, ReadOnly: true } as const] : []),
     ];
     try {

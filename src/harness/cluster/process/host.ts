@@ -43,7 +43,7 @@ export class ProcessHost {
     options: LaunchOptions,
     network: HostPorts,
     events: DriverEvents,
-    supervisorOf: ProcessDisksOptions["supervisorOf"],
+    writerOf: ProcessDisksOptions["writerOf"],
   ) {
     const { runDir, target, proxy } = options;
     this.#options = options;
@@ -52,7 +52,7 @@ export class ProcessHost {
     this.registry = new ProcessRegistry(runDir, options);
     this.proxyUrl = localUrl(network.proxyPort);
     this.control = proxy.connect(this.proxyUrl);
-    this.disks = new ProcessDisks({ runDir, target, mounts: () => this.#mounts, supervisorOf });
+    this.disks = new ProcessDisks({ runDir, target, mounts: () => this.#mounts, writerOf });
   }
 
   get helperPids(): readonly number[] {

@@ -63,12 +63,12 @@ class Deployment {
     runtime: RoleRuntime,
   ) {
     const events = this.#events;
-    const supervisorOf = (name: string): RoleMember["supervisor"] => {
+    const writerOf = (name: string): RoleMember["diskWriter"] => {
       const member = this.#members.find((each) => each.name === name);
       if (member === undefined) throw new Error(`the cluster has no member ${name}`);
-      return member.supervisor;
+      return member.diskWriter;
     };
-    const host = new ProcessHost(options, network, events, supervisorOf);
+    const host = new ProcessHost(options, network, events, writerOf);
     this.#options = options;
     this.#instances = instances;
     this.#ports = network.ports;

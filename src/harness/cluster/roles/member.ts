@@ -3,6 +3,7 @@ import { connect } from "node:net";
 import type { ProcessExit } from "../../host/managed-process.ts";
 import { LaunchError } from "../cluster.ts";
 import type { DiskFaultType } from "../disk-faults.ts";
+import type { DiskWriter } from "../disks/process-disks.ts";
 import type { DriverEvents, DriverMember, MemberConfig, MemberSupervisor } from "../driver.ts";
 import type { LaunchOptions, ProcessHost } from "../process/host.ts";
 import { localUrl } from "../proxies.ts";
@@ -54,6 +55,10 @@ export abstract class RoleMember implements DriverMember<Program> {
     this.peerUrl = peerUrlFor(instance, instance);
     this.context = context;
     this.#values = valuesOf(instance, context.instances, dataDir);
+  }
+
+  get diskWriter(): DiskWriter {
+    return this.supervisor;
   }
 
   /** Starts the member for the first time. */
