@@ -27,6 +27,8 @@ const TIERS: Readonly<Record<string, Tier>> = {
   gate: { concurrency: 1 },
   docker: { concurrency: 1 },
   package: { concurrency: 1 },
+  // system/kubernetes/main.ts runs these, on a cluster that it starts.
+  kubernetes: { concurrency: 1 },
 };
 
 function tierOf(file: string): string {
