@@ -3,9 +3,10 @@
  * Both servers run on this machine and are measured in turn with the same client. CPU time is the servers' only, read
  * from /proc.
  *
- * `--smoke` verifies in under a minute that everything runs. `--only shapes,watch,keys,pauses,micro` selects parts, and
- * `--json` prints machine-readable results. For the shapes part, `--members 3` and `--cell put --cell txn` select
- * cases, and `--profile DIR` writes CPU profiles of the etcd-ts members.
+ * `--smoke` verifies in under a minute that everything runs. `--only ranges,keys` selects among the `PARTS`, and
+ * `--json` prints machine-readable results. `--cpus 0` confines the servers to these CPUs, with `taskset`. For the
+ * shapes part, `--members 3` and `--cell put --cell txn` select cases. For the shapes and ranges parts, `--profile DIR`
+ * writes CPU profiles of the etcd-ts members.
  */
 
 import { existsSync } from "node:fs";
@@ -18,11 +19,12 @@ import { measureFanout } from "./store/fanout.ts";
 import { type Measurement, measurementsJson, measurementsTable, meetsTarget } from "./store/measurements.ts";
 import { measureMillion } from "./store/million.ts";
 import { measurePauses } from "./store/pauses.ts";
+import { measureRanges } from "./store/ranges.ts";
 import type { BenchServer } from "./store/servers.ts";
 import { measureShapes } from "./store/shapes.ts";
 import { addTasks } from "./tasks/store.ts";
 
-const PARTS = ["shapes", "watch", "keys", "pauses", "micro"] as const;
+const PARTS = ["shapes", "ranges", "watch", "keys", "pauses", "micro"] as const;
 
 const { values: flags } = parseArgs({
   options: {
@@ -30,7 +32,7 @@ const { values: flags } = parseArgs({
     json: { type: "boolean", default: false },
     only: { type: "string", default: PARTS.join() },
     /** The version of Go etcd to compare with, or "none". */
-    etcd: { type: "string", default: "3.7.3" },
+    etcd: { type: "string", default: "3.7.5" },
     keys: { type: "string" },
     rounds: { type: "string" },
     /** For the pauses part: also report the functions in which each pause was spent. */
@@ -39,6 +41,7 @@ const { values: flags } = parseArgs({
     cell: { type: "string", multiple: true, default: [] },
     members: { type: "string", default: "1,3" },
     profile: { type: "string" },
+    cpus: { type: "string" },
   },
 });
 const { smoke } = flags;
@@ -60,7 +63,7 @@ async function findEtcd(version: string): Promise<BenchServer | null> {
     return null;
   }
   const context = { environment: process.env, log, signal: new AbortController().signal };
-  return { kind: "etcd", ...(await findGoEtcd({ kind: "version", version }, context)) };
+  return { kind: "etcd", cpus: flags.cpus, ...(await findGoEtcd({ kind: "version", version }, context)) };
 }
 
 async function measureMicro(): Promise<readonly Measurement[]> {
@@ -75,17 +78,19 @@ async function measureMicro(): Promise<readonly Measurement[]> {
 }
 
 async function main(): Promise<void> {
-  const ours: BenchServer = { kind: "ts" };
+  const ours: BenchServer = { kind: "ts", cpus: flags.cpus };
   const theirs = await findEtcd(flags.etcd);
   const common = { ours, theirs, rounds, log };
   const measurements: Measurement[] = [];
   if (parts.includes("micro")) measurements.push(...(await measureMicro()));
   const durationMs = smoke ? 100 : 1000;
+  const profileDir = flags.profile ?? null;
   if (parts.includes("shapes")) {
-    const profileDir = flags.profile ?? null;
     for (const members of smoke ? [3] : flags.members.split(",").map(Number))
       measurements.push(...(await measureShapes({ ...common, members, durationMs, only: flags.cell, profileDir })));
   }
+  if (parts.includes("ranges"))
+    measurements.push(...(await measureRanges({ ...common, ranges: smoke ? 2 : 100, durationMs, profileDir })));
   if (parts.includes("watch"))
     measurements.push(...(await measureFanout({ ...common, durationMs: smoke ? 100 : 1500 })));
   if (parts.includes("keys"))

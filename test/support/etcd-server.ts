@@ -52,6 +52,8 @@ export interface ServerOptions {
   readonly environment?: Readonly<Record<string, string>>;
   /** Extra Node arguments (etcd-ts only). */
   readonly nodeArgs?: readonly string[];
+  /** A command that replaces itself with the server, such as `taskset` with its arguments. */
+  readonly launcher?: readonly string[];
 }
 
 /** One member's process. It can be killed and restarted on the same data directory. */
@@ -108,9 +110,9 @@ export class ServerProcess {
   /** Starts the process. `extraFlags` apply to this start only, as does `main`, the program of an etcd-ts build. */
   start(extraFlags: readonly string[] = [], main: string = MAIN): void {
     assert.equal(this.#child, null, "the server is not running");
-    const { kind, binary = "etcd", nodeArgs } = this.#options;
-    const [command, ...first] =
-      kind === "etcd" ? [binary] : [process.execPath, ...MEMBER_NODE_OPTIONS, ...(nodeArgs ?? []), main];
+    const { kind, binary = "etcd", nodeArgs, launcher = [] } = this.#options;
+    const program = kind === "etcd" ? [binary] : [process.execPath, ...MEMBER_NODE_OPTIONS, ...(nodeArgs ?? []), main];
+    const [command, ...first] = [...launcher, ...program];
     const child = spawn(command as string, [...first, ...this.#flags(), ...extraFlags], {
       // Modules preloaded through `nodeArgs` talk to the test over IPC.
       stdio: ["ignore", "ignore", "pipe", ...(nodeArgs === undefined ? [] : ["ipc" as const])],

@@ -54,17 +54,15 @@ export async function measureMillion(options: MillionOptions): Promise<readonly 
     target,
   });
   const atMostGoEtcd: Target = { kind: "ratio-at-most", value: 1 };
+  const halfOfGoEtcd: Target = { kind: "ratio-at-most", value: 0.5 };
   return [
     measurement("fill, txns of 100 puts", "keys/s", ({ fillPerSecond }) => fillPerSecond, null),
     measurement("fill: server CPU per key", "us", ({ fillCpuMicros }) => fillCpuMicros, null),
     measurement("resident memory after fill", "MiB", ({ filledBytes }) => filledBytes / MEBIBYTE, atMostGoEtcd),
     measurement("  of which anonymous", "MiB", ({ filledAnonymousBytes }) => filledAnonymousBytes / MEBIBYTE, null),
-    measurement("start-up", "s", ({ startSeconds }) => startSeconds, { kind: "at-most", value: 10 }),
+    measurement("start-up", "s", ({ startSeconds }) => startSeconds, halfOfGoEtcd),
     measurement("start-up: server CPU", "s", ({ startCpuSeconds }) => startCpuSeconds, null),
-    measurement("start-up after SIGKILL", "s", ({ killedStartSeconds }) => killedStartSeconds, {
-      kind: "at-most",
-      value: 10,
-    }),
+    measurement("start-up after SIGKILL", "s", ({ killedStartSeconds }) => killedStartSeconds, halfOfGoEtcd),
     measurement("resident memory after start-up", "MiB", ({ startedBytes }) => startedBytes / MEBIBYTE, atMostGoEtcd),
     measurement("  of which anonymous", "MiB", ({ startedAnonymousBytes }) => startedAnonymousBytes / MEBIBYTE, null),
   ];

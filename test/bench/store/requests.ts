@@ -34,12 +34,6 @@ export function readOne(serializable: boolean): Calls {
   return { method: RANGE, next: constant(RangeRequest.encode(RangeRequest.create({ key: keyAt(0), serializable }))) };
 }
 
-/** A serializable range read of the first `count` keys. */
-export function readMany(count: number): Calls {
-  const request = RangeRequest.create({ key: keyAt(0), rangeEnd: PREFIX_END, limit: count, serializable: true });
-  return { method: RANGE, next: constant(RangeRequest.encode(request)) };
-}
-
 /** Puts that cycle through the first `keys` keys (at most 1,000). */
 export function putIn(keys: number): Calls {
   const requests = Array.from({ length: Math.min(keys, 1000) }, (_, i) =>

@@ -23,7 +23,10 @@ const TICK_SECONDS = 0.01;
 const QUOTA_BYTES = 8 * 1024 ** 3;
 
 /** This package's etcd-ts, or a Go etcd to compare it with. */
-export type BenchServer = { readonly kind: "ts" } | ({ readonly kind: "etcd" } & GoEtcd);
+export type BenchServer = ({ readonly kind: "ts" } | ({ readonly kind: "etcd" } & GoEtcd)) & {
+  /** The CPUs that its members may use, as a list for `taskset`. Default: all. */
+  readonly cpus?: string | undefined;
+};
 
 export interface ClusterOptions {
   readonly program: BenchServer;
@@ -180,6 +183,7 @@ async function makeMembers(options: ClusterOptions, owner: Owner): Promise<reado
   return names.map((name, i) => {
     return new BenchMember(owner, {
       ...(program.kind === "ts" ? { nodeArgs } : { kind: "etcd", binary: program.binary }),
+      launcher: program.cpus === undefined ? [] : ["taskset", "--cpu-list", program.cpus],
       name,
       cluster,
       clientPort: ports[i] as number,

@@ -6,7 +6,7 @@
 import { median } from "../../../src/harness/stats/median.ts";
 import { type Calls, connectAll, load } from "./load.ts";
 import type { Measurement, Target } from "./measurements.ts";
-import { compareAndPut, fillFrom, PUTS_PER_TXN, putIn, readMany, readOne } from "./requests.ts";
+import { compareAndPut, fillFrom, PUTS_PER_TXN, putIn, readOne } from "./requests.ts";
 import { BenchCluster, type BenchServer } from "./servers.ts";
 
 export interface ShapesOptions {
@@ -48,7 +48,7 @@ const SHAPES = [
   { connections: 10, inFlight: 10 },
   { connections: 100, inFlight: 1 },
 ] as const;
-const RANGE_KEYS = 1000;
+const STORED_KEYS = 1000;
 const WARM_ROUNDS = 1;
 const PUT_WARM_ROUNDS = 3;
 /**
@@ -86,11 +86,7 @@ function cellsOf(members: number): readonly Cell[] {
     ];
   });
   const none = { connections: 10, warmRounds: WARM_ROUNDS, cpu: null, throughput: null, p99: null };
-  return [
-    ...cells,
-    { ...none, name: "range of 1,000, 10 x 1", inFlight: 1, calls: readMany(RANGE_KEYS) },
-    { ...none, name: "txn (compare, put), 10 x 10", inFlight: 10, calls: compareAndPut() },
-  ];
+  return [...cells, { ...none, name: "txn (compare, put), 10 x 10", inFlight: 10, calls: compareAndPut() }];
 }
 
 /**
@@ -123,10 +119,10 @@ export async function measureShapes(options: ShapesOptions): Promise<readonly Me
   }
 }
 
-/** Writes the keys that the range cells read, then runs puts for `durationMs`. */
+/** Writes `STORED_KEYS` keys, then runs puts for `durationMs`. */
 async function warmUp(cluster: BenchCluster, durationMs: number): Promise<void> {
   const connections = await connectAll(await cluster.leader(), 10);
-  await load(connections, 1, fillFrom(0), { durationMs: 60_000, callsMax: RANGE_KEYS / PUTS_PER_TXN });
+  await load(connections, 1, fillFrom(0), { durationMs: 60_000, callsMax: STORED_KEYS / PUTS_PER_TXN });
   await load(connections, 10, putIn(1), { durationMs });
   for (const connection of connections) connection.close();
 }
