@@ -25,6 +25,9 @@ COPY dist/src/client dist/src/client
 COPY dist/src/etcdctl dist/src/etcdctl
 COPY dist/src/etcd dist/src/etcd
 COPY dist/src/toxiproxy dist/src/toxiproxy
+COPY dist/src/bundle dist/src/bundle
+# A code cache is valid for one Node release, and the image's may not be the one that built the bundles.
+RUN node dist/src/bundle/cache-main.js
 USER node
 
 FROM programs AS toxiproxy

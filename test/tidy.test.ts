@@ -14,6 +14,7 @@ const MODULES = [
   "src/base",
   "src/env",
   "src/env/node",
+  "src/bundle",
   "src/proto",
   "src/grpc",
   "src/etcd/model.ts",
@@ -44,12 +45,14 @@ const MODULES = [
   "src/etcd/restore",
   "src/etcd/server",
   "src/etcd/main.ts",
+  "src/etcd/entry.ts",
   "src/etcd",
   "src/client",
   "src/client/node.ts",
   "src/etcdctl",
   "src/etcdctl/node.ts",
   "src/etcdctl/main.ts",
+  "src/etcdctl/entry.ts",
   "src/toxiproxy",
   "src/harness/model",
   "src/harness/stats",
@@ -70,6 +73,7 @@ const MODULES = [
   "src/mutants",
   "src/mutants/names.ts",
   "src/mutants/main.ts",
+  "src/mutants/entry.ts",
   "src/mutants/gofail-endpoint.ts",
   "src/library",
   "src/index.ts",
@@ -85,6 +89,10 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
   "src/base": [],
   "src/env": ["src/base"],
   "src/env/node": ["src/base", "src/env"],
+  "src/bundle": ["src/env/node"],
+  "src/etcd/main.ts": ["src/bundle"],
+  "src/etcdctl/main.ts": ["src/bundle"],
+  "src/mutants/main.ts": ["src/bundle"],
   "src/proto": ["src/base"],
   "src/grpc": ["src/base", "src/env"],
   "src/etcd/model.ts": ["src/base", "src/proto", "src/etcd/errors.ts"],
@@ -224,12 +232,12 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
     "src/etcd/boot",
     "src/etcd",
   ],
-  "src/etcd/main.ts": ["src/etcd/server", "src/etcdctl/node.ts"],
+  "src/etcd/entry.ts": ["src/etcd/server", "src/etcdctl/node.ts"],
   "src/client": ["src/base", "src/env", "src/proto", "src/grpc"],
   // The package's client entry point, which injects Node's clock and streams.
   "src/client/node.ts": ["src/base", "src/env", "src/env/node", "src/grpc", "src/client"],
   "src/etcdctl": ["src/base", "src/env", "src/proto", "src/grpc", "src/client", "src/etcd/backup/sum.ts"],
-  "src/etcdctl/main.ts": ["src/etcdctl/node.ts"],
+  "src/etcdctl/entry.ts": ["src/etcdctl/node.ts"],
   "src/etcdctl/node.ts": [
     "src/base",
     "src/env",
@@ -389,7 +397,7 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
   ],
   "src/mutants/names.ts": [],
   // Starts a real server with a mutant's mutation hooks.
-  "src/mutants/main.ts": [
+  "src/mutants/entry.ts": [
     "src/mutants",
     "src/mutants/gofail-endpoint.ts",
     "src/etcd",
@@ -535,7 +543,7 @@ const BANS: readonly Ban[] = [
   },
   {
     pattern: /\bprocess\.exit\(/,
-    where: /^src\/(?!main\.ts|library\/signals\.ts|etcd\/server\/process\.ts|etcdctl\/main\.ts|toxiproxy\/main\.ts)/,
+    where: /^src\/(?!main\.ts|library\/signals\.ts|etcd\/server\/process\.ts|etcdctl\/entry\.ts|toxiproxy\/main\.ts)/,
     instead: "returning an exit code to main",
   },
   { pattern: /\b(?:TODO|FIXME|XXX)\b/, where: /^src\//, instead: "doing it, or an issue" },
@@ -559,7 +567,7 @@ test("no code uses a banned API or marker", () => {
 
 test("no file is dead: each is an entry point or imported by another", () => {
   const entries =
-    /^src\/(main|index|etcd\/main|mutants\/main|etcdctl\/main|client\/node|toxiproxy\/main|.*\/stamp-main)\.ts$/;
+    /^src\/(main|index|(etcd|mutants|etcdctl)\/(main|entry)|client\/node|toxiproxy\/main|.*\/stamp-main|bundle\/(\w+-main|prelude))\.ts$/;
   const used = new Set<string>();
   for (const file of [...files, ...sourceFiles("test")])
     for (const s of file.imports) if (s.startsWith(".")) used.add(target(file, s));

@@ -8,5 +8,6 @@ COPY package.json package-lock.json ./
 RUN npm ci --omit=dev --ignore-scripts --no-audit --no-fund --update-notifier=false
 COPY workloads workloads
 COPY dist/src dist/src
+RUN node dist/src/bundle/cache-main.js
 USER node
 ENTRYPOINT ["node", "--enable-source-maps", "/app/dist/src/main.js"]

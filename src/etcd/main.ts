@@ -1,10 +1,5 @@
 #!/usr/bin/env node
-/** Entry point of `etcd-ts`: runs the server, or a `snapshot` subcommand. */
-import { serve } from "./server/process.ts";
+/** The executable of `etcd-ts`: runs entry.ts from its bundle. */
+import { runBundle } from "../bundle/run.ts";
 
-const args = process.argv.slice(2);
-// The `snapshot` subcommands are those of etcdctl and etcdutl. They are imported lazily, since the server does not need
-// them.
-if (args[0] === "snapshot")
-  void import("../etcdctl/node.ts").then(({ runEtcdctl: runHere }) => runHere("etcd-ts", args));
-else serve(args, process.env);
+runBundle("etcd");

@@ -1,8 +1,5 @@
 #!/usr/bin/env node
-/** The entry point of `etcdctl-ts`. */
-import { runEtcdctl } from "./node.ts";
+/** The executable of `etcdctl-ts`: runs entry.ts from its bundle. */
+import { runBundle } from "../bundle/run.ts";
 
-// Exit quietly when the reader closes the pipe, as in `etcdctl-ts get ... | head`.
-process.stdout.on("error", () => process.exit(0));
-
-await runEtcdctl("etcdctl", process.argv.slice(2));
+runBundle("etcdctl");

@@ -1,9 +1,7 @@
 /** Runs an etcdctl command line with real I/O. Used by `etcdctl-ts` and by `etcd-ts snapshot`. */
 
-import { spawn } from "node:child_process";
 import { fstatSync } from "node:fs";
 import { basename } from "node:path";
-import { createInterface } from "node:readline";
 import { Writable } from "node:stream";
 import type { Endpoint } from "../client/endpoints.ts";
 import { nodeClock } from "../env/node/clock.ts";
@@ -96,6 +94,7 @@ export function runProgram(
 ): Promise<number> {
   const running = new Promise<number>((resolve, reject) => {
     const env = { ...process.env, ...environment };
+    const { spawn } = process.getBuiltinModule("node:child_process");
     const child = spawn(program, args, { stdio: ["ignore", "inherit", "inherit"], env });
     child.once("error", reject);
     // Killed by a signal: report 128, the base of the shell's 128 + signal convention.
@@ -118,6 +117,7 @@ function whenInterrupted(): Promise<void> {
 function askPassword(prompt: string): Promise<string> {
   process.stderr.write(prompt);
   const nowhere = new Writable({ write: (_chunk, _encoding, done) => done() });
+  const { createInterface } = process.getBuiltinModule("node:readline");
   const lines = createInterface({ input: process.stdin, output: nowhere, terminal: process.stdin.isTTY === true });
   return new Promise((resolve) => {
     // readline intercepts Ctrl-C, so re-raise the signal.

@@ -4,6 +4,7 @@ import { type DestinationStream, pino } from "pino";
 import type { Trace, TraceFields } from "../trace.ts";
 import { nodeClock } from "./clock.ts";
 import { RotatingFile, type RotationRules } from "./rotating-file.ts";
+import { positionOfCall } from "./source-positions.ts";
 
 /** Buffer limit for lines that cannot be written yet; further lines are dropped. */
 const UNWRITTEN_MAX_BYTES = 1024 ** 2;
@@ -36,12 +37,16 @@ export function nodeTrace(level: TraceLevel, outputs: readonly string[], rotatio
   return { debug: writer("debug"), info: writer("info"), warn: writer("warn"), error: writer("error") };
 }
 
-/** The call site of `logging` as folder/file:line, like Go's loggers. Refers to the compiled file. */
+/** The call site of `logging` as folder/file:line, like Go's loggers. */
 function callerOf(logging: (message: string) => void): string {
   const { prepareStackTrace, stackTraceLimit } = Error;
   const holder: { stack?: unknown } = {};
   Error.stackTraceLimit = 1;
-  Error.prepareStackTrace = (_, sites) => `${sites[0]?.getFileName()}:${sites[0]?.getLineNumber()}`;
+  Error.prepareStackTrace = (_, [site]) => {
+    if (site === undefined) return "unknown";
+    const { file, line } = positionOfCall(site);
+    return `${file}:${line + 1}`;
+  };
   Error.captureStackTrace(holder, logging);
   // V8 formats the stack lazily, so read it before restoring `prepareStackTrace`.
   const place = String(holder.stack);

@@ -1,7 +1,6 @@
 /**
  * Hashes and verifies passwords with bcrypt, as etcd does. bcrypt is slow by design, so jobs wait in a bounded queue.
  */
-import { compare, hash } from "bcrypt";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
 import type { Cancellable } from "../model.ts";
 
@@ -13,6 +12,9 @@ const PASSWORD_MAX_BYTES = 72;
  */
 const LOGIN_PASSWORD_MAX_BYTES = 16 * 1024;
 const QUEUE_MAX = 1_000;
+
+/** Imported on demand, because a member without users never needs the native addon. */
+const bcrypt = () => import("bcrypt");
 
 /** Runs one bcrypt job at a time, because the jobs share Node's thread pool with the WAL's fsyncs. */
 export class Passwords {
@@ -28,7 +30,7 @@ export class Passwords {
 
   async hash(password: string, call: Cancellable): Promise<string | EtcdError> {
     if (Buffer.byteLength(password) > PASSWORD_MAX_BYTES) return ETCD_ERRORS.passwordTooLong;
-    return this.#run(call, () => hash(password, this.#cost));
+    return this.#run(call, async () => (await bcrypt()).hash(password, this.#cost));
   }
 
   /** Whether `password` matches the hash. Resolves with an error if the queue is full or the call is cancelled. */
@@ -39,7 +41,7 @@ export class Passwords {
     const text = Buffer.from(hashed)
       .toString("latin1")
       .replace(/^\$2[a-z]\$/, "$2b$");
-    return this.#run(call, () => compare(password, text));
+    return this.#run(call, async () => (await bcrypt()).compare(password, text));
   }
 
   /** A job whose call is cancelled while it waits leaves the queue at once, and never runs. */

@@ -1,6 +1,7 @@
 /** Opens a local backup file: the output of `snapshot save`, or a copy of a member's database. */
 import { createReadStream } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
+import { readLmdbFile } from "../backend/lmdb.ts";
 import { BoltError, BoltReader, type BoltSource, isBolt } from "../bolt/read.ts";
 import { BackupError, type Contents, contentsOfStore, type Summary, summaryOf } from "./contents.ts";
 import { hasSum, SUM_BYTES, TrailingSum } from "./sum.ts";
@@ -60,13 +61,11 @@ export function summaryOfFile(path: string): Promise<Summary & { readonly bytes:
   return readBackup(path, "if-present", async ({ contents, bytes }) => ({ ...(await summaryOf(contents)), bytes }));
 }
 
-async function readLmdbBackup<Found>(
+function readLmdbBackup<Found>(
   path: string,
   bytes: number,
   read: (backup: OpenBackup) => Promise<Found>,
 ): Promise<Found> {
-  // Imported on demand, because the LMDB module is slow to load.
-  const { readLmdbFile } = await import("../backend/lmdb.ts");
   return readLmdbFile(path, (reader) => read({ isBolt: false, contents: contentsOfStore(reader), bytes }));
 }
 

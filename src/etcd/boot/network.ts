@@ -34,11 +34,16 @@ export function networkOf(config: TlsConfig | null, trace: Trace): Network {
   if (config !== null) prepare(config, trace);
   const options = config === null ? null : tlsOptions(config, trace);
   const listening = options === null ? null : secured(options.listening);
-  const dialling = secured(options?.dialling ?? {});
+  // Without TLS flags it is made on demand, because parsing Node's bundled CAs takes 25 ms.
+  let dialling = options === null ? null : secured(options.dialling);
   return {
     listen: (address, accept) =>
       (address.secure && listening !== null ? listening : nodeStreams).listen(address, accept),
-    connect: (address) => (address.secure ? dialling : nodeStreams).connect(address),
+    connect(address) {
+      if (!address.secure) return nodeStreams.connect(address);
+      dialling ??= secured({});
+      return dialling.connect(address);
+    },
   };
 }
 

@@ -2,6 +2,7 @@
  * The `etcd-ts` process: parses the command line, starts the server, handles signals, and maps failures to exit codes.
  */
 import { TextError } from "../../base/text.ts";
+import { readTextFile } from "../../env/node/text-files.ts";
 import { nodeTrace } from "../../env/node/trace.ts";
 import type { Trace } from "../../env/trace.ts";
 import { CLUSTER_VERSION, SERVER_VERSION } from "../api/version.ts";
@@ -66,7 +67,6 @@ function start(parsed: ConfigResult, hooks: MutationHooks): void {
 /** Reads and parses --config-file. The YAML parser is imported lazily, because most starts do not need it. */
 async function readFile(path: string, others: readonly string[]): Promise<ConfigResult> {
   const { parseConfigFile } = await import("../config/file.ts");
-  const { readTextFile } = await import("../../env/node/text-files.ts");
   let text: string;
   try {
     text = await readTextFile(path, CONFIG_FILE_MAX_BYTES);

@@ -1,6 +1,8 @@
 /** Serves CPU profiles of the running process, for --enable-pprof. They are in V8's format, not in pprof's. */
-import type { Session } from "node:inspector";
+import type { Profiler, Session } from "node:inspector";
+import { fileURLToPath, pathToFileURL } from "node:url";
 import type { Clock, Timer } from "../../env/clock.ts";
+import { sourcePosition } from "../../env/node/source-positions.ts";
 import type { Http1Request, Http1Response } from "../../grpc/http1.ts";
 import { type Endpoint, textResponse } from "../api/endpoint.ts";
 
@@ -27,7 +29,7 @@ export class CpuProfiler {
   readonly #clock: Clock;
   readonly #session: Session;
   readonly #console: TitledProfiles;
-  #finished: object | null = null;
+  #finished: Profiler.Profile | null = null;
   /** Ends the requested profile early. Null while there is none. */
   #finish: (() => void) | null = null;
   #linger: Timer | null = null;
@@ -84,6 +86,7 @@ export class CpuProfiler {
     this.#console.profileEnd(REQUESTED);
     const profile = this.#finished;
     this.#finished = null;
+    for (const node of profile?.nodes ?? []) locateInSource(node);
     return JSON.stringify(profile);
   }
 
@@ -94,4 +97,16 @@ export class CpuProfiler {
     this.#console.profileEnd(LINGERING);
     this.#finished = null;
   }
+}
+
+/** Makes a node that is in the bundle refer to its source file. */
+function locateInSource(node: Profiler.ProfileNode): void {
+  const { url, lineNumber, columnNumber } = node.callFrame;
+  const given = { file: url.startsWith("file:") ? fileURLToPath(url) : url, line: lineNumber, column: columnNumber };
+  const { file, line, column } = sourcePosition(given);
+  if (file === given.file) return;
+  node.callFrame = { ...node.callFrame, url: pathToFileURL(file).href, lineNumber: line, columnNumber: column };
+  // These count from 1, and have no column: take the line's end.
+  for (const tick of node.positionTicks ?? [])
+    tick.line = sourcePosition({ ...given, line: tick.line - 1, column: Number.MAX_SAFE_INTEGER }).line + 1;
 }

@@ -21,6 +21,7 @@ const ALLOCATE = `
     kept.push({ number: i, list: [i, i + 1, i + 2, i + 3], text: String(i) });
     if (kept.length > 50_000) kept = kept.slice(25_000);
     if (i % 1000 !== 0) continue;
+    await betweenSteps();
     const { space_size } = getHeapSpaceStatistics().find(({ space_name }) => space_name === "new_space");
     largest = Math.max(largest, space_size);
   }
@@ -35,8 +36,9 @@ interface Collected {
   readonly singleThreaded: readonly boolean[];
 }
 
-function collect(first: string): Collected {
-  const args = ["--trace-gc", "--trace-parallel-scavenge", "--input-type=module", "-e", `${first}\n${ALLOCATE}`];
+function collect(first: string, betweenSteps = "() => {}"): Collected {
+  const script = `${first}\nconst betweenSteps = ${betweenSteps};\n${ALLOCATE}`;
+  const args = ["--trace-gc", "--trace-parallel-scavenge", "--input-type=module", "-e", script];
   const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: "utf8", maxBuffer: 64 * MEBIBYTE });
   assert.equal(status, 0, stderr);
   return { youngBytes: Number(stderr), singleThreaded: collectionsIn(stdout) };
@@ -63,6 +65,15 @@ test("the young generation stays small, however much survives, and scavenges are
   assert.ok(youngBytes > 0 && youngBytes <= YOUNG_MAX_BYTES, `${youngBytes} bytes`);
   assert.ok(singleThreaded.length >= COLLECTIONS_MIN, `${singleThreaded.length} collections were seen`);
   assert.deepEqual(new Set(singleThreaded), new Set([true]));
+});
+
+test("between turns of the event loop, the young generation grows to two semi-spaces of 8 MiB and no further", () => {
+  const { youngBytes } = collect(
+    `import { keepCollectionsShort } from ${JSON.stringify(COLLECTOR)};
+    keepCollectionsShort();`,
+    "() => new Promise(setImmediate)",
+  );
+  assert.ok(youngBytes > YOUNG_MAX_BYTES && youngBytes <= 17 * MEBIBYTE, `${youngBytes} bytes`);
 });
 
 test("without the flags, V8 grows the young generation", () => {

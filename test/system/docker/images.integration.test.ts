@@ -6,6 +6,7 @@ import { builtinModules } from "node:module";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, test } from "node:test";
+import { PROGRAMS } from "../../../src/bundle/run.ts";
 import { contextFiles } from "../../../src/harness/cluster/docker/images/images.ts";
 import { packTar } from "../../../src/harness/cluster/docker/images/tar.ts";
 import fc from "../../support/fast-check.ts";
@@ -48,6 +49,10 @@ test("the image holds every file and package that its programs import", () => {
     }
   };
   for (const program of ["etcd", "etcdctl", "mutants", "toxiproxy"]) visit(`dist/src/${program}/main.js`);
+  for (const program of PROGRAMS) {
+    visit(`dist/src/${program}/entry.js`);
+    assert.ok(names.has(`dist/src/bundle/${program}.bundle.js`), program);
+  }
   assert.ok(seen.size > 50, `followed imports (${seen.size})`);
   assert.deepEqual(missing, []);
 });

@@ -10,7 +10,7 @@ export interface SharedFiles {
   read(name: string): Promise<string>;
 }
 
-/** The environment variable that gives the server the path of its settings file (mutants/main.ts). */
+/** The environment variable that gives the server the path of its settings file (mutants/entry.ts). */
 export const DISK_HOOKS_VARIABLE = "FAULTLINE_DISK";
 
 /** The name of a member's settings file. */

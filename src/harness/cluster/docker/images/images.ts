@@ -188,8 +188,9 @@ export function contextFiles(dockerfile: string, root: string, built: string): r
     const path = name.startsWith("dist/") ? join(built, name.slice("dist/".length)) : join(root, name);
     if (!existsSync(path)) throw new ImageError(`${path} is missing, which ${DOCKERFILE} needs: run npm run build`);
     for (const each of filesUnder(path)) {
-      // Type declarations are not needed at run time.
-      if (!each.endsWith(".d.ts")) files.push(file(`${name}${each}`, `${path}${each}`, each.endsWith("/main.js")));
+      // Type declarations are not needed at run time, and the image makes its own code caches.
+      if (!/\.(d\.ts|cache)$/.test(each))
+        files.push(file(`${name}${each}`, `${path}${each}`, each.endsWith("/main.js")));
     }
   }
   return files;

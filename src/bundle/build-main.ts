@@ -1,0 +1,153 @@
+/**
+ * The step of `npm run build` that bundles each program into one script, with its position table, its code cache and
+ * the licences of the packages in it. A bundle is rebuilt only if one of its inputs has changed.
+ */
+import { createHash } from "node:crypto";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { dirname, join, relative } from "node:path";
+import { build, type Plugin } from "esbuild";
+import { positionsFile } from "../env/node/source-positions.ts";
+import { replaceFile, writeCodeCache } from "./code-cache.ts";
+import { positionTable } from "./position-table.ts";
+import { bundleFile, cacheFile, PROGRAMS, type Program } from "./run.ts";
+
+const ROOT = join(import.meta.dirname, "..", "..", "..");
+/** The folder of the innermost package in a path, and that package's name. */
+const PACKAGE = /^.*node_modules\/((?:@[^/]+\/)?[^/]+)/;
+/** Files that affect every bundle. The lock file stands for the contents of all packages. */
+const COMMON_INPUTS = [
+  "package-lock.json",
+  "tsconfig.json",
+  ...["build-main", "code-cache", "position-table", "run"].map((name) => `src/bundle/${name}.ts`),
+];
+
+/**
+ * Imports that load the ordinary compiled module, because they are rarely needed and would double a bundle. Both sides
+ * then have their own copy of each class, so only plain data and functions may cross.
+ */
+const UNBUNDLED: Readonly<Record<string, RegExp>> = {
+  "src/etcd/entry.ts": /\/etcdctl\//,
+  "src/etcdctl/node.ts": /\/etcd\//,
+};
+
+/** Replacements for the main modules of packages, without the unused parts that are slow to load. */
+const TRIMMED: Readonly<Record<string, string>> = {
+  // The rest is Pushgateway, cluster support and the default metrics, with OpenTelemetry.
+  "prom-client": ["Counter", "Gauge", "Histogram", "Registry"]
+    .map((name) => `export { default as ${name} } from "prom-client/lib/${name.toLowerCase()}.js";`)
+    .join("\n"),
+  // pino's transports, which run in worker threads.
+  "thread-stream": "",
+  // lmdb's default encoder, which has a native addon. The backend brings its own encoder.
+  msgpackr: `export class Encoder { constructor() { throw new Error("msgpackr is not bundled"); } }`,
+};
+
+/** Adapts ES modules to a script, through the `Host` of run.ts. */
+const AS_SCRIPT: Plugin = {
+  name: "as-script",
+  setup(plugin) {
+    plugin.onResolve({ filter: /^[^./]/ }, ({ path, kind }) => {
+      if (kind === "dynamic-import") return { path, namespace: "on-demand" };
+      return path in TRIMMED ? { path, namespace: "trimmed" } : null;
+    });
+    plugin.onResolve({ filter: /^\..*\.ts$/ }, ({ path, kind, importer, resolveDir }) => {
+      if (kind !== "dynamic-import" || !UNBUNDLED[relative(ROOT, importer)]?.test(path)) return null;
+      return { path: locate(join(resolveDir, path))[0] as string, namespace: "on-demand" };
+    });
+    // A package that is imported on demand stays outside. `import()` resolves to what a module's `then` yields.
+    plugin.onLoad({ filter: /./, namespace: "on-demand" }, ({ path }) => ({
+      contents: `export const then = (...ends) => bundleHost.import(${JSON.stringify(path)}).then(...ends);`,
+    }));
+    plugin.onLoad({ filter: /./, namespace: "trimmed" }, ({ path }) => ({
+      contents: TRIMMED[path] as string,
+      resolveDir: ROOT,
+    }));
+    plugin.onLoad({ filter: /\.ts$|node_modules\/lmdb\/[^/]+\.js$/ }, ({ path }) => {
+      const text = readFileSync(path, "utf8");
+      if (!text.includes("import.meta")) return null;
+      const contents = text.replaceAll("import.meta", `bundleHost.meta(...${JSON.stringify(locate(path))})`);
+      return { contents, loader: path.endsWith(".ts") ? "ts" : "js" };
+    });
+  },
+};
+
+/** The arguments of `Host.meta` for a file: where its unbundled form is at run time. */
+function locate(path: string): readonly string[] {
+  const [folder, name] = PACKAGE.exec(relative(ROOT, path)) ?? [];
+  if (folder !== undefined) return [relative(join(ROOT, folder), path), name as string];
+  return [relative(join(ROOT, "src", "bundle"), path).replace(/\.ts$/, ".js")];
+}
+
+/** Returns the bundle's inputs, relative to the package's root. Rejects after esbuild has printed its errors. */
+async function writeBundle(program: Program): Promise<readonly string[]> {
+  const file = bundleFile(program);
+  const { outputFiles, metafile, warnings } = await build({
+    stdin: {
+      contents: `import "./bundle/prelude.ts"; import "./${program}/entry.ts";`,
+      resolveDir: join(ROOT, "src"),
+    },
+    absWorkingDir: ROOT,
+    outfile: file,
+    bundle: true,
+    platform: "node",
+    format: "cjs",
+    target: "node20.19",
+    banner: { js: `(function (require, bundleHost) { "use strict";` },
+    footer: { js: "})" },
+    // Only a configuration file needs this large package.
+    external: ["yaml"],
+    plugins: [AS_SCRIPT],
+    sourcemap: "external",
+    sourcesContent: false,
+    legalComments: "none",
+    metafile: true,
+    write: false,
+  });
+  if (warnings.length > 0) throw new Error(`bundling ${program} caused warnings`);
+  const text = (path: string): string => outputFiles.find((output) => output.path === path)?.text as string;
+  const inputs = Object.keys(metafile.inputs);
+  replaceFile(positionsFile(file), positionTable(JSON.parse(text(`${file}.map`))));
+  replaceFile(`${file}.licenses.txt`, licences(inputs));
+  replaceFile(file, asAscii(text(file)));
+  writeCodeCache(file);
+  return inputs;
+}
+
+/** The bundle is read as Latin-1, which needs no decoding. esbuild escapes all but comments and regular expressions. */
+function asAscii(code: string): string {
+  return code.replace(/[\x80-\uffff]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
+}
+
+function licences(inputs: readonly string[]): string {
+  const folders = new Set(inputs.flatMap((input) => PACKAGE.exec(input)?.[0] ?? []));
+  const sections = [...folders].sort().map((folder) => {
+    const read = (name: string): string => readFileSync(join(ROOT, folder, name), "utf8");
+    const { name, version, license } = JSON.parse(read("package.json"));
+    const notices = readdirSync(join(ROOT, folder)).filter((each) => /^(licen[cs]e|notice)/i.test(each));
+    return [`===== ${name} ${version} (${license})`, ...notices.map(read)].join("\n\n");
+  });
+  return `${sections.join("\n\n")}\n`;
+}
+
+function digestOf(sources: readonly string[]): string {
+  const hash = createHash("sha256");
+  for (const source of [...COMMON_INPUTS, ...sources]) {
+    const path = join(ROOT, source);
+    hash.update(`${source}\0`).update(existsSync(path) ? readFileSync(path) : "");
+  }
+  return hash.digest("hex");
+}
+
+async function update(program: Program): Promise<void> {
+  const file = bundleFile(program);
+  // Outside dist/src, so that it is not packed.
+  const record = join(dirname(file), "..", "..", `.${program}.bundleinfo`);
+  if ([record, file, cacheFile(file)].every(existsSync)) {
+    const { sources, digest } = JSON.parse(readFileSync(record, "utf8"));
+    if (digest === digestOf(sources)) return;
+  }
+  const sources = (await writeBundle(program)).filter((input) => input.startsWith("src/"));
+  replaceFile(record, JSON.stringify({ sources, digest: digestOf(sources) }));
+}
+
+await Promise.all(PROGRAMS.map(update));

@@ -1,0 +1,84 @@
+/**
+ * Runs a program from its bundle, with V8's code cache if there is a valid one (docs/decisions.md, "Startup"). This is
+ * on the path of every start, so it is a single module and imports nothing: importing a built-in as an ES module would
+ * load all of its lazy parts.
+ */
+import type { Script } from "node:vm";
+
+const fs = process.getBuiltinModule("node:fs");
+
+/** The programs that are bundled. Each is a folder of src/ with an entry.ts. */
+export const PROGRAMS = ["etcd", "etcdctl", "mutants"] as const;
+export type Program = (typeof PROGRAMS)[number];
+
+/** A cache file starts with a CRC-32 of the bundle and of the rest of the file. */
+export const CHECKSUM_BYTES = 4;
+const WRITABLE_BY_OTHERS = 0o022;
+
+/** What a bundle gets in place of the facilities of an ES module. */
+interface Host {
+  /** The `import.meta` of the bundled file at `path`, which is relative to this folder or, if given, to a package. */
+  meta(path: string, packageName?: string): Pick<ImportMeta, "url" | "filename" | "dirname">;
+  import(name: string): Promise<unknown>;
+}
+
+export function bundleFile(program: Program): string {
+  return `${import.meta.dirname}/${program}.bundle.js`;
+}
+
+/** V8 accepts a cache from another Node release with the same V8 version, but may crash on it. */
+export function cacheFile(bundle: string): string {
+  return `${bundle}.${process.version}-${process.platform}-${process.arch}.cache`;
+}
+
+/** V8 itself compares only the length of the source, and executes a damaged cache. */
+export function checksumOf(source: Uint8Array, cachedData: Uint8Array): number {
+  const { crc32 } = process.getBuiltinModule("node:zlib");
+  return crc32(cachedData, crc32(source));
+}
+
+export function runBundle(program: Program): void {
+  const { createRequire } = process.getBuiltinModule("node:module");
+  const require = createRequire(import.meta.url);
+  const host: Host = {
+    meta(path, packageName) {
+      const { dirname, join } = process.getBuiltinModule("node:path");
+      const filename = join(packageName === undefined ? import.meta.dirname : packageFolder(packageName), path);
+      const url = process.getBuiltinModule("node:url").pathToFileURL(filename).href;
+      return { url, filename, dirname: dirname(filename) };
+    },
+    import: (name) => import(name),
+  };
+  const packageFolder = (name: string): string => {
+    const folder = require.resolve.paths(name)?.find((each) => fs.existsSync(`${each}/${name}/package.json`));
+    if (folder === undefined) throw new Error(`Cannot find package '${name}'`);
+    return fs.realpathSync.native(`${folder}/${name}`);
+  };
+  compileBundle(bundleFile(program)).runInThisContext()(require, host);
+}
+
+/** The script's `cachedDataRejected` is false if, and only if, it came from the cache. Throws if `file` is missing. */
+export function compileBundle(file: string): Script {
+  const { Script } = process.getBuiltinModule("node:vm");
+  const source = fs.readFileSync(file);
+  const cachedData = readCache(file, source);
+  return new Script(source.toString("latin1"), { filename: file, ...(cachedData !== null && { cachedData }) });
+}
+
+/** A cache is executable code, so it is ignored if a user who may not own the bundle could have written it. */
+function readCache(bundle: string, source: Uint8Array): Buffer | null {
+  let descriptor: number | null = null;
+  try {
+    descriptor = fs.openSync(cacheFile(bundle), fs.constants.O_RDONLY | fs.constants.O_NOFOLLOW);
+    const { uid, mode } = fs.fstatSync(descriptor);
+    if (uid !== fs.statSync(bundle).uid || (mode & WRITABLE_BY_OTHERS) !== 0) return null;
+    const bytes = fs.readFileSync(descriptor);
+    const cachedData = bytes.subarray(CHECKSUM_BYTES);
+    return bytes.readUInt32LE() === checksumOf(source, cachedData) ? cachedData : null;
+  } catch {
+    // Without a cache, the start only takes longer.
+    return null;
+  } finally {
+    if (descriptor !== null) fs.closeSync(descriptor);
+  }
+}
