@@ -2,7 +2,8 @@
 import { equal } from "node:assert/strict";
 import { test } from "node:test";
 import { runChecks } from "../../../src/harness/checks/run-checks.ts";
-import type { ListRecord } from "../../../src/harness/model/history.ts";
+import { addToDigest } from "../../../src/harness/model/calls.ts";
+import type { ListRecord, OperationRecord } from "../../../src/harness/model/history.ts";
 import { HistoryBuilder, kv, type Where } from "./builder.ts";
 
 /** The times of the nth request of a single sequential client. */
@@ -27,6 +28,20 @@ test("a create-if-absent must not succeed on an existing key, even after a delet
     .swap("k", "2", 0, 3, turn(3))
     .get("k", kv("2", 3, 2, 2), 3, turn(4));
   equal(verdictOf(history), "invalid");
+});
+
+test("a range's digest may contain the value of any put that timed out", () => {
+  for (const value of [7, 8]) {
+    const history = new HistoryBuilder()
+      .put("j", "1", 2, turn(1))
+      .put("k", "7", "unknown", turn(2))
+      .put("k", "8", "unknown", turn(3))
+      .get("j", kv("1", 2), 3, turn(4));
+    const { outcome } = history.operations[3] as OperationRecord;
+    const digest = addToDigest(addToDigest(0, 1, 2, 2, 1), value, 3, 3, 1);
+    Object.assign(outcome.kind === "ok" ? outcome.response : {}, { range: { from: "a", to: "z", count: 2, digest } });
+    equal(verdictOf(history), "valid", `value ${value}`);
+  }
 });
 
 test("a list must return each key's version and create revision", () => {

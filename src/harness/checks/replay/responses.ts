@@ -166,7 +166,9 @@ function checkDetails(
   }
   const isProven = keys.every((key) => replay.certainty.isCertain(key, revision));
   if (total !== range.count) add(wrongField("count", range.count, total, false), isProven);
-  else add(wrongField("the digest of its keys", range.digest, digest, false), isProven);
+  else if (isProven) add(wrongField("the digest of its keys", range.digest, digest, false));
+  // The search treats writes whose values no response shows as interchangeable, so it cannot refute a digest.
+  else replay.skip(check, "unobserved writes of unknown outcome may matter");
 }
 
 /** A read after the load must show every write that had been acknowledged, whatever its own revision. */
