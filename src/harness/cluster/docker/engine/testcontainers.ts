@@ -2,12 +2,10 @@
  * Loads the optional dependency `testcontainers`, which is half of faultline's install size and only needed for
  * containers.
  */
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import type Dockerode from "dockerode";
 import type { ContainerCreateOptions, HostConfig } from "dockerode";
+import { whyNotInstalled } from "../../../host/optional-package.ts";
 import { LaunchError } from "../../cluster.ts";
-import { packageRoot } from "../package-root.ts";
 
 /**
  * The parts of the package that faultline uses. The types are declared here so that the project compiles without it.
@@ -68,14 +66,6 @@ export async function loadTestcontainers(): Promise<Testcontainers> {
  * Returns null if the package is installed, and otherwise a message with the command that installs the right version.
  */
 export function whyNoTestcontainers(): string | null {
-  try {
-    import.meta.resolve(PACKAGE);
-    return null;
-  } catch {
-    const manifest = JSON.parse(readFileSync(join(packageRoot(), "package.json"), "utf8")) as {
-      readonly optionalDependencies: Readonly<Record<string, string>>;
-    };
-    const version = manifest.optionalDependencies[PACKAGE];
-    return `containers need the package ${PACKAGE}, which is not installed: npm install ${PACKAGE}@${version}`;
-  }
+  const absent = whyNotInstalled(PACKAGE);
+  return absent === null ? null : `containers need ${absent}`;
 }

@@ -1,0 +1,70 @@
+/** Deletes the namespaces that killed runs left behind. */
+import { createHash } from "node:crypto";
+import { readlinkSync } from "node:fs";
+import { hostname } from "node:os";
+import { setTimeout as delay } from "node:timers/promises";
+import { isRunning, processStart } from "../../../host/pid.ts";
+import type { KubernetesApi } from "../api/api.ts";
+import type { ApiObject, List } from "../api/objects.ts";
+import { hasStatus, KubernetesError } from "../error.ts";
+import { OWN_NAMESPACES, type Owner, standingOf } from "./ownership.ts";
+
+export const NAMESPACES = "/api/v1/namespaces";
+/** The Date header has whole seconds, so two readings of the API server's clock may be this far apart. */
+const CLOCK_ERROR_MS = 2000;
+
+/** This process as the owner of `run`. */
+export function ownerOf(run: string): Owner {
+  return { run, machine: thisMachine(), pid: process.pid, start: processStart(process.pid) ?? "" };
+}
+
+/** Deletes the namespaces of dead runs, and logs a line for each. It waits up to 17 s for a run that was just killed. */
+export async function sweepNamespaces(api: KubernetesApi, log: (text: string) => void, signal: AbortSignal): Promise<void> {
+  const waitMs = await sweepOnce(api, log, signal);
+  if (waitMs === null) return;
+  log(`an earlier run was killed: waiting ${Math.ceil(waitMs / 1000)} s to be sure that its namespace is abandoned`);
+  await delay(waitMs, undefined, { signal }).catch(() => signal.throwIfAborted());
+  await sweepOnce(api, log, signal);
+}
+
+/** Resolves with the time after which the runs that have just exited can be swept, or with null if there are none. */
+async function sweepOnce(api: KubernetesApi, log: (text: string) => void, signal: AbortSignal): Promise<number | null> {
+  const path = `${NAMESPACES}?labelSelector=${encodeURIComponent(OWN_NAMESPACES)}`;
+  const { items } = await api.call<List<ApiObject>>("GET", path, { signal });
+  const observer = { serverTimeMs: serverTime(api), machine: thisMachine(), isRunning };
+  let waitMs: number | null = null;
+  for (const { metadata } of items) {
+    if (metadata.deletionTimestamp !== undefined) continue;
+    const standing = standingOf(metadata, observer);
+    if (standing.kind === "exited") waitMs = Math.max(waitMs ?? 0, standing.waitMs + CLOCK_ERROR_MS);
+    if (standing.kind !== "dead") continue;
+    const { name, uid, resourceVersion } = metadata;
+    try {
+      // A heartbeat since the list changes the resource version, and the deletion then fails.
+      await api.call("DELETE", `${NAMESPACES}/${name}`, { body: { preconditions: { uid, resourceVersion } }, signal });
+      log(`cleaned up: ${standing.run} was killed: deleted the namespace ${name}`);
+    } catch (error) {
+      signal.throwIfAborted();
+      if (!hasStatus(error, 404, 409)) log(`cannot delete the abandoned namespace ${name}: ${(error as Error).message}`);
+    }
+  }
+  return waitMs;
+}
+
+/** The API server's time. Throws `KubernetesError` if no response has told it. */
+export function serverTime(api: KubernetesApi): number {
+  const { serverTimeMs, client } = api;
+  if (serverTimeMs !== null) return serverTimeMs;
+  throw new KubernetesError(`${client.server} sends no Date header, which is needed to tell live runs from dead ones`);
+}
+
+/** Containers may share a host name but not their processes, and /proc may hide the processes of other users. */
+function thisMachine(): string {
+  let processes = "";
+  try {
+    processes = readlinkSync("/proc/self/ns/pid");
+  } catch {
+    // Only Linux has PID namespaces.
+  }
+  return createHash("sha256").update(`${hostname()} ${process.getuid?.()} ${processes}`).digest("hex").slice(0, 16);
+}

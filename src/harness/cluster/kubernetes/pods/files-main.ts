@@ -1,0 +1,28 @@
+/** The pod's side of a file transfer: `pack FOLDER` writes an archive to its output, `unpack FOLDER` reads one. */
+import { mkdtempSync, readdirSync, renameSync, rmdirSync } from "node:fs";
+import { join } from "node:path";
+import { pipeline } from "node:stream/promises";
+import { makeDirectories } from "../../../../env/node/directories.ts";
+import { packFolder, Unpacker } from "./archive.ts";
+
+/** Unpacks beside the folder's files and then renames, so that a program that waits for a file never sees a part. */
+async function unpack(folder: string): Promise<void> {
+  makeDirectories(folder);
+  const staging = mkdtempSync(join(folder, ".incoming-"));
+  const unpacker = new Unpacker(staging, Number.POSITIVE_INFINITY);
+  for await (const chunk of process.stdin) {
+    unpacker.write(chunk as Buffer);
+    if (unpacker.isComplete) break;
+  }
+  if (!unpacker.isComplete) throw new Error("the archive is incomplete");
+  for (const name of readdirSync(staging)) renameSync(join(staging, name), join(folder, name));
+  rmdirSync(staging);
+}
+
+const [action, folder = ""] = process.argv.slice(2);
+try {
+  await (action === "pack" ? pipeline(packFolder(folder), process.stdout) : unpack(folder));
+} catch (error) {
+  console.error((error as Error).message);
+  process.exitCode = 1;
+}

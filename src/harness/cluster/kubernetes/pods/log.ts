@@ -1,0 +1,90 @@
+/** Follows a pod's log, across dropped connections. */
+import { createInterface } from "node:readline";
+import { setTimeout as delay } from "node:timers/promises";
+import { hasStatus } from "../error.ts";
+import type { RunNamespace } from "../namespace/run-namespace.ts";
+import { MAIN_CONTAINER } from "./spec.ts";
+
+const RECONNECT_DELAY_MS = 500;
+/** A connection is renewed after this much silence, because a load balancer may have dropped it without notice. */
+const IDLE_TIMEOUT_MS = 30_000;
+/** The kubelet's timestamp has nine decimals, so timestamps compare as strings. */
+const STAMPED = /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{9}(?:Z|[+-]\d\d:\d\d)) (.*)$/s;
+
+/** Remembers how far a log has been read, to drop the lines that a new connection repeats. */
+export class LogPosition {
+  /** The latest timestamp, and the number of lines that had it. */
+  stamp = "";
+  #lines = 0;
+
+  /** Returns the filter for one connection: a line's text, or null if it was seen before or is not from the pod. */
+  resume(): (line: string) => string | null {
+    const seenUntil = this.stamp;
+    let repeated = this.#lines;
+    return (line) => {
+      const [, stamp, text = ""] = STAMPED.exec(line) ?? [];
+      if (stamp === undefined || stamp < seenUntil || (stamp === seenUntil && repeated-- > 0)) return null;
+      if (stamp > this.stamp) [this.stamp, this.#lines] = [stamp, 0];
+      if (stamp === this.stamp) this.#lines++;
+      return text;
+    };
+  }
+}
+
+/**
+ * Passes each line of the main container's log to `onLine`, once. Resolves when the container has ended and its log is
+ * read, when the pod is gone, or when `signal` aborts. Rejects with `KubernetesError` if the API server stays away.
+ */
+export async function followLog(
+  namespace: RunNamespace,
+  pod: string,
+  onLine: (text: string) => void,
+  signal?: AbortSignal,
+): Promise<void> {
+  const until = namespace.until(signal);
+  const position = new LogPosition();
+  try {
+    for (;;) {
+      // The state is read first, so that the last pass gets everything that the container wrote.
+      const found = await namespace.pod(pod, until);
+      if (found === undefined) return;
+      const hasEnded = found.status?.phase === "Succeeded" || found.status?.phase === "Failed";
+      await readLog(namespace, pod, position, onLine, until);
+      if (hasEnded) return;
+      await delay(RECONNECT_DELAY_MS, undefined, { signal: until });
+    }
+  } catch (error) {
+    if (!until.aborted) throw error;
+  }
+}
+
+async function readLog(
+  namespace: RunNamespace,
+  pod: string,
+  position: LogPosition,
+  onLine: (text: string) => void,
+  signal: AbortSignal,
+): Promise<void> {
+  const query = new URLSearchParams({ container: MAIN_CONTAINER, follow: "true", timestamps: "true" });
+  if (position.stamp !== "") query.set("sinceTime", position.stamp.replace(/\.\d+/, ""));
+  const idle = new AbortController();
+  const timer = setTimeout(() => idle.abort(), IDLE_TIMEOUT_MS);
+  const textOf = position.resume();
+  try {
+    const path = `${namespace.path("pods")}/${pod}/log?${query}`;
+    const input = await namespace.api.open("GET", path, AbortSignal.any([signal, idle.signal]));
+    await new Promise((resolve) => {
+      const lines = createInterface({ input }).on("error", resolve).on("close", resolve);
+      lines.on("line", (line) => {
+        timer.refresh();
+        const text = textOf(line);
+        if (text !== null) onLine(text);
+      });
+    });
+  } catch (error) {
+    // Any other failure passes, or shows in the pod's state: the container has not started, or its node is away.
+    if (hasStatus(error, 401, 403)) throw error;
+  } finally {
+    clearTimeout(timer);
+  }
+}

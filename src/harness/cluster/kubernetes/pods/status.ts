@@ -1,0 +1,67 @@
+/** Explains a pod's status in one line: why it has not started, will never start, or was lost. */
+import type { ContainerStatus, Explained, Pod } from "../api/objects.ts";
+
+const PULL_FAILURES = ["ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull", "InvalidImageName"];
+const CREATE_FAILURES = ["CreateContainerConfigError", "RunContainerError"];
+/** The kubelet's own rate limit, which passes. */
+const THROTTLED = "pull QPS exceeded";
+
+/** Whether all containers run, and the pod has an address. */
+export function isRunning({ status }: Pod): boolean {
+  const running = status?.containerStatuses?.every(({ state }) => state?.running !== undefined) ?? false;
+  return running && status?.phase === "Running" && status.podIP !== undefined;
+}
+
+/** Why a container of the pod cannot be created, or null if waiting may still help. */
+export function whyCannotStart(pod: Pod): string | null {
+  for (const { image, state } of containersOf(pod)) {
+    const { reason = "", message = "" } = state?.waiting ?? {};
+    if (PULL_FAILURES.includes(reason) && !message.includes(THROTTLED))
+      return `pod ${pod.metadata.name} cannot pull the image ${image} (${message || reason}); push it to a registry that the nodes can reach, and pass --kube-pull-secret if that is private`;
+    if (CREATE_FAILURES.includes(reason)) return `pod ${pod.metadata.name} cannot start: ${message || reason}`;
+  }
+  return null;
+}
+
+/** The scheduler's reason for not placing the pod, or null if it has none. */
+export function whyUnscheduled({ status }: Pod): string | null {
+  const condition = status?.conditions?.find((each) => each.type === "PodScheduled" && each.status === "False");
+  // The rest repeats the same for preemption.
+  return condition === undefined ? null : (textOf(condition).split(/ (?:no new claims|preemption:)/)[0] as string);
+}
+
+/** How the cluster took the pod away, or null if it did not. `pod` is undefined if it no longer exists. */
+export function whyDisrupted(name: string, pod: Pod | undefined): string | null {
+  if (pod === undefined) return `pod ${name} was deleted`;
+  const { status = {}, metadata } = pod;
+  const disruption = status.conditions?.find((each) => each.type === "DisruptionTarget" && each.status === "True");
+  if (disruption !== undefined) return `pod ${name} was evicted: ${textOf(disruption)}`;
+  if (metadata.deletionTimestamp !== undefined) return `pod ${name} was deleted`;
+  const isEnded = status.phase === "Failed" || status.phase === "Unknown";
+  return isEnded && status.reason !== undefined ? `pod ${name} was stopped by its node: ${textOf(status)}` : null;
+}
+
+/** How a container of the pod failed, or null if none did. */
+export function whyFailed(pod: Pod): string | null {
+  for (const { state } of containersOf(pod)) {
+    const { exitCode = 0, reason, message = "" } = state?.terminated ?? {};
+    if (reason === "OOMKilled") return `pod ${pod.metadata.name} ran out of memory`;
+    // Node prints the location before an error's message, and the stack after it.
+    const cause = /^\w*Error\b.*$/m.exec(message)?.[0] ?? message.trim().split("\n").at(-1);
+    if (exitCode !== 0) return `pod ${pod.metadata.name} exited with code ${exitCode}${cause ? `: ${cause}` : ""}`;
+  }
+  return null;
+}
+
+/** Why a pod that should keep running does not, or null if it does or still may. */
+export function whyLost(name: string, pod: Pod | undefined): string | null {
+  return whyDisrupted(name, pod) ?? whyCannotStart(pod as Pod) ?? whyFailed(pod as Pod);
+}
+
+function containersOf({ status }: Pod): readonly ContainerStatus[] {
+  return [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])];
+}
+
+function textOf({ message, reason }: Explained): string {
+  return message ?? reason ?? "no reason given";
+}
