@@ -80,7 +80,10 @@ export class KubernetesApi {
     if (!Number.isNaN(dateMs)) this.#clockOffsetMs = dateMs - performance.now();
     const { statusCode = 0 } = response;
     if (statusCode >= 200 && statusCode < 300) return response;
-    throw new KubernetesError(refusalText(client.context, statusCode, await text(response).catch(() => "")), statusCode);
+    throw new KubernetesError(
+      refusalText(client.context, statusCode, await text(response).catch(() => "")),
+      statusCode,
+    );
   }
 
   #unreachable(error: unknown): KubernetesError {

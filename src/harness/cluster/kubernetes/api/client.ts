@@ -108,6 +108,7 @@ function kubeconfigFiles(named: string | undefined, environment: NodeJS.ProcessE
   const listed = named === undefined ? (environment["KUBECONFIG"] ?? "").split(delimiter).filter(Boolean) : [named];
   const wanted = listed.length > 0 ? listed : [join(environment["HOME"] ?? homedir(), ".kube", "config")];
   const found = wanted.filter((file) => existsSync(file));
-  if (found.length === 0) throw new PlanError(`there is no kubeconfig at ${wanted.join(", ")}; name one with --kubeconfig`);
+  if (found.length === 0)
+    throw new PlanError(`there is no kubeconfig at ${wanted.join(", ")}; name one with --kubeconfig`);
   return found;
 }

@@ -66,7 +66,8 @@ export function standingOf(namespace: Pick<Metadata, "name" | "labels" | "annota
   const isMarked = labels[MANAGED_BY] === "faultline" && /^[0-9a-f]{12}$/.test(id) && name === namespaceName(id);
   if (!isMarked || owner === null || Number.isNaN(silentMs)) return { kind: "foreign" };
   const { run } = owner;
-  if (owner.machine !== observer.machine) return silentMs > SILENCE_TIMEOUT_MS ? { kind: "dead", run } : { kind: "alive" };
+  if (owner.machine !== observer.machine)
+    return silentMs > SILENCE_TIMEOUT_MS ? { kind: "dead", run } : { kind: "alive" };
   if (observer.isRunning(owner)) return { kind: "alive" };
   if (silentMs > EXITED_TIMEOUT_MS) return { kind: "dead", run };
   return { kind: "exited", run, waitMs: Math.min(EXITED_TIMEOUT_MS - silentMs, EXITED_TIMEOUT_MS) };

@@ -19,7 +19,11 @@ export function ownerOf(run: string): Owner {
 }
 
 /** Deletes the namespaces of dead runs, and logs a line for each. It waits up to 17 s for a run that was just killed. */
-export async function sweepNamespaces(api: KubernetesApi, log: (text: string) => void, signal: AbortSignal): Promise<void> {
+export async function sweepNamespaces(
+  api: KubernetesApi,
+  log: (text: string) => void,
+  signal: AbortSignal,
+): Promise<void> {
   const waitMs = await sweepOnce(api, log, signal);
   if (waitMs === null) return;
   log(`an earlier run was killed: waiting ${Math.ceil(waitMs / 1000)} s to be sure that its namespace is abandoned`);
@@ -45,7 +49,8 @@ async function sweepOnce(api: KubernetesApi, log: (text: string) => void, signal
       log(`cleaned up: ${standing.run} was killed: deleted the namespace ${name}`);
     } catch (error) {
       signal.throwIfAborted();
-      if (!hasStatus(error, 404, 409)) log(`cannot delete the abandoned namespace ${name}: ${(error as Error).message}`);
+      if (!hasStatus(error, 404, 409))
+        log(`cannot delete the abandoned namespace ${name}: ${(error as Error).message}`);
     }
   }
   return waitMs;

@@ -17,7 +17,10 @@ function header(path: string, bytes: number): Buffer {
 
 /** Packs contents by their relative paths. */
 export function packFiles(files: ReadonlyMap<string, string | Uint8Array>): Buffer {
-  const parts = [...files].flatMap(([path, content]) => [header(path, Buffer.byteLength(content)), Buffer.from(content)]);
+  const parts = [...files].flatMap(([path, content]) => [
+    header(path, Buffer.byteLength(content)),
+    Buffer.from(content),
+  ]);
   return Buffer.concat([...parts, Buffer.of(NEWLINE)]);
 }
 

@@ -32,5 +32,7 @@ export async function requireSameBuild(namespace: RunNamespace, pod: string, sig
   const theirs = (await execInPod(namespace, pod, ["node", "-e", program], { signal })).trim();
   const ours = `faultline ${buildOf(fs, crypto, PACKAGE_FOLDER)}`;
   if (theirs !== ours)
-    throw new KubernetesError(`the image ${namespace.settings.image} has ${theirs}, but this is ${ours}: ${IMAGE_ADVICE}`);
+    throw new KubernetesError(
+      `the image ${namespace.settings.image} has ${theirs}, but this is ${ours}: ${IMAGE_ADVICE}`,
+    );
 }
