@@ -1,4 +1,4 @@
-/** Tests the decisions of the Kubernetes layer: whose namespace is dead, what a status means, what an archive may do. */
+/** Tests the Kubernetes layer's decisions: whose namespace is dead, what a status means, what an archive may do. */
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

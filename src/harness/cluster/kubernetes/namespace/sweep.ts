@@ -18,7 +18,7 @@ export function ownerOf(run: string): Owner {
   return { run, machine: thisMachine(), pid: process.pid, start: processStart(process.pid) ?? "" };
 }
 
-/** Deletes the namespaces of dead runs, and logs a line for each. It waits up to 17 s for a run that was just killed. */
+/** Deletes the namespaces of dead runs, and logs each. It waits up to 17 s for a run that was just killed. */
 export async function sweepNamespaces(
   api: KubernetesApi,
   log: (text: string) => void,

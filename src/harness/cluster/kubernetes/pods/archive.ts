@@ -39,7 +39,7 @@ export async function* packFolder(folder: string): AsyncGenerator<Buffer> {
   yield Buffer.of(NEWLINE);
 }
 
-/** Writes an archive's files below a folder, as its bytes arrive. It never overwrites a file or writes through a link. */
+/** Writes an archive's files below a folder, as its bytes arrive. It never overwrites a file. */
 export class Unpacker {
   /** Whether the archive's end has arrived. */
   isComplete = false;

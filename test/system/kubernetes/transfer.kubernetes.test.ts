@@ -1,0 +1,45 @@
+/** Files and log lines between this process and a real pod, with the shipped permissions. */
+import assert from "node:assert/strict";
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { RunNamespace } from "../../../src/harness/cluster/kubernetes/namespace/run-namespace.ts";
+import { fetchFolder, sendFiles } from "../../../src/harness/cluster/kubernetes/pods/files.ts";
+import { followLog } from "../../../src/harness/cluster/kubernetes/pods/log.ts";
+import { requireSameBuild } from "../../../src/harness/cluster/kubernetes/pods/same-build.ts";
+import { basePodSpec, MAIN_CONTAINER } from "../../../src/harness/cluster/kubernetes/pods/spec.ts";
+import { waitUntilRunning } from "../../../src/harness/cluster/kubernetes/pods/wait.ts";
+import { kubernetesSettings } from "../../../src/harness/cluster/kubernetes/settings.ts";
+import { temporaryDirectory } from "../../harness/cluster/support.ts";
+import { MINIMAL_CONTEXT, writeMinimalKubeconfig } from "./account.ts";
+import { image } from "./kubectl.ts";
+
+test("20 MB reach a pod and come back, a fetch past its limit leaves nothing, and the log ends with the pod", async (t) => {
+  const folder = temporaryDirectory(t);
+  const kubeconfig = join(folder, "kubeconfig");
+  await writeMinimalKubeconfig(kubeconfig);
+  const settings = kubernetesSettings({ context: MINIMAL_CONTEXT, image: image("faultline"), kubeconfig }, {});
+  const { signal } = t;
+  const options = { settings, run: "transfer", permissions: [], environment: {}, log: () => undefined, signal };
+  const namespace = await RunNamespace.open(options);
+  t.after(() => namespace.close());
+  const script = "echo first; until [ -e /tmp/in/end ]; do sleep 1; done; sleep 2; echo last";
+  const containers = [{ name: MAIN_CONTAINER, image: settings.image, command: ["sh", "-c", script] }];
+  await namespace.create("pods", { metadata: { name: "p" }, spec: { ...basePodSpec(settings), containers } });
+  await waitUntilRunning(namespace, ["p"], signal);
+  await requireSameBuild(namespace, "p");
+  const lines: string[] = [];
+  const followed = followLog(namespace, "p", (line) => lines.push(line));
+
+  const content = Buffer.alloc(20e6, "0123456789\n");
+  await sendFiles(namespace, "p", "/tmp/in", new Map([["a/b", content]]));
+  await fetchFolder(namespace, "p", "/tmp/in", join(folder, "all"));
+  assert.ok(readFileSync(join(folder, "all", "a", "b")).equals(content));
+  const limited = fetchFolder(namespace, "p", "/tmp/in", join(folder, "none"), { bytesMax: 2 ** 20 });
+  await assert.rejects(limited, /exceed the limit of 1 MiB at a\/b$/);
+  assert.deepEqual(readdirSync(join(folder, "none")), []);
+
+  await sendFiles(namespace, "p", "/tmp/in", new Map([["end", ""]]));
+  await followed;
+  assert.deepEqual(lines, ["first", "last"]);
+});
