@@ -1,9 +1,8 @@
 /** The error that ends a run without a result, and its exit code. */
 
-import { KubernetesError } from "../cluster/kubernetes/error.ts";
 import { RunFileError } from "../history/run-file-error.ts";
 import type { StopSignal } from "../model/events.ts";
-import { EXIT, SIGNAL_EXITS } from "../model/exit.ts";
+import { EnvironmentError, EXIT, SIGNAL_EXITS } from "../model/exit.ts";
 import { PlanError } from "../plan/error.ts";
 
 /**
@@ -22,7 +21,7 @@ export class RunError extends Error {
 /** The exit code of an error that the harness throws on purpose. Returns null for any other error, which is a bug. */
 export function exitCodeOfError(error: unknown): number | null {
   if (error instanceof PlanError || error instanceof RunFileError) return EXIT.usage;
-  if (error instanceof KubernetesError) return EXIT.environment;
+  if (error instanceof EnvironmentError) return EXIT.environment;
   if (!(error instanceof RunError)) return null;
   return error.kind in EXIT
     ? EXIT[error.kind as keyof typeof EXIT]

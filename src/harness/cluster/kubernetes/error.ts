@@ -1,7 +1,8 @@
-/** `KubernetesError` has a file of its own, so that mapping errors to exit codes loads nothing else. */
+/** The error of everything that talks to Kubernetes. */
+import { EnvironmentError } from "../../model/exit.ts";
 
 /** The cluster is unreachable, refuses something, or cannot run a pod. The message is one line. Exit code 69. */
-export class KubernetesError extends Error {
+export class KubernetesError extends EnvironmentError {
   override readonly name = "KubernetesError";
   /** The API server's HTTP status. Null if there was no response, or if no request failed. */
   readonly status: number | null;
