@@ -3,8 +3,10 @@
  * free everything at once, which takes 30 ms for 300 MB and meanwhile holds malloc's lock or delays the next
  * collection.
  */
+import { SHARED_POOL } from "./buffer-pool.ts";
+
 const BLOCK_BYTES = 4 * 1024 * 1024;
-/** The first chunks, up to this total, are ordinary allocations that the garbage collector frees. */
+/** The first chunks, up to this total, come from the buffer pool, and return to it once they are released. */
 const HEAP_BYTES = 2 * 1024 * 1024;
 
 /** Frees the blocks of an unreachable arena (after a cancelled response, say), one block per event loop turn. */
@@ -13,6 +15,8 @@ const abandoned = new FinalizationRegistry<ArrayBuffer[]>(freeAll);
 /** Keep a reference to the arena while its chunks are in use: they are freed once it is garbage collected. */
 export class BlockMemory {
   #fromHeap = 0;
+  /** The chunks from the pool that are not yet released, oldest first. */
+  readonly #pooled: Uint8Array[] = [];
   /**
    * The block being filled; null while chunks still come from the heap. Once set, no more chunks come from the heap.
    */
@@ -27,7 +31,9 @@ export class BlockMemory {
   take(bytes: number): Uint8Array {
     if (this.#block === null && this.#fromHeap + bytes <= HEAP_BYTES) {
       this.#fromHeap += bytes;
-      return Buffer.allocUnsafeSlow(bytes);
+      const chunk = SHARED_POOL.take(bytes);
+      this.#pooled.push(chunk);
+      return chunk;
     }
     if (this.#block === null || this.#used + bytes > this.#block.byteLength) {
       const size = Math.max(BLOCK_BYTES, bytes);
@@ -41,7 +47,9 @@ export class BlockMemory {
   }
 
   /** Releases a chunk and all earlier ones. Passing a buffer that is not from this arena frees the last block. */
-  done({ buffer }: Uint8Array): void {
+  done(chunk: Uint8Array): void {
+    if (chunk === this.#pooled[0]) SHARED_POOL.give(this.#pooled.shift() as Uint8Array);
+    const { buffer } = chunk;
     if (buffer === this.#draining) return;
     if (this.#draining !== null) freeOldest(this.#blocks);
     this.#draining = buffer instanceof ArrayBuffer && buffer.resizable ? buffer : null;

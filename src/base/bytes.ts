@@ -4,6 +4,16 @@ export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
   return a === b || (a.length === b.length && Buffer.compare(a, b) === 0);
 }
 
+/** Like `Buffer.compare`, but faster for keys of usual length. Only the sign of the result is meaningful. */
+export function compareBytes(a: Uint8Array, b: Uint8Array): number {
+  const shared = Math.min(a.length, b.length);
+  for (let i = 0; i < shared; i++) {
+    const difference = (a[i] as number) - (b[i] as number);
+    if (difference !== 0) return difference;
+  }
+  return a.length - b.length;
+}
+
 /** The immediate successor of `bytes` in lexicographic order: `bytes` followed by a zero byte. */
 export function bytesAfter(bytes: Uint8Array): Uint8Array {
   const next = new Uint8Array(bytes.length + 1);

@@ -57,9 +57,11 @@ export class Reader {
   #low = 0;
   #high = 0;
 
-  constructor(bytes: Uint8Array) {
+  /** Reads the message in bytes[start, end). */
+  constructor(bytes: Uint8Array, start = 0, end: number = bytes.length) {
     this.#bytes = bytes;
-    this.#end = bytes.length;
+    this.#position = start;
+    this.#end = end;
   }
 
   /** Returns whether the open message has more fields. */

@@ -2,7 +2,7 @@
  * The fast path for ranges in key order: the response is assembled from the stored bytes, without decoding them. It
  * serves all ranges except single keys, sorted or filtered ranges, and ranges inside transactions.
  */
-import type { BlockMemory } from "../../base/block-memory.ts";
+import { BlockMemory } from "../../base/block-memory.ts";
 import type { Pieces } from "../../base/codec.ts";
 import type { Revision } from "../../base/ids.ts";
 import {
@@ -44,7 +44,7 @@ export class EncodedRange implements RangeResponse, Pieces {
     this.done = memory === null ? null : (piece) => memory.done(piece);
   }
 
-  /** Decodes the key-values for in-process callers, on every access. */
+  /** Decodes the key-values for in-process callers, on every access. Sending the response releases them. */
   get kvs(): RangeResponse["kvs"] {
     return RangeResponse.decode(Buffer.concat(this.pieces)).kvs;
   }
@@ -64,8 +64,9 @@ export function encodeRange(view: StoreView, request: RangeRequest, makeHeader: 
   const at = request.revision <= 0 ? NEWEST : (request.revision as Revision);
   const range = keyRange(request.key, request.rangeEnd);
   const limit = request.limit > 0 ? request.limit : Number.POSITIVE_INFINITY;
-  const options = { at, limit, keysOnly: request.keysOnly, maxBytes: Number.POSITIVE_INFINITY };
+  const memory = new BlockMemory();
+  const options = { at, limit, keysOnly: request.keysOnly, maxBytes: Number.POSITIVE_INFINITY, memory };
   const { kvs, keys, next } = view.encoded(range, options);
   const rest = next === null ? 0 : view.count({ ...range, from: next }, at);
-  return new EncodedRange(makeHeader(view.revision), next !== null, keys + rest, [kvs]);
+  return new EncodedRange(makeHeader(view.revision), next !== null, keys + rest, [kvs], memory);
 }

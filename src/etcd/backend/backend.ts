@@ -40,11 +40,29 @@ export interface Range {
   readonly maxBytes?: number;
 }
 
+/** A buffer that `copyValues` fills. */
+export interface ValueTarget {
+  readonly bytes: Uint8Array;
+  /**
+   * Makes room for a value and returns its offset in `bytes`, which it may replace with a larger copy. It may write
+   * bytes of its own between the previous value and this one, but none before that.
+   */
+  place(length: number): number;
+}
+
+/** Appends a key's value to the target. Returns false if the key is absent. */
+export type CopyValue = (key: Uint8Array) => boolean;
+
 export interface BucketReader {
   /** Returns null if the key is absent. The returned bytes stay valid and must not be modified. */
   get(bucket: Bucket, key: Uint8Array): Uint8Array | null;
   /** Like `get`, but without copying: the bytes are valid only until the next read. */
   peek(bucket: Bucket, key: Uint8Array): Uint8Array | null;
+  /**
+   * Optionally, a faster way to read many values than `peek`; see `copyValues`. `read` calls `copy` for each key. The
+   * values are verified together afterwards, so they must not be used before this returns.
+   */
+  copyValues?(bucket: Bucket, target: ValueTarget, read: (copy: CopyValue) => void): void;
   /** Returns entries in ascending byte order. The returned bytes stay valid and must not be modified. */
   range(bucket: Bucket, range: Range): readonly KeyValue[];
   /**

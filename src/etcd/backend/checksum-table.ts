@@ -85,6 +85,9 @@ export class ChecksumTable {
   #ranks: number[] = [];
   /** Ownership token stored in chunks. A reference to the table itself would keep all its earlier versions alive. */
   #owner: object = {};
+  /** Where `get` last found a key. It is only a guess for the next lookup, so changes need not update it. */
+  #lastPosition = 0;
+  #lastEntry = 0;
 
   /** An independent table with the same entries. */
   fork(): ChecksumTable {
@@ -97,11 +100,17 @@ export class ChecksumTable {
 
   /** The checksum of a key's value; null when the key is absent. */
   get(key: Uint8Array): number | null {
-    const position = this.#locate(key);
-    const chunk = this.#chunks[position];
-    if (chunk === undefined) return null;
-    const entry = this.#lowerBound(position);
-    return isProbe(chunk, entry) ? (chunk.words[entry * chunk.stride + CHECKSUM] as number) : null;
+    setProbe(key);
+    let chunk = this.#chunks[this.#lastPosition];
+    // Fast path: keys that were written together are often read together.
+    if (chunk === undefined || !isProbe(chunk, ++this.#lastEntry)) {
+      this.#lastPosition = this.#locateProbe();
+      chunk = this.#chunks[this.#lastPosition];
+      if (chunk === undefined) return null;
+      this.#lastEntry = this.#lowerBound(this.#lastPosition);
+      if (!isProbe(chunk, this.#lastEntry)) return null;
+    }
+    return chunk.words[this.#lastEntry * chunk.stride + CHECKSUM] as number;
   }
 
   /** Returns the previous checksum, or null if the key is new. */
@@ -160,6 +169,10 @@ export class ChecksumTable {
   /** Loads `key` into the probe. Returns the index of the last chunk that starts at or before the key, or 0. */
   #locate(key: Uint8Array): number {
     setProbe(key);
+    return this.#locateProbe();
+  }
+
+  #locateProbe(): number {
     const ranks = this.#ranks;
     const rank = rankOf(probe, 0);
     let low = 0;

@@ -1,6 +1,6 @@
 /** The write buffer's sorted changes for one bucket, and the merge of such layers with the backend for range reads. */
 
-import { bytesAfter } from "../../base/bytes.ts";
+import { bytesAfter, compareBytes } from "../../base/bytes.ts";
 import { partitionPoint } from "../../base/partition-point.ts";
 import type { Bucket, BucketReader, Change, KeyValue, Range } from "./backend.ts";
 import { textOf } from "./sorted.ts";
@@ -10,6 +10,7 @@ export class LayerBucket {
   /** The keys of `#changes`. They usually arrive in order, as revisions do; otherwise a range read sorts them. */
   readonly #keys: string[] = [];
   #isSorted = true;
+  #lowest: Uint8Array | null = null;
 
   get size(): number {
     return this.#keys.length;
@@ -19,11 +20,17 @@ export class LayerBucket {
     return this.#changes.get(key);
   }
 
+  /** False for a key below all changed ones, as most stored revisions are. It saves converting the key for `get`. */
+  mayHave(key: Uint8Array): boolean {
+    return this.#lowest !== null && compareBytes(key, this.#lowest) >= 0;
+  }
+
   set(key: string, change: Change): void {
     const { size } = this.#changes;
     this.#changes.set(key, change);
     if (this.#changes.size === size) return;
     if (size > 0 && key < (this.#keys[size - 1] as string)) this.#isSorted = false;
+    if (!this.mayHave(change.key)) this.#lowest = change.key;
     this.#keys.push(key);
   }
 

@@ -20,6 +20,8 @@ import {
   type BucketReader,
   type Change,
   type Committed,
+  type CopyValue,
+  type ValueTarget,
   DamageError,
   type KeyValue,
   type Range,
@@ -29,6 +31,7 @@ import { encodeBase } from "./base-codec.ts";
 import { type Checksums, checksumsAfter, noChecksums } from "./lmdb/checksums.ts";
 import { CommitReader } from "./lmdb/commit-reader.ts";
 import { type Database, openDatabase, type Stats, statsOf, throwCommitFailure } from "./lmdb/database.ts";
+import { FileMap } from "./lmdb/file-map.ts";
 import { BASE_KEY, KEY_BUCKET_NUMBER, MANIFEST_KEY, NO_BYTES, type RecordKey, recordKeyOf } from "./lmdb/layout.ts";
 import { type VerifiedFile, verifyFile, verifyTotals } from "./lmdb/verify.ts";
 import { differenceOf, encodeManifest, type Totals } from "./manifest.ts";
@@ -160,8 +163,8 @@ class LmdbBackend implements Backend {
   #durable: Promise<void> = Promise.resolve();
   /** The highest key seen in the `key` bucket. Greater keys can be appended. */
   #last: Uint8Array;
-  /** Open views, each with the database that it reads. */
-  readonly #views = new Map<BackendView, Database>();
+  /** Open views, each with the file that it reads. */
+  readonly #views = new Map<BackendView, FileMap>();
   /** `#isClosed` is set when `close` is called, `#isReleased` once it has ended the read transaction. */
   #isClosed = false;
   #isReleased = false;
@@ -174,9 +177,9 @@ class LmdbBackend implements Backend {
   constructor(database: Database, path: string, { base, checksums }: VerifiedFile, options: LmdbOptions) {
     this.#path = path;
     this.#options = options;
-    this.#reader = new CommitReader(database, checksums, this.#damaged);
-    this.#base = base;
     this.#stats = statsOf(database);
+    this.#reader = new CommitReader(new FileMap(database, path), this.#stats, checksums, this.#damaged);
+    this.#base = base;
     this.#last = lastKeyIn(database);
   }
 
@@ -200,6 +203,10 @@ class LmdbBackend implements Backend {
     return this.#usable().peek(bucket, key);
   }
 
+  copyValues(bucket: Bucket, target: ValueTarget, read: (copy: CopyValue) => void): void {
+    this.#usable().copyValues(bucket, target, read);
+  }
+
   range(bucket: Bucket, range: Range): readonly KeyValue[] {
     return this.#usable().range(bucket, range);
   }
@@ -221,11 +228,12 @@ class LmdbBackend implements Backend {
     return this.#damage;
   };
 
-  /** Switches reads to the last commit of `database`. */
-  #switchReader(database: Database, checksums: Checksums): void {
-    this.#reader.release();
-    this.#reader = new CommitReader(database, checksums, this.#damaged);
-    this.#stats = statsOf(database);
+  /** Switches reads to the last commit of `file`. */
+  #switchReader(file: FileMap, checksums: Checksums): void {
+    const before = this.#reader;
+    this.#stats = statsOf(file.database);
+    this.#reader = new CommitReader(file, this.#stats, checksums, this.#damaged);
+    before.release();
   }
 
   view(): BackendView {
@@ -244,22 +252,23 @@ class LmdbBackend implements Backend {
       close: () => {
         if (!this.#views.delete(view)) return;
         reader.release();
-        this.#closeUnused(reader.database);
+        this.#closeUnused(reader.file);
       },
     };
-    this.#views.set(view, reader.database);
+    this.#views.set(view, reader.file);
     return view;
   }
 
   /** Closes a database that `defragment` replaced, unless a view still reads it. */
-  #closeUnused(database: Database): void {
-    const isRead = database === this.#reader.database || [...this.#views.values()].includes(database);
-    if (!isRead) this.#closed = Promise.all([this.#closed, database.close()]);
+  #closeUnused(file: FileMap): void {
+    const isRead = file === this.#reader.file || [...this.#views.values()].includes(file);
+    if (!isRead) this.#closed = Promise.all([this.#closed, file.close()]);
   }
 
   commit(changes: readonly Change[], base: LogBase): Committed {
     // `#usable` throws once corruption was detected, because the changes may then come from a partially applied entry.
-    const { database, checksums: checksumsBefore } = this.#usable();
+    const { file, checksums: checksumsBefore } = this.#usable();
+    const { database } = file;
     const encodedBase = encodeBase(base);
     const checksums = checksumsAfter(checksumsBefore, changes, encodedBase);
     const written = database.batch(() => {
@@ -268,7 +277,7 @@ class LmdbBackend implements Backend {
     });
     const visible = written.then(() => {
       this.#base = base;
-      this.#switchReader(database, checksums);
+      this.#switchReader(file, checksums);
     }, throwCommitFailure);
     const { flushed } = written as typeof written & { readonly flushed: Promise<unknown> };
     const before = this.#durable;
@@ -301,7 +310,7 @@ class LmdbBackend implements Backend {
       const path = directoryOf(this.#path) + name.slice(name.lastIndexOf("/") + 1);
       const minimum = this.#base;
       assert(minimum !== null, "a copy requires a commit");
-      await this.#usable().database.backup(path, false);
+      await this.#usable().file.database.backup(path, false);
       // Commits continue during the copy, so read the log position from the copy itself.
       const { base } = await this.#verifyCopy(path);
       if (base === null || base.index < minimum.index) throw this.#damaged("a copy of it lacks the last commits");
@@ -327,21 +336,23 @@ class LmdbBackend implements Backend {
   defragment(): Promise<void> {
     return this.#oneAtATime(async () => {
       const path = compactPathOf(this.#path);
-      const { database: before, checksums } = this.#usable();
-      let compact: Database | null = null;
+      const { file: before, checksums } = this.#usable();
+      let opened: Database | null = null;
+      let compact: FileMap | null = null;
       try {
         // The database in use may come from an earlier defragmentation, in which case its lock file has this name.
         await rm(lockPathOf(path), { force: true });
-        await before.backup(path, true);
+        await before.database.backup(path, true);
         const { base, totals } = await this.#verifyCopy(path);
         const difference = differenceOf(totals, checksums);
         if (difference !== null) throw this.#damaged(difference);
-        compact = await openToWrite(path, { base, checksums, manifest: "matching" }, this.#options);
+        opened = await openToWrite(path, { base, checksums, manifest: "matching" }, this.#options);
+        compact = new FileMap(opened, path);
         await sync(path);
         this.#options.mutationPoints?.beforeRename?.();
         await rename(path, this.#path);
       } catch (error) {
-        await compact?.close();
+        await (compact ?? opened)?.close();
         for (const left of [path, lockPathOf(path)]) await rm(left, { force: true });
         throw error instanceof BackendError && error !== this.#damage ? new Error(error.message) : error;
       }
@@ -368,7 +379,7 @@ class LmdbBackend implements Backend {
     await this.#closed;
     if (!this.#isReleased) this.#reader.release();
     this.#isReleased = true;
-    await this.#reader.database.close();
+    await this.#reader.file.close();
   }
 }
 

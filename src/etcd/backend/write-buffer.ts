@@ -16,9 +16,12 @@ import {
   type Bucket,
   type BucketReader,
   type Change,
+  type CopyValue,
+  type ValueTarget,
   type KeyValue,
   type Range,
 } from "./backend.ts";
+import { copyValues, placeValue } from "./copy-values.ts";
 import { LayerBucket, type LayerCursor, mergeRange, visitAll } from "./layer.ts";
 import { bytesOf, textOf } from "./sorted.ts";
 
@@ -162,6 +165,16 @@ export class WriteBuffer implements BucketReader {
   peek(bucket: Bucket, key: Uint8Array): Uint8Array | null {
     const change = this.#changeOf(bucket, key);
     return change === undefined ? this.#options.backend.peek(bucket, key) : change.value;
+  }
+
+  copyValues(bucket: Bucket, target: ValueTarget, read: (copy: CopyValue) => void): void {
+    const [pending, committing] = [this.#pending.of(bucket), this.#committing?.of(bucket)];
+    copyValues(this.#options.backend, bucket, target, (copy) =>
+      read((key) => {
+        const change = pending.mayHave(key) || committing?.mayHave(key) ? this.#changeOf(bucket, key) : undefined;
+        return change === undefined ? copy(key) : placeValue(target, change.value);
+      }),
+    );
   }
 
   #changeOf(bucket: Bucket, key: Uint8Array): Change | undefined {

@@ -3,6 +3,7 @@
  * re-encoding them. The key-values are gathered in one shared buffer and copied out once.
  */
 import type { BlockMemory } from "../../base/block-memory.ts";
+import type { ValueTarget } from "../backend/backend.ts";
 import type { KeyTable, KeyVersion, Slot } from "./key-table.ts";
 
 /** The protobuf tag of `kvs`: field 2, length-delimited. */
@@ -11,8 +12,8 @@ const KVS_TAG = 0x12;
 const TAGS = { key: 0x0a, createRevision: 0x10, modRevision: 0x18, version: 0x20 } as const;
 /** Maximum size of a tag plus a varint. */
 const FIELD_MAX_BYTES = 11;
-/** The buffer size retained between responses: enough for a common page of a thousand small key-values. */
-const KEPT_BYTES = 512 * 1024;
+/** The buffer size retained between responses: enough for a page of a list. Only the used part is resident. */
+const KEPT_BYTES = 2 * 1024 * 1024;
 
 let buffer = new Uint8Array(KEPT_BYTES);
 
@@ -20,19 +21,30 @@ let buffer = new Uint8Array(KEPT_BYTES);
  * Accumulates encoded key-values for a range response. All instances share one buffer, so call `take` on one before
  * using another.
  */
-export class EncodedKeyValues {
+export class EncodedKeyValues implements ValueTarget {
   #end = 0;
+  #lastStart = 0;
+
+  get bytes(): Uint8Array {
+    return buffer;
+  }
+
+  /** The offset of the key-value that was placed last, which ends at `length`. */
+  get lastStart(): number {
+    return this.#lastStart;
+  }
 
   get length(): number {
     return this.#end;
   }
 
-  /** Appends an encoded key-value as it is stored. */
-  add(stored: Uint8Array): void {
-    this.#reserve(stored.length + FIELD_MAX_BYTES);
-    this.#field(KVS_TAG, stored.length);
-    buffer.set(stored, this.#end);
-    this.#end += stored.length;
+  /** Appends the field header for a stored key-value, and returns the offset to which the caller must copy it. */
+  place(length: number): number {
+    this.#reserve(length + FIELD_MAX_BYTES);
+    this.#field(KVS_TAG, length);
+    this.#lastStart = this.#end;
+    this.#end += length;
+    return this.#lastStart;
   }
 
   /** Appends a key-value without value and lease, for a keys-only range. */

@@ -7,8 +7,9 @@ import type { Revision } from "../../base/ids.ts";
 import { copyOf } from "../../base/shared-bytes.ts";
 import { KeyValue } from "../../proto/gen/mvccpb.ts";
 import { EMPTY_BYTES, Reader } from "../../proto/reader.ts";
-import type { Bucket, BucketReader } from "../backend/backend.ts";
+import type { Bucket, BucketReader, CopyValue } from "../backend/backend.ts";
 import type { StoredKeyValue } from "../model.ts";
+import type { EncodedKeyValues } from "./encoded.ts";
 import { isTombstoneKey, mainOf, putKeyForLookup, revisionKey } from "./revision-key.ts";
 
 /** The storage under the MVCC store, usually a `WriteBuffer`. Writes are immediately visible to reads. */
@@ -54,13 +55,19 @@ export function writeChange(storage: StoreStorage, main: Revision, sub: number, 
 export function peekVersion(storage: BucketReader, { main, sub }: Version): Uint8Array {
   const bytes = storage.peek(KEY_BUCKET, putKeyForLookup(main, sub));
   assert(bytes !== null, "the index and the values agree", { main, sub });
-  assert(modRevisionIn(bytes) === main, "a stored value has the revision of its key", { main, sub });
+  assert(modRevisionIn(new Reader(bytes)) === main, "a stored value has the revision of its key", { main, sub });
   return bytes;
 }
 
+/** Appends the stored encoding of a put to `kvs`, which must be the target of `copy`. */
+export function copyVersion(copy: CopyValue, kvs: EncodedKeyValues, { main, sub }: Version): void {
+  assert(copy(putKeyForLookup(main, sub)), "the index and the values agree", { main, sub });
+  const stored = new Reader(kvs.bytes, kvs.lastStart, kvs.length);
+  assert(modRevisionIn(stored) === main, "a stored value has the revision of its key", { main, sub });
+}
+
 /** Reads only the mod revision of an encoded key-value; 0 for a tombstone. */
-function modRevisionIn(bytes: Uint8Array): number {
-  const reader = new Reader(bytes);
+function modRevisionIn(reader: Reader): number {
   while (reader.more()) {
     const tag = reader.tag();
     if (tag === TAGS.modRevision) return reader.int64();

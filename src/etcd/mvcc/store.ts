@@ -14,6 +14,7 @@ import { AssertionError, assert } from "../../base/assert.ts";
 import { bytesAfter } from "../../base/bytes.ts";
 import type { Revision } from "../../base/ids.ts";
 import type { KeyValue } from "../backend/backend.ts";
+import { copyValues } from "../backend/copy-values.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
 import type { StoredKeyValue, StoreEvent } from "../model.ts";
 import { Compaction, type StepLimits } from "./compaction.ts";
@@ -26,6 +27,7 @@ import { type LoadOptions, loadIndex } from "./load.ts";
 import { RecentCache } from "./recent-cache.ts";
 import { mainOf, revisionKey, subOf } from "./revision-key.ts";
 import {
+  copyVersion,
   decodeVersion,
   KEY_BUCKET,
   peekVersion,
@@ -161,11 +163,14 @@ export class MvccStore implements StoreView {
   encoded(range: KeyRange, options: SliceOptions): EncodedSlice {
     const kvs = new EncodedKeyValues();
     let keys = 0;
-    const next = this.#slice(range, options, (slot, version) => {
-      if (options.keysOnly === true) kvs.addKey(this.#table, slot, version);
-      else kvs.add(peekVersion(this.#storage, version));
-      keys++;
-      return kvs.length;
+    let next: string | null = null;
+    copyValues(this.#storage, KEY_BUCKET, kvs, (copy) => {
+      next = this.#slice(range, options, (slot, version) => {
+        if (options.keysOnly === true) kvs.addKey(this.#table, slot, version);
+        else copyVersion(copy, kvs, version);
+        keys++;
+        return kvs.length;
+      });
     });
     return { kvs: kvs.take(options.memory), keys, next };
   }

@@ -3,6 +3,7 @@
  * slots; their keys are looked up in the key table.
  */
 import { assert } from "../../base/assert.ts";
+import { compareBytes } from "../../base/bytes.ts";
 import type { Slot } from "./key-table.ts";
 
 /** Gives the tree access to the keys of its slots. */
@@ -220,14 +221,4 @@ function childAt(separators: readonly Uint8Array[], key: Uint8Array): number {
     else high = middle;
   }
   return low;
-}
-
-/** A loop is faster than `Buffer.compare` for keys of usual length. */
-function compareBytes(a: Uint8Array, b: Uint8Array): number {
-  const shared = Math.min(a.length, b.length);
-  for (let i = 0; i < shared; i++) {
-    const difference = (a[i] as number) - (b[i] as number);
-    if (difference !== 0) return difference;
-  }
-  return a.length - b.length;
 }

@@ -1,6 +1,7 @@
 /** `EncodedKeyValues` produces the same bytes as the protobuf codec. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { placeValue } from "../../../src/etcd/backend/copy-values.ts";
 import { EncodedKeyValues } from "../../../src/etcd/mvcc/encoded.ts";
 import { KeyTable } from "../../../src/etcd/mvcc/key-table.ts";
 import { RangeResponse } from "../../../src/proto/gen/etcdserverpb.ts";
@@ -35,7 +36,7 @@ test("stored and keys-only key-values encode as the kvs field of a RangeResponse
             created,
             version,
           });
-        else gathered.add(KeyValue.encode(whole));
+        else placeValue(gathered, KeyValue.encode(whole));
         return isKeyOnly ? kv : whole;
       });
       const expected = RangeResponse.encode(RangeResponse.create({ kvs }));

@@ -1,33 +1,60 @@
 /**
- * Reads the store at one commit: an LMDB read transaction plus that commit's checksums. Every record is verified before
- * it is returned, and a range is also checked for missing and extra records.
+ * Reads the store at one commit: an LMDB read transaction, which keeps the commit's pages, plus its checksums. Every
+ * value is copied out of the memory map and the copy is verified, so later damage to the file cannot reach a caller. A
+ * range is also checked for missing and extra records.
  */
 import type { Transaction } from "lmdb";
+import { assert } from "../../../base/assert.ts";
 import { copyOf } from "../../../base/shared-bytes.ts";
-import type { Bucket, BucketReader, KeyValue, Range } from "../backend.ts";
+import {
+  type Bucket,
+  type BucketReader,
+  type CopyValue,
+  KEY_MAX_BYTES,
+  type KeyValue,
+  type Range,
+  type ValueTarget,
+} from "../backend.ts";
+import { BatchCheck } from "./batch-check.ts";
 import { type Checksums, checksumOf } from "./checksums.ts";
-import type { Database } from "./database.ts";
-import { bucketNumberOf, NO_BYTES, type RecordKey, recordKeyOf } from "./layout.ts";
+import type { Stats } from "./database.ts";
+import type { FileMap, MappedTree } from "./file-map.ts";
+import { bucketNumberOf, NO_BYTES } from "./layout.ts";
+import { TreeCursor } from "./tree-cursor.ts";
 
 type Visit = Parameters<BucketReader["scan"]>[2];
 
+/** A scan copies and verifies values in batches of about this size, which stay in the CPU's cache. */
+const BATCH_BYTES = 64 * 1024;
+const BATCH_RECORDS = 256;
+
+/** Holds the values of `peek` and `scan` until the next read. It grows to the largest value, plus a batch. */
+let scratch = new Uint8Array(2 * BATCH_BYTES);
+
 export class CommitReader implements BucketReader {
-  readonly database: Database;
+  readonly file: FileMap;
   readonly checksums: Checksums;
   readonly #damaged: (what: string) => Error;
-  readonly #options: { readonly transaction: Transaction };
+  readonly #transaction: Transaction;
+  readonly #tree: MappedTree;
+  /** The cursor for lookups by key. */
+  readonly #cursor: TreeCursor;
   #references = 1;
 
   /**
-   * `checksums` must be those of the last commit, with no commit in flight. `damaged` reports corruption and returns
-   * the error to throw.
+   * `stats` and `checksums` must be those of the last commit, with no commit in flight. `damaged` reports corruption
+   * and returns the error to throw.
    */
-  constructor(database: Database, checksums: Checksums, damaged: (what: string) => Error) {
-    this.database = database;
+  constructor(file: FileMap, stats: Stats, checksums: Checksums, damaged: (what: string) => Error) {
+    this.file = file;
     this.checksums = checksums;
     this.#damaged = damaged;
-    database.resetReadTxn();
-    this.#options = { transaction: database.useReadTransaction() };
+    file.database.resetReadTxn();
+    const tree = file.lastTree(stats);
+    if (tree === null) throw damaged("its pages do not match the last commit");
+    this.#transaction = file.database.useReadTransaction();
+    this.#tree = tree;
+    this.#cursor = new TreeCursor(file, tree, damaged);
   }
 
   /** Adds a reference. Each reference must be released with `release`. */
@@ -37,34 +64,42 @@ export class CommitReader implements BucketReader {
   }
 
   release(): void {
-    if (--this.#references === 0) this.#options.transaction.done();
+    if (--this.#references === 0) this.#transaction.done();
   }
 
   get(bucket: Bucket, key: Uint8Array): Uint8Array | null {
-    return this.#read(bucket, key, true);
+    const value = this.peek(bucket, key);
+    return value === null ? null : copyOf(value, 0, value.length);
   }
 
   peek(bucket: Bucket, key: Uint8Array): Uint8Array | null {
-    return this.#read(bucket, key, false);
-  }
-
-  #read(bucket: Bucket, key: Uint8Array, copies: boolean): Uint8Array | null {
     const expected = this.checksums.tables[bucket].get(key);
     if (expected === null) return null;
-    const name = recordKeyOf(bucket, key);
-    let found: Uint8Array | undefined;
-    try {
-      found = this.database.getBinaryFast(name, this.#options);
-    } catch (error) {
-      throw this.#unreadable(bucket, error);
-    }
-    if (found === undefined) throw this.#damaged(`${describe(bucket, key)} is missing`);
-    // `lmdb` overrides `length` on a reused buffer whose underlying memory is longer, so slice explicitly.
-    const value = copies
-      ? copyOf(found, 0, found.length)
-      : new Uint8Array(found.buffer, found.byteOffset, found.length);
+    if (!this.#cursor.find(bucketNumberOf(bucket), key)) throw this.#missing(bucket, key);
+    const length = copyToScratch(this.#cursor, 0);
+    const value = new Uint8Array(scratch.buffer, 0, length);
     if (checksumOf(value) !== expected) throw this.#damaged(`checksum mismatch in ${describe(bucket, key)}`);
     return value;
+  }
+
+  copyValues(bucket: Bucket, target: ValueTarget, read: (copy: CopyValue) => void): void {
+    const [table, number, cursor] = [this.checksums.tables[bucket], bucketNumberOf(bucket), this.#cursor];
+    const check = new BatchCheck();
+    try {
+      read((key) => {
+        const checksum = table.get(key);
+        if (checksum === null) return false;
+        if (!cursor.find(number, key)) throw this.#missing(bucket, key);
+        const length = cursor.valueLength();
+        const at = target.place(length);
+        cursor.copyValue(target.bytes, at, length);
+        check.add(target.bytes, at, length, checksum);
+        return true;
+      });
+    } finally {
+      // If `read` failed on a corrupt value, the corruption is the error to report.
+      this.#verify(bucket, check, target.bytes);
+    }
   }
 
   range(bucket: Bucket, range: Range): readonly KeyValue[] {
@@ -75,41 +110,64 @@ export class CommitReader implements BucketReader {
 
   scan(bucket: Bucket, range: Range, visit: Visit): Uint8Array | null {
     const { from = NO_BYTES, to, limit = Number.POSITIVE_INFINITY, maxBytes = Number.POSITIVE_INFINITY } = range;
+    assert(from.length <= KEY_MAX_BYTES, "a key is at most KEY_MAX_BYTES long", { bytes: from.length });
     const expected = this.checksums.tables[bucket].seek(from);
-    const start = recordKeyOf(bucket, from);
-    const end: RecordKey = [bucketNumberOf(bucket) + 1, NO_BYTES];
-    const records = this.database.getRange({ start, end, ...this.#options })[Symbol.iterator]();
+    const [number, cursor] = [bucketNumberOf(bucket), new TreeCursor(this.file, this.#tree, this.#damaged)];
     let last: Uint8Array | null = null;
-    try {
-      // The checksum table decides where the range ends, because LMDB may stop early at a corrupt page.
-      for (let count = 0, bytes = 0; count < limit && bytes < maxBytes && expected.hasMore(to); count++) {
-        const record = this.#next(bucket, records);
-        const checksum = record === null ? null : expected.take(record.key[1]);
-        if (record === null || checksum === null)
+    let [count, bytes] = [0, 0];
+    // The checksum table decides where the range ends, because a corrupt page may end it early.
+    const hasMore = (): boolean => count < limit && bytes < maxBytes && expected.hasMore(to);
+    while (hasMore()) {
+      const [keys, ends, check] = [[] as Uint8Array[], [] as number[], new BatchCheck()];
+      let end = 0;
+      do {
+        const key: Uint8Array | null = (last === null ? cursor.seek(number, from) : cursor.next()) ? cursor.keyIn(number) : null;
+        const checksum = key === null ? null : expected.take(key);
+        if (key === null || checksum === null)
           throw this.#damaged(`a record is missing at or after ${describe(bucket, last ?? from)}`);
-        last = record.key[1];
-        if (checksumOf(record.value) !== checksum)
-          throw this.#damaged(`checksum mismatch in ${describe(bucket, last)}`);
-        bytes += last.length + record.value.length;
-        visit(last, record.value);
-      }
-    } finally {
-      records.return?.();
+        const length = copyToScratch(cursor, end);
+        check.add(scratch, end, length, checksum);
+        end += length;
+        keys.push(key);
+        ends.push(end);
+        last = key;
+        count++;
+        bytes += key.length + length;
+      } while (end < BATCH_BYTES && keys.length < BATCH_RECORDS && hasMore());
+      this.#verify(bucket, check, scratch);
+      visitBatch(keys, ends, visit);
     }
     return last;
   }
 
-  #next<Found>(bucket: Bucket, records: Iterator<Found>): Found | null {
-    try {
-      const next = records.next();
-      return next.done === true ? null : next.value;
-    } catch (error) {
-      throw this.#unreadable(bucket, error);
-    }
+  #verify(bucket: Bucket, check: BatchCheck, bytes: Uint8Array): void {
+    if (!check.isIntact(bytes)) throw this.#damaged(`checksum mismatch in a record of bucket ${bucket}`);
   }
 
-  #unreadable(bucket: Bucket, error: unknown): Error {
-    return this.#damaged(`bucket ${bucket} cannot be read: ${error instanceof Error ? error.message : String(error)}`);
+  #missing(bucket: Bucket, key: Uint8Array): Error {
+    return this.#damaged(`${describe(bucket, key)} is missing`);
+  }
+}
+
+/** Copies the cursor's value to `scratch` at `at`, keeps the bytes before it, and returns its length. */
+function copyToScratch(cursor: TreeCursor, at: number): number {
+  const length = cursor.valueLength();
+  if (at + length > scratch.length) {
+    const larger = new Uint8Array(length + 2 * BATCH_BYTES);
+    larger.set(scratch.subarray(0, at));
+    scratch = larger;
+  }
+  cursor.copyValue(scratch, at, length);
+  return length;
+}
+
+/** Visits the values in `scratch`, which lie end to end. */
+function visitBatch(keys: readonly Uint8Array[], ends: readonly number[], visit: Visit): void {
+  const { buffer } = scratch;
+  for (let index = 0, start = 0; index < keys.length; index++) {
+    const end = ends[index] as number;
+    visit(keys[index] as Uint8Array, new Uint8Array(buffer, start, end - start));
+    start = end;
   }
 }
 

@@ -1,16 +1,26 @@
 /** Adapts the `lmdb` package: open options, key and value encoders, and types that the package does not declare. */
-import { open, type RootDatabase, type Transaction } from "lmdb";
+import * as lmdb from "lmdb";
 import { copyOf } from "../../../base/shared-bytes.ts";
 import { BackendError } from "../backend.ts";
-import type { RecordKey } from "./layout.ts";
-import { META_PAGES } from "./pages.ts";
+import { BASE_KEY, type RecordKey } from "./layout.ts";
+import { META_PAGES } from "./format.ts";
 
-export type Database = RootDatabase<Uint8Array, RecordKey> & Undeclared;
+export type Database = lmdb.RootDatabase<Uint8Array, RecordKey> & Undeclared;
 
 interface Undeclared {
-  getBinaryFast(name: RecordKey, options: { readonly transaction: Transaction }): Uint8Array | undefined;
+  readonly dbAddress: number;
   put(name: RecordKey, value: Uint8Array, options: { readonly append: true }): Promise<boolean>;
 }
+
+/** Functions of the package's native addon. They are not a documented interface, so its version is pinned. */
+interface Addon {
+  /** Looks up the first `keyBytes` of the key that was encoded last, and returns a view of the value in the map. */
+  getSharedByBinary(database: number, keyBytes: number): Buffer | undefined;
+  getBufferAddress(buffer: Buffer): number;
+  createBufferForAddress(address: number, bytes: number): Buffer;
+}
+
+const ADDON = (lmdb as unknown as { readonly nativeAddon: Addon }).nativeAddon;
 
 /** Page counts of one B+tree. */
 interface TreeStats {
@@ -23,6 +33,7 @@ interface RawStats {
   readonly pageSize: number;
   readonly lastPageNumber: number;
   readonly lastTxnId: number;
+  readonly mapSize: number;
   /** `root` is the tree of records, `free` the tree of free lists. */
   readonly root: TreeStats;
   readonly free: TreeStats & { readonly entryCount: number };
@@ -34,6 +45,8 @@ export interface Stats {
   readonly sizeInUseBytes: number;
   readonly freeLists: number;
   readonly transaction: number;
+  /** Size of LMDB's memory map, which covers at least `sizeBytes`. */
+  readonly mapBytes: number;
 }
 
 const KEYS = {
@@ -57,7 +70,7 @@ const VALUES = {
  */
 export function openDatabase(path: string, readOnly: boolean): Database {
   try {
-    return open<Uint8Array, RecordKey>({
+    return lmdb.open<Uint8Array, RecordKey>({
       path,
       noSubdir: true,
       readOnly,
@@ -73,7 +86,7 @@ export function openDatabase(path: string, readOnly: boolean): Database {
 }
 
 export function statsOf(database: Database): Stats {
-  const { pageSize, lastPageNumber, lastTxnId, root, free } = database.getStats() as RawStats;
+  const { pageSize, lastPageNumber, lastTxnId, mapSize, root, free } = database.getStats() as RawStats;
   const pages = [root, free].map((tree) => tree.treeBranchPageCount + tree.treeLeafPageCount + tree.overflowPages);
   // LMDB's page counters are not verified, so clamp their sum: a corrupt counter must not prevent defragmentation.
   const inUse = Math.min(lastPageNumber + 1, META_PAGES + pages.reduce((sum, count) => sum + count));
@@ -82,7 +95,21 @@ export function statsOf(database: Database): Stats {
     sizeInUseBytes: inUse * pageSize,
     freeLists: free.entryCount,
     transaction: lastTxnId,
+    mapBytes: mapSize,
   };
+}
+
+/** The address at which the last commit's log position lies in LMDB's current memory map; null if it has none. */
+export function addressOfBase(database: Database): number | null {
+  // Looking up an absent key leaves it in the package's key buffer. Its first byte is all of `BASE_KEY`.
+  database.getBinaryFast([BASE_KEY[0], Uint8Array.of(0xff)]);
+  const value = ADDON.getSharedByBinary(database.dbAddress, 1);
+  return value === undefined ? null : ADDON.getBufferAddress(value);
+}
+
+/** Exposes memory without copying or owning it. Reading it after it was unmapped crashes the process. */
+export function memoryAt(address: number, bytes: number): ArrayBufferLike {
+  return ADDON.createBufferForAddress(address, bytes).buffer;
 }
 
 /**

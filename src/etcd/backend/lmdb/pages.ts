@@ -5,32 +5,13 @@
 import { readSync } from "node:fs";
 import { open as openFile } from "node:fs/promises";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { compareBytes } from "../../../base/bytes.ts";
 import { DamageError } from "../backend.ts";
+import { childOf, DEPTH_MAX, EMPTY_ROOT, keyEnd, KIND, MAGIC, META, META_PAGES, NODE, OVERFLOW, PAGE, TREE, uint16, uint32, uint64 } from "./format.ts";
 
-/** A file starts with two meta pages. The one with the higher transaction id is current. */
-export const META_PAGES = 2;
-/** Offsets in a meta page. */
-const META = { bytes: 168, magic: 24, version: 28, pageBytes: 48, free: 48, main: 96, lastPage: 144, transaction: 152 };
-const MAGIC = 0xbeefc0de;
 const DATA_VERSION = 2;
-/** Offsets in a meta page's description of a tree. */
-const TREE = { flags: 4, depth: 6, entries: 32, root: 40 } as const;
 /** Expected flags of the free list's tree: integer keys, plus the environment flag MDB_NOSUBDIR. */
 const FREE_FLAGS = 0x4008;
-/**
- * Offsets in a page header, which starts with the page number. `lower`, `upper` and node offsets are relative to the
- * end of the header.
- */
-const PAGE = { bytes: 24, transaction: 8, flags: 18, lower: 20, upper: 22, overflowPages: 20 } as const;
-const KIND = { branch: 1, leaf: 2, overflow: 4, meta: 8 } as const;
-/**
- * A node's header holds a page number (branch) or the size of the value (leaf). The key follows, and in a leaf the
- * value.
- */
-const NODE = { bytes: 8, flags: 4, keyBytes: 6, isLarge: 1 } as const;
-/** Layout of the reference that a leaf stores for a large value: its first overflow page and the page count. */
-const OVERFLOW = { bytes: 24, pages: 16 } as const;
-const DEPTH_MAX = 32;
 /** Bytes to read per event loop turn: 2 to 3 ms of work. */
 const SLICE_BYTES = 1024 ** 2;
 
@@ -154,8 +135,7 @@ class PageReader {
   *#tree({ root, depth, entries }: Tree, compare: Walk["compare"], visit: RecordVisitor): Generator<void> {
     const walk: Walk = { depth, compare, visit, entries: 0 };
     if (depth > DEPTH_MAX) throw this.#damage(`its meta page has an invalid tree depth of ${depth}`);
-    // An empty tree has a root of all one bits, which rounds to 2^64.
-    if (root !== 2 ** 64) yield* this.#page(walk, root, 1, null, null);
+    if (root !== EMPTY_ROOT) yield* this.#page(walk, root, 1, null, null);
     if (walk.entries !== entries) throw this.#damage(`a tree has ${walk.entries} records, expected ${entries}`);
   }
 
@@ -177,8 +157,7 @@ class PageReader {
         walk.visit(key, this.#valueOf(page, node), transaction);
         walk.entries++;
       } else {
-        const child = uint32(page, node) + uint16(page, node + NODE.flags) * 2 ** 32;
-        yield* this.#page(walk, child, level + 1, at === 0 ? from : key, keys[at + 1] ?? to);
+        yield* this.#page(walk, childOf(page, node), level + 1, at === 0 ? from : key, keys[at + 1] ?? to);
       }
       if (this.#sliceBytes < SLICE_BYTES) continue;
       this.#sliceBytes = 0;
@@ -271,10 +250,6 @@ class PageReader {
   }
 }
 
-function keyEnd(page: Uint8Array, node: number): number {
-  return node + NODE.bytes + uint16(page, node + NODE.keyBytes);
-}
-
 function isAscending(
   keys: readonly Uint8Array[],
   from: Uint8Array | null,
@@ -287,26 +262,6 @@ function isAscending(
   return keys.every((key, at) => at === 0 || compare(keys[at - 1] as Uint8Array, key) < 0);
 }
 
-/** For keys this short a loop is faster than a call of `Buffer.compare`. */
-function compareBytes(a: Uint8Array, b: Uint8Array): number {
-  const length = Math.min(a.length, b.length);
-  for (let at = 0; at < length; at++) if (a[at] !== b[at]) return (a[at] as number) - (b[at] as number);
-  return a.length - b.length;
-}
-
 function compareIntegers(a: Uint8Array, b: Uint8Array): number {
   return uint64(a, 0) - uint64(b, 0);
-}
-
-/** Reads little-endian, as do `uint32` and `uint64`. Bytes past the end read as 0. */
-function uint16(bytes: Uint8Array, at: number): number {
-  return (bytes[at] as number) | ((bytes[at + 1] as number) << 8);
-}
-
-function uint32(bytes: Uint8Array, at: number): number {
-  return uint16(bytes, at) + uint16(bytes, at + 2) * 2 ** 16;
-}
-
-function uint64(bytes: Uint8Array, at: number): number {
-  return uint32(bytes, at) + uint32(bytes, at + 4) * 2 ** 32;
 }
