@@ -50,8 +50,22 @@ export interface ValueTarget {
   place(length: number): number;
 }
 
-/** Appends a key's value to the target. Returns false if the key is absent. */
-export type CopyValue = (key: Uint8Array) => boolean;
+/**
+ * The size of a location in 32-bit words. A location is the reader's note of where it found a value, which saves the
+ * search next time. The caller stores it in an array, and must not use it for another key. All zeros means none.
+ */
+export const LOCATION_WORDS = 4;
+
+/** Appends values to a `ValueTarget`. */
+export interface ValueCopier {
+  /** Returns false if the key is absent. May write the value's location to `locations` at `at`. */
+  copy(key: Uint8Array, locations: Uint32Array | null, at: number): boolean;
+  /**
+   * Copies the value at a location. Returns false if there is none or it is outdated; then use `copy`. It does not see
+   * buffered changes, so it suits only keys whose value never changes.
+   */
+  copyFrom(locations: Uint32Array, at: number): boolean;
+}
 
 export interface BucketReader {
   /** Returns null if the key is absent. The returned bytes stay valid and must not be modified. */
@@ -59,10 +73,10 @@ export interface BucketReader {
   /** Like `get`, but without copying: the bytes are valid only until the next read. */
   peek(bucket: Bucket, key: Uint8Array): Uint8Array | null;
   /**
-   * Optionally, a faster way to read many values than `peek`; see `copyValues`. `read` calls `copy` for each key. The
+   * Optionally, a faster way to read many values than `peek`; see `copyValues`. `read` copies each of them. The
    * values are verified together afterwards, so they must not be used before this returns.
    */
-  copyValues?(bucket: Bucket, target: ValueTarget, read: (copy: CopyValue) => void): void;
+  copyValues?(bucket: Bucket, target: ValueTarget, read: (copier: ValueCopier) => void): void;
   /** Returns entries in ascending byte order. The returned bytes stay valid and must not be modified. */
   range(bucket: Bucket, range: Range): readonly KeyValue[];
   /**

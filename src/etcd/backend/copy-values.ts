@@ -1,14 +1,15 @@
 /** Copies many values from any reader into one buffer. */
-import type { Bucket, BucketReader, CopyValue, ValueTarget } from "./backend.ts";
+import type { Bucket, BucketReader, ValueCopier, ValueTarget } from "./backend.ts";
 
 /** Like `BucketReader.copyValues`, also for a reader that lacks it. */
 export function copyValues(
   reader: BucketReader,
   bucket: Bucket,
   target: ValueTarget,
-  read: (copy: CopyValue) => void,
+  read: (copier: ValueCopier) => void,
 ): void {
-  if (reader.copyValues === undefined) read((key) => placeValue(target, reader.peek(bucket, key)));
+  if (reader.copyValues === undefined)
+    read({ copy: (key) => placeValue(target, reader.peek(bucket, key)), copyFrom: () => false });
   else reader.copyValues(bucket, target, read);
 }
 

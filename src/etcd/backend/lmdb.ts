@@ -20,11 +20,11 @@ import {
   type BucketReader,
   type Change,
   type Committed,
-  type CopyValue,
-  type ValueTarget,
   DamageError,
   type KeyValue,
   type Range,
+  type ValueCopier,
+  type ValueTarget,
   VIEW_CLOSED_MESSAGE,
 } from "./backend.ts";
 import { encodeBase } from "./base-codec.ts";
@@ -203,7 +203,7 @@ class LmdbBackend implements Backend {
     return this.#usable().peek(bucket, key);
   }
 
-  copyValues(bucket: Bucket, target: ValueTarget, read: (copy: CopyValue) => void): void {
+  copyValues(bucket: Bucket, target: ValueTarget, read: (copier: ValueCopier) => void): void {
     this.#usable().copyValues(bucket, target, read);
   }
 
@@ -232,7 +232,7 @@ class LmdbBackend implements Backend {
   #switchReader(file: FileMap, checksums: Checksums): void {
     const before = this.#reader;
     this.#stats = statsOf(file.database);
-    this.#reader = new CommitReader(file, this.#stats, checksums, this.#damaged);
+    this.#reader = new CommitReader(file, this.#stats, checksums, this.#damaged, before);
     before.release();
   }
 

@@ -16,10 +16,10 @@ import {
   type Bucket,
   type BucketReader,
   type Change,
-  type CopyValue,
-  type ValueTarget,
   type KeyValue,
   type Range,
+  type ValueCopier,
+  type ValueTarget,
 } from "./backend.ts";
 import { copyValues, placeValue } from "./copy-values.ts";
 import { LayerBucket, type LayerCursor, mergeRange, visitAll } from "./layer.ts";
@@ -167,12 +167,15 @@ export class WriteBuffer implements BucketReader {
     return change === undefined ? this.#options.backend.peek(bucket, key) : change.value;
   }
 
-  copyValues(bucket: Bucket, target: ValueTarget, read: (copy: CopyValue) => void): void {
+  copyValues(bucket: Bucket, target: ValueTarget, read: (copier: ValueCopier) => void): void {
     const [pending, committing] = [this.#pending.of(bucket), this.#committing?.of(bucket)];
-    copyValues(this.#options.backend, bucket, target, (copy) =>
-      read((key) => {
-        const change = pending.mayHave(key) || committing?.mayHave(key) ? this.#changeOf(bucket, key) : undefined;
-        return change === undefined ? copy(key) : placeValue(target, change.value);
+    copyValues(this.#options.backend, bucket, target, (stored) =>
+      read({
+        copy: (key, locations, at) => {
+          const change = pending.mayHave(key) || committing?.mayHave(key) ? this.#changeOf(bucket, key) : undefined;
+          return change === undefined ? stored.copy(key, locations, at) : placeValue(target, change.value);
+        },
+        copyFrom: (locations, at) => stored.copyFrom(locations, at),
       }),
     );
   }

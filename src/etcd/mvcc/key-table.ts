@@ -11,6 +11,7 @@
  * only if it is exactly at r, so that a watcher that starts at r sees it (etcd since 3.5.16).
  */
 import { assert } from "../../base/assert.ts";
+import { LOCATION_WORDS } from "../backend/backend.ts";
 import { KeyArena } from "./key-arena.ts";
 
 /** One change of a key. */
@@ -42,6 +43,8 @@ class Chunk {
   readonly version: Float64Array = new Float64Array(CHUNK_SLOTS);
   /** Per key, its older changes as (main, sub, created, version), or null if it has none. Allocated on first use. */
   pasts: (number[] | null)[] | null = null;
+  /** Per key, where the storage last found its newest value. Allocated when a range first reads one of the keys. */
+  locations: Uint32Array | null = null;
 }
 
 export class KeyTable {
@@ -120,6 +123,17 @@ export class KeyTable {
 
   newest(slot: Slot): KeyVersion {
     return newestOf(this.#chunkOf(slot), slot & POSITION_MASK);
+  }
+
+  /** The array that holds the location of the key's newest value, at `locationAt(slot)`. A change clears it. */
+  locations(slot: Slot): Uint32Array {
+    const chunk = this.#chunkOf(slot);
+    chunk.locations ??= new Uint32Array(CHUNK_SLOTS * LOCATION_WORDS);
+    return chunk.locations;
+  }
+
+  locationAt(slot: Slot): number {
+    return (slot & POSITION_MASK) * LOCATION_WORDS;
   }
 
   /** Number of changes recorded for the key, at least 1. */
@@ -222,6 +236,7 @@ function setNewest(chunk: Chunk, position: number, main: number, sub: number, cr
   chunk.sub[position] = sub;
   chunk.created[position] = created;
   chunk.version[position] = version;
+  chunk.locations?.fill(0, position * LOCATION_WORDS, (position + 1) * LOCATION_WORDS);
   assert(chunk.sub[position] === sub, "a revision has less than 2^32 changes", { sub });
 }
 

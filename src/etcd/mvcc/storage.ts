@@ -7,9 +7,10 @@ import type { Revision } from "../../base/ids.ts";
 import { copyOf } from "../../base/shared-bytes.ts";
 import { KeyValue } from "../../proto/gen/mvccpb.ts";
 import { EMPTY_BYTES, Reader } from "../../proto/reader.ts";
-import type { Bucket, BucketReader, CopyValue } from "../backend/backend.ts";
+import type { Bucket, BucketReader, ValueCopier } from "../backend/backend.ts";
 import type { StoredKeyValue } from "../model.ts";
 import type { EncodedKeyValues } from "./encoded.ts";
+import type { KeyTable, Slot } from "./key-table.ts";
 import { isTombstoneKey, mainOf, putKeyForLookup, revisionKey } from "./revision-key.ts";
 
 /** The storage under the MVCC store, usually a `WriteBuffer`. Writes are immediately visible to reads. */
@@ -59,9 +60,13 @@ export function peekVersion(storage: BucketReader, { main, sub }: Version): Uint
   return bytes;
 }
 
-/** Appends the stored encoding of a put to `kvs`, which must be the target of `copy`. */
-export function copyVersion(copy: CopyValue, kvs: EncodedKeyValues, { main, sub }: Version): void {
-  assert(copy(putKeyForLookup(main, sub)), "the index and the values agree", { main, sub });
+/** Appends the stored encoding of a key that is live at revision `at` to `kvs`, which must be the copier's target. */
+export function copyVersion(copier: ValueCopier, kvs: EncodedKeyValues, table: KeyTable, slot: Slot, at: number): void {
+  const locations = table.main(slot) <= at ? table.locations(slot) : null;
+  if (locations !== null && copier.copyFrom(locations, table.locationAt(slot))) return;
+  const { main, sub } = table.at(slot, at) as Version;
+  const isStored = copier.copy(putKeyForLookup(main, sub), locations, table.locationAt(slot));
+  assert(isStored, "the index and the values agree", { main, sub });
   const stored = new Reader(kvs.bytes, kvs.lastStart, kvs.length);
   assert(modRevisionIn(stored) === main, "a stored value has the revision of its key", { main, sub });
 }

@@ -161,13 +161,14 @@ export class MvccStore implements StoreView {
   }
 
   encoded(range: KeyRange, options: SliceOptions): EncodedSlice {
+    const { table } = this.#loadedIndex();
     const kvs = new EncodedKeyValues();
     let keys = 0;
     let next: string | null = null;
-    copyValues(this.#storage, KEY_BUCKET, kvs, (copy) => {
-      next = this.#slice(range, options, (slot, version) => {
-        if (options.keysOnly === true) kvs.addKey(this.#table, slot, version);
-        else copyVersion(copy, kvs, version);
+    copyValues(this.#storage, KEY_BUCKET, kvs, (copier) => {
+      next = this.#slice(range, options, (slot) => {
+        if (options.keysOnly === true) kvs.addKey(table, slot, table.at(slot, options.at) as KeyVersion);
+        else copyVersion(copier, kvs, table, slot, options.at);
         keys++;
         return kvs.length;
       });
@@ -177,7 +178,8 @@ export class MvccStore implements StoreView {
 
   scan(range: KeyRange, options: SliceOptions, visit: (kv: StoredKeyValue) => void): string | null {
     let bytes = 0;
-    return this.#slice(range, options, (slot, version) => {
+    return this.#slice(range, options, (slot) => {
+      const version = this.#table.at(slot, options.at) as KeyVersion;
       const kv =
         options.keysOnly === true
           ? withoutValue(this.#table.key(slot), version)
@@ -192,18 +194,17 @@ export class MvccStore implements StoreView {
    * Visits the first live keys of a range; `visit` returns the total bytes so far. Returns the key at which to
    * continue, or null at the end.
    */
-  #slice(range: KeyRange, options: SliceOptions, visit: (slot: Slot, version: KeyVersion) => number): string | null {
+  #slice(range: KeyRange, options: SliceOptions, visit: (slot: Slot) => number): string | null {
     let left = options.limit;
     let bytes = 0;
     let next: string | null = null;
     this.#loadedIndex().ascend(range.from, range.to, (slot) => {
-      const version = this.#table.at(slot, options.at);
-      if (version === null) return true;
+      if (!this.#table.isAliveAt(slot, options.at)) return true;
       if (left-- === 0 || bytes >= options.maxBytes) {
         next = this.#table.name(slot);
         return false;
       }
-      bytes = visit(slot, version);
+      bytes = visit(slot);
       return true;
     });
     return next;

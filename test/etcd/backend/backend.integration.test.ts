@@ -27,7 +27,7 @@ import { revisionKey } from "../../../src/etcd/mvcc/revision-key.ts";
 import { MemoryDisk } from "../../support/disk.ts";
 import fc from "../../support/fast-check.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
-import { copied } from "./copied.ts";
+import { copiedValues } from "./copied-values.ts";
 
 /** The write buffer's default commit interval. */
 const COMMIT_MS = 100;
@@ -130,7 +130,7 @@ for (const { name, runs, createLocation } of OPENERS) {
             assert.equal(found === null ? undefined : hexOf(found), expected?.value);
             const peeked = buffer.peek(each.bucket, each.key);
             assert.equal(peeked === null ? undefined : hexOf(peeked), expected?.value);
-            for (const value of copied(buffer, each.bucket, [each.key, each.key]))
+            for (const value of copiedValues(buffer, each.bucket, [each.key, each.key]))
               assert.equal(value === null ? undefined : hexOf(value), expected?.value);
           } else if (each.kind === "range") {
             const expected = rangeOf(model, each.bucket, each.range);

@@ -11,7 +11,7 @@ import { encodeBase } from "../../../src/etcd/backend/base-codec.ts";
 import { openLmdbBackend } from "../../../src/etcd/backend/lmdb.ts";
 import type { LogBase } from "../../../src/etcd/model.ts";
 import { removeOnExit } from "../../support/resources.ts";
-import { copied } from "./copied.ts";
+import { copiedValues } from "./copied-values.ts";
 import { damageAt, flipBit, PAGE_BYTES } from "./damage.ts";
 
 const RECORDS = 100;
@@ -93,7 +93,12 @@ const DAMAGES: Readonly<Record<string, (path: string) => void>> = {
 const READS: Readonly<Record<string, (backend: Backend) => unknown>> = {
   get: (backend) => backend.get("key", changeOf("key", 50).key),
   peek: (backend) => backend.peek("key", changeOf("key", 50).key),
-  copyValues: (backend) => copied(backend, "key", [49, 50, 51].map((n) => changeOf("key", n).key)),
+  copyValues: (backend) =>
+    copiedValues(
+      backend,
+      "key",
+      [49, 50, 51].map((n) => changeOf("key", n).key),
+    ),
   range: (backend) => backend.range("key", { to: changeOf("key", 51).key }),
   scan: (backend) => backend.scan("key", { from: changeOf("key", 50).key, limit: 1 }, () => assert.fail("visited")),
   view: (backend) => backend.view().range("key", {}),

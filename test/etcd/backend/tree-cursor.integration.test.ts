@@ -43,7 +43,10 @@ test("lookups and walks match the written records, while the map grows and recor
     for (const key of [...keys, "", "~", ...Array.from({ length: 100 }, () => randomKey(prng))]) {
       assert.deepEqual(cursor.find(BUCKET, Buffer.from(key)) ? valueAt(cursor) : undefined, model.get(key));
       const next = cursor.seek(BUCKET, Buffer.from(key)) ? keyAt(cursor) : undefined;
-      assert.equal(next, keys.find((other) => other >= key));
+      assert.equal(
+        next,
+        keys.find((other) => other >= key),
+      );
     }
     mapSizes.add(statsOf(file.database).mapBytes);
     depth = file.lastTree(statsOf(file.database))?.depth ?? 0;

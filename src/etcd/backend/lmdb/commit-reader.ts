@@ -9,10 +9,10 @@ import { copyOf } from "../../../base/shared-bytes.ts";
 import {
   type Bucket,
   type BucketReader,
-  type CopyValue,
   KEY_MAX_BYTES,
   type KeyValue,
   type Range,
+  type ValueCopier,
   type ValueTarget,
 } from "../backend.ts";
 import { BatchCheck } from "./batch-check.ts";
@@ -20,6 +20,7 @@ import { type Checksums, checksumOf } from "./checksums.ts";
 import type { Stats } from "./database.ts";
 import type { FileMap, MappedTree } from "./file-map.ts";
 import { bucketNumberOf, NO_BYTES } from "./layout.ts";
+import { checksumAt, Locations } from "./locations.ts";
 import { TreeCursor } from "./tree-cursor.ts";
 
 type Visit = Parameters<BucketReader["scan"]>[2];
@@ -39,22 +40,32 @@ export class CommitReader implements BucketReader {
   readonly #tree: MappedTree;
   /** The cursor for lookups by key. */
   readonly #cursor: TreeCursor;
+  readonly #locations: Locations;
   #references = 1;
 
   /**
    * `stats` and `checksums` must be those of the last commit, with no commit in flight. `damaged` reports corruption
-   * and returns the error to throw.
+   * and returns the error to throw. `before` is the reader of the commit before, which must not be released yet; only
+   * the newest reader may copy values.
    */
-  constructor(file: FileMap, stats: Stats, checksums: Checksums, damaged: (what: string) => Error) {
+  constructor(
+    file: FileMap,
+    stats: Stats,
+    checksums: Checksums,
+    damaged: (what: string) => Error,
+    before?: CommitReader,
+  ) {
     this.file = file;
     this.checksums = checksums;
     this.#damaged = damaged;
     file.database.resetReadTxn();
     const tree = file.lastTree(stats);
     if (tree === null) throw damaged("its pages do not match the last commit");
-    this.#transaction = file.database.useReadTransaction();
     this.#tree = tree;
     this.#cursor = new TreeCursor(file, tree, damaged);
+    this.#locations = before?.file === file ? before.#locations : new Locations();
+    if (before?.file === file) this.#locations.committed(before.#cursor, this.#cursor);
+    this.#transaction = file.database.useReadTransaction();
   }
 
   /** Adds a reference. Each reference must be released with `release`. */
@@ -82,19 +93,27 @@ export class CommitReader implements BucketReader {
     return value;
   }
 
-  copyValues(bucket: Bucket, target: ValueTarget, read: (copy: CopyValue) => void): void {
+  copyValues(bucket: Bucket, target: ValueTarget, read: (copier: ValueCopier) => void): void {
     const [table, number, cursor] = [this.checksums.tables[bucket], bucketNumberOf(bucket), this.#cursor];
     const check = new BatchCheck();
+    const known = this.#locations;
+    const copyCurrent = (checksum: number): true => {
+      const length = cursor.valueLength();
+      const at = target.place(length);
+      cursor.copyValue(target.bytes, at, length);
+      check.add(target.bytes, at, length, checksum);
+      return true;
+    };
     try {
-      read((key) => {
-        const checksum = table.get(key);
-        if (checksum === null) return false;
-        if (!cursor.find(number, key)) throw this.#missing(bucket, key);
-        const length = cursor.valueLength();
-        const at = target.place(length);
-        cursor.copyValue(target.bytes, at, length);
-        check.add(target.bytes, at, length, checksum);
-        return true;
+      read({
+        copy: (key, locations, at) => {
+          const checksum = table.get(key);
+          if (checksum === null) return false;
+          if (!cursor.find(number, key)) throw this.#missing(bucket, key);
+          if (locations !== null) known.write(locations, at, cursor, checksum);
+          return copyCurrent(checksum);
+        },
+        copyFrom: (locations, at) => known.visit(locations, at, cursor) && copyCurrent(checksumAt(locations, at)),
       });
     } finally {
       // If `read` failed on a corrupt value, the corruption is the error to report.
@@ -121,7 +140,9 @@ export class CommitReader implements BucketReader {
       const [keys, ends, check] = [[] as Uint8Array[], [] as number[], new BatchCheck()];
       let end = 0;
       do {
-        const key: Uint8Array | null = (last === null ? cursor.seek(number, from) : cursor.next()) ? cursor.keyIn(number) : null;
+        const key: Uint8Array | null = (last === null ? cursor.seek(number, from) : cursor.next())
+          ? cursor.keyIn(number)
+          : null;
         const checksum = key === null ? null : expected.take(key);
         if (key === null || checksum === null)
           throw this.#damaged(`a record is missing at or after ${describe(bucket, last ?? from)}`);

@@ -2,8 +2,8 @@
 import * as lmdb from "lmdb";
 import { copyOf } from "../../../base/shared-bytes.ts";
 import { BackendError } from "../backend.ts";
-import { BASE_KEY, type RecordKey } from "./layout.ts";
 import { META_PAGES } from "./format.ts";
+import { BASE_KEY, type RecordKey } from "./layout.ts";
 
 export type Database = lmdb.RootDatabase<Uint8Array, RecordKey> & Undeclared;
 

@@ -3,7 +3,16 @@
 /** A file starts with two meta pages. The one with the higher transaction id is current. */
 export const META_PAGES = 2;
 /** Offsets in a meta page. */
-export const META = { bytes: 168, magic: 24, version: 28, pageBytes: 48, free: 48, main: 96, lastPage: 144, transaction: 152 } as const;
+export const META = {
+  bytes: 168,
+  magic: 24,
+  version: 28,
+  pageBytes: 48,
+  free: 48,
+  main: 96,
+  lastPage: 144,
+  transaction: 152,
+} as const;
 export const MAGIC = 0xbeefc0de;
 /** Offsets in a meta page's description of a tree. */
 export const TREE = { flags: 4, depth: 6, entries: 32, root: 40 } as const;

@@ -7,7 +7,23 @@ import { open as openFile } from "node:fs/promises";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { compareBytes } from "../../../base/bytes.ts";
 import { DamageError } from "../backend.ts";
-import { childOf, DEPTH_MAX, EMPTY_ROOT, keyEnd, KIND, MAGIC, META, META_PAGES, NODE, OVERFLOW, PAGE, TREE, uint16, uint32, uint64 } from "./format.ts";
+import {
+  childOf,
+  DEPTH_MAX,
+  EMPTY_ROOT,
+  KIND,
+  keyEnd,
+  MAGIC,
+  META,
+  META_PAGES,
+  NODE,
+  OVERFLOW,
+  PAGE,
+  TREE,
+  uint16,
+  uint32,
+  uint64,
+} from "./format.ts";
 
 const DATA_VERSION = 2;
 /** Expected flags of the free list's tree: integer keys, plus the environment flag MDB_NOSUBDIR. */

@@ -23,8 +23,8 @@ function setProbe(bucketNumber: number, key: Uint8Array): void {
 }
 
 export class TreeCursor {
+  readonly tree: MappedTree;
   readonly #file: FileMap;
-  readonly #tree: MappedTree;
   readonly #damaged: (what: string) => Error;
   readonly #pagesPerWindow: number;
   /** The path from the root to the current leaf: each branch's page number, and the index that was followed in it. */
@@ -42,7 +42,7 @@ export class TreeCursor {
   /** `damaged` reports corruption and returns the error to throw. The cursor is unusable afterwards. */
   constructor(file: FileMap, tree: MappedTree, damaged: (what: string) => Error) {
     this.#file = file;
-    this.#tree = tree;
+    this.tree = tree;
     this.#damaged = damaged;
     this.#pagesPerWindow = file.windowBytes / tree.pageBytes;
   }
@@ -66,6 +66,32 @@ export class TreeCursor {
     return this.#moveTo(this.#index + 1) || this.#nextLeaf();
   }
 
+  /** The current record's page number. */
+  get leaf(): number {
+    return this.#number;
+  }
+
+  /** The offset of the current record in its page. */
+  get offsetInLeaf(): number {
+    return this.#node - this.#page;
+  }
+
+  /** Moves back to a record whose leaf is still in the tree, to read its value. `next` cannot continue from there. */
+  returnTo(leaf: number, offsetInLeaf: number): void {
+    this.#enter(leaf);
+    this.#count = 0;
+    this.#node = this.#page + offsetInLeaf;
+  }
+
+  /** The page numbers of a branch's children. The cursor has no current record afterwards. */
+  childrenOf(branch: number): number[] {
+    this.#open(branch, KIND.branch);
+    const children: number[] = [];
+    for (let index = 0; index < this.#count; index++) children.push(this.#follow(0, index));
+    this.#count = 0;
+    return children;
+  }
+
   /** A copy of the current record's key, or null if the record is in another bucket. */
   keyIn(bucketNumber: number): Uint8Array | null {
     const { view, buffer } = this.#window;
@@ -78,10 +104,11 @@ export class TreeCursor {
   valueLength(): number {
     const { view } = this.#window;
     const length = view.getUint32(this.#node, true);
-    const { pageBytes, lastPage } = this.#tree;
+    const { pageBytes, lastPage } = this.tree;
     const start = this.#valueStart();
     const fits = this.#isLarge()
-      ? start + OVERFLOW.bytes <= this.#page + pageBytes && this.#overflowOffset() + length <= (lastPage + 1) * pageBytes
+      ? start + OVERFLOW.bytes <= this.#page + pageBytes &&
+        this.#overflowOffset() + length <= (lastPage + 1) * pageBytes
       : start + length <= this.#page + pageBytes;
     if (!fits) throw this.#malformed();
     return length;
@@ -116,12 +143,12 @@ export class TreeCursor {
   #overflowOffset(): number {
     const { view } = this.#window;
     const at = this.#valueStart();
-    return (view.getUint32(at, true) + view.getUint32(at + 4, true) * 2 ** 32) * this.#tree.pageBytes + PAGE.bytes;
+    return (view.getUint32(at, true) + view.getUint32(at + 4, true) * 2 ** 32) * this.tree.pageBytes + PAGE.bytes;
   }
 
   /** Opens the leaf in which the probe belongs. Returns the index of its first record at or after the probe. */
   #descend(): number {
-    const { root, depth } = this.#tree;
+    const { root, depth } = this.tree;
     if (depth === 0) return 0;
     let number = root;
     for (let level = 0; level < depth - 1; level++) {
@@ -148,7 +175,7 @@ export class TreeCursor {
   }
 
   #nextLeaf(): boolean {
-    const { depth } = this.#tree;
+    const { depth } = this.tree;
     let level = depth - 2;
     for (; level >= 0; level--) {
       this.#open(this.#branches[level] as number, KIND.branch);
@@ -178,13 +205,18 @@ export class TreeCursor {
     return view.getUint32(node, true);
   }
 
-  #open(number: number, kind: number): void {
-    const { pageBytes, lastPage } = this.#tree;
+  #enter(number: number): void {
+    const { pageBytes, lastPage } = this.tree;
     if (number < META_PAGES || number > lastPage) throw this.#damaged(`page ${number} is out of range`);
     const window = (number / this.#pagesPerWindow) | 0;
     this.#number = number;
     this.#window = this.#file.window(window);
     this.#page = (number - window * this.#pagesPerWindow) * pageBytes;
+  }
+
+  #open(number: number, kind: number): void {
+    this.#enter(number);
+    const { pageBytes } = this.tree;
     const { view } = this.#window;
     const lower = view.getUint16(this.#page + PAGE.lower, true);
     this.#count = lower >> 1;
@@ -205,7 +237,7 @@ export class TreeCursor {
     const { view } = this.#window;
     const start = this.#page + PAGE.bytes;
     const node = start + view.getUint16(start + 2 * index, true);
-    const room = this.#page + this.#tree.pageBytes - node - NODE.bytes;
+    const room = this.#page + this.tree.pageBytes - node - NODE.bytes;
     if (room < 0 || view.getUint16(node + NODE.keyBytes, true) > room) throw this.#malformed();
     return node;
   }

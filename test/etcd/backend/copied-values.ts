@@ -3,7 +3,7 @@ import type { Bucket, BucketReader } from "../../../src/etcd/backend/backend.ts"
 import { copyValues } from "../../../src/etcd/backend/copy-values.ts";
 
 /** Returns each key's value, or null. The target leaves gaps between values, and replaces its buffer for each. */
-export function copied(reader: BucketReader, bucket: Bucket, keys: readonly Uint8Array[]): (Uint8Array | null)[] {
+export function copiedValues(reader: BucketReader, bucket: Bucket, keys: readonly Uint8Array[]): (Uint8Array | null)[] {
   const values: (Uint8Array | null)[] = [];
   let start = 0;
   const target = {
@@ -14,8 +14,8 @@ export function copied(reader: BucketReader, bucket: Bucket, keys: readonly Uint
       return start;
     },
   };
-  copyValues(reader, bucket, target, (copy) => {
-    for (const key of keys) values.push(copy(key) ? target.bytes.subarray(start) : null);
+  copyValues(reader, bucket, target, (copier) => {
+    for (const key of keys) values.push(copier.copy(key, null, 0) ? target.bytes.subarray(start) : null);
   });
   return values;
 }
