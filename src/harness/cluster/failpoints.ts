@@ -7,6 +7,11 @@ import { localUrl } from "./proxies.ts";
 
 /** The time that a member gets to respond, besides the time for which a failpoint makes it sleep. */
 const REQUEST_TIMEOUT_MS = 2000;
+/**
+ * A panic in Go etcd's Raft loop stops the peer transport as it unwinds. If the member is applying a snapshot, that
+ * goroutine can then panic with this message before the first panic is printed.
+ */
+const RAFT_LOOP_ENDED = "transport stopped";
 
 /** What a member does when it reaches an armed failpoint. */
 export interface Arming {
@@ -67,10 +72,14 @@ export class MemberFailpoints {
 
   /** Call with the signature of each crash. Returns whether it is the panic that a fault is waiting for. */
   acceptPanic(member: string, signature: string | null): boolean {
-    const claim = this.#claimOf(member, panickedAt(signature));
-    if (claim === undefined || claim.sleepMs !== null) return false;
-    claim.hasPanicked = true;
-    return true;
+    const explains = (point: string): boolean =>
+      signature === RAFT_LOOP_ENDED ? point.startsWith("raft") : point === panickedAt(signature);
+    const [claim, ...others] = [...this.#claims].filter(
+      (each) => each.member === member && each.sleepMs === null && explains(each.point),
+    );
+    // With several candidates the exit is expected, but proves none of them.
+    if (claim !== undefined && others.length === 0) claim.hasPanicked = true;
+    return claim !== undefined;
   }
 
   /** Claims a point without arming it. Throws if another fault has it, because the two could not tell who fired it. */

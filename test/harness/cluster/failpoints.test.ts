@@ -26,6 +26,15 @@ test("only the armed panic of the armed member is expected, and only until its f
   assert.equal(cluster.acceptPanic("n1", own), false);
 });
 
+test("the panic that follows from one in Go etcd's Raft loop stands for it", () => {
+  const cluster = failpoints();
+  const other = cluster.claim("n1", { point: "afterCommit", sleepMs: null });
+  assert.equal(cluster.acceptPanic("n1", "transport stopped"), false);
+  const point = cluster.claim("n1", { point: "raftAfterWALRelease", sleepMs: null });
+  assert.equal(cluster.acceptPanic("n1", "transport stopped"), true);
+  assert.deepEqual([point.hasPanicked, other.hasPanicked], [true, false]);
+});
+
 test("a panic that Go etcd recovers and logs keeps its point in the signature", () => {
   const log = '{"level":"fatal","msg":"unexpected panic during defrag","panic":"failpoint panic: defragBeforeCopy"}';
   assert.equal(crashSignature(log), "unexpected panic during defrag: failpoint panic: defragBeforeCopy");
