@@ -130,6 +130,8 @@ class CommandedCluster extends ExternalCluster implements LaunchedCluster {
   }
 
   async #takeDown(action: "kill" | "stop", member: string): Promise<void> {
+    // A paused member is silent already, and may not act on the command until it runs again.
+    await this.resume(member);
     await this.#waitForResponse(action, member);
     // A command that fails may have stopped the member all the same, so it counts as down and is started again.
     this.#setRunning(member, false);
@@ -147,7 +149,7 @@ class CommandedCluster extends ExternalCluster implements LaunchedCluster {
 
   /** Silence proves a command's effect only if the member responded before it, or before an earlier one in force. */
   async #waitForResponse(action: Action, member: string): Promise<void> {
-    if (this.#pending.has(`start ${member}`) || this.#pending.has(`resume ${member}`)) return;
+    if (this.#silenced.includes(member)) return;
     if (await pollUntil(async () => (await this.probeOf(member).status()) !== null, EFFECT_POLLING)) return;
     throw new Error(`${member} did not respond even before the ${action} command, so its effect could not be seen`);
   }
@@ -157,7 +159,19 @@ class CommandedCluster extends ExternalCluster implements LaunchedCluster {
     throw new Error(`${member} still responds ${EFFECT_TIMEOUT_MS / 1000} s after the ${action} command`);
   }
 
+  /** The members that a command has killed, stopped or paused. */
+  get #silenced(): readonly string[] {
+    return [...this.#pending.values()].flatMap(([action, member]) => (action === "rejoin" ? [] : member));
+  }
+
   async #isCutOff(member: string): Promise<boolean> {
+    if (this.#silenced.includes(member)) return false;
+    // Another fault may have taken the quorum away, unless some other member still serves.
+    if (this.#silenced.length > 0) {
+      const others = this.members.filter(({ name }) => name !== member && !this.#silenced.includes(name));
+      const served = await Promise.all(others.map(({ name }) => this.servesLinearizable(name, READ_TIMEOUT_MS)));
+      if (!served.includes(true)) return false;
+    }
     if (!this.builds.initial.role?.hasLeader) return !(await this.servesLinearizable(member, READ_TIMEOUT_MS));
     // Silence is no proof: a member that is merely overloaded does not respond either.
     return (await this.probeOf(member).status())?.leaderId === 0n;

@@ -36,6 +36,8 @@ export interface MemberDisks {
   /** Frees the space that `fill` took. Has no effect on a disk that was not filled. */
   unfill(member: string): Promise<void>;
   freeBytes(member: string): Promise<number>;
+  /** Whether the member has written a file to its disk. Absent where the runtime decides where the data goes. */
+  hasData?(member: string): Promise<boolean>;
   /** Adds `delayMs` to every sync from now on. 0 removes the delay. */
   slow(member: string, delayMs: number): Promise<void>;
   /** The number of device writes that `slow` has delayed with an I/O limit. Null if it set none for this process. */

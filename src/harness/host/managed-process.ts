@@ -187,5 +187,6 @@ export function readLogEnd(logFile: string, fromByte = 0): string {
 
 /** `logTail` preceded by the file's name, to end an error message with. */
 export function describeLogTail(logFile: string): string {
-  return `the end of ${logFile}:\n${logTail(logFile)}`;
+  const tail = logTail(logFile);
+  return tail.trim() === "" ? `${logFile} is empty` : `the end of ${logFile}:\n${tail}`;
 }

@@ -139,6 +139,11 @@ export function evidenceOfRun(
 
 /** Evidence that `subject` has no result: the first line of the error, with the other lines as details. */
 export function evidenceOfFailure(subject: string, { exitCode, text }: RunFailure): Evidence {
-  const [cause, ...details] = text.split("\n");
-  return { subject, kind: kindOfExitCode(exitCode), summary: `${subject}: ${cause}`, details };
+  const [cause = "", ...details] = text.split("\n");
+  return {
+    subject,
+    kind: kindOfExitCode(exitCode),
+    summary: `${subject}: ${cause.replace(/; the end of (.*):$/, "; see $1")}`,
+    details,
+  };
 }

@@ -49,6 +49,7 @@ test("commands act on the member, a failed one hides its arguments, and what is 
   await launched.resume("n1");
   await pausing;
   assert.ok(await launched.isPaused("n1"));
+  assert.equal(await commanded.isolator.isCutOff("n1"), false, "a paused member proves no isolation");
   await cluster.stop();
   assert.equal(await launched.isPaused("n1"), false);
   assert.match(readFileSync(commanded.logFile("n1"), "utf8"), / pause\nn1@127\.0\.0\.1\n/);

@@ -26,7 +26,8 @@ const COMMAND_TIMEOUT_MS = 60_000;
  * sparse.
  */
 const DEFAULT_MEGABYTES = 32 * 1024;
-const READY_FILE = ".mounted";
+/** Marks a file system as mounted. */
+export const READY_FILE = ".mounted";
 
 const isRoot = (): boolean => process.getuid?.() === 0;
 /** Non-root users get a user namespace, in which they may mount tmpfs. */

@@ -1,4 +1,5 @@
 /** Disk faults for members whose data is in the run folder: processes, and the containers of a target file. */
+import type { Dirent } from "node:fs";
 import { mkdir, open, readdir, readFile, rename, rm, statfs, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { Prng } from "../../../base/prng.ts";
@@ -10,7 +11,7 @@ import type { ServerBuild } from "../targets/target.ts";
 import { corruptFile } from "./corrupt-file.ts";
 import { DiskHooks, hookFileName, type SharedFiles } from "./disk-hooks.ts";
 import { fillUp } from "./fill.ts";
-import { type MountedDisks, whyNoMounts } from "./mounts.ts";
+import { type MountedDisks, READY_FILE, whyNoMounts } from "./mounts.ts";
 import { CANARY, whyNoPowerCut } from "./power-cut.ts";
 
 const BALLAST = "ballast";
@@ -78,6 +79,11 @@ export class ProcessDisks extends DiskHooks implements MemberDisks {
   async freeBytes(member: string): Promise<number> {
     const { bavail, bsize } = await this.use(member, (folder) => statfs(folder));
     return bavail * bsize;
+  }
+
+  async hasData(member: string): Promise<boolean> {
+    const isData = (entry: Dirent): boolean => entry.isFile() && ![BALLAST, CANARY, READY_FILE].includes(entry.name);
+    return await this.use(member, (folder) => containsAny(folder, isData));
   }
 
   override async slow(member: string, delayMs: number): Promise<void> {
@@ -167,6 +173,17 @@ async function removeDurably(folder: string, shouldRemove: (name: string) => boo
   for (const name of (await readdir(folder)).filter(shouldRemove)) await rm(join(folder, name), { recursive: true });
   const handle = await open(folder, "r");
   await handle.sync().finally(() => handle.close());
+}
+
+/** Searches a folder, breadth first. The member may delete parts of it meanwhile. */
+async function containsAny(top: string, matches: (entry: Dirent) => boolean): Promise<boolean> {
+  const folders = [top];
+  for (const folder of folders)
+    for (const entry of await readdir(folder, { withFileTypes: true }).catch(() => [])) {
+      if (matches(entry)) return true;
+      if (entry.isDirectory()) folders.push(join(folder, entry.name));
+    }
+  return false;
 }
 
 /** Turns ENOSPC into a write of 0 bytes. */

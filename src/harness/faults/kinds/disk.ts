@@ -12,6 +12,7 @@ import { duration } from "../../plan/duration.ts";
 import type { ActiveFault, FaultContext, FaultKind } from "../fault.ts";
 import { hold, isHeld } from "../holds.ts";
 import { chooseMember, memberText, oneOrAllMembers, validateMember } from "../members/choose.ts";
+import { whyNoData } from "../members/data.ts";
 import { isDown, keepDown } from "../members/down.ts";
 
 const DISK_MODES = { full: "full", slow: "slow", lossy: "forgetful" } as const;
@@ -124,7 +125,8 @@ const full: InjectMode = async (members, diskName, { cluster, undo, metric }) =>
       // Also fills the space that a member has freed since the last refill.
       await fill();
       const free = await Promise.all(members.map((member) => disks.freeBytes(member)));
-      return free.every((bytes) => bytes === 0) ? null : `the disk still had ${Math.max(...free)} bytes free`;
+      if (free.some((bytes) => bytes > 0)) return `the disk still had ${Math.max(...free)} bytes free`;
+      return await whyNoData(cluster, members);
     },
   };
 };

@@ -2,6 +2,7 @@
 
 import type { FaultKind } from "../fault.ts";
 import { validateMember } from "../members/choose.ts";
+import { whyNoData } from "../members/data.ts";
 import { type TakeDownSettings, takeDown, takeDownSettings } from "../members/down.ts";
 
 /** Unlike `kill` it also drops the page cache, which exposes missing fsyncs of the WAL, the backend and directories. */
@@ -17,9 +18,13 @@ export const POWER_LOSS: FaultKind<TakeDownSettings> = {
     return why === null ? null : `cannot simulate power loss: ${why}`;
   },
   validate: validateMember,
-  inject: (settings, context) =>
-    takeDown(settings, "lost power", context, async (members) => {
+  async inject(settings, context) {
+    let whyNot: string | null = null;
+    const fault = await takeDown(settings, "lost power", context, async (members) => {
+      whyNot = await whyNoData(context.cluster, members);
       const bytes = await context.cluster.disks.cutPower(members);
       if (bytes !== null) context.metric({ name: "lost", value: bytes, unit: "bytes" });
-    }),
+    });
+    return { ...fault, verifyAtEnd: async () => (await fault.verifyAtEnd?.()) ?? whyNot };
+  },
 };

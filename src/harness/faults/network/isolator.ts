@@ -28,6 +28,7 @@ export async function isolateByCommand(
     async sustain(signal) {
       wasSeen = (await pollUntil(areCutOff, { clock: nodeClock, intervalMs: POLL_MS, signal })) === true;
     },
-    verifyAtEnd: async () => (wasSeen ? null : `${members.join(", ")} never noticed being cut off`),
+    verifyAtEnd: async () =>
+      wasSeen ? null : `${members.join(", ")} never noticed being cut off, or another fault explains that it did`,
   };
 }

@@ -23,7 +23,7 @@ header h1, h2, .store b, .row summary { overflow-wrap: anywhere; }
 .is-unsupported { color: var(--unknown); } .is-not-tested { color: var(--soft); }
 .matrix a { text-decoration: none; } .matrix a:hover { text-decoration: underline; }
 .matrix td, .matrix th { text-align: left; white-space: normal; } .matrix .name span { font-weight: 400; }
-.tag { font-size: 11px; border: 1px solid var(--line); border-radius: 4px; padding: 0 4px; color: var(--soft); }
+.tag { white-space: nowrap; font-size: 11px; border: 1px solid var(--line); border-radius: 4px; padding: 0 4px; color: var(--soft); }
 .row { margin: 0; padding: 6px 10px; background: var(--card); border: 1px solid var(--line); }
 .row + .row { border-top: 0; } h3 + .row { margin-top: 6px; } .row > div { scroll-margin-top: 90px; }
 .row .note { display: block; font-size: 13px; margin-left: 1.1em; }

@@ -3,6 +3,7 @@ import { randomBytes } from "node:crypto";
 import { assert } from "../../../base/assert.ts";
 import { GrpcError } from "../../../grpc/status.ts";
 import { KV, Maintenance } from "../../../proto/gen/rpc.ts";
+import { NO_DATA } from "../../faults/members/data.ts";
 import { isExternal, type Target } from "../../model/plan.ts";
 import { isFileTarget } from "../../model/roles.ts";
 import { traitsOf } from "../../model/store-traits.ts";
@@ -118,9 +119,12 @@ async function outage(
 ): Promise<void> {
   const faults = plan.faults.filter(({ fault }) => fault.kind === kind);
   assert(faults.length > 0, "the cluster was launched for the row's outage", { kind });
+  let stateless = 0;
   for (const planned of faults) {
     const { unproven, healed } = await (await managed.inject(planned)).heal();
-    if (unproven !== null || !healed)
+    // A role may be stateless, as long as another one has the data.
+    const isExcused = unproven?.endsWith(NO_DATA) === true && ++stateless < faults.length;
+    if ((unproven !== null && !isExcused) || !healed)
       throw new RunError(`fault ${kind}: ${unproven ?? "the members did not come back"}`, "environment");
     await recovered();
   }

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { nodeClock } from "../../../../src/env/node/clock.ts";
+import { NO_DATA, whyNoData } from "../../../../src/harness/faults/members/data.ts";
 import { isStopped, processStart } from "../../../../src/harness/host/pid.ts";
 import { clusterPlanText, ManagedCluster } from "../../../../src/harness/run/managed-cluster.ts";
 import { loadPlanText } from "../../../../src/harness/run/plan-file.ts";
@@ -75,6 +76,7 @@ test("faults reach each role's processes and each link between them", async (t) 
     eventually(async () => (await serves("n1")) && (await serves("n2")), "both fronts serve");
 
   assert.ok(existsSync(join(managed.folder, "data/db-n1/a b;$HOME/member")));
+  assert.equal(await whyNoData(cluster, ["db-n1"]), null);
   assert.equal(await cluster.leader(), null, "the fronts pass on the leader behind them, but have none");
   await bothServe();
   await during(0, ["n1"], async () => {
@@ -83,6 +85,8 @@ test("faults reach each role's processes and each link between them", async (t) 
   });
   await during(1, ["db-n1"], async () => assert.equal(await serves("n2"), false));
   const child = Number(readFileSync(join(managed.folder, "data/n2/child"), "utf8"));
+  rmSync(join(managed.folder, "data/n2/child"));
+  assert.equal(await whyNoData(cluster, ["n1", "n2"]), `n2 ${NO_DATA}`);
   await during(2, ["n2"], () => eventually(() => isStopped(child), "the child is paused"));
   await during(3, ["n2"], async () => assert.equal(processStart(child), null));
   await during(4, ["db-n1"], async () => assert.equal(await serves("n1"), false));
