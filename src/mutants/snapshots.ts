@@ -6,6 +6,8 @@ export function losesNewest(storage: MemberStorage): MemberStorage {
   return storageWith(storage, {
     async install(record) {
       await storage.install(record);
+      // Discard the index that was built from the intact snapshot.
+      storage.takeLoader?.();
       let newest: Uint8Array | null = null;
       storage.buffer.scan("key", {}, (revision) => {
         newest = revision;

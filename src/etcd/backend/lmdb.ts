@@ -45,6 +45,11 @@ export interface LmdbOptions {
   readonly damaged?: (error: DamageError) => void;
   /** Reports a migration: a release without checksums wrote the file last, so they were computed and committed now. */
   readonly migrated?: () => void;
+  /**
+   * Receives each record of the `key` bucket, in order, while the file is verified. Its bytes are valid only during the
+   * call, and are known to be intact only once opening has succeeded.
+   */
+  readonly visitKeys?: Visit;
 }
 
 type Visit = Parameters<BucketReader["scan"]>[2];
@@ -65,13 +70,13 @@ const APPENDED_FROM_BYTES = 512;
  * Opens the database at `path`, creating it if it is missing or empty; the directory must exist. Rejects with
  * `DamageError` for a corrupt file, which it leaves untouched, and with `BackendError` if it is otherwise unusable.
  */
-export async function openLmdbBackend(path: string, options: LmdbOptions = {}): Promise<Backend> {
+export async function openLmdbBackend(path: string, { visitKeys, ...options }: LmdbOptions = {}): Promise<Backend> {
   const isNew = await isAbsentOrEmpty(path);
   // A killed process may have left unsynced writes. Sync them, because from here on they count as durable.
   if (!isNew) await sync(path);
   const file: VerifiedFile = isNew
     ? { base: null, checksums: noChecksums(), manifest: "current" }
-    : await verifyFile(path);
+    : await verifyFile(path, visitKeys);
   // Remove stale lock files and any unfinished defragmentation copy.
   for (const left of [lockPathOf(path), compactPathOf(path), lockPathOf(compactPathOf(path))])
     await rm(left, { force: true });

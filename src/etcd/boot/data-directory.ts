@@ -105,12 +105,13 @@ export async function openData(
       identity,
       bootstrap: isJoining ? null : bootstrap,
       clock: nodeClock,
-      openBackend: async (name) => {
+      openBackend: async (name, visitKeys) => {
         // LMDB memory-maps the file it creates, and on a full disk that kills the process with SIGBUS.
         if (isDiskFull(folder)) throw new BackendError(`cannot open ${name}: the disk is full`);
         return openStore(() =>
           openLmdbBackend(join(folder, name), {
             mutationPoints: backend,
+            visitKeys,
             damaged: (error) => events.failed(error),
             migrated: () => trace.info("added checksums to a store written by an earlier release", { file: name }),
           }),

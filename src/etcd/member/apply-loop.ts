@@ -179,7 +179,8 @@ export class ApplyLoop {
     this.alarms.load(buffer);
     this.users.load(buffer);
     await this.leases.load(buffer, pause);
-    await this.store.load(buffer, { pause, changed: (key, lease) => this.leases.attach(keyName(key), lease) });
+    const loader = this.#options.storage.takeLoader?.();
+    await this.store.load(buffer, { pause, loader, changed: (key, lease) => this.leases.attach(keyName(key), lease) });
     await this.v2.load(buffer, pause);
   }
 

@@ -11,6 +11,7 @@ import type { Disk } from "../../env/disk.ts";
 import { type Backend, DamageError, type KeyValue } from "../backend/backend.ts";
 import { WriteBuffer } from "../backend/write-buffer.ts";
 import type { Entry, HardState, Identity, LogBase } from "../model.ts";
+import { IndexLoader } from "../mvcc/load.ts";
 import type { SnapshotRecord, WalBatch } from "../wal/record.ts";
 import { WalDamageError, WalError } from "../wal/segment.ts";
 import { openSnapshotFiles, type ReceivedSnapshot, type SnapshotFiles, type StoreCopy } from "../wal/snapshot-files.ts";
@@ -25,6 +26,8 @@ export interface MemberStorage {
   readonly entries: readonly Entry[];
   /** The store's write buffer. `install` replaces it. */
   readonly buffer: WriteBuffer;
+  /** Hands over the key index that was begun while the store was opened. Only the first call after that returns it. */
+  takeLoader?(): IndexLoader | undefined;
   /** Appends to the WAL. `done` is called asynchronously and in order. After an error the WAL is unusable. */
   append(batch: WalBatch, done: AppendDone): void;
   compact(before: LogBase | null, done: AppendDone): LogBase | null;
@@ -57,8 +60,11 @@ export interface StorageOptions {
   /** The state to write if the log is empty. Null if this member joins an existing cluster or already has a log. */
   readonly bootstrap: BootstrapState | null;
   readonly clock: Clock;
-  /** Opens the store in the named file on `disk`. */
-  readonly openBackend: (name: string) => Promise<Backend>;
+  /**
+   * Opens the store in the named file on `disk`. If that reads the whole file, it should pass every record of the `key`
+   * bucket to `visitKeys`, in order.
+   */
+  readonly openBackend: (name: string, visitKeys: IndexLoader["add"]) => Promise<Backend>;
   /**
    * Verifies a received snapshot's file and returns the commit it holds, so that a damaged one never replaces the
    * store.
@@ -87,8 +93,9 @@ export async function openStorage(options: StorageOptions): Promise<Storage> {
   let backend: Backend | null = null;
   try {
     const files = await openSnapshotFiles(options.disk, SNAPSHOT_DIRECTORY, opened.snapshot);
-    backend = await options.openBackend(files.storeName);
-    return await verifyAndBootstrap(options, opened, files, backend);
+    const loader = new IndexLoader();
+    backend = await options.openBackend(files.storeName, loader.add);
+    return await verifyAndBootstrap(options, opened, files, backend, loader);
   } catch (error) {
     await Promise.allSettled([backend?.close(), opened.wal.close()]);
     throw error;
@@ -101,6 +108,7 @@ async function verifyAndBootstrap(
   opened: OpenedWal,
   files: SnapshotFiles,
   backend: Backend,
+  loader: IndexLoader,
 ): Promise<Storage> {
   const baseIndex = opened.snapshot?.base.index ?? 0;
   if ((backend.base?.index ?? 0) < baseIndex)
@@ -123,7 +131,7 @@ async function verifyAndBootstrap(
     throw new WalDamageError(
       `wal: the end of the log is lost: its entry ${logged.index} has term ${logged.term}, but the same entry in ${files.storeName} has term ${applied?.term}`,
     );
-  const storage = new Storage(options, opened, files, backend);
+  const storage = new Storage(options, opened, files, backend, loader);
   if (storage.base === null && options.bootstrap !== null) {
     if (opened.entries.length > 0)
       throw new WalError("the log begins at index 1: it was written by an unsupported early version of this server");
@@ -143,9 +151,10 @@ export class Storage implements MemberStorage {
   readonly #options: StorageOptions;
   readonly #files: SnapshotFiles;
   #buffer: WriteBuffer;
+  #loader: IndexLoader | undefined;
   #failure: Error | null = null;
 
-  constructor(options: StorageOptions, opened: OpenedWal, files: SnapshotFiles, backend: Backend) {
+  constructor(options: StorageOptions, opened: OpenedWal, files: SnapshotFiles, backend: Backend, loader: IndexLoader) {
     this.#options = options;
     this.existed = opened.existed;
     this.repaired = opened.repaired;
@@ -155,6 +164,7 @@ export class Storage implements MemberStorage {
     this.wal = opened.wal;
     this.#files = files;
     this.#buffer = this.#makeBuffer(backend);
+    this.#loader = loader;
   }
 
   get base(): LogBase | null {
@@ -163,6 +173,12 @@ export class Storage implements MemberStorage {
 
   get buffer(): WriteBuffer {
     return this.#buffer;
+  }
+
+  takeLoader(): IndexLoader | undefined {
+    const loader = this.#loader;
+    this.#loader = undefined;
+    return loader;
   }
 
   /**
@@ -224,7 +240,8 @@ export class Storage implements MemberStorage {
   async install({ base }: SnapshotRecord): Promise<void> {
     await this.#buffer.close();
     await this.#files.install(base);
-    this.#buffer = this.#makeBuffer(await this.#options.openBackend(this.#files.storeName));
+    this.#loader = new IndexLoader();
+    this.#buffer = this.#makeBuffer(await this.#options.openBackend(this.#files.storeName, this.#loader.add));
   }
 
   async close(): Promise<void> {
@@ -256,6 +273,7 @@ export function storageWith(storage: MemberStorage, changes: Partial<Omit<Member
     get buffer() {
       return storage.buffer;
     },
+    takeLoader: () => storage.takeLoader?.(),
     append: (batch, done) => storage.append(batch, done),
     compact: (before, done) => storage.compact(before, done),
     defragment: () => storage.defragment(),

@@ -18,8 +18,7 @@ export class HashIndex {
     this.#isOf = hasKey;
   }
 
-  get(key: Uint8Array): Slot | null {
-    const hash = hashOf(key);
+  get(key: Uint8Array, hash: number = hashOf(key)): Slot | null {
     const shard = this.#shardOf(hash);
     for (let at = shard.first(hash); ; at = shard.after(at)) {
       const slot = shard.slotAt(at);
@@ -29,8 +28,7 @@ export class HashIndex {
   }
 
   /** Adds a key, which must not be present. */
-  add(key: Uint8Array, slot: Slot): void {
-    const hash = hashOf(key);
+  add(key: Uint8Array, slot: Slot, hash: number = hashOf(key)): void {
     this.#shardOf(hash).add(hash, slot);
   }
 
@@ -48,7 +46,8 @@ export class HashIndex {
 /** One hash table with linear probing. */
 class Shard {
   /** Two words per entry: the hash, then slot + 1 (0 marks a free entry). */
-  #entries: Uint32Array = new Uint32Array(2 * INITIAL_CAPACITY);
+  #entries: Int32Array = new Int32Array(2 * INITIAL_CAPACITY);
+  #mask = INITIAL_CAPACITY - 1;
   #count = 0;
 
   /** Returns the position at which probing for `hash` starts. */
@@ -94,10 +93,6 @@ class Shard {
     this.#count--;
   }
 
-  get #mask(): number {
-    return this.#entries.length / 2 - 1;
-  }
-
   #place(hash: number, slot: Slot): void {
     let at = this.first(hash);
     while (this.slotAt(at) !== null) at = this.after(at);
@@ -111,7 +106,8 @@ class Shard {
 
   #grow(): void {
     const before = this.#entries;
-    this.#entries = new Uint32Array(2 * before.length);
+    this.#entries = new Int32Array(2 * before.length);
+    this.#mask = before.length - 1;
     for (let i = 0; i < before.length; i += 2) {
       const entry = before[i + 1] as number;
       if (entry !== 0) this.#place(before[i] as number, (entry - 1) as Slot);
@@ -120,10 +116,10 @@ class Shard {
 }
 
 /** FNV-1a, followed by MurmurHash3's finalizer for better bit mixing. */
-function hashOf(key: Uint8Array): number {
+export function hashOf(key: Uint8Array): number {
   let hash = 0x811c9dc5;
   for (let i = 0; i < key.length; i++) hash = Math.imul(hash ^ (key[i] as number), 0x01000193);
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
   hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
-  return (hash ^ (hash >>> 16)) >>> 0;
+  return hash ^ (hash >>> 16);
 }

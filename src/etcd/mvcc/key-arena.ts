@@ -7,6 +7,9 @@ import { assert } from "../../base/assert.ts";
 /** Up to this size, the buffer is preallocated with space for all of the arena's keys. */
 const SMALL_BYTES = 64 * 1024;
 
+/** The number of key bytes in one digit of a radix sort. */
+export const DIGIT_BYTES = 3;
+
 export class KeyArena {
   readonly #starts: Uint32Array;
   readonly #lengths: Uint32Array;
@@ -88,6 +91,18 @@ export class KeyArena {
       if (difference !== 0) return difference;
     }
     return length - key.length;
+  }
+
+  /**
+   * The key's `DIGIT_BYTES` bytes from `depth` on, as a number that sorts like them. Its lowest bits count the bytes
+   * that are left, up to one more, so that a key sorts before its extension with zeros.
+   */
+  digit(position: number, depth: number): number {
+    const start = (this.#starts[position] as number) + depth;
+    const left = (this.#lengths[position] as number) - depth;
+    let digit = 0;
+    for (let i = 0; i < DIGIT_BYTES; i++) digit = (digit << 8) | (i < left ? (this.#bytes[start + i] as number) : 0);
+    return (digit << 3) | Math.min(left, DIGIT_BYTES + 1);
   }
 
   /**

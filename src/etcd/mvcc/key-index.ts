@@ -1,19 +1,23 @@
 /** The in-memory index of all keys: a table of versions, a hash index for point lookups, and a B+tree for ranges. */
 import { HashIndex } from "./hash-index.ts";
 import { KeyTable, type KeyVersion, type Slot } from "./key-table.ts";
+import { sortSlots } from "./sort-slots.ts";
 import { TreeIndex } from "./tree-index.ts";
 
 export class KeyIndex {
   readonly table: KeyTable = new KeyTable();
   readonly #byKey: HashIndex = new HashIndex((slot, key) => this.table.hasKey(slot, key));
   readonly #inOrder: TreeIndex = new TreeIndex(this.table);
+  /** Whether the keys of `addUnordered` have arrived in key order nevertheless. */
+  #isAscending = true;
 
   get size(): number {
     return this.table.size;
   }
 
-  get(key: Uint8Array): Slot | null {
-    return this.#byKey.get(key);
+  /** `hash` is the key's `hashOf`, if the caller has it. */
+  get(key: Uint8Array, hash?: number): Slot | null {
+    return this.#byKey.get(key, hash);
   }
 
   /** Adds a new key with its first change. */
@@ -22,6 +26,25 @@ export class KeyIndex {
     this.#byKey.add(key, slot);
     this.#inOrder.add(key, slot);
     return slot;
+  }
+
+  /**
+   * Like `add`, for filling a new index: one sort costs far less than a tree insertion per key. Only `get` may be used
+   * until `order` has finished.
+   */
+  addUnordered(key: Uint8Array, hash: number, change: KeyVersion): Slot {
+    const slot = this.table.add(key, change);
+    this.#byKey.add(key, slot, hash);
+    this.#isAscending &&= slot === 0 || this.table.compare((slot - 1) as Slot, key) < 0;
+    return slot;
+  }
+
+  /** Builds the tree from the keys of `addUnordered`. Yields between slices of the work. */
+  *order(): Generator<void> {
+    const slots = new Int32Array(this.size);
+    for (let slot = 0; slot < slots.length; slot++) slots[slot] = slot;
+    if (!this.#isAscending) yield* sortSlots(slots, this.table);
+    yield* this.#inOrder.fill(slots);
   }
 
   /** Removes a key, which must be present. */

@@ -111,6 +111,11 @@ export class KeyTable {
     return this.#chunkOf(slot).keys.compare(slot & POSITION_MASK, key);
   }
 
+  /** See `KeyArena.digit`. `depth` must be below the key's length. */
+  digit(slot: Slot, depth: number): number {
+    return this.#chunkOf(slot).keys.digit(slot & POSITION_MASK, depth);
+  }
+
   /** The main revision of the key's newest change. */
   main(slot: Slot): number {
     return this.#chunkOf(slot).main[slot & POSITION_MASK] as number;

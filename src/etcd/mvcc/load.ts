@@ -1,58 +1,99 @@
-/** Rebuilds the key index from storage with one scan, in slices. */
+/**
+ * Rebuilds the key index from the records of the `key` bucket. The pass that verifies the store's file can supply them,
+ * which saves reading and verifying the file again. Otherwise they come from a scan of the storage.
+ */
 import { assert } from "../../base/assert.ts";
 import { bytesAfter } from "../../base/bytes.ts";
 import type { Revision } from "../../base/ids.ts";
-import { READ_SLICE, type StoredKeyValue } from "../model.ts";
-import type { KeyIndex } from "./key-index.ts";
+import { READ_SLICE } from "../model.ts";
+import { hashOf } from "./hash-index.ts";
+import { KeyIndex } from "./key-index.ts";
+import type { Slot } from "./key-table.ts";
 import { mainOf, subOf } from "./revision-key.ts";
 import { KEY_BUCKET, readWithoutValue, type StoreStorage } from "./storage.ts";
 
 export interface LoadOptions {
   /** Awaited between slices, so that other work can run. */
   readonly pause: () => Promise<void>;
-  /**
-   * Called for each change in revision order, with lease 0 for a tombstone, to rebuild lease attachments. A key's first
-   * change is skipped if it has no lease. `key` is valid only during the call.
-   */
+  /** Called for each key whose newest version has a lease, to rebuild the leases' attachments. */
   readonly changed?: (key: Uint8Array, lease: bigint) => void;
+  /** A loader that was given either all records of the storage's `key` bucket, or none. */
+  readonly loader?: IndexLoader | undefined;
 }
 
-/** Fills `index`, which must be empty. Resolves with the last revision that has a change, or 0. */
-export async function loadIndex(storage: StoreStorage, index: KeyIndex, options: LoadOptions): Promise<Revision> {
-  let from: Uint8Array = new Uint8Array(0);
-  let revision = 0 as Revision;
-  for (;;) {
-    const last = storage.scan(KEY_BUCKET, { from, ...READ_SLICE }, (key, value) => {
-      const change = readWithoutValue({ key, value });
-      const isFirst = addChange(index, change, subOf(key));
-      if (!isFirst || change.lease !== 0n) options.changed?.(change.key, change.lease);
-    });
-    if (last === null) return revision;
-    revision = mainOf(last) as Revision;
-    from = bytesAfter(last);
-    await options.pause();
-  }
+export interface LoadedIndex {
+  readonly index: KeyIndex;
+  /** The last revision that has a change, or 0. */
+  readonly revision: Revision;
 }
 
-/**
- * Records a change, and returns whether it is the key's first. After a compaction, the first may be any put or
- * tombstone.
- */
-function addChange(index: KeyIndex, change: StoredKeyValue, sub: number): boolean {
-  const { modRevision: main, createRevision: created, version } = change;
-  const slot = index.get(change.key);
-  if (slot === null) {
-    index.add(change.key, { main, sub, created, version });
-    return true;
+/** Leased keys to report between two pauses. */
+const LEASES_PER_SLICE = 2000;
+
+export class IndexLoader {
+  readonly #index = new KeyIndex();
+  readonly #leases = new Map<Slot, bigint>();
+  #revision = 0;
+  #failure: { readonly error: unknown } | null = null;
+
+  /**
+   * Adds the next record in revision order; its bytes need only be valid during the call. Never throws: the record may
+   * be corrupt, which its reader finds out later and reports better. If it does not, `finish` throws the error.
+   */
+  readonly add = (key: Uint8Array, value: Uint8Array): void => {
+    if (this.#failure !== null) return;
+    try {
+      this.#addChange(key, value);
+    } catch (error) {
+      this.#failure = { error };
+    }
+  };
+
+  /** Completes the index, from `storage` if no record was added. Call it once. */
+  async finish(storage: StoreStorage, { pause, changed }: LoadOptions): Promise<LoadedIndex> {
+    if (this.#failure !== null) throw this.#failure.error;
+    const index = this.#index;
+    if (index.size === 0) await this.#scan(storage, pause);
+    for (const _ of index.order()) await pause();
+    let reported = 0;
+    for (const [slot, lease] of this.#leases) {
+      changed?.(index.table.key(slot), lease);
+      if (++reported % LEASES_PER_SLICE === 0) await pause();
+    }
+    this.#leases.clear();
+    return { index, revision: this.#revision as Revision };
   }
-  const { table } = index;
-  if (version === 0) table.tombstone(slot, main, sub);
-  else table.put(slot, main, sub);
-  const newest = table.newest(slot);
-  assert(
-    newest.version === version && newest.created === created,
-    "a stored change has the version and create revision that the index expects",
-    { main },
-  );
-  return false;
+
+  async #scan(storage: StoreStorage, pause: () => Promise<void>): Promise<void> {
+    for (let from: Uint8Array = new Uint8Array(0); ; await pause()) {
+      const last = storage.scan(KEY_BUCKET, { from, ...READ_SLICE }, (key, value) => this.#addChange(key, value));
+      if (last === null) return;
+      from = bytesAfter(last);
+    }
+  }
+
+  /** After a compaction, a key's first change may be any put or tombstone. */
+  #addChange(revisionKey: Uint8Array, value: Uint8Array): void {
+    const { key, createRevision: created, version, lease } = readWithoutValue({ key: revisionKey, value });
+    const main = mainOf(revisionKey);
+    const sub = subOf(revisionKey);
+    const index = this.#index;
+    const hash = hashOf(key);
+    let slot = index.get(key, hash);
+    if (slot === null) {
+      slot = index.addUnordered(key, hash, { main, sub, created, version });
+    } else {
+      if (version === 0) index.table.tombstone(slot, main, sub);
+      else index.table.put(slot, main, sub);
+      const newest = index.table.newest(slot);
+      assert(
+        newest.version === version && newest.created === created,
+        "a stored change has the version and create revision that the index expects",
+        { main },
+      );
+      this.#leases.delete(slot);
+    }
+    if (lease !== 0n) this.#leases.set(slot, lease);
+    this.#revision = main;
+  }
 }

@@ -103,7 +103,10 @@ export function readChange({ key, value }: StoredBytes): StoredKeyValue {
 /** Like `readChange`, but leaves the value empty, which saves an allocation. */
 export function readWithoutValue({ key, value }: StoredBytes): StoredKeyValue {
   const reader = new Reader(value);
-  let [name, createRevision, version, lease] = [EMPTY_BYTES, 0, 0, 0n];
+  let name = EMPTY_BYTES;
+  let createRevision = 0;
+  let version = 0;
+  let lease = 0n;
   while (reader.more()) {
     const tag = reader.tag();
     if (tag === TAGS.key) name = reader.bytes();

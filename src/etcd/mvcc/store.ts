@@ -23,7 +23,7 @@ import { EMPTY_HASH, hashOf, type RevisionHash } from "./hash.ts";
 import type { KeyRange } from "./key.ts";
 import { KeyIndex } from "./key-index.ts";
 import type { KeyTable, KeyVersion, Slot } from "./key-table.ts";
-import { type LoadOptions, loadIndex } from "./load.ts";
+import { IndexLoader, type LoadOptions } from "./load.ts";
 import { RecentCache } from "./recent-cache.ts";
 import { mainOf, revisionKey, subOf } from "./revision-key.ts";
 import {
@@ -70,6 +70,8 @@ const NO_STORAGE = {
 export class MvccStore implements StoreView {
   #storage: StoreStorage;
   #index = new KeyIndex();
+  /** The table of `#index`. A private getter would cost a call into V8's runtime on each use. */
+  #table: KeyTable = this.#index.table;
   #recent = new RecentCache();
   readonly #compaction: Compaction;
   #openEvents: StoreEvent[] = [];
@@ -96,6 +98,7 @@ export class MvccStore implements StoreView {
     this.#isDetached = true;
     this.#compaction.hashes.abandon();
     this.#index = new KeyIndex();
+    this.#table = this.#index.table;
     this.#recent = new RecentCache();
     const { sizeBytes, sizeInUseBytes } = this.#storage;
     this.#storage = { ...NO_STORAGE, sizeBytes, sizeInUseBytes };
@@ -106,7 +109,9 @@ export class MvccStore implements StoreView {
    */
   async load(storage: StoreStorage, options: LoadOptions): Promise<void> {
     this.detach();
-    const last = await loadIndex(storage, this.#index, options);
+    const { index, revision: last } = await (options.loader ?? new IndexLoader()).finish(storage, options);
+    this.#index = index;
+    this.#table = index.table;
     this.#storage = storage;
     this.#isDetached = false;
     this.#compaction.moveTo(storage, this.#index);
@@ -391,10 +396,6 @@ export class MvccStore implements StoreView {
   #loadedIndex(): KeyIndex {
     assert(!this.#isDetached, "the store is loaded before it is used");
     return this.#index;
-  }
-
-  get #table(): KeyTable {
-    return this.#index.table;
   }
 
   #resultOf(slot: Slot, version: KeyVersion, { keysOnly }: RangeOptions): StoredKeyValue {

@@ -37,6 +37,8 @@ interface Split {
 const NODE_KEYS_MAX = 64;
 /** A node that shrinks below this size is merged or rebalanced with a sibling. */
 const NODE_KEYS_MIN = 16;
+/** Nodes that `fill` builds between two yields: a few milliseconds. */
+const FILL_SLICE_NODES = 1024;
 
 export class TreeIndex {
   readonly #ordered: OrderedKeys;
@@ -55,6 +57,25 @@ export class TreeIndex {
     const { slots } = this.#leafFor(key);
     const slot = slots[this.#lowerBound(slots, key)];
     return slot !== undefined && this.#ordered.compare(slot, key) === 0 ? slot : null;
+  }
+
+  /** Builds the tree, which must be empty, from slots in key order. Yields between slices of the work. */
+  *fill(slots: Int32Array): Generator<void> {
+    assert(this.#size === 0, "only an empty tree is filled");
+    /** The nodes of one level, each with its lowest key. */
+    let level: Split[] = [];
+    let previous: Leaf | null = null;
+    for (const [start, end] of evenParts(slots.length)) {
+      const leaf = leafOf([], null);
+      for (let at = start; at < end; at++) leaf.slots.push(slots[at] as Slot);
+      if (previous !== null) previous.next = leaf;
+      previous = leaf;
+      level.push({ separator: this.#ordered.key(slots[start] as Slot), right: leaf });
+      if (level.length % FILL_SLICE_NODES === 0) yield;
+    }
+    while (level.length > 1) level = Array.from(evenParts(level.length), (part) => parentOf(level.slice(...part)));
+    this.#root = level[0]?.right ?? this.#root;
+    this.#size = slots.length;
   }
 
   /** Adds the slot of a key, which must not be present. */
@@ -197,6 +218,24 @@ function leafOf(slots: Slot[], next: Leaf | null): Leaf {
 function innerOf(keys: Uint8Array[], children: Node[]): Inner {
   assert(children.length === keys.length + 1, "an inner node has one child more than keys");
   return { keys, slots: null, children };
+}
+
+/** Divides [0, count) evenly into the fewest parts that each fit a node. */
+function* evenParts(count: number): Generator<readonly [start: number, end: number]> {
+  const parts = Math.ceil(count / NODE_KEYS_MAX);
+  for (let part = 0; part < parts; part++)
+    yield [Math.floor((part * count) / parts), Math.floor(((part + 1) * count) / parts)];
+}
+
+function parentOf(children: readonly Split[]): Split {
+  const [separator, ...keys] = children.map((child) => child.separator);
+  return {
+    separator: separator as Uint8Array,
+    right: innerOf(
+      keys,
+      children.map(({ right }) => right),
+    ),
+  };
 }
 
 function splitInner(node: Inner, middle: number): Split {

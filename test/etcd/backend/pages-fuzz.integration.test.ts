@@ -48,7 +48,7 @@ test("the parser terminates on any field values, and reads no more than the file
       }
       writeFileSync(path, file);
       let read = 0;
-      await readRecords(path, (key, value) => {
+      await readRecords(path, (_prefix, key, value) => {
         read += key.length + value.length;
         assert.ok(read <= file.length && value.buffer.byteLength <= file.length);
       }).catch(rejected);

@@ -5,7 +5,6 @@
 import { readSync } from "node:fs";
 import { open as openFile } from "node:fs/promises";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { compareBytes } from "../../../base/bytes.ts";
 import { DamageError } from "../backend.ts";
 import {
   childOf,
@@ -28,14 +27,35 @@ import {
 const DATA_VERSION = 2;
 /** Expected flags of the free list's tree: integer keys, plus the environment flag MDB_NOSUBDIR. */
 const FREE_FLAGS = 0x4008;
-/** Bytes to read per event loop turn: 2 to 3 ms of work. */
+/** Bytes to read per event loop turn: 2 to 3 ms of work. Visiting a record counts as `RECORD_BYTES` more. */
 const SLICE_BYTES = 1024 ** 2;
+const RECORD_BYTES = 400;
+/** Consecutive pages are read with one system call, up to this many bytes. */
+const RUN_BYTES = 128 * 1024;
+/** One buffer per key length, for keys so short that copying them is cheaper than creating a view. */
+const SHORT_KEYS = Array.from({ length: 33 }, (_, length) => new Uint8Array(length));
 
 /**
- * Receives one record, whose bytes are valid only during the call. `transaction` is the id of the transaction that
- * wrote the record's page.
+ * Receives one record, whose bytes are valid only during the call. `prefix` is the first byte of its key (-1 if that is
+ * empty), and `key` the rest. `transaction` is the id of the transaction that wrote the record's page.
  */
-export type RecordVisitor = (key: Uint8Array, value: Uint8Array, transaction: number) => void;
+export type RecordVisitor = (prefix: number, key: Uint8Array, value: Uint8Array, transaction: number) => void;
+
+/** Compares the keys of two nodes, each given by its page and its offset there. */
+type CompareNodes = (page: Uint8Array, node: number, otherPage: Uint8Array, otherNode: number) => number;
+
+/** A node of a branch, whose key bounds those of a subtree. */
+interface Bound {
+  readonly page: Uint8Array;
+  readonly node: number;
+}
+
+/** The pages [first, end) of the file. */
+interface Run {
+  readonly bytes: Uint8Array;
+  readonly first: number;
+  readonly end: number;
+}
 
 interface Tree {
   readonly root: number;
@@ -54,15 +74,15 @@ interface Meta {
 /** The state of one tree traversal. */
 interface Walk {
   readonly depth: number;
-  readonly compare: (a: Uint8Array, b: Uint8Array) => number;
+  readonly compare: CompareNodes;
   readonly visit: RecordVisitor;
   entries: number;
 }
 
 /**
  * Visits every record of the file's newest transaction in key order, yielding to the event loop between slices. Needs
- * memory for one value plus one byte per page. Rejects with `DamageError` if the structure is corrupt, or with the
- * system error if the file cannot be read.
+ * memory for one value and a few pages, plus one byte per page. Rejects with `DamageError` if the structure is corrupt,
+ * or with the system error if the file cannot be read.
  */
 export async function readRecords(path: string, visit: RecordVisitor): Promise<void> {
   const file = await openFile(path, "r");
@@ -81,8 +101,8 @@ class PageReader {
   readonly #meta: Meta;
   /** One flag per page: 1 once the page was seen in a tree or in the free list. */
   readonly #isSeen: Uint8Array;
-  /** One page buffer per tree level. */
-  readonly #levels: Uint8Array[] = [];
+  /** For each tree level, the pages that were read last. */
+  readonly #levels: (Run | undefined)[] = [];
   #large = new Uint8Array(0);
   #sliceBytes = 0;
 
@@ -98,8 +118,8 @@ class PageReader {
   *read(visit: RecordVisitor): Generator<void> {
     const { free, main, lastPage } = this.#meta;
     const runs: number[] = [];
-    yield* this.#tree(free, compareIntegers, (_, list) => this.#addFreeRuns(list, runs));
-    yield* this.#tree(main, compareBytes, visit);
+    yield* this.#tree(free, compareIntegers, (_prefix, _key, list) => this.#addFreeRuns(list, runs));
+    yield* this.#tree(main, compareKeys, visit);
     // LMDB does not write pages that a transaction allocated and freed again, so the file may end before `lastPage`.
     const filePages = this.#isSeen.length;
     let missing = lastPage + 1 - filePages;
@@ -151,34 +171,59 @@ class PageReader {
   *#tree({ root, depth, entries }: Tree, compare: Walk["compare"], visit: RecordVisitor): Generator<void> {
     const walk: Walk = { depth, compare, visit, entries: 0 };
     if (depth > DEPTH_MAX) throw this.#damage(`its meta page has an invalid tree depth of ${depth}`);
-    if (root !== EMPTY_ROOT) yield* this.#page(walk, root, 1, null, null);
+    if (root !== EMPTY_ROOT) yield* this.#page(walk, root, 1, 1, null, null);
     if (walk.entries !== entries) throw this.#damage(`a tree has ${walk.entries} records, expected ${entries}`);
   }
 
-  /** Validates a page and its subtree. The page's keys must lie in [from, to); null is unbounded. */
-  *#page(walk: Walk, number: number, level: number, from: Uint8Array | null, to: Uint8Array | null): Generator<void> {
+  /**
+   * Validates a page and its subtree. The page's keys must lie in [from, to); null is unbounded. `ahead` is the number
+   * of consecutive pages, from this one on, that its level will need.
+   */
+  *#page(
+    walk: Walk,
+    number: number,
+    level: number,
+    ahead: number,
+    from: Bound | null,
+    to: Bound | null,
+  ): Generator<void> {
     const isLeaf = level >= walk.depth;
-    const page = this.#levels[level] ?? new Uint8Array(this.#meta.pageBytes);
-    this.#levels[level] = page;
-    this.#readPages(page, number, 1, isLeaf ? KIND.leaf : KIND.branch);
+    this.#claim(number, 1);
+    const page = this.#readPage(number, level, ahead);
+    this.#checkHeader(page, number, isLeaf ? KIND.leaf : KIND.branch);
     const nodes = this.#nodesOf(page, number, isLeaf);
-    const keys = nodes.map((node) => page.subarray(node + NODE.bytes, keyEnd(page, node)));
     // The first key of a branch is implied by its parent.
-    if (!isAscending(isLeaf ? keys : keys.slice(1), from, to, walk.compare))
+    if (!isAscending(page, isLeaf ? nodes : nodes.slice(1), from, to, walk.compare))
       throw this.#damage(`the keys of page ${number} are out of order`);
-    const transaction = uint64(page, PAGE.transaction);
-    for (let at = 0; at < nodes.length; at++) {
-      const [node, key] = [nodes[at] as number, keys[at] as Uint8Array];
+    for (let at = 0, runEnd = 0; at < nodes.length; ) {
       if (isLeaf) {
-        walk.visit(key, this.#valueOf(page, node), transaction);
-        walk.entries++;
+        at = this.#visitRecords(walk, page, nodes, at);
       } else {
-        yield* this.#page(walk, childOf(page, node), level + 1, at === 0 ? from : key, keys[at + 1] ?? to);
+        const [node, next] = [nodes[at] as number, nodes[at + 1]];
+        if (at >= runEnd) runEnd = endOfRun(page, nodes, at);
+        const [low, high] = [at === 0 ? from : { page, node }, next === undefined ? to : { page, node: next }];
+        yield* this.#page(walk, childOf(page, node), level + 1, runEnd - at++, low, high);
       }
       if (this.#sliceBytes < SLICE_BYTES) continue;
       this.#sliceBytes = 0;
       yield;
     }
+  }
+
+  /** Visits a leaf's records from index `first` on, until the slice is used up. Returns the index of the next one. */
+  #visitRecords(walk: Walk, page: Uint8Array, nodes: readonly number[], first: number): number {
+    const transaction = uint64(page, PAGE.transaction);
+    let at = first;
+    do {
+      const node = nodes[at++] as number;
+      const start = node + NODE.bytes;
+      const end = keyEnd(page, node);
+      const prefix = start === end ? -1 : (page[start] as number);
+      walk.visit(prefix, keyIn(page, Math.min(start + 1, end), end), this.#valueOf(page, node), transaction);
+      this.#sliceBytes += RECORD_BYTES;
+    } while (at < nodes.length && this.#sliceBytes < SLICE_BYTES);
+    walk.entries += at - first;
+    return at;
   }
 
   /** Returns the offsets of a page's nodes, which must exactly fill the page from `upper` to its end. */
@@ -201,34 +246,56 @@ class PageReader {
   }
 
   #valueOf(page: Uint8Array, node: number): Uint8Array {
-    const [start, bytes] = [keyEnd(page, node), uint32(page, node)];
+    const start = keyEnd(page, node);
+    const bytes = uint32(page, node);
     if (uint16(page, node + NODE.flags) !== NODE.isLarge) return page.subarray(start, start + bytes);
-    const [first, pages] = [uint64(page, start), uint64(page, start + OVERFLOW.pages)];
+    return this.#largeValue(uint64(page, start), uint64(page, start + OVERFLOW.pages), bytes);
+  }
+
+  #largeValue(first: number, pages: number, bytes: number): Uint8Array {
     const end = PAGE.bytes + bytes;
     if (end > pages * this.#meta.pageBytes) throw this.#damage(`the value at page ${first} exceeds its pages`);
-    this.#checkBounds(first, pages);
+    this.#claim(first, pages);
     if (end > this.#large.length) this.#large = new Uint8Array(end);
-    this.#readPages(this.#large.subarray(0, end), first, pages, KIND.overflow);
+    this.#readAt(first, this.#large, end);
+    this.#checkHeader(this.#large, first, KIND.overflow);
     if (uint32(this.#large, PAGE.overflowPages) !== pages) throw this.#damage(`page ${first} is malformed`);
     return this.#large.subarray(PAGE.bytes, end);
   }
 
-  /** Reads a run of pages into `target`. Each page may be referenced only once, which also catches cycles. */
-  #readPages(target: Uint8Array, first: number, pages: number, kind: number): void {
-    this.#checkBounds(first, pages);
-    if (!this.#markSeen(first, first + pages)) throw this.#damage(`page ${first} is used twice`);
-    const bytes = readSync(this.#descriptor, target, 0, target.length, first * this.#meta.pageBytes);
-    if (bytes < target.length) throw this.#truncated();
-    this.#sliceBytes += bytes;
-    const isNewer = uint64(target, PAGE.transaction) > this.#meta.transaction;
-    if (uint64(target, 0) !== first || uint16(target, PAGE.flags) !== kind || isNewer)
-      throw this.#damage(`page ${first} has a wrong header`);
+  /** Returns a page, which stays valid until the next one of its level is read. */
+  #readPage(number: number, level: number, ahead: number): Uint8Array {
+    const { pageBytes } = this.#meta;
+    let run = this.#levels[level];
+    if (run === undefined || number < run.first || number >= run.end) {
+      const pages = Math.min(ahead, RUN_BYTES / pageBytes, this.#isSeen.length - number);
+      const length = pages * pageBytes;
+      const bytes = run !== undefined && run.bytes.length >= length ? run.bytes : new Uint8Array(length);
+      this.#readAt(number, bytes, length);
+      run = { bytes, first: number, end: number + pages };
+      this.#levels[level] = run;
+    }
+    const start = (number - run.first) * pageBytes;
+    return run.bytes.subarray(start, start + pageBytes);
   }
 
-  #checkBounds(first: number, pages: number): void {
+  #readAt(page: number, target: Uint8Array, length: number): void {
+    if (readSync(this.#descriptor, target, 0, length, page * this.#meta.pageBytes) < length) throw this.#truncated();
+    this.#sliceBytes += length;
+  }
+
+  #checkHeader(page: Uint8Array, number: number, kind: number): void {
+    const isNewer = uint64(page, PAGE.transaction) > this.#meta.transaction;
+    if (uint64(page, 0) !== number || uint16(page, PAGE.flags) !== kind || isNewer)
+      throw this.#damage(`page ${number} has a wrong header`);
+  }
+
+  /** Marks a run of pages as used. Each page may be referenced only once, which also catches cycles. */
+  #claim(first: number, pages: number): void {
     if (first < META_PAGES || first + pages - 1 > this.#meta.lastPage)
       throw this.#damage(`page ${first} is out of range`);
     if (first + pages > this.#isSeen.length) throw this.#truncated();
+    if (!this.#markSeen(first, first + pages)) throw this.#damage(`page ${first} is used twice`);
   }
 
   /** Marks the pages [first, end) as seen. Returns false if one of them was seen before. */
@@ -266,18 +333,49 @@ class PageReader {
   }
 }
 
-function isAscending(
-  keys: readonly Uint8Array[],
-  from: Uint8Array | null,
-  to: Uint8Array | null,
-  compare: Walk["compare"],
-): boolean {
-  const [first, last] = [keys[0], keys.at(-1)];
-  if (first === undefined || last === undefined) return true;
-  if ((from !== null && compare(from, first) > 0) || (to !== null && compare(last, to) >= 0)) return false;
-  return keys.every((key, at) => at === 0 || compare(keys[at - 1] as Uint8Array, key) < 0);
+/** Returns page[start, end), valid until the next call. */
+function keyIn(page: Uint8Array, start: number, end: number): Uint8Array {
+  if (end - start >= SHORT_KEYS.length) return page.subarray(start, end);
+  const key = SHORT_KEYS[end - start] as Uint8Array;
+  for (let at = start; at < end; at++) key[at - start] = page[at] as number;
+  return key;
 }
 
-function compareIntegers(a: Uint8Array, b: Uint8Array): number {
-  return uint64(a, 0) - uint64(b, 0);
+/** The index after the last of a branch's children that follow the one at `first` in the file. */
+function endOfRun(page: Uint8Array, nodes: readonly number[], first: number): number {
+  const offset = childOf(page, nodes[first] as number) - first;
+  let end = first + 1;
+  while (end < nodes.length && childOf(page, nodes[end] as number) === offset + end) end++;
+  return end;
+}
+
+function isAscending(
+  page: Uint8Array,
+  nodes: readonly number[],
+  from: Bound | null,
+  to: Bound | null,
+  compare: CompareNodes,
+): boolean {
+  if (nodes.length === 0) return true;
+  if (from !== null && compare(from.page, from.node, page, nodes[0] as number) > 0) return false;
+  if (to !== null && compare(page, nodes[nodes.length - 1] as number, to.page, to.node) >= 0) return false;
+  for (let at = 1; at < nodes.length; at++)
+    if (compare(page, nodes[at - 1] as number, page, nodes[at] as number) >= 0) return false;
+  return true;
+}
+
+function compareKeys(page: Uint8Array, node: number, otherPage: Uint8Array, otherNode: number): number {
+  const length = uint16(page, node + NODE.keyBytes);
+  const otherLength = uint16(otherPage, otherNode + NODE.keyBytes);
+  for (let at = NODE.bytes, end = NODE.bytes + Math.min(length, otherLength); at < end; at++) {
+    const difference = (page[node + at] as number) - (otherPage[otherNode + at] as number);
+    if (difference !== 0) return difference;
+  }
+  return length - otherLength;
+}
+
+function compareIntegers(page: Uint8Array, node: number, otherPage: Uint8Array, otherNode: number): number {
+  const integerAt = (bytes: Uint8Array, at: number): number =>
+    uint64(bytes.subarray(0, keyEnd(bytes, at)), at + NODE.bytes);
+  return integerAt(page, node) - integerAt(otherPage, otherNode);
 }

@@ -95,7 +95,8 @@ export class TreeCursor {
   /** A copy of the current record's key, or null if the record is in another bucket. */
   keyIn(bucketNumber: number): Uint8Array | null {
     const { view, buffer } = this.#window;
-    const [start, length] = [this.#node + NODE.bytes, view.getUint16(this.#node + NODE.keyBytes, true)];
+    const start = this.#node + NODE.bytes;
+    const length = view.getUint16(this.#node + NODE.keyBytes, true);
     if (length === 0 || view.getUint8(start) !== bucketNumber) return null;
     return copyOf(new Uint8Array(buffer, start, length), 1, length);
   }

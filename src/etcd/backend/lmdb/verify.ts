@@ -7,7 +7,7 @@
  */
 import { equalBytes } from "../../../base/bytes.ts";
 import type { LogBase } from "../../model.ts";
-import { BackendError, BUCKETS, DamageError } from "../backend.ts";
+import { BackendError, BUCKETS, type BucketReader, DamageError } from "../backend.ts";
 import { decodeBase, isEncodedBase } from "../base-codec.ts";
 import { decodeManifest, differenceOf, FORMAT_VERSION, type Manifest, type Totals } from "../manifest.ts";
 import { type Checksums, checksumOf, noChecksums } from "./checksums.ts";
@@ -27,14 +27,16 @@ export interface VerifiedFile {
   readonly manifest: "current" | "matching" | "outdated";
 }
 
+type Visit = Parameters<BucketReader["scan"]>[2];
+
 const BUCKET_OF = new Map(BUCKETS.map((bucket) => [bucketNumberOf(bucket), bucket]));
 
 /**
  * Verifies a database file against its manifest. Rejects with `DamageError`, with `BackendError` for a format that this
- * version does not read, or with the system's error.
+ * version does not read, or with the system's error. `visitKeys` sees the records of the `key` bucket.
  */
-export function verifyFile(path: string): Promise<VerifiedFile> {
-  return verify(path, true);
+export function verifyFile(path: string, visitKeys?: Visit): Promise<VerifiedFile> {
+  return verify(path, true, visitKeys);
 }
 
 /** Like `verifyFile`, but keeps only the totals, which saves the memory for a checksum per record. */
@@ -50,12 +52,11 @@ interface Head {
   manifest: Manifest | null;
 }
 
-async function verify(path: string, fillsTables: boolean): Promise<VerifiedFile> {
+async function verify(path: string, fillsTables: boolean, visitKeys?: Visit): Promise<VerifiedFile> {
   const { tables, tallies } = noChecksums();
   const head: Head = { base: null, manifest: null };
   let records = 0;
-  await readRecords(path, (name, value, transaction) => {
-    const [number = -1, key] = [name[0], name.subarray(1)];
+  await readRecords(path, (number, key, value, transaction) => {
     const position = records++;
     if (position === 0) {
       if (number !== BASE_KEY[0] || key.length > 0 || !isEncodedBase(value))
@@ -71,6 +72,7 @@ async function verify(path: string, fillsTables: boolean): Promise<VerifiedFile>
       const checksum = checksumOf(value);
       tallies[bucket].add(key, checksum, 1);
       if (fillsTables) tables[bucket].set(key, checksum);
+      if (bucket === "key") visitKeys?.(key, value);
     }
   });
   const { base, manifest } = head;
