@@ -22,9 +22,11 @@ import { measurePauses } from "./store/pauses.ts";
 import { measureRanges } from "./store/ranges.ts";
 import type { BenchServer } from "./store/servers.ts";
 import { measureShapes } from "./store/shapes.ts";
+import { measureStartup } from "./store/startup.ts";
+import { measureSteady } from "./store/steady.ts";
 import { addTasks } from "./tasks/store.ts";
 
-const PARTS = ["shapes", "ranges", "watch", "keys", "pauses", "micro"] as const;
+const PARTS = ["shapes", "steady", "startup", "ranges", "watch", "keys", "pauses", "micro"] as const;
 
 const { values: flags } = parseArgs({
   options: {
@@ -89,6 +91,9 @@ async function main(): Promise<void> {
     for (const members of smoke ? [3] : flags.members.split(",").map(Number))
       measurements.push(...(await measureShapes({ ...common, members, durationMs, only: flags.cell, profileDir })));
   }
+  if (parts.includes("steady"))
+    measurements.push(...(await measureSteady({ ...common, durationMs: 3 * durationMs, profileDir })));
+  if (parts.includes("startup")) measurements.push(...(await measureStartup(common)));
   if (parts.includes("ranges"))
     measurements.push(...(await measureRanges({ ...common, ranges: smoke ? 2 : 100, durationMs, profileDir })));
   if (parts.includes("watch"))

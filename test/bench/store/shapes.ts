@@ -80,7 +80,7 @@ function cellsOf(members: number): readonly Cell[] {
         name: `put, ${shape}`,
         warmRounds: PUT_WARM_ROUNDS,
         calls: putIn(1),
-        throughput: members === 3 ? { kind: "ratio-at-least", value: 2 } : null,
+        throughput: members === 3 ? { kind: "ratio-at-least", value: 3 } : null,
         p99: members === 3 ? { kind: "ratio-at-most", value: 1 } : null,
       },
     ];
