@@ -166,9 +166,14 @@ export class GrpcConnection implements Http2Owner<ClientRpc, ResponseHead>, Clie
     this.#http2.output.ping(false, Buffer.alloc(8));
   }
 
+  /** Buffers frames until `uncork`, which must follow in the same turn. */
+  cork(): void {
+    this.#http2.output.cork();
+  }
+
   /** Writes buffered frames now instead of at the end of this event-loop turn. */
-  flush(): void {
-    this.#http2.output.flush();
+  uncork(): void {
+    this.#http2.output.uncork();
   }
 
   /** Closes the connection and fails every call with UNAVAILABLE. */

@@ -126,6 +126,7 @@ test("mutants are caught with the expected kind of failure", async () => {
  * Each mutation of the Raft core, with a seed that catches it. The search continues from that seed if the server's
  * behaviour has shifted; `npm run bench:mutants` finds new ones. commit-earlier-terms needs a sequence of events that
  * is too rare to hit at random, so test/etcd/raft/scenarios scripts it (figure 8 of the Raft paper).
+ * read-unconfirmed is nearly as rare, and has a scenario in stories.integration.test.ts.
  */
 const RAFT_MUTANT_SEEDS = {
   "vote-twice": 17,
@@ -133,7 +134,6 @@ const RAFT_MUTANT_SEEDS = {
   "learner-votes": 24,
   "unmatched-append": 1,
   "truncate-always": 1,
-  "read-unconfirmed": 167,
   "overlapping-changes": 100,
   "stale-transfer": 6,
   "forget-members": 11,

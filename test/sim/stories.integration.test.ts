@@ -233,3 +233,17 @@ test("the final states are compared only after a lease checkpoint has reached ev
   assert.equal(failure, null, failure?.text);
   assert.ok(simulatedMs >= endMs + 1_000, `the run ended at ${simulatedMs} ms, before the follower could catch up`);
 });
+
+test("a deposed leader that resumes behind a partition serves stale reads only if it skips the quorum", async () => {
+  // A paused leader does not tick, so afterwards it believes for another election timeout that it leads.
+  const faults: readonly PlannedFault[] = [
+    { number: 0, atMs: 4_000, durationMs: 5_500, fault: { kind: "isolate-leader", direction: "both", holds: false } },
+    { number: 1, atMs: 4_000, durationMs: 4_000, fault: { kind: "pause", target: "leader" } },
+  ];
+  const mix = { put: 1, delete: 0, linearizable: 3, serializable: 0, cas: 0, multi: 0 };
+  const load = { ...quiet([]).load, clients: 6, deadlineMs: 300, keys: 1, mix };
+  await survives(faults, { load });
+  const mutant = mutantOf("read-unconfirmed") ?? assert.fail("there is such a mutant");
+  const { failure } = await simulate({ ...quiet(faults), load }, mutant);
+  assert.equal(failure?.kind, "stale read");
+});

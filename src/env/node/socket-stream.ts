@@ -2,6 +2,7 @@
 import { lstatSync, rmSync } from "node:fs";
 import net from "node:net";
 import type { ByteStream, StreamAddress, StreamHandler, StreamListener } from "../streams.ts";
+import { DirectSocket } from "./direct-socket.ts";
 
 /** `write` returns false above this many queued bytes. (Server-side TLS sockets keep Node's lower default.) */
 export const HIGH_WATER_MARK_BYTES: number = 256 * 1024;
@@ -67,7 +68,7 @@ export class SocketStream implements ByteStream {
   write(bytes: Uint8Array): boolean {
     // Drop writes to an ended socket: the handler is about to get `closed` anyway.
     if (this.#socket.writableEnded || this.#socket.destroyed) return true;
-    return this.#socket.write(bytes);
+    return this.#socket instanceof DirectSocket ? this.#socket.send(bytes) : this.#socket.write(bytes);
   }
 
   pause(): void {

@@ -1,6 +1,6 @@
 /** The real `StreamNetwork`, over plain TCP and Unix sockets. */
-import net from "node:net";
 import type { StreamNetwork } from "../streams.ts";
+import { DirectSocket } from "./direct-socket.ts";
 import {
   HIGH_WATER_MARK_BYTES,
   KEEP_ALIVE_MS,
@@ -20,11 +20,14 @@ const DIALLING = {
 /** TCP_NODELAY is set on every connection. A stream's `remote` is the peer's "host:port". */
 export const nodeStreams: StreamNetwork = {
   listen(address, accept) {
-    return listenSockets(address, (socket) => accept(new SocketStream(socket, remoteOf(socket), "connect")));
+    return listenSockets(address, (accepted) => {
+      const socket = DirectSocket.adopt(accepted, { highWaterMark: HIGH_WATER_MARK_BYTES });
+      accept(new SocketStream(socket, remoteOf(socket), "connect"));
+    });
   },
 
   connect(address) {
-    const socket = net.connect({ ...socketAddress(address), ...DIALLING });
+    const socket = new DirectSocket(DIALLING).connect(socketAddress(address));
     return new SocketStream(socket, `${address.host}:${address.port}`, "connect");
   },
 };

@@ -2,7 +2,7 @@
  * Briefly delays a leader's empty appends, which only carry a new commit index. Under load the next real append carries
  * it a moment later, and the follower then applies while it syncs that append rather than while the leader responds to
  * its clients. A delayed message is sent only if no append has superseded it. A follower that forwarded a proposal gets
- * the commit index at once, because its clients are waiting.
+ * the commit index at once, because its clients are waiting, and so does one that is being sent a read index.
  */
 import type { MemberId } from "../../base/ids.ts";
 import type { Clock, Timer } from "../../env/clock.ts";
@@ -34,7 +34,7 @@ export class CommitCoalescer {
    * about to close.
    */
   hold(messages: readonly ImmediateMessage[], { voters, learners }: Configuration): readonly ImmediateMessage[] {
-    return messages.filter((message) => {
+    const now = messages.filter((message) => {
       if (message.kind !== "append") return true;
       const { to, entries } = message;
       if (entries.length === 0 && !this.#urgent.delete(to) && (voters.includes(to) || learners.includes(to))) {
@@ -45,6 +45,14 @@ export class CommitCoalescer {
       this.#waiting.delete(to);
       return true;
     });
+    if (this.#waiting.size === 0) return now;
+    for (const { kind, to } of messages) {
+      const update = kind === "read-index-response" ? this.#waiting.get(to) : undefined;
+      if (update === undefined) continue;
+      this.#waiting.delete(to);
+      now.push(update);
+    }
+    return now;
   }
 
   stop(): void {

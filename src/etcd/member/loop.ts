@@ -21,6 +21,7 @@ import { checkMessage } from "./message-validation.ts";
 import { CORRECT_MEMBER } from "./mutation-points.ts";
 import type { MemberOptions } from "./options.ts";
 import { Peers } from "./peers.ts";
+import { ReadHedge } from "./read-hedge.ts";
 import { Snapshots } from "./snapshots.ts";
 import { WalSync } from "./wal-sync.ts";
 
@@ -63,6 +64,7 @@ export class Loop {
   readonly #listener: LoopListener;
   readonly #core: RaftCore;
   readonly #coalescer: CommitCoalescer;
+  readonly #hedge: ReadHedge;
   readonly #walSync: WalSync;
   readonly #snapshots: Snapshots;
   readonly #peers: Peers;
@@ -84,6 +86,7 @@ export class Loop {
     const { storage, transport, electionMs, memberMutationPoints = CORRECT_MEMBER } = options;
     this.applyLoop = new ApplyLoop({ ...options, makeHeader, mutationPoints: memberMutationPoints, listener });
     this.#coalescer = new CommitCoalescer(options.clock, (messages) => this.#send(messages));
+    this.#hedge = new ReadHedge(options.clock, (messages) => this.#send(messages));
     this.#walSync = new WalSync(storage, (number, error) => this.#persisted(number, error));
     this.#core = makeCore(options, this.applyLoop);
     this.#snapshots = new Snapshots({
@@ -127,6 +130,7 @@ export class Loop {
         for (const message of messages) checkMessage(message);
         for (const message of messages) {
           if (message.kind === "propose") this.#coalescer.forwarded(message.from);
+          else if (message.kind === "heartbeat-response") this.#hedge.answered(message);
           this.#inputs.push({ kind: "message", message });
         }
         this.wake();
@@ -160,6 +164,7 @@ export class Loop {
     this.#stopped = this.applyLoop.stop();
     this.#snapshots.stop();
     this.#coalescer.stop();
+    this.#hedge.stop();
   }
 
   async close(): Promise<void> {
@@ -173,20 +178,26 @@ export class Loop {
     if (this.#ended) return;
     const inputs = this.#inputs;
     this.#inputs = [];
-    for (const input of inputs) this.#core.step(input);
+    let isTick = false;
+    for (const input of inputs) {
+      isTick ||= input.kind === "tick";
+      this.#core.step(input);
+    }
     const round = this.#listener.readRound();
     if (round !== null) this.#core.step({ kind: "read-index", id: round });
     const ready = this.#core.takeReady();
     const received = this.#snapshots.takeReceived(ready?.snapshot ?? null);
-    if (ready !== null) this.#handleReady(ready, received);
+    if (ready !== null) this.#handleReady(ready, received, isTick);
   }
 
   /** Carries out a Ready, in the order of its fields. */
-  #handleReady(ready: Ready, received: SnapshotRecord | null): void {
+  #handleReady(ready: Ready, received: SnapshotRecord | null, isTick: boolean): void {
     this.#peers.appended(ready.entriesToPersist);
     for (const { data } of ready.entriesToPersist) this.#bytesSinceCompaction += data.length;
-    this.#peers.update(this.#core.configuration);
-    this.#send(this.#coalescer.hold(ready.messages, this.#core.configuration));
+    const { configuration } = this.#core;
+    this.#peers.update(configuration);
+    if (ready.messages.length > 0)
+      this.#send(this.#coalescer.hold(this.#hedge.hold(ready.messages, configuration, isTick), configuration));
     this.#walSync.persist(ready, received);
     if (received !== null) this.#hold(ready.number, received);
     this.#send(this.#walSync.takeSendable());
@@ -212,6 +223,12 @@ export class Loop {
 
   /** Sends the messages as one batch per peer. */
   #send(messages: readonly Message[]): void {
+    const first = messages[0];
+    if (first === undefined) return;
+    if (messages.length === 1) {
+      this.#options.transport.send(first.to, messages);
+      return;
+    }
     const batches = new Map<MemberId, Message[]>();
     for (const message of messages) {
       const batch = batches.get(message.to);

@@ -253,6 +253,7 @@ class Link {
   }
 
   #writeBatch(messages: readonly Message[]): void {
+    this.#connection.cork();
     let frame: Message[] = [];
     let frameBytes = 0;
     for (const message of messages) {
@@ -267,7 +268,7 @@ class Link {
     }
     this.#write(Frame.create({ messages: frame.map(toWire) }));
     // Flush now, so that the peer writes to its disk while this member finishes its turn.
-    this.#connection.flush();
+    this.#connection.uncork();
   }
 
   #write(frame: Frame): void {

@@ -40,8 +40,13 @@ export function handleAppend(state: RaftState, message: Kind<"append">): void {
     });
     return;
   }
+  const commit = Math.min(message.commit, matched) as LogIndex;
+  // An append that only advances the commit index needs no response, since the entries before it got theirs. If the
+  // leader lost that and is probing, it probes again, and gets a response once the commit index has stopped.
+  const isCommitUpdate = message.entries.length === 0 && matched === agreement.matched && commit > log.committed;
   if (matched > agreement.matched) agreement.matched = matched;
-  log.commitTo(Math.min(message.commit, matched) as LogIndex);
+  log.commitTo(commit);
+  if (isCommitUpdate) return;
   outbox.messagesAfterPersist.push({ kind: "append-response", from, to, term, index: matched, rejected: null });
 }
 

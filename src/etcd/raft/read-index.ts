@@ -48,11 +48,11 @@ export class ReadIndex {
   readonly #repeatTicks: number;
   #gathering: Reader[] = [];
   /** Rounds in flight, oldest first, like the requests in `#forwarded`. */
-  #rounds: readonly Round[] = [];
+  #rounds: Round[] = [];
   #newestRound = 0;
   /** The newest round that each peer has acknowledged. */
   readonly #answered = new Map<MemberId, number>();
-  #forwarded: readonly Forwarded[] = [];
+  #forwarded: Forwarded[] = [];
   /** Ticks spent waiting since the leader's last response. */
   #ticks = 0;
   #sequence: number;
@@ -87,7 +87,7 @@ export class ReadIndex {
       this.#answer(reader, null);
       return;
     }
-    if (this.#mayConfirm && this.#isMajority(new Set([self, from]))) {
+    if (this.#mayConfirm && this.#isMajority(new Set<MemberId>().add(self).add(from))) {
       this.#answer(reader, log.committed);
       return;
     }
@@ -120,7 +120,7 @@ export class ReadIndex {
     if (this.#rounds.length >= IN_FLIGHT_MAX || this.#gathering.length === 0 || !this.#mayConfirm) return false;
     this.#newestRound++;
     const round = { number: this.#newestRound, index: log.committed, readers: this.#gathering };
-    this.#rounds = [...this.#rounds, round];
+    this.#rounds.push(round);
     this.#gathering = [];
     this.#finish();
     return this.#rounds.length > 0;
@@ -149,8 +149,9 @@ export class ReadIndex {
   #finish(): void {
     let finished = 0;
     for (const { number, index, readers } of this.#rounds) {
-      const answered = [...this.#answered].filter(([, newest]) => newest >= number).map(([peer]) => peer);
-      if (!this.#isMajority(new Set([this.#state.id, ...answered]))) break;
+      const answered = new Set<MemberId>().add(this.#state.id);
+      for (const [peer, newest] of this.#answered) if (newest >= number) answered.add(peer);
+      if (!this.#isMajority(answered)) break;
       for (const reader of readers) this.#answer(reader, index);
       finished++;
     }
@@ -164,12 +165,8 @@ export class ReadIndex {
   #answer(reader: Reader, index: LogIndex | null): void {
     const { outbox, id: self } = this.#state;
     if (reader.origin !== self) {
-      outbox.messages.push({
-        kind: "read-index-response",
-        ...this.#state.address(reader.origin),
-        id: reader.id,
-        index,
-      });
+      const { from, to, term } = this.#state.address(reader.origin);
+      outbox.messages.push({ kind: "read-index-response", from, to, term, id: reader.id, index });
     } else if (index === null) outbox.droppedReads.push(reader.id);
     else outbox.readStates.push({ id: reader.id, index });
   }
@@ -179,7 +176,7 @@ export class ReadIndex {
     if (this.#gathering.length === 0 || this.#forwarded.length >= IN_FLIGHT_MAX) return;
     this.#sequence++;
     const request = { id: this.#sequence, reads: this.#gathering.map(({ id }) => id) };
-    this.#forwarded = [...this.#forwarded, request];
+    this.#forwarded.push(request);
     this.#gathering = [];
     this.#send(request);
   }
@@ -195,8 +192,8 @@ export class ReadIndex {
   }
 
   #send({ id }: Forwarded): void {
-    const address = this.#state.address(this.#state.leader);
-    this.#state.outbox.messages.push({ kind: "read-index", ...address, id });
+    const { from, to, term } = this.#state.address(this.#state.leader);
+    this.#state.outbox.messages.push({ kind: "read-index", from, to, term, id });
   }
 
   /**
@@ -204,10 +201,10 @@ export class ReadIndex {
    */
   answered({ from, id, index }: ReadResponse): void {
     if (from !== this.#state.leader) return;
-    const answered = this.#forwarded.filter((request) => request.id <= id);
-    for (const read of answered.flatMap(({ reads }) => reads))
-      this.#answer({ origin: this.#state.id, id: read }, index);
-    this.#forwarded = this.#forwarded.slice(answered.length);
-    if (answered.length > 0) this.#ticks = 0;
+    for (let oldest = this.#forwarded[0]; oldest !== undefined && oldest.id <= id; oldest = this.#forwarded[0]) {
+      for (const read of oldest.reads) this.#answer({ origin: this.#state.id, id: read }, index);
+      this.#forwarded.shift();
+      this.#ticks = 0;
+    }
   }
 }

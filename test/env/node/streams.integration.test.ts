@@ -88,3 +88,48 @@ describe("TCP streams", () => {
     await listener.close();
   });
 });
+
+describe("TCP streams that bypass Node's stream machinery", () => {
+  it("keep the order of small writes across full buffers and pauses, and never reuse received bytes", async () => {
+    const sent = Buffer.from(Uint32Array.from({ length: 4_000_000 }, (_, i) => i).buffer);
+    let done = (_: Buffer): void => {};
+    const received = new Promise<Buffer>((resolve) => (done = resolve));
+    const listener = await nodeStreams.listen(ANY, (stream) => {
+      const parts: Uint8Array[] = [];
+      let isPaused = false;
+      stream.handle({
+        data(bytes) {
+          assert.ok(!isPaused, "no data arrives during a pause");
+          if (parts.push(bytes) % 3 !== 0) return;
+          isPaused = true;
+          stream.pause();
+          setImmediate(() => {
+            isPaused = false;
+            stream.resume();
+          });
+        },
+        closed: () => done(Buffer.concat(parts)),
+      });
+    });
+    const client = nodeStreams.connect(listener.address);
+    await new Promise<void>((connected) => client.handle({ connected, data() {}, closed() {} }));
+    for (let at = 0; at < sent.length; at += 3001) client.write(sent.subarray(at, at + 3001));
+    assert.ok(client.queuedBytes > 0, "the kernel's buffer has filled up");
+    client.end(60_000);
+    assert.equal(Buffer.compare(await received, sent), 0);
+    await listener.close();
+  });
+
+  it("notice a close while paused", async () => {
+    let closed = (): void => {};
+    const noticed = new Promise<void>((resolve) => (closed = resolve));
+    const listener = await nodeStreams.listen(ANY, (stream) => {
+      stream.handle({ data() {}, closed });
+      stream.pause();
+    });
+    const client = nodeStreams.connect(listener.address);
+    client.handle({ connected: () => client.destroy(), data() {}, closed() {} });
+    await noticed;
+    await listener.close();
+  });
+});

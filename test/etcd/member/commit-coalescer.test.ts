@@ -41,6 +41,15 @@ test("commit updates are not delayed for a peer that forwarded a proposal, or fo
   assert.deepEqual(sent, [append(peer, 0, 6)]);
 });
 
+test("a delayed commit update travels with a read index, whose reads would wait for it", () => {
+  const { clock, coalescer, sent } = makeCoalescer();
+  coalescer.hold([append(peer, 0, 5), append(other, 0, 5)], three);
+  const index: ImmediateMessage = { kind: "read-index-response", ...address(peer), id: 1, index: 5 as LogIndex };
+  assert.deepEqual(coalescer.hold([index], three), [index, append(peer, 0, 5)]);
+  clock.advance(1);
+  assert.deepEqual(sent, [append(other, 0, 5)]);
+});
+
 test("other messages are sent at once and in order, and nothing is sent after stop", () => {
   const { clock, coalescer, sent } = makeCoalescer();
   const beat: ImmediateMessage = { kind: "heartbeat", ...address(peer), commit: 5 as LogIndex, readRound: 1 };
