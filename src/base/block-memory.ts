@@ -29,10 +29,9 @@ export class BlockMemory {
 
   /** Allocates a chunk that stays valid until it is passed to `done`. */
   take(bytes: number): Uint8Array {
-    if (this.#block === null && this.#fromHeap + bytes <= HEAP_BYTES) {
-      this.#fromHeap += bytes;
+    if (this.#fitsHeap(bytes)) {
       const chunk = SHARED_POOL.take(bytes);
-      this.#pooled.push(chunk);
+      this.adopt(chunk);
       return chunk;
     }
     if (this.#block === null || this.#used + bytes > this.#block.byteLength) {
@@ -44,6 +43,18 @@ export class BlockMemory {
     }
     this.#used += bytes;
     return new Uint8Array(this.#block, this.#used - bytes, bytes);
+  }
+
+  /** Makes part of a buffer from `SHARED_POOL` the next chunk. Returns false if the chunk must come from `take`. */
+  adopt(chunk: Uint8Array): boolean {
+    if (!this.#fitsHeap(chunk.length)) return false;
+    this.#fromHeap += chunk.length;
+    this.#pooled.push(chunk);
+    return true;
+  }
+
+  #fitsHeap(bytes: number): boolean {
+    return this.#block === null && this.#fromHeap + bytes <= HEAP_BYTES;
   }
 
   /** Releases a chunk and all earlier ones. Passing a buffer that is not from this arena frees the last block. */

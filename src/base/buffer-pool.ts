@@ -18,12 +18,12 @@ export class BufferPool {
   }
 
   /** Returns `bytes` bytes with arbitrary contents. */
-  take(bytes: number): Buffer {
+  take(bytes: number): Uint8Array {
     if (bytes < POOLED_MIN_BYTES) return Buffer.allocUnsafeSlow(bytes);
-    const size = 2 ** (32 - Math.clz32(bytes - 1));
+    const size = capacityFor(bytes);
     const free = this.#free.get(size)?.pop();
     if (free !== undefined) this.#freeBytes -= size;
-    return Buffer.from(free ?? Buffer.allocUnsafeSlow(size).buffer, 0, bytes);
+    return new Uint8Array(free ?? Buffer.allocUnsafeSlow(size).buffer, 0, bytes);
   }
 
   /** Takes back a result of `take`, once. No view of it may be used afterwards. */
@@ -40,6 +40,11 @@ export class BufferPool {
     if (free === undefined) this.#free.set(size, [buffer]);
     else free.push(buffer);
   }
+}
+
+/** The size of the pooled buffer that holds `bytes`, up to 4 GiB. */
+export function capacityFor(bytes: number): number {
+  return 2 ** (32 - Math.clz32(Math.max(bytes, POOLED_MIN_BYTES) - 1));
 }
 
 export const SHARED_POOL: BufferPool = new BufferPool(16 * 1024 * 1024);

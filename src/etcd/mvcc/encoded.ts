@@ -1,8 +1,9 @@
 /**
  * Builds the repeated `kvs` field of etcdserverpb.RangeResponse directly from stored bytes, without decoding and
- * re-encoding them. The key-values are gathered in one shared buffer and copied out once.
+ * re-encoding them. The key-values are gathered in a pooled buffer, which becomes the response if it is well filled.
  */
 import type { BlockMemory } from "../../base/block-memory.ts";
+import { capacityFor, SHARED_POOL } from "../../base/buffer-pool.ts";
 import type { ValueTarget } from "../backend/backend.ts";
 import type { KeyTable, KeyVersion, Slot } from "./key-table.ts";
 
@@ -12,10 +13,10 @@ const KVS_TAG = 0x12;
 const TAGS = { key: 0x0a, createRevision: 0x10, modRevision: 0x18, version: 0x20 } as const;
 /** Maximum size of a tag plus a varint. */
 const FIELD_MAX_BYTES = 11;
-/** The buffer size retained between responses: enough for a page of a list. Only the used part is resident. */
+/** The largest buffer that is retained between responses. */
 const KEPT_BYTES = 2 * 1024 * 1024;
 
-let buffer = new Uint8Array(KEPT_BYTES);
+let buffer = SHARED_POOL.take(capacityFor(0));
 
 /**
  * Accumulates encoded key-values for a range response. All instances share one buffer, so call `take` on one before
@@ -62,19 +63,26 @@ export class EncodedKeyValues implements ValueTarget {
     this.#field(TAGS.version, version);
   }
 
-  /** Returns a copy of the gathered bytes, allocated from `memory` if given, and resets the buffer. */
+  /** Returns the gathered bytes, as a chunk of `memory` if given, and resets the buffer. */
   take(memory?: BlockMemory): Uint8Array {
-    const taken = memory === undefined ? Buffer.allocUnsafeSlow(this.#end) : memory.take(this.#end);
-    taken.set(buffer.subarray(0, this.#end));
+    let taken = buffer.subarray(0, this.#end);
     this.#end = 0;
-    if (buffer.length > KEPT_BYTES) buffer = new Uint8Array(KEPT_BYTES);
+    if (2 * taken.length < buffer.length || memory?.adopt(taken) !== true) {
+      const copy = memory === undefined ? Buffer.allocUnsafeSlow(taken.length) : memory.take(taken.length);
+      copy.set(taken);
+      taken = copy;
+      release(buffer);
+    }
+    // The next response is likely to have a similar size.
+    buffer = SHARED_POOL.take(Math.min(capacityFor(taken.length), KEPT_BYTES));
     return taken;
   }
 
   #reserve(bytes: number): void {
     if (this.#end + bytes <= buffer.length) return;
-    const larger = new Uint8Array(2 * (this.#end + bytes));
+    const larger = SHARED_POOL.take(capacityFor(this.#end + bytes));
     larger.set(buffer.subarray(0, this.#end));
+    release(buffer);
     buffer = larger;
   }
 
@@ -87,6 +95,10 @@ export class EncodedKeyValues implements ValueTarget {
     }
     buffer[this.#end++] = rest;
   }
+}
+
+function release(used: Uint8Array): void {
+  if (used.length <= KEPT_BYTES) SHARED_POOL.give(used);
 }
 
 function varintBytes(value: number): number {

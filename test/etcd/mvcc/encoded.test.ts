@@ -1,6 +1,8 @@
 /** `EncodedKeyValues` produces the same bytes as the protobuf codec. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { BlockMemory } from "../../../src/base/block-memory.ts";
+import { Prng } from "../../../src/base/prng.ts";
 import { placeValue } from "../../../src/etcd/backend/copy-values.ts";
 import { EncodedKeyValues } from "../../../src/etcd/mvcc/encoded.ts";
 import { KeyTable } from "../../../src/etcd/mvcc/key-table.ts";
@@ -45,4 +47,22 @@ test("stored and keys-only key-values encode as the kvs field of a RangeResponse
       assert.equal(gathered.take().length, 0, "take resets the buffer");
     }),
   );
+});
+
+test("a response keeps its bytes until it is released, while later ones reuse released buffers", () => {
+  const prng = new Prng(1);
+  const unsent: { memory: BlockMemory; kvs: Uint8Array; copy: Buffer }[] = [];
+  const buffers = new Set<ArrayBufferLike>();
+  for (let response = 0; response < 200; response++) {
+    const [gathered, memory] = [new EncodedKeyValues(), new BlockMemory()];
+    for (let n = prng.pick([1, 4, 7, 30]); n > 0; n--) placeValue(gathered, new Uint8Array(20_000).fill(response));
+    const kvs = gathered.take(memory);
+    unsent.push({ memory, kvs, copy: Buffer.from(kvs) });
+    buffers.add(kvs.buffer);
+    for (const sent of unsent.length > 5 ? unsent.splice(prng.below(6), 1) : []) {
+      assert.ok(sent.copy.equals(sent.kvs), `${response}`);
+      sent.memory.done(sent.kvs);
+    }
+  }
+  assert.ok(buffers.size < 100, `${buffers.size}`);
 });

@@ -29,8 +29,26 @@ type Visit = Parameters<BucketReader["scan"]>[2];
 const BATCH_BYTES = 64 * 1024;
 const BATCH_RECORDS = 256;
 
-/** Holds the values of `peek` and `scan` until the next read. It grows to the largest value, plus a batch. */
-let scratch = new Uint8Array(2 * BATCH_BYTES);
+/** A reused buffer for values. It grows to the largest value, plus a batch. */
+class Scratch {
+  bytes = new Uint8Array(2 * BATCH_BYTES);
+
+  /** Copies the cursor's value to `at`, keeps the bytes before it, and returns its length. */
+  copy(cursor: TreeCursor, at: number): number {
+    const length = cursor.valueLength();
+    if (at + length > this.bytes.length) {
+      const larger = new Uint8Array(length + 2 * BATCH_BYTES);
+      larger.set(this.bytes.subarray(0, at));
+      this.bytes = larger;
+    }
+    cursor.copyValue(this.bytes, at, length);
+    return length;
+  }
+}
+
+const PEEKED = new Scratch();
+/** Null while a scan uses it, so that a read by its visitor cannot overwrite verified values. */
+let forScans: Scratch | null = null;
 
 export class CommitReader implements BucketReader {
   readonly file: FileMap;
@@ -87,8 +105,8 @@ export class CommitReader implements BucketReader {
     const expected = this.checksums.tables[bucket].get(key);
     if (expected === null) return null;
     if (!this.#cursor.find(bucketNumberOf(bucket), key)) throw this.#missing(bucket, key);
-    const length = copyToScratch(this.#cursor, 0);
-    const value = new Uint8Array(scratch.buffer, 0, length);
+    const length = PEEKED.copy(this.#cursor, 0);
+    const value = PEEKED.bytes.subarray(0, length);
     if (checksumOf(value) !== expected) throw this.#damaged(`checksum mismatch in ${describe(bucket, key)}`);
     return value;
   }
@@ -128,6 +146,16 @@ export class CommitReader implements BucketReader {
   }
 
   scan(bucket: Bucket, range: Range, visit: Visit): Uint8Array | null {
+    const scratch = forScans ?? new Scratch();
+    forScans = null;
+    try {
+      return this.#scan(bucket, range, visit, scratch);
+    } finally {
+      forScans = scratch;
+    }
+  }
+
+  #scan(bucket: Bucket, range: Range, visit: Visit, scratch: Scratch): Uint8Array | null {
     const { from = NO_BYTES, to, limit = Number.POSITIVE_INFINITY, maxBytes = Number.POSITIVE_INFINITY } = range;
     assert(from.length <= KEY_MAX_BYTES, "a key is at most KEY_MAX_BYTES long", { bytes: from.length });
     const expected = this.checksums.tables[bucket].seek(from);
@@ -146,8 +174,8 @@ export class CommitReader implements BucketReader {
         const checksum = key === null ? null : expected.take(key);
         if (key === null || checksum === null)
           throw this.#damaged(`a record is missing at or after ${describe(bucket, last ?? from)}`);
-        const length = copyToScratch(cursor, end);
-        check.add(scratch, end, length, checksum);
+        const length = scratch.copy(cursor, end);
+        check.add(scratch.bytes, end, length, checksum);
         end += length;
         keys.push(key);
         ends.push(end);
@@ -155,8 +183,8 @@ export class CommitReader implements BucketReader {
         count++;
         bytes += key.length + length;
       } while (end < BATCH_BYTES && keys.length < BATCH_RECORDS && hasMore());
-      this.#verify(bucket, check, scratch);
-      visitBatch(keys, ends, visit);
+      this.#verify(bucket, check, scratch.bytes);
+      visitBatch(scratch.bytes.buffer, keys, ends, visit);
     }
     return last;
   }
@@ -170,21 +198,8 @@ export class CommitReader implements BucketReader {
   }
 }
 
-/** Copies the cursor's value to `scratch` at `at`, keeps the bytes before it, and returns its length. */
-function copyToScratch(cursor: TreeCursor, at: number): number {
-  const length = cursor.valueLength();
-  if (at + length > scratch.length) {
-    const larger = new Uint8Array(length + 2 * BATCH_BYTES);
-    larger.set(scratch.subarray(0, at));
-    scratch = larger;
-  }
-  cursor.copyValue(scratch, at, length);
-  return length;
-}
-
-/** Visits the values in `scratch`, which lie end to end. */
-function visitBatch(keys: readonly Uint8Array[], ends: readonly number[], visit: Visit): void {
-  const { buffer } = scratch;
+/** Visits the values that lie end to end in `buffer`. */
+function visitBatch(buffer: ArrayBufferLike, keys: readonly Uint8Array[], ends: readonly number[], visit: Visit): void {
   for (let index = 0, start = 0; index < keys.length; index++) {
     const end = ends[index] as number;
     visit(keys[index] as Uint8Array, new Uint8Array(buffer, start, end - start));
