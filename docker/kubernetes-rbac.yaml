@@ -31,6 +31,8 @@ rules:
   - { apiGroups: [""], resources: [pods/exec], verbs: [get, create] }
   # Routes the links between members through the proxy.
   - { apiGroups: [""], resources: [services], verbs: [create] }
+  # Only for the fan-out of hunt, sim and suite.
+  - { apiGroups: [batch], resources: [jobs], verbs: [create, list] }
   # Explains why a pod is pending.
   - { apiGroups: [""], resources: [events], verbs: [list] }
   # Only for --kube-pull-secret.

@@ -356,6 +356,7 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
     "src/harness/host",
     "src/harness/stats",
     "src/base",
+    "src/env",
     "src/env/node",
     "src/client",
     "src/harness/model",

@@ -11,14 +11,17 @@ import type { FailureGroup } from "../harness/series/hunt/hunt.ts";
 import { huntTarget, savedPlanFile } from "../harness/series/hunt/hunt-target.ts";
 import { outcomeOfHunt } from "../harness/series/hunt/outcome.ts";
 import { PLAN_NAME_PREFIX } from "../harness/series/hunt/plan-source.ts";
+import { withShards } from "../harness/series/parallel/fan-out.ts";
+import { huntInPods } from "../harness/series/parallel/hunt.ts";
 import { SHRUNK_FILE } from "../harness/series/shrink/shrink-run.ts";
 import { parseCount, parseSeed, parseTime } from "./shared/option-values.ts";
 import { evidenceLines, statusLine } from "./shared/outcome-text.ts";
 import { addOutputOptions, type OutputOptions, publishResult } from "./shared/outputs.ts";
+import { addParallelOptions, fanOutRuntime, fansOut, type ParallelOptions } from "./shared/parallel-options.ts";
 import { addPluginOption, type PluginOptions, pluginArguments, registryOf } from "./shared/plugin-options.ts";
 import { withSeriesContext } from "./shared/series-context.ts";
 
-interface HuntCommandOptions extends OutputOptions, PluginOptions {
+interface HuntCommandOptions extends OutputOptions, PluginOptions, ParallelOptions {
   readonly target: string;
   readonly budget?: number;
   readonly plans?: number;
@@ -35,7 +38,7 @@ const PLANS_MAX = 1_000_000;
 
 /** `faultline hunt`: runs random plans until the budget is spent, and shrinks those that fail. */
 export function addHunt(program: Command, exit: (code: number) => void): void {
-  addPluginOption(addOutputOptions(program.command("hunt")))
+  addParallelOptions(addPluginOption(addOutputOptions(program.command("hunt"))))
     .option("--target <target>", TARGET_FORMS, "ts")
     .option("--budget <time>", "total time limit including shrinking, such as 30m or 3h (default: 1h)", parseBudget)
     .option("--plans <n>", "maximum number of plans", (text: string) => parseCount(text, PLANS_MAX, "plans"))
@@ -48,6 +51,7 @@ export function addHunt(program: Command, exit: (code: number) => void): void {
 }
 
 async function huntFor(options: HuntCommandOptions): Promise<number> {
+  const isInPods = fansOut(options);
   const registry = await registryOf(options);
   const target = readLaunchedTarget(options.target, registry.targets, "faultline: --target");
   const seed = options.seed ?? randomSeed();
@@ -66,11 +70,14 @@ async function huntFor(options: HuntCommandOptions): Promise<number> {
   };
   const trials = { registry, reportsDir: options.out, pluginArguments: pluginArguments(options) };
   return await withSeriesContext("stopping", async (context) => {
-    const result = await huntTarget(request, trials, context);
+    const { result, shards } = isInPods
+      ? await huntInPods(request, trials, await fanOutRuntime("hunt", options, context), context)
+      : { result: await huntTarget(request, trials, context), shards: null };
     context.progress.end();
     const interruptedBy = context.interruption.by;
-    const detailsOf = (kind: FailureGroup): readonly string[] => reproductionLines(kind, options);
-    const outcome = outcomeOfHunt(result, { interruptedBy, durationMs: performance.now(), detailsOf });
+    const detailsOf = (kind: FailureGroup): readonly string[] => reproductionLines(kind, options, isInPods);
+    const ofRuns = outcomeOfHunt(result, { interruptedBy, durationMs: performance.now(), detailsOf });
+    const outcome = shards === null ? ofRuns : withShards(ofRuns, shards);
     const tally = `${result.plans} plans on ${options.target} from seed ${seed}, ${result.passed} of them passed, ${result.states.length} states reached`;
     const headline = headlineOf(outcome, `Nothing found: ${tally}`);
     const text = huntText(outcome, headline, tally);
@@ -79,7 +86,8 @@ async function huntFor(options: HuntCommandOptions): Promise<number> {
 }
 
 function huntText(outcome: Outcome, headline: string, tally: string): string {
-  const reasons = outcome.reasons.flatMap((reason) => [
+  const warnings = outcome.notes.filter(({ kind }) => kind === "warning");
+  const reasons = [...outcome.reasons, ...warnings].flatMap((reason) => [
     ...evidenceLines([reason]),
     ...(reason.details ?? []).map((line) => `    ${line}`),
   ]);
@@ -89,16 +97,19 @@ function huntText(outcome: Outcome, headline: string, tally: string): string {
 function reproductionLines(
   { first: { plan, folder }, shrunk }: FailureGroup,
   options: HuntCommandOptions,
+  isInPods: boolean,
 ): readonly string[] {
   const { target, upgradeTo, includeKnownBugs, out } = options;
   const choices = [
     ...(upgradeTo === undefined ? [] : ["--upgrade-to", upgradeTo]),
     ...(includeKnownBugs ? ["--include-known-bugs"] : []),
   ];
-  // A variant depends on the runs before it, so only its saved plan repeats it.
-  const args = plan.name.startsWith(PLAN_NAME_PREFIX)
-    ? ["hunt", "--target", target, ...choices, "--seed", plan.name.slice(PLAN_NAME_PREFIX.length), "--plans", "1"]
-    : ["run", folder === "" ? savedPlanFile(out, plan) : folder];
+  // A variant depends on the runs before it, so only its saved plan repeats it. And a seed can give
+  // another plan here than in a pod, which may lack the privileges for disk faults.
+  const args =
+    !isInPods && plan.name.startsWith(PLAN_NAME_PREFIX)
+      ? ["hunt", "--target", target, ...choices, "--seed", plan.name.slice(PLAN_NAME_PREFIX.length), "--plans", "1"]
+      : ["run", folder === "" ? savedPlanFile(out, plan) : folder];
   return [
     `repeat   faultline ${[...args, ...pluginArguments(options)].map(shellWord).join(" ")}`,
     ...(folder === "" ? [] : [`first    ${folder}`]),

@@ -13,6 +13,8 @@ interface CommandEntry {
   /** The usage line for the help text. Its first word is the command's name. */
   readonly usage: string;
   readonly description: string;
+  /** Leaves the command out of the help, because users do not call it. */
+  readonly hidden?: true;
   load(): Promise<(program: Command, exit: (code: number) => void) => void>;
 }
 
@@ -121,6 +123,12 @@ const COMMANDS: readonly CommandEntry[] = [
     description: "launch a local cluster and keep it running until Ctrl-C",
     load: async () => (await import("./up/up.ts")).addUp,
   },
+  {
+    usage: "worker <folder>",
+    description: "do one shard's work in a pod of `--runtime kubernetes --parallel N`",
+    hidden: true,
+    load: async () => (await import("./worker.ts")).addWorker,
+  },
 ];
 
 /**
@@ -182,8 +190,8 @@ export async function programFor(argv: readonly string[], exit: (code: number) =
     })
     .exitOverride();
   const called = argv.find((word) => !word.startsWith("-") && word !== "help");
-  for (const { usage, description, load } of COMMANDS) {
-    if (usage.split(" ")[0] !== called) program.command(usage);
+  for (const { usage, description, hidden = false, load } of COMMANDS) {
+    if (usage.split(" ")[0] !== called) program.command(usage, { hidden });
     else (await load())(program, exit);
     program.commands.at(-1)?.description(description);
   }

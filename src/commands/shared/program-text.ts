@@ -2,8 +2,13 @@
 import { relative } from "node:path";
 import { shellWord } from "../../base/shell-word.ts";
 
-/** Returns how faultline was invoked, such as "node dist/src/main.js". */
+/**
+ * Returns how faultline was invoked, such as "node dist/src/main.js". In a pod of a fan-out, FAULTLINE_PROGRAM says how
+ * it was invoked on the user's machine, which is where the commands are pasted.
+ */
 export function programText(): string {
+  const { FAULTLINE_PROGRAM: outside } = process.env;
+  if (outside !== undefined) return outside;
   return ["node", relative(".", process.argv[1] ?? "")].map(shellWord).join(" ");
 }
 

@@ -11,13 +11,14 @@ import type { SimWork } from "./work.ts";
 const YOUNG_MB = 64;
 
 /**
- * Simulates the seeds with one thread per core. `onResult` gets each result as it arrives and may stop the run. Rejects
- * if a thread dies, which is a bug in the simulator.
+ * Simulates the seeds, by default with one thread per core. `onResult` gets each result as it arrives and may stop the
+ * run. Rejects if a thread dies, which is a bug in the simulator.
  */
 export async function simulateAll(
   seeds: Iterable<number>,
   work: SimWork,
   onResult: (result: SeedResult) => "continue" | "stop",
+  threads: number = availableParallelism(),
 ): Promise<void> {
   const next = seeds[Symbol.iterator]();
   let isStopped = false;
@@ -39,5 +40,5 @@ export async function simulateAll(
       worker.on("error", reject);
       feed();
     });
-  await Promise.all(Array.from({ length: availableParallelism() }, runOne));
+  await Promise.all(Array.from({ length: threads }, runOne));
 }

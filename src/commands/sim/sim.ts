@@ -1,7 +1,16 @@
 /** `faultline sim`: runs the deterministic simulator on many seeds, or traces or shrinks one. */
 import { type Command, InvalidArgumentError } from "commander";
 import { EXIT } from "../../harness/model/exit.ts";
+import {
+  decideOutcome,
+  type Evidence,
+  evidenceOf,
+  headlineOf,
+  interruptEvidence,
+} from "../../harness/model/outcome.ts";
 import type { Shard } from "../../harness/model/suite-run.ts";
+import { SeedShare, seedsOf, shareSize } from "../../harness/series/parallel/split.ts";
+import type { SeriesContext } from "../../harness/series/series.ts";
 import { type Mutant, SIMULATED } from "../../mutants/catalogue.ts";
 import { type Edit, formatEdit, NO_EDIT, parseEdit } from "../../sim/edit.ts";
 import { failureLabel, type SeedResult } from "../../sim/model.ts";
@@ -10,14 +19,24 @@ import { shrink } from "../../sim/shrink.ts";
 import { simulate } from "../../sim/simulation.ts";
 import { CommandError } from "../shared/exit.ts";
 import { parseSeed } from "../shared/option-values.ts";
+import { evidenceLines, statusLine } from "../shared/outcome-text.ts";
+import {
+  addParallelOptions,
+  fanOutRuntime,
+  fansOut,
+  type ParallelOptions,
+  podCpus,
+} from "../shared/parallel-options.ts";
 import { print } from "../shared/print.ts";
 import { Progress } from "../shared/progress.ts";
+import { withSeriesContext } from "../shared/series-context.ts";
 import { parseShard, shardOfEnvironment } from "../shared/shard.ts";
+import type { SimBatch } from "./parallel.ts";
 import { simulateAll } from "./pool.ts";
 import { SimSummary, summaryText } from "./summary.ts";
 import { mutantNamed, runSeed } from "./work.ts";
 
-interface SimOptions {
+interface SimOptions extends ParallelOptions {
   readonly seeds?: number;
   readonly base?: number;
   readonly shard?: Shard;
@@ -34,11 +53,12 @@ interface SimOptions {
  * values.
  */
 const SEEDS_MAX = 10_000_000;
+/** The subject of the evidence from the seeds themselves. */
+const SEEDS = "seeds";
 
 /** Registers the command. It exits with code 2 if a seed fails, and 3 if a check is inconclusive. */
 export function addSim(program: Command, exit: (code: number) => void): void {
-  program
-    .command("sim")
+  addParallelOptions(program.command("sim"))
     .option("--seeds <n>", "number of seeds to simulate, in parallel on all cores", parseCount)
     .option("--base <n>", "with --seeds: the first seed (default: 1)", parseSeed)
     .option("--shard <i/n>", "with --seeds: run shard i of n (default: from the CI environment)", shardOf)
@@ -61,30 +81,67 @@ async function sim(options: SimOptions): Promise<number> {
   }
   if (options.base !== undefined || options.shard !== undefined)
     throw new CommandError("faultline sim: --base and --shard require --seeds");
+  if (fansOut(options)) throw new CommandError("faultline sim: --runtime kubernetes requires --seeds");
   if (options.shrink === true) return shrinkOne(options.seed as number, options);
   return simulateOne(options.seed as number, options);
 }
 
 async function simulateMany(count: number, options: SimOptions): Promise<number> {
-  const { base = 1, mutant } = options;
+  const { base = 1, mutant = null } = options;
   const { shard, from } = options.shard ? { shard: options.shard, from: null } : shardOfEnvironment(process.env);
-  const seeds: number[] = [];
-  for (let i = shard.index - 1; i < count; i += shard.of) seeds.push(base + i);
+  const total = shareSize(count, shard);
   const summary = new SimSummary();
+  const show = (progress: SeriesContext["progress"], failures: readonly SeedResult[]): void => {
+    for (const result of failures)
+      progress.log(`${failureText(result)}\n        ${repeatCommand(result.seed, options)}`);
+    progress.status(`${summary.seeds} of ${total} seeds, ${summary.failures.length} failed`);
+  };
   const progress = new Progress();
   if (from !== null) progress.log(`shard ${shard.index}/${shard.of} (from ${from})`);
-  await simulateAll(seeds, { mutant: mutant ?? null }, (result) => {
+  if (fansOut(options) && total > 0)
+    return await withSeriesContext("stopping", async (context) => {
+      const { simulateInPods } = await import("./parallel.ts");
+      const onBatch = ({ seeds, failures, totals }: SimBatch): void => {
+        summary.addPart(seeds.length, failures, totals);
+        show(context.progress, failures);
+      };
+      const threads = Math.ceil(podCpus(options));
+      const runtime = await fanOutRuntime("sim", options, context);
+      const shards = await simulateInPods({ base, count, shard, mutant, threads, onBatch }, runtime, context);
+      context.progress.end();
+      const interrupt = interruptEvidence("sim", context.interruption.by);
+      const outcome = decideOutcome(shards.expected, [...seedEvidence(summary), ...interrupt, ...shards.evidence]);
+      const others = evidenceOf(outcome).filter(({ kind, subject }) => kind !== "pass" && subject !== SEEDS);
+      const status = statusLine(
+        outcome,
+        headlineOf(outcome, `${summary.seeds} seeds in ${shards.expected.length} pods`),
+      );
+      const text = [summaryText(summary, base), status, ...evidenceLines(others)].join("\n");
+      await print(options.json === true ? JSON.stringify({ ...jsonOf(summary, options), outcome }, null, 2) : text);
+      return outcome.exitCode;
+    });
+  await simulateAll(seedsOf(new SeedShare(base, count, shard).rest), { mutant }, (result) => {
     summary.add(result);
-    if (result.failure !== null) progress.log(`${failureText(result)}\n        ${repeatCommand(result.seed, options)}`);
-    progress.status(`${summary.seeds} of ${seeds.length} seeds, ${summary.failures.length} failed`);
+    show(progress, result.failure === null ? [] : [result]);
     // One failing seed is enough to catch a mutant.
-    return mutant !== undefined && result.failure !== null ? "stop" : "continue";
+    return mutant !== null && result.failure !== null ? "stop" : "continue";
   });
   progress.end();
-  const failures = summary.failures.map((result) => ({ ...result, repeat: repeatCommand(result.seed, options) }));
-  const output = { base, seeds: summary.seeds, mutant: mutant ?? null, ...summary.totals(), failures };
-  await print(options.json === true ? JSON.stringify(output, null, 2) : summaryText(summary, base));
+  await print(options.json === true ? JSON.stringify(jsonOf(summary, options), null, 2) : summaryText(summary, base));
   return exitCode(summary.failures.length > 0, summary.undecided.length > 0);
+}
+
+function jsonOf(summary: SimSummary, options: SimOptions): object {
+  const { base = 1, mutant = null } = options;
+  const failures = summary.failures.map((result) => ({ ...result, repeat: repeatCommand(result.seed, options) }));
+  return { base, seeds: summary.seeds, mutant, ...summary.totals(), failures };
+}
+
+function seedEvidence({ failures, undecided }: SimSummary): readonly Evidence[] {
+  return [
+    ...failures.map((result): Evidence => ({ subject: SEEDS, kind: "violation", summary: failureText(result) })),
+    ...undecided.map((summary): Evidence => ({ subject: SEEDS, kind: "inconclusive", summary })),
+  ];
 }
 
 async function simulateOne(seed: number, options: SimOptions): Promise<number> {

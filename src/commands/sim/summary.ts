@@ -28,18 +28,33 @@ export class SimSummary {
   #events = 0;
 
   add(result: SeedResult): void {
-    const { ok, failed, unknown } = result.operations;
-    this.seeds++;
-    this.#simulatedMs += result.simulatedMs;
-    this.#events += result.events;
-    this.#operations.ok += ok;
-    this.#operations.failed += failed;
-    this.#operations.unknown += unknown;
-    if (result.failure !== null) this.failures.push(result);
-    else this.#operationsMin = Math.min(this.#operationsMin, ok + failed + unknown);
-    for (const text of result.undecided) this.undecided.push(`seed ${result.seed}: ${text}`);
-    addAll(this.#faults, result.faults);
-    addAll(this.#coverage, result.coverage);
+    const { seed, operations, failure, undecided, simulatedMs, events, faults, coverage } = result;
+    this.addPart(1, failure === null ? [] : [result], {
+      simulatedSeconds: simulatedMs / 1000,
+      events,
+      operations,
+      operationsMin: operations.ok + operations.failed + operations.unknown,
+      faults,
+      coverage,
+      undecided: undecided.map((text) => `seed ${seed}: ${text}`),
+    });
+  }
+
+  /** Adds the totals of several seeds. */
+  addPart(
+    seeds: number,
+    failures: readonly SeedResult[],
+    part: Omit<SimTotals, "wallSeconds" | "seedsPerMinute">,
+  ): void {
+    this.seeds += seeds;
+    this.#simulatedMs += part.simulatedSeconds * 1000;
+    this.#events += part.events;
+    for (const end of ["ok", "failed", "unknown"] as const) this.#operations[end] += part.operations[end];
+    this.failures.push(...failures);
+    if (seeds > failures.length) this.#operationsMin = Math.min(this.#operationsMin, part.operationsMin);
+    this.undecided.push(...part.undecided);
+    addAll(this.#faults, part.faults);
+    addAll(this.#coverage, part.coverage);
   }
 
   totals(): SimTotals {

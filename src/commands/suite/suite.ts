@@ -5,6 +5,7 @@ import { TARGET_FORMS } from "../../harness/cluster/targets/catalogue.ts";
 import { faultlineVersion } from "../../harness/host/package.ts";
 import type { Shard } from "../../harness/model/suite-run.ts";
 import { randomSeed } from "../../harness/run/plan-file.ts";
+import { runSuiteInPods } from "../../harness/series/parallel/suite.ts";
 import { probeHost } from "../../harness/series/suite/host-probes.ts";
 import { loadSuite } from "../../harness/series/suite/load.ts";
 import { runOnce } from "../../harness/series/suite/run-once.ts";
@@ -13,13 +14,14 @@ import { runSuite } from "../../harness/series/suite/suite-run.ts";
 import { CommandError } from "../shared/exit.ts";
 import { addTo, labelOption, parseSeed, parseTime } from "../shared/option-values.ts";
 import { addOutputOptions, type OutputOptions, publishResult } from "../shared/outputs.ts";
+import { addParallelOptions, fanOutRuntime, fansOut, type ParallelOptions } from "../shared/parallel-options.ts";
 import { addPluginOptions, type PluginOptions, pluginArguments, registryOf } from "../shared/plugin-options.ts";
 import { programText } from "../shared/program-text.ts";
 import { withSeriesContext } from "../shared/series-context.ts";
 import { parseShard } from "../shared/shard.ts";
 import { suiteRunResult } from "./text.ts";
 
-interface SuiteOptions extends OutputOptions, PluginOptions {
+interface SuiteOptions extends OutputOptions, PluginOptions, ParallelOptions {
   readonly target?: readonly string[];
   readonly budget?: number;
   readonly against?: string;
@@ -29,6 +31,7 @@ interface SuiteOptions extends OutputOptions, PluginOptions {
   readonly out: string;
   readonly new?: true;
   readonly label?: string;
+  readonly sharedNodes?: true;
 }
 
 const SHARDS_MAX = 1000;
@@ -37,7 +40,7 @@ const BUDGET_MAX_MS = 7 * 24 * 3_600_000;
 
 /** `faultline suite <file>`: runs plans on targets within a time budget, and compares them with the history. */
 export function addSuite(program: Command, exit: (code: number) => void): void {
-  addPluginOptions(addOutputOptions(program.command("suite")))
+  addParallelOptions(addPluginOptions(addOutputOptions(program.command("suite"))))
     .argument("[suite]", "a suite file, or the name of a shipped suite: nightly, release")
     .option("--target <target>", `${TARGET_FORMS}: overrides the suite's targets; repeatable`, addTo)
     .option("--against <target>", "the previous build, which upgrades start from and comparisons use as baseline")
@@ -46,6 +49,7 @@ export function addSuite(program: Command, exit: (code: number) => void): void {
     )
     .option("--seed <n>", "the seed from which the seeds of all runs are derived (default: random)", parseSeed)
     .option("--shard <i/n>", "run as shard i of n: all shards run `search`, and shard 1 also runs the rest", readShard)
+    .option("--shared-nodes", "with --runtime kubernetes: do not reserve nodes; timed runs are then marked as noisy")
     .option("--thresholds <file>", "a file of thresholds, in addition to the suite's")
     .addOption(labelOption())
     .option("--out <dir>", "directory for the suite run's folder and the history", "reports")
@@ -56,6 +60,8 @@ export function addSuite(program: Command, exit: (code: number) => void): void {
 
 async function run(argument: string, options: SuiteOptions): Promise<number> {
   const shard = options.shard ?? UNSHARDED;
+  const [isInPods, sharesNodes] = [fansOut(options), options.sharedNodes === true];
+  if (sharesNodes && !isInPods) throw new CommandError("--shared-nodes needs --runtime kubernetes");
   const plugins = { registry: await registryOf(options), pluginArguments: pluginArguments(options) };
   const suite = await loadSuite(argument, { ...options, ...plugins });
   if (shareOf(suite, shard).entries.every(({ part }) => part === "mustFail"))
@@ -67,7 +73,7 @@ async function run(argument: string, options: SuiteOptions): Promise<number> {
       program: [process.execPath, ...process.execArgv, process.argv[1] ?? ""],
       environment: process.env,
     } as const;
-    const suiteRun = await runSuite({
+    const common = {
       suite,
       reportsDir: options.out,
       seed: options.seed ?? null,
@@ -78,9 +84,10 @@ async function run(argument: string, options: SuiteOptions): Promise<number> {
       version: faultlineVersion(),
       program: programText(),
       ...context,
-      run: (request) => runOnce(request, launcher),
-      probe: probeHost,
-    });
+    };
+    const suiteRun = isInPods
+      ? await runSuiteInPods({ ...common, sharesNodes }, await fanOutRuntime(`suite ${suite.name}`, options, context))
+      : await runSuite({ ...common, run: (request) => runOnce(request, launcher), probe: probeHost });
     const exitCode = await publishResult(suiteRunResult(suiteRun, options.out), options);
     if (context.interruption.by !== null)
       context.progress.log("interrupted: the same command resumes this suite run, and --new starts over");

@@ -128,6 +128,11 @@ export interface SuiteEntry {
   readonly broken: readonly string[];
   /** The metrics that the suite tracks, at most 30. */
   readonly figures: readonly SuiteMetric[];
+  /**
+   * Replaces `figures` if the plan was timed on a noisy node, so that no baseline or trend includes the values. It is
+   * present, though empty, if that plan has only thresholds.
+   */
+  readonly noisyFigures?: readonly SuiteMetric[];
   /** Metrics that the suite names, but for which the run had too few samples. */
   readonly unmeasured?: readonly string[];
   /** The suite's list that the plan is in: "plans", "search", "mustFail". */

@@ -16,7 +16,11 @@ export function checkReportsDir(reportsDir: string): void {
  */
 export function makeRunFolder(reportsDir: string, label: string, startedAt: Date): string {
   const stamp = startedAt.toISOString().replace(/[-:]/g, "").replace("T", "-").slice(0, 15);
-  const name = `${stamp}-${label}`;
+  return makeFolder(reportsDir, `${stamp}-${label}`);
+}
+
+/** Creates a folder, with a numeric suffix if `name` is taken, and returns its name. Throws `RunError`. */
+export function makeFolder(reportsDir: string, name: string): string {
   for (let i = 1; ; i++) {
     const run = i === 1 ? name : `${name}-${i}`;
     const folder = join(reportsDir, run);

@@ -24,6 +24,8 @@ export interface SeriesLimits {
   readonly spentMs?: number;
   /** The seed of the first run. Default: 0. */
   readonly firstSeed?: number;
+  /** The difference between the seeds of consecutive runs. Default: 1. */
+  readonly seedStep?: number;
 }
 
 /** Why a run has no result. */
@@ -48,16 +50,19 @@ export class Series {
   readonly budgetMs: number;
   readonly #nowMs: () => number;
   readonly #startMs: number;
+  readonly #seedStep: number;
   #seed: number;
   #runs = 0;
   #runningMs = 0;
 
-  constructor(context: SeriesContext, { budgetMs = Infinity, spentMs = 0, firstSeed = 0 }: SeriesLimits = {}) {
+  constructor(context: SeriesContext, limits: SeriesLimits = {}) {
+    const { budgetMs = Infinity, spentMs = 0, firstSeed = 0, seedStep = 1 } = limits;
     this.context = context;
     this.budgetMs = budgetMs;
     this.#nowMs = context.nowMs ?? (() => performance.now());
     this.#startMs = this.#nowMs() - spentMs;
     this.#seed = firstSeed;
+    this.#seedStep = seedStep;
   }
 
   /** The number of runs that have ended. */
@@ -82,9 +87,11 @@ export class Series {
     return this.context.interruption.by !== null;
   }
 
-  /** Consecutive seeds, starting at `firstSeed`. */
+  /** The seeds from `firstSeed` on, `seedStep` apart. */
   nextSeed(): number {
-    return this.#seed++ % Number.MAX_SAFE_INTEGER;
+    const seed = this.#seed;
+    this.#seed += this.#seedStep;
+    return seed % Number.MAX_SAFE_INTEGER;
   }
 
   /** Yields 0, 1, ... below `count`. Stops early on an interrupt, or when at most `reserveMs` of the budget is left. */

@@ -2,7 +2,7 @@
 import type { SuiteEntry, SuiteRun } from "../../model/suite-run.ts";
 import { type Html, html, raw } from "../html.ts";
 import type { SuiteTable } from "./table.ts";
-import { hostNoise, MONTHS } from "./text.ts";
+import { MONTHS, noiseOf } from "./text.ts";
 
 /** The cell for each outcome. A page has thousands, so they use short class names and omit the optional end tag. */
 const CELLS: Readonly<Record<SuiteEntry["outcome"], string>> = {
@@ -47,7 +47,7 @@ function months(suiteRuns: readonly SuiteRun[]): readonly Html[] {
 
 function dayHeading(suiteRun: SuiteRun): Html {
   const day = Number(suiteRun.startedAt.slice(8, 10));
-  const noise = hostNoise(suiteRun);
+  const noise = noiseOf(suiteRun);
   return noise === ""
     ? html`<th scope="col">${day}</th>`
     : html`<th scope="col" class="off" title="noisy host: ${noise}">${day}</th>`;

@@ -2,7 +2,7 @@
 import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
 import { type Html, html } from "../html.ts";
 import { type ReportLinks, reportLink } from "./links.ts";
-import { countsOf, durationOf, hostNoise, startTimeOf, suiteRunBadge } from "./text.ts";
+import { countsOf, durationOf, noiseOf, startTimeOf, suiteRunBadge } from "./text.ts";
 
 /** Number of suite runs that are shown expanded; older ones are collapsed. */
 const EXPANDED = 14;
@@ -28,7 +28,7 @@ ${older.length === 0 ? null : html`<details><summary>${older.length} earlier sui
 }
 
 function suiteRunItem(suiteRun: SuiteRun, failed: readonly SuiteEntry[], hidden: number, links: ReportLinks): Html {
-  const noise = hostNoise(suiteRun);
+  const noise = noiseOf(suiteRun);
   return html`<li>${suiteRunBadge(suiteRun)} <b>${startTimeOf(suiteRun)}</b> <span class="soft">${suiteRun.suite}, ${durationOf(suiteRun)}: ${countsOf(suiteRun)}${noise === "" ? "" : `; noisy host: ${noise}`}</span>
 ${suiteRun.exitCode === 0 ? null : html`<p>${suiteRun.headline}</p>`}${failed.map(
   (run) => html`<p>${runSubject(run)}: ${run.headline} ${reportLink(run, links)}</p><pre>${run.command}</pre>

@@ -55,3 +55,9 @@ export function hostNoise({ machine }: SuiteRun): string {
     .flatMap(({ name, ratio }) => (ratio !== null && isLarge(ratio) ? [`${name} ${formatChange(ratio)}`] : []))
     .join(", ");
 }
+
+/** Why a suite run's metrics are less reliable: a noisy node of a fan-out, or `hostNoise`. Empty if they are not. */
+export function noiseOf(suiteRun: SuiteRun): string {
+  const isNoisy = suiteRun.runs.some(({ noisyFigures }) => noisyFigures !== undefined);
+  return isNoisy ? "its metrics are left out" : hostNoise(suiteRun);
+}

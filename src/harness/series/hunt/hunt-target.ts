@@ -14,7 +14,9 @@ import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
 import { isEnvironmentError } from "../../run/runtime.ts";
 import { Series, type SeriesContext } from "../series.ts";
+import type { ShrunkPlan } from "../shrink/shrink.ts";
 import { SHRUNK_FILE, shrinkWith, shrunkText } from "../shrink/shrink-run.ts";
+import type { Failure } from "../trials/failure.ts";
 import { type TrialOptions, TrialRunner } from "../trials/runner.ts";
 import type { TrialRecord } from "../trials/trial.ts";
 import { type HuntResult, hunt } from "./hunt.ts";
@@ -30,6 +32,8 @@ export interface HuntRequest {
   readonly targetText: string;
   /** The seed of the first plan. Each further plan uses the next one. */
   readonly seed: number;
+  /** The difference between the seeds of consecutive plans. Default: 1. */
+  readonly seedStep?: number;
   /** The total time limit, including shrinking. */
   readonly budgetMs: number;
   /** The maximum number of plans. Default: unlimited. */
@@ -38,6 +42,15 @@ export interface HuntRequest {
   readonly upgrade?: { readonly target: LaunchedTarget; readonly text: string } | undefined;
   /** Whether plans may use the features that trigger the builds' known bugs. Default: false. */
   readonly includeKnownBugs?: boolean | undefined;
+  /** Gets each result as it appears, instead of the progress log. Default: none. */
+  readonly observer?: HuntObserver;
+}
+
+export interface HuntObserver {
+  /** `states` are those that no earlier run reached. */
+  ran(run: TrialRecord, states: readonly string[]): void;
+  /** `text` is the shrunk plan's file. */
+  shrank(run: TrialRecord, failure: Failure, shrunk: ShrunkPlan, text: string): void;
 }
 
 export interface TargetHuntResult extends HuntResult {
@@ -59,39 +72,44 @@ export async function huntTarget(
   options: TrialOptions,
   context: SeriesContext,
 ): Promise<TargetHuntResult> {
-  const { target, targetText, seed, budgetMs, plansMax = Infinity } = request;
+  const { target, targetText, seed, budgetMs, plansMax = Infinity, seedStep = 1, observer } = request;
   const { registry } = options;
   const avoided = await avoidedOn(request, registry, context);
   context.progress.log(`running random plans on ${targetText}, from seed ${seed}`);
   const kinds = randomKinds(registry);
   for (const note of kinds.notes) context.progress.log(note);
-  const series = new Series(context, { budgetMs, firstSeed: seed });
+  const series = new Series(context, { budgetMs, firstSeed: seed, seedStep });
   const trials = new TrialRunner(series, options);
   const run = (plan: Plan, what: string, observe?: (events: readonly RunEvent[]) => void): Promise<TrialRecord> =>
     trials.run(plan, `${what}, ${Math.max(0, Math.ceil(series.leftMs / 60_000))} min left`, observe);
   const source = new PlanSource(avoided, kinds, registry);
   const result = await hunt(series, {
     plansMax,
+    isQuiet: observer !== undefined,
     run: async (index) => {
       let events: readonly RunEvent[] = [];
-      const drawn = { ...source.next(index, seed + index), target };
+      const drawn = { ...source.next(index, seed + index * seedStep), target };
       const record = await run(drawn, `plan ${index + 1}`, (all) => {
         events = all;
       });
       const { plan, folder, passed, odd } = record;
       const fresh = source.learn(plan, reachedBy(plan, events), passed);
-      if (fresh.length > 0) context.progress.log(`${plan.name}: first to reach ${fresh.join("; ")}`);
+      if (observer !== undefined) observer.ran(record, fresh);
+      else if (fresh.length > 0) context.progress.log(`${plan.name}: first to reach ${fresh.join("; ")}`);
       if (folder === "" && odd.length > 0 && plan.name.startsWith(VARIANT_NAME_PREFIX))
         writeFileSync(savedPlanFile(options.reportsDir, plan), planText(plan, registry));
       return record;
     },
-    shrink: async ({ plan, folder }, failure, stopped) => {
+    shrink: async (found, failure, stopped) => {
+      const { plan, folder } = found;
       context.progress.log(`shrinking ${plan.name}: ${failure}`);
       const runCandidate = (candidate: Plan): Promise<TrialRecord> => run(candidate, plan.name);
       const shrunk = await shrinkWith(trials, { plan, failure, runsMax: SHRINK_RUNS_MAX, stopped, run: runCandidate });
       // If time ran out before the original failure rate was measured, nothing has been shrunk.
       if (shrunk === null || shrunk.before.runs === 0) return null;
-      writeFileSync(join(folder, SHRUNK_FILE), shrunkText(shrunk, failure, registry));
+      const text = shrunkText(shrunk, failure, registry);
+      writeFileSync(join(folder, SHRUNK_FILE), text);
+      observer?.shrank(found, failure, shrunk, text);
       return shrunk;
     },
     discard: ({ folder }) => {

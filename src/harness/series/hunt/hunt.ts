@@ -12,6 +12,8 @@ export interface HuntOptions {
   readonly shrink: (found: TrialRecord, failure: Failure, stopped: () => boolean) => Promise<ShrunkPlan | null>;
   /** Deletes the folder of a run, once enough runs with the same failure have been kept. */
   readonly discard: (found: TrialRecord) => void;
+  /** Whether to leave the runs' results out of the progress log. Default: false. */
+  readonly isQuiet?: boolean;
 }
 
 /**
@@ -41,45 +43,75 @@ const SHRINKING_SHARE = 0.4;
 /** The number of folders kept for each failure. A week on a buggy store would otherwise fill any disk. */
 const KEPT_PER_FAILURE = 10;
 
+/** Counts a hunt's runs, groups those that failed, and logs each result that needs attention. */
+export class HuntTally {
+  plans = 0;
+  passed = 0;
+  readonly groups: Map<Failure, Pick<FailureGroup, "first" | "count">> = new Map();
+  readonly #seen = new Set<Failure>();
+  readonly #log: (text: string) => void;
+  /**
+   * For each check: the number of runs in which it had nothing to check, minus the number in which it had something.
+   */
+  readonly #idleness = new Map<string, number>();
+
+  constructor(log: (text: string) => void) {
+    this.#log = log;
+  }
+
+  get idle(): HuntResult["idle"] {
+    return [...this.#idleness].flatMap(([check, more]) => (more > 0 ? [check] : []));
+  }
+
+  /** Whether `one` failed in a way of which too few folders have been kept. */
+  keepsFolderOf(one: TrialRecord): boolean {
+    const failure = this.#failureOf(one);
+    return failure !== undefined && (this.groups.get(failure)?.count ?? 0) < KEPT_PER_FAILURE;
+  }
+
+  /** Counts a run, and returns whether its folder is to be kept. */
+  add(one: TrialRecord): boolean {
+    const { name, checks } = one.plan;
+    this.plans++;
+    if (one.passed) this.passed++;
+    for (const text of one.unproven) this.#log(`${name}: ${text}`);
+    if (one.idle.length > 0) this.#log(`${name}: nothing to check for ${one.idle.join(", ")}`);
+    for (const check of checks)
+      this.#idleness.set(check, (this.#idleness.get(check) ?? 0) + (one.idle.includes(check) ? 1 : -1));
+    const failures = [...one.broken, ...one.odd];
+    const failure = this.#failureOf(one);
+    if (failure === undefined) return false;
+    const isKept = this.keepsFolderOf(one);
+    for (const each of failures) this.#seen.add(each);
+    const { first = one, count = 0 } = this.groups.get(failure) ?? {};
+    this.groups.set(failure, { first, count: count + 1 });
+    const where = isKept && one.folder !== "" ? `: ${one.folder}` : "";
+    this.#log(`${name}: ${failures.map(failureText).join(", ")}${count === 0 ? " (new)" : ""}${where}`);
+    return isKept;
+  }
+
+  #failureOf({ broken, odd }: TrialRecord): Failure | undefined {
+    return broken.find((each) => !this.#seen.has(each)) ?? broken[0] ?? odd[0];
+  }
+}
+
 /**
  * Runs random plans one after the other, groups the failed runs, and shrinks the first run of
  * each group. Rejects as `options.run` does.
  */
 export async function hunt(series: Series, options: HuntOptions): Promise<HuntResult> {
-  const log = (text: string): void => series.context.progress.log(text);
-  const found = new Map<Failure, Pick<FailureGroup, "first" | "count">>();
-  /**
-   * For each check: the number of runs in which it had nothing to check, minus the number in which it had something.
-   */
-  const idleness = new Map<string, number>();
-  const seen = new Set<Failure>();
-  let [plans, passed] = [0, 0];
+  const tally = new HuntTally((text) => (options.isQuiet === true ? undefined : series.context.progress.log(text)));
   // Only violations and crashes can be shrunk, because the search has to recognize them again.
-  let toShrink = 0;
-  const reserveMs = (): number => (toShrink > 0 ? series.budgetMs * SHRINKING_SHARE : 0);
+  const shrinkable = (): number =>
+    [...tally.groups].filter(([failure, { first }]) => first.broken.includes(failure)).length;
+  const reserveMs = (): number => (shrinkable() > 0 ? series.budgetMs * SHRINKING_SHARE : 0);
   for (const index of series.steps(options.plansMax, reserveMs)) {
     const one = await options.run(index);
-    plans++;
-    if (one.passed) passed++;
-    for (const text of one.unproven) log(`${one.plan.name}: ${text}`);
-    if (one.idle.length > 0) log(`${one.plan.name}: nothing to check for ${one.idle.join(", ")}`);
-    for (const check of one.plan.checks)
-      idleness.set(check, (idleness.get(check) ?? 0) + (one.idle.includes(check) ? 1 : -1));
-    const failures = [...one.broken, ...one.odd];
-    const failure = one.broken.find((each) => !seen.has(each)) ?? failures[0];
-    if (failure === undefined) continue;
-    for (const each of failures) seen.add(each);
-    const { first = one, count = 0 } = found.get(failure) ?? {};
-    found.set(failure, { first, count: count + 1 });
-    if (count === 0 && one.broken.includes(failure)) toShrink++;
-    const isKept = count < KEPT_PER_FAILURE;
-    if (!isKept) options.discard(one);
-    log(
-      `${one.plan.name}: ${failures.map(failureText).join(", ")}${count === 0 ? " (new)" : ""}${isKept ? `: ${one.folder}` : ""}`,
-    );
+    if (!tally.add(one) && one.broken.length + one.odd.length > 0) options.discard(one);
   }
   const kinds: FailureGroup[] = [];
-  for (const [failure, { first, count }] of found) {
+  let toShrink = shrinkable();
+  for (const [failure, { first, count }] of tally.groups) {
     const { leftMs, elapsedMs } = series;
     const isBroken = first.broken.includes(failure);
     const untilMs = elapsedMs + leftMs / toShrink;
@@ -88,6 +120,5 @@ export async function hunt(series: Series, options: HuntOptions): Promise<HuntRe
     const shrunk = isBroken && !stopped() ? await options.shrink(first, failure, stopped) : null;
     kinds.push({ failure, count, first, shrunk });
   }
-  const idle = [...idleness].flatMap(([check, more]) => (more > 0 ? [check] : []));
-  return { plans, passed, kinds, idle };
+  return { plans: tally.plans, passed: tally.passed, kinds, idle: tally.idle };
 }

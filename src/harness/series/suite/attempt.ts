@@ -34,6 +34,10 @@ export interface Attempt {
   /** Missed thresholds, as they were written. */
   readonly missed: readonly string[];
   readonly figures: readonly SuiteMetric[];
+  /** The shard of a fan-out that ran it, from 1. Absent in a local run. */
+  readonly pod?: number;
+  /** Set if its measurements must not be compared with any others (noise.ts). */
+  readonly isNoisy?: true;
 }
 
 /** The evidence that another run cannot change: everything except missed thresholds, which are measured again. */

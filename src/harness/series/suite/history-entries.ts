@@ -7,6 +7,7 @@ import { checkSubject, RUN_SUBJECT, thresholdSubject } from "../../model/verdict
 import { type Attempt, lastingEvidence } from "./attempt.ts";
 import { knownOf, knownText } from "./known.ts";
 import { medianMetrics } from "./metrics.ts";
+import { isTimed } from "./noise.ts";
 import { outcomeOfEntry } from "./outcome.ts";
 import { argumentsOf, commandLine, seedOf } from "./run-arguments.ts";
 import { detectedBug, type Job, jobsOf, MEASUREMENTS_MAX, trialsOf } from "./schedule.ts";
@@ -20,7 +21,8 @@ export interface SuiteRunFacts {
   /** The command that starts faultline, for printed command lines. */
   readonly program: string;
   readonly attempts: readonly Attempt[];
-  readonly isInterrupted: boolean;
+  /** Why a plan without a run has none, such as "the suite was interrupted". */
+  readonly whyNotRun: string;
   /** The path of a run's report, or null if it has been deleted. */
   readonly reportOf: (attempt: Attempt) => string | null;
 }
@@ -125,6 +127,7 @@ function entryOf(
   const known = evidence.filter(({ kind }) => kind === "known").map(({ summary }) => summary);
   const passed = known.length > 0 ? "known" : "passed";
   const figures = medianMetrics(ended);
+  const isNoisy = isTimed(entry) && ended.some((one) => one.isNoisy === true);
   const unmeasured = trackedMetrics(entry).filter((name) => !figures.some((one) => one.name === name));
   return {
     plan,
@@ -140,14 +143,14 @@ function entryOf(
     evidence,
     broken,
     report: reportOf(shown),
-    figures,
-    ...(unmeasured.length > 0 ? { unmeasured } : {}),
+    ...(isNoisy ? { figures: [], noisyFigures: figures } : { figures }),
+    ...(unmeasured.length > 0 && !isNoisy ? { unmeasured } : {}),
     tookMs: ended.reduce((sum, { tookMs }) => sum + tookMs, 0),
     ...(ended.length > 1 ? { times: ended.length } : {}),
   };
 }
 
-function skipped(job: Job, { suite, seed: suiteSeed, shard, program, isInterrupted }: SuiteRunFacts): SuiteEntry {
+function skipped(job: Job, { suite, seed: suiteSeed, shard, program, whyNotRun }: SuiteRunFacts): SuiteEntry {
   const seed = seedOf(suiteSeed, job, shard);
   return {
     plan: job.entry.name,
@@ -157,7 +160,7 @@ function skipped(job: Job, { suite, seed: suiteSeed, shard, program, isInterrupt
     seed,
     outcome: "skipped",
     exitCode: EXIT.inconclusive,
-    headline: isInterrupted ? "Not run: the suite was interrupted" : "Not run: it did not fit into the time budget",
+    headline: `Not run: ${whyNotRun}`,
     command: commandLine(program, argumentsOf(job, suite, seed)),
     report: null,
     broken: [],

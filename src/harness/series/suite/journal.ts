@@ -6,7 +6,7 @@ import type { SuiteHost } from "../../model/suite-run.ts";
 import type { Attempt } from "./attempt.ts";
 import type { ProbeTimes } from "./host-probes.ts";
 
-/** The journal's file name. It holds a header, then one line for each finished run, probe or change of owner. */
+/** The journal's file name. It holds a header, then one line for each run, probe, host or change of owner. */
 export const JOURNAL_FILE = "night.jsonl";
 
 /** The facts that are fixed when a suite run starts. */
@@ -26,6 +26,7 @@ type Line =
   | ({ readonly type: "owner" } & ProcessIdentity)
   | { readonly type: "left" }
   | ({ readonly type: "run" } & Attempt)
+  | { readonly type: "host"; readonly machine: JournalHeader["machine"] }
   | { readonly type: "probe"; readonly times: ProbeTimes };
 
 export interface SuiteJournal {
@@ -35,6 +36,8 @@ export interface SuiteJournal {
   readonly attempts: readonly Attempt[];
   /** The host probes from before and after the suite run. */
   readonly probes: readonly ProbeTimes[];
+  /** The host of a fan-out's measured runs, which replaces the header's. Null if there is none. */
+  readonly host: JournalHeader["machine"] | null;
   /** Whether the process that last owned the suite run is still running it. */
   readonly isRunning: boolean;
   readonly modifiedMs: number;
@@ -63,6 +66,10 @@ export function addProbe(folder: string, times: ProbeTimes): void {
   append(folder, { type: "probe", times });
 }
 
+export function addHost(folder: string, machine: JournalHeader["machine"]): void {
+  append(folder, { type: "host", machine });
+}
+
 /** The journals of a suite's runs whose folders still exist, oldest first. */
 export function readJournals(reportsDir: string, suite: string): readonly SuiteJournal[] {
   if (!existsSync(reportsDir)) return [];
@@ -84,6 +91,7 @@ function readJournal(reportsDir: string, name: string): SuiteJournal | null {
     header,
     attempts: lines.filter((line) => line.type === "run"),
     probes: lines.flatMap((line) => (line.type === "probe" ? [line.times] : [])),
+    host: lines.find((line) => line.type === "host")?.machine ?? null,
     isRunning: owner?.type === "owner" && isRunning(owner),
     modifiedMs: statSync(file).mtimeMs,
   };

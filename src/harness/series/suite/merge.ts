@@ -37,7 +37,7 @@ export function mergeShards(results: readonly ShardResult[], context: MergeConte
   const { shard, outcome, exitCode, headline, ...first } = suiteRuns[0] as SuiteRun;
   const evidence = shards.flatMap((one) => shardEvidence(one, shards, context));
   const isSound = evidence.every(({ kind }) => kind === "pass");
-  const runs = mergeSimilarEntries(withoutCovered(suiteRuns.flatMap((one) => one.runs)));
+  const runs = mergedEntries(suiteRuns);
   const merged = {
     ...first,
     night: context.name,
@@ -50,6 +50,11 @@ export function mergeShards(results: readonly ShardResult[], context: MergeConte
   const expected = Array.from({ length: count }, (_, i) => `shard ${i + 1}/${count}`);
   const ofHistory = isSound && merged.gate !== undefined ? historyEvidence(merged, merged.gate, context.history) : [];
   return decideSuiteRun(merged, expected, [...evidence, ...ofHistory]);
+}
+
+/** The entries of all shards, with those that ended in the same way merged. */
+export function mergedEntries(shards: readonly Pick<SuiteRun, "runs">[]): readonly SuiteEntry[] {
+  return mergeSimilarEntries(withoutCovered(shards.flatMap((one) => one.runs)));
 }
 
 /**

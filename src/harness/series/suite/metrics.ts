@@ -4,7 +4,7 @@ import { valueWithTimeouts } from "../../metrics/thresholds.ts";
 import type { SuiteMetric } from "../../model/suite-run.ts";
 import type { Attempt } from "./attempt.ts";
 import type { RunReport } from "./child.ts";
-import type { SuitePlan } from "./suite.ts";
+import type { PlanSettings, SuitePlan } from "./suite.ts";
 import { trackedMetrics } from "./thresholds.ts";
 
 /** Adds those of the suite's metrics that the plan has to the plan's own list. */
@@ -18,7 +18,7 @@ export function withSuiteMetrics(entry: SuitePlan, ofSuite: readonly string[]): 
  * would look faster than its baseline.
  */
 export function trackedValues(
-  entry: SuitePlan,
+  entry: PlanSettings,
   { figures, samples }: Pick<RunReport, "figures" | "samples">,
 ): readonly SuiteMetric[] {
   const [names, deadlineNs] = [trackedMetrics(entry), entry.plan.clients.deadlineMs * 1e6];

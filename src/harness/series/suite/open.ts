@@ -34,19 +34,24 @@ export interface SuiteRunOptions extends SeriesContext {
   readonly version: string;
   /** The command that starts faultline, for printed command lines. */
   readonly program: string;
-  readonly run: (request: RunRequest) => Promise<Attempt>;
-  /** Runs the host probes, using `folder` for the disk probe. */
-  readonly probe: (folder: string) => ProbeTimes;
+  /** Resolves with null if the run has no result and may be scheduled again. */
+  readonly run: (request: RunRequest) => Promise<Attempt | null>;
+  /** Runs the host probes, using `folder` for the disk probe. Default: the host is not probed. */
+  readonly probe?: (folder: string) => ProbeTimes | Promise<ProbeTimes>;
+  /** Whether the pod of the last run was taken away, which interrupts only that run. Default: never. */
+  readonly wasEvicted?: () => boolean;
+  /** How a fan-out spreads the suite run. It resumes only in the same way. Absent for a local one. */
+  readonly pods?: { readonly shards: number; readonly isExclusive: boolean };
 }
 
 /** A suite run that this process now owns. */
-export type OpenSuiteRun = Pick<SuiteJournal, "name" | "header" | "attempts" | "probes">;
+export type OpenSuiteRun = Pick<SuiteJournal, "name" | "header" | "attempts" | "probes" | "host">;
 
 /** Resumes the suite's last run if it was interrupted, and otherwise starts a new one. Throws `RunError`. */
-export function openSuiteRun(options: SuiteRunOptions): OpenSuiteRun {
-  const { suite, reportsDir, seed, shard, randomSeed, now, startOver, version, progress } = options;
+export function openSuiteRun(options: Omit<SuiteRunOptions, "run">): OpenSuiteRun {
+  const { suite, reportsDir, seed, shard, randomSeed, now, startOver, version, progress, pods } = options;
   checkReportsDir(reportsDir);
-  const asks = JSON.stringify([digestOf(suite), suite.label, shard]);
+  const asks = JSON.stringify([digestOf(suite), suite.label, shard, ...(pods === undefined ? [] : [pods])]);
   const last = readJournals(reportsDir, suite.name).at(-1);
   if (last?.isRunning === true)
     throw new RunError(
@@ -78,7 +83,7 @@ export function openSuiteRun(options: SuiteRunOptions): OpenSuiteRun {
     machine: { cpu, cores, node, filesystem: filesystemOf(realpathSync(folder)) },
   };
   createJournal(folder, header);
-  return { name, header, attempts: [], probes: [] };
+  return { name, header, attempts: [], probes: [], host: null };
 }
 
 /**

@@ -32,7 +32,10 @@ export function decideSuiteRun(
 ): DecidedSuiteRun {
   const { runs } = suiteRun;
   const ofRuns = runs.flatMap((run) => evidenceOfEntry(run, runs));
-  const outcome = decideOutcome([...expected, ...runs.map(runSubject)], [...evidence, ...ofRuns]);
+  const outcome = decideOutcome(
+    [...expected, ...runs.map(runSubject)],
+    [...evidence, ...ofRuns, ...noiseWarning(runs)],
+  );
   const counts = countsText(runs, outcome);
   const headline = outcome.status === "PASS" ? counts : `${headlineOf(outcome, "")}; ${counts}`;
   return { ...suiteRun, exitCode: outcome.exitCode, headline, outcome };
@@ -41,6 +44,12 @@ export function decideSuiteRun(
 /** The outcome of an entry whose runs took place, given their evidence other than passes. */
 export function outcomeOfEntry(evidence: readonly Evidence[]): Outcome {
   return decideOutcome([RUN_SUBJECT], [{ subject: RUN_SUBJECT, kind: "pass", summary: "" }, ...evidence]);
+}
+
+function noiseWarning(runs: readonly SuiteEntry[]): readonly Evidence[] {
+  const noisy = new Set(runs.filter(({ noisyFigures }) => noisyFigures !== undefined).map(runSubject));
+  const summary = `Timed on a noisy node, so thresholds do not gate and metrics enter no baseline: ${[...noisy].join(", ")}`;
+  return noisy.size === 0 ? [] : [{ subject: "noisy node", kind: "warning", summary }];
 }
 
 function evidenceOfEntry(run: SuiteEntry, runs: readonly SuiteEntry[]): readonly Evidence[] {

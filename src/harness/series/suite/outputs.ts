@@ -25,12 +25,14 @@ export function markdownOfSuiteRun(suiteRun: SuiteRun): string {
 
 /** A table with a row for each metric and a column for each target. The first row is the header. */
 export function metricRows(runs: readonly SuiteEntry[]): readonly (readonly string[])[] {
-  const targets = [...new Set(runs.flatMap(({ target, figures }) => (figures.length > 0 ? [target] : [])))];
+  const metricsOf = ({ figures, noisyFigures }: SuiteEntry): SuiteEntry["figures"] => noisyFigures ?? figures;
+  const targets = [...new Set(runs.flatMap((run) => (metricsOf(run).length > 0 ? [run.target] : [])))];
   const rows = new Map<string, Map<string, string>>();
-  for (const { plan, target, figures } of runs)
-    for (const metric of figures) {
+  for (const run of runs)
+    for (const metric of metricsOf(run)) {
+      const { plan, target, noisyFigures } = run;
       const row = rows.get(`${plan}: ${metric.name}`) ?? new Map<string, string>();
-      rows.set(`${plan}: ${metric.name}`, row.set(target, formatMetric(metric)));
+      rows.set(`${plan}: ${metric.name}`, row.set(target, `${formatMetric(metric)}${noisyFigures ? " (noisy)" : ""}`));
     }
   return [
     ["", ...targets],

@@ -5,7 +5,7 @@ import { refersToBaseline } from "../../metrics/thresholds.ts";
 import type { Shard } from "../../model/suite-run.ts";
 import type { Attempt } from "./attempt.ts";
 import { type Job, needsMeasuringAgain, trialsOf } from "./schedule.ts";
-import { SELF_CHECKS, type Suite } from "./suite.ts";
+import { type PlanSettings, SELF_CHECKS, type Suite } from "./suite.ts";
 
 /** Seeds have at most six digits, so that they are easy to copy. */
 const SEED_BOUND = 1_000_000;
@@ -26,7 +26,7 @@ export function seedOf(suiteSeed: number, job: Job, { index, of }: Shard): numbe
 
 /** The command-line arguments of a run, without the program itself. */
 export function argumentsOf(
-  { part, entry, target }: Pick<Job, "part" | "entry" | "target">,
+  { part, entry, target }: Pick<Job<PlanSettings>, "part" | "entry" | "target">,
   { against, label, pluginArguments }: Pick<Suite, "against" | "label" | "pluginArguments">,
   seed: number,
 ): readonly string[] {

@@ -11,9 +11,10 @@ import type { Attempt } from "./attempt.ts";
 import { type ChildEnd, type RunReport, runChild } from "./child.ts";
 import { trackedValues } from "./metrics.ts";
 import { expectedMs, type Job } from "./schedule.ts";
+import type { PlanSettings } from "./suite.ts";
 
 export interface RunRequest {
-  readonly job: Job;
+  readonly job: Job<PlanSettings>;
   readonly seed: number;
   /** faultline's arguments, without `--out`. */
   readonly args: readonly string[];

@@ -3,7 +3,7 @@ import { parseDurationMs } from "../../../base/duration.ts";
 import { EXIT } from "../../model/exit.ts";
 import { statusOf } from "../../model/outcome.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
-import type { Part, Suite, SuitePlan } from "./suite.ts";
+import type { Part, PlanSettings, Suite, SuitePlan } from "./suite.ts";
 
 /** The estimated time for launching, healing, final reads, checks and the report, until a plan has run once. */
 const OVERHEAD_MS = 15_000;
@@ -15,9 +15,9 @@ const SELF_CHECK_RUNS_MAX = 3;
 const WITHOUT_VERDICT_MAX = 3;
 
 /** A plan on one target, with its runs so far. */
-export interface Job {
+export interface Job<Entry extends PlanSettings = SuitePlan> {
   readonly part: Part;
-  readonly entry: SuitePlan;
+  readonly entry: Entry;
   readonly target: string;
   readonly ended: readonly Attempt[];
 }
@@ -66,7 +66,7 @@ export function progressText(suite: Suite, attempts: readonly Attempt[], leftMs:
 }
 
 /** The estimated duration of a run: the longest of its earlier runs, or else derived from its phases. */
-export function expectedMs({ part, name, plan, scale }: SuitePlan, attempts: readonly Attempt[]): number {
+export function expectedMs({ part, name, plan, scale }: PlanSettings, attempts: readonly Attempt[]): number {
   // A comparison may use its whole budget.
   if (scale.budget !== undefined) return parseDurationMs(scale.budget) as number;
   // Match the part too: a self-check may have the name of a longer plan of the suite.

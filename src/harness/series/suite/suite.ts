@@ -62,6 +62,9 @@ export interface SuitePlan {
   readonly metrics: readonly string[];
 }
 
+/** What a run needs to know of its plan. Unlike a registry, it can be sent to another process. */
+export type PlanSettings = Omit<SuitePlan, "registry">;
+
 /** Options that are passed on as flags: `budget` to `faultline compare`, the others to `faultline run`. */
 export interface PlanScale {
   readonly rate?: number;

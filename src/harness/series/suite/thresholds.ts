@@ -5,7 +5,7 @@ import { nearest } from "../../../base/nearest.ts";
 import { knownMetrics } from "../../metrics/known.ts";
 import { parseThreshold, refersToBaseline } from "../../metrics/thresholds.ts";
 import type { BaselineThreshold } from "../../model/suite-run.ts";
-import type { Part, Suite, SuitePlan } from "./suite.ts";
+import type { Part, PlanSettings, Suite, SuitePlan } from "./suite.ts";
 
 /** A threshold that does not parse, or whose metric no plan has, with its index in the list. */
 export interface ThresholdError {
@@ -53,7 +53,7 @@ export function thresholdError(text: string, entries: readonly SuitePlan[]): str
 }
 
 /** The thresholds of one plan that refer to the baseline. */
-export function baselineThresholds({ name, thresholds }: SuitePlan): readonly BaselineThreshold[] {
+export function baselineThresholds({ name, thresholds }: PlanSettings): readonly BaselineThreshold[] {
   return [...new Set(thresholds)].flatMap((text) => {
     const read = parseOnBaseline(text);
     return read === null ? [] : [{ plan: name, ...read }];
@@ -61,7 +61,7 @@ export function baselineThresholds({ name, thresholds }: SuitePlan): readonly Ba
 }
 
 /** The metrics of one plan that the history tracks: those that the suite lists, and those of baseline thresholds. */
-export function trackedMetrics(entry: SuitePlan): readonly string[] {
+export function trackedMetrics(entry: PlanSettings): readonly string[] {
   return [...new Set([...entry.metrics, ...baselineThresholds(entry).map(({ metric }) => metric)])];
 }
 

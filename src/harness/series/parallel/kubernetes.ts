@@ -1,0 +1,86 @@
+/** Gives a fan-out its Job on a Kubernetes cluster, in a namespace of its own. */
+import { nodeClock } from "../../../env/node/clock.ts";
+import type { Pod } from "../../cluster/kubernetes/api/objects.ts";
+import type { Permission } from "../../cluster/kubernetes/api/permissions.ts";
+import { RunNamespace } from "../../cluster/kubernetes/namespace/run-namespace.ts";
+import { fetchFolder, sendFiles } from "../../cluster/kubernetes/pods/files.ts";
+import { followLog } from "../../cluster/kubernetes/pods/log.ts";
+import { requireSameBuild } from "../../cluster/kubernetes/pods/same-build.ts";
+import type { KubernetesSettings } from "../../cluster/kubernetes/settings.ts";
+import { RunError } from "../../run/error.ts";
+import type { SeriesContext } from "../series.ts";
+import type { FanOutRuntime } from "./fan-out.ts";
+import type { JobState, ShardJob } from "./job.ts";
+import { failedShardsOf, JOB_NAME, type Job, jobManifest, type PodSize, podStateOf, whyJobFailed } from "./manifest.ts";
+import { INBOX, WORK_FOLDER } from "./protocol.ts";
+
+export const JOB_PERMISSIONS: readonly Permission[] = [{ group: "batch", resource: "jobs", verbs: ["create", "list"] }];
+
+export interface KubernetesFanOut {
+  /** The command, for messages. */
+  readonly name: string;
+  readonly parallel: number;
+  readonly size: PodSize;
+  readonly settings: KubernetesSettings;
+}
+
+/** Contacts the cluster only once a Job is asked for. */
+export function kubernetesRuntime(
+  { name, parallel, size, settings }: KubernetesFanOut,
+  { environment, progress, interruption }: SeriesContext,
+): FanOutRuntime {
+  const { signal } = interruption;
+  const log = (text: string): void => progress.log(text);
+  const asInterrupt = (error: unknown): never => {
+    throw interruption.by === null
+      ? error
+      : new RunError("interrupted before the first pod was ready", interruption.by);
+  };
+  return {
+    parallel,
+    clock: nodeClock,
+    startTimeoutMs: settings.startTimeoutMs,
+    async withJob(needs, body) {
+      const opening = RunNamespace.open({
+        settings,
+        run: name,
+        permissions: JOB_PERMISSIONS,
+        environment,
+        log,
+        signal,
+      });
+      const namespace = await opening.catch(asInterrupt);
+      try {
+        await namespace.create("jobs", jobManifest(needs, size, settings), signal).catch(asInterrupt);
+        const placement = needs.isExclusive ? ", each on a node of its own (--shared-nodes waives that)" : "";
+        log(`${needs.shards} ${needs.shards === 1 ? "pod" : "pods"} in the namespace ${namespace.name}${placement}`);
+        return await body(jobIn(namespace, needs.shards));
+      } finally {
+        await namespace.close();
+      }
+    },
+  };
+}
+
+function jobIn(namespace: RunNamespace, shards: number): ShardJob {
+  return {
+    read: () => readState(namespace, shards),
+    followLog: (pod, onLine, signal) => followLog(namespace, pod, onLine, signal),
+    checkImage: (pod) => requireSameBuild(namespace, pod),
+    deliver: (pod, file, text) => sendFiles(namespace, pod, `${WORK_FOLDER}/${INBOX}`, new Map([[file, text]])),
+    download: (pod, from, to) => fetchFolder(namespace, pod, from, to),
+  };
+}
+
+async function readState(namespace: RunNamespace, shards: number): Promise<JobState> {
+  // The Job is read first, so that the pods that explain a failed shard are at least as recent.
+  const [job] = await namespace.list<Job>("jobs");
+  const pods = (await namespace.list<Pod>("pods")).map(podStateOf);
+  const lacksPods = new Set(pods.map(({ shard }) => shard)).size < shards;
+  return {
+    pods,
+    failedShards: failedShardsOf(job, shards),
+    failure: whyJobFailed(job),
+    warning: lacksPods ? await namespace.lastWarning(JOB_NAME) : null,
+  };
+}
