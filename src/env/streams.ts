@@ -54,6 +54,8 @@ export interface StreamAddress {
   readonly port: number;
   /** The path of a Unix socket. If set, `host` and `port` are ignored. */
   readonly path?: string;
+  /** An IP address to connect to instead of resolving `host`. TLS still verifies the certificate against `host`. */
+  readonly ip?: string;
 }
 
 export interface StreamListener {

@@ -103,8 +103,9 @@ export function remoteOf(socket: net.Socket): string {
 }
 
 /** The address in the form that `net.connect` and `Server.listen` take. */
-export function socketAddress({ host, port, path }: StreamAddress): { path: string } | { host: string; port: number } {
-  return path === undefined ? { host, port } : { path };
+export function socketAddress(address: StreamAddress): { path: string } | { host: string; port: number } {
+  const { host, port, path, ip } = address;
+  return path === undefined ? { host: ip ?? host, port } : { path };
 }
 
 /** Like `StreamNetwork.listen`, but yields raw sockets. Listens on a TCP port (with TCP_NODELAY) or a Unix socket. */

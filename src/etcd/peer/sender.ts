@@ -15,13 +15,14 @@ import type { ByteStream, StreamAddress, StreamNetwork } from "../../env/streams
 import type { Trace } from "../../env/trace.ts";
 import { type ClientStream, GrpcConnection } from "../../grpc/connection.ts";
 import type { GrpcError } from "../../grpc/status.ts";
-import { Frame } from "../../proto/gen/peerpb.ts";
+import { Frame, type Sighting } from "../../proto/gen/peerpb.ts";
 import { Peer } from "../../proto/gen/rpc.ts";
 import type { Message } from "../model.ts";
 import type { PeerCounts } from "./counts.ts";
 import { isGoEtcdError, logGoEtcdPeer } from "./go-etcd-peer.ts";
 import { type HelloSender, isRemovedReason, makeHello } from "./hello.ts";
 import { PriorityConnection } from "./priority-connection.ts";
+import { isNamed } from "./sightings.ts";
 import { sizeOf, toWire } from "./wire.ts";
 
 export interface PeerTiming {
@@ -44,6 +45,8 @@ export interface SenderOptions extends PeerTiming, HelloSender {
   readonly unreachable: (peer: MemberId) => void;
   /** Called when the peer reports that this member was removed from the cluster. */
   readonly removed: () => void;
+  /** Called with the addresses at which the peer sees the other members. */
+  readonly sighted?: (sightings: readonly Sighting[]) => void;
 }
 
 /** Maximum bytes queued for a connection that is slow or not yet established. */
@@ -65,6 +68,9 @@ export class PeerSender {
   #link: Link | null = null;
   #backoffTimer: Timer | null = null;
   #failures = 0;
+  #address: StreamAddress;
+  /** The IP address at which the peer was last seen. It is good for one dial, after a failure. */
+  #seenAt: string | null = null;
   #connectedSinceMs: number | null = null;
   #closed = false;
   /** The failure reasons already logged during the current outage. */
@@ -74,13 +80,13 @@ export class PeerSender {
 
   constructor(options: SenderOptions) {
     this.#options = options;
+    this.#address = options.addresses[0] as StreamAddress;
     this.#dial();
   }
 
   /** The address in use. It rotates after each failure. */
   get address(): StreamAddress {
-    const { addresses } = this.#options;
-    return addresses[this.#failures % addresses.length] as StreamAddress;
+    return this.#address;
   }
 
   /** The monotonic time since which the peer has been connected without interruption, or null if it is disconnected. */
@@ -102,12 +108,19 @@ export class PeerSender {
 
   /**
    * Skips the backoff, since the peer just dialled us. Called once per inbound connection, so a one-way partition
-   * causes no dial storm.
+   * causes no dial storm. `ip` is where the peer dialled from, if it may be dialled there.
    */
-  peerDialled(): void {
-    if (this.#backoffTimer === null || this.#closed) return;
+  peerDialled(ip: string | null = null): void {
+    if (this.#closed) return;
+    if (ip !== null && this.#options.addresses.some(isNamed)) this.#seen(ip);
+    if (this.#backoffTimer === null) return;
     this.#backoffTimer.cancel();
     this.#redial();
+  }
+
+  /** Takes another member's report of the peer's address, unless the peer is connected. */
+  peerSighted(ip: string): void {
+    if (this.#connectedSinceMs === null) this.peerDialled(ip);
   }
 
   close(): void {
@@ -117,17 +130,39 @@ export class PeerSender {
     this.#link = null;
   }
 
+  #seen(ip: string): void {
+    this.#seenAt = ip;
+    const failures = this.#failures;
+    // A link to the configured address is never given up for a sighting, nor is the first attempt to make one.
+    if (ip === this.#address.ip || (this.#address.ip === undefined && failures === 0)) return;
+    this.#link?.break("the peer was seen at another address");
+    // If the link was up, two hosts claim to be the peer. Without a failure, the configured address is dialled first.
+    this.#failures = failures;
+  }
+
   #dial(): void {
-    const { address } = this;
+    const address = this.#nextAddress();
+    this.#address = address;
     this.#link = new Link(this.#options, address, {
-      welcomed: () => {
+      welcomed: (sightings) => {
         this.#options.trace.info("established connection to peer", this.#fields(address));
         this.#failures = 0;
         this.#loggedReasons.clear();
         this.#connectedSinceMs = this.#options.clock.monotonicMs();
+        this.#seenAt = address.ip ?? null;
+        this.#options.sighted?.(sightings);
       },
       broken: (reason) => this.#broken(address, reason),
     });
+  }
+
+  #nextAddress(): StreamAddress {
+    const { addresses } = this.#options;
+    const address = addresses[this.#failures % addresses.length] as StreamAddress;
+    const ip = this.#seenAt;
+    if (ip === null || this.#failures === 0 || !isNamed(address)) return address;
+    this.#seenAt = null;
+    return { ...address, ip };
   }
 
   #broken(address: StreamAddress, reason: string): void {
@@ -161,13 +196,13 @@ export class PeerSender {
     this.#dial();
   }
 
-  #fields(address: StreamAddress): Record<string, unknown> {
-    return { "remote-peer-id": hex(this.#options.peer), address: `${address.host}:${address.port}` };
+  #fields({ host, port, ip }: StreamAddress): Record<string, unknown> {
+    return { "remote-peer-id": hex(this.#options.peer), address: `${host}:${port}`, ...(ip !== undefined && { ip }) };
   }
 }
 
 interface LinkEvents {
-  welcomed(): void;
+  welcomed(sightings: readonly Sighting[]): void;
   /** Called exactly once, unless the link is closed first. */
   broken(reason: string): void;
 }
@@ -200,14 +235,14 @@ class Link {
     const dial = (): ByteStream => network.connect(address);
     this.#priority = new PriorityConnection({ dial, hello, clock, timeoutMs: electionMs });
     this.#connection = new GrpcConnection(dial(), { clock });
-    this.#connection.onClosed((error) => this.#break(error?.message ?? "closed by peer"));
+    this.#connection.onClosed((error) => this.break(error?.message ?? "closed by peer"));
     this.#stream = this.#connection.stream(
       Peer.Messages,
       {},
       {
-        message: () => events.welcomed(),
+        message: ({ sightings }) => events.welcomed(sightings),
         drained: () => this.#drained(),
-        closed: (error: GrpcError | null) => this.#break(error?.message ?? "stream ended by peer"),
+        closed: (error: GrpcError | null) => this.break(error?.message ?? "stream ended by peer"),
       },
     );
     this.#write(Frame.create({ hello }));
@@ -291,7 +326,7 @@ class Link {
     const { clock, heartbeatMs, electionMs } = this.#options;
     this.#timer = clock.after(heartbeatMs, () => {
       this.#silentIntervals = this.#connection.takeReceived() ? 1 : this.#silentIntervals + 1;
-      if (this.#silentIntervals * heartbeatMs > electionMs) this.#break("ping unanswered");
+      if (this.#silentIntervals * heartbeatMs > electionMs) this.break("ping unanswered");
       else this.#schedulePing();
     });
     if (this.#connection.state !== "ready") return;
@@ -306,7 +341,7 @@ class Link {
     });
   }
 
-  #break(reason: string): void {
+  break(reason: string): void {
     if (this.#isClosed) return;
     this.close();
     this.#events.broken(reason);

@@ -9,13 +9,22 @@ import type { Trace } from "../../env/trace.ts";
 import type { ClusterTransport, ClusterTransportHandler, SnapshotSource } from "../../env/transport.ts";
 import { GrpcServer, type ServerStream } from "../../grpc/server.ts";
 import { GrpcError, StatusCode } from "../../grpc/status.ts";
-import { Frame, type Hello, Question, type Reply, SnapshotPart, Welcome } from "../../proto/gen/peerpb.ts";
+import {
+  Frame,
+  type Hello,
+  Question,
+  type Reply,
+  type Sighting,
+  SnapshotPart,
+  Welcome,
+} from "../../proto/gen/peerpb.ts";
 import { Peer } from "../../proto/gen/rpc.ts";
 import type { MessageCodec } from "../../proto/wire.ts";
 import type { Message, V2Support } from "../model.ts";
 import { PeerCounts } from "./counts.ts";
 import { type HelloSender, initialStateMismatch, makeHello, OLDEST_NESTING_MAX, whyRejected } from "./hello.ts";
 import { CONGESTED_HEARTBEATS, PeerSender, type PeerTiming } from "./sender.ts";
+import { ipOf, isIp } from "./sightings.ts";
 import { SnapshotReceiver } from "./snapshot-receiver.ts";
 import { SnapshotSender } from "./snapshot-sender.ts";
 import { fromWire } from "./wire.ts";
@@ -23,6 +32,8 @@ import { fromWire } from "./wire.ts";
 export interface PeerTransportOptions extends PeerTiming, HelloSender {
   /** Resolves a peer's URLs to addresses to dial. An empty list means that it cannot be dialled. */
   readonly addressesOf: (peer: MemberId, peerUrls: readonly string[]) => readonly StreamAddress[];
+  /** Whether a peer whose host name fails may be dialled at the IP address that it connects from. Default: false. */
+  readonly followsPeers?: boolean;
   readonly network: StreamNetwork;
   readonly clock: Clock;
   readonly trace: Trace;
@@ -237,7 +248,28 @@ export class PeerTransport implements ClusterTransport<Message> {
         if (!this.#isRemovalReported) handler.removed();
         this.#isRemovalReported = true;
       },
+      sighted: (sightings) => this.#sighted(sightings),
     });
+  }
+
+  #sighted(sightings: readonly Sighting[]): void {
+    if (this.#options.followsPeers !== true) return;
+    for (const [peer, { sender }] of this.#peers) {
+      const ip = sightings.find(({ member }) => member === peer)?.ip ?? "";
+      if (isIp(ip)) sender?.peerSighted(ip);
+    }
+  }
+
+  /** Where the connected members other than `except` have dialled from. */
+  #sightings(except: MemberId): Sighting[] {
+    return [...this.#incoming].flatMap(([member, stream]) => {
+      const ip = this.#sourceOf(stream);
+      return ip === null || member === except || this.connectedSinceMs(member) === null ? [] : [{ member, ip }];
+    });
+  }
+
+  #sourceOf({ remote }: MessageStream): string | null {
+    return this.#options.followsPeers === true ? ipOf(remote) : null;
   }
 
   /**
@@ -277,14 +309,14 @@ export class PeerTransport implements ClusterTransport<Message> {
     const before = this.#incoming.get(from);
     this.#incoming.set(from, stream);
     before?.end(new GrpcError(StatusCode.ABORTED, "the peer has dialled again"));
-    stream.send(Welcome.create());
+    stream.send({ sightings: this.#sightings(from) });
     if (!this.#peers.has(from)) {
       this.#forgetUnlisted(from);
       this.#unlisted.set(from, this.#makePeer(from, peerUrls));
     }
     this.#abilities.set(from, { nestingMax, appliesV2 });
     for (const peer of this.#abilities.keys()) if (this.#known(peer) === undefined) this.#abilities.delete(peer);
-    this.#known(from)?.sender?.peerDialled();
+    this.#known(from)?.sender?.peerDialled(this.#sourceOf(stream));
   }
 
   /**

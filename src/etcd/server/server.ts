@@ -218,6 +218,8 @@ function makeTransport(
       return ownPeerUrls();
     },
     addressesOf: (peer, peerUrls) => addressesOf(config, peer, peerUrls),
+    // An override names the only path to a member, such as a proxy that injects faults.
+    followsPeers: config.peerDialOverrides.size === 0,
     heartbeatMs,
     electionMs,
     network,

@@ -194,20 +194,85 @@ export function writeHello(w: Writer, m: Hello): void {
   }
 }
 
-export interface Welcome {}
+export interface Welcome {
+  readonly sightings: readonly Sighting[];
+}
 
-export const Welcome: MessageCodec<Welcome> = messageCodec(readWelcome, writeWelcome, createWelcome, () => []);
+export const Welcome: MessageCodec<Welcome> = messageCodec(readWelcome, writeWelcome, createWelcome, () => [
+  { name: "sightings", number: 1, key: "sightings", type: "message", repeated: true, message: Sighting },
+]);
 
-function createWelcome(_partial: Partial<Welcome> = {}): Welcome {
-  return {};
+function createWelcome(partial: Partial<Welcome> = {}): Welcome {
+  return { sightings: partial.sightings ?? [] };
 }
 
 export function readWelcome(r: Reader): Welcome {
-  while (r.more()) r.skip(r.tag());
-  return {};
+  const sightings: Sighting[] = [];
+  while (r.more()) {
+    const tag = r.tag();
+    switch (tag) {
+      case 10: {
+        const outer = r.enter();
+        sightings.push(readSighting(r));
+        r.leave(outer);
+        break;
+      }
+      default:
+        r.skip(tag);
+    }
+  }
+  return { sightings };
 }
 
-export function writeWelcome(_w: Writer, _m: Welcome): void {}
+export function writeWelcome(w: Writer, m: Welcome): void {
+  for (let i = m.sightings.length - 1; i >= 0; i--) {
+    const before = w.length;
+    writeSighting(w, m.sightings[i] as Sighting);
+    w.prefix(10, before);
+  }
+}
+
+export interface Sighting {
+  readonly member: bigint;
+  readonly ip: string;
+}
+
+export const Sighting: MessageCodec<Sighting> = messageCodec(readSighting, writeSighting, createSighting, () => [
+  { name: "member", number: 1, key: "member", type: "uint64", big: true },
+  { name: "ip", number: 2, key: "ip", type: "string" },
+]);
+
+function createSighting(partial: Partial<Sighting> = {}): Sighting {
+  return { member: partial.member ?? 0n, ip: partial.ip ?? "" };
+}
+
+export function readSighting(r: Reader): Sighting {
+  let member: Sighting["member"] = 0n;
+  let ip: Sighting["ip"] = "";
+  while (r.more()) {
+    const tag = r.tag();
+    switch (tag) {
+      case 8:
+        member = r.uint64Id();
+        break;
+      case 18:
+        ip = r.string();
+        break;
+      default:
+        r.skip(tag);
+    }
+  }
+  return { member, ip };
+}
+
+export function writeSighting(w: Writer, m: Sighting): void {
+  if (m.ip.length !== 0) {
+    w.string(18, m.ip);
+  }
+  if (m.member !== 0n) {
+    w.id(8, m.member);
+  }
+}
 
 export interface SnapshotPart {
   readonly part:
@@ -522,6 +587,109 @@ export function readDescribeRequest(r: Reader): DescribeRequest {
 }
 
 export function writeDescribeRequest(_w: Writer, _m: DescribeRequest): void {}
+
+export interface JoinRequest {
+  readonly clusterId: bigint;
+  readonly member: bigint;
+  readonly ordinal: number;
+}
+
+export const JoinRequest: MessageCodec<JoinRequest> = messageCodec(
+  readJoinRequest,
+  writeJoinRequest,
+  createJoinRequest,
+  () => [
+    { name: "cluster_id", number: 1, key: "clusterId", type: "uint64", big: true },
+    { name: "member", number: 2, key: "member", type: "uint64", big: true },
+    { name: "ordinal", number: 3, key: "ordinal", type: "uint32" },
+  ],
+);
+
+function createJoinRequest(partial: Partial<JoinRequest> = {}): JoinRequest {
+  return { clusterId: partial.clusterId ?? 0n, member: partial.member ?? 0n, ordinal: partial.ordinal ?? 0 };
+}
+
+export function readJoinRequest(r: Reader): JoinRequest {
+  let clusterId: JoinRequest["clusterId"] = 0n;
+  let member: JoinRequest["member"] = 0n;
+  let ordinal: JoinRequest["ordinal"] = 0;
+  while (r.more()) {
+    const tag = r.tag();
+    switch (tag) {
+      case 8:
+        clusterId = r.uint64Id();
+        break;
+      case 16:
+        member = r.uint64Id();
+        break;
+      case 24:
+        ordinal = r.uint32();
+        break;
+      default:
+        r.skip(tag);
+    }
+  }
+  return { clusterId, member, ordinal };
+}
+
+export function writeJoinRequest(w: Writer, m: JoinRequest): void {
+  if (m.ordinal !== 0) {
+    w.uint32(24, m.ordinal);
+  }
+  if (m.member !== 0n) {
+    w.id(16, m.member);
+  }
+  if (m.clusterId !== 0n) {
+    w.id(8, m.clusterId);
+  }
+}
+
+export interface JoinAnswer {
+  readonly refusal: string;
+  readonly removed: boolean;
+}
+
+export const JoinAnswer: MessageCodec<JoinAnswer> = messageCodec(
+  readJoinAnswer,
+  writeJoinAnswer,
+  createJoinAnswer,
+  () => [
+    { name: "refusal", number: 1, key: "refusal", type: "string" },
+    { name: "removed", number: 2, key: "removed", type: "bool" },
+  ],
+);
+
+function createJoinAnswer(partial: Partial<JoinAnswer> = {}): JoinAnswer {
+  return { refusal: partial.refusal ?? "", removed: partial.removed ?? false };
+}
+
+export function readJoinAnswer(r: Reader): JoinAnswer {
+  let refusal: JoinAnswer["refusal"] = "";
+  let removed: JoinAnswer["removed"] = false;
+  while (r.more()) {
+    const tag = r.tag();
+    switch (tag) {
+      case 10:
+        refusal = r.string();
+        break;
+      case 16:
+        removed = r.bool();
+        break;
+      default:
+        r.skip(tag);
+    }
+  }
+  return { refusal, removed };
+}
+
+export function writeJoinAnswer(w: Writer, m: JoinAnswer): void {
+  if (m.removed) {
+    w.bool(16, m.removed);
+  }
+  if (m.refusal.length !== 0) {
+    w.string(10, m.refusal);
+  }
+}
 
 export interface ClusterDescription {
   readonly clusterId: bigint;

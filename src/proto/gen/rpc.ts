@@ -401,6 +401,7 @@ export const Peer: {
   readonly Snapshot: Method<peerpb.SnapshotPart, peerpb.SnapshotAnswer>;
   readonly Ask: Method<peerpb.Question, peerpb.Reply>;
   readonly Describe: Method<peerpb.DescribeRequest, peerpb.ClusterDescription>;
+  readonly Join: Method<peerpb.JoinRequest, peerpb.JoinAnswer>;
 } = {
   Messages: {
     path: "/peerpb.Peer/Messages",
@@ -436,6 +437,13 @@ export const Peer: {
     responseStream: false,
     request: peerpb.DescribeRequest,
     response: peerpb.ClusterDescription,
+  },
+  Join: {
+    path: "/peerpb.Peer/Join",
+    requestStream: false,
+    responseStream: false,
+    request: peerpb.JoinRequest,
+    response: peerpb.JoinAnswer,
   },
 };
 
