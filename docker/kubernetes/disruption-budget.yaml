@@ -1,4 +1,4 @@
-# Lets node drains and upgrades evict only one member at a time, so that two of three keep a quorum.
+# Lets node drains and upgrades evict only one member at a time, so that the others keep a quorum.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

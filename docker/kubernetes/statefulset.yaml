@@ -5,8 +5,35 @@
 #   kubectl apply -f docker/kubernetes/service-monitor.yaml                   # where the Prometheus operator runs
 #   kubectl apply -f docker/kubernetes/job.yaml                               # load and checks
 #
-# The initial members are fixed: for five, list five names in --initial-cluster before the first start. A member that
-# has lost its volume has lost its Raft votes, and must not restart under the same name with an empty one.
+# The members follow `kubectl scale`, and a pod that has lost its volume joins as a new member: see docs/statefulset.md.
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: etcd
+---
+# A member reads the number of replicas, to tell a scale-down from a restart.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: etcd
+rules:
+  - apiGroups: [apps]
+    resources: [statefulsets]
+    resourceNames: [etcd]
+    verbs: [get]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: etcd
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: etcd
+subjects:
+  - kind: ServiceAccount
+    name: etcd
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -19,9 +46,10 @@ spec:
   replicas: 3
   # No member is ready before a quorum runs, so the pods must not wait for each other.
   podManagementPolicy: Parallel
-  # Updates one member at a time, and waits until it is ready again.
+  # Updates one member at a time, and waits until it has been ready long enough for clients to reconnect to it.
   updateStrategy:
     type: RollingUpdate
+  minReadySeconds: 10
   selector:
     matchLabels:
       app.kubernetes.io/name: etcd-ts
@@ -32,18 +60,21 @@ spec:
         app.kubernetes.io/name: etcd-ts
         app.kubernetes.io/instance: etcd
     spec:
-      automountServiceAccountToken: false
+      serviceAccountName: etcd
       enableServiceLinks: false
       terminationGracePeriodSeconds: 30
-      # Two members on one node are lost together. With fewer than three nodes, make this rule "preferred".
-      affinity:
-        podAntiAffinity:
-          requiredDuringSchedulingIgnoredDuringExecution:
-            - topologyKey: kubernetes.io/hostname
-              labelSelector:
-                matchLabels:
-                  app.kubernetes.io/name: etcd-ts
-                  app.kubernetes.io/instance: etcd
+      # Members on one node are lost together. Three members need three nodes; five run on three as 2, 2 and 1, which
+      # still survives the loss of a node. With fewer nodes, remove minDomains.
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          minDomains: 3
+          whenUnsatisfiable: DoNotSchedule
+          nodeTaintsPolicy: Honor
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: etcd-ts
+              app.kubernetes.io/instance: etcd
       securityContext:
         runAsNonRoot: true
         runAsUser: 1000
@@ -63,9 +94,9 @@ spec:
             - --advertise-client-urls=http://$(POD_NAME).etcd-peers:2379
             - --listen-peer-urls=http://0.0.0.0:2380
             - --initial-advertise-peer-urls=http://$(POD_NAME).etcd-peers:2380
-            - --initial-cluster=etcd-0=http://etcd-0.etcd-peers:2380,etcd-1=http://etcd-1.etcd-peers:2380,etcd-2=http://etcd-2.etcd-peers:2380
-            - --initial-cluster-state=new
-            - --initial-cluster-token=etcd
+            - --statefulset
+            # Time for the nodes to take a terminating pod out of the Service.
+            - --shutdown-delay=5s
           env:
             - name: POD_NAME
               valueFrom:
@@ -76,14 +107,14 @@ spec:
               containerPort: 2379
             - name: peer
               containerPort: 2380
-          # A member does not respond until it has replayed its WAL, which can take long.
+          # A member does not respond until it has replayed its WAL or found its cluster, which can take long.
           startupProbe:
             httpGet:
               path: /version
               port: client
-            periodSeconds: 2
+            periodSeconds: 1
             timeoutSeconds: 5
-            failureThreshold: 300
+            failureThreshold: 600
           # Checks only that the process responds. Not /health, because a restart does not restore a lost quorum.
           livenessProbe:
             httpGet:
@@ -98,9 +129,9 @@ spec:
             httpGet:
               path: /readyz
               port: client
-            periodSeconds: 5
-            timeoutSeconds: 5
-            failureThreshold: 3
+            periodSeconds: 1
+            timeoutSeconds: 3
+            failureThreshold: 5
           resources:
             requests:
               cpu: 500m

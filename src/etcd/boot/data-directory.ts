@@ -21,7 +21,7 @@ import { MEMBER_FOLDER } from "./folders.ts";
 import { whyForeignData } from "./foreign-data.ts";
 import { readInitialState, recordJoining, resolveInitialState } from "./initial-state.ts";
 import { LOG_FOLDER, memberDisk, otherLogDirectory, whyLogIsElsewhere } from "./log-directory.ts";
-import { fetchMembers, originOf } from "./origin.ts";
+import { configuredOrigins, type Origins } from "./origin.ts";
 
 export interface StorageEvents {
   /** Receives the duration of each WAL sync. */
@@ -92,12 +92,13 @@ export async function openData(
   events: StorageEvents,
   trace: Trace,
   { disk: wrap = (disk) => disk, backend, openStore = (open) => open() }: MutationHooks = {},
+  origins: Origins = configuredOrigins(config),
 ): Promise<MemberData> {
   const folder = join(config.dataDir, MEMBER_FOLDER);
   const disk = timedDisk(wrap(await memberDisk(config)), (seconds) => events.synced(seconds));
   try {
     const log = await readIdentity(disk, LOG_FOLDER);
-    const { identity, members, bootstrap, joins } = await originOf(config, log);
+    const { identity, members, bootstrap, joins } = await origins.originOf(log);
     if (joins !== undefined) await recordJoining(disk, joins);
     const isJoining = log !== null && (await readInitialState(disk)).isJoining;
     const options: StorageOptions = {
@@ -132,10 +133,11 @@ export async function openData(
         term: storage.hardState.term,
         entries: storage.entries.length,
       });
+    await origins.opened?.();
     const lacksMembership = storage.base === null && members.length === 0;
     return {
       identity,
-      members: lacksMembership ? await fetchMembers(config, identity) : members,
+      members: lacksMembership ? await origins.fetchMembers(identity) : members,
       storage,
       initialState: await resolveInitialState(disk, storage.buffer),
       startNumber: await takeStartNumber(disk, nodeClock.wallMs()),

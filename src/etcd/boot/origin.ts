@@ -29,6 +29,21 @@ export interface Origin {
   readonly joins?: string;
 }
 
+/** How a member finds its cluster. */
+export interface Origins {
+  /** `log` is the identity stored in the WAL, or null if there is none. */
+  originOf(log: Identity | null): Promise<Origin>;
+  /** Called once the WAL holds the identity. */
+  opened?(): Promise<void>;
+  /** For a member that joined, but stopped before it received the leader's state. */
+  fetchMembers(identity: Identity): Promise<readonly ClusterMember[]>;
+}
+
+/** Finds the cluster by the --initial-* flags. */
+export function configuredOrigins(config: Config): Origins {
+  return { originOf: (log) => originOf(config, log), fetchMembers: (identity) => fetchMembers(config, identity) };
+}
+
 /** Timeouts for querying the other members. Short when bootstrapping, because they may not have started yet. */
 const JOIN_TIMEOUT_MS = 5_000;
 const BOOTSTRAP_TIMEOUT_MS = 1_000;
@@ -37,7 +52,7 @@ const BOOTSTRAP_TIMEOUT_MS = 1_000;
  * Determines this member's identity and whether it bootstraps, joins or restarts. `log` is the identity stored in the
  * WAL, or null if there is none. Rejects with `EnvironmentError` or `ConfigError`.
  */
-export async function originOf(config: Config, log: Identity | null): Promise<Origin> {
+async function originOf(config: Config, log: Identity | null): Promise<Origin> {
   // Earlier startup steps take an empty WAL folder for a restart, so --initial-cluster may not have been validated yet.
   if (log === null) checkInitialCluster(config);
   else if (!config.initialCluster.has(config.name)) return { identity: log, members: [], bootstrap: null };
@@ -55,7 +70,7 @@ export async function originOf(config: Config, log: Identity | null): Promise<Or
  * Fetches the membership from the peers, for a member that joined but stopped before it received the leader's state.
  * Rejects with `EnvironmentError`.
  */
-export async function fetchMembers(config: Config, { cluster, member }: Identity): Promise<readonly ClusterMember[]> {
+async function fetchMembers(config: Config, { cluster, member }: Identity): Promise<readonly ClusterMember[]> {
   const descriptions = await describeAll(config, JOIN_TIMEOUT_MS);
   const own = descriptions.find(
     (description) => description.cluster === cluster && description.members.some(({ id }) => id === member),

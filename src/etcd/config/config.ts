@@ -10,6 +10,7 @@ import { type Discovery, discoveryOf } from "./discovery.ts";
 import { ConfigError, configFile, type Environment, type FlagValues, readArguments, readFlags } from "./flags.ts";
 import { helpText } from "./help.ts";
 import { type LogRotation, logRotation } from "./log-rotation.ts";
+import { type StatefulSetPod, statefulSetPod } from "./statefulset.ts";
 import { DEFAULTS, LOG_LEVELS } from "./table.ts";
 import { type TlsConfig, tlsConfig } from "./tls.ts";
 import { parseListenUrls, parseUrls, type Url } from "./url.ts";
@@ -18,6 +19,10 @@ import { Values } from "./values.ts";
 export interface Config extends ClusterConfig {
   /** How to discover the initial members. Null if `initialCluster` lists them. */
   readonly discovery: Discovery | null;
+  /** This member's place in a StatefulSet whose pods the membership follows, or null. */
+  readonly pod: StatefulSetPod | null;
+  /** How long the member keeps serving after it is told to stop, while load balancers take it out of rotation. */
+  readonly shutdownDelayMs: number;
   readonly dataDir: string;
   /** Separate directory for the WAL, or null to keep it in `dataDir`. */
   readonly walDir: string | null;
@@ -167,6 +172,8 @@ function buildConfig(values: Values): Config {
   return {
     ...cluster,
     discovery: discoveryOf(values),
+    pod: statefulSetPod(values, cluster.name, cluster.advertisePeerUrls),
+    shutdownDelayMs: values.durationMs("shutdown-delay", "0"),
     dataDir,
     walDir: values.text("wal-dir", "") || null,
     forceNewCluster: values.bool("force-new-cluster", false),

@@ -91,6 +91,7 @@ export const TABLE: Readonly<Record<string, FlagRow>> = {
   "grpc-keepalive-min-time": supported("DURATION", "minimum interval between a client's pings (default: no limit)"),
   "grpc-keepalive-interval": ignored(PINGS),
   "grpc-keepalive-timeout": ignored(PINGS),
+  "shutdown-delay": supported("DURATION", "keep serving this long after SIGTERM; not in etcd (default: 0)"),
   "socket-reuse-port": ignoredIfOn("SO_REUSEPORT is not supported"),
   "socket-reuse-address": ignoredIfOn("SO_REUSEADDR is always set"),
   "raft-read-timeout": ignored(PEERS),
@@ -116,6 +117,9 @@ export const TABLE: Readonly<Record<string, FlagRow>> = {
   "max-learners": supported("N", "maximum number of learners (default: 1)"),
   "force-new-cluster": switched(
     supported("BOOL", "keep the data but permanently remove all other members (default: false)"),
+  ),
+  statefulset: switched(
+    supported("BOOL", "the members follow the pods of this pod's StatefulSet; not in etcd (default: false)"),
   ),
   discovery: rejected("v2 discovery is not supported (use --discovery-endpoints)", ""),
   "discovery-token": supported("TOKEN", "token that the initial members share at --discovery-endpoints"),

@@ -76,6 +76,8 @@ export class Member {
   #leadership: Leadership;
   #ended = false;
   #isRemoved = false;
+  /** True after a removal has ended the member, until `stop` closes its storage and transport. */
+  #awaitsStop = false;
   #leaderChangedMs = Number.NEGATIVE_INFINITY;
   #connectionLostMs = Number.NEGATIVE_INFINITY;
   #leaderChangesTotal = 0;
@@ -160,7 +162,9 @@ export class Member {
 
   /** Fails pending requests with "server stopped", and closes the storage and the transport. */
   async stop(): Promise<void> {
-    if (this.#end()) await this.#loop.close();
+    const isOpen = this.#end() || this.#awaitsStop;
+    this.#awaitsStop = false;
+    if (isOpen) await this.#loop.close();
   }
 
   /** Stops the member after a storage failure. Acknowledged data may be lost, so nothing more may be acknowledged. */
@@ -482,7 +486,9 @@ export class Member {
     const { trace, clock, identity, removed } = this.#options;
     trace.warn("the member has been permanently removed from the cluster", { "local-member-id": hex(identity.member) });
     clock.after(lingerMs, () => {
-      if (this.#end()) removed();
+      if (!this.#end()) return;
+      this.#awaitsStop = true;
+      removed();
     });
   }
 

@@ -2,15 +2,18 @@
 import { hex } from "../../base/ids.ts";
 import { withMethods } from "../../base/with-methods.ts";
 import { nodeClock } from "../../env/node/clock.ts";
+import type { DirectoryLock } from "../../env/node/disk.ts";
 import { randomPrng } from "../../env/node/random-prng.ts";
 import type { StreamListener } from "../../env/streams.ts";
 import type { Trace } from "../../env/trace.ts";
 import type { GrpcServer } from "../../grpc/server.ts";
+import { Peer } from "../../proto/gen/rpc.ts";
 import { LatencyHistograms } from "../api/latency-histograms.ts";
 import { lockDataDirectory, openData, type StorageEvents } from "../boot/data-directory.ts";
 import { messageOf } from "../boot/environment.ts";
 import { describeState } from "../boot/initial-state.ts";
 import { type Network, networkOf } from "../boot/network.ts";
+import { PodVolume } from "../boot/pod-volume.ts";
 import { BOOTSTRAP_ENTRY, EMPTY_STATE } from "../cluster/bootstrap.ts";
 import { initialMember } from "../cluster/members.ts";
 import type { Config } from "../config/config.ts";
@@ -30,6 +33,9 @@ import { Traffic } from "../v2/http/traffic.ts";
 import { resolveInitialCluster } from "./discovery.ts";
 import { listenAll } from "./listeners.ts";
 import { makeServices, type Services } from "./services.ts";
+import { PodMembership } from "./statefulset/membership.ts";
+import { type PodContext, PodOrigins } from "./statefulset/origins.ts";
+import { type ReadReplicas, replicasReader } from "./statefulset/replicas.ts";
 
 /** Timeout for a peer to hash its data. A million keys take a few seconds. */
 const HASH_TIMEOUT_MS = 30_000;
@@ -52,16 +58,18 @@ export interface RunningServer {
 
 /**
  * Resolves once the listeners are open, which may be before the member is serving. Rejects with `EnvironmentError` or
- * `ConfigError`.
+ * `ConfigError`. With --statefulset, a member without data waits here for its cluster, and `readReplicas` can stand in
+ * for Kubernetes.
  */
 export async function startServer(
   given: Config,
   trace: Trace,
   hooks: MutationHooks,
   onExit: ExitHandlers,
+  readReplicas?: ReadReplicas,
 ): Promise<RunningServer> {
   const lock = await lockDataDirectory(given);
-  const config = await resolveInitialCluster(given, trace);
+  const config = given.pod === null ? await resolveInitialCluster(given, trace) : given;
   const durations = new LatencyHistograms();
   let failed = (error: Error): void => onExit.failed(error);
   const events: StorageEvents = {
@@ -70,7 +78,9 @@ export async function startServer(
     failed: (error) => failed(error),
   };
   const [clientNetwork, peerNetwork] = [networkOf(config.clientTls, trace), networkOf(config.peerTls, trace)];
-  const { identity, members, storage, initialState, startNumber } = await openData(config, events, trace, hooks);
+  const context = podContext(config, peerNetwork, trace, readReplicas);
+  const data = await openData(config, events, trace, hooks, context === null ? undefined : new PodOrigins(context));
+  const { identity, members, storage, initialState, startNumber } = data;
   await defragment(storage, config.defragmentThresholdBytes, trace);
   trace.info("local member", { "local-member-id": hex(identity.member), "cluster-id": hex(identity.cluster) });
   let ownPeerUrls = (): readonly string[] => config.advertisePeerUrls;
@@ -97,8 +107,9 @@ export async function startServer(
       return false;
     },
     removed: () => {
-      trace.warn("data-dir used by this member must be removed", { "data-dir": config.dataDir });
-      void stop().then(() => onExit.removed());
+      if (pod === null) trace.warn("data-dir used by this member must be removed", { "data-dir": config.dataDir });
+      else pod.removed();
+      void stop(0).then(() => onExit.removed());
     },
   };
   const member = new Member(hooks.member?.(options) ?? options);
@@ -117,20 +128,61 @@ export async function startServer(
     traffic,
   };
   const services = makeServices(config, served, trace);
+  const pod = context === null ? null : new PodMembership(context, member, transport, services.membership);
+  if (pod !== null) peerServer.unary(Peer.Join, (request) => pod.admit(request));
   const peerListeners = await listenAll("listen-peer-urls", config.listenPeerUrls, peerNetwork, peerServer);
-  const listeners = [...peerListeners, ...(await listenForClients(config, clientNetwork, services))];
+  const clientListeners = await listenForClients(config, clientNetwork, services);
   member.start();
-  const stop = async (): Promise<void> => {
-    corruption.stop();
+  void pod?.run();
+  const stop = stopper({ member, pod, corruption, services, clientListeners, peerListeners, peerServer, lock, trace });
+  const serving = member.serving.then(() => logServing(config, identity, trace));
+  return { serving, stop: () => stop(config.shutdownDelayMs) };
+}
+
+function podContext(config: Config, network: Network, trace: Trace, readReplicas?: ReadReplicas): PodContext | null {
+  const { pod, dataDir } = config;
+  if (pod === null) return null;
+  const volume = new PodVolume(dataDir);
+  return { config, pod, volume, network, trace, readReplicas: readReplicas ?? replicasReader(pod.set, trace) };
+}
+
+interface Running {
+  readonly member: Member;
+  readonly pod: PodMembership | null;
+  readonly corruption: CorruptionCheck;
+  readonly services: Services;
+  readonly clientListeners: readonly StreamListener[];
+  readonly peerListeners: readonly StreamListener[];
+  readonly peerServer: GrpcServer;
+  readonly lock: DirectoryLock;
+  readonly trace: Trace;
+}
+
+/** Returns the function that stops the server. A removal and a signal may both call it, and share one shutdown. */
+function stopper(running: Running): (delayMs: number) => Promise<void> {
+  let stopped: Promise<void> | null = null;
+  return (delayMs) => (stopped ??= shutDown(running, delayMs));
+}
+
+async function shutDown(running: Running, delayMs: number): Promise<void> {
+  const { member, pod, corruption, services, clientListeners, peerListeners, peerServer, lock, trace } = running;
+  corruption.stop();
+  await pod?.beginShutdown();
+  await member.prepareShutdown();
+  if (delayMs > 0) {
+    // As a follower, so that proposals that were still on their way to the old leader are returned and not lost.
+    await new Promise<void>((resolve) => nodeClock.after(delayMs, resolve));
     await member.prepareShutdown();
-    await Promise.all(listeners.map((listener) => listener.close()));
-    await services.stop();
-    await member.stop();
-    await peerServer.close(0);
-    await lock.release();
-    trace.info("closed etcd-ts");
-  };
-  return { serving: member.serving.then(() => logServing(config, identity, trace)), stop };
+  }
+  await Promise.all(clientListeners.map((listener) => listener.close()));
+  await services.stop();
+  await pod?.leave();
+  await Promise.all(peerListeners.map((listener) => listener.close()));
+  await member.stop();
+  await peerServer.close(0);
+  await pod?.closed();
+  await lock.release();
+  trace.info("closed etcd-ts");
 }
 
 /** The member options that come straight from flags. */

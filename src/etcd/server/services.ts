@@ -44,6 +44,7 @@ export interface Services {
   readonly clients: GrpcServer;
   readonly http: GrpcServer;
   readonly monitoring: GrpcServer;
+  readonly membership: ClusterService;
   /** Refuses new calls and gives running calls a grace period to finish. */
   stop(): Promise<void>;
 }
@@ -116,6 +117,7 @@ export function makeServices(config: Config, served: ServiceBackends, trace: Tra
     clients,
     http,
     monitoring,
+    membership,
     async stop() {
       compaction?.stop();
       profiler?.close();

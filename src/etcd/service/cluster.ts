@@ -61,11 +61,12 @@ export class ClusterService {
     this.#options = options;
   }
 
-  async add(urls: readonly string[], isLearner: boolean): Promise<Result<AddedMember>> {
+  /** `chosenId` is for a member that has picked its own id. */
+  async add(urls: readonly string[], isLearner: boolean, chosenId?: MemberId): Promise<Result<AddedMember>> {
     const peerUrls = parsePeerUrls(urls);
     if (peerUrls === null) return ETCD_ERRORS.invalidMemberUrls;
     const { clock, member: local, learnersMax } = this.#options;
-    const id = addedMemberIdOf(peerUrls, clock.wallMs(), local.members.identity.member);
+    const id = chosenId ?? addedMemberIdOf(peerUrls, clock.wallMs(), local.members.identity.member);
     const member: ClusterMember = { id, name: "", peerUrls, clientUrls: [], isLearner };
     const members = await this.#change({
       change: { kind: isLearner ? "add-learner" : "add-voter", member: id },

@@ -1,9 +1,11 @@
 /** Checks what schemas cannot: that the manifests are consistent with each other, with etcd-ts and with faultline. */
 
 import { readFileSync } from "node:fs";
+import { isDeepStrictEqual } from "node:util";
 import { Command } from "commander";
 import { addRun } from "../../../src/commands/run/run.ts";
 import { parseConfig } from "../../../src/etcd/config/config.ts";
+import { peerUrlsOf } from "../../../src/etcd/config/statefulset.ts";
 import type { Plan } from "../../../src/harness/model/plan.ts";
 import { isExternal } from "../../../src/harness/model/plan.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
@@ -40,6 +42,8 @@ export function consistencyProblems(manifests: readonly Manifest[]): string[] {
   );
   if ((at(one("PodDisruptionBudget"), "/spec/maxUnavailable") ?? 0) !== 1)
     report("a drain must evict one member at a time");
+  checkAccess(members, one("ServiceAccount"), one("Role"), one("RoleBinding"), report);
+  if (at(job, `${POD}/automountServiceAccountToken`) !== false) report("the Job needs no service account");
   checkMonitor(one("ServiceMonitor"), services, report);
   for (const pod of [members, job]) checkSecurity(pod, report);
   checkJob(job, members, one("PersistentVolumeClaim"), report);
@@ -53,9 +57,16 @@ export function probedPaths(members: Manifest): string[] {
 
 function checkMembers(members: Manifest, services: readonly Manifest[], report: Report): void {
   checkSelector(members, "the StatefulSet", at(members, "/spec/selector/matchLabels"), report);
-  const apart = `${POD}/affinity/podAntiAffinity/requiredDuringSchedulingIgnoredDuringExecution/0`;
-  checkSelector(members, "anti-affinity", at(members, `${apart}/labelSelector/matchLabels`), report);
-  if (at(members, `${apart}/topologyKey`) !== "kubernetes.io/hostname") report("members must run on different nodes");
+  const spread = `${POD}/topologySpreadConstraints/0`;
+  checkSelector(members, "the spread constraint", at(members, `${spread}/labelSelector/matchLabels`), report);
+  const apart = {
+    topologyKey: "kubernetes.io/hostname",
+    maxSkew: 1,
+    minDomains: at(members, "/spec/replicas"),
+    whenUnsatisfiable: "DoNotSchedule",
+    nodeTaintsPolicy: "Honor",
+  };
+  if (!covers(at(members, spread), apart as Fields)) report("the initial members must run on different nodes");
   if (at(members, "/spec/podManagementPolicy") !== "Parallel")
     report("members must start in parallel, because none becomes ready alone");
   const governing = services.find((service) => service.metadata["name"] === at(members, "/spec/serviceName"));
@@ -74,7 +85,7 @@ function checkMembers(members: Manifest, services: readonly Manifest[], report: 
   for (const pod of podNames(members)) checkArguments(members, pod, report);
 }
 
-/** Checks that one pod's arguments are a valid etcd-ts configuration that lists all pods as initial members. */
+/** Checks that one pod's arguments are a valid etcd-ts configuration that finds all pods. */
 function checkArguments(members: Manifest, pod: string, report: Report): void {
   const variable = at(members, `${CONTAINER}/env/0/name`);
   if (at(members, `${CONTAINER}/env/0/valueFrom/fieldRef/fieldPath`) !== "metadata.name")
@@ -86,10 +97,11 @@ function checkArguments(members: Manifest, pod: string, report: Report): void {
     return;
   }
   const { config } = parsed;
-  const peers = podNames(members).map((name) => [name, hostOf(members, name), portOf(members, "peer")]);
-  const initialMembers = [...config.initialCluster].map(([name, [url]]) => [name, url?.host, url?.port]);
-  if (JSON.stringify(initialMembers) !== JSON.stringify(peers))
-    report(`${pod}: --initial-cluster names ${initialMembers}, not ${peers}`);
+  const { pod: own, shutdownDelayMs } = config;
+  const peers = podNames(members).map((name) => `http://${hostOf(members, name)}:${portOf(members, "peer")}`);
+  if (own === null || peers.some((url, ordinal) => peerUrlsOf(own, ordinal).join() !== url))
+    report(`${pod}: must follow a StatefulSet with the peer URLs ${peers}`);
+  if (shutdownDelayMs === 0) report(`${pod}: must keep serving until it has left the Service`);
   if (config.name !== pod) report(`${pod}: --name is ${config.name}`);
   const client = `http://${hostOf(members, pod)}:${portOf(members, "client")}`;
   if (config.advertiseClientUrls.join() !== client) report(`${pod}: must advertise ${client}`);
@@ -99,7 +111,21 @@ function checkArguments(members: Manifest, pod: string, report: Report): void {
   const wanted = ["client", "peer"].map((name) => [`0.0.0.0:${portOf(members, name)}`]);
   if (JSON.stringify(listening) !== JSON.stringify(wanted)) report(`${pod}: listens on ${listening}, not on ${wanted}`);
   if (!isMounted(members, config.dataDir)) report(`${pod}: ${config.dataDir} is not on a volume`);
-  if (config.initialClusterState !== "new") report(`${pod}: --initial-cluster-state must be new`);
+}
+
+/** Checks that the members may read their own StatefulSet, and nothing else. */
+function checkAccess(members: Manifest, account: Manifest, role: Manifest, binding: Manifest, report: Report): void {
+  const name = account.metadata["name"];
+  const rule = { apiGroups: ["apps"], resources: ["statefulsets"], resourceNames: [members.metadata["name"]] };
+  const wanted: readonly (readonly [Manifest, string, unknown])[] = [
+    [members, `${POD}/serviceAccountName`, name],
+    [role, "/rules", [{ ...rule, verbs: ["get"] }]],
+    [binding, "/roleRef", { apiGroup: "rbac.authorization.k8s.io", kind: "Role", name: role.metadata["name"] }],
+    [binding, "/subjects", [{ kind: "ServiceAccount", name }]],
+  ];
+  for (const [manifest, path, value] of wanted)
+    if (!isDeepStrictEqual(at(manifest, path), value))
+      report(`${manifest.kind}: ${path} must be ${JSON.stringify(value)}`);
 }
 
 function checkService(service: Manifest, members: Manifest, report: Report): void {
@@ -189,7 +215,6 @@ function checkCommand(argv: readonly string[], addresses: readonly string[], job
 /** Checks that the pod runs unprivileged and can write only to its volumes. */
 function checkSecurity(pod: Manifest, report: Report): void {
   const rules: readonly (readonly [string, Json])[] = [
-    [`${POD}/automountServiceAccountToken`, false],
     [`${POD}/enableServiceLinks`, false],
     [`${POD}/securityContext/runAsNonRoot`, true],
     [`${POD}/securityContext/runAsUser`, 1000],

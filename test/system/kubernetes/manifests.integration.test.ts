@@ -30,8 +30,11 @@ test("every manifest matches the schema of its kind", () => {
     "Job",
     "PersistentVolumeClaim",
     "PodDisruptionBudget",
+    "Role",
+    "RoleBinding",
     "Service",
     "Service",
+    "ServiceAccount",
     "ServiceMonitor",
     "StatefulSet",
   ]);
@@ -84,7 +87,7 @@ const FREE_VALUES = [
   /^StatefulSet\/spec\/(updateStrategy\/type|template\/spec\/containers\/0\/name) /,
   /^Job\/spec\/template\/metadata\/labels\//,
   /^[A-Z]\w+\/(metadata\/|apiVersion|kind)/,
-  / --(initial-cluster-token|data-dir)=/,
+  / --data-dir=/,
   /\/httpGet\/path /,
 ];
 
