@@ -32,6 +32,8 @@ interface Joiner {
    * start it.
    */
   readonly start: Release;
+  /** The member was started before its addition was confirmed. */
+  isStartedEarly?: boolean;
 }
 
 /**
@@ -146,17 +148,36 @@ export class Membership {
     const members = await this.#retry(member, "added", async (client) => {
       const members = await membersOf(client);
       const found = members.find((each) => hasPeerUrls(joiner, each));
-      if (found === undefined) return (await client.cluster.memberAdd({ peerUrls, isLearner })).members;
+      if (found === undefined)
+        try {
+          return (await client.cluster.memberAdd({ peerUrls, isLearner })).members;
+        } catch (error) {
+          const voters = members.filter((each) => !each.isLearner);
+          if (voters.length === 1 && !isLearner) await this.#startEarly(member, joiner, members);
+          throw error;
+        }
       // The removal failed, so the member keeps its data: wiping it would lose votes and entries that it acknowledged.
       if (found.id === joiner.oldId) return null;
       // A member has no name until it has started.
-      if (found.name !== "") throw new Error("the responding member still lists its predecessor");
+      if (found.name !== "" && !joiner.isStartedEarly)
+        throw new Error("the responding member still lists its predecessor");
       return members;
     });
     if (members === null) return;
     const joins = members.flatMap((each) => each.peerUrls);
-    await this.#context.cluster.prepareToJoin(member, joins);
+    if (!joiner.isStartedEarly) await this.#context.cluster.prepareToJoin(member, joins);
     joiner.newId = members.find((each) => hasPeerUrls(joiner, each))?.id ?? null;
+  }
+
+  /**
+   * If a sole voter has added a second one and the response was lost, it has no quorum to confirm that until the new
+   * member runs. If it has not, the member exits and is restarted until it has been added.
+   */
+  async #startEarly(member: string, joiner: Joiner, others: readonly Member[]): Promise<void> {
+    if (joiner.isStartedEarly) return;
+    await this.#context.cluster.prepareToJoin(member, [...others.flatMap((each) => each.peerUrls), ...joiner.peerUrls]);
+    joiner.isStartedEarly = true;
+    await joiner.start();
   }
 
   /**

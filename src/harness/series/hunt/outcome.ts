@@ -22,7 +22,7 @@ export interface HuntFacts {
 export function outcomeOfHunt({ plans, passed, kinds, idle }: HuntResult, facts: HuntFacts): Outcome {
   const failures = kinds.map(
     (kind): Evidence => ({
-      subject: kind.failure,
+      subject: failureText(kind.failure),
       kind: evidenceKindOf(kind),
       summary: `${failureText(kind.failure)}: in ${kind.count} of ${plans} runs`,
       details: facts.detailsOf(kind),

@@ -1,4 +1,4 @@
-/** Tests membership changes when a member's list is stale, as a partitioned member's is. */
+/** Tests membership changes when a member's list is stale, or a response is lost. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { EtcdClient } from "../../../../src/client/client.ts";
@@ -31,4 +31,29 @@ test("a member is replaced and promoted even if the first member contacted has a
   await (await effect).sustain?.(AbortSignal.abort());
   assert.deepEqual(emptied, ["n2"]);
   assert.deepEqual(members.at(-1), { id: 4n, name: "", peerUrls: ["http://n2"], isLearner: false });
+});
+
+test("a sole voter's second member is started even if the response to its addition is lost", async (t) => {
+  const fake = await fakeCluster(t);
+  fake.claims.servesLinearizable = true;
+  const cluster = killable(fake);
+  const joins: string[] = [];
+  cluster.prepareToJoin = async (_, peerUrls) => void joins.push(peerUrls.join());
+  let members = [1, 2].map((n) => ({ id: BigInt(n), name: `n${n}`, peerUrls: [`http://n${n}`], isLearner: false }));
+  const isRunning = (): boolean => cluster.members.some(({ name, pid }) => name === "n2" && pid !== null);
+  const api = {
+    async memberList() {
+      if (members.length === 2 && !isRunning()) throw new Error("etcdserver: no leader");
+      return { members };
+    },
+    memberRemove: async (id: bigint) => (members = members.filter((each) => each.id !== id)),
+    async memberAdd(added: { peerUrls: string[]; isLearner: boolean }) {
+      members = [...members, { id: 4n, name: "n2", ...added }];
+      throw new Error("connection failed");
+    },
+  };
+  t.mock.method(Operator.prototype, "at", () => ({ cluster: api }) as unknown as EtcdClient);
+  const { effect } = begin({ kind: "replace-member", member: "n2", learner: false }, cluster);
+  await (await effect).sustain?.(AbortSignal.abort());
+  assert.deepEqual([joins, isRunning()], [["http://n1,http://n2"], true]);
 });
