@@ -41,7 +41,8 @@ for (const [when, request] of Object.entries(TRIGGERS))
     const { server, path } = await memberOf(context);
     const client = clientOf([server.endpoint]);
     context.after(() => client.close());
-    server.start();
+    // `damageAt` writes the whole file back, which would undo a commit that the member made meanwhile.
+    server.start(["--backend-batch-interval=1h"]);
     await server.ready();
     damageAt(path, KEY, flipBit);
     const rejected = assert.rejects(request(client, server.clientUrl));
