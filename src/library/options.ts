@@ -23,7 +23,7 @@ export interface ClusterSettings {
   readonly target?: string | undefined;
   /** The number of members, from 1 to 7. Default: 3. */
   readonly members?: number | undefined;
-  /** Whether members run as processes or in Docker containers. Default: "process". */
+  /** Whether members run as processes, in Docker containers or, for `run` only, in pods. Default: "process". */
   readonly runtime?: Runtime | undefined;
   /** Which Toxiproxy runs between the members: Shopify's or the embedded one. Default: "auto". */
   readonly proxy?: ProxyChoice | undefined;
@@ -49,7 +49,7 @@ export const TRUST_FIELDS: z.ZodRawShape = { ...PLUGIN_FIELDS, trust: z.boolean(
 export const CLUSTER_FIELDS: z.ZodRawShape = {
   target: z.string(),
   members: z.int().min(1).max(MEMBERS_MAX),
-  runtime: z.enum(["process", "docker"]),
+  runtime: z.enum(["process", "docker", "kubernetes"]),
   proxy: z.enum(["auto", "toxiproxy", "embedded"]),
   seed: z.int().nonnegative(),
 };

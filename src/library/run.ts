@@ -3,6 +3,7 @@
 import { dirname } from "node:path";
 import { z } from "zod";
 import { shellWord } from "../base/shell-word.ts";
+import type { KubernetesOptions } from "../harness/cluster/kubernetes/settings.ts";
 import { HISTORY_FORMATS, type HistoryFormat } from "../harness/history/import/formats.ts";
 import { metricsOf } from "../harness/metrics/metrics.ts";
 import type { Metric } from "../harness/model/metric.ts";
@@ -53,6 +54,8 @@ export interface RunOptions extends LoadPlanOptions, OutputOptions {
    * Aborting this ends the load early. Faults are still healed and the run is checked and written, but it cannot pass.
    */
   readonly signal?: AbortSignal | undefined;
+  /** For the runtime "kubernetes": the context, the image, and the other `--kube-` flags of `faultline run`. */
+  readonly kubernetes?: KubernetesOptions | undefined;
   /** For an external cluster: the flags of `faultline run` of the same names. */
   readonly access?: Pick<AccessOptions, "cacert" | "cert" | "key" | "user" | "yes" | "disposable"> | undefined;
 }
@@ -90,6 +93,18 @@ const RUN_FIELDS: z.ZodRawShape = {
   label: z.string().min(1).max(100),
   profile: z.boolean(),
   signal: z.instanceof(AbortSignal),
+  kubernetes: z
+    .strictObject({
+      context: text,
+      image: text,
+      kubeconfig: text,
+      pullSecret: text,
+      nodeSelector: z.record(text, text),
+      storageClass: text,
+      volumeGibibytes: z.int().positive(),
+      startTimeoutMs: z.int().min(1000).max(3_600_000),
+    })
+    .partial(),
   access: z
     .strictObject({ cacert: text, cert: text, key: text, user: text, yes: z.literal(true), disposable: text })
     .partial(),
@@ -123,6 +138,7 @@ export async function run(source: PlanSource | LoadedPlan, options: RunOptions =
     const { verdict, samples, reportPath } = await runPlan({
       ...loaded,
       access,
+      kubernetes: options.kubernetes,
       command: (folder) => ["faultline", "run", folder, ...pluginFlags(loaded)].map(shellWord).join(" "),
       label: options.label,
       reportsDir: options.out ?? "reports",

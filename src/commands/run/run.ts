@@ -6,7 +6,7 @@ import { TARGET_FORMS } from "../../harness/cluster/targets/catalogue.ts";
 import { metricsOf } from "../../harness/metrics/metrics.ts";
 import type { StopSignal } from "../../harness/model/events.ts";
 import { interruptEvidence } from "../../harness/model/outcome.ts";
-import type { ProxyChoice, Runtime } from "../../harness/model/plan.ts";
+import { isExternal, type ProxyChoice, type Runtime } from "../../harness/model/plan.ts";
 import { RUN_SUBJECT } from "../../harness/model/verdict.ts";
 import { scaleOf } from "../../harness/plan/scale.ts";
 import { detailedOutcome, metricsMarkdown } from "../../harness/report/run-result.ts";
@@ -16,18 +16,19 @@ import { type RunResult, runPlan } from "../../harness/run/run.ts";
 import { repeatRuns } from "../../harness/series/repeat.ts";
 import { addAccessOptions } from "../shared/access-options.ts";
 import { Interrupt } from "../shared/interrupt.ts";
+import { addKubeOptions, addKubeVolumeOptions, type KubeOptions, kubeArguments, kubernetesOptionsOf } from "../shared/kubernetes-options.ts";
 import { addTo, labelOption, parseCount, parseSeed } from "../shared/option-values.ts";
 import { addOutputOptions, type CommandResult, type OutputOptions, publishResult } from "../shared/outputs.ts";
 import { addPluginOptions, type PluginOptions, pluginArguments, registryOf } from "../shared/plugin-options.ts";
 import { print } from "../shared/print.ts";
 import { commandText } from "../shared/program-text.ts";
 import { Progress } from "../shared/progress.ts";
-import { proxyOption, runtimeOption } from "../shared/runtime-options.ts";
+import { proxyOption, runRuntimeOption } from "../shared/runtime-options.ts";
 import { repeatResult, runLines } from "./repeat.ts";
 import { addScaleOptions, type ScaleOptions, scaleArguments } from "./scale-options.ts";
 import { summaryText } from "./summary.ts";
 
-interface RunOptions extends AccessOptions, OutputOptions, PluginOptions, ScaleOptions {
+interface RunOptions extends AccessOptions, KubeOptions, OutputOptions, PluginOptions, ScaleOptions {
   readonly target?: string;
   readonly upgradeTo?: string;
   readonly runtime?: Runtime;
@@ -46,11 +47,11 @@ const DEFAULT_OUT = "reports";
 const REPEAT_MAX = 1000;
 
 export function addRun(program: Command, exit: (code: number) => void): void {
-  addPluginOptions(addAccessOptions(addOutputOptions(addScaleOptions(program.command("run")))))
+  const command = addPluginOptions(addAccessOptions(addOutputOptions(addScaleOptions(program.command("run")))))
     .argument("[plan]", "a plan file, a run folder, - for standard input, or a built-in plan such as quickstart")
     .option("--target <target>", `the store to test (overrides the plan): ${TARGET_FORMS}`)
     .option("--upgrade-to <target>", "the build that the plan's upgrade fault upgrades to (overrides the plan)")
-    .addOption(runtimeOption())
+    .addOption(runRuntimeOption())
     .addOption(proxyOption())
     .option("--seed <n>", "random seed, to reproduce a run (overrides the plan)", parseSeed)
     .option("--repeat <n>", "run n times with different seeds and report the failure rate", (text) =>
@@ -62,8 +63,8 @@ export function addRun(program: Command, exit: (code: number) => void): void {
     .option("--out <dir>", "directory in which to create the run folder", DEFAULT_OUT)
     .option("--keep", "keep the members' data directories even if the run passes")
     .option("--profile", "keep the members' CPU profiles, and list their top functions in the report")
-    .option("--json", "print the metrics and verdict as JSON instead of the summary")
-    .action(async (planArgument: string | undefined, options: RunOptions) =>
+    .option("--json", "print the metrics and verdict as JSON instead of the summary");
+  addKubeVolumeOptions(addKubeOptions(command)).action(async (planArgument: string | undefined, options: RunOptions) =>
       exit(await run(planArgument ?? "", options)),
     );
 }
@@ -83,6 +84,7 @@ async function run(planArgument: string, options: RunOptions): Promise<number> {
     thresholdFile: options.thresholds,
   });
   const access = accessOf({ plan, registry }, options);
+  const kubernetes = kubernetesOptionsOf(options, plan.runtime === "kubernetes" && !isExternal(plan.target));
   const progress = new Progress();
   const interrupt = new Interrupt((signal) =>
     progress.log(`${signal}: healing faults, stopping and saving partial results`),
@@ -92,6 +94,7 @@ async function run(planArgument: string, options: RunOptions): Promise<number> {
       plan: { ...plan, seed },
       registry,
       access,
+      kubernetes,
       // A plan read from standard input can only be repeated from its copy in the run folder.
       command: (folder) => commandLine(planArgument === STANDARD_INPUT ? folder : planArgument, options, seed),
       label: options.label,
@@ -152,6 +155,7 @@ function commandLine(planArgument: string, options: RunOptions, seed: number): s
     ...(options.upgradeTo === undefined ? [] : ["--upgrade-to", options.upgradeTo]),
     ...(options.runtime === undefined ? [] : ["--runtime", options.runtime]),
     ...(options.proxy === undefined ? [] : ["--proxy", options.proxy]),
+    ...kubeArguments(options),
     ...scaleArguments(options),
     "--seed",
     String(seed),

@@ -8,6 +8,15 @@ export function runtimeOption(): Option {
   ]);
 }
 
+/** `--runtime` for `run`, which alone can put its members into pods. */
+export function runRuntimeOption(): Option {
+  return new Option("--runtime <runtime>", "run the members as processes, as containers or as pods").choices([
+    "process",
+    "docker",
+    "kubernetes",
+  ]);
+}
+
 export function proxyOption(): Option {
   return new Option("--proxy <proxy>", "proxy for network faults: Shopify's Toxiproxy or the embedded one").choices([
     "auto",

@@ -34,6 +34,8 @@ export interface MemberExit extends ProcessExit {
   readonly planned: boolean;
   /** The process failed on its own, with an error code or a signal such as SIGSEGV. It stays down. */
   readonly crashed: boolean;
+  /** Says what happened, if there is neither a code nor a signal: "pod n2 was evicted or deleted". */
+  readonly cause?: string;
 }
 
 /** A member that a fault may add to the cluster. It is in `members` from `prepareToJoin` until `removeSpare`. */

@@ -28,7 +28,7 @@ export interface ProcessOptions {
   readonly environment?: NodeJS.ProcessEnv;
   /** stdout and stderr are appended to this file. */
   readonly logFile: string;
-  readonly registry: ProcessRegistry;
+  readonly registry: Pick<ProcessRegistry, "add" | "remove">;
   /** The signal for a graceful shutdown. Default: SIGTERM. */
   readonly stopSignal?: NodeJS.Signals;
   /** Also kills and pauses descendants that have left the process group, as PostgreSQL's do. Default: false. */

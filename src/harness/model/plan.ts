@@ -53,8 +53,8 @@ export const WORKERS_MAX = 16;
 /** Maximum request rate, in operations per second. */
 export const RATE_MAX = 200_000;
 
-/** Whether members run as processes on 127.0.0.1 or as containers. */
-export type Runtime = "process" | "docker";
+/** Whether members run as processes on 127.0.0.1, as containers, or as pods. */
+export type Runtime = "process" | "docker" | "kubernetes";
 
 /**
  * The Toxiproxy implementation on the links between members. `auto` picks Shopify's for containers if its image is

@@ -68,7 +68,7 @@ export async function launchMembers(
     if (pid !== null) journal.record({ atNs: 0, kind: "member-started", member: name, pid });
   cluster.onStart((member, pid) => journal.record({ atNs: journal.nowNs(), kind: "member-started", member, pid }));
   const reasons = new CrashReasons((log) => cluster.builds.initial.crashSignature(log));
-  cluster.onExit(({ member, code, signal, planned, crashed }) => {
+  cluster.onExit(({ member, code, signal, planned, crashed, cause }) => {
     const atNs = journal.nowNs();
     const log = memberLogFile(folder, member);
     const reason = reasons.ended(log, crashed);
@@ -81,7 +81,7 @@ export async function launchMembers(
       journal.record({
         atNs,
         kind: "harness-broke",
-        reason: `${member} exited during the run (${signal ?? code ?? "connection lost"})`,
+        reason: cause ?? `${member} exited during the run (${signal ?? code ?? "connection lost"})`,
       });
   });
   const description = `${runtime.label}, ${cluster.members.length} members, ${runsAs}`;

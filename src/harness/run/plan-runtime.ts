@@ -21,6 +21,8 @@ export interface PlanRuntimeOptions
   readonly reportsDir: string;
   /** Makes the members serve CPU profiles. Default: false. */
   readonly profile?: boolean | undefined;
+  /** Supplies the runtime where the members' places exist already, as in a run's pods. */
+  readonly findRuntime?: typeof findRuntime | undefined;
 }
 
 /**
@@ -28,13 +30,19 @@ export interface PlanRuntimeOptions
  * faults, and with the errors of `findRuntime`.
  */
 export async function runtimeOfPlan(options: PlanRuntimeOptions): Promise<Runtime> {
+  const runtime = await (options.findRuntime ?? findRuntime)(runtimeOptionsOf(options), options.reportsDir);
+  refuseBuilds(options.plan, options.registry, runtime.builds);
+  return runtime;
+}
+
+/** What the plan asks of its runtime. Throws `RunError` if its targets are already known not to support that. */
+export function runtimeOptionsOf(options: PlanRuntimeOptions): RuntimeOptions {
   const { plan, registry, target, keep, environment, log, signal, profile = false } = options;
   refuseTargets(plan, registry, target);
   refuseSetup(plan, registry, target);
   if (profile) refuseProfiling(plan, registry, target);
   const { users = 0 } = plan.clients;
-  const runtime = await findRuntime(
-    {
+  return {
       ...plan,
       // Faults need the embedded proxy: only it counts the traffic that it blocked, which is how network faults are
       // verified.
@@ -51,9 +59,5 @@ export async function runtimeOfPlan(options: PlanRuntimeOptions): Promise<Runtim
       environment,
       log,
       signal,
-    },
-    options.reportsDir,
-  );
-  refuseBuilds(plan, registry, runtime.builds);
-  return runtime;
+    };
 }

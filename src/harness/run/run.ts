@@ -6,8 +6,8 @@ import { Prng } from "../../base/prng.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import { count } from "../checks/findings.ts";
 import type { Cluster } from "../cluster/cluster.ts";
+import type { KubernetesOptions } from "../cluster/kubernetes/settings.ts";
 import { type MemberProfile, writeProfiles } from "../history/profiles/files.ts";
-import { HistoryError } from "../history/reader.ts";
 import {
   RUN_FILES,
   writeEvents,
@@ -34,13 +34,15 @@ import { checkReportsDir, makeRunFolder } from "./folder.ts";
 import { HistoryLog } from "./history-log.ts";
 import type { Interruption, Progress } from "./hooks.ts";
 import { Journal } from "./journal.ts";
+import type { RemoteRun } from "./kubernetes/remote-run.ts";
 import { type Access, connectMembers, launchMembers, type SystemUnderTest } from "./launch.ts";
 import { type LoadContext, type LoadResult, runLoad } from "./load.ts";
 import { runtimeOfPlan } from "./plan-runtime.ts";
 import { Profiler, requireProfiledPhase } from "./profiler.ts";
 import { partsRequiring, refuseOutsideProfile } from "./requirements.ts";
-import { isEnvironmentError, type Runtime } from "./runtime.ts";
+import { isEnvironmentError, type Runtime, type RuntimeOptions } from "./runtime.ts";
 import { headerOf, samplesOfRun } from "./write.ts";
+import { toWriteError } from "./write-error.ts";
 
 export interface RunOptions {
   readonly plan: Plan;
@@ -65,6 +67,10 @@ export interface RunOptions {
   readonly noPage?: boolean;
   readonly onEvent?: LoadContext["onEvent"];
   readonly recordsSnapshots?: LoadContext["recordsSnapshots"];
+  /** Where a plan with the runtime "kubernetes" runs. Default: what the environment names. */
+  readonly kubernetes?: KubernetesOptions | undefined;
+  /** Given in the load pod of such a run: the folder that the user's side has named, and the pods that it has made. */
+  readonly inPod?: { readonly run: string; readonly findRuntime: (options: RuntimeOptions) => Promise<Runtime> };
   readonly environment: NodeJS.ProcessEnv;
   readonly progress: Progress;
   readonly interruption: Interruption;
@@ -84,11 +90,20 @@ export interface RunResult {
  * if the run cannot start, if it is stopped by force, or if its files cannot be written.
  */
 export async function runPlan(options: RunOptions): Promise<RunResult> {
-  const run = new Run(options);
+  const { plan, inPod, onEvent } = options;
+  // A caller that observes the cluster cannot do so from another machine, and is refused by `findRuntime`.
+  const isRemote = plan.runtime === "kubernetes" && inPod === undefined && onEvent === undefined;
+  const run = isRemote && !isExternal(plan.target) ? await remoteRun(options, plan.target) : new Run(options);
   const outcome = await Promise.race([run.execute(), options.interruption.again]);
   if (typeof outcome !== "string") return outcome;
-  run.kill();
+  await run.kill();
   throw new RunError("stopped immediately; unsaved results are lost", outcome);
+}
+
+/** Imported lazily, because other runtimes need none of it. */
+async function remoteRun(options: RunOptions, target: LaunchedTarget): Promise<RemoteRun> {
+  const { RemoteRun } = await import("./kubernetes/remote-run.ts");
+  return new RemoteRun(options, target);
 }
 
 /** Error codes of a disk that accepts no more writes. */
@@ -109,13 +124,13 @@ class Run {
   }
 
   async execute(): Promise<RunResult> {
-    const { plan, registry, progress, reportsDir, interruption, profile = false } = this.#options;
+    const { plan, registry, progress, reportsDir, interruption, inPod, profile = false } = this.#options;
     const journal = this.#journal;
     checkReportsDir(reportsDir);
     refuseOutsideProfile(plan, registry);
     if (profile) requireProfiledPhase(plan.phases);
     const runtime = isExternal(plan.target) ? await this.#sweepOnly() : await this.#findRuntime(plan.target);
-    const run = makeRunFolder(reportsDir, `${plan.name}-${plan.seed}`, journal.startedAt);
+    const run = inPod?.run ?? makeRunFolder(reportsDir, `${plan.name}-${plan.seed}`, journal.startedAt);
     this.#folder = join(reportsDir, run);
     const members = `${count(plan.members, "member")} ${runtime === null ? "of an external cluster" : `of ${runtime.label}`}`;
     progress.log(`${run}: ${runtime === null ? "connecting to" : "launching"} ${members}, seed ${plan.seed}`);
@@ -138,7 +153,8 @@ class Run {
         journal,
         signal: interruption.signal,
         progress,
-        diskFolder: runtime === null ? undefined : this.#folder,
+        // The load pod's disk is not the members'.
+        diskFolder: runtime === null || inPod !== undefined ? undefined : this.#folder,
         recordsSnapshots: this.#options.recordsSnapshots,
         onEvent: (event, cluster) => {
           profiler?.happened(event);
@@ -219,7 +235,7 @@ class Run {
       if (verdict.exitCode === EXIT.pass && !this.#options.keep) this.#removeData();
       return { samples, server: load.server, verdict, leases, reportPath };
     } catch (error) {
-      throw this.#toWriteError(error, verdict);
+      throw toWriteError(error, folder, verdict);
     }
   }
 
@@ -232,22 +248,12 @@ class Run {
     rmSync(join(this.#folder, RUN_FILES.data), { recursive: true, force: true });
   }
 
-  /** Converts a file system error, such as a full disk, into a `RunError` that includes the verdict if there is one. */
-  #toWriteError(error: unknown, verdict: Verdict | null): unknown {
-    const { syscall, message } = error as NodeJS.ErrnoException;
-    if (error instanceof HistoryError) return new RunError(message, "environment");
-    if (syscall === undefined) return error;
-    const known = verdict === null ? "there is no verdict" : `verdict: ${verdict.outcome.status}, ${verdict.headline}`;
-    const text = `cannot write to ${this.#folder}: ${message}; ${known}`;
-    return new RunError(text, verdict?.exitCode === EXIT.safety ? "safety" : "environment");
-  }
-
   /** Resolves the target before the run folder is created, so that a missing target leaves no folder behind. */
   async #findRuntime(target: LaunchedTarget): Promise<Runtime> {
-    const { progress, interruption } = this.#options;
+    const { progress, interruption, inPod } = this.#options;
     try {
       const log = (text: string): void => progress.log(text);
-      return await runtimeOfPlan({ ...this.#options, target, log, signal: interruption.signal });
+      return await runtimeOfPlan({ ...this.#options, target, log, signal: interruption.signal, findRuntime: inPod?.findRuntime });
     } catch (error) {
       throw this.#toRunError(error);
     }
@@ -267,6 +273,6 @@ class Run {
       return new RunError("interrupted before the load started", by);
     }
     if (isEnvironmentError(error)) return new RunError(error.message, "environment");
-    return FULL_DISK.includes((error as NodeJS.ErrnoException).code ?? "") ? this.#toWriteError(error, null) : error;
+    return FULL_DISK.includes((error as NodeJS.ErrnoException).code ?? "") ? toWriteError(error, this.#folder, null) : error;
   }
 }

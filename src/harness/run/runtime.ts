@@ -24,6 +24,7 @@ import type { LaunchedTarget, Plan } from "../model/plan.ts";
 import { isFileTarget } from "../model/roles.ts";
 import type { MachineEnvironment } from "../model/samples.ts";
 import type { Registry } from "../registry.ts";
+import { RunError } from "./error.ts";
 
 export interface RuntimeOptions
   extends Pick<Plan, "runtime" | "proxy" | "members" | "resources" | "logLevel" | "env" | "peerTls"> {
@@ -73,6 +74,8 @@ export interface Launched {
  * Cleans up after killed runs, in `reportsDir` and in the Docker engine, and finds or builds what the cluster needs.
  */
 export async function findRuntime(options: RuntimeOptions, reportsDir: string): Promise<Runtime> {
+  if (options.runtime === "kubernetes")
+    throw new RunError("this command cannot launch members on Kubernetes: use the runtime process or docker", "usage");
   for (const line of await sweep(reportsDir)) options.log(`cleaned up: ${line}`);
   if (options.runtime === "process") return await findProcesses(options);
   // Imported lazily, because testcontainers takes half a second to load.

@@ -91,7 +91,7 @@ export class ContainerRoles implements RoleRuntime {
   }
 }
 
-class ContainerMember extends RoleMember {
+class ContainerMember extends RoleMember<RoleContext> {
   readonly supervisor: MemberContainer;
   readonly #options: ContainerRolesOptions;
   readonly #owner: Owner;

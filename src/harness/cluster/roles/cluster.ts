@@ -5,7 +5,7 @@ import type { LaunchedCluster } from "../cluster.ts";
 import type { Driver } from "../driver.ts";
 import { type ClusterEvents, type ClusterOptions, DrivenCluster } from "../launched-cluster.ts";
 import { MemberHttp } from "../member-http.ts";
-import { localUrl } from "../proxies.ts";
+import { authority } from "../proxies.ts";
 import { parseScrape, type Scrape } from "../scrape.ts";
 import { uses } from "../targets/file/parse.ts";
 import type { Program } from "../targets/target.ts";
@@ -67,8 +67,8 @@ export class RoleCluster extends DrivenCluster<Program, RoleDriver> {
   }
 
   override async scrape(member: string, timeoutMs: number, signal?: AbortSignal): Promise<Scrape | null> {
-    const { role, metricsPort, clientPort } = this.#memberOf(member).instance;
-    const http = new MemberHttp(localUrl(uses(role, "metrics") ? metricsPort : clientPort), {});
+    const { role, host, metricsPort, clientPort } = this.#memberOf(member).instance;
+    const http = new MemberHttp(`http://${authority(host, uses(role, "metrics") ? metricsPort : clientPort)}`, {});
     const response = await http.get(role.metrics, timeoutMs, signal).finally(() => http.close());
     return response?.status === 200 ? parseScrape(response.body.toString("latin1")) : null;
   }

@@ -1,7 +1,7 @@
 /** The addresses of a target file's processes, the proxies between them, and the placeholders that follow from both. */
 import type { Ports } from "../../host/ports.ts";
 import { memberNames } from "../../model/plan.ts";
-import { clientProxy, localUrl, type MemberAddresses, peerProxy } from "../proxies.ts";
+import { authority, clientProxy, type MemberAddresses, peerProxy } from "../proxies.ts";
 import { peerAuthority } from "../targets/dialer.ts";
 import type { FoundRole } from "../targets/file/programs.ts";
 
@@ -14,11 +14,21 @@ export interface Instance extends MemberAddresses {
   readonly index: number;
   readonly metricsPort: number;
   readonly linkPorts: ReadonlyMap<string, number>;
+  /** The address at which the process listens, and the one at which the proxies do. */
+  readonly host: string;
+  readonly proxyHost: string;
+  /** The peer URL, if the network routes it through the caller's proxy. SOCKS5 is then not needed. */
+  readonly routedPeerUrl?: string;
 }
+
+/** The addresses of a process that may also dial the processes of other roles. */
+export type LinkedAddresses = MemberAddresses & Partial<Pick<Instance, "linkPorts">>;
 
 export interface Route {
   readonly proxy: string;
   readonly listenPort: number;
+  /** The name of the process behind the proxy. */
+  readonly upstream: string;
   readonly upstreamPort: number;
 }
 
@@ -31,7 +41,7 @@ export function namePrefixOf(role: FoundRole, roles: readonly FoundRole[]): stri
 export async function reserveInstances(
   roles: readonly FoundRole[],
   members: number,
-  ports: Ports,
+  ports: Pick<Ports, "reserve">,
 ): Promise<readonly Instance[]> {
   const reserveEach = async (names: readonly string[]): Promise<ReadonlyMap<string, number>> =>
     new Map(await Promise.all(names.map(async (name) => [name, await ports.reserve()] as const)));
@@ -45,6 +55,8 @@ export async function reserveInstances(
         name,
         role,
         index: i + 1,
+        host: HOST,
+        proxyHost: HOST,
         clientPort: await ports.reserve(),
         peerPort: await ports.reserve(),
         metricsPort: await ports.reserve(),
@@ -58,13 +70,13 @@ export async function reserveInstances(
 }
 
 /** A proxy in front of each process, and one for each process that it dials. */
-export function routesOf(instances: readonly Instance[]): readonly Route[] {
+export function routesOf(instances: readonly LinkedAddresses[]): readonly Route[] {
   return instances.flatMap((from) => [
-    { proxy: clientProxy(from.name), listenPort: from.proxiedClientPort, upstreamPort: from.clientPort },
+    { proxy: clientProxy(from.name), listenPort: from.proxiedClientPort, upstream: from.name, upstreamPort: from.clientPort },
     ...instances.flatMap(({ name, peerPort, clientPort }) => {
-      const listenPort = from.dialPorts.get(name) ?? from.linkPorts.get(name);
+      const listenPort = from.dialPorts.get(name) ?? from.linkPorts?.get(name);
       const upstreamPort = from.dialPorts.has(name) ? peerPort : clientPort;
-      return listenPort === undefined ? [] : [{ proxy: peerProxy(from.name, name), listenPort, upstreamPort }];
+      return listenPort === undefined ? [] : [{ proxy: peerProxy(from.name, name), listenPort, upstream: name, upstreamPort }];
     }),
   ]);
 }
@@ -79,15 +91,16 @@ export function proxiesFor(proxy: string, instances: readonly Instance[]): reado
 
 /** The URL at which `from` reaches its peer `to`, or at which `to` announces itself if both are the same. */
 export function peerUrlFor(from: Instance, to: Instance): string {
-  if (to.role.peerDialing === "socks5") return `http://${peerAuthority(to)}`;
-  return localUrl(from.dialPorts.get(to.name) ?? to.peerPort);
+  if (to.role.peerDialing === "socks5") return to.routedPeerUrl ?? `http://${peerAuthority(to)}`;
+  const dialPort = from.dialPorts.get(to.name);
+  return `http://${dialPort === undefined ? authority(to.host, to.peerPort) : authority(from.proxyHost, dialPort)}`;
 }
 
 /** The value of every placeholder for one process. */
 export function valuesOf(self: Instance, all: readonly Instance[], dataDir: string): ReadonlyMap<string, string> {
   const values = new Map(self.role.values);
-  const setAddress = (key: string, ports: readonly number[]): void => {
-    values.set(key, ports.map((port) => `${HOST}:${port}`).join(","));
+  const setAddress = (key: string, ports: readonly number[], host = self.host): void => {
+    values.set(key, ports.map((port) => authority(host, port)).join(","));
     values.set(`${key}.port`, ports.join(","));
   };
   setAddress("client", [self.clientPort]);
@@ -97,13 +110,14 @@ export function valuesOf(self: Instance, all: readonly Instance[], dataDir: stri
     setAddress(
       `link.${link}`,
       all.flatMap(({ name, role }) => (role.name === link ? (self.linkPorts.get(name) ?? []) : [])),
+      self.proxyHost,
     );
   const peers = all.filter(({ role }) => role === self.role).map((peer) => `${peer.name}=${peerUrlFor(self, peer)}`);
   return values
     .set("name", self.name)
     .set("index", String(self.index))
     .set("data", dataDir)
-    .set("host", HOST)
+    .set("host", self.host)
     .set("peerUrl", peerUrlFor(self, self))
     .set("peers", peers.join(","));
 }

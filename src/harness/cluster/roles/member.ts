@@ -1,12 +1,13 @@
 /** One process of a target file's role, whatever runs it: its addresses, its placeholders and its readiness. */
-import { connect } from "node:net";
+import { accepts } from "../../host/accepts.ts";
 import type { ProcessExit } from "../../host/managed-process.ts";
 import { LaunchError } from "../cluster.ts";
 import type { DiskFaultType } from "../disk-faults.ts";
 import type { DiskWriter } from "../disks/process-disks.ts";
 import type { DriverEvents, DriverMember, MemberConfig, MemberSupervisor } from "../driver.ts";
+import type { ClusterOptions } from "../launched-cluster.ts";
 import type { LaunchOptions, ProcessHost } from "../process/host.ts";
-import { localUrl } from "../proxies.ts";
+import { authority } from "../proxies.ts";
 import { exitText } from "../ready.ts";
 import { dialerEnvironment } from "../targets/dialer.ts";
 import { expand } from "../targets/file/placeholders.ts";
@@ -17,11 +18,16 @@ import { type Instance, peerUrlFor, valuesOf } from "./layout.ts";
 const PREPARE_TIMEOUT_MS = 120_000;
 
 /** What all processes of a target file share. */
-export interface RoleContext {
-  readonly options: LaunchOptions;
-  readonly host: ProcessHost;
+export interface SharedContext {
+  readonly options: ClusterOptions<Program>;
   readonly events: DriverEvents;
   readonly instances: readonly Instance[];
+}
+
+/** The same for processes on this host. */
+export interface RoleContext extends SharedContext {
+  readonly options: LaunchOptions;
+  readonly host: ProcessHost;
 }
 
 /** Runs the processes of one launch, directly or in containers, and owns what that takes besides them. */
@@ -35,23 +41,23 @@ export interface RoleRuntime {
   killAll?(): void;
 }
 
-export abstract class RoleMember implements DriverMember<Program> {
+export abstract class RoleMember<Context extends SharedContext = SharedContext> implements DriverMember<Program> {
   abstract readonly supervisor: MemberSupervisor;
   readonly instance: Instance;
   readonly name: string;
   readonly clientEndpoint: string;
   readonly directClientEndpoint: string;
   readonly peerUrl: string;
-  protected readonly context: RoleContext;
+  protected readonly context: Context;
   readonly #values: ReadonlyMap<string, string>;
   #config: MemberConfig<Program> | null = null;
 
   /** `dataDir` is the data directory's path as the process sees it. */
-  constructor(instance: Instance, context: RoleContext, dataDir: string) {
+  constructor(instance: Instance, context: Context, dataDir: string) {
     this.instance = instance;
     this.name = instance.name;
-    this.clientEndpoint = localUrl(instance.proxiedClientPort);
-    this.directClientEndpoint = localUrl(instance.clientPort);
+    this.clientEndpoint = `http://${authority(instance.proxyHost, instance.proxiedClientPort)}`;
+    this.directClientEndpoint = `http://${authority(instance.host, instance.clientPort)}`;
     this.peerUrl = peerUrlFor(instance, instance);
     this.context = context;
     this.#values = valuesOf(instance, context.instances, dataDir);
@@ -93,7 +99,7 @@ export abstract class RoleMember implements DriverMember<Program> {
   /** Whether the process accepts a connection, and the role's `ready` command, if it has one, succeeds in time. */
   async responds(timeoutMs: number): Promise<boolean> {
     const { ready } = this.instance.role;
-    if (!(await accepts(this.instance.clientPort, timeoutMs))) return false;
+    if (!(await accepts(this.instance.host, this.instance.clientPort, timeoutMs))) return false;
     return typeof ready === "string" || (await this.runToEnd(ready, AbortSignal.timeout(timeoutMs), false)).code === 0;
   }
 
@@ -110,18 +116,10 @@ export abstract class RoleMember implements DriverMember<Program> {
 
   /** `inherited` with the role's variables and the plan's `env`. */
   protected environment(inherited: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
-    const { role, socksPort } = this.instance;
+    const { role, socksPort, routedPeerUrl } = this.instance;
     const own = Object.entries(role.environment).map(([name, value]) => [name, expand(value, this.#values)]);
     const environment = { ...inherited, ...Object.fromEntries(own), ...this.#config?.environment };
-    return role.peerDialing === "socks5" ? dialerEnvironment(environment, socksPort) : environment;
+    const needsDialer = role.peerDialing === "socks5" && routedPeerUrl === undefined;
+    return needsDialer ? dialerEnvironment(environment, socksPort) : environment;
   }
-}
-
-function accepts(port: number, timeoutMs: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = connect({ host: "127.0.0.1", port, timeout: timeoutMs });
-    socket.on("connect", () => resolve(true));
-    for (const end of ["connect", "timeout", "error"] as const) socket.on(end, () => socket.destroy());
-    socket.on("close", () => resolve(false));
-  });
 }

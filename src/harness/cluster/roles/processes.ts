@@ -23,7 +23,7 @@ export function processRuntime(build: ServerBuild): RoleRuntime {
   };
 }
 
-class ProcessMember extends RoleMember {
+class ProcessMember extends RoleMember<RoleContext> {
   readonly supervisor: Supervisor;
   readonly #dataDir: string;
   readonly #logFile: string;

@@ -51,6 +51,8 @@ export interface ContainerImage extends Partial<BuildName> {
    * /data.
    */
   readonly image: string;
+  /** The image's entry point. Required for `--runtime kubernetes`, unless the image is from the `ImageBuilder`. */
+  readonly entrypoint?: readonly string[];
   /** Leading arguments for the image's entry point. `ServerBuild.flags` follow. */
   readonly args?: readonly string[];
 }
@@ -138,7 +140,7 @@ export interface ServerBuild extends HasTraits {
   crashSignature(log: string): string | null;
   /** The role that these members have in a target file. Absent for any other target. */
   readonly role?: Role;
-  /** Finds or builds the image for `--runtime docker`. Default: none, so the target runs only as processes. */
+  /** Finds or builds the image for containers and pods. Default: none, so the target runs only as processes. */
   image?(context: ResolveContext, builder: ImageBuilder): ContainerImage | Promise<ContainerImage>;
 }
 

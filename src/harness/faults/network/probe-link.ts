@@ -8,22 +8,23 @@ const PROBE_TIMEOUT_MS = 200;
 const REQUEST = "GET /version HTTP/1.1\r\nHost: faultline\r\nConnection: close\r\n\r\n";
 
 /**
- * Sends one request through each of these proxies that is enabled and listens on 127.0.0.1. Never rejects: the result
- * shows in the proxies' counters.
+ * Sends one request through each of these proxies that is enabled and listens at the address of the API. Never
+ * rejects: the result shows in the proxies' counters.
  */
 export async function probeLinks(proxies: readonly string[], toxiproxy: ToxiproxyClient): Promise<void> {
   const states = await toxiproxy.proxies().catch(() => []);
+  const { hostname } = new URL(toxiproxy.url);
   const ports = states.flatMap(({ name, listen, enabled }) => {
-    const port = /^127\.0\.0\.1:(\d+)$/.exec(listen)?.[1];
-    return port !== undefined && enabled && proxies.includes(name) ? [Number(port)] : [];
+    const [, host, port] = /^(.*):(\d+)$/.exec(listen) ?? [];
+    return host === hostname && enabled && proxies.includes(name) ? [Number(port)] : [];
   });
-  await Promise.all(ports.map(probePort));
+  await Promise.all(ports.map((port) => probePort(hostname.replace(/^\[|\]$/g, ""), port)));
 }
 
 /** Sends the probe request to one port. Resolves on a response, an error, a closed connection or a timeout. */
-function probePort(port: number): Promise<void> {
+function probePort(host: string, port: number): Promise<void> {
   return new Promise((resolve) => {
-    const socket = connect({ host: "127.0.0.1", port, timeout: PROBE_TIMEOUT_MS });
+    const socket = connect({ host, port, timeout: PROBE_TIMEOUT_MS });
     socket.on("connect", () => socket.write(REQUEST));
     for (const end of ["data", "timeout", "error"] as const) socket.on(end, () => socket.destroy());
     socket.on("close", () => resolve());

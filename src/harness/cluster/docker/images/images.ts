@@ -4,6 +4,7 @@ import { basename, delimiter, join, resolve } from "node:path";
 import { assert } from "../../../../base/assert.ts";
 import { CommandFailure, runCommand } from "../../../host/exec.ts";
 import type { LaunchedTarget, ProxyChoice, Target } from "../../../model/plan.ts";
+import { OFFICIAL_PROGRAM, officialImage } from "../../targets/go-etcd-image.ts";
 import { describeFound, describeTarget } from "../../targets/resolve.ts";
 import type { TargetKind } from "../../targets/target.ts";
 import { DIST_DIR, packageRoot } from "../package-root.ts";
@@ -18,7 +19,6 @@ const BASE_IMAGE = "node:20-bookworm-slim";
  */
 const LOCAL_BASE_IMAGE = "faultline-base:local";
 const LOCAL_BASE_LABEL = "local.base";
-const ETCD_IMAGE = "gcr.io/etcd-development/etcd";
 const TOXIPROXY_IMAGE = "ghcr.io/shopify/toxiproxy:2.12.0";
 const LOCAL_BASE_TIMEOUT_MS = 2 * 60_000;
 const LDD_TIMEOUT_MS = 10_000;
@@ -135,7 +135,7 @@ export async function binaryImage(binary: string, version: string, options: Imag
  * in the engine and an image of that version was already built from a binary.
  */
 export async function releaseImage(version: string, options: ImageOptions): Promise<string | null> {
-  const official = `${setting(options.environment["FAULTLINE_ETCD_IMAGE"], ETCD_IMAGE)}:v${version}`;
+  const official = officialImage(version, options.environment);
   let found = await inspectImage(official, options);
   if (found === null) {
     if ((await builtImage("etcd", version, options)) !== null) return null;
@@ -252,9 +252,9 @@ ENTRYPOINT ${JSON.stringify(entrypoint)}
 function officialDockerfile(official: string): string {
   return `FROM ${official}
 COPY --chown=1000:1000 data/ /data/
-RUN ["/usr/local/bin/etcd", "--version"]
+RUN ["${OFFICIAL_PROGRAM}", "--version"]
 USER 1000:1000
-ENTRYPOINT ["/usr/local/bin/etcd"]
+ENTRYPOINT ["${OFFICIAL_PROGRAM}"]
 `;
 }
 

@@ -49,14 +49,14 @@ export async function findRoles(
   const roles: FoundRole[] = [];
   for (const [index, role] of described.entries()) {
     const programs = new Map<string, string>();
-    if (runtime === "docker" && role.image === undefined)
+    if (runtime !== "process" && role.image === undefined)
       throw new TargetError(
-        `${target.source}: role ${role.name} has no \`image\`: add one, or run it without --runtime docker`,
+        `${target.source}: role ${role.name} has no \`image\`: add one, or run it without --runtime ${runtime}`,
       );
     for (const [, [written = ""]] of commandsOf(role)) {
       const program = expand(written, values);
       const inImage = RELEASE.exec(program)?.[1] ?? program;
-      programs.set(written, runtime === "docker" ? inImage : await findProgram(program, role, folder, context));
+      programs.set(written, runtime !== "process" ? inImage : await findProgram(program, role, folder, context));
     }
     const image = role.image && expand(role.image, values);
     roles.push({
@@ -64,7 +64,7 @@ export async function findRoles(
       image,
       role: target.roles[index] as Role,
       programs,
-      account: await accountOf(role, context),
+      account: await accountOf(role, context, runtime),
       values,
     });
   }
@@ -134,8 +134,9 @@ function isExecutable(path: string): boolean {
   }
 }
 
-async function accountOf({ name, user }: RoleDescription, context: ResolveContext): Promise<Account | null> {
-  if (user === undefined || process.getuid?.() !== 0) return null;
+async function accountOf({ name, user }: RoleDescription, context: ResolveContext, runtime: Runtime): Promise<Account | null> {
+  // Only root can switch users here, but a pod may run as any.
+  if (user === undefined || (process.getuid?.() !== 0 && runtime !== "kubernetes")) return null;
   const id = async (flag: string): Promise<number> => {
     const output = await runCommand(["id", flag, user], { ...context, timeoutMs: ID_TIMEOUT_MS }).catch(() => null);
     context.signal.throwIfAborted();

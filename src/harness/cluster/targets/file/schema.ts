@@ -79,7 +79,7 @@ const role = z.strictObject({
     .regex(/^[a-z_][\w.-]{0,31}$/, "must be the name of a user")
     .describe("The user that runs the role's commands if faultline runs as root.")
     .optional(),
-  image: text.min(1).describe("The container image for `--runtime docker`, which has the role's programs.").optional(),
+  image: text.min(1).describe("The container image for containers and pods, which has the role's programs.").optional(),
   ready: z
     .union([commandLine, z.enum(READY_PROBES)])
     .default("range")

@@ -1,0 +1,51 @@
+/** Creates the pods and Services of a run, and waits until all of them run. */
+import { PROXY_NAME } from "../../cluster/driver.ts";
+import { KubernetesError } from "../../cluster/kubernetes/error.ts";
+import { LOAD_POD, type Placement } from "../../cluster/kubernetes/hosting/layout.ts";
+import {
+  loadPod,
+  type ManifestOptions,
+  memberPod,
+  proxyPod,
+  routeService,
+} from "../../cluster/kubernetes/hosting/manifests.ts";
+import type { RunNamespace } from "../../cluster/kubernetes/namespace/run-namespace.ts";
+import { IMAGE_ADVICE, requireSameBuild } from "../../cluster/kubernetes/pods/same-build.ts";
+import { imageCommand } from "../../cluster/kubernetes/pods/spec.ts";
+import { waitUntilRunning } from "../../cluster/kubernetes/pods/wait.ts";
+import { WORK_DIR } from "./messages.ts";
+
+const LOAD_PROGRAM = imageCommand(new URL("./load-pod-main.js", import.meta.url));
+
+interface Service {
+  readonly spec: { readonly clusterIP: string };
+}
+
+/** Resolves with every pod's placement, by its name. Rejects with `KubernetesError`, or with the signal's reason. */
+export async function createPods(
+  namespace: RunNamespace,
+  options: ManifestOptions,
+  signal: AbortSignal,
+): Promise<Readonly<Record<string, Placement>>> {
+  const routes = new Map<string, string>();
+  // The members come first, so that the scheduler has the most room to spread them.
+  for (const pod of options.pods) {
+    const service = routeService(pod, options);
+    if (service !== null) routes.set(pod.name, (await namespace.create<Service>("services", service, signal)).spec.clusterIP);
+    await namespace.create("pods", memberPod(pod, routes.get(pod.name), options), signal);
+  }
+  await namespace.create("pods", proxyPod(options), signal);
+  await namespace.create("pods", loadPod([...LOAD_PROGRAM, String(options.waitSeconds)], WORK_DIR, options), signal);
+  const names = [...options.pods.map(({ name }) => name), PROXY_NAME, LOAD_POD];
+  const pods = await waitUntilRunning(namespace, names, signal).catch((error: Error) => {
+    if (!/Cannot find module|"node": executable file not found/.test(error.message)) throw error;
+    throw new KubernetesError(`the image ${options.settings.image} lacks this faultline's programs: ${IMAGE_ADVICE}`);
+  });
+  await requireSameBuild(namespace, LOAD_POD, signal);
+  return Object.fromEntries(
+    pods.map(({ metadata: { name }, spec, status }) => [
+      name,
+      { address: status?.podIP as string, node: spec.nodeName as string, route: routes.get(name) },
+    ]),
+  );
+}
