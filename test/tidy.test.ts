@@ -544,7 +544,8 @@ const BANS: readonly Ban[] = [
   },
   {
     pattern: /\bprocess\.exit\(/,
-    where: /^src\/(?!main\.ts|library\/signals\.ts|etcd\/server\/process\.ts|etcdctl\/entry\.ts|toxiproxy\/main\.ts|.*\/load-pod-main\.ts)/,
+    where:
+      /^src\/(?!main\.ts|library\/signals\.ts|etcd\/server\/process\.ts|etcdctl\/entry\.ts|toxiproxy\/main\.ts|.*\/load-pod-main\.ts)/,
     instead: "returning an exit code to main",
   },
   { pattern: /\b(?:TODO|FIXME|XXX)\b/, where: /^src\//, instead: "doing it, or an issue" },

@@ -16,7 +16,13 @@ import { type RunResult, runPlan } from "../../harness/run/run.ts";
 import { repeatRuns } from "../../harness/series/repeat.ts";
 import { addAccessOptions } from "../shared/access-options.ts";
 import { Interrupt } from "../shared/interrupt.ts";
-import { addKubeOptions, addKubeVolumeOptions, type KubeOptions, kubeArguments, kubernetesOptionsOf } from "../shared/kubernetes-options.ts";
+import {
+  addKubeOptions,
+  addKubeVolumeOptions,
+  type KubeOptions,
+  kubeArguments,
+  kubernetesOptionsOf,
+} from "../shared/kubernetes-options.ts";
 import { addTo, labelOption, parseCount, parseSeed } from "../shared/option-values.ts";
 import { addOutputOptions, type CommandResult, type OutputOptions, publishResult } from "../shared/outputs.ts";
 import { addPluginOptions, type PluginOptions, pluginArguments, registryOf } from "../shared/plugin-options.ts";
@@ -65,8 +71,8 @@ export function addRun(program: Command, exit: (code: number) => void): void {
     .option("--profile", "keep the members' CPU profiles, and list their top functions in the report")
     .option("--json", "print the metrics and verdict as JSON instead of the summary");
   addKubeVolumeOptions(addKubeOptions(command)).action(async (planArgument: string | undefined, options: RunOptions) =>
-      exit(await run(planArgument ?? "", options)),
-    );
+    exit(await run(planArgument ?? "", options)),
+  );
 }
 
 async function run(planArgument: string, options: RunOptions): Promise<number> {

@@ -60,7 +60,10 @@ export const localUrl = (port: number): string => `http://127.0.0.1:${port}`;
 const localAddress = (port: number): string => `127.0.0.1:${port}`;
 
 /** Reserves ports for members n1 to nN, for a client proxy each, and for a peer proxy for each ordered pair. */
-export async function reserveAddresses(count: number, ports: Pick<Ports, "reserve">): Promise<readonly MemberAddresses[]> {
+export async function reserveAddresses(
+  count: number,
+  ports: Pick<Ports, "reserve">,
+): Promise<readonly MemberAddresses[]> {
   const names = memberNames(count);
   const addresses: MemberAddresses[] = [];
   for (const name of names) {

@@ -218,7 +218,10 @@ const planSchema = (kinds: PlanKinds) =>
       .describe("Names the run folder and the report, and identifies the plan in a suite's history."),
     description: z.string().max(500).default("").describe("One sentence on what the plan does, shown in the report."),
     target: targetSchema(kinds.targets),
-    runtime: z.enum(["process", "docker", "kubernetes"]).default("process").describe("Run members as processes, as containers or as pods."),
+    runtime: z
+      .enum(["process", "docker", "kubernetes"])
+      .default("process")
+      .describe("Run members as processes, as containers or as pods."),
     proxy: z
       .enum(["auto", "toxiproxy", "embedded"])
       .default("auto")
@@ -226,7 +229,9 @@ const planSchema = (kinds: PlanKinds) =>
     members: count(MEMBERS_MAX).default(3).describe("Cluster size. The members are named n1, n2 and so on."),
     resources: resourcesSchema
       .default({ cpus: null, memoryMegabytes: null, dataMegabytes: null })
-      .describe("Limits for each member's container. Requires the runtime `docker` or `kubernetes`. Default: no limits."),
+      .describe(
+        "Limits for each member's container. Requires the runtime `docker` or `kubernetes`. Default: no limits.",
+      ),
     logLevel: z.enum(["info", "debug"]).default("info").describe("The members' log level."),
     flags: flagsSchema.default({}).describe("Extra etcd flags for every member, such as `snapshot-count: 100`."),
     env: envSchema

@@ -43,21 +43,21 @@ export function runtimeOptionsOf(options: PlanRuntimeOptions): RuntimeOptions {
   if (profile) refuseProfiling(plan, registry, target);
   const { users = 0 } = plan.clients;
   return {
-      ...plan,
-      // Faults need the embedded proxy: only it counts the traffic that it blocked, which is how network faults are
-      // verified.
-      proxy: plan.proxy === "auto" && plan.faults.length > 0 ? "embedded" : plan.proxy,
-      registry,
-      target,
-      others: otherTargets(plan, registry),
-      flags: { ...memberFlags(plan, registry), ...(profile && { "--enable-pprof": true }) },
-      disks: diskNeeds(plan, registry),
-      failpoints: usesFailpoints(plan, registry),
-      spares: spareCount(plan, registry),
-      logins: users > 0 ? makeLogins(users) : undefined,
-      keep,
-      environment,
-      log,
-      signal,
-    };
+    ...plan,
+    // Faults need the embedded proxy: only it counts the traffic that it blocked, which is how network faults are
+    // verified.
+    proxy: plan.proxy === "auto" && plan.faults.length > 0 ? "embedded" : plan.proxy,
+    registry,
+    target,
+    others: otherTargets(plan, registry),
+    flags: { ...memberFlags(plan, registry), ...(profile && { "--enable-pprof": true }) },
+    disks: diskNeeds(plan, registry),
+    failpoints: usesFailpoints(plan, registry),
+    spares: spareCount(plan, registry),
+    logins: users > 0 ? makeLogins(users) : undefined,
+    keep,
+    environment,
+    log,
+    signal,
+  };
 }

@@ -253,7 +253,13 @@ class Run {
     const { progress, interruption, inPod } = this.#options;
     try {
       const log = (text: string): void => progress.log(text);
-      return await runtimeOfPlan({ ...this.#options, target, log, signal: interruption.signal, findRuntime: inPod?.findRuntime });
+      return await runtimeOfPlan({
+        ...this.#options,
+        target,
+        log,
+        signal: interruption.signal,
+        findRuntime: inPod?.findRuntime,
+      });
     } catch (error) {
       throw this.#toRunError(error);
     }
@@ -273,6 +279,8 @@ class Run {
       return new RunError("interrupted before the load started", by);
     }
     if (isEnvironmentError(error)) return new RunError(error.message, "environment");
-    return FULL_DISK.includes((error as NodeJS.ErrnoException).code ?? "") ? toWriteError(error, this.#folder, null) : error;
+    return FULL_DISK.includes((error as NodeJS.ErrnoException).code ?? "")
+      ? toWriteError(error, this.#folder, null)
+      : error;
   }
 }

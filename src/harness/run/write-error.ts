@@ -4,13 +4,12 @@ import { EXIT } from "../model/exit.ts";
 import type { Verdict } from "../model/verdict.ts";
 import { RunError } from "./error.ts";
 
-  /** Converts a file system error, such as a full disk, into a `RunError` that includes the verdict if there is one. */
-  export function toWriteError(error: unknown, folder: string, verdict: Verdict | null): unknown {
-    const { syscall, message } = error as NodeJS.ErrnoException;
-    if (error instanceof HistoryError) return new RunError(message, "environment");
-    if (syscall === undefined) return error;
-    const known = verdict === null ? "there is no verdict" : `verdict: ${verdict.outcome.status}, ${verdict.headline}`;
-    const text = `cannot write to ${folder}: ${message}; ${known}`;
-    return new RunError(text, verdict?.exitCode === EXIT.safety ? "safety" : "environment");
-  }
-
+/** Converts a file system error, such as a full disk, into a `RunError` that includes the verdict if there is one. */
+export function toWriteError(error: unknown, folder: string, verdict: Verdict | null): unknown {
+  const { syscall, message } = error as NodeJS.ErrnoException;
+  if (error instanceof HistoryError) return new RunError(message, "environment");
+  if (syscall === undefined) return error;
+  const known = verdict === null ? "there is no verdict" : `verdict: ${verdict.outcome.status}, ${verdict.headline}`;
+  const text = `cannot write to ${folder}: ${message}; ${known}`;
+  return new RunError(text, verdict?.exitCode === EXIT.safety ? "safety" : "environment");
+}

@@ -25,9 +25,9 @@ export function image(name: string): string {
 }
 
 /** Gives the nodes an image that has `binary` as `etcd` on its PATH, and returns its reference. */
-export function serverImage(name: string, binary: string): string {
-  loadImages(STATE, TAG, [`${name}=${binary}`]);
-  return image(name);
+export function serverImage(name: string, binary: string, tag: string = TAG): string {
+  loadImages(STATE, tag, [`${name}=${binary}`]);
+  return `${name}:${tag}`;
 }
 
 /** Runs kubectl with `input` on its standard input, and returns its output. Rejects unless it exits with 0. */

@@ -12,9 +12,9 @@ import { waitUntilRunning } from "../../../src/harness/cluster/kubernetes/pods/w
 import { kubernetesSettings } from "../../../src/harness/cluster/kubernetes/settings.ts";
 import { temporaryDirectory } from "../../harness/cluster/support.ts";
 import { MINIMAL_CONTEXT, writeMinimalKubeconfig } from "./account.ts";
-import { image } from "./kubectl.ts";
+import { image, kubectl } from "./kubectl.ts";
 
-test("20 MB reach a pod and come back, a fetch past its limit leaves nothing, and the log ends with the pod", async (t) => {
+test("20 MB reach a pod and come back, a fetch past its limit leaves nothing, the log ends with the pod, and a quota is named", async (t) => {
   const folder = temporaryDirectory(t);
   const kubeconfig = join(folder, "kubeconfig");
   await writeMinimalKubeconfig(kubeconfig);
@@ -42,4 +42,8 @@ test("20 MB reach a pod and come back, a fetch past its limit leaves nothing, an
   await sendFiles(namespace, "p", "/tmp/in", new Map([["end", ""]]));
   await followed;
   assert.deepEqual(lines, ["first", "last"]);
+
+  await kubectl(["create", "quota", "none", "--hard", "pods=0", "--namespace", namespace.name]);
+  const another = namespace.create("pods", { metadata: { name: "q" }, spec: { ...basePodSpec(settings), containers } });
+  await assert.rejects(another, /^KubernetesError: a resource quota is in the way: .*exceeded quota: none/);
 });

@@ -49,22 +49,22 @@ function localSite({ host, events, instances }: RoleContext, ports: Ports, runti
     },
     whyNoDiskFault: (fault) => runtime.whyNoDiskFault(fault),
     async start() {
-    const proxyVersion = await host.startProxy();
-    const routes = routesOf(instances);
-    for (const { listenPort } of routes) await ports.release(listenPort);
-    await host.control.populate(
-      routes.map(({ proxy, listenPort, upstreamPort }) => ({
-        name: proxy,
-        listen: `127.0.0.1:${listenPort}`,
-        upstream: `127.0.0.1:${upstreamPort}`,
-      })),
-    );
-    const dialling = instances.filter(({ role }) => role.peerDialing === "socks5");
-    if (dialling.length > 0) await host.startDialer(dialling);
-    await host.createDisks(instances.map(({ name }) => name));
-    await runtime.open?.(events);
-    return dialling.length > 0 ? `${proxyVersion}, peers dialled through SOCKS5` : proxyVersion;
-  },
+      const proxyVersion = await host.startProxy();
+      const routes = routesOf(instances);
+      for (const { listenPort } of routes) await ports.release(listenPort);
+      await host.control.populate(
+        routes.map(({ proxy, listenPort, upstreamPort }) => ({
+          name: proxy,
+          listen: `127.0.0.1:${listenPort}`,
+          upstream: `127.0.0.1:${upstreamPort}`,
+        })),
+      );
+      const dialling = instances.filter(({ role }) => role.peerDialing === "socks5");
+      if (dialling.length > 0) await host.startDialer(dialling);
+      await host.createDisks(instances.map(({ name }) => name));
+      await runtime.open?.(events);
+      return dialling.length > 0 ? `${proxyVersion}, peers dialled through SOCKS5` : proxyVersion;
+    },
     async releasePorts({ clientPort, peerPort, metricsPort }) {
       for (const port of [clientPort, peerPort, metricsPort]) await ports.release(port);
     },

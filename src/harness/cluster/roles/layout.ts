@@ -72,11 +72,18 @@ export async function reserveInstances(
 /** A proxy in front of each process, and one for each process that it dials. */
 export function routesOf(instances: readonly LinkedAddresses[]): readonly Route[] {
   return instances.flatMap((from) => [
-    { proxy: clientProxy(from.name), listenPort: from.proxiedClientPort, upstream: from.name, upstreamPort: from.clientPort },
+    {
+      proxy: clientProxy(from.name),
+      listenPort: from.proxiedClientPort,
+      upstream: from.name,
+      upstreamPort: from.clientPort,
+    },
     ...instances.flatMap(({ name, peerPort, clientPort }) => {
       const listenPort = from.dialPorts.get(name) ?? from.linkPorts?.get(name);
       const upstreamPort = from.dialPorts.has(name) ? peerPort : clientPort;
-      return listenPort === undefined ? [] : [{ proxy: peerProxy(from.name, name), listenPort, upstream: name, upstreamPort }];
+      return listenPort === undefined
+        ? []
+        : [{ proxy: peerProxy(from.name, name), listenPort, upstream: name, upstreamPort }];
     }),
   ]);
 }

@@ -31,7 +31,8 @@ export async function createPods(
   // The members come first, so that the scheduler has the most room to spread them.
   for (const pod of options.pods) {
     const service = routeService(pod, options);
-    if (service !== null) routes.set(pod.name, (await namespace.create<Service>("services", service, signal)).spec.clusterIP);
+    if (service !== null)
+      routes.set(pod.name, (await namespace.create<Service>("services", service, signal)).spec.clusterIP);
     await namespace.create("pods", memberPod(pod, routes.get(pod.name), options), signal);
   }
   await namespace.create("pods", proxyPod(options), signal);

@@ -39,7 +39,10 @@ export interface Finished {
   readonly error?: { readonly message: string; readonly kind: RunError["kind"] };
 }
 
-export type PodMessage = { readonly kind: "log" | "status"; readonly text: string } | { readonly kind: "end" } | Finished;
+export type PodMessage =
+  | { readonly kind: "log" | "status"; readonly text: string }
+  | { readonly kind: "end" }
+  | Finished;
 
 /** Anything but a message, such as a plugin's output or Node's last error, counts as a line of progress. */
 export function parseMessage(line: string): PodMessage {

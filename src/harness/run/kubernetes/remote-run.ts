@@ -126,7 +126,11 @@ export class RemoteRun {
     const waitSeconds = Math.ceil(settings.startTimeoutMs / 1000) + HANDOVER_SECONDS;
     const manifests = { settings, pods, resources: podResources(wanted), tokenHash: hashOfToken(token), waitSeconds };
     const placements = await createPods(namespace, manifests, signal);
-    log(`pods on nodes: ${Object.entries(placements).map(([pod, { node }]) => `${pod} on ${node}`).join(", ")}`);
+    log(
+      `pods on nodes: ${Object.entries(placements)
+        .map(([pod, { node }]) => `${pod} on ${node}`)
+        .join(", ")}`,
+    );
 
     signal.throwIfAborted();
     const run = makeRunFolder(reportsDir, name, new Date());
@@ -157,7 +161,13 @@ export class RemoteRun {
     const { progress, interruption } = this.#options;
     const over = new AbortController();
     const passOn = (): void =>
-      void sendFiles(namespace, LOAD_POD, WORK_DIR, new Map([[STOP_FILE, interruption.by ?? "SIGINT"]]), over.signal).catch(
+      void sendFiles(
+        namespace,
+        LOAD_POD,
+        WORK_DIR,
+        new Map([[STOP_FILE, interruption.by ?? "SIGINT"]]),
+        over.signal,
+      ).catch(
         (error: Error) => over.signal.aborted || progress.log(`the run cannot be told to stop: ${error.message}`),
       );
     if (interruption.signal.aborted) passOn();
@@ -167,7 +177,10 @@ export class RemoteRun {
     const reportLosses = async (): Promise<void> => {
       const pods = await namespace.list<Pod>("pods");
       for (const name of Object.keys(placements)) {
-        const lost = whyLost(name, pods.find(({ metadata }) => metadata.name === name));
+        const lost = whyLost(
+          name,
+          pods.find(({ metadata }) => metadata.name === name),
+        );
         if (lost === null || reported.has(name)) continue;
         if (name === LOAD_POD) throw new KubernetesError(`${lost}; the run's results are lost with it`);
         reported.add(name);
@@ -215,7 +228,9 @@ export class RemoteRun {
 /** The registry's plugin files, by their paths in the load pod. Rejects with `RunError` if it has other plugins. */
 async function pluginFiles(registry: Registry): Promise<ReadonlyMap<string, Buffer>> {
   const fromFiles = await loadPlugins(BUILT_IN, registry.pluginFiles);
-  if ((["targets", "faults", "workloads", "checks"] as const).some((key) => fromFiles[key].length < registry[key].length))
+  if (
+    (["targets", "faults", "workloads", "checks"] as const).some((key) => fromFiles[key].length < registry[key].length)
+  )
     throw new RunError("a plugin object cannot be sent to a pod: pass the path of its file", "usage");
   return new Map(registry.pluginFiles.map((file, i) => [`${PLUGIN_DIR}/${i}/${basename(file)}`, readFileSync(file)]));
 }

@@ -14,7 +14,7 @@ const waiting = new AbortController();
 setTimeout(() => waiting.abort(), Number(waitSeconds) * 1000).unref();
 terminating.signal.addEventListener("abort", () => waiting.abort());
 try {
-  const socket = await acceptHarness(Number(port), tokenHash, waiting.signal);
+  const socket = await acceptHarness({ port: Number(port) }, tokenHash, waiting.signal);
   const folders = { own: AGENT_DIR, dataDir: DATA_DIR, logFile: join(AGENT_DIR, `${port}.log`) };
   await serveHarness(socket, folders, terminating.signal);
 } catch (error) {

@@ -41,7 +41,10 @@ export function handlersOf(folders: AgentFolders, onExit: (exit: AgentExit) => v
 
 type ProcessOperation = "start" | "kill" | "stop" | "pause" | "resume" | "isPaused" | "run" | "cancel";
 
-function processHandlers({ logFile }: AgentFolders, onExit: (exit: AgentExit) => void): Pick<Handlers, ProcessOperation> {
+function processHandlers(
+  { logFile }: AgentFolders,
+  onExit: (exit: AgentExit) => void,
+): Pick<Handlers, ProcessOperation> {
   let server: ManagedProcess | null = null;
   const commands = new Map<number, ManagedProcess>();
   const spawn = ({ environment, ...invocation }: Invocation, output: string): ManagedProcess =>

@@ -12,7 +12,11 @@ const LOG_POLL_MS = 100;
 const LOG_PIECE_BYTES = 256 * 1024;
 
 /** Resolves with the first connection that sends the token, and stops listening. Rejects if `signal` aborts first. */
-export function acceptHarness(port: number, tokenHash: string, signal: AbortSignal): Promise<Socket> {
+export function acceptHarness(
+  address: { readonly host?: string; readonly port: number },
+  tokenHash: string,
+  signal: AbortSignal,
+): Promise<Socket> {
   return new Promise((resolve, reject) => {
     const server = createServer({ noDelay: true, keepAlive: true }, (socket) => {
       const late = setTimeout(() => socket.destroy(), TOKEN_TIMEOUT_MS).unref();
@@ -29,7 +33,7 @@ export function acceptHarness(port: number, tokenHash: string, signal: AbortSign
     });
     server.maxConnections = STRANGERS_MAX;
     signal.addEventListener("abort", () => reject(signal.reason), { once: true });
-    server.on("error", reject).listen({ port, signal });
+    server.on("error", reject).listen({ ...address, signal });
   });
 }
 
@@ -65,7 +69,10 @@ export async function serveHarness(socket: Socket, folders: AgentFolders, termin
       send({ kind: "response", id, error: (error as Error).message });
     }
   };
-  const timers = [setInterval(() => sendLog(false), LOG_POLL_MS), setInterval(() => send({ kind: "beat" }), AGENT_BEAT_MS)];
+  const timers = [
+    setInterval(() => sendLog(false), LOG_POLL_MS),
+    setInterval(() => send({ kind: "beat" }), AGENT_BEAT_MS),
+  ];
   terminating.addEventListener("abort", () => {
     send({ kind: "terminating" });
     socket.destroySoon();

@@ -112,7 +112,10 @@ function agentSpec(images: readonly string[], options: ManifestOptions, data: ob
     const name = index === 0 ? MAIN_CONTAINER : `other-${index}`;
     return { ...containerOf(name, image, command, AGENT_MOUNTS), resources: { requests, limits } };
   });
-  const install = { ...containerOf("install", settings.image, INSTALLER, AGENT_MOUNTS), resources: { requests: SMALL_REQUESTS } };
+  const install = {
+    ...containerOf("install", settings.image, INSTALLER, AGENT_MOUNTS),
+    resources: { requests: SMALL_REQUESTS },
+  };
   return {
     // The pod's first process then reaps the orphans of a killed server.
     shareProcessNamespace: true,
@@ -133,8 +136,11 @@ function containerOf(name: string, image: string, command: readonly string[], vo
 /** A claim that is created and deleted with its pod needs no permission of its own. */
 function dataVolume({ settings, resources }: ManifestOptions): object {
   const { storageClass: storageClassName, volumeGibibytes } = settings;
-  if (resources.dataMegabytes !== null) return { emptyDir: { medium: "Memory", sizeLimit: `${resources.dataMegabytes}Mi` } };
+  if (resources.dataMegabytes !== null)
+    return { emptyDir: { medium: "Memory", sizeLimit: `${resources.dataMegabytes}Mi` } };
   if (storageClassName === undefined) return { emptyDir: {} };
   const size = { requests: { storage: `${volumeGibibytes}Gi` } };
-  return { ephemeral: { volumeClaimTemplate: { spec: { storageClassName, accessModes: ["ReadWriteOnce"], resources: size } } } };
+  return {
+    ephemeral: { volumeClaimTemplate: { spec: { storageClassName, accessModes: ["ReadWriteOnce"], resources: size } } },
+  };
 }

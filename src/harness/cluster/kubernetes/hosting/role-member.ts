@@ -53,6 +53,10 @@ export class PodRoleMember extends RoleMember {
   }
 
   #invocationOf(line: CommandLine): Invocation {
-    return { command: this.expanded(line), environment: this.environment({}), stopSignal: this.instance.role.stopSignal };
+    return {
+      command: this.expanded(line),
+      environment: this.environment({}),
+      stopSignal: this.instance.role.stopSignal,
+    };
   }
 }

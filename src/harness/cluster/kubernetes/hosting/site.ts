@@ -91,7 +91,9 @@ export class PodSite implements RoleSite {
     // A pod that died without notice just before the end must still keep the run from passing.
     await Promise.all([...this.#pods.values()].map((pod) => pod.confirm()));
     if (this.machine !== null) {
-      await this.pod(PROXY_NAME).agent.call("stop", HELPER_GRACE_MS).catch(() => undefined);
+      await this.pod(PROXY_NAME)
+        .agent.call("stop", HELPER_GRACE_MS)
+        .catch(() => undefined);
       if (keepData) await Promise.all(layout.pods.map(({ name }) => this.#saveData(name)));
     }
     this.killAll();
@@ -135,7 +137,8 @@ export class PodSite implements RoleSite {
     const { route } = placements[pod.name] as Placement;
     const [first] = routedPorts(pod, layout.pods);
     if (route === undefined || first === undefined) return;
-    if (await pollStartup(() => this.pod(pod.name).agent.call("accepts", route, first.port, ROUTE_TIMEOUT_MS), signal)) return;
+    if (await pollStartup(() => this.pod(pod.name).agent.call("accepts", route, first.port, ROUTE_TIMEOUT_MS), signal))
+      return;
     throw new LaunchError(`pod ${pod.name} cannot reach the proxy through the Service from-${pod.name} at ${route}`);
   }
 

@@ -134,7 +134,11 @@ function isExecutable(path: string): boolean {
   }
 }
 
-async function accountOf({ name, user }: RoleDescription, context: ResolveContext, runtime: Runtime): Promise<Account | null> {
+async function accountOf(
+  { name, user }: RoleDescription,
+  context: ResolveContext,
+  runtime: Runtime,
+): Promise<Account | null> {
   // Only root can switch users here, but a pod may run as any.
   if (user === undefined || (process.getuid?.() !== 0 && runtime !== "kubernetes")) return null;
   const id = async (flag: string): Promise<number> => {

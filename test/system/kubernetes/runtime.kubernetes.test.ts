@@ -1,0 +1,258 @@
+/** `faultline run --runtime kubernetes` on a real cluster, with exactly the permissions of the shipped manifest. */
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { randomBytes } from "node:crypto";
+import { existsSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { before, type TestContext, test } from "node:test";
+import { namespaceMetadata } from "../../../src/harness/cluster/kubernetes/namespace/ownership.ts";
+import { readEvents, readSamples, readVerdict } from "../../../src/harness/history/run-files.ts";
+import { type CommandResult, Faultline, faultline, SMALL_PLAN } from "../../support/faultline.ts";
+import { killOnExit, removeOnExit } from "../../support/resources.ts";
+import { MINIMAL_CONTEXT, POWERLESS_CONTEXT, writeMinimalKubeconfig } from "./account.ts";
+import { createNamespace, image, kubectl, serverImage } from "./kubectl.ts";
+
+const root = mkdtempSync(join(tmpdir(), "faultline-test-"));
+removeOnExit(root);
+const kubeconfig = join(root, "kubeconfig");
+before(() => writeMinimalKubeconfig(kubeconfig));
+
+const MIX = "mix: { get-linearizable: 2, get-serializable: 1, put: 2 }";
+const phase = (name: string, duration: string): string =>
+  `{ name: ${name}, open: { ratePerSecond: 30 }, duration: ${duration}, ${MIX} }`;
+/** A plan that does not end before its test stops it. */
+const ENDLESS = `{ name: endless, members: 2, phases: [${phase("steady", "10m")}] }`;
+
+function file(name: string, text: string): string {
+  const path = join(mkdtempSync(join(root, "file-")), name);
+  writeFileSync(path, text);
+  return path;
+}
+
+/** One command. Later flags override the defaults. */
+class Run extends Faultline {
+  readonly #out: string;
+
+  constructor(plan: string, ...flags: readonly string[]) {
+    const out = mkdtempSync(join(root, "reports-"));
+    const cluster = ["--kubeconfig", kubeconfig, "--kube-context", MINIMAL_CONTEXT, "--kube-image", image("faultline")];
+    const source = plan.includes(":") ? file("plan.yaml", plan) : plan;
+    super(["run", source, "--runtime", "kubernetes", "--out", out, ...cluster, ...flags]);
+    killOnExit(this.process);
+    this.#out = out;
+  }
+
+  get folders(): readonly string[] {
+    return readdirSync(this.#out).map((name) => join(this.#out, name));
+  }
+
+  get folder(): string {
+    assert.equal(this.folders.length, 1, this.progress);
+    return this.folders[0] as string;
+  }
+
+  get namespace(): string {
+    return /pods in the namespace (\S+)/.exec(this.progress)?.[1] ?? assert.fail(this.progress);
+  }
+
+  /** Also asserts that the run's namespace, if it got one, is being deleted. */
+  async exitsWith(code: number): Promise<CommandResult> {
+    const result = await this.ended;
+    assert.equal(result.code, code, `${result.stderr}\n${result.stdout}`);
+    if (this.progress.includes("pods in the namespace")) assert.equal(await isActive(this.namespace), false);
+    return result;
+  }
+
+  /** Asserts that the command ends with exit code 69, this line and no run folder. */
+  async failsWith(line: RegExp): Promise<void> {
+    const { stderr } = await this.exitsWith(69);
+    assert.match(stderr.trimEnd().split("\n").at(-1) ?? "", line);
+    assert.deepEqual(this.folders, []);
+  }
+}
+
+async function isActive(namespace: string): Promise<boolean> {
+  return (
+    (await kubectl(["get", "namespace", namespace, "--ignore-not-found", "-o=jsonpath={.status.phase}"])) === "Active"
+  );
+}
+
+/** Asserts that the run passes, which needs evidence for each fault, and that it had this many faults. */
+async function assertSurvives(run: Run, faults: number): Promise<void> {
+  await run.exitsWith(0);
+  const kinds = readEvents(run.folder).map(({ kind }) => kind);
+  assert.equal(kinds.filter((kind) => kind === "fault-injected").length, faults);
+}
+
+async function markedNamespace(t: TestContext, heartbeatMs: number, name?: string): Promise<string> {
+  const owner = { run: "other-1", machine: "another machine", pid: 1, start: "0" };
+  const marks = namespaceMetadata(randomBytes(6).toString("hex"), owner, heartbeatMs);
+  const metadata = { ...marks, name: name ?? marks.name };
+  await kubectl(["create", "-f", "-"], JSON.stringify({ apiVersion: "v1", kind: "Namespace", metadata }));
+  t.after(() => kubectl(["delete", "namespace", metadata.name, "--ignore-not-found", "--wait=false"]));
+  return metadata.name;
+}
+
+test("the quickstart passes on three nodes, and its folder is complete", async () => {
+  const run = new Run("quickstart", "--seed", "1");
+  await assertSurvives(run, 1);
+  assert.equal(new Set([...run.progress.matchAll(/\bn[123] on (\w+)/g)].map(([, node]) => node)).size, 3);
+  assert.match(run.progress, /steady \d+\/26 s: /);
+  assert.match(readSamples(run.folder).environment.target, /3 members, pods \(Kubernetes v1\./);
+  for (const name of ["report.html", "plan.yaml", "logs/n3.log", "logs/toxiproxy.log"])
+    assert.ok(existsSync(join(run.folder, name)), name);
+  assert.equal((await faultline("check", run.folder)).code, 0);
+  await kubectl(["wait", "--for=delete", `namespace/${run.namespace}`, "--timeout=5m"]);
+});
+
+test("a broken server ends in a violation, with a report that names the local folder", async () => {
+  const run = new Run(SMALL_PLAN, "--target", "mutant:read-locally");
+  assert.match((await run.exitsWith(2)).stdout, /Consistency violation: .*linearizable/);
+  assert.ok(readFileSync(join(run.folder, "report.html"), "utf8").includes(run.folder));
+});
+
+test("network, process and membership faults take effect, on claimed volumes", async () => {
+  const faults = [
+    "latency: { between: members, delay: 100ms }",
+    "partition: { isolate: follower }",
+    "pause: { member: follower }",
+    "kill: { member: leader }",
+    "rolling-restart: {}",
+    "replace-member: { member: follower }",
+    "grow: { by: 1 }",
+  ];
+  const plan = `
+name: faults
+clients: { deadline: 5s }
+phases: [${faults.map((_, i) => phase(`p${i}`, "6s")).join(", ")}]
+faults: [${faults.map((fault, i) => `{ ${fault}, phase: p${i}, at: 1s, duration: 3s }`).join(", ")}]`;
+  const storageClass = await kubectl(["get", "storageclass", "-o=jsonpath={.items[0].metadata.name}"]);
+  const run = new Run(plan, "--kube-storage-class", storageClass, "--kube-volume-size", "1Gi", "--keep");
+  await run.waitForStderr(/pods on nodes/);
+  const claims = await kubectl(["get", "pvc", "--namespace", run.namespace, "-o=jsonpath={.items[*].status.phase}"]);
+  assert.equal(claims, "Bound Bound Bound Bound");
+  await assertSurvives(run, faults.length);
+  assert.ok(existsSync(join(run.folder, "data", "n1", "member", "snap", "db")));
+});
+
+test("disk faults take effect under resource limits, and a plugin is sent along", async () => {
+  const plan = `
+name: disks
+resources: { memoryMegabytes: 400 }
+clients: { deadline: 5s }
+phases: [${["slow", "lossy", "full", "corrupt"].map((name) => phase(name, "5s")).join(", ")}]
+faults:
+  - { disk: { is: slow, member: follower }, phase: slow, at: 1s, duration: 3s }
+  - { disk: { is: lossy, member: follower }, phase: lossy, duration: 3s }
+  - { disk: { is: full, member: follower, megabytes: 32 }, phase: full, at: 1s, duration: 2s }
+  - { corrupt: { member: follower, file: wal, damage: bit-flip }, phase: corrupt, at: 2s, duration: 1s }`;
+  const plugin = `import { hostname } from "node:os"; console.error("loaded on " + hostname()); export default { faults: [] };`;
+  const run = new Run(plan, "--plugin", file("plugin.mjs", plugin));
+  await assertSurvives(run, 4);
+  assert.match(run.progress, /s loaded on load$/m);
+});
+
+test("Go etcd runs in its own image, as a release and as the roles of a target file", async (t) => {
+  const binary = execFileSync("which", ["etcd"], { encoding: "utf8" }).trim();
+  const version = /Version: (\S+)/.exec(execFileSync(binary, ["--version"], { encoding: "utf8" }))?.[1];
+  const etcd = serverImage("go-etcd", binary, `v${version}`);
+  process.env["FAULTLINE_ETCD_IMAGE"] = "go-etcd";
+  t.after(() => delete process.env["FAULTLINE_ETCD_IMAGE"]);
+  const plan = (role: string): string => `
+name: images
+clients: { deadline: 5s }
+phases: [${phase("cut", "7s")}, ${phase("kill", "5s")}]
+faults:
+  - { partition: { isolate: follower }, ${role} phase: cut, at: 1s, duration: 3s }
+  - { kill: { member: follower }, ${role} phase: kill, at: 1s, duration: 1s }
+checks: [linearizable, converged]`;
+  await assertSurvives(new Run(plan(""), "--target", `etcd@${version}`), 2);
+
+  const target = `
+name: proxied
+deviations: [cached-serializable-reads, backend-member-ids]
+roles:
+  - name: store
+    count: 3
+    image: ${etcd}
+    prepare: [etcd, --version]
+    command: [etcd, "--name={name}", "--data-dir={data}", "--listen-client-urls=http://{client}", "--advertise-client-urls=http://{client}",
+      "--listen-peer-urls=http://{peer}", "--initial-advertise-peer-urls={peerUrl}", "--initial-cluster={peers}"]
+    peerDialing: socks5
+    ready: leader
+  - name: proxy
+    count: 1
+    image: ${etcd}
+    command: [etcd, grpc-proxy, start, "--endpoints={link.store}", "--listen-addr={client}", "--data-dir={data}"]`;
+  const run = new Run(plan("role: store,"), "--target", file("proxied.yaml", target));
+  await assertSurvives(run, 2);
+  assert.match(readFileSync(join(run.folder, "logs", "store-n1.log"), "utf8"), /^etcd Version: /);
+});
+
+test("after Ctrl-C the results so far arrive, with exit code 130", async () => {
+  const run = new Run(ENDLESS);
+  await run.waitForStderr(/phase "steady" begins/);
+  const restrict = ["label", "--dry-run=server", "--warnings-as-errors", "namespace", run.namespace];
+  await kubectl([...restrict, "pod-security.kubernetes.io/enforce=restricted"]);
+  run.process.kill("SIGINT");
+  await run.exitsWith(130);
+  assert.equal(readVerdict(run.folder).interrupted, true);
+  assert.ok(existsSync(join(run.folder, "report.html")));
+});
+
+test("an evicted member ends the run as inconclusive, and is no crash", async () => {
+  const run = new Run(ENDLESS);
+  await run.waitForStderr(/phase "steady" begins/);
+  const eviction = JSON.stringify({ apiVersion: "policy/v1", kind: "Eviction", metadata: { name: "n2" } });
+  await kubectl(["create", "--raw", `/api/v1/namespaces/${run.namespace}/pods/n2/eviction`, "-f", "-"], eviction);
+  await run.exitsWith(3);
+  const { crashed, headline } = readVerdict(run.folder);
+  assert.deepEqual(crashed, []);
+  assert.match(headline, /pod n2 was evicted or deleted/);
+});
+
+test("a killed run's namespace goes at the next start, and live or foreign ones stay", async (t) => {
+  const killed = new Run(ENDLESS, "--members", "1");
+  await killed.waitForStderr(/pods in the namespace/);
+  killed.process.kill("SIGKILL");
+  await killed.ended;
+  assert.equal(await isActive(killed.namespace), true);
+  const silent = await markedNamespace(t, 0);
+  const alive = await markedNamespace(t, Date.now());
+  const lookalike = await markedNamespace(t, 0, `team-${randomBytes(3).toString("hex")}`);
+
+  const next = new Run(ENDLESS, "--members", "1");
+  await next.waitForStderr(/phase "steady" begins/);
+  assert.match(
+    next.progress,
+    new RegExp(`cleaned up: endless-\\d+ was killed: deleted the namespace ${killed.namespace}`),
+  );
+  const namespaces = [killed.namespace, silent, alive, lookalike];
+  assert.deepEqual(await Promise.all(namespaces.map(isActive)), [false, false, true, true]);
+
+  await kubectl(["delete", "pod", "load", "--namespace", next.namespace, "--wait=false"]);
+  await next.failsWith(/^pod load was deleted; the run's results are lost with it$/);
+});
+
+test("each obstacle in the cluster gets one line", async () => {
+  const run = (...flags: readonly string[]): Run => new Run(ENDLESS, "--members", "1", ...flags);
+  await run("--kube-context", POWERLESS_CONTEXT).failsWith(
+    /^context powerless may not create namespaces, .*rbac\.yaml/,
+  );
+  await run("--kube-image", "absent.invalid/faultline:1").failsWith(/^pod \S+ cannot pull the image absent\.invalid/);
+  await run("--kube-node-selector", "pool=none", "--kube-start-timeout", "10s").failsWith(
+    /^pod n1 is still pending after 10 s .*didn't match Pod's node affinity\/selector\.$/,
+  );
+  await run("--kube-image", image("etcd-ts")).failsWith(/^the image etcd-ts:\S+ lacks this faultline's programs: /);
+});
+
+test("the shipped account cannot change a namespace that is not a run's", async (t) => {
+  const namespace = await createNamespace(t, "bystander");
+  const account = ["--as", "system:serviceaccount:faultline:faultline", "--dry-run=server"];
+  for (const change of [
+    ["delete", "namespace", namespace],
+    ["run", "p", "--image", "i", "--namespace", namespace],
+  ])
+    await assert.rejects(kubectl([...change, ...account]), /faultline may change only the namespaces of its runs/);
+});
