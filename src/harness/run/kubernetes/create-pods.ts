@@ -1,5 +1,6 @@
 /** Creates the pods and Services of a run, and waits until all of them run. */
 import { PROXY_NAME } from "../../cluster/driver.ts";
+import type { Pod } from "../../cluster/kubernetes/api/objects.ts";
 import { KubernetesError } from "../../cluster/kubernetes/error.ts";
 import { LOAD_POD, type Placement } from "../../cluster/kubernetes/hosting/layout.ts";
 import {
@@ -11,7 +12,7 @@ import {
 } from "../../cluster/kubernetes/hosting/manifests.ts";
 import type { RunNamespace } from "../../cluster/kubernetes/namespace/run-namespace.ts";
 import { IMAGE_ADVICE, requireSameBuild } from "../../cluster/kubernetes/pods/same-build.ts";
-import { imageCommand } from "../../cluster/kubernetes/pods/spec.ts";
+import { imageCommand, MAIN_CONTAINER } from "../../cluster/kubernetes/pods/spec.ts";
 import { waitUntilRunning } from "../../cluster/kubernetes/pods/wait.ts";
 import { WORK_DIR } from "./messages.ts";
 
@@ -42,11 +43,19 @@ export async function createPods(
     if (!/Cannot find module|"node": executable file not found/.test(error.message)) throw error;
     throw new KubernetesError(`the image ${options.settings.image} lacks this faultline's programs: ${IMAGE_ADVICE}`);
   });
-  await requireSameBuild(namespace, LOAD_POD, signal);
+  // Nodes may have cached different builds under one tag, so each distinct image is checked in one of its pods.
+  const foreign = options.pods.filter(({ images }) => images[0] !== options.settings.image).map(({ name }) => name);
+  const own = pods.filter(({ metadata }) => !foreign.includes(metadata.name));
+  const byImage = new Map(own.map((pod) => [imageIdOf(pod), pod.metadata.name]));
+  for (const name of byImage.values()) await requireSameBuild(namespace, name, signal);
   return Object.fromEntries(
     pods.map(({ metadata: { name }, spec, status }) => [
       name,
       { address: status?.podIP as string, node: spec.nodeName as string, route: routes.get(name) },
     ]),
   );
+}
+
+function imageIdOf({ status }: Pod): string | undefined {
+  return status?.containerStatuses?.find(({ name }) => name === MAIN_CONTAINER)?.imageID;
 }

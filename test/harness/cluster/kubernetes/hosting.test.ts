@@ -63,7 +63,7 @@ test("what pods cannot do is refused before a kubeconfig is even looked for", as
   const folder = temporaryDirectory(t);
   const never = new Promise<never>(() => undefined);
   const run = async (settings: string): Promise<unknown> => {
-    const phases = "phases: [{ name: p, open: { ratePerSecond: 1 }, duration: 5s, mix: { put: 1 } }]";
+    const phases = "phases: [{ name: p, open: { ratePerSecond: 1 }, duration: 5s, mix: { get-linearizable: 1 } }]";
     return await runPlan({
       ...(await loadPlanText(`name: p\nruntime: kubernetes\n${phases}\n${settings}`, "plan", folder, {})),
       kubernetes: { context: "c", image: "i", kubeconfig: join(folder, "absent") },

@@ -25,6 +25,7 @@ export interface Explained {
 export interface ContainerStatus {
   readonly name: string;
   readonly image: string;
+  readonly imageID?: string;
   readonly state?: {
     readonly waiting?: Explained;
     readonly running?: object;
