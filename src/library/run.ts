@@ -3,7 +3,6 @@
 import { dirname } from "node:path";
 import { z } from "zod";
 import { shellWord } from "../base/shell-word.ts";
-import type { KubernetesOptions } from "../harness/cluster/kubernetes/settings.ts";
 import { HISTORY_FORMATS, type HistoryFormat } from "../harness/history/import/formats.ts";
 import { metricsOf } from "../harness/metrics/metrics.ts";
 import type { Metric } from "../harness/model/metric.ts";
@@ -16,7 +15,7 @@ import { type AccessOptions, accessOf, targetOf } from "../harness/run/access.ts
 import { checkPath } from "../harness/run/check-path.ts";
 import type { Interruption } from "../harness/run/hooks.ts";
 import { type LoadedPlan, loadPlanFile, loadPlanText } from "../harness/run/plan-file.ts";
-import { runPlan } from "../harness/run/run.ts";
+import { type RunOptions as HarnessOptions, runPlan } from "../harness/run/run.ts";
 import {
   CLUSTER_FIELDS,
   type ClusterSettings,
@@ -55,7 +54,7 @@ export interface RunOptions extends LoadPlanOptions, OutputOptions {
    */
   readonly signal?: AbortSignal | undefined;
   /** For the runtime "kubernetes": the context, the image, and the other `--kube-` flags of `faultline run`. */
-  readonly kubernetes?: KubernetesOptions | undefined;
+  readonly kubernetes?: HarnessOptions["kubernetes"];
   /** For an external cluster: the flags of `faultline run` of the same names. */
   readonly access?: Pick<AccessOptions, "cacert" | "cert" | "key" | "user" | "yes" | "disposable"> | undefined;
 }
