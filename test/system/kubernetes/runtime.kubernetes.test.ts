@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
-import { existsSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { before, type TestContext, test } from "node:test";
@@ -143,14 +143,21 @@ resources: { memoryMegabytes: 400 }
 clients: { deadline: 5s }
 phases: [${["slow", "lossy", "full", "corrupt"].map((name) => phase(name, "5s")).join(", ")}]
 faults:
+  - { greet: {}, phase: slow, duration: 500ms }
   - { disk: { is: slow, member: follower }, phase: slow, at: 1s, duration: 3s }
   - { disk: { is: lossy, member: follower }, phase: lossy, duration: 3s }
   - { disk: { is: full, member: follower, megabytes: 32 }, phase: full, at: 1s, duration: 2s }
   - { corrupt: { member: follower, file: wal, damage: bit-flip }, phase: corrupt, at: 2s, duration: 1s }`;
-  const plugin = `import { hostname } from "node:os"; console.error("loaded on " + hostname()); export default { faults: [] };`;
+  const plugin = `
+import { hostname } from "node:os";
+import { z } from "faultline";
+const inject = () => ({ members: [], description: "injected from " + hostname(), verify: async () => null });
+export default { faults: [{ name: "greet", description: "Nothing.", settings: z.strictObject({}), inject }] };`;
+  mkdirSync(join(root, "node_modules"));
+  symlinkSync(process.cwd(), join(root, "node_modules", "faultline"));
   const run = new Run(plan, "--plugin", file("plugin.mjs", plugin));
-  await assertSurvives(run, 4);
-  assert.match(run.progress, /s loaded on load$/m);
+  await assertSurvives(run, 5);
+  assert.match(run.progress, /injected from load$/m);
 });
 
 test("Go etcd runs in its own image, as a release and as the roles of a target file", async (t) => {
