@@ -64,6 +64,9 @@ class FanOut {
   readonly #finished = new Set<RemoteShard>();
   /** The targets' builds in the first pod. A node may have cached another image under the same tag. */
   #builds: string | null = null;
+  /** Held back until a pod is ready: if none ever is, the cause is the same for all and gets one line. */
+  readonly #earlyLosses: string[] = [];
+  readonly #waitReasons = new Set<string>();
   #readyMs: number | null = null;
 
   constructor(plan: FanOutPlan, runtime: FanOutRuntime, context: SeriesContext) {
@@ -89,6 +92,12 @@ class FanOut {
       whyOtherBuilds: (builds) => this.#whyOtherBuilds(builds),
       onReady: () => {
         this.#readyMs ??= clock.monotonicMs();
+        for (const line of this.#earlyLosses.splice(0)) progress.log(line);
+      },
+      onLost: (line) => (this.#readyMs === null ? void this.#earlyLosses.push(line) : progress.log(line)),
+      onWaiting: (reason) => {
+        if (!this.#waitReasons.has(reason)) progress.log(`a pod is pending: ${reason}`);
+        this.#waitReasons.add(reason);
       },
     };
     const shards = Array.from(

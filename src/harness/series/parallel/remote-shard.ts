@@ -2,6 +2,7 @@
 import { rmSync } from "node:fs";
 import { basename, join } from "node:path";
 import type { Clock } from "../../../env/clock.ts";
+import { IMAGE_ADVICE } from "../../cluster/kubernetes/pods/same-build.ts";
 import { type Evidence, type EvidenceKind, kindOfExitCode } from "../../model/outcome.ts";
 import type { Shard } from "../../model/suite-run.ts";
 import { makeFolder } from "../../run/folder.ts";
@@ -10,6 +11,9 @@ import { type PodInputs, PREPARE_TASK } from "./inputs.ts";
 import type { JobPoller, JobState, PodState, ShardJob } from "./job.ts";
 import { PodLink } from "./pod-link.ts";
 import type { Hello, Task } from "./protocol.ts";
+
+/** What a release without fan-out prints when a pod starts it. */
+const NO_WORKER = "unknown command 'worker'";
 
 /** What the shards of one fan-out have in common. */
 export interface ShardContext {
@@ -25,6 +29,10 @@ export interface ShardContext {
   readonly whyOtherBuilds: (builds: string) => string | null;
   /** Called when a pod is ready for work. */
   readonly onReady: () => void;
+  /** Gets the line that says why a shard was lost. */
+  readonly onLost: (line: string) => void;
+  /** Gets the reason why a shard has no pod yet, at every poll. */
+  readonly onWaiting: (reason: string) => void;
 }
 
 /** The shard does no more work: it was lost, or told to stop. Its evidence says which. */
@@ -124,7 +132,7 @@ export class RemoteShard {
   lose(reason: string, kind: EvidenceKind = "inconclusive", details: readonly string[] = []): void {
     if (this.loss !== null) return;
     this.loss = { kind, reason, details };
-    this.progress.log(`lost: ${reason}`);
+    this.#context.onLost(`${shardSubject(this.shard)} was lost: ${reason}`);
   }
 
   /** Lets the pod exit, which frees its place for a shard that still waits. */
@@ -167,7 +175,6 @@ export class RemoteShard {
   async #nextPod(): Promise<PodLink> {
     const { job, poller, clock, startTimeoutMs } = this.#context;
     const startMs = clock.monotonicMs();
-    let waitingFor: string | null = null;
     for (;;) {
       this.#throwIfEnded();
       const state = await poller.fresh();
@@ -185,8 +192,7 @@ export class RemoteShard {
           `no pod started within ${startTimeoutMs / 1000} s (--kube-start-timeout)${reason ? `: ${reason}` : ""}`,
           "environment",
         );
-      else if (reason !== null && reason !== waitingFor) this.progress.log(`waiting: ${reason}`);
-      waitingFor = reason;
+      else if (reason !== null) this.#context.onWaiting(reason);
     }
   }
 
@@ -217,6 +223,8 @@ export class RemoteShard {
     }
     // A pod that is evicted before it gets a task has nothing to report.
     if (refusal !== null && !link.state.isEvicted) this.lose(refusal, "environment");
+    else if ([...link.output].some((line) => line.includes(NO_WORKER)))
+      this.lose(`the image has a faultline that cannot fan out: ${IMAGE_ADVICE}`, "environment");
     else if (!link.state.isEvicted) this.#afterEnd(link);
     await dismiss(link);
     return null;

@@ -197,6 +197,13 @@ describe("a hunt", () => {
       kind: "environment",
       message: /^no shard could start: the image has faultline 0\.9\.0/,
     });
+    assert.deepEqual(old.job.logged, []);
+    const released = hunting(2, []);
+    released.job.onCreate = (pod) => {
+      pod.lines.push("faultline: unknown command 'worker'");
+      pod.kill({ isFatal: true });
+    };
+    await assert.rejects(released.run(2), { kind: "environment", message: /cannot fan out: build the image[^\n]*$/ });
     const mixed = hunting(2, []);
     mixed.job.onCreate = (pod) => {
       pod.builds = `etcd 3.7.${pod.shard}`;
