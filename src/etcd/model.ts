@@ -356,10 +356,7 @@ export interface StoredKeyValue {
 export interface StoreEvent {
   readonly kind: "put" | "delete";
   readonly kv: StoredKeyValue;
-  /**
-   * The previous version, or null if the key was absent. Lazy in a large revision, so read it before the next entry is
-   * applied.
-   */
+  /** The previous version, or null if the key was absent. */
   readonly previous: StoredKeyValue | null;
 }
 
@@ -381,6 +378,30 @@ export type Retention =
 export const READ_SLICE: { readonly limit: number; readonly maxBytes: number } = { limit: 250, maxBytes: 128 * 1024 };
 /** Keys per event-loop turn for a read that only counts them: at most two or three milliseconds. */
 export const COUNT_SLICE_KEYS = 10_000;
+
+/** What one slice of a large request may process, in one event loop turn. */
+export interface SliceLimits {
+  /** Keys that are read or written. */
+  readonly keys: number;
+  /** Bytes of keys and values that are read. */
+  readonly bytes: number;
+  /** Keys that are only looked at in the index, including deleted ones. */
+  readonly scannedKeys: number;
+}
+
+/** A few milliseconds of work. Tests and the simulator use tiny limits, so that small requests are sliced too. */
+export const SLICE_LIMITS: SliceLimits = { keys: 1000, bytes: 256 * 1024, scannedKeys: 20_000 };
+
+/**
+ * The largest revision that is handed to watchers in one turn: its changes, and the bytes to read for them. Reading
+ * recent values is cheap, so that limit is higher than a slice's.
+ */
+export function heldEventsOf({ keys, bytes }: SliceLimits): { readonly changes: number; readonly bytes: number } {
+  return { changes: keys, bytes: 16 * bytes };
+}
+
+/** Schedules a large read, which builds its response in slices. */
+export type ReadQueue = <Result>(read: () => Promise<Result>) => Promise<Result>;
 
 /** Approximate heap overhead of each key-value held for a response, charged on top of its key and value. */
 export const KV_OVERHEAD_BYTES = 512;

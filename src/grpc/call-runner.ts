@@ -37,6 +37,15 @@ export interface CallRunnerOptions {
   readonly connectionQueueBytes: number;
 }
 
+/** A callback that waits among the deferred responses. */
+class WhenWritable {
+  readonly action: () => void;
+
+  constructor(action: () => void) {
+    this.action = action;
+  }
+}
+
 export abstract class CallRunner implements CallOwner, DeferredResponsesOwner {
   readonly remote: string;
   readonly commonName: string | null;
@@ -191,12 +200,12 @@ export abstract class CallRunner implements CallOwner, DeferredResponsesOwner {
   }
 
   whenWritable(call: ServerRpc, action: () => void): void {
-    this.deferred.add(call, action);
+    this.deferred.add(call, new WhenWritable(action));
   }
 
   sendDeferred(call: ServerRpc, result: unknown): void {
     const route = call.route as Route;
-    if (route.kind === "stream") this.run(call, result as () => void);
+    if (result instanceof WhenWritable) this.run(call, result.action);
     else this.run(call, () => this.#respond(call, route, typeof result === "function" ? result() : result));
   }
 

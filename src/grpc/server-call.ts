@@ -21,6 +21,11 @@ export interface ServerCall {
   readonly cancelled: boolean;
   /** Calls `action` on cancellation, or immediately if already cancelled. Returns a function that unregisters it. */
   whenCancelled(action: () => void): () => void;
+  /**
+   * Calls `action` once the connection's send queue is within its limit, possibly immediately. Never calls it after the
+   * call has ended.
+   */
+  whenWritable(action: () => void): void;
 }
 
 /**
@@ -51,11 +56,6 @@ export interface ServerStream<Request, Response> extends ServerCall {
   send(message: Response): boolean;
   /** Like `send`, for an already encoded response. Its buffers may be shared between streams. */
   sendEncoded(message: Pieces): boolean;
-  /**
-   * Calls `action` once the connection's send queue is within its limit, possibly immediately. Never calls it after the
-   * stream has ended.
-   */
-  whenWritable(action: () => void): void;
   readonly queuedBytes: number;
   /** Total bytes of the client's messages, including their prefixes. */
   readonly receivedBytes: number;

@@ -80,7 +80,8 @@ function isMeta(name: string): (change: Change) => boolean {
 function backendPoints(backend: Backend, reach: Reach): Backend {
   return withMethods(backend, {
     commit(changes, base) {
-      const parts = COMPACTION_POINTS.filter(([isPart]) => changes.some(isPart));
+      const all = [...changes];
+      const parts = COMPACTION_POINTS.filter(([isPart]) => all.some(isPart));
       // One LMDB transaction holds the changes and the applied index, so Go etcd's steps before a commit are one here.
       reach("beforeStartDBTxn", "commitBeforePreCommitHook", "commitAfterPreCommitHook", "beforeCommit");
       reach(...parts.map(([, before]) => before));

@@ -27,7 +27,7 @@ import type {
   WatchCreateRequest,
 } from "../../proto/gen/etcdserverpb.ts";
 import { type EtcdError, isEtcdError } from "../errors.ts";
-import type { Caller, ClusterMember, MemberStatus } from "../model.ts";
+import type { Caller, ClusterMember, MemberStatus, ReadQueue } from "../model.ts";
 
 type Result<Response> = Response | EtcdError;
 /**
@@ -59,10 +59,10 @@ export interface Authorizer {
 }
 
 export interface RequestBackend {
-  range(request: RangeRequest, caller: Caller): PendingResult<RangeResponse>;
+  range(request: RangeRequest, caller: Caller, queue?: ReadQueue): PendingResult<RangeResponse>;
   put(request: PutRequest, caller: Caller): PendingResult<PutResponse>;
   deleteRange(request: DeleteRangeRequest, caller: Caller): PendingResult<DeleteRangeResponse>;
-  txn(request: TxnRequest, caller: Caller): PendingResult<TxnResponse>;
+  txn(request: TxnRequest, caller: Caller, queue?: ReadQueue): PendingResult<TxnResponse>;
   rangeStream(request: RangeRequest, caller: Caller): Promise<Result<ChunkSource>>;
   compact(request: CompactionRequest): Promise<Result<CompactionResponse>>;
   alarm(request: AlarmRequest): Promise<Result<AlarmResponse>>;
@@ -117,11 +117,15 @@ export interface WatchBackend {
   readonly streamCount: number;
   readonly watcherCount: number;
   /**
-   * Opens a watch stream. Each response arrives encoded in two parts: `own` is specific to the watcher, `shared` is the
-   * same for many streams.
+   * Opens a watch stream. Each response arrives encoded: `own` is specific to the watcher, while `shared` and any
+   * further `pieces` are the same for many streams.
    */
   openStream(sink: {
-    send(response: { readonly own: Uint8Array; readonly shared: Uint8Array }): boolean;
+    send(response: {
+      readonly own: Uint8Array;
+      readonly shared: Uint8Array;
+      readonly pieces?: readonly Uint8Array[];
+    }): boolean;
   }): WatchStreamBackend;
 }
 

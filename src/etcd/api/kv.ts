@@ -1,7 +1,7 @@
 /** The etcdserverpb.KV gRPC service. */
 import type { Method, Pieces } from "../../base/codec.ts";
 import type { GrpcServer, ServerStream } from "../../grpc/server.ts";
-import type { RangeRequest, RangeResponse, RangeStreamResponse } from "../../proto/gen/etcdserverpb.ts";
+import type { RangeRequest, RangeStreamResponse } from "../../proto/gen/etcdserverpb.ts";
 import { KV } from "../../proto/gen/rpc.ts";
 import { fieldPrefix } from "../../proto/wire.ts";
 import { type EtcdError, isEtcdError } from "../errors.ts";
@@ -14,35 +14,36 @@ import {
   unwrap,
   unwrapResult,
 } from "./backend-interfaces.ts";
+import { LargeReads } from "./large-reads.ts";
 import { bytesOfDeleteRange, bytesOfPut, bytesOfTxn, WriteResponses } from "./write-responses.ts";
 
-/**
- * KV.Range with support for pre-encoded responses. Encoding or concatenating a large range here would block the event
- * loop.
- */
-const RANGE: Method<RangeRequest, RangeResponse> = {
-  ...KV.Range,
-  response: {
-    ...KV.Range.response,
-    pieces: (response) => ("pieces" in response ? (response as RangeResponse & Pieces) : null),
-  },
-};
+/** Adds support for pre-encoded responses. Encoding or concatenating a large one here would block the event loop. */
+function withPieces<Request, Response extends object>(method: Method<Request, Response>): Method<Request, Response> {
+  const pieces = (response: Response): Pieces | null => ("pieces" in response ? (response as Response & Pieces) : null);
+  return { ...method, response: { ...method.response, pieces } };
+}
 
 /** The protobuf tag of the only field of a RangeStreamResponse. */
 const RANGE_RESPONSE_TAG = 0x0a;
 
 /** Registers the KV methods. Serializable reads respond synchronously. */
 export function serveKv(server: GrpcServer, requests: RequestBackend, callers: Authorizer): void {
-  server.unary(RANGE, (request, call) => unwrapResult(requests.range(request, callers.of(call))));
+  const reads = new LargeReads();
+  server.unary(withPieces(KV.Range), (request, call) =>
+    unwrapResult(requests.range(request, callers.of(call), (read) => reads.run(call, read))),
+  );
   const writes = new WriteResponses();
   server.unary(KV.Put, (request, call) => {
     const result = requests.put(request, callers.of(call));
     return request.prevKv ? writes.unwrap(result, call, bytesOfPut) : unwrapResult(result);
   });
-  server.unary(KV.DeleteRange, (request, call) =>
+  server.unary(withPieces(KV.DeleteRange), (request, call) =>
     writes.unwrap(requests.deleteRange(request, callers.of(call)), call, bytesOfDeleteRange),
   );
-  server.unary(KV.Txn, (request, call) => writes.unwrap(requests.txn(request, callers.of(call)), call, bytesOfTxn));
+  server.unary(withPieces(KV.Txn), (request, call) => {
+    const result = requests.txn(request, callers.of(call), (read) => reads.run(call, read));
+    return writes.unwrap(result, call, bytesOfTxn);
+  });
   server.unary(KV.Compact, async (request) => unwrap(await requests.compact(request)));
   server.streaming(KV.RangeStream, (stream) => streamRange(stream, requests, callers));
 }

@@ -47,8 +47,12 @@ export class WatchApi {
         return;
       }
       watches = this.#member.watches.openStream({
-        send: ({ own, shared }) =>
-          stream.sendEncoded({ pieces: [own, shared], length: own.length + shared.length, done: null }),
+        send: ({ own, shared, pieces: rest }) => {
+          const pieces = rest === undefined ? [own, shared] : [own, shared, ...rest];
+          let length = 0;
+          for (const piece of pieces) length += piece.length;
+          return stream.sendEncoded({ pieces, length, done: null });
+        },
       });
       const waiting = buffered;
       buffered = [];

@@ -2,6 +2,7 @@
  * Limits the memory of write responses that wait for a congested connection. Reads run only when their connection has
  * capacity, but a write's ranges and previous values are read when it is applied, however slow its client is.
  */
+import type { Pieces } from "../../base/codec.ts";
 import type { ServerCall } from "../../grpc/server.ts";
 import type { DeleteRangeResponse, PutResponse, TxnResponse } from "../../proto/gen/etcdserverpb.ts";
 import type { KeyValue } from "../../proto/gen/mvccpb.ts";
@@ -31,7 +32,7 @@ export class WriteResponses {
     return result.then((resolved) => {
       const response = unwrapDeferred(resolved);
       if (typeof response === "function") return response;
-      const bytes = bytesOf(response);
+      const bytes = "pieces" in response ? (response as Response & Pieces).length : bytesOf(response);
       return bytes <= SMALL_BYTES ? response : this.#hold(response, bytes, call);
     });
   }

@@ -6,9 +6,11 @@
 import type { Compare, DeleteRangeRequest, TxnRequest } from "../../proto/gen/etcdserverpb.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
 import { keyRange } from "../mvcc/key.ts";
-import { NEWEST, type StoreView } from "../mvcc/view.ts";
-import { evaluateCompare } from "./compare.ts";
+import type { StoreView } from "../mvcc/view.ts";
+import { compareKey, compareRange } from "./compare.ts";
 import { ReadBudget } from "./read-budget.ts";
+import { walkRange } from "./sliced-read.ts";
+import type { SliceMeter, Slices } from "./slices.ts";
 
 /** Transactions within these limits skip the read-cost estimate: at worst they scan the store a few times. */
 const UNCHECKED_RANGES_MAX = 8;
@@ -31,13 +33,23 @@ export function needsAdmission(request: TxnRequest): boolean {
 /**
  * Returns an error if the compares and deletions would read more than `readMaxBytes` of the current state, else null.
  */
-export function admit(view: StoreView, request: TxnRequest, readMaxBytes: number): EtcdError | null {
+export function* admit(
+  view: StoreView,
+  request: TxnRequest,
+  readMaxBytes: number,
+  meter: SliceMeter,
+): Slices<EtcdError | null> {
   const { compares, rangeDeletions, puts } = workOf(request);
-  const reads = new ReadBudget(view, readMaxBytes);
+  const reads = ReadBudget.atCurrentRevision(view, readMaxBytes);
   // Each deletion may also scan the keys that the transaction itself adds.
   reads.visit(puts * rangeDeletions.length);
-  for (const compare of compares) evaluateCompare(reads, compare);
-  for (const { key, rangeEnd } of rangeDeletions) reads.count(keyRange(key, rangeEnd), NEWEST);
+  for (const compare of compares) {
+    if (meter.isFull) yield;
+    if (compare.rangeEnd.length === 0) compareKey(reads, compare, meter);
+    else yield* compareRange(reads, compare, meter);
+  }
+  const walk = { view, at: reads.writeRevision, meter, budget: reads };
+  for (const { key, rangeEnd } of rangeDeletions) yield* walkRange(walk, keyRange(key, rangeEnd), null);
   return reads.isExceeded ? ETCD_ERRORS.readLimitExceeded : null;
 }
 

@@ -10,6 +10,10 @@
  * - "over-budget": the command was applied in full, but its response exceeds the read budget
  *
  * The events are the changes of the new revision, for the watch hub. They are empty if no key changed.
+ *
+ * A deletion, transaction or lease revocation may need more than one slice. Its result is then unfinished, and the
+ * caller must `resume` it until it is finished. Meanwhile readers see the state before the command. Where the slices
+ * end has no influence on the resulting state.
  */
 import { assert } from "../../base/assert.ts";
 import type { LogIndex, MemberId } from "../../base/ids.ts";
@@ -30,8 +34,8 @@ import type { Users } from "../auth/users.ts";
 import type { Alarms } from "../cluster/alarms.ts";
 import { type EtcdError, isEtcdError } from "../errors.ts";
 import type { Leases } from "../lease/leases.ts";
-import type { StoreEvent } from "../model.ts";
-import { keyName } from "../mvcc/key.ts";
+import { ANONYMOUS, SLICE_LIMITS, type SliceLimits, type StoreEvent } from "../model.ts";
+import type { KeyRange } from "../mvcc/key.ts";
 import type { MvccStore } from "../mvcc/store.ts";
 import { AUTH_ENABLED, type V2Error, type V2Event } from "../v2/model.ts";
 import type { V2Store } from "../v2/store.ts";
@@ -40,10 +44,11 @@ import { applyAuth, applyLogin } from "./auth.ts";
 import { applyCompaction } from "./compaction.ts";
 import type { MakeHeader } from "./header.ts";
 import { applyLeaseCheckpoint, applyLeaseGrant, applyLeaseRevoke } from "./lease.ts";
-import { authorizeCommand } from "./permission.ts";
+import { authorizeCommand, authorizeRevocation } from "./permission.ts";
 import { READ_MAX_BYTES, ReadBudget } from "./read-budget.ts";
+import { SliceMeter, type Slices } from "./slices.ts";
 import { applyTxn } from "./txn.ts";
-import { applyDeleteRange, applyPut, type HasLease } from "./write.ts";
+import { applyDeleteRange, applyPut, type WriteState } from "./write.ts";
 
 /** The part of the cluster membership that commands modify. */
 export interface ClusterState {
@@ -70,8 +75,12 @@ export type Outcome =
   | { readonly kind: "refused"; readonly error: EtcdError };
 
 export interface ApplyResult {
+  /** False if the command needs another slice. The other fields are then empty. */
+  readonly isFinished: boolean;
   readonly outcome: Outcome;
   readonly events: readonly StoreEvent[];
+  /** If the revision is too large for `events`, which is then empty: a range that covers its keys. Otherwise null. */
+  readonly unheldKeys: KeyRange | null;
 }
 
 export interface ApplierOptions {
@@ -83,54 +92,103 @@ export interface ApplierOptions {
   readonly v2: V2Store;
   /** Builds response headers, which are member-specific and never become part of the replicated state. */
   readonly makeHeader: MakeHeader;
+  readonly sliceLimits?: SliceLimits;
 }
 
 const OVER_BUDGET: Outcome = { kind: "over-budget" };
+const UNFINISHED: ApplyResult = { isFinished: false, outcome: { kind: "none" }, events: [], unheldKeys: null };
 
 export class Applier {
   readonly #options: ApplierOptions;
-  readonly #hasLease: HasLease;
+  readonly #state: WriteState;
+  /** The remaining slices of the unfinished command. */
+  #unfinished: Slices<Outcome> | null = null;
 
   constructor(options: ApplierOptions) {
     this.#options = options;
-    this.#hasLease = (id) => options.leases.get(id) !== null;
+    const { store, leases, sliceLimits = SLICE_LIMITS } = options;
+    this.#state = { store, leases, meter: new SliceMeter(sliceLimits) };
+  }
+
+  /** The share of a slice that the last `apply` or `resume` used. */
+  get sliceUsed(): number {
+    return this.#state.meter.used;
   }
 
   /**
-   * Applies the command of the entry at `index`. `reads` limits the response of a transaction or deletion, never its
-   * effect.
+   * Applies the command of the entry at `index`, or its first slice. `reads` limits the response of a transaction or
+   * deletion, never its effect.
    */
   apply(
     command: InternalRaftRequest,
     index: LogIndex,
     reads: ReadBudget = new ReadBudget(this.#options.store, READ_MAX_BYTES),
   ): ApplyResult {
-    const { store, leases } = this.#options;
-    const revision = store.revision;
-    const outcome = this.#run(command, index, reads);
-    const events = store.commit();
-    if (leases.size > 0) for (const { kv } of events) leases.attach(keyName(kv.key), kv.lease);
-    assert(outcome.kind !== "refused" || events.length === 0, "a refused command has no effect");
-    assert(store.revision === revision + (events.length > 0 ? 1 : 0), "a command creates at most one revision");
-    return { outcome, events };
+    assert(this.#unfinished === null, "commands are applied one at a time");
+    this.#state.meter.reset();
+    const error = checkAlarms(this.#options.alarms, command) ?? authorizeCommand(this.#options, command);
+    if (error !== null) return this.#commit({ kind: "refused", error });
+    const isSliced = command.put === null && (command.deleteRange ?? command.txn ?? command.leaseRevoke) !== null;
+    return isSliced ? this.#step(this.#runInSlices(command, reads)) : this.#commit(this.#run(command, index));
   }
 
-  #run(command: InternalRaftRequest, index: LogIndex, reads: ReadBudget): Outcome {
-    const { store, leases, alarms, makeHeader } = this.#options;
-    const error = checkAlarms(alarms, command) ?? authorizeCommand(this.#options, command);
-    if (error !== null) return { kind: "refused", error };
-    if (command.put !== null) {
-      const result = applyPut(store, this.#hasLease, command.put, makeHeader);
-      return isEtcdError(result) ? { kind: "refused", error: result } : { kind: "put", response: result };
-    }
+  /** Applies the next slice of the unfinished command. */
+  resume(): ApplyResult {
+    const slices = this.#unfinished;
+    assert(slices !== null, "only an unfinished command is resumed");
+    this.#unfinished = null;
+    this.#state.meter.reset();
+    this.#state.store.resume();
+    return this.#step(slices);
+  }
+
+  /** Forgets the unfinished command, if any. Its changes stay hidden until the store and the leases are loaded anew. */
+  abandon(): void {
+    this.#unfinished = null;
+  }
+
+  #step(slices: Slices<Outcome>): ApplyResult {
+    const slice = slices.next();
+    if (slice.done === true) return this.#commit(slice.value);
+    this.#unfinished = slices;
+    this.#state.store.suspend();
+    return UNFINISHED;
+  }
+
+  #commit(outcome: Outcome): ApplyResult {
+    const { store, leases } = this.#state;
+    const { revision, unheldKeys } = store;
+    const events = store.commit();
+    leases.commit();
+    assert(outcome.kind !== "refused" || store.revision === revision, "a refused command has no effect");
+    return { isFinished: true, outcome, events, unheldKeys };
+  }
+
+  *#runInSlices(command: InternalRaftRequest, reads: ReadBudget): Slices<Outcome> {
+    const { makeHeader } = this.#options;
+    const state = this.#state;
     if (command.deleteRange !== null) {
-      const response = applyDeleteRange(store, command.deleteRange, makeHeader, reads);
+      const response = yield* applyDeleteRange(state, command.deleteRange, makeHeader, reads);
       return reads.isExceeded ? OVER_BUDGET : { kind: "deleteRange", response };
     }
     if (command.txn !== null) {
-      const result = applyTxn(store, this.#hasLease, command.txn, makeHeader, reads);
+      const result = yield* applyTxn(state, command.txn, makeHeader, reads);
       if (isEtcdError(result)) return { kind: "refused", error: result };
       return reads.isExceeded ? OVER_BUDGET : { kind: "txn", response: result };
+    }
+    const { leaseRevoke, header } = command;
+    assert(leaseRevoke !== null, "a sliced command is a deletion, a transaction or a revocation");
+    const result =
+      (yield* authorizeRevocation(this.#options, header ?? ANONYMOUS, leaseRevoke.id, state.meter)) ??
+      (yield* applyLeaseRevoke(state, leaseRevoke, makeHeader));
+    return isEtcdError(result) ? { kind: "refused", error: result } : { kind: "leaseRevoke", response: result };
+  }
+
+  #run(command: InternalRaftRequest, index: LogIndex): Outcome {
+    const { store, leases, alarms, makeHeader } = this.#options;
+    if (command.put !== null) {
+      const result = applyPut(this.#state, command.put, makeHeader);
+      return isEtcdError(result) ? { kind: "refused", error: result } : { kind: "put", response: result };
     }
     if (command.compaction !== null) {
       const result = applyCompaction(store, command.compaction, makeHeader);
@@ -139,10 +197,6 @@ export class Applier {
     if (command.leaseGrant !== null) {
       const result = applyLeaseGrant(store, leases, command.leaseGrant, makeHeader);
       return isEtcdError(result) ? { kind: "refused", error: result } : { kind: "leaseGrant", response: result };
-    }
-    if (command.leaseRevoke !== null) {
-      const result = applyLeaseRevoke(store, leases, command.leaseRevoke, makeHeader);
-      return isEtcdError(result) ? { kind: "refused", error: result } : { kind: "leaseRevoke", response: result };
     }
     if (command.leaseCheckpoint !== null) {
       applyLeaseCheckpoint(leases, command.leaseCheckpoint);

@@ -1,24 +1,40 @@
-/** The compares of a transaction, evaluated on the newest state in constant memory. */
+/** The compares of a transaction, evaluated in constant memory. */
 import { type Compare, CompareResult, CompareTarget } from "../../proto/gen/etcdserverpb.ts";
 import type { StoredKeyValue } from "../model.ts";
-import { keyRange } from "../mvcc/key.ts";
+import { type KeyRange, keyRange } from "../mvcc/key.ts";
+import type { SliceOptions } from "../mvcc/view.ts";
 import type { ReadBudget } from "./read-budget.ts";
+import { type ReadStep, walkRange } from "./sliced-read.ts";
+import type { SliceMeter, Slices } from "./slices.ts";
 
 /**
- * Whether a compare holds for every key in its range. An absent key has version, revisions and lease 0, and fails any
- * value compare. The result is meaningless once `reads` is exceeded.
+ * Whether a compare without a range end holds. An absent key has version, revisions and lease 0, and fails any value
+ * compare. The result is meaningless once `reads` is exceeded.
  */
-export function evaluateCompare(reads: ReadBudget, compare: Compare): boolean {
-  const { key, rangeEnd, target } = compare;
-  if (rangeEnd.length === 0) {
-    const kv = reads.inspect(key);
-    return kv === null ? holdsForAbsent(compare) : holdsFor(compare, kv);
-  }
-  const keysOnly = target !== CompareTarget.VALUE && target !== CompareTarget.LEASE;
+export function compareKey(reads: ReadBudget, compare: Compare, meter: SliceMeter): boolean {
+  const kv = reads.inspect(compare.key);
+  meter.spend(1, kv?.value.length ?? 0);
+  return kv === null ? holdsForAbsent(compare) : holdsFor(compare, kv);
+}
+
+/** Like `compareKey`, for every key in the compare's range. An empty range counts as one absent key. */
+export function* compareRange(reads: ReadBudget, compare: Compare, meter: SliceMeter): Slices<boolean> {
+  const { view, writeRevision: at } = reads;
+  const keysOnly = compare.target !== CompareTarget.VALUE && compare.target !== CompareTarget.LEASE;
   let holdsForAll = true;
-  const count = reads.inspectAll(keyRange(key, rangeEnd), keysOnly, (kv) => {
-    holdsForAll &&= holdsFor(compare, kv);
-  });
+  const read = (part: KeyRange, options: SliceOptions): ReadStep => {
+    let [keys, bytes] = [0, 0];
+    const next = view.scan(part, { ...options, keysOnly }, (kv) => {
+      keys++;
+      bytes += kv.key.length + kv.value.length;
+      holdsForAll &&= holdsFor(compare, kv);
+    });
+    reads.inspected(bytes);
+    return { keys, bytes, next };
+  };
+  meter.spend(1, 0);
+  const range = keyRange(compare.key, compare.rangeEnd);
+  const count = yield* walkRange({ view, at, meter, budget: reads }, range, { limit: Number.POSITIVE_INFINITY, read });
   return count === 0 ? holdsForAbsent(compare) : holdsForAll;
 }
 

@@ -14,7 +14,7 @@ import {
 } from "../../proto/gen/etcdserverpb.ts";
 import type { EtcdError } from "../errors.ts";
 import { keyRange } from "../mvcc/key.ts";
-import { NEWEST, type StoreView } from "../mvcc/view.ts";
+import type { StoreView } from "../mvcc/view.ts";
 import type { MakeHeader } from "./header.ts";
 import { checkRevision, isFiltered } from "./range.ts";
 
@@ -61,7 +61,7 @@ export function canSkipDecoding(request: RangeRequest): boolean {
 export function encodeRange(view: StoreView, request: RangeRequest, makeHeader: MakeHeader): RangeResponse | EtcdError {
   const error = checkRevision(view, request.revision, view.revision);
   if (error !== null) return error;
-  const at = request.revision <= 0 ? NEWEST : (request.revision as Revision);
+  const at = request.revision <= 0 ? view.revision : (request.revision as Revision);
   const range = keyRange(request.key, request.rangeEnd);
   const limit = request.limit > 0 ? request.limit : Number.POSITIVE_INFINITY;
   const memory = new BlockMemory();

@@ -1,183 +1,127 @@
 /**
- * Serves ranges that are too large for one event loop turn. They are read and encoded in slices at one revision, with
- * pauses for other requests. The revision is pinned against compaction until the range is done. If a snapshot replaces
- * the store meanwhile, the range restarts.
+ * Serves ranges that have too many keys or bytes for one event loop turn. They are read and encoded in slices at one
+ * revision, with pauses for other requests.
  */
 import { BlockMemory } from "../../base/block-memory.ts";
 import type { Revision } from "../../base/ids.ts";
 import { type RangeRequest, RangeResponse, type ResponseHeader, SortTarget } from "../../proto/gen/etcdserverpb.ts";
 import type { EtcdError } from "../errors.ts";
-import { COUNT_SLICE_KEYS, READ_SLICE, type StoredKeyValue } from "../model.ts";
+import { READ_SLICE, SLICE_LIMITS, type SliceLimits, type StoredKeyValue } from "../model.ts";
 import { type KeyRange, keyRange } from "../mvcc/key.ts";
-import { NEWEST, type SliceOptions, type StoreView } from "../mvcc/view.ts";
+import type { Extent, SliceOptions, StoreView } from "../mvcc/view.ts";
 import { canSkipDecoding, EncodedRange } from "./encoded-range.ts";
 import type { MakeHeader } from "./header.ts";
 import { applyLimit, checkRevision, passesFilters, readLimit } from "./range.ts";
+import { type ReadStep, type Walk, walkRange } from "./sliced-read.ts";
+import type { SliceMeter, Slices } from "./slices.ts";
 import { TopK } from "./top-k.ts";
 
-/** Ranges of up to this many keys are served in one turn. */
-const SMALL_KEYS = 2000;
+/** A read is served in one turn if it is within this many slices' keys and bytes. Copying bytes is the cheaper part. */
+const SMALL_SLICES = { keys: 2, bytes: 8 } as const;
 
-/** The result of reading one slice. */
-interface SliceResult {
-  readonly keys: number;
-  /** The key at which the next slice starts, or null at the end. */
-  readonly next: string | null;
-  /** Work to await before the next slice. Resolves with false if the store was replaced. */
-  readonly ready: Promise<boolean> | null;
+/** Whether a read of this extent must be served in slices. */
+export function isLarge({ scannedKeys, bytes }: Extent, limits: SliceLimits): boolean {
+  return scannedKeys > SMALL_SLICES.keys * limits.keys || bytes > SMALL_SLICES.bytes * limits.bytes;
 }
 
-/** Whether the range must be served in slices. Cheap: examines at most SMALL_KEYS keys. */
-export function isLargeRange(view: StoreView, request: RangeRequest): boolean {
-  if (request.rangeEnd.length === 0 || view.generation === null) return false;
-  return view.countSlice(keyRange(request.key, request.rangeEnd), NEWEST, SMALL_KEYS).next !== null;
+/** Estimates what a range reads, from the index alone. It stops early once the range `isLarge`. */
+export function extentOf(view: StoreView, request: RangeRequest, limits: SliceLimits): Extent {
+  const { key, rangeEnd, revision, countOnly, keysOnly, sortTarget } = request;
+  return view.extent(keyRange(key, rangeEnd), SMALL_SLICES.keys * limits.keys + 1, {
+    at: revision > 0 ? (revision as Revision) : view.writeRevision,
+    limit: countOnly ? 0 : readLimit(request) || Number.POSITIVE_INFINITY,
+    keysOnly: keysOnly && sortTarget !== SortTarget.VALUE,
+  });
 }
 
-/** Like `serveRange`, in slices. The request must have passed `validateRange` and any read barrier. */
-export async function serveLargeRange(
+export function isLargeRange(view: StoreView, request: RangeRequest, limits: SliceLimits = SLICE_LIMITS): boolean {
+  return request.rangeEnd.length > 0 && view.generation !== null && isLarge(extentOf(view, request, limits), limits);
+}
+
+/** Like `serveRange`, for `readInSlices`. The request must have passed `validateRange` and any read barrier. */
+export function* serveLargeRange(
   view: StoreView,
   request: RangeRequest,
   makeHeader: MakeHeader,
-  pause: () => Promise<void>,
-): Promise<RangeResponse | EtcdError> {
-  for (;;) {
-    const { generation } = view;
-    if (generation !== null) {
-      const error = checkRevision(view, request.revision, view.revision);
-      if (error !== null) return error;
-      const at = request.revision > 0 ? (request.revision as Revision) : view.revision;
-      const unpin = view.pin();
-      const reading = new LargeRange(view, request, at, makeHeader(view.revision), async () => {
-        await pause();
-        return view.generation === generation;
-      });
-      const response = await reading.serve().finally(unpin);
-      if (response !== null) return response;
-    }
-    await pause();
-  }
+  meter: SliceMeter,
+): Slices<RangeResponse | EtcdError> {
+  const error = checkRevision(view, request.revision, view.revision);
+  if (error !== null) return error;
+  const at = request.revision > 0 ? (request.revision as Revision) : view.revision;
+  return yield* readLargeRange({ view, at, meter, budget: null }, request, makeHeader(view.revision));
 }
 
-/** One attempt to serve a large range. Every method resolves with null if a snapshot replaces the store meanwhile. */
-class LargeRange {
-  readonly #view: StoreView;
-  readonly #request: RangeRequest;
-  readonly #at: Revision;
-  readonly #header: ResponseHeader;
-  /** Yields to the event loop between slices. Resolves with false if a snapshot replaced the store meanwhile. */
-  readonly #pause: () => Promise<boolean>;
-
-  constructor(
-    view: StoreView,
-    request: RangeRequest,
-    at: Revision,
-    header: ResponseHeader,
-    pause: () => Promise<boolean>,
-  ) {
-    this.#view = view;
-    this.#request = request;
-    this.#at = at;
-    this.#header = header;
-    this.#pause = pause;
-  }
-
-  async serve(): Promise<RangeResponse | null> {
-    if (this.#request.countOnly) {
-      const count = await this.#count(this.#range);
-      return count === null ? null : { header: this.#header, kvs: [], more: false, count };
-    }
-    return await (canSkipDecoding(this.#request) ? this.#inOrder() : this.#sortedOrFiltered());
-  }
-
-  /** Serves a range in key order from the stored bytes, without decoding them. */
-  async #inOrder(): Promise<RangeResponse | null> {
-    const limit = this.#request.limit > 0 ? this.#request.limit : Number.POSITIVE_INFINITY;
-    const { keysOnly } = this.#request;
-    const parts: Uint8Array[] = [];
-    const memory = new BlockMemory();
-    const count = await this.#read(limit, keysOnly, (range, slice) => {
-      const { kvs, keys, next } = this.#view.encoded(range, { ...slice, memory });
-      parts.push(kvs);
-      return { keys, next, ready: null };
-    });
-    return count === null ? null : new EncodedRange(this.#header, count > limit, count, parts, memory);
-  }
-
-  /**
-   * Serves a filtered or sorted range. Every key-value is examined, but little more than the result is kept in memory.
-   */
-  async #sortedOrFiltered(): Promise<RangeResponse | null> {
-    const { limit, sortTarget } = this.#request;
-    // Keep one key-value more than the limit, to compute the response's `more` flag.
-    const first = new TopK(this.#request, limit > 0 ? limit + 1 : Number.POSITIVE_INFINITY, this.#pause);
-    // Sorting by value needs the values, even for a keys-only response.
-    const keysOnly = this.#request.keysOnly && sortTarget !== SortTarget.VALUE;
-    const count = await this.#read(readLimit(this.#request) || Number.POSITIVE_INFINITY, keysOnly, (range, slice) => {
-      let keys = 0;
-      const next = this.#view.scan(range, slice, (kv) => {
-        keys++;
-        if (passesFilters(kv, this.#request)) first.add(kv);
-      });
-      return { keys, next, ready: first.isFull ? first.arrange() : null };
-    });
-    if (count === null || !(await first.arrange())) return null;
-    const cut = applyLimit(this.#request, { kvs: first.result(), count });
-    const parts: Uint8Array[] = [];
-    for (let at = 0; at < cut.kvs.length; ) {
-      const part = sliceOf(cut.kvs, at);
-      at += part.length;
-      parts.push(encodePart(part));
-      if (!(await this.#pause())) return null;
-    }
-    return new EncodedRange(this.#header, cut.more, cut.count, parts);
-  }
-
-  /** Reads up to `limit` key-values, one slice at a time. Resolves with the number of keys in the whole range. */
-  async #read(
-    limit: number,
-    keysOnly: boolean,
-    readSlice: (range: KeyRange, slice: SliceOptions) => SliceResult,
-  ): Promise<number | null> {
-    const { from: first, to } = this.#range;
-    let from: string | null = first;
-    let read = 0;
-    while (from !== null && read < limit) {
-      const slice = { ...READ_SLICE, at: this.#at, limit: Math.min(READ_SLICE.limit, limit - read), keysOnly };
-      const { keys, next, ready }: SliceResult = readSlice({ from, to }, slice);
-      if ((await ready) === false) return null;
-      read += keys;
-      from = next;
-      if (from !== null && !(await this.#pause())) return null;
-    }
-    const rest = from === null ? 0 : await this.#count({ from, to });
-    return rest === null ? null : read + rest;
-  }
-
-  async #count({ from: first, to }: KeyRange): Promise<number | null> {
-    let total = 0;
-    let from: string | null = first;
-    while (from !== null) {
-      const { count, next } = this.#view.countSlice({ from, to }, this.#at, COUNT_SLICE_KEYS);
-      total += count;
-      from = next;
-      if (from !== null && !(await this.#pause())) return null;
-    }
-    return total;
-  }
-
-  get #range(): KeyRange {
-    return keyRange(this.#request.key, this.#request.rangeEnd);
-  }
+/** Reads a range at `walk.at`. The response is incomplete if the walk's budget is exceeded afterwards. */
+export function* readLargeRange(walk: Walk, request: RangeRequest, header: ResponseHeader): Slices<RangeResponse> {
+  const range = keyRange(request.key, request.rangeEnd);
+  if (request.countOnly) return { header, kvs: [], more: false, count: yield* walkRange(walk, range, null) };
+  return yield* (canSkipDecoding(request) ? inOrder : sortedOrFiltered)(walk, range, request, header);
 }
 
-function sliceOf(kvs: readonly StoredKeyValue[], start: number): readonly StoredKeyValue[] {
-  let bytes = 0;
+/** Serves a range in key order from the stored bytes. */
+function* inOrder(walk: Walk, range: KeyRange, request: RangeRequest, header: ResponseHeader): Slices<RangeResponse> {
+  const { view, budget } = walk;
+  const limit = request.limit > 0 ? request.limit : Number.POSITIVE_INFINITY;
+  const parts: Uint8Array[] = [];
+  // An arena is freed in the order of one response's pieces, and a transaction's response has other pieces in between.
+  const memory = budget === null ? new BlockMemory() : null;
+  const fixed = { keysOnly: request.keysOnly, ...(memory !== null && { memory }) };
+  const read = (part: KeyRange, options: SliceOptions): ReadStep => {
+    const { kvs, keys, next } = view.encoded(part, { ...options, ...fixed });
+    parts.push(kvs);
+    if (budget !== null) for (const kv of RangeResponse.decode(kvs).kvs) budget.keep(kv);
+    return { keys, bytes: kvs.length, next };
+  };
+  const count = yield* walkRange(walk, range, { limit, read });
+  return new EncodedRange(header, count > limit, count, parts, memory);
+}
+
+/** Serves a filtered or sorted range. Every key-value is examined, but little more than the result is kept. */
+function* sortedOrFiltered(
+  walk: Walk,
+  range: KeyRange,
+  request: RangeRequest,
+  header: ResponseHeader,
+): Slices<RangeResponse> {
+  const { view, meter, budget } = walk;
+  // Keep one key-value more than the limit, to compute the response's `more` flag.
+  const first = new TopK(request, request.limit > 0 ? request.limit + 1 : Number.POSITIVE_INFINITY, meter);
+  // Sorting by value needs the values, even for a keys-only response.
+  const keysOnly = request.keysOnly && request.sortTarget !== SortTarget.VALUE;
+  const read = (part: KeyRange, options: SliceOptions): ReadStep => {
+    let [keys, bytes] = [0, 0];
+    const next = view.scan(part, { ...options, keysOnly }, (kv) => {
+      keys++;
+      bytes += kv.key.length + kv.value.length;
+      budget?.keep(kv);
+      if (passesFilters(kv, request)) first.add(kv);
+    });
+    return { keys, bytes, next };
+  };
+  const limit = readLimit(request) || Number.POSITIVE_INFINITY;
+  const count = yield* walkRange(walk, range, { limit, read, between: () => (first.isFull ? first.arrange() : null) });
+  if (budget?.isExceeded) return { header, kvs: [], more: false, count };
+  yield* first.arrange();
+  const { kvs, more } = applyLimit(request, { kvs: first.result(), count });
+  const parts: Uint8Array[] = [];
+  for (let start = 0; start < kvs.length; ) {
+    if (meter.isFull) yield;
+    const part = partOf(kvs, start, meter.left.keys);
+    const encoded = RangeResponse.encode({ header: null, kvs: part, more: false, count: 0 });
+    parts.push(encoded);
+    meter.spend(part.length, encoded.length);
+    start += part.length;
+  }
+  return new EncodedRange(header, more, count, parts);
+}
+
+/** The key-values of one piece, which is small enough to be a chunk of a RangeStream. */
+function partOf(kvs: readonly StoredKeyValue[], start: number, keysMax: number): readonly StoredKeyValue[] {
+  const last = Math.min(kvs.length, start + Math.min(keysMax, READ_SLICE.limit));
   let end = start;
-  for (; end < kvs.length && end - start < READ_SLICE.limit && bytes < READ_SLICE.maxBytes; end++)
-    bytes += (kvs[end] as StoredKeyValue).value.length;
+  for (let bytes = 0; end < last && bytes < READ_SLICE.maxBytes; end++) {
+    const { key, value } = kvs[end] as StoredKeyValue;
+    bytes += key.length + value.length;
+  }
   return kvs.slice(start, end);
-}
-
-function encodePart(kvs: readonly StoredKeyValue[]): Uint8Array {
-  return RangeResponse.encode({ header: null, kvs, more: false, count: 0 });
 }

@@ -10,6 +10,8 @@ import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
 import type { Leases } from "../lease/leases.ts";
 import type { MvccStore } from "../mvcc/store.ts";
 import type { MakeHeader } from "./header.ts";
+import { type Slices, sortInSlices } from "./slices.ts";
+import { deleteSlice, type WriteState } from "./write.ts";
 
 export function applyLeaseGrant(
   store: MvccStore,
@@ -22,14 +24,17 @@ export function applyLeaseGrant(
 }
 
 /** Revokes a lease and deletes its attached keys in key order. */
-export function applyLeaseRevoke(
-  store: MvccStore,
-  leases: Leases,
+export function* applyLeaseRevoke(
+  state: WriteState,
   { id }: LeaseRevokeRequest,
   makeHeader: MakeHeader,
-): LeaseRevokeResponse | EtcdError {
+): Slices<LeaseRevokeResponse | EtcdError> {
+  const { store, leases, meter } = state;
   if (leases.get(id) === null) return ETCD_ERRORS.leaseNotFound;
-  for (const key of leases.keysOf(id)) store.deleteRange({ from: key, to: `${key}\0` });
+  for (const key of yield* sortInSlices(leases.attachedTo(id), (a, b) => (a < b ? -1 : 1), meter)) {
+    if (meter.isFull) yield;
+    deleteSlice(state, { from: key, to: `${key}\0` }, null);
+  }
   leases.revoke(id);
   return { header: makeHeader(store.writeRevision) };
 }

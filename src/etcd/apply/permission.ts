@@ -15,6 +15,7 @@ import type { EtcdError } from "../errors.ts";
 import type { LeasesView } from "../lease/leases.ts";
 import { ANONYMOUS, type Caller } from "../model.ts";
 import { keyRange } from "../mvcc/key.ts";
+import type { SliceMeter, Slices } from "./slices.ts";
 
 export interface AuthState {
   readonly users: Users;
@@ -26,13 +27,13 @@ interface Keys {
   readonly rangeEnd: Uint8Array;
 }
 
+/** Checks any command but a lease revocation, for which there is `authorizeRevocation`. */
 export function authorizeCommand(state: AuthState, command: InternalRaftRequest): EtcdError | null {
   if (!state.users.isEnabled) return null;
   const caller = command.header ?? ANONYMOUS;
   if (command.put !== null) return authorizePut(state, caller, command.put, new Set());
   if (command.deleteRange !== null) return authorizeDeleteRange(state, caller, command.deleteRange);
   if (command.txn !== null) return authorizeTxn(state, caller, command.txn);
-  if (command.leaseRevoke !== null) return authorizeLease(state, caller, "write", command.leaseRevoke.id);
   return changesUsers(command) ? state.users.checkAdmin(caller) : null;
 }
 
@@ -60,7 +61,24 @@ function authorizeOperations(
   return compared ?? firstError(request.success, operation) ?? firstError(request.failure, operation);
 }
 
-/** Revoking a lease requires write access to all its attached keys, and listing those keys requires read access. */
+/** Revoking a lease requires write access to all its attached keys. */
+export function* authorizeRevocation(
+  { users, leases }: AuthState,
+  caller: Caller,
+  id: bigint,
+  meter: SliceMeter,
+): Slices<EtcdError | null> {
+  if (users.checkAdmin(caller) === null) return null;
+  for (const key of leases.attachedTo(id)) {
+    if (meter.isFull) yield;
+    meter.spend(1, 0);
+    const error = users.check(caller, "write", { from: key, to: `${key}\0` });
+    if (error !== null) return error;
+  }
+  return null;
+}
+
+/** Using or renewing a lease requires write access to all its attached keys, and listing them requires read access. */
 export function authorizeLease(
   { users, leases }: AuthState,
   caller: Caller,
@@ -68,7 +86,7 @@ export function authorizeLease(
   id: bigint,
 ): EtcdError | null {
   if (users.checkAdmin(caller) === null) return null;
-  return firstError(leases.keysOf(id), (key) => users.check(caller, access, { from: key, to: `${key}\0` }));
+  return firstError(leases.attachedTo(id), (key) => users.check(caller, access, { from: key, to: `${key}\0` }));
 }
 
 function authorizeOperation(
@@ -133,7 +151,7 @@ function changesUsers(command: InternalRaftRequest): boolean {
   ].some((request) => request !== null);
 }
 
-function firstError<Item>(items: readonly Item[], check: (item: Item) => EtcdError | null): EtcdError | null {
+function firstError<Item>(items: Iterable<Item>, check: (item: Item) => EtcdError | null): EtcdError | null {
   for (const item of items) {
     const error = check(item);
     if (error !== null) return error;

@@ -7,7 +7,7 @@ import { type RangeRequest, type RangeResponse, SortOrder, SortTarget } from "..
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
 import type { StoredKeyValue } from "../model.ts";
 import { keyRange } from "../mvcc/key.ts";
-import { NEWEST, type StoreView } from "../mvcc/view.ts";
+import type { StoreView } from "../mvcc/view.ts";
 import type { MakeHeader } from "./header.ts";
 
 const NO_BYTES = new Uint8Array(0);
@@ -23,7 +23,7 @@ export function serveRange(
 ): RangeResponse | EtcdError {
   const error = checkRevision(view, request.revision, view.writeRevision);
   if (error !== null) return error;
-  const at = request.revision <= 0 ? NEWEST : (request.revision as Revision);
+  const at = request.revision <= 0 ? view.writeRevision : (request.revision as Revision);
   const header = makeHeader(view.writeRevision);
   if (request.countOnly) {
     return { header, kvs: NO_KEY_VALUES, more: false, count: view.count(keyRange(request.key, request.rangeEnd), at) };

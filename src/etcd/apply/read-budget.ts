@@ -1,13 +1,13 @@
 /**
- * Limits how much one request reads from the store. A transaction runs in one event loop turn and may cover the whole
- * keyspace thousands of times, so both its time and its memory are charged, in bytes. Once the budget is exceeded,
- * every read returns nothing, and the caller discards the results.
+ * Limits how much one request reads from the store. A transaction may cover the whole keyspace thousands of times, so
+ * both its time and its memory are charged, in bytes. Once the budget is exceeded, every read returns nothing, and the
+ * caller discards the results.
  */
 import type { Revision } from "../../base/ids.ts";
 import type { KeyValue } from "../../proto/gen/mvccpb.ts";
 import { KV_OVERHEAD_BYTES, type StoredKeyValue } from "../model.ts";
 import type { KeyRange } from "../mvcc/key.ts";
-import { NEWEST, type RangeOptions, type RangeResult, type StoreView } from "../mvcc/view.ts";
+import type { RangeOptions, RangeResult, StoreView } from "../mvcc/view.ts";
 import { copyOf, type RangeSource } from "./range.ts";
 
 /** The default of --max-txn-read-bytes. */
@@ -20,13 +20,22 @@ export const NO_READS = -1;
 const VISIT_BYTES = 16;
 
 export class ReadBudget implements RangeSource {
-  readonly #view: StoreView;
+  readonly view: StoreView;
   readonly #maxBytes: number;
   #spentBytes = 0;
+  #revisions: Pick<StoreView, "writeRevision" | "compactedRevision">;
 
   constructor(view: StoreView, maxBytes: number) {
-    this.#view = view;
+    this.view = view;
     this.#maxBytes = maxBytes;
+    this.#revisions = view;
+  }
+
+  /** A budget that keeps reading the current revision while entries are applied. Pin the view if it lives that long. */
+  static atCurrentRevision(view: StoreView, maxBytes: number): ReadBudget {
+    const budget = new ReadBudget(view, maxBytes);
+    budget.#revisions = { writeRevision: view.revision, compactedRevision: view.compactedRevision };
+    return budget;
   }
 
   get spentBytes(): number {
@@ -38,11 +47,11 @@ export class ReadBudget implements RangeSource {
   }
 
   get writeRevision(): Revision {
-    return this.#view.writeRevision;
+    return this.#revisions.writeRevision;
   }
 
   get compactedRevision(): Revision {
-    return this.#view.compactedRevision;
+    return this.#revisions.compactedRevision;
   }
 
   /** Charges a key-value that goes into the response. */
@@ -56,14 +65,14 @@ export class ReadBudget implements RangeSource {
   }
 
   get(key: Uint8Array, at: Revision): StoredKeyValue | null {
-    const kv = this.isExceeded ? null : this.#view.get(key, at);
+    const kv = this.isExceeded ? null : this.view.get(key, at);
     if (kv !== null) this.keep(kv);
     return kv;
   }
 
   count(range: KeyRange, at: Revision): number {
     if (this.isExceeded) return 0;
-    const { count, visited } = this.#view.countSlice(range, at, Math.floor(this.#leftBytes / VISIT_BYTES) + 1);
+    const { count, visited } = this.view.countSlice(range, at, Math.floor(this.#leftBytes / VISIT_BYTES) + 1);
     this.visit(visited);
     return count;
   }
@@ -79,21 +88,19 @@ export class ReadBudget implements RangeSource {
 
   /** Reads a key's newest version for a compare. No overhead is charged, because the result is not retained. */
   inspect(key: Uint8Array): StoredKeyValue | null {
-    const kv = this.isExceeded ? null : this.#view.get(key, NEWEST);
+    const kv = this.isExceeded ? null : this.view.get(key, this.writeRevision);
     if (kv !== null) this.#spentBytes += sizeOf(kv);
     return kv;
   }
 
-  /** Like `inspect`, for a range. Returns the number of keys. A key-value's bytes are valid only during `visit`. */
-  inspectAll(range: KeyRange, keysOnly: boolean, visit: (kv: StoredKeyValue) => void): number {
-    const count = this.count(range, NEWEST);
-    this.#scan(range, { at: NEWEST, limit: count, keysOnly }, visit);
-    return count;
+  /** Charges for the keys and values that a compare has read in a range. */
+  inspected(bytes: number): void {
+    this.#spentBytes += bytes;
   }
 
   #scan(range: KeyRange, options: RangeOptions, visit: (kv: StoredKeyValue) => void): void {
     if (this.isExceeded || options.limit === 0) return;
-    this.#view.scan(range, { ...options, maxBytes: this.#leftBytes + 1 }, (kv) => {
+    this.view.scan(range, { ...options, maxBytes: this.#leftBytes + 1 }, (kv) => {
       this.#spentBytes += sizeOf(kv);
       visit(kv);
     });

@@ -1,41 +1,45 @@
-/** Applies Put and DeleteRange to the store's open revision; the caller commits. */
+/** Applies Put and DeleteRange to the store's open revision, and to the leases' keys; the caller commits both. */
 import type { DeleteRangeRequest, DeleteRangeResponse, PutRequest, PutResponse } from "../../proto/gen/etcdserverpb.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
-import { NO_LEASE } from "../lease/leases.ts";
+import { type Leases, NO_LEASE } from "../lease/leases.ts";
 import type { StoredKeyValue } from "../model.ts";
-import { keyRange } from "../mvcc/key.ts";
-import type { MvccStore } from "../mvcc/store.ts";
-import { NEWEST, type StoreView } from "../mvcc/view.ts";
+import { type KeyRange, keyName, keyRange } from "../mvcc/key.ts";
+import type { DeletedSlice, MvccStore } from "../mvcc/store.ts";
+import { NEWEST } from "../mvcc/view.ts";
+import { EncodedDeleteRange, encodePrevKvs } from "./encoded-responses.ts";
 import type { MakeHeader } from "./header.ts";
 import type { ReadBudget } from "./read-budget.ts";
+import type { SliceMeter, Slices } from "./slices.ts";
 
-/** Whether a lease exists. */
-export type HasLease = (id: bigint) => boolean;
+/** What writes change, and the meter of the slice that they run in. */
+export interface WriteState {
+  readonly store: MvccStore;
+  readonly leases: Leases;
+  readonly meter: SliceMeter;
+}
 
 /**
  * Checks a put against the current state (its lease, and the key that `ignoreValue` or `ignoreLease` needs). Returns
  * null if the put may run.
  */
-export function checkPut(view: StoreView, hasLease: HasLease, request: PutRequest): EtcdError | null {
-  if (request.lease !== NO_LEASE && !hasLease(request.lease)) return ETCD_ERRORS.leaseNotFound;
+export function checkPut({ store, leases }: WriteState, request: PutRequest): EtcdError | null {
+  if (request.lease !== NO_LEASE && leases.get(request.lease) === null) return ETCD_ERRORS.leaseNotFound;
   const needsPrevious = request.ignoreValue || request.ignoreLease;
-  return needsPrevious && view.get(request.key, NEWEST) === null ? ETCD_ERRORS.keyNotFound : null;
+  const isAbsent = needsPrevious && store.count(keyRange(request.key, NO_END), NEWEST) === 0;
+  return isAbsent ? ETCD_ERRORS.keyNotFound : null;
 }
 
-export function applyPut(
-  store: MvccStore,
-  hasLease: HasLease,
-  request: PutRequest,
-  makeHeader: MakeHeader,
-): PutResponse | EtcdError {
-  return checkPut(store, hasLease, request) ?? runPut(store, request, makeHeader);
+const NO_END = new Uint8Array(0);
+
+export function applyPut(state: WriteState, request: PutRequest, makeHeader: MakeHeader): PutResponse | EtcdError {
+  return checkPut(state, request) ?? runPut(state, request, makeHeader);
 }
 
 /**
  * Runs a put that passed `checkPut`. If its transaction has deleted the key since, `ignoreValue` and `ignoreLease` keep
  * an empty value and no lease (Go etcd panics on such a transaction).
  */
-export function runPut(store: MvccStore, request: PutRequest, makeHeader: MakeHeader): PutResponse {
+export function runPut({ store, leases, meter }: WriteState, request: PutRequest, makeHeader: MakeHeader): PutResponse {
   let { value, lease } = request;
   if (request.ignoreValue || request.ignoreLease) {
     const kept = store.get(request.key, NEWEST);
@@ -43,23 +47,41 @@ export function runPut(store: MvccStore, request: PutRequest, makeHeader: MakeHe
     if (request.ignoreLease) lease = kept?.lease ?? lease;
   }
   const previous = store.put(request.key, value, lease);
+  if (lease !== (previous?.lease ?? NO_LEASE)) leases.stage(keyName(request.key), lease);
+  meter.spend(1, previous?.value.length ?? 0);
   return { header: makeHeader(store.writeRevision), prevKv: request.prevKv ? previous : null };
 }
 
 /**
  * Deletes the whole range, whatever the read budget. The budget limits only the previous key-values in the response.
  */
-export function applyDeleteRange(
-  store: MvccStore,
+export function* applyDeleteRange(
+  state: WriteState,
   request: DeleteRangeRequest,
   makeHeader: MakeHeader,
   reads: ReadBudget,
-): DeleteRangeResponse {
-  const prevKvs: StoredKeyValue[] = [];
-  const deleted = store.deleteRange(keyRange(request.key, request.rangeEnd), (previous) => {
-    if (!request.prevKv) return;
-    reads.keep(previous);
-    if (!reads.isExceeded) prevKvs.push(previous);
-  });
-  return { header: makeHeader(store.writeRevision), deleted, prevKvs };
+): Slices<DeleteRangeResponse> {
+  let range = keyRange(request.key, request.rangeEnd);
+  const pieces: Uint8Array[] = [];
+  let deleted = 0;
+  for (;;) {
+    const prevKvs: StoredKeyValue[] = [];
+    const slice = deleteSlice(state, range, request.prevKv && !reads.isExceeded ? prevKvs : null);
+    for (const previous of prevKvs) reads.keep(previous);
+    deleted += slice.deleted;
+    if (slice.next === null && pieces.length === 0)
+      return { header: makeHeader(state.store.writeRevision), deleted, prevKvs };
+    if (prevKvs.length > 0) pieces.push(encodePrevKvs(prevKvs));
+    if (slice.next === null) return new EncodedDeleteRange(makeHeader(state.store.writeRevision), deleted, pieces);
+    range = { from: slice.next, to: range.to };
+    yield;
+  }
+}
+
+/** Deletes as many keys of a range as the slice has room for, and adds their last versions to `prevKvs`, if given. */
+export function deleteSlice(state: WriteState, range: KeyRange, prevKvs: StoredKeyValue[] | null): DeletedSlice {
+  const { store, leases, meter } = state;
+  const slice = store.deleteSlice(range, meter.left, prevKvs, leases.hasKeys ? leases.stageDeletion : null);
+  meter.spend(slice.deleted, slice.bytes, slice.scannedKeys);
+  return slice;
 }

@@ -28,6 +28,11 @@ export interface Change {
   readonly value: Uint8Array | null;
 }
 
+/** The changes of one commit, in order. They can be iterated more than once. */
+export interface Changes extends Iterable<Change> {
+  readonly length: number;
+}
+
 export interface Range {
   /** Inclusive lower bound. Default: the first key. */
   readonly from?: Uint8Array;
@@ -111,7 +116,7 @@ export interface Backend extends BucketReader {
   /** `sizeBytes` minus free pages. */
   readonly sizeInUseBytes: number;
   /** Commits atomically; the last change to a key wins. The next commit may start only after `visible` resolves. */
-  commit(changes: readonly Change[], base: LogBase): Committed;
+  commit(changes: Changes, base: LogBase): Committed;
   /**
    * Opens a snapshot of the last visible commit for long reads, concurrent with commits and `defragment`. Replaced data
    * occupies disk space until the view or the backend is closed. Reading a closed view throws `BackendError`.

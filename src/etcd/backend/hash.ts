@@ -10,7 +10,10 @@ import { BUCKETS, type BucketReader } from "./backend.ts";
  * Hashes in slices and awaits `pause` between them, so concurrent writes may or may not be included. Resolves with null
  * if `pause` returns false, which means that the backend was closed or replaced.
  */
-export async function hashBuckets(reader: BucketReader, pause: () => Promise<boolean>): Promise<number | null> {
+export async function hashBuckets(
+  reader: Pick<BucketReader, "scan">,
+  pause: () => Promise<boolean>,
+): Promise<number | null> {
   let hash = 0;
   for (const bucket of BUCKETS) {
     hash = crc32c(Buffer.from(bucket), hash);

@@ -5,6 +5,13 @@ import { partitionPoint } from "../../base/partition-point.ts";
 import type { Bucket, BucketReader, Change, KeyValue, Range } from "./backend.ts";
 import { textOf } from "./sorted.ts";
 
+export interface ChangeCursor {
+  /** The current key, or null at the end. */
+  readonly key: string | null;
+  /** Returns the current change, and advances. */
+  take(): Change;
+}
+
 export class LayerBucket {
   readonly #changes = new Map<string, Change>();
   /** The keys of `#changes`. They usually arrive in order, as revisions do; otherwise a range read sorts them. */
@@ -38,16 +45,30 @@ export class LayerBucket {
     return this.#changes.values();
   }
 
-  /** Returns a cursor over the keys in [from, to); a null `to` is unbounded. Do not call `set` while using it. */
-  cursor(from: string, to: string | null): LayerCursor {
+  /** Removes the `count` changes with the highest keys, and returns them in key order. */
+  takeLast(count: number): readonly Change[] {
+    this.#sort();
+    return this.#keys.splice(this.#keys.length - count).map((key) => {
+      const change = this.#changes.get(key) as Change;
+      this.#changes.delete(key);
+      return change;
+    });
+  }
+
+  #sort(): void {
     if (!this.#isSorted) this.#keys.sort((a, b) => (a < b ? -1 : 1));
     this.#isSorted = true;
+  }
+
+  /** Returns a cursor over the keys in [from, to); a null `to` is unbounded. Do not call `set` while using it. */
+  cursor(from: string, to: string | null): ChangeCursor {
+    this.#sort();
     const end = to === null ? this.#keys.length : lowerBound(this.#keys, to);
     return new LayerCursor(this.#keys, this.#changes, lowerBound(this.#keys, from), end);
   }
 }
 
-export class LayerCursor {
+class LayerCursor implements ChangeCursor {
   readonly #keys: readonly string[];
   readonly #changes: ReadonlyMap<string, Change>;
   readonly #end: number;
@@ -60,7 +81,6 @@ export class LayerCursor {
     this.#end = end;
   }
 
-  /** The current key, or null at the end. */
   get key(): string | null {
     return this.#at < this.#end ? (this.#keys[this.#at] as string) : null;
   }
@@ -121,7 +141,7 @@ export function visitAll(
 
 /** Reads a range from the layers (oldest first) and the backend. The newest layer that has a key wins. */
 export function mergeRange(
-  above: readonly LayerCursor[],
+  above: readonly ChangeCursor[],
   below: BucketReader,
   bucket: Bucket,
   range: Range,

@@ -10,8 +10,9 @@
  * The file is opened once, by the one process that holds the data directory's lock.
  */
 import { open as openFile, rename, rm, stat } from "node:fs/promises";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { assert } from "../../base/assert.ts";
-import type { LogBase } from "../model.ts";
+import { type LogBase, SLICE_LIMITS } from "../model.ts";
 import {
   type Backend,
   BackendError,
@@ -19,6 +20,7 @@ import {
   type Bucket,
   type BucketReader,
   type Change,
+  type Changes,
   type Committed,
   DamageError,
   type KeyValue,
@@ -28,9 +30,16 @@ import {
   VIEW_CLOSED_MESSAGE,
 } from "./backend.ts";
 import { encodeBase } from "./base-codec.ts";
-import { type Checksums, checksumsAfter, noChecksums } from "./lmdb/checksums.ts";
+import { type Checksums, ChecksumUpdate, noChecksums } from "./lmdb/checksums.ts";
 import { CommitReader } from "./lmdb/commit-reader.ts";
-import { type Database, openDatabase, type Stats, statsOf, throwCommitFailure } from "./lmdb/database.ts";
+import {
+  type Database,
+  inLongTransaction,
+  openDatabase,
+  type Stats,
+  statsOf,
+  throwCommitFailure,
+} from "./lmdb/database.ts";
 import { FileMap } from "./lmdb/file-map.ts";
 import { BASE_KEY, KEY_BUCKET_NUMBER, MANIFEST_KEY, NO_BYTES, type RecordKey, recordKeyOf } from "./lmdb/layout.ts";
 import { type VerifiedFile, verifyFile, verifyTotals } from "./lmdb/verify.ts";
@@ -65,6 +74,8 @@ const APPENDED = { append: true } as const;
  * append.
  */
 const APPENDED_FROM_BYTES = 512;
+/** A commit with more changes is written in slices. Only a large entry makes one: the write buffer is full before. */
+const BATCH_CHANGES_MAX = 6000;
 
 /**
  * Opens the database at `path`, creating it if it is missing or empty; the directory must exist. Rejects with
@@ -270,29 +281,64 @@ class LmdbBackend implements Backend {
     if (!isRead) this.#closed = Promise.all([this.#closed, file.close()]);
   }
 
-  commit(changes: readonly Change[], base: LogBase): Committed {
+  commit(changes: Changes, base: LogBase): Committed {
     // `#usable` throws once corruption was detected, because the changes may then come from a partially applied entry.
     const { file, checksums: checksumsBefore } = this.#usable();
     const { database } = file;
-    const encodedBase = encodeBase(base);
-    const checksums = checksumsAfter(checksumsBefore, changes, encodedBase);
-    const written = database.batch(() => {
-      for (const change of changes) this.#write(database, change);
-      putHead(database, encodedBase, checksums, this.#stats);
-    });
-    const visible = written.then(() => {
+    const update = new ChecksumUpdate(checksumsBefore);
+    const { written, flushed } =
+      changes.length > BATCH_CHANGES_MAX
+        ? { written: this.#writeInSlices(database, changes, update, encodeBase(base)), flushed: null }
+        : this.#writeBatch(database, changes, update, encodeBase(base));
+    const visible = written.then((checksums) => {
       this.#base = base;
       this.#switchReader(file, checksums);
     }, throwCommitFailure);
-    const { flushed } = written as typeof written & { readonly flushed: Promise<unknown> };
     const before = this.#durable;
     this.#durable = visible.then(async () => {
-      await flushed;
+      await (flushed ?? database.flushed);
       await before;
     });
     // Callers that await the promise see the failure; an unawaited one must not crash the process.
     this.#durable.catch(() => {});
     return { visible, durable: this.#durable };
+  }
+
+  /** Hands all changes to LMDB's thread at once. */
+  #writeBatch(
+    database: Database,
+    changes: Changes,
+    update: ChecksumUpdate,
+    base: Uint8Array,
+  ): { readonly written: Promise<Checksums>; readonly flushed: Promise<unknown> } {
+    for (const change of changes) update.add(change);
+    const checksums = update.finish(base);
+    const batch = database.batch(() => {
+      for (const change of changes) this.#write(database, change);
+      putHead(database, base, checksums, this.#stats);
+    });
+    const { flushed } = batch as typeof batch & { readonly flushed: Promise<unknown> };
+    return { written: batch.then(() => checksums), flushed };
+  }
+
+  /** Builds one transaction over many turns, while reads continue at the last commit. LMDB's thread writes it out. */
+  async #writeInSlices(
+    database: Database,
+    changes: Changes,
+    update: ChecksumUpdate,
+    base: Uint8Array,
+  ): Promise<Checksums> {
+    await eachInSlices(changes, (change) => {
+      // Fail on an overlong key now: inside the transaction, that would commit the changes before it.
+      recordKeyOf(change.bucket, change.key);
+      update.add(change);
+    });
+    const checksums = update.finish(base);
+    await inLongTransaction(database, async () => {
+      await eachInSlices(changes, (change) => this.#write(database, change));
+      putHead(database, base, checksums, this.#stats);
+    });
+    return checksums;
   }
 
   #write(database: Database, { bucket, key, value }: Change): void {
@@ -385,6 +431,19 @@ class LmdbBackend implements Backend {
     if (!this.#isReleased) this.#reader.release();
     this.#isReleased = true;
     await this.#reader.file.close();
+  }
+}
+
+async function eachInSlices(changes: Changes, visit: (change: Change) => void): Promise<void> {
+  let [keys, bytes] = [0, 0];
+  for (const change of changes) {
+    if (keys >= SLICE_LIMITS.keys || bytes >= SLICE_LIMITS.bytes) {
+      await nextTurn();
+      [keys, bytes] = [0, 0];
+    }
+    visit(change);
+    keys++;
+    bytes += change.value?.length ?? 0;
   }
 }
 

@@ -12,6 +12,7 @@ import {
   type BackendView,
   type Bucket,
   type Change,
+  type Changes,
   type Committed,
   KEY_MAX_BYTES,
   type KeyValue,
@@ -110,13 +111,13 @@ class MemoryBackend implements Backend {
     return this.#state.buckets.scan(bucket, range, visit);
   }
 
-  commit(changes: readonly Change[], base: LogBase): Committed {
+  commit(changes: Changes, base: LogBase): Committed {
     for (const { bucket, key, value } of changes) {
       assert(key.length <= KEY_MAX_BYTES, "a key is at most KEY_MAX_BYTES long", { bytes: key.length });
       if (value === null) this.#state.buckets.delete(bucket, key);
       else this.#state.buckets.put(bucket, key, value);
     }
-    this.#unflushed.push(...changes);
+    for (const change of changes) this.#unflushed.push(change);
     this.#state.base = base;
     this.#next ??= makeFlush();
     const durable = this.#next.done;

@@ -3,6 +3,9 @@
  * first, then those being committed, then the backend. A commit contains only whole Raft entries, with the log position
  * of the last one. It starts 100 ms after the first change, or at 2,500 operations or 16 MiB (which take a few
  * milliseconds to hand to the backend). One commit is in flight at a time, and only `flush` waits for durability.
+ *
+ * The records of an entry that takes several turns are set aside until it ends. Earlier entries are committed without
+ * them meanwhile, and they are dropped if the buffer is closed first.
  */
 import { assert } from "../../base/assert.ts";
 import type { LogIndex } from "../../base/ids.ts";
@@ -16,13 +19,15 @@ import {
   type Bucket,
   type BucketReader,
   type Change,
+  type Changes,
   type KeyValue,
   type Range,
   type ValueCopier,
   type ValueTarget,
 } from "./backend.ts";
 import { copyValues, placeValue } from "./copy-values.ts";
-import { LayerBucket, type LayerCursor, mergeRange, visitAll } from "./layer.ts";
+import { type ChangeCursor, LayerBucket, mergeRange, visitAll } from "./layer.ts";
+import { RecordRun } from "./record-run.ts";
 import { bytesOf, textOf } from "./sorted.ts";
 
 export interface WriteBufferOptions {
@@ -50,13 +55,19 @@ class Layer {
   bytes = 0;
   /** The log position of the last fully applied entry in this layer; null if there is none. */
   base: LogBase | null = null;
-  /** Whether the layer holds changes of an entry that is still being applied. */
-  isOpen = false;
+  /** The records of the entries that were set aside. A change to one of them is newer. */
+  run: RecordRun | null = null;
+  /** The number of changes that belong to the entry that is being applied. */
+  openOperations = 0;
+
+  get isOpen(): boolean {
+    return this.openOperations > 0;
+  }
 
   add(change: Change): void {
     this.operations++;
     this.bytes += change.key.length + (change.value?.length ?? 0);
-    this.isOpen = true;
+    this.openOperations++;
     this.of(change.bucket).set(textOf(change.key), change);
   }
 
@@ -64,10 +75,44 @@ class Layer {
     return this.changes.get(bucket) as LayerBucket;
   }
 
-  all(): readonly Change[] {
+  /** Removes the changes of the entry that is being applied, which must be new records at the end of `key`. */
+  takeOpen(): RecordRun {
+    const run = new RecordRun();
+    for (const { key, value } of this.of("key").takeLast(this.openOperations)) {
+      assert(value !== null, "an unfinished entry has only added records");
+      run.add(key, value);
+    }
+    assert(run.size === this.openOperations, "an unfinished entry has only added records");
+    this.operations -= run.size;
+    this.bytes -= run.bytes;
+    this.openOperations = 0;
+    return run;
+  }
+
+  addRun(run: RecordRun): void {
+    if (run.size === 0) return;
+    this.operations += run.size;
+    this.bytes += run.bytes;
+    if (this.run === null) this.run = run;
+    else this.run.append(run);
+  }
+
+  get(bucket: Bucket, key: string): Change | undefined {
+    return this.of(bucket).get(key) ?? (bucket === "key" ? this.run?.get(key) : undefined);
+  }
+
+  all(): Changes {
     const all: Change[] = [];
     for (const bucket of this.changes.values()) for (const change of bucket.all()) all.push(change);
-    return all;
+    const { run } = this;
+    if (run === null) return all;
+    return {
+      length: run.size + all.length,
+      *[Symbol.iterator]() {
+        yield* run.all();
+        yield* all;
+      },
+    };
   }
 }
 
@@ -75,6 +120,8 @@ export class WriteBuffer implements BucketReader {
   readonly #options: Required<WriteBufferOptions>;
   #pending = new Layer();
   #committing: Layer | null = null;
+  /** The records of the unfinished entry, from `setAside` until `applied`. */
+  #aside: RecordRun | null = null;
   #commit: Promise<void> = Promise.resolve();
   #defragmenting: Promise<void> | null = null;
   /** Whether a defragmentation is waiting for the current commit to finish. */
@@ -126,7 +173,8 @@ export class WriteBuffer implements BucketReader {
   }
 
   put(bucket: Bucket, key: Uint8Array, value: Uint8Array): void {
-    this.#pending.add({ bucket, key, value });
+    if (this.#aside !== null && bucket === "key") this.#aside.add(key, value);
+    else this.#pending.add({ bucket, key, value });
   }
 
   delete(bucket: Bucket, key: Uint8Array): void {
@@ -136,7 +184,18 @@ export class WriteBuffer implements BucketReader {
   /** Marks the entry at `base.index` as applied. All puts and deletes since the previous entry belong to it. */
   applied(base: LogBase): void {
     assert(base.index > this.appliedIndex, "entries are applied in order, each once", { index: base.index });
+    if (this.#aside !== null) this.#pending.addRun(this.#aside);
+    this.#aside = null;
     this.#closeEntry(base);
+  }
+
+  /**
+   * Call whenever the entry that is being applied pauses. So far it may only have added records to the end of the `key`
+   * bucket. They stay readable, but no commit includes them before `applied`.
+   */
+  setAside(): void {
+    this.#aside ??= this.#pending.takeOpen();
+    assert(!this.#pending.isOpen, "an unfinished entry has only added records");
   }
 
   /**
@@ -152,7 +211,7 @@ export class WriteBuffer implements BucketReader {
 
   #closeEntry(base: LogBase): void {
     this.#pending.base = base;
-    this.#pending.isOpen = false;
+    this.#pending.openOperations = 0;
     if (this.#isDue()) void this.commit();
     else this.#timer ??= this.#options.clock.after(this.#options.commitMs, () => void this.commit());
   }
@@ -169,10 +228,12 @@ export class WriteBuffer implements BucketReader {
 
   copyValues(bucket: Bucket, target: ValueTarget, read: (copier: ValueCopier) => void): void {
     const [pending, committing] = [this.#pending.of(bucket), this.#committing?.of(bucket)];
+    const run = this.#firstRun(bucket);
     copyValues(this.#options.backend, bucket, target, (stored) =>
       read({
         copy: (key, locations, at) => {
-          const change = pending.mayHave(key) || committing?.mayHave(key) ? this.#changeOf(bucket, key) : undefined;
+          const mayHave = pending.mayHave(key) || committing?.mayHave(key) || run?.mayHave(key);
+          const change = mayHave ? this.#changeOf(bucket, key) : undefined;
           return change === undefined ? stored.copy(key, locations, at) : placeValue(target, change.value);
         },
         copyFrom: (locations, at) => stored.copyFrom(locations, at),
@@ -181,11 +242,19 @@ export class WriteBuffer implements BucketReader {
   }
 
   #changeOf(bucket: Bucket, key: Uint8Array): Change | undefined {
-    const pending = this.#pending.of(bucket);
-    const committing = this.#committing?.of(bucket);
-    if (pending.size === 0 && (committing === undefined || committing.size === 0)) return undefined;
+    const mayHave =
+      this.#pending.of(bucket).mayHave(key) ||
+      this.#committing?.of(bucket).mayHave(key) ||
+      this.#firstRun(bucket)?.mayHave(key);
+    if (!mayHave) return undefined;
     const text = textOf(key);
-    return pending.get(text) ?? committing?.get(text);
+    const aside = bucket === "key" ? this.#aside : null;
+    return aside?.get(text) ?? this.#pending.get(bucket, text) ?? this.#committing?.get(bucket, text);
+  }
+
+  /** The oldest run, which starts with the lowest key of all runs. */
+  #firstRun(bucket: Bucket): RecordRun | null {
+    return bucket === "key" ? (this.#committing?.run ?? this.#pending.run ?? this.#aside) : null;
   }
 
   range(bucket: Bucket, range: Range): readonly KeyValue[] {
@@ -204,10 +273,16 @@ export class WriteBuffer implements BucketReader {
   }
 
   /** Returns a cursor for each layer that has changes in the range, oldest layer first. */
-  #changesIn(bucket: Bucket, range: Range): readonly LayerCursor[] {
+  #changesIn(bucket: Bucket, range: Range): readonly ChangeCursor[] {
     const [from, to] = [range.from ? textOf(range.from) : "", range.to ? textOf(range.to) : null];
     const layers = this.#committing === null ? [this.#pending] : [this.#committing, this.#pending];
-    return layers.map((layer) => layer.of(bucket).cursor(from, to)).filter((walk) => walk.key !== null);
+    const cursors: ChangeCursor[] = [];
+    for (const layer of layers) {
+      if (bucket === "key" && layer.run !== null) cursors.push(layer.run.cursor(from, to));
+      cursors.push(layer.of(bucket).cursor(from, to));
+    }
+    if (bucket === "key" && this.#aside !== null) cursors.push(this.#aside.cursor(from, to));
+    return cursors.filter((walk) => walk.key !== null);
   }
 
   /** Resolves when everything applied so far is visible in the backend. Never rejects: errors go to `failed`. */

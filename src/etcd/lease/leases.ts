@@ -4,7 +4,8 @@
  * job (lessor.ts).
  *
  *   grant, revoke, checkpoint   called only by apply; persisted in the `lease` bucket by id (8 bytes, big-endian)
- *   attach                      called on every key change; not persisted, since each key's version names its lease
+ *   stage, commit               attach and detach keys during an entry, and show that to readers at its end; not
+ *                               persisted, since each key's version names its lease
  *   load                        called at startup and after a snapshot, before the keys are replayed into `attach`
  */
 import { assert } from "../../base/assert.ts";
@@ -42,6 +43,8 @@ export interface LeasesView {
   list(): Iterable<Lease>;
   /** The keys attached to a lease (as `keyName` strings), in byte order. */
   keysOf(id: bigint): readonly string[];
+  /** Like `keysOf`, in no particular order and without a copy. */
+  attachedTo(id: bigint): Iterable<string>;
 }
 
 export const NO_LEASE = 0n;
@@ -56,11 +59,18 @@ interface LeaseRecord {
   readonly keys: Set<string>;
 }
 
+/** How the entry that is being applied has changed a lease's keys so far. */
+interface Staged {
+  readonly joined: Set<string>;
+  readonly left: string[];
+}
+
 export class Leases implements LeasesView {
   #storage: LeaseStorage | null;
   readonly #records = new Map<bigint, LeaseRecord>();
   /** Maps each attached key to its lease. */
   readonly #leaseOf = new Map<string, bigint>();
+  readonly #staged = new Map<bigint, Staged>();
   #watcher: LeaseWatcher | null = null;
 
   /** With a null `storage` nothing is persisted, and the owner must replay the whole log after a restart. */
@@ -78,6 +88,7 @@ export class Leases implements LeasesView {
     this.#storage = storage;
     this.#records.clear();
     this.#leaseOf.clear();
+    this.#staged.clear();
     for (let from: Uint8Array | null = new Uint8Array(0); from !== null; ) {
       let last: Uint8Array | null = null;
       let read = 0;
@@ -108,7 +119,18 @@ export class Leases implements LeasesView {
   }
 
   keysOf(id: bigint): readonly string[] {
-    return [...(this.#records.get(id)?.keys ?? [])].sort();
+    return [...this.attachedTo(id)].sort();
+  }
+
+  attachedTo(id: bigint): Iterable<string> {
+    const keys = this.#records.get(id)?.keys ?? [];
+    const staged = this.#staged.get(id);
+    return staged === undefined ? keys : [...keys].filter((key) => !staged.joined.has(key)).concat(staged.left);
+  }
+
+  /** Whether any key is attached to a lease, counting staged changes. */
+  get hasKeys(): boolean {
+    return this.#leaseOf.size > 0;
   }
 
   /**
@@ -163,6 +185,33 @@ export class Leases implements LeasesView {
     if (record === undefined) return;
     record.keys.add(key);
     this.#leaseOf.set(key, id);
+  }
+
+  /** Like `attach`, but readers do not see the change until `commit`. */
+  stage(key: string, id: bigint): void {
+    const before = this.#leaseOf.get(key) ?? NO_LEASE;
+    if (before === id) return;
+    if (before !== NO_LEASE) {
+      const { joined, left } = this.#stagedOf(before);
+      if (!joined.delete(key)) left.push(key);
+    }
+    if (id !== NO_LEASE) this.#stagedOf(id).joined.add(key);
+    this.attach(key, id);
+  }
+
+  readonly stageDeletion = (key: string): void => this.stage(key, NO_LEASE);
+
+  commit(): void {
+    if (this.#staged.size > 0) this.#staged.clear();
+  }
+
+  #stagedOf(id: bigint): Staged {
+    let staged = this.#staged.get(id);
+    if (staged === undefined) {
+      staged = { joined: new Set(), left: [] };
+      this.#staged.set(id, staged);
+    }
+    return staged;
   }
 
   #persist({ id, ttlSeconds, remainingSeconds }: Lease): void {

@@ -1,9 +1,10 @@
 /**
  * Applies committed entries to the state machine: in order, each exactly once. The state (store, leases, members,
  * alarms, users, v2) sits behind one write buffer (docs/decisions.md, D5). While that buffer is full, entries queue up.
+ * A large entry takes many turns. It stays at the head of the queue, and counts as applied only after its last slice.
  *
  *   load       at startup: reads the state from the buffer; later entries are replayed
- *   hold       a snapshot is about to replace the state: applying is suspended
+ *   hold       a snapshot is about to replace the state: applying is suspended, and an unfinished entry is given up
  *   install    replaces the state with the snapshot, then applies the entries that queued up
  */
 import { assert } from "../../base/assert.ts";
@@ -15,12 +16,23 @@ import { Applier, type Outcome } from "../apply/applier.ts";
 import type { MakeHeader } from "../apply/header.ts";
 import { NO_READS, READ_MAX_BYTES, ReadBudget } from "../apply/read-budget.ts";
 import { Users } from "../auth/users.ts";
+import type { BucketReader } from "../backend/backend.ts";
 import { hashBuckets } from "../backend/hash.ts";
 import { Alarms } from "../cluster/alarms.ts";
 import { ClusterMembers } from "../cluster/members.ts";
 import { Leases } from "../lease/leases.ts";
-import type { Change, ClusterMember, Configuration, Entry, Identity, StoreEvent } from "../model.ts";
-import { keyName } from "../mvcc/key.ts";
+import {
+  type Change,
+  type ClusterMember,
+  type Configuration,
+  type Entry,
+  type Identity,
+  SLICE_LIMITS,
+  type SliceLimits,
+  type StoreEvent,
+} from "../model.ts";
+import { type KeyRange, keyName } from "../mvcc/key.ts";
+import { revisionKey } from "../mvcc/revision-key.ts";
 import { MvccStore } from "../mvcc/store.ts";
 import { decodeConfigEntry } from "../raft/configuration.ts";
 import { V2Store } from "../v2/store.ts";
@@ -38,12 +50,15 @@ export interface ApplyLoopOptions {
   readonly listener: ApplyListener;
   readonly trace: Trace;
   readonly readMaxBytes?: number;
+  readonly sliceLimits?: SliceLimits;
 }
 
 /** Receives the apply loop's events, synchronously. */
 export interface ApplyListener {
   /** Called with the events of each new store revision. */
   published(events: readonly StoreEvent[]): void;
+  /** Called instead of `published` for a revision whose events are not held. `keys` covers its changes. */
+  publishedLarge(keys: KeyRange): void;
   /** Called after each run of applied entries, before yielding, so that published events can be flushed. */
   paused(): void;
   /** Whether a client of this member waits for this entry's outcome. */
@@ -52,7 +67,7 @@ export interface ApplyListener {
   outcome(requestId: bigint, data: Uint8Array, outcome: Outcome): void;
   /** Called when a member was added, removed, promoted or updated. */
   changed(change: Change, context: Uint8Array): void;
-  /** Called when the applied index has advanced asynchronously, that is, outside `enqueue`. */
+  /** Called after entries or a slice of one were applied asynchronously, that is, outside `enqueue`. */
   progressed(): void;
 }
 
@@ -81,6 +96,12 @@ export class ApplyLoop {
   #applied: LogIndex = NOTHING_APPLIED;
   #configuration: Configuration = EMPTY_CONFIGURATION;
   #queue: Entry[] = [];
+  /** The command at the head of the queue, if only some of its slices are applied. */
+  #unfinished: { readonly command: InternalRaftRequest; readonly reads: ReadBudget } | null = null;
+  /** The share of the current turn that its entries have used. */
+  #turnUsed = 0;
+  /** The index of the last configuration entry that was queued. */
+  #configQueuedAt = 0;
   /** True while the state is not loaded yet or is being replaced by a snapshot. */
   #isHeld = true;
   #isRunning = false;
@@ -90,14 +111,14 @@ export class ApplyLoop {
 
   constructor(options: ApplyLoopOptions) {
     this.#options = options;
-    const { identity, initialMembers, storage, makeHeader, mutationPoints } = options;
-    this.store = new MvccStore(storage.buffer, { onCompaction: () => this.#removeCompacted() });
+    const { identity, initialMembers, storage, makeHeader, mutationPoints, sliceLimits = SLICE_LIMITS } = options;
+    this.store = new MvccStore(storage.buffer, { onCompaction: () => this.#removeCompacted(), sliceLimits });
     this.members = new ClusterMembers(identity, initialMembers);
     this.leases = new Leases(storage.buffer);
     this.alarms = new Alarms(storage.buffer);
     this.users = new Users(storage.buffer);
     const { store, leases, alarms, users, members: cluster, v2 } = this;
-    this.#applier = new Applier({ store, leases, alarms, users, cluster, v2, makeHeader });
+    this.#applier = new Applier({ store, leases, alarms, users, cluster, v2, makeHeader, sliceLimits });
     this.#noReads = new ReadBudget(store, NO_READS);
     this.resumesAt = mutationPoints.resumeAt(storage.buffer.appliedIndex);
   }
@@ -110,6 +131,18 @@ export class ApplyLoop {
   /** True while the state is not loaded yet or is being replaced. It must not be read then. */
   get isHeld(): boolean {
     return this.#isHeld;
+  }
+
+  /** True between the slices of a large entry. */
+  get isBetweenSlices(): boolean {
+    return this.#unfinished !== null;
+  }
+
+  /** Whether this is the cluster's only member, as of the applied entry and of all queued ones. */
+  get isSoleMember(): boolean {
+    const { voters, learners } = this.#configuration;
+    const isSole = voters.length === 1 && voters[0] === this.#options.identity.member && learners.length === 0;
+    return isSole && this.#configQueuedAt <= this.#applied;
   }
 
   /** Loads the state from storage. Call once, before any read. */
@@ -132,13 +165,18 @@ export class ApplyLoop {
   /** etcd's Hash of the whole backend. Entries applied during hashing may be included. */
   async hash(): Promise<number> {
     const { storage } = this.#options;
+    // The buffer also shows the records of an unfinished entry.
+    const scan: BucketReader["scan"] = (bucket, range, visit) => {
+      const end = bucket === "key" ? { to: revisionKey(this.store.revision + 1, 0, false) } : {};
+      return storage.buffer.scan(bucket, { ...range, ...end }, visit);
+    };
     for (;;) {
       const { generation } = this.store;
       const pause = async (): Promise<boolean> => {
         await this.pause();
         return this.store.generation === generation;
       };
-      const hash = generation === null ? null : await hashBuckets(storage.buffer, pause);
+      const hash = generation === null ? null : await hashBuckets({ scan }, pause);
       if (hash !== null) return hash;
       await this.pause();
     }
@@ -154,6 +192,8 @@ export class ApplyLoop {
     assert(!this.#isHeld, "one snapshot is installed at a time");
     this.#isHeld = true;
     this.#queue = [];
+    this.#unfinished = null;
+    this.#applier.abandon();
   }
 
   /**
@@ -198,7 +238,10 @@ export class ApplyLoop {
    */
   enqueue(entries: readonly Entry[]): void {
     if (entries.length === 0) return;
-    for (const entry of entries) this.#queue.push(entry);
+    for (const entry of entries) {
+      this.#queue.push(entry);
+      if (entry.kind === "config") this.#configQueuedAt = entry.index;
+    }
     if (!this.#isRunning) this.#run();
   }
 
@@ -206,11 +249,13 @@ export class ApplyLoop {
     const { storage, soon, listener } = this.#options;
     const { buffer } = storage;
     const entriesMax = Math.min(this.#queue.length, SLICE_ENTRIES);
+    // An unfinished entry's records are outside the buffer's limit.
+    const mustWait = (): boolean => buffer.isFull && this.#unfinished === null;
     let count = 0;
-    let bytes = 0;
-    while (!this.#isHeld && !this.#isStopped && !buffer.isFull && count < entriesMax && bytes < SLICE_BYTES) {
-      const entry = this.#queue[count++] as Entry;
-      bytes += entry.data.length + this.#apply(entry);
+    this.#turnUsed = 0;
+    while (!this.#isHeld && !this.#isStopped && !mustWait() && count < entriesMax && this.#turnUsed < 1) {
+      if (!this.#apply(this.#queue[count] as Entry)) break;
+      count++;
     }
     if (count > 0) listener.paused();
     this.#queue.splice(0, count);
@@ -220,22 +265,24 @@ export class ApplyLoop {
       this.#run();
       listener.progressed();
     };
-    if (buffer.isFull) void buffer.commit().then(() => soon(resume));
+    if (mustWait()) void buffer.commit().then(() => soon(resume));
     else soon(resume);
   }
 
-  /** Applies one entry. Returns the number of bytes read for its response. */
-  #apply(entry: Entry): number {
+  /** Applies one entry, or its next slice. Returns false if the entry is unfinished. */
+  #apply(entry: Entry): boolean {
     const { index, term, data } = entry;
     assert(index === this.#applied + 1, "entries are applied in order, each once", { index, applied: this.#applied });
-    this.#applied = index;
-    let readBytes = 0;
-    if (entry.kind === "config") this.#applyConfigEntry(entry);
-    // A new leader's first entry is empty.
-    else if (data.length > 0) readBytes = this.#applyCommand(data);
     const { buffer } = this.#options.storage;
+    // A new leader's first entry is empty.
+    if (entry.kind === "normal" && data.length > 0 && !this.#applyCommand(entry)) {
+      buffer.setAside();
+      return false;
+    }
+    this.#applied = index;
+    if (entry.kind === "config") this.#applyConfigEntry(entry);
     if (index > buffer.appliedIndex) buffer.applied({ index, term, configuration: this.#configuration });
-    return readBytes;
+    return true;
   }
 
   #applyConfigEntry(entry: Entry): void {
@@ -245,16 +292,26 @@ export class ApplyLoop {
     if (change !== null) this.#options.listener.changed(change, context);
   }
 
-  #applyCommand(data: Uint8Array): number {
+  /** Returns false if the command needs another slice. */
+  #applyCommand(entry: Entry): boolean {
     const { listener, mutationPoints } = this.#options;
-    const command = this.#decode(data);
-    if (command === null) return 0;
-    const reads = this.#budgetFor(command, data);
-    const { outcome, events } = this.#applier.apply(mutationPoints.toApply(command), this.#applied, reads);
-    const toPublish = mutationPoints.toPublish(events);
+    const { index, data } = entry;
+    const isResumed = this.#unfinished !== null;
+    const command = this.#unfinished?.command ?? this.#decode(entry);
+    if (command === null) return true;
+    const reads = this.#unfinished?.reads ?? this.#budgetFor(command, data);
+    const result = isResumed
+      ? this.#applier.resume()
+      : this.#applier.apply(mutationPoints.toApply(command), index, reads);
+    this.#unfinished = result.isFinished ? null : { command, reads };
+    if (!result.isFinished) return false;
+    this.#applied = index;
+    this.#turnUsed += Math.max(this.#applier.sliceUsed, (data.length + reads.spentBytes) / SLICE_BYTES);
+    const toPublish = mutationPoints.toPublish(result.events);
     if (toPublish.length > 0) listener.published(toPublish);
-    if (command.header !== null) listener.outcome(command.header.id, data, outcome);
-    return reads.spentBytes;
+    if (result.unheldKeys !== null) listener.publishedLarge(result.unheldKeys);
+    if (command.header !== null) listener.outcome(command.header.id, data, result.outcome);
+    return true;
   }
 
   /**
@@ -271,13 +328,13 @@ export class ApplyLoop {
    * and its request times out. No other error in apply may be caught: a storage error hits one member only, and must
    * stop it.
    */
-  #decode(data: Uint8Array): InternalRaftRequest | null {
+  #decode({ index, data }: Entry): InternalRaftRequest | null {
     try {
       return InternalRaftRequest.decode(data);
     } catch (error) {
       if (!(error instanceof CodecError)) throw error;
       this.#options.trace.error("skipped a committed entry that cannot be decoded", {
-        index: this.#applied,
+        index,
         error: error.message,
       });
       return null;

@@ -14,6 +14,8 @@ export type ReadCallback = (error: EtcdError | null) => void;
 interface Waiting {
   readonly callback: ReadCallback;
   readonly deadlineMs: number;
+  /** False for a barrier that needs every committed entry applied, not only those whose effects a client has seen. */
+  readonly isClientRead: boolean;
 }
 
 interface Round {
@@ -52,13 +54,13 @@ export class LinearizableReads {
     return this.#size;
   }
 
-  add(nowMs: number, callback: ReadCallback): void {
+  add(nowMs: number, callback: ReadCallback, isClientRead = false): void {
     if (this.#size >= WAITING_MAX) {
       callback(ETCD_ERRORS.tooManyRequests);
       return;
     }
     this.#size++;
-    this.#queued.push({ callback, deadlineMs: nowMs + this.#timeoutMs });
+    this.#queued.push({ callback, deadlineMs: nowMs + this.#timeoutMs, isClientRead });
   }
 
   /**
@@ -87,6 +89,16 @@ export class LinearizableReads {
   applied(index: LogIndex): void {
     while (this.#confirmed.length > 0 && this.#mutationPoints.mayRead((this.#confirmed[0] as Confirmed).index, index))
       this.#complete((this.#confirmed.shift() as Confirmed).reads, null);
+  }
+
+  /** Runs the confirmed reads of clients early. Only correct if no other member can be ahead of this one. */
+  releaseClientReads(): void {
+    const released = this.#confirmed.flatMap(({ reads }) => reads.filter((read) => read.isClientRead));
+    if (released.length === 0) return;
+    this.#confirmed = this.#confirmed
+      .map(({ index, reads }) => ({ index, reads: reads.filter((read) => !read.isClientRead) }))
+      .filter(({ reads }) => reads.length > 0);
+    this.#complete(released, null);
   }
 
   /** Lets dropped reads start a new round. Called on every tick and when a leader is elected. */

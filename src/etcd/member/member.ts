@@ -18,10 +18,12 @@ import {
   type Leadership,
   type MemberStatus,
   type Ready,
+  SLICE_LIMITS,
+  type SliceLimits,
 } from "../model.ts";
 import type { MvccStore } from "../mvcc/store.ts";
 import type { V2Store } from "../v2/store.ts";
-import { WatchHub } from "../watch/hub.ts";
+import { spanOf, WatchHub } from "../watch/hub.ts";
 import { ConfigChanges } from "./config-changes.ts";
 import { LeaderHooks, type LeaderListener, type PeerRequestHandler } from "./leader-hooks.ts";
 import { LeaderTransfers } from "./leader-transfer.ts";
@@ -108,7 +110,12 @@ export class Member {
       readBarrier: () => this.#readBarrier(),
     });
     const onWork = (): void => soon(() => this.#syncWatchers());
-    this.watches = new WatchHub({ view: this.store, makeHeader: this.makeHeader, onWork });
+    this.watches = new WatchHub({
+      view: this.store,
+      makeHeader: this.makeHeader,
+      onWork,
+      limits: { span: spanOf(this.sliceLimits) },
+    });
     this.#timeoutMs = REQUEST_TIMEOUT_MS + 2 * electionMs;
     const limits = { requestMaxBytes, timeoutMs: this.#timeoutMs };
     this.#proposals = new Proposals(identity.member, startNumber / 1000, limits);
@@ -125,6 +132,7 @@ export class Member {
       leadershipChanged: (leadership) => this.#leadershipChanged(leadership),
       turnEnded: (ready) => this.#turnEnded(ready),
       published: (events) => this.watches.publish(events, this.store.revision),
+      publishedLarge: (keys) => this.watches.publishLarge(keys, this.store.revision),
       paused: () => this.watches.flush(),
       isAwaited: (id, data) => this.#proposals.isAwaited(id, data),
       outcome: (id, data, outcome) => this.#proposals.applied(id, data, outcome),
@@ -132,7 +140,7 @@ export class Member {
         this.#changes.applied(change, context);
         if (change.kind === "remove" && change.member === identity.member) this.#remove(REMOVED_LINGER_MS);
       },
-      progressed: () => this.#reads.applied(this.#loop.applyLoop.applied),
+      progressed: () => this.#progressed(),
       unreachable: (peer) => {
         this.#connectionLostMs = clock.monotonicMs();
         this.#transfers.unreachable(peer);
@@ -227,6 +235,15 @@ export class Member {
     return this.#options.readMaxBytes ?? READ_MAX_BYTES;
   }
 
+  get sliceLimits(): SliceLimits {
+    return this.#options.sliceLimits ?? SLICE_LIMITS;
+  }
+
+  /** True while a large entry is partly applied. Readers see the state before it. */
+  get isBetweenSlices(): boolean {
+    return this.#loop.applyLoop.isBetweenSlices;
+  }
+
   /** Returns a new request id, unique across restarts and across members whose ids differ in the low 16 bits. */
   newId(): bigint {
     return this.#proposals.newId();
@@ -277,7 +294,7 @@ export class Member {
     // checks for the first case, `#deferRead` for the second.
     const ready = (): DeferredRead<Response> | Promise<EtcdError | DeferredRead<Response>> =>
       this.#gate.isOpen ? this.#deferRead(run) : this.read(true, run);
-    return this.#readBarrier().then((error) => error ?? ready());
+    return this.#readBarrier(true).then((error) => error ?? ready());
   }
 
   #deferRead<Response>(run: DeferredRead<Response>): DeferredRead<Response> {
@@ -371,10 +388,10 @@ export class Member {
     return this.#options.clock.monotonicMs() + this.#timeoutMs;
   }
 
-  #readBarrier(): Promise<EtcdError | null> {
+  #readBarrier(isClientRead = false): Promise<EtcdError | null> {
     if (this.#ended) return Promise.resolve(ETCD_ERRORS.stopped);
     return new Promise((resolve) => {
-      this.#reads.add(this.#options.clock.monotonicMs(), resolve);
+      this.#reads.add(this.#options.clock.monotonicMs(), resolve, isClientRead);
       this.#loop.wake();
     });
   }
@@ -430,6 +447,14 @@ export class Member {
       this.watches.notifyProgress();
     }
     this.#leaderHooks.tick(nowMs);
+  }
+
+  #progressed(): void {
+    const { applyLoop } = this.#loop;
+    this.#reads.applied(applyLoop.applied);
+    // A linearizable read must normally wait for a large committed entry, which another member may have applied and
+    // acknowledged already. If there is no other member, no client has seen the entry, so the read can precede it.
+    if (applyLoop.isBetweenSlices && applyLoop.isSoleMember) this.#reads.releaseClientReads();
   }
 
   #turnEnded(ready: Ready): void {

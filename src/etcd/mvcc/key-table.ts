@@ -41,6 +41,8 @@ class Chunk {
   readonly sub: Uint32Array = new Uint32Array(CHUNK_SLOTS);
   readonly created: Float64Array = new Float64Array(CHUNK_SLOTS);
   readonly version: Float64Array = new Float64Array(CHUNK_SLOTS);
+  /** Per key, the size in bytes of its largest version since it entered the index. */
+  readonly sizes: Uint32Array = new Uint32Array(CHUNK_SLOTS);
   /** Per key, its older changes as (main, sub, created, version), or null if it has none. Allocated on first use. */
   pasts: (number[] | null)[] | null = null;
   /** Per key, where the storage last found its newest value. Allocated when a range first reads one of the keys. */
@@ -80,6 +82,7 @@ export class KeyTable {
     if (this.version(slot) > 0) this.#liveKeys--;
     const chunk = this.#chunkOf(slot);
     chunk.keys.delete(slot & POSITION_MASK);
+    chunk.sizes[slot & POSITION_MASK] = 0;
     if (chunk.pasts !== null) chunk.pasts[slot & POSITION_MASK] = null;
     this.#free.push(slot);
   }
@@ -139,6 +142,16 @@ export class KeyTable {
 
   locationAt(slot: Slot): number {
     return (slot & POSITION_MASK) * LOCATION_WORDS;
+  }
+
+  /** An estimate of the bytes that reading the key takes, at any revision: the size of its largest version. */
+  sizeOf(slot: Slot): number {
+    return this.#chunkOf(slot).sizes[slot & POSITION_MASK] as number;
+  }
+
+  /** Records the size of a version of the key, for `sizeOf`. */
+  noteSize(slot: Slot, bytes: number): void {
+    if (bytes > this.sizeOf(slot)) this.#chunkOf(slot).sizes[slot & POSITION_MASK] = bytes;
   }
 
   /** Number of changes recorded for the key, at least 1. */

@@ -93,6 +93,7 @@ export class IndexLoader {
       );
       this.#leases.delete(slot);
     }
+    index.table.noteSize(slot, value.length);
     if (lease !== 0n) this.#leases.set(slot, lease);
     this.#revision = main;
   }

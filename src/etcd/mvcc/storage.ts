@@ -44,12 +44,17 @@ interface StoredBytes {
 }
 
 export function writeChange(storage: StoreStorage, main: Revision, sub: number, change: KeyValue): StoredKeyValue {
+  // Decode the stored bytes, so that the result does not keep the request's buffer alive.
+  return decodeChange(main, storeChange(storage, main, sub, change));
+}
+
+/** Like `writeChange`, but returns the stored encoding. */
+export function storeChange(storage: StoreStorage, main: Revision, sub: number, change: KeyValue): Uint8Array {
   // Copy, because the encoder's output shares a buffer with short-lived messages and would keep it alive.
   const message = KeyValue.encode(change);
   const encoded = copyOf(message, 0, message.length);
   storage.put(KEY_BUCKET, revisionKey(main, sub, change.version === 0), encoded);
-  // Decode the stored bytes, so that the result does not keep the request's buffer alive.
-  return decodeChange(main, encoded);
+  return encoded;
 }
 
 /** Returns the stored encoding of a put without copying it. The bytes are valid until the next read. */

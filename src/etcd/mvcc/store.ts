@@ -3,11 +3,12 @@
  * storage, keyed by revision. The key index is in memory, and `load` rebuilds it.
  *
  *   store.put(key, value, lease)   adds one change to the open revision
- *   store.deleteRange(range)       adds one change per deleted key
+ *   store.deleteSlice(range, ...)  adds one change per deleted key
+ *   store.suspend(), resume()      around a pause in which other requests read the last committed revision
  *   store.commit()                 closes the revision and returns its events; no changes, no new revision
  *   store.compact(revision)        takes effect for readers at once; then call `compactStep` until it returns false
  *
- * The read operations are documented in `StoreView`. Reads see the changes of the open revision, which is how a
+ * The read operations are documented in `StoreView`. Reads at `writeRevision` see the open revision, which is how a
  * transaction reads its own writes. Keys and values are copied on write.
  */
 import { AssertionError, assert } from "../../base/assert.ts";
@@ -16,7 +17,7 @@ import type { Revision } from "../../base/ids.ts";
 import type { KeyValue } from "../backend/backend.ts";
 import { copyValues } from "../backend/copy-values.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
-import type { StoredKeyValue, StoreEvent } from "../model.ts";
+import { heldEventsOf, SLICE_LIMITS, type SliceLimits, type StoredKeyValue, type StoreEvent } from "../model.ts";
 import { Compaction, type StepLimits } from "./compaction.ts";
 import { EncodedKeyValues } from "./encoded.ts";
 import { EMPTY_HASH, hashOf, type RevisionHash } from "./hash.ts";
@@ -24,6 +25,7 @@ import type { KeyRange } from "./key.ts";
 import { KeyIndex } from "./key-index.ts";
 import type { KeyTable, KeyVersion, Slot } from "./key-table.ts";
 import { IndexLoader, type LoadOptions } from "./load.ts";
+import { OpenRevision } from "./open-revision.ts";
 import { RecentCache } from "./recent-cache.ts";
 import { mainOf, revisionKey, subOf } from "./revision-key.ts";
 import {
@@ -34,28 +36,39 @@ import {
   readChange,
   readVersion,
   type StoreStorage,
+  storeChange,
   writeChange,
 } from "./storage.ts";
-import {
-  type ChangeSpan,
-  type EncodedSlice,
-  NEWEST,
-  type PartialCount,
-  type RangeOptions,
-  type RangeResult,
-  type SliceOptions,
-  type SpanLimit,
-  type StoreCounts,
-  type StoreView,
+import type {
+  ChangeSpan,
+  EncodedSlice,
+  Extent,
+  PartialCount,
+  RangeOptions,
+  RangeResult,
+  RevisionReader,
+  SliceOptions,
+  SpanLimit,
+  StoreCounts,
+  StoreView,
 } from "./view.ts";
 
 export interface StoreOptions {
   /** Called when compaction has new work. The owner must then call `compactStep` until it returns false. */
   readonly onCompaction?: () => void;
+  /** Determines how large a revision may be for its events to be held. */
+  readonly sliceLimits?: SliceLimits;
+}
+
+export interface DeletedSlice extends Extent {
+  readonly deleted: number;
+  /** The key at which the next slice starts, or null if the range is exhausted. */
+  readonly next: string | null;
 }
 
 const FIRST_REVISION = 1 as Revision;
-const PREVIOUS_MAX_BYTES = 4 * 1024 ** 2;
+const NO_LIMITS: SliceLimits = { keys: Infinity, bytes: Infinity, scannedKeys: Infinity };
+const NO_EVENTS: readonly StoreEvent[] = [];
 const NO_BYTES = new Uint8Array(0);
 const NO_STORAGE = {
   get: detached,
@@ -74,9 +87,10 @@ export class MvccStore implements StoreView {
   #table: KeyTable = this.#index.table;
   #recent = new RecentCache();
   readonly #compaction: Compaction;
-  #openEvents: StoreEvent[] = [];
-  /** Total size of the versions that the open revision has replaced. */
-  #previousBytes = 0;
+  readonly #open: OpenRevision;
+  #isSuspended = false;
+  /** The number of live keys at `#revision`. */
+  #keys = 0;
   #revision: Revision = FIRST_REVISION;
   #puts = 0;
   #deletes = 0;
@@ -86,6 +100,7 @@ export class MvccStore implements StoreView {
   /** Unless `storage` is empty, call `load` before using the store. */
   constructor(storage: StoreStorage, options: StoreOptions = {}) {
     this.#storage = storage;
+    this.#open = new OpenRevision(heldEventsOf(options.sliceLimits ?? SLICE_LIMITS));
     this.#compaction = new Compaction(storage, this.#index, () => options.onCompaction?.());
   }
 
@@ -94,7 +109,9 @@ export class MvccStore implements StoreView {
    * revisions and sizes may be read; they keep their values.
    */
   detach(): void {
-    assert(this.#openEvents.length === 0, "no revision is open when the storage is detached");
+    assert(this.#open.changes === 0 || this.#isSuspended, "no revision is being written when the storage is detached");
+    this.#open.close();
+    this.#isSuspended = false;
     this.#isDetached = true;
     this.#compaction.hashes.abandon();
     this.#index = new KeyIndex();
@@ -114,6 +131,7 @@ export class MvccStore implements StoreView {
     this.#table = index.table;
     this.#storage = storage;
     this.#isDetached = false;
+    this.#keys = this.#table.liveKeys;
     this.#compaction.moveTo(storage, this.#index);
     // The last stored change may be below the compacted revision, after a compaction by Go etcd or a restore that
     // bumped the revision. Our own compaction keeps a change at that revision.
@@ -125,7 +143,7 @@ export class MvccStore implements StoreView {
   }
 
   get writeRevision(): Revision {
-    return this.#openEvents.length === 0 ? this.#revision : this.#nextRevision();
+    return this.#open.changes === 0 || this.#isSuspended ? this.#revision : this.#nextRevision();
   }
 
   get compactedRevision(): Revision {
@@ -141,7 +159,7 @@ export class MvccStore implements StoreView {
   }
 
   get counts(): StoreCounts {
-    return { keys: this.#table.liveKeys, puts: this.#puts, deletes: this.#deletes };
+    return { keys: this.#keys, puts: this.#puts, deletes: this.#deletes };
   }
 
   get(key: Uint8Array, at: Revision): StoredKeyValue | null {
@@ -238,6 +256,21 @@ export class MvccStore implements StoreView {
     return { count, next, visited: Math.min(maxKeys, maxKeys - left) };
   }
 
+  extent(range: KeyRange, maxKeys: number, { at, limit, keysOnly }: RangeOptions): Extent {
+    const table = this.#table;
+    let scannedKeys = 0;
+    let bytes = 0;
+    let left = limit;
+    this.#loadedIndex().ascend(range.from, range.to, (slot) => {
+      if (left > 0 && table.isAliveAt(slot, at)) {
+        left--;
+        bytes += keysOnly === true ? table.keyLength(slot) : table.sizeOf(slot);
+      }
+      return ++scannedKeys < maxKeys;
+    });
+    return { scannedKeys, bytes };
+  }
+
   get generation(): object | null {
     return this.#isDetached ? null : this.#index;
   }
@@ -258,14 +291,45 @@ export class MvccStore implements StoreView {
     if (last === undefined) return { changes: [], next: Math.max(revision, end) as Revision };
     // The limit may have cut the last revision short. Read the rest of it, however large.
     const next = (mainOf(last.key) + 1) as Revision;
-    const rest = this.#storage.range(KEY_BUCKET, { from: bytesAfter(last.key), to: revisionKey(next, 0, false) });
-    const whole = rest.length === 0 ? found : [...found, ...rest];
-    return { changes: whole.filter((each) => !this.#isRemovable(each)).map(readChange), next };
+    const { changes = Number.POSITIVE_INFINITY, bytes = Number.POSITIVE_INFINITY } = limit.rest ?? {};
+    const after = { from: bytesAfter(last.key), to: revisionKey(next, 0, false) };
+    const rest = this.#storage.range(KEY_BUCKET, { ...after, limit: changes, maxBytes: bytes });
+    const restBytes = rest.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
+    if (rest.length < changes && restBytes < bytes)
+      return { changes: this.#decode(rest.length === 0 ? found : [...found, ...rest], this.compactedRevision), next };
+    const before = found.filter(({ key }) => mainOf(key) < next - 1);
+    return { changes: this.#decode(before, this.compactedRevision), next: (next - 1) as Revision };
+  }
+
+  readRevision(revision: Revision): RevisionReader {
+    const compacted = this.compactedRevision;
+    assert(revision >= compacted && revision <= this.#revision, "history holds committed revisions", { revision });
+    const to = revisionKey(revision + 1, 0, false);
+    let from = revisionKey(revision, 0, false);
+    return {
+      next: ({ changes, bytes }) => {
+        const found = this.#storage.range(KEY_BUCKET, { from, to, limit: changes, maxBytes: bytes });
+        const last = found.at(-1);
+        if (last === undefined) return null;
+        from = bytesAfter(last.key);
+        return this.#decode(found, compacted);
+      },
+      previousOf: (change) => this.#previousOf(change, compacted),
+      close: this.pin(),
+    };
+  }
+
+  #decode(records: readonly KeyValue[], compacted: Revision): readonly StoredKeyValue[] {
+    return records.filter((each) => !this.#isRemovable(each, compacted)).map(readChange);
   }
 
   previousOf(change: StoredKeyValue): StoredKeyValue | null {
+    return this.#previousOf(change, this.compactedRevision);
+  }
+
+  #previousOf(change: StoredKeyValue, compacted: Revision): StoredKeyValue | null {
     const at = (change.modRevision - 1) as Revision;
-    if (change.version === 1 || at < this.compactedRevision) return null;
+    if (change.version === 1 || at < compacted) return null;
     return this.get(change.key, at);
   }
 
@@ -304,7 +368,7 @@ export class MvccStore implements StoreView {
     assert(key.length > 0, "a key has at least one byte");
     this.#puts++;
     const main = this.#nextRevision();
-    const sub = this.#openEvents.length;
+    const sub = this.#open.changes;
     let slot = this.#loadedIndex().get(key);
     let previous: StoredKeyValue | null = null;
     if (slot === null) {
@@ -317,50 +381,84 @@ export class MvccStore implements StoreView {
     const change = { key, createRevision: created as Revision, modRevision: main, version, value, lease };
     const kv = writeChange(this.#storage, main, sub, change);
     this.#recent.keep(slot, kv);
-    this.#record("put", kv, previous);
+    this.#table.noteSize(slot, key.length + value.length);
+    this.#open.add("put", kv, previous);
     return previous;
   }
 
-  /** Deletes every live key of the range in the open revision, visits them in key order, and returns their number. */
-  deleteRange(range: KeyRange, visit?: (previous: StoredKeyValue) => void): number {
-    this.#deletes++;
-    const slots: Slot[] = [];
-    this.#eachLive(range, NEWEST, (slot) => {
-      slots.push(slot);
-    });
-    for (const slot of slots) {
-      const previous = this.#load(slot, this.#table.newest(slot));
-      const main = this.#nextRevision();
-      const sub = this.#openEvents.length;
-      this.#table.tombstone(slot, main, sub);
-      this.#recent.forget(slot);
-      const kv = writeChange(this.#storage, main, sub, tombstone(previous.key));
-      // Watchers see whole revisions, so a put earlier in this revision does not count as the previous value.
-      const replaced = previous.modRevision === main ? this.get(previous.key, this.#revision) : previous;
-      this.#record("delete", kv, replaced);
-      visit?.(previous);
-    }
-    return slots.length;
+  /** Deletes every live key of the range in the open revision, and returns their number. */
+  deleteRange(range: KeyRange): number {
+    return this.deleteSlice(range, NO_LIMITS, null, null).deleted;
   }
 
   /**
-   * Records an event of the open revision. One small request may replace or delete the whole store, so only the first
-   * previous values stay in memory, and later ones are read on demand.
+   * Deletes the first live keys of a range in the open revision, in key order. If given, `prevKvs` receives their last
+   * versions, and `visit` is called with their names.
    */
-  #record(kind: StoreEvent["kind"], kv: StoredKeyValue, previous: StoredKeyValue | null): void {
-    if (previous !== null) this.#previousBytes += previous.key.length + previous.value.length;
-    const isHeld = previous === null || this.#previousBytes <= PREVIOUS_MAX_BYTES;
-    this.#openEvents.push(isHeld ? { kind, kv, previous } : new LazyEvent(kind, kv, this));
+  deleteSlice(
+    range: KeyRange,
+    limits: SliceLimits,
+    prevKvs: StoredKeyValue[] | null,
+    visit: ((key: string) => void) | null,
+  ): DeletedSlice {
+    const slice = { deleted: 0, bytes: 0, scannedKeys: 0, next: null as string | null };
+    const table = this.#table;
+    this.#loadedIndex().ascend(range.from, range.to, (slot) => {
+      if (slice.deleted >= limits.keys || slice.bytes >= limits.bytes || slice.scannedKeys >= limits.scannedKeys) {
+        slice.next = table.name(slot);
+        return false;
+      }
+      slice.scannedKeys++;
+      if (table.version(slot) === 0) return true;
+      // Values are read only for the response and for events that are held.
+      const previous = prevKvs !== null || this.#open.holdsEvents ? this.#load(slot, table.newest(slot)) : null;
+      this.#delete(slot, previous);
+      slice.deleted++;
+      slice.bytes += table.keyLength(slot) + (previous?.value.length ?? 0);
+      if (previous !== null) prevKvs?.push(previous);
+      visit?.(table.name(slot));
+      return true;
+    });
+    if (slice.next === null) this.#deletes++;
+    return slice;
   }
 
-  /** Closes the open revision and returns its events. If there are none, the revision does not advance. */
+  #delete(slot: Slot, previous: StoredKeyValue | null): void {
+    const main = this.#nextRevision();
+    const sub = this.#open.changes;
+    const key = previous?.key ?? this.#table.key(slot);
+    this.#table.tombstone(slot, main, sub);
+    this.#recent.forget(slot);
+    if (previous === null || !this.#open.holdsEvents) {
+      storeChange(this.#storage, main, sub, tombstone(key));
+      this.#open.addUnheld(key);
+      return;
+    }
+    const kv = writeChange(this.#storage, main, sub, tombstone(key));
+    // Watchers see whole revisions, so a put earlier in this revision does not count as the previous value.
+    this.#open.add("delete", kv, previous.modRevision === main ? this.get(key, this.#revision) : previous);
+  }
+
+  /** Hides the open revision from `writeRevision` until `resume`, while other requests run. */
+  suspend(): void {
+    this.#isSuspended = true;
+  }
+
+  resume(): void {
+    this.#isSuspended = false;
+  }
+
+  /** If the open revision is too large for its events to be held: a range that covers its keys. Otherwise null. */
+  get unheldKeys(): KeyRange | null {
+    return this.#open.unheldKeys;
+  }
+
+  /** Closes the open revision and returns its events, if held. Without changes, the revision does not advance. */
   commit(): readonly StoreEvent[] {
-    const events = this.#openEvents;
-    if (events.length === 0) return events;
+    if (this.#open.changes === 0) return NO_EVENTS;
     this.#revision = this.#nextRevision();
-    this.#openEvents = [];
-    this.#previousBytes = 0;
-    return events;
+    this.#keys = this.#table.liveKeys;
+    return this.#open.close();
   }
 
   /**
@@ -368,11 +466,9 @@ export class MvccStore implements StoreView {
    * error if `revision` is already compacted or in the future.
    */
   compact(revision: number): EtcdError | null {
-    assert(
-      this.#openEvents.length === 0 && !this.#isDetached,
-      "a compaction needs a loaded store and no open revision",
-      { revision },
-    );
+    assert(this.#open.changes === 0 && !this.#isDetached, "a compaction needs a loaded store and no open revision", {
+      revision,
+    });
     return this.#compaction.schedule(revision as Revision, this.#revision);
   }
 
@@ -409,10 +505,10 @@ export class MvccStore implements StoreView {
   }
 
   /** Whether the change was superseded within the compacted revision itself, so that compaction removes it. */
-  #isRemovable(change: KeyValue): boolean {
-    if (mainOf(change.key) !== this.compactedRevision) return false;
+  #isRemovable(change: KeyValue, compacted: Revision): boolean {
+    if (mainOf(change.key) !== compacted) return false;
     const slot = this.#index.get(readChange(change).key);
-    const last = slot === null ? null : this.#table.changeAt(slot, this.compactedRevision);
+    const last = slot === null ? null : this.#table.changeAt(slot, compacted);
     return last?.sub !== subOf(change.key);
   }
 
@@ -422,23 +518,6 @@ export class MvccStore implements StoreView {
       if (version !== null) visit(slot, version);
       return true;
     });
-  }
-}
-
-/** An event whose previous version is read again on each access. */
-class LazyEvent implements StoreEvent {
-  readonly kind: StoreEvent["kind"];
-  readonly kv: StoredKeyValue;
-  readonly #view: StoreView;
-
-  constructor(kind: StoreEvent["kind"], kv: StoredKeyValue, view: StoreView) {
-    this.kind = kind;
-    this.kv = kv;
-    this.#view = view;
-  }
-
-  get previous(): StoredKeyValue | null {
-    return this.#view.get(this.kv.key, (this.kv.modRevision - 1) as Revision);
   }
 }
 

@@ -6,7 +6,10 @@ import type { StoredKeyValue } from "../model.ts";
 import type { RevisionHash } from "./hash.ts";
 import type { KeyRange } from "./key.ts";
 
-/** Pass this as the revision to read the newest state. */
+/**
+ * Pass this as the revision to read the newest state, including the changes of an unfinished entry. Only apply may see
+ * those: other readers pass `revision`.
+ */
 export const NEWEST = Number.MAX_SAFE_INTEGER as Revision;
 
 export interface RangeOptions {
@@ -54,9 +57,34 @@ export interface ChangeSpan {
   readonly next: Revision;
 }
 
-export interface SpanLimit {
-  /** Soft limits: the span ends with the revision that reaches either one, and holds at least one revision. */
+export interface ReadLimit {
   readonly changes: number;
+  readonly bytes: number;
+}
+
+/** Soft limits: the span ends with the revision that reaches either one. */
+export interface SpanLimit extends ReadLimit {
+  /**
+   * If its last revision has this much left at that point, the span ends before that revision instead, and may then be
+   * empty. Default: unlimited.
+   */
+  readonly rest?: ReadLimit;
+}
+
+/** Reads one revision in parts. What it reads is pinned against compaction until `close`. */
+export interface RevisionReader {
+  /** Returns the next changes in sub revision order, or null at the end. */
+  next(limit: ReadLimit): readonly StoredKeyValue[] | null;
+  /** Like `StoreView.previousOf`, as of when the reader was opened. */
+  previousOf(change: StoredKeyValue): StoredKeyValue | null;
+  /** Idempotent. */
+  close(): void;
+}
+
+/** An estimate of the work of a read. */
+export interface Extent {
+  /** Keys in the range, including deleted ones. */
+  readonly scannedKeys: number;
   readonly bytes: number;
 }
 
@@ -72,7 +100,7 @@ export interface StoreCounts {
 export interface StoreView {
   /** The last committed revision; 1 before the first write. */
   readonly revision: Revision;
-  /** `revision`, plus one while the open revision has changes. */
+  /** `revision`, plus one while the open revision has changes and is not suspended. */
   readonly writeRevision: Revision;
   /** Revisions below this one cannot be read; -1 if the store was never compacted. */
   readonly compactedRevision: Revision;
@@ -100,6 +128,11 @@ export interface StoreView {
    */
   countSlice(range: KeyRange, at: Revision, maxKeys: number): PartialCount;
   /**
+   * Estimates a range from the index alone, by examining at most `maxKeys` keys. Only the first `options.limit` live
+   * keys add bytes; here 0 means none.
+   */
+  extent(range: KeyRange, maxKeys: number, options: RangeOptions): Extent;
+  /**
    * An identity token that changes whenever the store's contents are replaced, so that sliced work can detect it. Null
    * while the store is detached.
    */
@@ -108,6 +141,8 @@ export interface StoreView {
   changesAt(revision: Revision): readonly StoredKeyValue[];
   /** Returns the changes from `revision` on, which must not be compacted, using one scan of the storage. */
   changesFrom(revision: Revision, limit: SpanLimit): ChangeSpan;
+  /** Opens a committed revision that is not compacted. Close it before the store is replaced. */
+  readRevision(revision: Revision): RevisionReader;
   /** Returns the version that a change replaced, or null if the key did not exist or that version is compacted. */
   previousOf(change: StoredKeyValue): StoredKeyValue | null;
   /**

@@ -31,8 +31,10 @@ import { authorizeRange, authorizeTxn } from "../apply/permission.ts";
 import { costOfPut, costOfTxn, LEASE_COST_BYTES } from "../apply/quota.ts";
 import { serveRange } from "../apply/range.ts";
 import { type RangeChunks, RangeStream } from "../apply/range-stream.ts";
+import { readInSlices } from "../apply/sliced-read.ts";
+import { runAtOnce, SliceMeter, type Slices } from "../apply/slices.ts";
 import { SortedStreams } from "../apply/sorted-streams.ts";
-import { isReadOnlyTxn, isSerializableTxn, serveReadOnlyTxn } from "../apply/txn.ts";
+import { isLargeTxn, isReadOnlyTxn, isSerializableTxn, serveReadOnlyTxn } from "../apply/txn.ts";
 import {
   nestingOf,
   validateDeleteRange,
@@ -45,7 +47,7 @@ import type { Backup } from "../backup/save.ts";
 import { ETCD_ERRORS, type EtcdError, isEtcdError } from "../errors.ts";
 import type { DeferredRead, Member, Result } from "../member/member.ts";
 import type { Command } from "../member/proposals.ts";
-import { ANONYMOUS, type Caller, type ClusterMember } from "../model.ts";
+import { ANONYMOUS, type Caller, type ClusterMember, type ReadQueue } from "../model.ts";
 import type { RevisionHash } from "../mvcc/hash.ts";
 
 /**
@@ -71,12 +73,13 @@ export interface RequestLimits {
 
 /** Target size of one chunk of a streamed range, which takes a few milliseconds to read. */
 const CHUNK_BYTES = 96 * 1024;
+const AT_ONCE: ReadQueue = (read) => read();
 
 export class KvService {
   readonly #member: Member;
   readonly #quotaBytes: number | null;
   readonly #limits: RequestLimits;
-  /** Large ranges waiting to read their next slice. */
+  /** Large reads waiting to read their next slice. */
   readonly #waiting: (() => void)[] = [];
   readonly #sortedStreams = new SortedStreams(() => this.#turn());
 
@@ -88,11 +91,11 @@ export class KvService {
   }
 
   /** A small serializable range is served synchronously from local state, without allocating a promise. */
-  range(request: RangeRequest, caller: Caller = ANONYMOUS): PendingResult<RangeResponse> {
+  range(request: RangeRequest, caller: Caller = ANONYMOUS, queue: ReadQueue = AT_ONCE): PendingResult<RangeResponse> {
     const error = validateRange(request);
     if (error !== null) return error;
     const member = this.#member;
-    if (isLargeRange(member.store, request)) return this.#largeRange(request, caller);
+    if (isLargeRange(member.store, request, member.sliceLimits)) return this.#largeRange(request, caller, queue);
     const encodes = canSkipDecoding(request);
     const answer = (): Result<RangeResponse> =>
       authorizeRange(member, caller, request) ??
@@ -100,20 +103,39 @@ export class KvService {
     return request.serializable && member.isServing ? answer() : member.read(request.serializable, answer);
   }
 
-  async #largeRange(request: RangeRequest, caller: Caller): Promise<Result<RangeResponse>> {
+  #largeRange(request: RangeRequest, caller: Caller, queue: ReadQueue): Promise<Result<RangeResponse>> {
     const member = this.#member;
-    const read = await member.read(request.serializable, () => authorizeRange(member, caller, request) ?? {});
-    const error = typeof read === "function" ? read() : read;
+    return this.#readInSlices(
+      request.serializable,
+      queue,
+      () => authorizeRange(member, caller, request),
+      (meter) => serveLargeRange(member.store, request, member.makeHeader, meter),
+    );
+  }
+
+  /** Runs a large read after its read barrier. `authorize` is checked against the state that each attempt reads. */
+  async #readInSlices<Response>(
+    serializable: boolean,
+    queue: ReadQueue,
+    authorize: () => EtcdError | null,
+    read: (meter: SliceMeter) => Slices<Response>,
+  ): Promise<Result<Response>> {
+    const member = this.#member;
+    const cleared = await member.read(serializable, () => authorize() ?? {});
+    const error = typeof cleared === "function" ? cleared() : cleared;
     if (isEtcdError(error)) return error;
-    const { generation } = member.store;
-    const answer = await serveLargeRange(member.store, request, member.makeHeader, () => this.#turn());
-    // If a snapshot replaced the store meanwhile, the range was read again from that newer state, so check the
-    // permission again.
-    return (member.store.generation === generation ? null : authorizeRange(member, caller, request)) ?? answer;
+    function* attempt(meter: SliceMeter): Slices<Result<Response>> {
+      return authorize() ?? (yield* read(meter));
+    }
+    return queue(async () => {
+      // One ReadIndex round may clear many large reads, so even the first slice waits for its turn.
+      await this.#turn();
+      return readInSlices(member.store, member.sliceLimits, attempt, () => this.#turn());
+    });
   }
 
   /**
-   * Waits for a turn to read one slice. Only one slice is read per event-loop turn, however many large ranges are
+   * Waits for a turn to read one slice. Only one slice is read per event-loop turn, however many large reads are
    * active.
    */
   #turn(): Promise<void> {
@@ -136,7 +158,7 @@ export class KvService {
     const error = validateRangeStream(request);
     if (error !== null) return error;
     if (request.sortTarget !== SortTarget.KEY && !request.countOnly)
-      return this.#sortedStreams.open(() => this.#largeRange(request, caller));
+      return this.#sortedStreams.open(() => this.#largeRange(request, caller, AT_ONCE));
     const member = this.#member;
     const { store, makeHeader } = member;
     const options = { chunkBytes: CHUNK_BYTES, pause: () => this.#turn() };
@@ -155,19 +177,27 @@ export class KvService {
     return validateDeleteRange(request) ?? this.#write({ deleteRange: request, header: caller }, "deleteRange");
   }
 
-  /** A read-only transaction is a read: it never enters the log. */
-  txn(request: TxnRequest, caller: Caller = ANONYMOUS): PendingResult<TxnResponse> {
+  /**
+   * A read-only transaction is a read: it never enters the log. A large one is read in slices if there is a `queue` to
+   * limit its memory, and otherwise in one turn, once the caller can send the response.
+   */
+  txn(request: TxnRequest, caller: Caller = ANONYMOUS, queue?: ReadQueue): PendingResult<TxnResponse> {
     if (!this.#fits(costOfTxn(request))) return this.#raiseNoSpace();
     const error = validateTxn(request, this.#limits.txnOperationsMax);
     if (error !== null) return error;
-    const member = this.#member;
     if (!isReadOnlyTxn(request)) return this.#writeTxn(request, caller);
-    return member.read(
-      isSerializableTxn(request),
-      () =>
-        authorizeTxn(member, caller, request) ??
-        serveReadOnlyTxn(member.store, request, member.makeHeader, member.readMaxBytes),
-    );
+    const member = this.#member;
+    const { store, makeHeader, readMaxBytes, sliceLimits } = member;
+    const serializable = isSerializableTxn(request);
+    const authorize = (): EtcdError | null => authorizeTxn(member, caller, request);
+    const read = (meter: SliceMeter) => serveReadOnlyTxn(store, request, makeHeader, readMaxBytes, meter);
+    // As a deferred read, the result is exempt from the limit on unread write responses.
+    if (queue !== undefined && isLargeTxn(store, request, sliceLimits))
+      return this.#readInSlices(serializable, queue, authorize, read).then((result) => () => result);
+    return member.read(serializable, () => {
+      const meter = new SliceMeter(sliceLimits);
+      return authorize() ?? runAtOnce(read(meter), meter);
+    });
   }
 
   #writeTxn(request: TxnRequest, caller: Caller): PendingResult<TxnResponse> {
@@ -182,13 +212,14 @@ export class KvService {
    * Checks a transaction's read limit on up-to-date state. Permissions come first, since the result reveals how many
    * keys a range has.
    */
-  async #admit(request: TxnRequest, caller: Caller): Promise<EtcdError | null> {
+  #admit(request: TxnRequest, caller: Caller): Promise<EtcdError | null> {
     const member = this.#member;
-    const check = () =>
-      authorizeTxn(member, caller, request) ?? admit(member.store, request, member.readMaxBytes) ?? {};
-    const read = await member.read(false, check);
-    const verdict = typeof read === "function" ? read() : read;
-    return isEtcdError(verdict) ? verdict : null;
+    return this.#readInSlices(
+      false,
+      AT_ONCE,
+      () => authorizeTxn(member, caller, request),
+      (meter) => admit(member.store, request, member.readMaxBytes, meter),
+    );
   }
 
   /**

@@ -9,7 +9,10 @@ import { partitionPoint } from "../../base/partition-point.ts";
 import type { SpanLimit, StoreView } from "../mvcc/view.ts";
 import { SharedChange } from "./responses.ts";
 
-export type HistoryView = Pick<StoreView, "revision" | "compactedRevision" | "changesFrom" | "previousOf">;
+export type HistoryView = Pick<
+  StoreView,
+  "revision" | "compactedRevision" | "changesFrom" | "previousOf" | "readRevision"
+>;
 
 /** Revision 1 is the empty store, so the first change has revision 2. */
 const FIRST_CHANGE = 2 as Revision;
@@ -32,8 +35,11 @@ export class History {
     this.#limit = limit;
   }
 
-  /** Returns the changes from revision `from` on: at least one whole revision, if any. `from` must not be compacted. */
-  read(from: Revision): Span {
+  /**
+   * Returns the changes of whole revisions from `from` on, which must not be compacted. Returns null if that revision
+   * is too large to be read at once.
+   */
+  read(from: Revision): Span | null {
     const view = this.#view;
     assert(
       from <= view.revision && from >= view.compactedRevision,
@@ -43,7 +49,7 @@ export class History {
     const cached = this.#span;
     if (cached !== null && cached.from <= from && from < cached.next) return cut(cached, from);
     const { changes, next } = view.changesFrom(from < FIRST_CHANGE ? FIRST_CHANGE : from, this.#limit);
-    assert(next > from, "a history read makes progress");
+    if (next === from) return null;
     this.#span = { from, next, changes: changes.map((kv) => new SharedChange(kv, () => view.previousOf(kv))) };
     return this.#span;
   }

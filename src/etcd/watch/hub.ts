@@ -3,14 +3,16 @@
  *
  *   hub.openStream(sink)            then stream.create, cancel, progress, drained, close
  *   hub.publish(events, revision)   after each apply that has events, before the next apply
+ *   hub.publishLarge(keys, revision)  the same, for a revision whose events are not held
  *   hub.flush()                     sends the published revisions, batched into one response per watcher
  *   hub.work()                      one bounded slice of catch-up; returns true if more remains
  *   hub.notifyProgress()            once per progress interval
  *   hub.suspend(), hub.restored()   before and after a snapshot replaces the store
  *
- * A watcher is in one of three states:
+ * A watcher is in one of four states:
  * - live (etcd's "synced"): it gets each revision as it is published.
  * - lagging ("unsynced"): it reads history, because it started in the past, was slow, or a snapshot skipped revisions.
+ * - collecting: it waits for a large revision, which is read from history in slices. Then it is live or lagging.
  * - slow ("victim"): its stream is blocked. Once the stream drains, the watcher is lagging.
  *
  * So the hub queues no events, a slow client delays no other, and no event is lost. Lagging watchers that need the same
@@ -19,10 +21,18 @@
 import { assert } from "../../base/assert.ts";
 import type { Revision } from "../../base/ids.ts";
 import type { ResponseHeader } from "../../proto/gen/etcdserverpb.ts";
-import { READ_SLICE, type StoredKeyValue, type StoreEvent } from "../model.ts";
-import { keyName } from "../mvcc/key.ts";
+import {
+  heldEventsOf,
+  READ_SLICE,
+  SLICE_LIMITS,
+  type SliceLimits,
+  type StoredKeyValue,
+  type StoreEvent,
+} from "../model.ts";
+import { type KeyRange, keyName } from "../mvcc/key.ts";
 import type { SpanLimit } from "../mvcc/view.ts";
 import { History, type HistoryView } from "./history.ts";
+import { LargeRevision } from "./large-revision.ts";
 import { LiveWatchers } from "./live.ts";
 import { RangeIndex } from "./range-index.ts";
 import { EncodedHeader, EventList, plainResponse, SharedChange } from "./responses.ts";
@@ -53,10 +63,16 @@ export interface WatchLimits {
   readonly fragmentBytes: number;
 }
 
+/** The limits of one scan of history, for a member with these slice limits. */
+export function spanOf(limits: SliceLimits): SpanLimit {
+  const [changes, bytes] = [Math.min(limits.keys, READ_SLICE.limit), Math.min(limits.bytes, READ_SLICE.maxBytes)];
+  return { changes, bytes, rest: heldEventsOf(limits) };
+}
+
 const LIMITS: WatchLimits = {
   sliceDeliveries: 20_000,
   sliceBytes: 4 * 1024 * 1024,
-  span: { changes: READ_SLICE.limit, bytes: READ_SLICE.maxBytes },
+  span: spanOf(SLICE_LIMITS),
   gatheredBytes: 256 * 1024,
   // etcd's default request size limit plus its gRPC overhead.
   fragmentBytes: 1.5 * 1024 * 1024 + 512 * 1024,
@@ -74,7 +90,9 @@ export class WatchHub {
   readonly #lagging = new RangeIndex<StreamWatcher>();
   /** The lagging watchers, in order of how long they have waited. */
   readonly #queue = new Set<StreamWatcher>();
-  readonly #counts = { live: 0, lagging: 0, slow: 0, gone: 0 };
+  /** The large revisions that are being delivered, in the order of their turns. A watcher waits for at most one. */
+  readonly #large: LargeRevision[] = [];
+  readonly #counts = { live: 0, lagging: 0, collecting: 0, slow: 0, gone: 0 };
   /** The last published revision. Live watchers have everything up to it, except events that await `flush`. */
   #published: Revision;
   /** The first revision that awaits `flush`, or null if there is none. */
@@ -100,9 +118,9 @@ export class WatchHub {
     return this.#counts.live + this.behindCount;
   }
 
-  /** Number of lagging and slow watchers. */
+  /** Number of watchers that are not live. */
   get behindCount(): number {
-    return this.#counts.lagging + this.#counts.slow;
+    return this.#counts.lagging + this.#counts.collecting + this.#counts.slow;
   }
 
   openStream(sink: WatchSink): WatchStream {
@@ -116,19 +134,54 @@ export class WatchHub {
     assert(revision === this.#options.view.revision, "each revision is published as it is committed", { revision });
     assert(events.length > 0, "a revision has events");
     assert(!this.#suspended, "nothing is published while the store is being replaced", { revision });
-    const { gatheredBytes } = this.#limits;
     let bytes = 0;
-    for (const event of events) {
-      bytes += sizeOf(event.kv) + sizeOf(event.previous);
-      // Stop at the limit: the exact size does not matter, and further previous values may need a storage read.
-      if (bytes > gatheredBytes) break;
-    }
-    if (this.#gatheredBytes + bytes > gatheredBytes) this.flush();
+    for (const event of events) bytes += sizeOf(event.kv) + sizeOf(event.previous);
+    if (this.#gatheredBytes + bytes > this.#limits.gatheredBytes) this.flush();
     this.#published = revision;
     if (this.#counts.live === 0) return;
     this.#gatheredFrom ??= revision;
     this.#gatheredBytes += bytes;
     for (const event of events) this.#live.gather(new SharedChange(event.kv, () => event.previous));
+  }
+
+  /** Like `publish`, for a revision that is too large for its events to be held. `keys` covers its changes. */
+  publishLarge(keys: KeyRange, revision: Revision): void {
+    assert(revision === this.#options.view.revision, "each revision is published as it is committed", { revision });
+    assert(!this.#suspended, "nothing is published while the store is being replaced", { revision });
+    this.flush();
+    this.#published = revision;
+    const watchers = this.#live.overlapping(keys, revision);
+    if (watchers.length === 0) return;
+    const wasIdle = !this.#hasWork;
+    this.#collect(revision, watchers);
+    if (wasIdle) this.#options.onWork();
+  }
+
+  /** Starts to deliver a large revision to watchers that have all earlier ones. */
+  #collect(revision: Revision, watchers: readonly StreamWatcher[]): void {
+    const { view, makeHeader } = this.#options;
+    for (const watcher of watchers) {
+      watcher.next = revision;
+      this.#move(watcher, "collecting");
+    }
+    const delivery = new LargeRevision({
+      revision,
+      reader: view.readRevision(revision),
+      watchers,
+      slice: this.#limits.span,
+      fragmentBytes: this.#limits.fragmentBytes,
+      header: () => new EncodedHeader(makeHeader(view.revision)),
+      finished: (watcher, isDelivered) => {
+        if (isDelivered) watcher.next = (revision + 1) as Revision;
+        // The next catch-up slice finds out whether a lagging watcher's stream is blocked.
+        this.#move(watcher, watcher.next > view.revision ? "live" : "lagging");
+      },
+    });
+    this.#large.push(delivery);
+  }
+
+  get #hasWork(): boolean {
+    return this.#queue.size > 0 || this.#large.length > 0;
   }
 
   /** Sends the events published since the last flush. */
@@ -158,11 +211,13 @@ export class WatchHub {
     if (this.#suspended) return false;
     this.flush();
     this.#working = true;
+    const delivery = this.#large.shift();
+    if (delivery?.step()) this.#large.push(delivery);
     const watcher = this.#pick();
     if (watcher !== null) this.#catchUp(watcher.next);
     this.#working = false;
     if (this.#queue.size === 0) this.#history.forget();
-    return this.#queue.size > 0;
+    return this.#hasWork;
   }
 
   /** Sends a progress notification to each watcher that requested them and has been idle since the last call. */
@@ -185,6 +240,7 @@ export class WatchHub {
   suspend(): void {
     this.flush();
     this.#suspended = true;
+    for (const delivery of this.#large.splice(0)) delivery.abandon();
   }
 
   /**
@@ -239,6 +295,11 @@ export class WatchHub {
     const { view, makeHeader } = this.#options;
     const { sliceDeliveries, sliceBytes } = this.#limits;
     const span = this.#history.read(from);
+    if (span === null) {
+      const waiting = [...this.#queue].filter((watcher) => watcher.next === from);
+      this.#collect(from, waiting);
+      return;
+    }
     const batch = new Batch();
     let { next } = span;
     let revision = from;
@@ -301,7 +362,8 @@ export class WatchHub {
     if (watcher.state !== "lagging") return;
     this.#lagging.add(watcher.range, watcher);
     this.#queue.add(watcher);
-    if (this.#queue.size === 1 && !this.#working && !this.#suspended) this.#options.onWork();
+    const wasIdle = this.#queue.size === 1 && this.#large.length === 0;
+    if (wasIdle && !this.#working && !this.#suspended) this.#options.onWork();
   }
 
   #makeOwner(): StreamOwner {

@@ -4,7 +4,7 @@
  */
 import { assert } from "../../base/assert.ts";
 import type { Revision } from "../../base/ids.ts";
-import { keyName } from "../mvcc/key.ts";
+import { type KeyRange, keyName } from "../mvcc/key.ts";
 import { RangeIndex } from "./range-index.ts";
 import { EventList, type SharedChange } from "./responses.ts";
 import type { StreamWatcher } from "./stream.ts";
@@ -59,6 +59,17 @@ export class LiveWatchers {
     });
   }
 
+  /** Returns the watchers that may want a change to one of `keys` at `revision`. */
+  overlapping(keys: KeyRange, revision: Revision): readonly StreamWatcher[] {
+    const found: StreamWatcher[] = [];
+    for (const { filter, watchers } of this.#groups.values()) {
+      const { from, to } = filter.range;
+      const overlaps = (to === null || keys.from < to) && (keys.to === null || from < keys.to);
+      if (overlaps && filter.next <= revision) for (const watcher of watchers) found.push(watcher);
+    }
+    return found;
+  }
+
   /** Returns the groups that have pending events. The caller must send and clear each group's `pending`. */
   take(): readonly LiveGroup[] {
     const gathered = this.#gathered;
@@ -71,7 +82,10 @@ export class LiveWatchers {
 }
 
 /** The key under which watchers are grouped. The start revision is part of it only while it is in the future. */
-function groupName({ range, wantsPuts, wantsDeletes, prevKv, next }: StreamWatcher, published: Revision): string {
+export function groupName(
+  { range, wantsPuts, wantsDeletes, prevKv, next }: StreamWatcher,
+  published: Revision,
+): string {
   const { from, to } = range;
   const kinds = `${wantsPuts ? "p" : ""}${wantsDeletes ? "d" : ""}${prevKv ? "v" : ""}`;
   return `${kinds}${next > published + 1 ? next : 0}/${from.length}:${from}${to === null ? "" : `-${to}`}`;

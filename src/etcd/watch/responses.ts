@@ -31,6 +31,8 @@ export class WatchId {
 export interface OutgoingResponse extends WatchResponse {
   readonly own: Uint8Array;
   readonly shared: Uint8Array;
+  /** The events of a large revision, which follow `shared`. */
+  readonly pieces?: readonly Uint8Array[];
 }
 
 /** Builds a response without events: a create or cancel confirmation, or a progress notification. */
@@ -41,6 +43,24 @@ export function plainResponse(
 ): OutgoingResponse {
   const response = WatchResponse.create({ ...fields, header, watchId });
   return { ...response, own: NO_BYTES, shared: WatchResponse.encode(response) };
+}
+
+/** Builds a response from pieces of encoded events. In-process callers get `events` decoded on every access. */
+export function piecedResponse(
+  head: EncodedHeader,
+  watchId: WatchId,
+  fragment: boolean,
+  pieces: readonly Uint8Array[],
+): OutgoingResponse {
+  return {
+    ...WatchResponse.create({ header: head.header, watchId: watchId.value, fragment }),
+    own: watchId.encoded,
+    shared: fragment ? joined([head.encoded, FRAGMENT]) : head.encoded,
+    pieces,
+    get events() {
+      return WatchResponse.decode(Buffer.concat(pieces)).events;
+    },
+  };
 }
 
 /** A response with events. One is created per watcher, so it holds only references to the shared parts. */
@@ -247,7 +267,7 @@ export class EventList {
   }
 }
 
-function joined(parts: readonly Uint8Array[]): Uint8Array {
+export function joined(parts: readonly Uint8Array[]): Uint8Array {
   let length = 0;
   for (const part of parts) length += part.length;
   const whole = length > POOLED_MAX_BYTES ? Buffer.allocUnsafeSlow(length) : Buffer.allocUnsafe(length);

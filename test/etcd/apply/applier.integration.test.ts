@@ -138,7 +138,7 @@ test("a member's published attributes reach the cluster and make no revision", (
     InternalRaftRequest.create({ clusterMemberAttrSet: { memberId: 9n, memberAttributes } }),
     AT,
   );
-  assert.deepEqual(result, { outcome: { kind: "none" }, events: [] });
+  assert.deepEqual(result, { isFinished: true, outcome: { kind: "none" }, events: [], unheldKeys: null });
   assert.deepEqual(published, [[9n, "n1", ["http://127.0.0.1:1"]]]);
   assert.equal(store.revision, 1);
 });

@@ -8,6 +8,7 @@ import { Prng } from "../../../src/base/prng.ts";
 import { EncodedRange } from "../../../src/etcd/apply/encoded-range.ts";
 import { isLargeRange, serveLargeRange } from "../../../src/etcd/apply/large-range.ts";
 import { serveRange } from "../../../src/etcd/apply/range.ts";
+import { readInSlices } from "../../../src/etcd/apply/sliced-read.ts";
 import { MemoryBuckets } from "../../../src/etcd/backend/buckets.ts";
 import { ETCD_ERRORS } from "../../../src/etcd/errors.ts";
 import { MvccStore } from "../../../src/etcd/mvcc/store.ts";
@@ -19,6 +20,11 @@ const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const keyOf = (index: number): Uint8Array => bytes(`k${String(index).padStart(5, "0")}`);
 const makeHeader = (revision: Revision): ResponseHeader => ResponseHeader.create({ revision });
 const ALL = { key: bytes("k"), rangeEnd: bytes("l") };
+
+function serve(store: MvccStore, request: RangeRequest, pause: () => Promise<void>) {
+  const limits = { keys: 250, bytes: 128 * 1024, scannedKeys: 1000 };
+  return readInSlices(store, limits, (meter) => serveLargeRange(store, request, makeHeader, meter), pause);
+}
 
 function filled(keys: number): MvccStore {
   const store = new MvccStore(new MemoryBuckets());
@@ -70,7 +76,7 @@ test("a sliced range returns the state at its starting revision, despite concurr
       const whole = RangeRequest.create({ ...ALL, ...fields, revision });
       const expected = serveRange(store, whole, makeHeader);
       let pauses = 0;
-      const response = await serveLargeRange(store, whole, makeHeader, async () => {
+      const response = await serve(store, whole, async () => {
         pauses++;
         disturb(store, prng, 3);
         if (pauses % 2 === 0) store.compact(store.revision);
@@ -97,8 +103,7 @@ test("a sliced range returns the state at its starting revision, despite concurr
 
 test("a large range rejects compacted and future revisions", async () => {
   const store = filled(KEYS);
-  const response = (revision: number) =>
-    serveLargeRange(store, RangeRequest.create({ ...ALL, revision }), makeHeader, async () => {});
+  const response = (revision: number) => serve(store, RangeRequest.create({ ...ALL, revision }), async () => {});
   store.compact(10);
   assert.equal(await response(9), ETCD_ERRORS.compacted);
   assert.equal(await response(store.revision + 1), ETCD_ERRORS.futureRevision);
@@ -115,7 +120,7 @@ test("a large range restarts on the new state when a snapshot replaces the store
   source.commit();
   let loading: Promise<void> | null = null;
   let pauses = 0;
-  const response = await serveLargeRange(store, RangeRequest.create(ALL), makeHeader, async () => {
+  const response = await serve(store, RangeRequest.create(ALL), async () => {
     pauses++;
     if (pauses === 2) loading = store.load(other, { pause: async () => {} });
     if (pauses > 5) await loading;
@@ -130,4 +135,24 @@ test("isLargeRange depends on the number of keys in the range, not on the limit"
   assert.equal(isLargeRange(store, RangeRequest.create({ key: keyOf(0) })), false);
   assert.equal(isLargeRange(store, RangeRequest.create({ key: keyOf(0), rangeEnd: keyOf(100) })), false);
   assert.equal(isLargeRange(store, RangeRequest.create({ ...ALL, limit: 10 })), true, "all keys must still be counted");
+});
+
+test("a range of few keys is large if it reads many bytes, also at an old revision and after a restart", async () => {
+  const buckets = new MemoryBuckets();
+  const written = new MvccStore(buckets);
+  for (let i = 0; i < 100; i++) written.put(keyOf(i), new Uint8Array(50_000), 0n);
+  written.commit();
+  const loaded = new MvccStore(buckets);
+  await loaded.load(buckets, { pause: async () => {} });
+  for (const store of [written, loaded]) {
+    const isLarge = (fields: Partial<RangeRequest>) => isLargeRange(store, RangeRequest.create({ ...ALL, ...fields }));
+    assert.deepEqual([{}, { limit: 1, sortOrder: 2 as const }].map(isLarge), [true, true]);
+    assert.deepEqual([{ limit: 5 }, { keysOnly: true }, { countOnly: true }].map(isLarge), [false, false, false]);
+    const response = await serve(store, RangeRequest.create(ALL), async () => {});
+    assert.ok(response instanceof EncodedRange && response.kvs.length === 100);
+    assert.ok(response.pieces.every(({ length }) => length < 128 * 1024 + 51_000));
+    store.deleteRange({ from: "k", to: "l" });
+    store.commit();
+    assert.deepEqual([{}, { revision: 2 }].map(isLarge), [false, true]);
+  }
 });

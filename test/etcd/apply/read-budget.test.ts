@@ -7,6 +7,7 @@ import { Applier } from "../../../src/etcd/apply/applier.ts";
 import { innerHeader } from "../../../src/etcd/apply/header.ts";
 import { authorizeTxn } from "../../../src/etcd/apply/permission.ts";
 import { NO_READS, ReadBudget, UNLIMITED } from "../../../src/etcd/apply/read-budget.ts";
+import { runAtOnce, SliceMeter } from "../../../src/etcd/apply/slices.ts";
 import { serveReadOnlyTxn } from "../../../src/etcd/apply/txn.ts";
 import { validateTxn } from "../../../src/etcd/apply/validate.ts";
 import { Users } from "../../../src/etcd/auth/users.ts";
@@ -14,13 +15,19 @@ import { MemoryBuckets } from "../../../src/etcd/backend/buckets.ts";
 import { Alarms } from "../../../src/etcd/cluster/alarms.ts";
 import { ETCD_ERRORS, isEtcdError } from "../../../src/etcd/errors.ts";
 import { Leases } from "../../../src/etcd/lease/leases.ts";
+import { SLICE_LIMITS } from "../../../src/etcd/model.ts";
 import { MvccStore } from "../../../src/etcd/mvcc/store.ts";
 import { V2Store } from "../../../src/etcd/v2/store.ts";
-import { WatchHub } from "../../../src/etcd/watch/hub.ts";
 import { GrpcError } from "../../../src/grpc/status.ts";
 import { outcomeOf } from "../../../src/harness/load/outcomes.ts";
 import { PermissionType } from "../../../src/proto/gen/authpb.ts";
-import { CompareResult, CompareTarget, InternalRaftRequest, SortOrder } from "../../../src/proto/gen/etcdserverpb.ts";
+import {
+  CompareResult,
+  CompareTarget,
+  InternalRaftRequest,
+  SortOrder,
+  type TxnRequest,
+} from "../../../src/proto/gen/etcdserverpb.ts";
 import fc from "../../support/fast-check.ts";
 import { bytes, compactionRequest, deleteRequest, putRequest, txnRequest } from "./arbitraries.ts";
 import { deleteOp, EVERYTHING, putOp, rangeOp, txnOf } from "./txns.ts";
@@ -33,10 +40,19 @@ function stateWith(keys: number) {
   const cluster = { setAttributes() {}, setDowngrade() {} };
   const [leases, alarms, users] = [new Leases(null), new Alarms(null), new Users(null)];
   const applier = new Applier({ store, leases, alarms, users, cluster, v2: new V2Store(), makeHeader: innerHeader });
-  const apply = (command: Partial<InternalRaftRequest>, maxBytes: number) =>
-    applier.apply(InternalRaftRequest.create(command), 1 as LogIndex, new ReadBudget(store, maxBytes));
+  const apply = (command: Partial<InternalRaftRequest>, maxBytes: number) => {
+    let result = applier.apply(InternalRaftRequest.create(command), 1 as LogIndex, new ReadBudget(store, maxBytes));
+    while (!result.isFinished) result = applier.resume();
+    return result;
+  };
   return { store, leases, users, apply };
 }
+
+const meter = new SliceMeter(SLICE_LIMITS);
+const serve = (store: MvccStore, txn: TxnRequest, maxBytes: number) =>
+  runAtOnce(serveReadOnlyTxn(store, txn, innerHeader, maxBytes, meter), meter);
+const admitAtOnce = (store: MvccStore, txn: TxnRequest, maxBytes: number) =>
+  runAtOnce(admit(store, txn, maxBytes, meter), meter);
 
 test("writes and errors are the same with any read budget (etcd bug 18667)", () => {
   const command = fc.oneof(
@@ -97,15 +113,15 @@ test("each kind of read costs exactly the documented number of bytes", () => {
 test("deleted keys are charged too", () => {
   const { store, apply } = stateWith(100);
   apply({ txn: txnOf([deleteOp()]) }, NO_READS);
-  assert.equal(serveReadOnlyTxn(store, txnOf([rangeOp()]), innerHeader, 1599), ETCD_ERRORS.readLimitExceeded);
-  assert.ok(!isEtcdError(serveReadOnlyTxn(store, txnOf([rangeOp()]), innerHeader, 1600)));
+  assert.equal(serve(store, txnOf([rangeOp()]), 1599), ETCD_ERRORS.readLimitExceeded);
+  assert.ok(!isEtcdError(serve(store, txnOf([rangeOp()]), 1600)));
 });
 
 test("a read-only transaction's compares count against its limit", () => {
   const { store } = stateWith(10);
   const txn = txnOf([], [{ ...EVERYTHING, target: CompareTarget.VALUE, result: CompareResult.NOT_EQUAL }]);
-  assert.equal(serveReadOnlyTxn(store, txn, innerHeader, 1159), ETCD_ERRORS.readLimitExceeded);
-  assert.deepEqual(serveReadOnlyTxn(store, txn, innerHeader, 1160), {
+  assert.equal(serve(store, txn, 1159), ETCD_ERRORS.readLimitExceeded);
+  assert.deepEqual(serve(store, txn, 1160), {
     header: innerHeader(store.revision),
     succeeded: true,
     responses: [],
@@ -123,8 +139,8 @@ test("a transaction with many compares or range deletions passes admission contr
     [deletions, 8, 176],
   ] as const) {
     assert.deepEqual([needsAdmission(make(max)), needsAdmission(make(max + 1))], [false, true]);
-    assert.equal(admit(store, make(max + 1), (max + 1) * cost), null);
-    assert.equal(admit(store, make(max + 1), (max + 1) * cost - 1), ETCD_ERRORS.readLimitExceeded);
+    assert.equal(admitAtOnce(store, make(max + 1), (max + 1) * cost), null);
+    assert.equal(admitAtOnce(store, make(max + 1), (max + 1) * cost - 1), ETCD_ERRORS.readLimitExceeded);
   }
 });
 
@@ -146,9 +162,9 @@ test("the keys of a lease are checked once, however many puts of a transaction n
   }
   const caller = { username: "user", authRevision: users.revision };
   const puts = Array.from({ length: 100 }, (_, i) => putOp(`a${i}`, { lease: 1n }));
-  const keysOf = context.mock.method(leases, "keysOf");
+  const attachedTo = context.mock.method(leases, "attachedTo");
   assert.equal(authorizeTxn({ users, leases }, caller, txnOf(puts)), null);
-  assert.equal(keysOf.mock.callCount(), 1);
+  assert.equal(attachedTo.mock.callCount(), 1);
   const foreign = txnOf([...puts, putOp("a", { lease: 2n })]);
   assert.equal(authorizeTxn({ users, leases }, caller, foreign), ETCD_ERRORS.permissionDenied);
 });
@@ -158,23 +174,16 @@ test("the harness treats a write that was applied without a response as having a
   assert.equal(outcomeOf(new GrpcError(code, message)), "unknown");
 });
 
-test("a revision keeps at most 4 MiB of previous values in memory, and reads the rest on demand", (context) => {
+test("a revision whose previous values exceed 4 MiB holds no events, only the span of its keys", () => {
   const keys = ["a", "b", "c", "d", "e", "f"];
-  for (const operations of [[deleteOp({ prevKv: true })], keys.map((key) => putOp(key, { prevKv: true }))]) {
-    const { store, apply } = stateWith(0);
-    const before = keys.map((key, i) => {
-      store.put(bytes(key), new Uint8Array(1024 ** 2 - 1).fill(i), 0n);
+  for (const count of [4, 5]) {
+    const end = bytes(keys[count] as string);
+    for (const operations of [[deleteOp({ rangeEnd: end })], keys.slice(0, count).map((key) => putOp(key))]) {
+      const { store, apply } = stateWith(0);
+      for (const key of keys) store.put(bytes(key), new Uint8Array(1024 ** 2 - 1), 0n);
       store.commit();
-      return store.get(bytes(key), store.revision);
-    });
-    const { events } = apply({ txn: txnOf(operations) }, NO_READS);
-    const get = context.mock.method(store, "get");
-    new WatchHub({ view: store, makeHeader: innerHeader, onWork() {} }).publish(events, store.revision);
-    assert.equal(get.mock.callCount(), 0);
-    assert.deepEqual(
-      events.map(({ previous }) => previous),
-      before,
-    );
-    assert.equal(get.mock.callCount(), 2);
+      const { events, unheldKeys } = apply({ txn: txnOf(operations) }, NO_READS);
+      assert.deepEqual([events.length, unheldKeys], count === 4 ? [4, null] : [0, { from: "a", to: "e\0" }]);
+    }
   }
 });

@@ -263,7 +263,7 @@ test("a commit starts on its time, operation or byte limit, runs alone, and cont
     sizeBytes: 0,
     sizeInUseBytes: 0,
     commit: (changes, base) => {
-      const visible = new Promise<void>((end) => commits.push({ changes, base, end })).then(() => {
+      const visible = new Promise<void>((end) => commits.push({ changes: [...changes], base, end })).then(() => {
         committed = base;
       });
       return { visible, durable: visible };

@@ -10,6 +10,7 @@ import { DamageError } from "../../../src/etcd/backend/backend.ts";
 import { TreeCursor } from "../../../src/etcd/backend/lmdb/tree-cursor.ts";
 import { openLmdbBackend } from "../../../src/etcd/backend/lmdb.ts";
 import { WriteBuffer } from "../../../src/etcd/backend/write-buffer.ts";
+import { contains } from "../../../src/etcd/mvcc/key.ts";
 import { MvccStore } from "../../../src/etcd/mvcc/store.ts";
 import { NEWEST } from "../../../src/etcd/mvcc/view.ts";
 import { RangeResponse } from "../../../src/proto/gen/etcdserverpb.ts";
@@ -35,7 +36,8 @@ test("ranges follow puts, deletes, compactions and defragmentations", async (con
     const deleted = { from: `k${prng.below(500)}`, to: round % 30 === 20 ? null : "" };
     if (round % 30 === 20) deleted.from = "k11";
     else deleted.to = `${deleted.from}\0`;
-    store.deleteRange(deleted, ({ key }) => model.delete(Buffer.from(key).toString()));
+    for (const key of model.keys()) if (contains(deleted, key)) model.delete(key);
+    store.deleteRange(deleted);
     applied();
     assert.deepEqual(list(revision), before, `round ${round}, the revision before`);
     if (round % 4 === 0) store.compact(store.revision);

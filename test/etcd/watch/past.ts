@@ -96,6 +96,10 @@ export class Past implements HistoryView {
     return { changes, next: (changes.length === 0 ? Math.max(from, last + 1) : last + 1) as Revision };
   }
 
+  readRevision(): never {
+    return assert.fail("no revision of this history is too large for one scan");
+  }
+
   previousOf(change: StoredKeyValue): StoredKeyValue | null {
     if (change.modRevision - 1 < this.compactedRevision) return null;
     return this.events.find(({ kv }) => kv === change)?.previous ?? null;

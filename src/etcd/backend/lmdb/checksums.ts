@@ -16,19 +16,32 @@ export function checksumOf(value: Uint8Array): number {
   return crc32(value);
 }
 
-/** Returns the checksums after a commit, without modifying `before`. `base` is the encoded log position. */
-export function checksumsAfter(before: Checksums, changes: readonly Change[], base: Uint8Array): Checksums {
-  const tallies = perBucket((bucket) => new Tally(before.tallies[bucket].records, before.tallies[bucket].digest));
-  const tables: Record<Bucket, ChecksumTable> = { ...before.tables };
-  for (const { bucket, key, value } of changes) {
-    if (tables[bucket] === before.tables[bucket]) tables[bucket] = tables[bucket].fork();
+/** Computes the checksums after a commit, without modifying those before it. */
+export class ChecksumUpdate {
+  readonly #before: Checksums;
+  readonly #tallies: PerBucket<Tally>;
+  readonly #tables: Record<Bucket, ChecksumTable>;
+
+  constructor(before: Checksums) {
+    this.#before = before;
+    this.#tallies = perBucket((bucket) => new Tally(before.tallies[bucket].records, before.tallies[bucket].digest));
+    this.#tables = { ...before.tables };
+  }
+
+  add({ bucket, key, value }: Change): void {
+    const tables = this.#tables;
+    if (tables[bucket] === this.#before.tables[bucket]) tables[bucket] = tables[bucket].fork();
     const checksum = value === null ? null : checksumOf(value);
     // Subtract the remembered checksum, not one computed from the disk, so that corruption never enters a manifest.
     const replaced = checksum === null ? tables[bucket].delete(key) : tables[bucket].set(key, checksum);
-    if (replaced !== null) tallies[bucket].add(key, replaced, -1);
-    if (checksum !== null) tallies[bucket].add(key, checksum, 1);
+    if (replaced !== null) this.#tallies[bucket].add(key, replaced, -1);
+    if (checksum !== null) this.#tallies[bucket].add(key, checksum, 1);
   }
-  return { baseChecksum: checksumOf(base), tallies, tables };
+
+  /** `base` is the commit's encoded log position. */
+  finish(base: Uint8Array): Checksums {
+    return { baseChecksum: checksumOf(base), tallies: this.#tallies, tables: this.#tables };
+  }
 }
 
 export function noChecksums(): Checksums {

@@ -85,6 +85,24 @@ export function openDatabase(path: string, readOnly: boolean): Database {
   }
 }
 
+/**
+ * Runs `write` in one transaction that may span event loop turns, and resolves once LMDB's thread has committed it.
+ * Writes inside it are synchronous. `write` must not throw for any reason but an LMDB error, which alone aborts it.
+ */
+export async function inLongTransaction(database: Database, write: () => Promise<void>): Promise<void> {
+  process.prependListener("exit", exitAtOnce);
+  await database.transaction(write).finally(() => process.off("exit", exitAtOnce));
+}
+
+/**
+ * An orderly exit waits for LMDB's thread, which during a long transaction waits for the event loop. To the store, the
+ * signal is a crash like any other. The first process of a container is immune to it, and aborts.
+ */
+function exitAtOnce(): void {
+  process.kill(process.pid, "SIGKILL");
+  process.abort();
+}
+
 export function statsOf(database: Database): Stats {
   const { pageSize, lastPageNumber, lastTxnId, mapSize, root, free } = database.getStats() as RawStats;
   const pages = [root, free].map((tree) => tree.treeBranchPageCount + tree.treeLeafPageCount + tree.overflowPages);

@@ -1,0 +1,55 @@
+/**
+ * Limits the memory of reads that are served in slices. Each holds its response while it is being built, so a
+ * connection runs only a few at a time, and starts one only while its send queue has capacity.
+ */
+import type { ServerCall } from "../../grpc/server.ts";
+import { GrpcError, StatusCode } from "../../grpc/status.ts";
+
+/** More than one, so that a very large read does not hold up all others on its connection. */
+const RUNNING_MAX = 4;
+const CANCELLED = new GrpcError(StatusCode.CANCELLED, "context canceled");
+
+type Call = Pick<ServerCall, "remote" | "whenCancelled" | "whenWritable">;
+
+interface Connection {
+  running: number;
+  /** Starts each waiting read, oldest first. */
+  readonly waiting: Set<() => void>;
+}
+
+export class LargeReads {
+  /** By client address. Only connections with a running read have an entry. */
+  readonly #connections = new Map<string, Connection>();
+
+  /** Runs `read` when it is its turn. Rejects with CANCELLED if the call ends before that. */
+  async run<Result>(call: Call, read: () => Promise<Result>): Promise<Result> {
+    const connection = this.#connections.get(call.remote) ?? { running: 0, waiting: new Set() };
+    this.#connections.set(call.remote, connection);
+    let hasPlace = false;
+    let start = (): void => {};
+    try {
+      await new Promise<void>((resolve, reject) => {
+        start = (): void => {
+          connection.waiting.delete(start);
+          connection.running++;
+          hasPlace = true;
+          call.whenWritable(resolve);
+        };
+        call.whenCancelled(() => reject(CANCELLED));
+        if (connection.running < RUNNING_MAX) start();
+        else connection.waiting.add(start);
+      });
+      return await read();
+    } finally {
+      if (hasPlace) this.#leave(call.remote, connection);
+      else connection.waiting.delete(start);
+    }
+  }
+
+  #leave(remote: string, connection: Connection): void {
+    connection.running--;
+    const [next] = connection.waiting;
+    next?.();
+    if (connection.running === 0) this.#connections.delete(remote);
+  }
+}

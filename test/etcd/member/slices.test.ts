@@ -1,0 +1,181 @@
+/** What the rest of a member sees and does while a large entry is applied in slices, in logical time. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { isEtcdError } from "../../../src/etcd/errors.ts";
+import type { PendingResult } from "../../../src/etcd/service/kv.ts";
+import {
+  DeleteRangeRequest,
+  PutRequest,
+  RangeRequest,
+  WatchCreateRequest,
+  WatchResponse,
+} from "../../../src/proto/gen/etcdserverpb.ts";
+import { bucketsDifference } from "../../../src/sim/checkers/store-contents.ts";
+import { MemberCluster, type TestNode } from "../../support/members.ts";
+import { bytes } from "../apply/arbitraries.ts";
+import { EVERYTHING, putOp, txnOf } from "../apply/txns.ts";
+
+const KEYS = 60;
+const OPTIONS = {
+  member: { sliceLimits: { keys: 1, bytes: 1024, scannedKeys: 10 }, snapshotCount: 3, catchUpEntries: 0 },
+};
+const keyOf = (i: number): string => `k${String(i).padStart(2, "0")}`;
+
+/** A cluster with `KEYS` keys at revision 2. */
+async function filled(size: number): Promise<{ readonly cluster: MemberCluster; readonly leader: TestNode }> {
+  const cluster = new MemberCluster(size, OPTIONS);
+  const leader = await cluster.serving();
+  await cluster.responseTo(leader.requests.txn(txnOf(Array.from({ length: KEYS }, (_, i) => putOp(keyOf(i))))));
+  await cluster.advance(10);
+  return { cluster, leader };
+}
+
+/** Holds the result of a request once it has succeeded. */
+function track<Response extends object>(pending: PendingResult<Response>): { result: Response | null } {
+  const tracked = { result: null as Response | null };
+  void Promise.resolve(pending).then((resolved) => {
+    const result = typeof resolved === "function" ? resolved() : resolved;
+    if (!isEtcdError(result)) tracked.result = result;
+  });
+  return tracked;
+}
+
+async function stepUntil(cluster: MemberCluster, condition: () => boolean): Promise<void> {
+  for (let steps = 0; !condition(); steps++) {
+    assert.ok(steps < 1000, "the condition is reached without the clock");
+    await cluster.steps(1);
+  }
+}
+
+/** Starts to delete all keys, and returns once the node has deleted the first few. */
+async function beginDelete(cluster: MemberCluster, node: TestNode) {
+  const deletion = track(node.requests.deleteRange(DeleteRangeRequest.create(EVERYTHING)));
+  await stepUntil(cluster, () => node.member.isBetweenSlices);
+  await cluster.steps(5);
+  return deletion;
+}
+
+const getFirst = (node: TestNode, serializable: boolean) =>
+  track(node.requests.range(RangeRequest.create({ key: bytes(keyOf(0)), serializable })));
+
+function watch(node: TestNode, fields: Partial<WatchCreateRequest>): WatchResponse[] {
+  const received: WatchResponse[] = [];
+  const stream = node.member.watches.openStream({
+    send({ own, shared, pieces = [] }) {
+      const response = WatchResponse.decode(Buffer.concat([own, shared, ...pieces]));
+      if (!response.created) received.push(response);
+      return true;
+    },
+  });
+  stream.create(WatchCreateRequest.create({ ...EVERYTHING, ...fields }));
+  return received;
+}
+
+const revisionsIn = (responses: readonly WatchResponse[]): string[] =>
+  responses.map(({ events }) => `${events.length} at ${[...new Set(events.map(({ kv }) => kv?.modRevision))]}`);
+
+test("a sole member serves both read modes at the previous revision, and applies later writes afterwards", async () => {
+  const { cluster, leader } = await filled(1);
+  const { appliedIndex } = leader.member.status;
+  const deletion = await beginDelete(cluster, leader);
+  const put = track(leader.requests.put(PutRequest.create({ key: bytes(keyOf(0)) })));
+  const reads = [getFirst(leader, true), getFirst(leader, false)];
+  await stepUntil(cluster, () => reads.every(({ result }) => result !== null));
+  for (const { result } of reads) assert.deepEqual([result?.header?.revision, result?.count], [2, 1]);
+  const { status, store, isBetweenSlices } = leader.member;
+  assert.deepEqual([isBetweenSlices, status.appliedIndex, store.counts.keys], [true, appliedIndex, KEYS]);
+  await cluster.settle();
+  assert.deepEqual([deletion.result?.deleted, deletion.result?.header?.revision], [KEYS, 3]);
+  assert.deepEqual([put.result?.header?.revision, store.counts.keys], [4, 1]);
+});
+
+test("with several members, a linearizable read waits for the entry, which another may have acknowledged", async () => {
+  const { cluster, leader } = await filled(3);
+  await beginDelete(cluster, leader);
+  const [stale, linearizable] = [getFirst(leader, true), getFirst(leader, false)];
+  await cluster.settle();
+  assert.deepEqual([stale.result?.count, linearizable.result?.count], [1, 0]);
+});
+
+test("commits, backups and hashes between slices hold none of the entry, and a restart applies it again", async () => {
+  const { cluster, leader } = await filled(1);
+  const hashes = () => [track(leader.requests.hash()), track(leader.requests.hashKv({ revision: 0 }))];
+  const before = hashes();
+  await cluster.settle();
+  await beginDelete(cluster, leader);
+  const during = hashes();
+  await stepUntil(cluster, () => during.every(({ result }) => result !== null));
+  assert.deepEqual(during, before);
+  const view = await leader.log.buffer.view();
+  await leader.log.defragment();
+  assert.ok(leader.member.isBetweenSlices);
+  assert.deepEqual([view.range("key", {}).length, view.base.index], [KEYS, leader.member.status.appliedIndex]);
+  cluster.restart(leader);
+  await cluster.serving();
+  assert.deepEqual([leader.member.store.revision, leader.log.buffer.range("key", {}).length], [3, 2 * KEYS]);
+});
+
+test("a member stops between slices without storing part of the entry", async () => {
+  const { cluster, leader } = await filled(1);
+  const deletion = leader.requests.deleteRange(DeleteRangeRequest.create(EVERYTHING));
+  await stepUntil(cluster, () => leader.member.isBetweenSlices);
+  await cluster.stop();
+  assert.ok(isEtcdError(await deletion));
+  assert.equal([...leader.log.durableState().state.keys.keys()].filter((key) => key.startsWith("key/")).length, KEYS);
+});
+
+test("a snapshot replaces the state of a follower that is between slices", async (t) => {
+  const { cluster, leader } = await filled(3);
+  const follower = cluster.nodes.find((node) => node !== leader) as TestNode;
+  const received = watch(follower, {});
+  // The follower's store stops advancing through the range, so its entry stays unfinished.
+  const { store } = follower.member;
+  const stuck = t.mock.method(store, "deleteSlice", (...[range]: Parameters<typeof store.deleteSlice>) => {
+    return { deleted: 0, bytes: 0, scannedKeys: 0, next: range.from };
+  });
+  stuck.mock.mockImplementationOnce(Object.getPrototypeOf(store).deleteSlice);
+  const run = async (condition: () => boolean): Promise<void> => {
+    for (let rounds = 0; !condition(); rounds++) {
+      assert.ok(rounds < 1000, "the condition is reached");
+      await cluster.steps(10);
+      cluster.clock.runNext(cluster.clock.nowMs + 100);
+    }
+  };
+  track(leader.requests.deleteRange(DeleteRangeRequest.create(EVERYTHING)));
+  await run(() => follower.member.isBetweenSlices);
+  cluster.isolate(follower);
+  for (let i = 0; i < 12; i++) {
+    const put = track(leader.requests.put(PutRequest.create({ key: bytes("later") })));
+    await run(() => put.result !== null);
+    await leader.log.buffer.flush();
+  }
+  cluster.heal();
+  await run(() => !follower.member.isBetweenSlices);
+  await cluster.until(() => store.revision === 15 && follower.member.watches.behindCount === 0, "it has caught up");
+  assert.equal(cluster.snapshotsDelivered, 1);
+  assert.equal(bucketsDifference(follower.log.buffer, leader.log.buffer), null);
+  assert.equal(revisionsIn(received)[0], `${KEYS} at 3`);
+});
+
+test("watchers get a large revision whole and in order, with previous values, despite a compaction", async () => {
+  const { cluster, leader } = await filled(1);
+  const [all, some] = [watch(leader, { prevKv: true }), watch(leader, { key: bytes("k1"), rangeEnd: bytes("k2") })];
+  const putsOnly = watch(leader, { filters: [1] });
+  const deletion = await beginDelete(cluster, leader);
+  const late = watch(leader, {});
+  const elsewhere = watch(leader, { key: bytes("z"), rangeEnd: bytes("") });
+  track(leader.requests.put(PutRequest.create({ key: bytes("z") })));
+  track(leader.requests.compact({ revision: 4, physical: false }));
+  await stepUntil(cluster, () => elsewhere.length > 0 && leader.member.store.compactedRevision === 4);
+  assert.deepEqual([deletion.result?.deleted, all, some, late], [KEYS, [], [], []]);
+  await cluster.settle();
+  assert.deepEqual([all, late, some, putsOnly].map(revisionsIn), [
+    [`${KEYS} at 3`, "1 at 4"],
+    [`${KEYS} at 3`, "1 at 4"],
+    ["10 at 3"],
+    ["1 at 4"],
+  ]);
+  assert.ok(all[0]?.events.every(({ prevKv }) => prevKv?.modRevision === 2));
+  assert.equal(leader.log.buffer.range("key", {}).length, 1, "the compaction has finished");
+  assert.equal(leader.member.watches.behindCount, 0);
+});
