@@ -1,6 +1,6 @@
 /**
  * An edit removes parts of a seed's scenario. Shrinking produces one, and `--schedule` replays it from its text form,
- * such as "faults=2,5 heal=12000 clients=1 calm steady unwatched leaseless uncompacted".
+ * such as "faults=2,5 heal=12000 clients=1 calm steady unwatched leaseless uncompacted unsliced".
  */
 import type { PlannedFault, Scenario } from "./model.ts";
 
@@ -21,6 +21,8 @@ export interface Edit {
   readonly leaseless: boolean;
   /** No store compactions and no historical reads. */
   readonly uncompacted: boolean;
+  /** No tiny slices, and no clients that use key ranges. */
+  readonly unsliced: boolean;
 }
 
 export const NO_EDIT: Edit = {
@@ -32,15 +34,17 @@ export const NO_EDIT: Edit = {
   unwatched: false,
   leaseless: false,
   uncompacted: false,
+  unsliced: false,
 };
 
 /** The boolean parts of an edit. */
-export const EDIT_FLAGS: readonly ("calm" | "steady" | "unwatched" | "leaseless" | "uncompacted")[] = [
+export const EDIT_FLAGS: readonly ("calm" | "steady" | "unwatched" | "leaseless" | "uncompacted" | "unsliced")[] = [
   "calm",
   "steady",
   "unwatched",
   "leaseless",
   "uncompacted",
+  "unsliced",
 ];
 
 export function applyEdit(scenario: Scenario, edit: Edit): Scenario {
@@ -71,6 +75,7 @@ export function applyEdit(scenario: Scenario, edit: Edit): Scenario {
     },
     leases: edit.leaseless ? null : scenario.leases,
     history: edit.uncompacted ? null : scenario.history,
+    slices: edit.unsliced ? null : scenario.slices,
   };
 }
 

@@ -12,7 +12,7 @@
  * Machines are numbered from 0 and named n1, n2, ... Simulated time is in whole microseconds since the start.
  */
 
-import type { Change, Message, Retention } from "../etcd/model.ts";
+import type { Change, Message, Retention, SliceLimits } from "../etcd/model.ts";
 import type { KvService } from "../etcd/service/kv.ts";
 import type { LeaseService } from "../etcd/service/lease.ts";
 import type { ClientRequests } from "../etcd/service/mutation-hooks.ts";
@@ -198,6 +198,17 @@ export interface HistoryPlan {
   readonly retention: Retention | null;
 }
 
+/** Tiny slices, so that small requests take the paths of large ones, and the clients that send such requests. */
+export interface SlicePlan {
+  readonly limits: SliceLimits;
+  /** Mean length of an event loop turn while an entry is unfinished. */
+  readonly pauseMs: number;
+  /** Probability of a crash in each such turn, until the faults end. */
+  readonly crashProbability: number;
+  /** Mean interval between writes to a range of keys. */
+  readonly everyMs: number;
+}
+
 export interface Scenario {
   readonly seed: number;
   /** Number of initial members. */
@@ -219,6 +230,8 @@ export interface Scenario {
   readonly leases: LeasePlan | null;
   /** Null if the scenario has no store compactions and no historical reads. */
   readonly history: HistoryPlan | null;
+  /** Null if the members use their production slice limits, which no simulated request reaches. */
+  readonly slices: SlicePlan | null;
   readonly faults: readonly PlannedFault[];
   /** When all faults end and the network becomes reliable. */
   readonly healMs: number;

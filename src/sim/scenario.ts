@@ -19,6 +19,7 @@ import {
   SHUFFLED_KINDS,
   type ShuffledKind,
   type SimFault,
+  type SlicePlan,
   type Target,
 } from "./model.ts";
 
@@ -106,6 +107,7 @@ export function scenarioOf(seed: number): Scenario {
     faults: faultsOf(rng, kinds, machines),
     leases: leasesOf(rng, namedPrng(seed, "checkpoints")),
     history: historyOf(rng, namedPrng(seed, "retention")),
+    slices: slicesOf(namedPrng(seed, "slices")),
     healMs: HEAL_MS,
     liveWithinMs: LIVE_WITHIN_MS,
     endMs: END_MS,
@@ -214,6 +216,20 @@ function historyOf(rng: Prng, separate: Prng): HistoryPlan | null {
     retention: separate.float() < 0.5 ? null : { kind: "time", ms: separate.pick([500, 3_000, 15_000]) },
   };
   return rng.float() < 0.6 ? plan : null;
+}
+
+function slicesOf(rng: Prng): SlicePlan | null {
+  if (rng.float() >= 0.25) return null;
+  return {
+    limits: {
+      keys: rng.pick([1, 1, 2, 3]),
+      bytes: rng.pick([16, 1024, 64 * 1024]),
+      scannedKeys: rng.pick([1, 3, 100]),
+    },
+    pauseMs: rng.pick([0.1, 1, 5]),
+    crashProbability: rng.pick([0, 0.002, 0.01]),
+    everyMs: rng.pick([700, 1_500]),
+  };
 }
 
 function kindsOf(rng: Prng): readonly ShuffledKind[] {

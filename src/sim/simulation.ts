@@ -29,6 +29,7 @@ import { KEY_PREFIX, KeyClients } from "./clients/key-clients.ts";
 import { LeaseHolders } from "./clients/lease-holders.ts";
 import { Operator } from "./clients/operator.ts";
 import { Probes } from "./clients/probes.ts";
+import { RangeClients } from "./clients/range-clients.ts";
 import { RequestTracker } from "./clients/requests.ts";
 import { Watcher } from "./clients/watcher.ts";
 import type { Scenario, SeedResult } from "./model.ts";
@@ -63,6 +64,7 @@ class Simulation {
   readonly #guarantees: LeaseGuarantees;
   readonly #leaseHolders: LeaseHolders | null;
   readonly #historicalReaders: HistoricalReaders | null;
+  readonly #rangeClients: RangeClients | null;
   readonly #watchers: readonly Watcher[];
   readonly #safety: RaftSafety;
   readonly #operator: Operator;
@@ -101,6 +103,7 @@ class Simulation {
     const clients = { world, operator, probes, checker, safety, model, guarantees };
     this.#leaseHolders = scenario.leases && new LeaseHolders(clients, scenario.leases);
     this.#historicalReaders = scenario.history && new HistoricalReaders(clients, scenario.history);
+    this.#rangeClients = scenario.slices && new RangeClients(clients, scenario.slices);
     const watcherRng = world.rng("watchers");
     const elsewhere = (): Machine => watcherRng.pick(this.#operator.members);
     this.#watchers = this.#operator.members.flatMap((machine) =>
@@ -124,6 +127,7 @@ class Simulation {
       this.#load.stop();
       this.#leaseHolders?.stop();
       this.#historicalReaders?.stop();
+      this.#rangeClients?.stop();
       for (const watcher of this.#watchers) watcher.settle();
       const settledMs = scheduler.nowUs / 1000 + scenario.load.deadlineMs + SETTLE_MS;
       await this.#expectEventually(settledMs, () => this.#unsettled());
@@ -262,7 +266,7 @@ class Simulation {
           initialRevision: 1,
           watchers: this.#watchers.length,
           watchEventsLost: 0,
-          exclusive: load.mix.multi === 0 && scenario.leases === null && scenario.history === null,
+          exclusive: load.mix.multi === 0 && (scenario.leases ?? scenario.history ?? scenario.slices) === null,
         },
         operations: this.#load.operations,
         watchEvents,

@@ -39,6 +39,7 @@ function quiet(faults: readonly PlannedFault[]): Scenario {
     },
     leases: null,
     history: null,
+    slices: null,
     faults,
     healMs: 10_000,
     liveWithinMs: 10_000,

@@ -6,7 +6,9 @@ import { assert } from "../../base/assert.ts";
 import type { Entry } from "../../etcd/model.ts";
 import {
   type Compare,
+  CompareResult,
   CompareTarget,
+  type DeleteRangeRequest,
   InternalRaftRequest,
   type PutRequest,
   type RequestOp,
@@ -112,6 +114,11 @@ export class ReferenceModel {
     return null;
   }
 
+  /** The keys in [from, to) as of a revision, sorted. */
+  range(from: string, to: string, revision: number): readonly ModelKeyValue[] {
+    return this.keys.filter((key) => from <= key && key < to).flatMap((key) => this.get(key, revision) ?? []);
+  }
+
   replay(entry: Entry): void {
     assert(entry.index === this.index + 1, "the log is replayed in order", { index: entry.index });
     if (entry.kind === "normal" && entry.data.length > 0) this.#run(entry, InternalRaftRequest.decode(entry.data));
@@ -126,7 +133,7 @@ export class ReferenceModel {
   #run(entry: Entry, command: InternalRaftRequest): void {
     const { put, deleteRange, txn, compaction, leaseGrant, leaseRevoke, leaseCheckpoint } = command;
     if (put !== null && this.#isValidPut(put)) this.#put(put);
-    if (deleteRange !== null) this.#delete(textOf(deleteRange.key));
+    if (deleteRange !== null) this.#deleteRange(deleteRange);
     if (txn !== null) this.#txn(txn);
     if (compaction !== null) this.#compact(entry.index, compaction.revision);
     if (leaseGrant !== null) this.leases.grant(entry, leaseGrant.id, leaseGrant.ttl);
@@ -160,15 +167,17 @@ export class ReferenceModel {
 
   #operation(request: RequestOp["request"]): void {
     if (request?.kind === "requestPut") this.#put(request.value);
-    if (request?.kind === "requestDeleteRange") this.#delete(textOf(request.value.key));
+    if (request?.kind === "requestDeleteRange") this.#deleteRange(request.value);
     assert(request?.kind !== "requestTxn", "clients of the simulator do not nest transactions");
   }
 
   /** Evaluates a comparison against the state before the transaction. */
-  #holds({ target, targetUnion, key, rangeEnd }: Compare): boolean {
-    const isKnown = target === CompareTarget.MOD && targetUnion?.kind === "modRevision" && rangeEnd.length === 0;
-    assert(isKnown, "clients of the simulator compare one key's modification");
-    return (this.get(textOf(key), this.revision)?.modRevision ?? 0) === targetUnion.value;
+  #holds({ result, target, targetUnion, key, rangeEnd }: Compare): boolean {
+    const isKnown = target === CompareTarget.MOD && targetUnion?.kind === "modRevision";
+    assert(isKnown, "clients of the simulator compare mod revisions");
+    if (rangeEnd.length === 0) return (this.get(textOf(key), this.revision)?.modRevision ?? 0) === targetUnion.value;
+    assert(result === CompareResult.LESS && targetUnion.value > 0, "a range is compared with a later revision");
+    return this.range(textOf(key), textOf(rangeEnd), this.revision).every((kv) => kv.modRevision < targetUnion.value);
   }
 
   #put(request: PutRequest): void {
@@ -183,6 +192,11 @@ export class ReferenceModel {
       version: (before?.version ?? 0) + 1,
       lease: request.lease,
     });
+  }
+
+  #deleteRange({ key, rangeEnd }: DeleteRangeRequest): void {
+    if (rangeEnd.length === 0) this.#delete(textOf(key));
+    else for (const each of this.range(textOf(key), textOf(rangeEnd), this.revision + 1)) this.#delete(each.key);
   }
 
   #delete(key: string): void {

@@ -69,7 +69,7 @@ export class Watcher {
     this.#rng = world.rng(`watcher ${number}`);
     this.#inFlightMax = this.#rng.pick([1, 4, 1000]);
     this.#plan = world.scenario.history;
-    const isBroad = world.scenario.leases !== null && number % 3 === 0;
+    const isBroad = world.scenario.slices !== null || (world.scenario.leases !== null && number % 3 === 0);
     this.#range = isBroad ? ["a", "z"] : [KEY_PREFIX, String.fromCharCode(KEY_PREFIX.charCodeAt(0) + 1)];
     this.#reopen();
   }

@@ -322,8 +322,7 @@ export class Machine implements NetworkPort {
     own: Pick<MemberOptions, "identity" | "initialMembers" | "clock" | "startNumber" | "storage">,
   ): MemberOptions {
     const { world } = this.#parts;
-    const { scenario, scheduler } = world;
-    const run = (action: () => void): void => this.run(process, action);
+    const { scenario } = world;
     return {
       ...own,
       name: this.name,
@@ -335,7 +334,8 @@ export class Machine implements NetworkPort {
       trace: this.#trace(),
       prng: this.#rng.fork(),
       raftLimits: scenario.limits,
-      soon: (turn) => void scheduler.after(this.#rng.below(TURN_US) + 1, () => run(() => this.#changes(turn))),
+      ...(scenario.slices !== null && { sliceLimits: scenario.slices.limits }),
+      soon: (turn) => this.#soon(process, turn),
       removed: () => this.#removed(),
       failed: (error) => {
         if (!isDiskError(error)) {
@@ -347,6 +347,27 @@ export class Machine implements NetworkPort {
         this.#exited(error.message);
       },
     };
+  }
+
+  /** Schedules an event loop turn. Between an entry's slices, turns take longer, and the machine may crash instead. */
+  #soon(process: Process, turn: () => void): void {
+    const { world } = this.#parts;
+    const { slices, healMs } = world.scenario;
+    const plan = process.member?.isBetweenSlices === true ? slices : null;
+    const delayUs = plan === null ? this.#rng.below(TURN_US) : this.#rng.exponential(plan.pauseMs * 1000);
+    const step = (): void => {
+      const mayCrash = plan !== null && process.member?.isBetweenSlices && world.scheduler.nowUs < healMs * 1000;
+      if (mayCrash && this.#rng.float() < plan.crashProbability) this.#crashBetweenSlices();
+      else this.#changes(turn);
+    };
+    if (plan !== null) world.count("turns between slices");
+    world.scheduler.after(delayUs + 1, () => this.run(process, step));
+  }
+
+  #crashBetweenSlices(): void {
+    this.#parts.world.count("crashes between slices");
+    if (this.#rng.float() < 0.5) this.disk.powerCut();
+    this.#exited("crashed between the slices of an entry");
   }
 
   #transport(process: Process): ClusterTransport<Message> {

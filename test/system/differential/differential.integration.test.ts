@@ -35,7 +35,8 @@ const others = servers();
 const skip = others.length === 0 ? "Go etcd is not installed (Debian package etcd-server)" : false;
 
 test("etcd-ts responds to random requests as Go etcd does", { skip }, async () => {
-  const versions = [{ name: "etcd-ts", binary: null, release: "newest" } as const, ...others];
+  const ours = { name: "etcd-ts", binary: null, release: "newest" } as const;
+  const versions = [ours, { ...ours, name: "etcd-ts with tiny slices", isSliced: true }, ...others];
   const lines: string[] = [];
   const log = (text: string): void => void lines.push(text);
   const result = await compareServers({ seed: SEED, requests: REQUESTS, kinds: KINDS, versions, log });

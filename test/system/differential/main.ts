@@ -4,6 +4,7 @@
  *   npm run test:differential -- [--requests N] [--seed S] [--lanes N] [--against etcd,3.7.3]
  *
  * `etcd` is the binary on the PATH; a version is taken from the cache, or built. Exits with 1 if any responses differ.
+ * Each lane has its own seed, counting up from --seed. In a lane with an odd seed, etcd-ts runs with tiny slices.
  */
 
 import { randomInt } from "node:crypto";
@@ -42,7 +43,6 @@ async function versionOf(name: string): Promise<ServerVersion> {
 const seed = values.seed === undefined ? randomInt(2 ** 32) : Number(values.seed);
 const lanes = Number(values.lanes);
 const others = await Promise.all(values.against.split(",").map(versionOf));
-const versions: readonly ServerVersion[] = [{ name: "etcd-ts", binary: null, release: "newest" }, ...others];
 const kinds = (values.kinds?.split(",") ?? Object.keys(WEIGHTS)) as readonly Kind[];
 const startedMs = nodeClock.monotonicMs();
 const results = await Promise.all(
@@ -51,7 +51,7 @@ const results = await Promise.all(
       seed: seed + lane,
       requests: Math.ceil(Number(values.requests) / lanes),
       kinds,
-      versions,
+      versions: [{ name: "etcd-ts", binary: null, release: "newest", isSliced: (seed + lane) % 2 === 1 }, ...others],
       log: (text) => console.error(text),
     }),
   ),

@@ -1,5 +1,6 @@
 /** A server under comparison: a process with an empty store (on tmpfs where available), and one connection to it. */
 import { existsSync } from "node:fs";
+import { fileURLToPath } from "node:url";
 import { Prng } from "../../../src/base/prng.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
@@ -27,6 +28,8 @@ export interface ServerVersion {
   readonly name: string;
   /** Path of the Go etcd binary, or null for etcd-ts. */
   readonly binary: string | null;
+  /** etcd-ts only: runs it with tiny slices (sliced-server.ts). */
+  readonly isSliced?: boolean;
   /** Selects the known differences that apply (see `differences.ts`). */
   readonly release: "newest" | "3.4";
 }
@@ -39,6 +42,7 @@ const CALL_TIMEOUT_MS = 20_000;
  * lease TTL.
  */
 const TIMING_FLAGS = ["--heartbeat-interval=20", "--election-timeout=200"];
+const SLICED_SERVER = fileURLToPath(new URL("./sliced-server.js", import.meta.url));
 const MEMORY_FOLDER = "/dev/shm";
 
 export class Target {
@@ -69,7 +73,7 @@ export class Target {
       peerPort,
       flags: [...TIMING_FLAGS, "--log-level=error", ...(version.release === "3.4" ? ["--logger=zap"] : [])],
     });
-    server.start();
+    server.start([], version.isSliced ? SLICED_SERVER : undefined);
     await server.ready();
     const target = new Target(version, server, clientPort);
     const status = await target.#channel.callUnary(Maintenance.Status, StatusRequest.create());

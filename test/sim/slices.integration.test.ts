@@ -1,0 +1,56 @@
+/** The simulator reaches the pauses between slices, and catches deliberate bugs that only show there. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { WriteBuffer } from "../../src/etcd/backend/write-buffer.ts";
+import { MvccStore } from "../../src/etcd/mvcc/store.ts";
+import { WatchHub } from "../../src/etcd/watch/hub.ts";
+import { applyEdit, NO_EDIT } from "../../src/sim/edit.ts";
+import type { Scenario } from "../../src/sim/model.ts";
+import { scenarioOf } from "../../src/sim/scenario.ts";
+import { simulate } from "../../src/sim/simulation.ts";
+
+/** A short run whose only faults are the crashes between slices. */
+function sliced(): Scenario {
+  const scenario = applyEdit(scenarioOf(1), { ...NO_EDIT, faults: [], healMs: 10_000, calm: true, leaseless: true });
+  const limits = { keys: 1, bytes: 1024, scannedKeys: 2 };
+  return {
+    ...scenario,
+    endMs: 16_000,
+    load: { ...scenario.load, watchersPerMember: 1 },
+    slices: { limits, pauseMs: 5, crashProbability: 0.02, everyMs: 300 },
+  };
+}
+
+test("some seeds have tiny slices", () => {
+  const count = Array.from({ length: 100 }, (_, seed) => scenarioOf(seed)).filter(
+    ({ slices }) => slices !== null,
+  ).length;
+  assert.ok(count >= 10 && count <= 40, `${count} of 100`);
+});
+
+test("the unmodified server passes with crashes between slices", async () => {
+  const { failure, coverage } = await simulate(sliced());
+  assert.equal(failure, null, failure?.text);
+  assert.ok((coverage["crashes between slices"] ?? 0) >= 3, JSON.stringify(coverage));
+});
+
+test("a server that shows readers an unfinished entry is caught", async (t) => {
+  t.mock.method(MvccStore.prototype, "suspend", () => {});
+  const { failure } = await simulate(sliced());
+  assert.equal(failure?.kind, "answer differs from the twin", failure?.text);
+});
+
+test("a server that commits part of an entry is caught after a crash between slices", async (t) => {
+  t.mock.method(WriteBuffer.prototype, "setAside", function (this: WriteBuffer) {
+    this.endUnloggedBatch();
+    void this.commit();
+  });
+  const { failure } = await simulate(sliced());
+  assert.equal(failure?.kind, "restart", failure?.text);
+});
+
+test("a server that does not publish large revisions is caught", async (t) => {
+  t.mock.method(WatchHub.prototype, "publishLarge", () => {});
+  const { failure } = await simulate(sliced());
+  assert.match(failure?.text ?? "", /^watcher \d+ on n\d was sent/);
+});
