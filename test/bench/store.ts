@@ -22,11 +22,12 @@ import { measurePauses } from "./store/pauses.ts";
 import { measureRanges } from "./store/ranges.ts";
 import type { BenchServer } from "./store/servers.ts";
 import { measureShapes } from "./store/shapes.ts";
+import { measureStalls } from "./store/stalls.ts";
 import { measureStartup } from "./store/startup.ts";
 import { measureSteady } from "./store/steady.ts";
 import { addTasks } from "./tasks/store.ts";
 
-const PARTS = ["shapes", "steady", "startup", "ranges", "watch", "keys", "pauses", "micro"] as const;
+const PARTS = ["shapes", "steady", "startup", "ranges", "watch", "keys", "pauses", "stalls", "micro"] as const;
 
 const { values: flags } = parseArgs({
   options: {
@@ -102,6 +103,8 @@ async function main(): Promise<void> {
     measurements.push(...(await measureMillion({ ...common, keys, settleMs: smoke ? 200 : 5000 })));
   if (parts.includes("pauses"))
     measurements.push(...(await measurePauses({ ...common, keys, durationMs: 5 * durationMs, where: flags.where })));
+  if (parts.includes("stalls"))
+    measurements.push(...(await measureStalls({ ...common, keys: keys / 2, durationMs: 5 * durationMs })));
   const label = theirs?.kind === "etcd" ? `etcd ${theirs.version} (${theirs.compiler})` : "no Go etcd to compare with";
   if (flags.json)
     console.log(

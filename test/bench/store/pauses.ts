@@ -100,13 +100,6 @@ const SCENARIOS: readonly Scenario[] = [
   },
   { name: "taking a snapshot (Snapshot)", run: ({ leader }) => takeSnapshot(leader) },
   { name: "sending a snapshot to a follower", watched: ({ leader }) => [leader], run: catchUp },
-];
-
-/**
- * Scenarios that are exempt from the pause target, because each builds one response or applies one log entry
- * atomically. With many keys, the pause is long enough to cause a leader election.
- */
-const EXEMPT_SCENARIOS: readonly Scenario[] = [
   { name: "whole store in one range of a txn", run: ({ leader }) => readInTxn(leader) },
   { name: "delete of the whole store", run: ({ leader }) => deleteAll(leader) },
 ];
@@ -127,7 +120,6 @@ export async function measurePauses(options: PausesOptions): Promise<readonly Me
     const changes = (await leaderChanges(cluster)) - before;
     const target = { kind: "at-most", value: 0 } as const;
     measurements.push({ section: SECTION, name: "leader changes", unit: "", ours: changes, theirs: null, target });
-    for (const scenario of EXEMPT_SCENARIOS) measurements.push(await measureExempt(scenario, context));
     return measurements;
   } finally {
     await cluster.stop();
@@ -154,23 +146,6 @@ async function measureScenario(scenario: Scenario, context: Context): Promise<re
   const worst = await worstOf(watched);
   logPauses(worst, stealShareSince(before), context.options.log);
   return [toMeasurement(scenario.name, worst, scenario.hasTarget !== false)];
-}
-
-/** Measures an exempt scenario. There is no background writer, because its puts would fail when the leader is lost. */
-async function measureExempt({ name, run }: Scenario, context: Context): Promise<Measurement> {
-  const { cluster, options } = context;
-  options.log(`pauses: ${name}`);
-  await worstOf(cluster.members);
-  const before = machineTicks();
-  try {
-    await run(context);
-  } catch (error) {
-    if (!(error instanceof GrpcError)) throw error;
-    options.log(`  ${error.message}`);
-  }
-  const worst = await worstOf(cluster.members);
-  logPauses(worst, stealShareSince(before), options.log);
-  return toMeasurement(name, worst, false);
 }
 
 function logPauses(
