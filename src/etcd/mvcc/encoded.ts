@@ -6,11 +6,10 @@ import type { BlockMemory } from "../../base/block-memory.ts";
 import { capacityFor, SHARED_POOL } from "../../base/buffer-pool.ts";
 import type { ValueTarget } from "../backend/backend.ts";
 import type { KeyTable, KeyVersion, Slot } from "./key-table.ts";
+import { KEY_VALUE_TAGS as TAGS } from "./stored-head.ts";
 
 /** The protobuf tag of `kvs`: field 2, length-delimited. */
 const KVS_TAG = 0x12;
-/** The protobuf tags of mvccpb.KeyValue. */
-const TAGS = { key: 0x0a, createRevision: 0x10, modRevision: 0x18, version: 0x20 } as const;
 /** Maximum size of a tag plus a varint. */
 const FIELD_MAX_BYTES = 11;
 /** The largest buffer that is retained between responses. */

@@ -8,6 +8,7 @@ import type { Slot } from "./key-table.ts";
 const SHARD_BITS = 8;
 const SHARDS: number = 1 << SHARD_BITS;
 const INITIAL_CAPACITY = 16;
+const FLUSH_SLICE_KEYS = 50_000;
 
 export class HashIndex {
   readonly #isOf: (slot: Slot, key: Uint8Array) => boolean;
@@ -20,6 +21,7 @@ export class HashIndex {
 
   get(key: Uint8Array, hash: number = hashOf(key)): Slot | null {
     const shard = this.#shardOf(hash);
+    if (shard.queued > 0) shard.flush();
     for (let at = shard.first(hash); ; at = shard.after(at)) {
       const slot = shard.slotAt(at);
       if (slot === null) return null;
@@ -28,8 +30,29 @@ export class HashIndex {
   }
 
   /** Adds a key, which must not be present. */
-  add(key: Uint8Array, slot: Slot, hash: number = hashOf(key)): void {
+  add(key: Uint8Array, slot: Slot): void {
+    const hash = hashOf(key);
     this.#shardOf(hash).add(hash, slot);
+  }
+
+  /**
+   * Like `add`, but waits until the key's shard is next searched or flushed. Adding many keys to one shard at once is
+   * several times as fast, because the shard stays in the CPU's cache. Call `flush` before `remove`.
+   */
+  queue(hash: number, slot: Slot): void {
+    this.#shardOf(hash).queue(hash, slot);
+  }
+
+  /** Adds all queued keys, and yields after every few thousand. */
+  *flush(): Generator<void> {
+    let added = 0;
+    for (const shard of this.#shards) {
+      added += shard.queued;
+      shard.flush();
+      if (added < FLUSH_SLICE_KEYS) continue;
+      added = 0;
+      yield;
+    }
   }
 
   /** Removes a key, which must be present with this slot. */
@@ -49,6 +72,9 @@ class Shard {
   #entries: Int32Array = new Int32Array(2 * INITIAL_CAPACITY);
   #mask = INITIAL_CAPACITY - 1;
   #count = 0;
+  /** The hash and slot of each key that is yet to be added. */
+  #queue: Int32Array = new Int32Array(2);
+  queued = 0;
 
   /** Returns the position at which probing for `hash` starts. */
   first(hash: number): number {
@@ -70,10 +96,26 @@ class Shard {
   }
 
   add(hash: number, slot: Slot): void {
-    this.#count++;
-    // Keep the load factor at or below 3/4.
-    if (this.#count * 8 > this.#entries.length * 3) this.#grow();
+    this.#reserve(1);
     this.#place(hash, slot);
+  }
+
+  queue(hash: number, slot: Slot): void {
+    if (2 * this.queued === this.#queue.length) {
+      const larger = new Int32Array(2 * this.#queue.length);
+      larger.set(this.#queue);
+      this.#queue = larger;
+    }
+    this.#queue[2 * this.queued] = hash;
+    this.#queue[2 * this.queued++ + 1] = slot;
+  }
+
+  flush(): void {
+    const queue = this.#queue;
+    this.#reserve(this.queued);
+    for (let i = 0; i < 2 * this.queued; i += 2) this.#place(queue[i] as number, queue[i + 1] as Slot);
+    this.queued = 0;
+    if (queue.length > INITIAL_CAPACITY) this.#queue = new Int32Array(2);
   }
 
   remove(hash: number, slot: Slot): void {
@@ -104,10 +146,18 @@ class Shard {
     this.#entries[2 * at + 1] = slot + 1;
   }
 
-  #grow(): void {
+  /** Counts `added` more entries, and grows the table to keep its load factor at or below 3/4. */
+  #reserve(added: number): void {
+    this.#count += added;
+    let capacity = this.#mask + 1;
+    while (this.#count * 4 > capacity * 3) capacity *= 2;
+    if (capacity > this.#mask + 1) this.#grow(capacity);
+  }
+
+  #grow(capacity: number): void {
     const before = this.#entries;
-    this.#entries = new Int32Array(2 * before.length);
-    this.#mask = before.length - 1;
+    this.#entries = new Int32Array(2 * capacity);
+    this.#mask = capacity - 1;
     for (let i = 0; i < before.length; i += 2) {
       const entry = before[i + 1] as number;
       if (entry !== 0) this.#place(before[i] as number, (entry - 1) as Slot);

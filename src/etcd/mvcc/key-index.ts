@@ -1,5 +1,5 @@
 /** The in-memory index of all keys: a table of versions, a hash index for point lookups, and a B+tree for ranges. */
-import { HashIndex } from "./hash-index.ts";
+import { HashIndex, hashOf } from "./hash-index.ts";
 import { KeyTable, type KeyVersion, type Slot } from "./key-table.ts";
 import { sortSlots } from "./sort-slots.ts";
 import { TreeIndex } from "./tree-index.ts";
@@ -8,16 +8,16 @@ export class KeyIndex {
   readonly table: KeyTable = new KeyTable();
   readonly #byKey: HashIndex = new HashIndex((slot, key) => this.table.hasKey(slot, key));
   readonly #inOrder: TreeIndex = new TreeIndex(this.table);
-  /** Whether the keys of `addUnordered` have arrived in key order nevertheless. */
+  /** While the index is filled: the slot of the greatest key, and whether each key was the greatest when it arrived. */
+  #greatest: Slot | null = null;
   #isAscending = true;
 
   get size(): number {
     return this.table.size;
   }
 
-  /** `hash` is the key's `hashOf`, if the caller has it. */
-  get(key: Uint8Array, hash?: number): Slot | null {
-    return this.#byKey.get(key, hash);
+  get(key: Uint8Array): Slot | null {
+    return this.#byKey.get(key);
   }
 
   /** Adds a new key with its first change. */
@@ -29,18 +29,25 @@ export class KeyIndex {
   }
 
   /**
-   * Like `add`, for filling a new index: one sort costs far less than a tree insertion per key. Only `get` may be used
-   * until `order` has finished.
+   * Fills a new index: adds the key with `change` if it is new, and returns its slot in any case. Nothing else may be
+   * used until `order` has finished, whose one sort costs far less than a tree insertion per key.
    */
-  addUnordered(key: Uint8Array, hash: number, change: KeyVersion): Slot {
+  fill(key: Uint8Array, change: KeyVersion): Slot {
+    const hash = hashOf(key);
+    // A key above all others is new, which saves the lookup.
+    const isGreatest = this.#greatest === null || this.table.compare(this.#greatest, key) < 0;
+    const known = isGreatest ? null : this.#byKey.get(key, hash);
+    if (known !== null) return known;
     const slot = this.table.add(key, change);
-    this.#byKey.add(key, slot, hash);
-    this.#isAscending &&= slot === 0 || this.table.compare((slot - 1) as Slot, key) < 0;
+    this.#byKey.queue(hash, slot);
+    if (isGreatest) this.#greatest = slot;
+    else this.#isAscending = false;
     return slot;
   }
 
-  /** Builds the tree from the keys of `addUnordered`. Yields between slices of the work. */
+  /** Completes the index after `fill`. Yields between slices of the work. */
   *order(): Generator<void> {
+    yield* this.#byKey.flush();
     const slots = new Int32Array(this.size);
     for (let slot = 0; slot < slots.length; slot++) slots[slot] = slot;
     if (!this.#isAscending) yield* sortSlots(slots, this.table);

@@ -6,11 +6,11 @@ import { assert } from "../../base/assert.ts";
 import { bytesAfter } from "../../base/bytes.ts";
 import type { Revision } from "../../base/ids.ts";
 import { READ_SLICE } from "../model.ts";
-import { hashOf } from "./hash-index.ts";
 import { KeyIndex } from "./key-index.ts";
 import type { Slot } from "./key-table.ts";
-import { mainOf, subOf } from "./revision-key.ts";
-import { KEY_BUCKET, readWithoutValue, type StoreStorage } from "./storage.ts";
+import { isTombstoneKey, mainOf, subOf } from "./revision-key.ts";
+import { KEY_BUCKET, type StoreStorage } from "./storage.ts";
+import { readHead } from "./stored-head.ts";
 
 export interface LoadOptions {
   /** Awaited between slices, so that other work can run. */
@@ -74,15 +74,14 @@ export class IndexLoader {
 
   /** After a compaction, a key's first change may be any put or tombstone. */
   #addChange(revisionKey: Uint8Array, value: Uint8Array): void {
-    const { key, createRevision: created, version, lease } = readWithoutValue({ key: revisionKey, value });
+    const { key, created, version, lease } = readHead(value);
+    assert((version === 0) === isTombstoneKey(revisionKey), "a tombstone is marked in its key");
     const main = mainOf(revisionKey);
     const sub = subOf(revisionKey);
     const index = this.#index;
-    const hash = hashOf(key);
-    let slot = index.get(key, hash);
-    if (slot === null) {
-      slot = index.addUnordered(key, hash, { main, sub, created, version });
-    } else {
+    const keysBefore = index.size;
+    const slot = index.fill(key, { main, sub, created, version });
+    if (index.size === keysBefore) {
       if (version === 0) index.table.tombstone(slot, main, sub);
       else index.table.put(slot, main, sub);
       const newest = index.table.newest(slot);

@@ -6,12 +6,13 @@ import { assert } from "../../base/assert.ts";
 import type { Revision } from "../../base/ids.ts";
 import { copyOf } from "../../base/shared-bytes.ts";
 import { KeyValue } from "../../proto/gen/mvccpb.ts";
-import { EMPTY_BYTES, Reader } from "../../proto/reader.ts";
+import { Reader } from "../../proto/reader.ts";
 import type { Bucket, BucketReader, ValueCopier } from "../backend/backend.ts";
 import type { StoredKeyValue } from "../model.ts";
 import type { EncodedKeyValues } from "./encoded.ts";
 import type { KeyTable, Slot } from "./key-table.ts";
 import { isTombstoneKey, mainOf, putKeyForLookup, revisionKey } from "./revision-key.ts";
+import { KEY_VALUE_TAGS } from "./stored-head.ts";
 
 /** The storage under the MVCC store, usually a `WriteBuffer`. Writes are immediately visible to reads. */
 export interface StoreStorage extends BucketReader {
@@ -28,8 +29,6 @@ export interface StoreStorage extends BucketReader {
 }
 
 export const KEY_BUCKET = "key";
-/** The protobuf tags of mvccpb.KeyValue. */
-const TAGS = { key: 10, createRevision: 16, modRevision: 24, version: 32, lease: 48 } as const;
 
 /** The revision under which a put is stored. */
 interface Version {
@@ -80,7 +79,7 @@ export function copyVersion(copier: ValueCopier, kvs: EncodedKeyValues, table: K
 function modRevisionIn(reader: Reader): number {
   while (reader.more()) {
     const tag = reader.tag();
-    if (tag === TAGS.modRevision) return reader.int64();
+    if (tag === KEY_VALUE_TAGS.modRevision) return reader.int64();
     reader.skip(tag);
   }
   return 0;
@@ -103,26 +102,6 @@ export function readChange({ key, value }: StoredBytes): StoredKeyValue {
   const kv = decodeChange(mainOf(key) as Revision, value);
   assert((kv.version === 0) === isTombstoneKey(key), "a tombstone is marked in its key");
   return kv;
-}
-
-/** Like `readChange`, but leaves the value empty, which saves an allocation. */
-export function readWithoutValue({ key, value }: StoredBytes): StoredKeyValue {
-  const reader = new Reader(value);
-  let name = EMPTY_BYTES;
-  let createRevision = 0;
-  let version = 0;
-  let lease = 0n;
-  while (reader.more()) {
-    const tag = reader.tag();
-    if (tag === TAGS.key) name = reader.bytes();
-    else if (tag === TAGS.createRevision) createRevision = reader.int64();
-    else if (tag === TAGS.version) version = reader.int64();
-    else if (tag === TAGS.lease) lease = reader.int64Id();
-    else reader.skip(tag);
-  }
-  assert((version === 0) === isTombstoneKey(key), "a tombstone is marked in its key");
-  const modRevision = mainOf(key) as Revision;
-  return { key: name, createRevision: createRevision as Revision, modRevision, version, value: EMPTY_BYTES, lease };
 }
 
 /** A tombstone is stored with only its key, so its mod revision comes from the revision key. */

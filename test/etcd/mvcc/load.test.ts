@@ -7,6 +7,7 @@ import type { Slot } from "../../../src/etcd/mvcc/key-table.ts";
 import { IndexLoader } from "../../../src/etcd/mvcc/load.ts";
 import { revisionKey } from "../../../src/etcd/mvcc/revision-key.ts";
 import type { StoreStorage } from "../../../src/etcd/mvcc/storage.ts";
+import { readHead } from "../../../src/etcd/mvcc/stored-head.ts";
 import { KeyValue } from "../../../src/proto/gen/mvccpb.ts";
 import fc from "../../support/fast-check.ts";
 
@@ -84,3 +85,16 @@ function namesIn(index: KeyIndex, from = "", to: string | null = null): string[]
 function bytesOf(key: string): Uint8Array {
   return Buffer.from(key, "latin1");
 }
+
+test("the head of a stored key-value reads as the protobuf codec wrote it", () => {
+  const number = fc.oneof(fc.nat(300), fc.maxSafeNat());
+  const [bytes, lease] = [fc.uint8Array({ maxLength: 200 }), fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n })];
+  const fields = { key: bytes, value: bytes, createRevision: number, modRevision: number, version: number, lease };
+  fc.assert(
+    fc.property(fc.record(fields), (kv) => {
+      const { key, ...numbers } = readHead(KeyValue.encode(kv));
+      assert.equal(Buffer.compare(key, kv.key), 0);
+      assert.deepEqual(numbers, { created: kv.createRevision, version: kv.version, lease: kv.lease });
+    }),
+  );
+});

@@ -11,7 +11,7 @@ import { BackendError, BUCKETS, type BucketReader, DamageError } from "../backen
 import { decodeBase, isEncodedBase } from "../base-codec.ts";
 import { decodeManifest, differenceOf, FORMAT_VERSION, type Manifest, type Totals } from "../manifest.ts";
 import { type Checksums, checksumOf, noChecksums } from "./checksums.ts";
-import { BASE_KEY, bucketNumberOf, MANIFEST_KEY, OLD_KEY_BUCKET_NUMBER } from "./layout.ts";
+import { BASE_KEY, bucketNumberOf, KEY_BUCKET_NUMBER, MANIFEST_KEY, OLD_KEY_BUCKET_NUMBER } from "./layout.ts";
 import { readRecords } from "./pages.ts";
 
 export interface VerifiedFile {
@@ -66,13 +66,18 @@ async function verify(path: string, fillsTables: boolean, visitKeys?: Visit): Pr
       // Recognize the manifest's key under any bucket number: otherwise a file with a corrupt number would pass for one
       // without a manifest.
       head.manifest = readManifest(path, number === MANIFEST_KEY[0] ? value : null);
+    } else if (number === KEY_BUCKET_NUMBER) {
+      // Nearly all records are in this bucket, so they skip the lookups by name.
+      const checksum = checksumOf(value);
+      tallies.key.add(key, checksum, 1);
+      if (fillsTables) tables.key.set(key, checksum);
+      visitKeys?.(key, value);
     } else {
       const bucket = BUCKET_OF.get(number);
       if (bucket === undefined) throw unknownBucket(path, number, head.manifest !== null);
       const checksum = checksumOf(value);
       tallies[bucket].add(key, checksum, 1);
       if (fillsTables) tables[bucket].set(key, checksum);
-      if (bucket === "key") visitKeys?.(key, value);
     }
   });
   const { base, manifest } = head;
