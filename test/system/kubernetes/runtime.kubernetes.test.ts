@@ -38,7 +38,7 @@ class Run extends Faultline {
     const out = mkdtempSync(join(root, "reports-"));
     const cluster = ["--kubeconfig", kubeconfig, "--kube-context", MINIMAL_CONTEXT, "--kube-image", image("faultline")];
     const source = plan.includes(":") ? file("plan.yaml", plan) : plan;
-    super(["run", source, "--runtime", "kubernetes", "--out", out, ...cluster, ...flags]);
+    super(["run", source, "--runtime", "kubernetes", "--seed", "1", "--out", out, ...cluster, ...flags]);
     killOnExit(this.process);
     this.#out = out;
   }
@@ -95,7 +95,7 @@ async function markedNamespace(t: TestContext, heartbeatMs: number, name?: strin
 }
 
 test("the quickstart passes on three nodes, and its folder is complete", async () => {
-  const run = new Run("quickstart", "--seed", "1");
+  const run = new Run("quickstart");
   await assertSurvives(run, 1);
   assert.equal(new Set([...run.progress.matchAll(/\bn[123] on (\w+)/g)].map(([, node]) => node)).size, 3);
   assert.match(run.progress, /steady \d+\/26 s: /);
@@ -149,10 +149,11 @@ faults:
   - { disk: { is: full, member: follower, megabytes: 32 }, phase: full, at: 1s, duration: 2s }
   - { corrupt: { member: follower, file: wal, damage: bit-flip }, phase: corrupt, at: 2s, duration: 1s }`;
   const plugin = `
-import { hostname } from "node:os";
 import { z } from "faultline";
+import { hostname } from "../host.mjs";
 const inject = () => ({ members: [], description: "injected from " + hostname(), verify: async () => null });
 export default { faults: [{ name: "greet", description: "Nothing.", settings: z.strictObject({}), inject }] };`;
+  writeFileSync(join(root, "host.mjs"), 'export { hostname } from "node:os";');
   mkdirSync(join(root, "node_modules"));
   symlinkSync(process.cwd(), join(root, "node_modules", "faultline"));
   const run = new Run(plan, "--plugin", file("plugin.mjs", plugin));
@@ -195,6 +196,17 @@ roles:
   const run = new Run(plan("role: store,"), "--target", file("proxied.yaml", target));
   await assertSurvives(run, 2);
   assert.match(readFileSync(join(run.folder, "logs", "store-n1.log"), "utf8"), /^etcd Version: /);
+});
+
+test("members are upgraded from one image to another", async (t) => {
+  const binary = execFileSync("which", ["etcd"], { encoding: "utf8" }).trim();
+  // Two tags of one binary, since the nodes need two images and not two releases.
+  for (const tag of ["v3.4.1", "v3.4.2"]) serverImage("go-etcd", binary, tag);
+  process.env["FAULTLINE_ETCD_IMAGE"] = "go-etcd";
+  t.after(() => delete process.env["FAULTLINE_ETCD_IMAGE"]);
+  const faults = "[{ upgrade: { to: etcd@3.4.2 }, phase: p, at: 1s, duration: 6s }]";
+  const plan = `{ name: upgrade, phases: [${phase("p", "10s")}], faults: ${faults}, checks: [linearizable, converged] }`;
+  await assertSurvives(new Run(plan, "--target", "etcd@3.4.1"), 1);
 });
 
 test("after Ctrl-C the results so far arrive, with exit code 130", async () => {

@@ -58,7 +58,7 @@ async function run(request: RunRequest): Promise<void> {
     interruption.by = readFileSync(stopFile, "utf8") as StopSignal;
     stopping.abort();
   }, POLL_INTERVAL_MS).unref();
-  await runPlan({
+  const { verdict } = await runPlan({
     ...request,
     registry: await loadPlugins(BUILT_IN, request.plugins),
     command: () => request.command,
@@ -70,6 +70,8 @@ async function run(request: RunRequest): Promise<void> {
     progress,
     interruption,
   });
+  const { outcome, headline, exitCode } = verdict;
+  emit({ kind: "finished", verdict: `${outcome.status}, ${headline}`, isViolation: exitCode === EXIT.safety });
 }
 
 function fail(error: unknown): void {
@@ -92,6 +94,6 @@ process.on("uncaughtException", fail);
 const requestFile = join(WORK_DIR, REQUEST_FILE);
 const polling = { clock: nodeClock, intervalMs: POLL_INTERVAL_MS, timeoutMs: Number(process.argv[2]) * 1000 };
 if (await pollUntil(() => existsSync(requestFile), polling)) {
-  await run(JSON.parse(readFileSync(requestFile, "utf8")) as RunRequest).then(() => emit({ kind: "finished" }), fail);
+  await run(JSON.parse(readFileSync(requestFile, "utf8")) as RunRequest).catch(fail);
   setTimeout(() => process.exit(0), STAY_MS);
 }

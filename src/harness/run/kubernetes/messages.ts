@@ -9,6 +9,7 @@ import type { RuntimeOptions } from "../runtime.ts";
 export const WORK_DIR = "/work";
 /** The request and the plugins share a folder, so that they appear at once. */
 export const REQUEST_FILE = "request/run.json";
+/** Has each of the plugins' files at the absolute path that it has on the user's machine. */
 export const PLUGIN_DIR = "request/plugins";
 /** Holds the name of the signal with which the user has interrupted the run. */
 export const STOP_FILE = "stop";
@@ -33,11 +34,11 @@ export interface RunRequest {
   readonly kubernetesVersion: string;
 }
 
-/** The load pod's last message. Without an error, the run folder has a verdict. */
-export interface Finished {
-  readonly kind: "finished";
-  readonly error?: { readonly message: string; readonly kind: RunError["kind"] };
-}
+/** The load pod's last message: the verdict in one line, or why there is none. */
+export type Finished = { readonly kind: "finished" } & (
+  | { readonly verdict: string; readonly isViolation: boolean }
+  | { readonly error: { readonly message: string; readonly kind: RunError["kind"] } }
+);
 
 export type PodMessage =
   | { readonly kind: "log" | "status"; readonly text: string }

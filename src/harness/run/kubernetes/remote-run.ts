@@ -20,6 +20,7 @@ import { kubernetesSettings } from "../../cluster/kubernetes/settings.ts";
 import { RUN_FILES, readSamples, readServer, readVerdict } from "../../history/run-files.ts";
 import { EXIT } from "../../model/exit.ts";
 import type { LaunchedTarget } from "../../model/plan.ts";
+import { filesOfPlugin } from "../../plugins/files.ts";
 import { loadPlugins } from "../../plugins/load.ts";
 import { BUILT_IN, type Registry } from "../../registry.ts";
 import { readLeaseEvidence } from "../../report/lease-evidence.ts";
@@ -74,14 +75,7 @@ export class RemoteRun {
     const { progress, interruption } = this.#options;
     try {
       const { namespace, request } = await this.#start();
-      const { error } = await this.#follow(namespace, request);
-      progress.log("fetching the run folder");
-      const fetching = fetchFolder(namespace, LOAD_POD, `${POD_REPORTS_DIR}/${request.run}`, this.#folder);
-      await fetching.catch((failure: Error) => {
-        if (error === undefined) throw failure;
-        progress.log(failure.message);
-      });
-      if (error !== undefined) throw new RunError(this.#withLocalPaths(error.message), error.kind);
+      await this.#collect(namespace, request, await this.#follow(namespace, request));
     } catch (error) {
       if (this.#folder !== "" && readdirSync(this.#folder).length === 0) rmdirSync(this.#folder);
       const { by } = interruption;
@@ -138,7 +132,7 @@ export class RemoteRun {
     const request: RunRequest = {
       run,
       plan,
-      plugins: [...plugins.keys()].map((path) => `${WORK_DIR}/${path}`),
+      plugins: registry.pluginFiles.map((path) => `${WORK_DIR}/${PLUGIN_DIR}${path}`),
       command: options.command(this.#folder),
       label: options.label,
       keep: options.keep,
@@ -151,7 +145,7 @@ export class RemoteRun {
       kubernetesVersion: namespace.version,
     };
     const files = new Map<string, string | Buffer>([...plugins, [REQUEST_FILE, JSON.stringify(request)]]);
-    await sendFiles(namespace, LOAD_POD, WORK_DIR, files.set("request/package.json", '{ "type": "module" }'), signal);
+    await sendFiles(namespace, LOAD_POD, WORK_DIR, files, signal);
     this.#isHandedOver = true;
     return { namespace, request };
   }
@@ -160,16 +154,12 @@ export class RemoteRun {
   async #follow(namespace: RunNamespace, { placements }: RunRequest): Promise<Finished> {
     const { progress, interruption } = this.#options;
     const over = new AbortController();
-    const passOn = (): void =>
-      void sendFiles(
-        namespace,
-        LOAD_POD,
-        WORK_DIR,
-        new Map([[STOP_FILE, interruption.by ?? "SIGINT"]]),
-        over.signal,
-      ).catch(
-        (error: Error) => over.signal.aborted || progress.log(`the run cannot be told to stop: ${error.message}`),
-      );
+    const passOn = (): void => {
+      const files = new Map([[STOP_FILE, interruption.by ?? "SIGINT"]]);
+      sendFiles(namespace, LOAD_POD, WORK_DIR, files, over.signal).catch((error: Error) => {
+        if (!over.signal.aborted) progress.log(`the run cannot be told to stop: ${error.message}`);
+      });
+    };
     if (interruption.signal.aborted) passOn();
     interruption.signal.addEventListener("abort", passOn, { signal: over.signal });
     const reported = new Set<string>();
@@ -177,10 +167,8 @@ export class RemoteRun {
     const reportLosses = async (): Promise<void> => {
       const pods = await namespace.list<Pod>("pods");
       for (const name of Object.keys(placements)) {
-        const lost = whyLost(
-          name,
-          pods.find(({ metadata }) => metadata.name === name),
-        );
+        const pod = pods.find(({ metadata }) => metadata.name === name);
+        const lost = whyLost(name, pod);
         if (lost === null || reported.has(name)) continue;
         if (name === LOAD_POD) throw new KubernetesError(`${lost}; the run's results are lost with it`);
         reported.add(name);
@@ -200,9 +188,22 @@ export class RemoteRun {
       else progress[message.kind](this.#withLocalPaths(message.text));
     };
     await Promise.race([followLog(namespace, LOAD_POD, onLine, over.signal), watch()]).finally(() => over.abort());
-    await reportLosses();
+    await reportLosses().catch((error: unknown) => {
+      if (finished === null) throw error;
+    });
     if (finished === null) throw new KubernetesError(`pod ${LOAD_POD} ended without a result`);
     return finished;
+  }
+
+  /** Fetches the run folder, also that of a run without a verdict. A violation keeps its exit code if that fails. */
+  async #collect(namespace: RunNamespace, { run }: RunRequest, finished: Finished): Promise<void> {
+    const { progress } = this.#options;
+    progress.log("fetching the run folder");
+    await fetchFolder(namespace, LOAD_POD, `${POD_REPORTS_DIR}/${run}`, this.#folder).catch(({ message }: Error) => {
+      if ("error" in finished) return progress.log(message);
+      throw new RunError(`${message}; verdict: ${finished.verdict}`, finished.isViolation ? "safety" : "environment");
+    });
+    if ("error" in finished) throw new RunError(this.#withLocalPaths(finished.error.message), finished.error.kind);
   }
 
   #withLocalPaths(text: string): string {
@@ -226,11 +227,14 @@ export class RemoteRun {
 }
 
 /** The registry's plugin files, by their paths in the load pod. Rejects with `RunError` if it has other plugins. */
-async function pluginFiles(registry: Registry): Promise<ReadonlyMap<string, Buffer>> {
+async function pluginFiles(registry: Registry): Promise<ReadonlyMap<string, string | Buffer>> {
   const fromFiles = await loadPlugins(BUILT_IN, registry.pluginFiles);
   if (
     (["targets", "faults", "workloads", "checks"] as const).some((key) => fromFiles[key].length < registry[key].length)
   )
     throw new RunError("a plugin object cannot be sent to a pod: pass the path of its file", "usage");
-  return new Map(registry.pluginFiles.map((file, i) => [`${PLUGIN_DIR}/${i}/${basename(file)}`, readFileSync(file)]));
+  const files = new Map<string, string | Buffer>();
+  for (const { path, text } of registry.pluginFiles.flatMap((file) => [...filesOfPlugin(file)]))
+    if (text === undefined || !files.has(PLUGIN_DIR + path)) files.set(PLUGIN_DIR + path, text ?? readFileSync(path));
+  return files;
 }

@@ -2,7 +2,7 @@
  * Brings the user's plans, target files and plugins to the pods. A pod keeps them in a mirror of the user's file system
  * and works in its copy of the working directory, so a relative path means the same on both sides.
  */
-import { existsSync, mkdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, isAbsolute, join, relative, resolve } from "node:path";
 import { descriptionOf, isTargetPath } from "../../cluster/targets/file/kind.ts";
 import { commandsOf } from "../../cluster/targets/file/parse.ts";
@@ -14,6 +14,7 @@ import { type FileTarget, isExternal, type Plan } from "../../model/plan.ts";
 import { isFileTarget } from "../../model/roles.ts";
 import { shippedFile } from "../../plan/shipped.ts";
 import { readLaunchedTarget, readTarget } from "../../plan/target.ts";
+import { filesOfPlugin, isFile } from "../../plugins/files.ts";
 import { loadPlugins } from "../../plugins/load.ts";
 import { BUILT_IN, type Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
@@ -23,9 +24,6 @@ import type { Task } from "./protocol.ts";
 
 const INPUTS_MAX_BYTES = 16 * 2 ** 20;
 const MIRROR = "mirror";
-/** A string literal that is a relative path, as in an import, `require` or `new URL`. */
-const RELATIVE_LITERAL = /["'`](\.\.?\/[^"'`\n]+)["'`]/g;
-const SCRIPT = /\.[cm]?[jt]s$/;
 /** A path below a target file's folder, in the JSON of its description. */
 const BESIDE_TARGET = /\{dir\}([^\s"'\\:,;]*)/g;
 /** A target whose argument is a relative path, such as `ts=../last` or `etcd=bin/etcd`. */
@@ -100,26 +98,13 @@ export class InputCollector {
 
   /** Adds a plugin's file, and those that it names by relative paths. Packages must be in the image. */
   #addModule(file: string): void {
-    if (!this.#addFile(file) || !SCRIPT.test(file)) return;
-    this.#addPackageType(dirname(file));
-    for (const [, path = ""] of readFileSync(file, "utf8").matchAll(RELATIVE_LITERAL)) {
-      const named = ["", ".js", ".json"].map((ending) => resolve(dirname(file), path + ending)).find(isFile);
-      if (named !== undefined) this.#addModule(named);
-    }
+    for (const { path, text } of filesOfPlugin(file))
+      if (text === undefined) this.#addFile(path);
+      else this.#files[path] ??= { base64: Buffer.from(text).toString("base64"), mode: 0o644 };
   }
 
-  /** The nearest package.json decides whether a .js file is an ES module. The pod gets only that field of it. */
-  #addPackageType(folder: string): void {
-    const file = join(folder, "package.json");
-    if (isFile(file)) {
-      const { type } = JSON.parse(readFileSync(file, "utf8")) as { readonly type?: string };
-      this.#files[file] ??= { base64: Buffer.from(JSON.stringify({ type })).toString("base64"), mode: 0o644 };
-    } else if (dirname(folder) !== folder) this.#addPackageType(dirname(folder));
-  }
-
-  /** Returns false if the file was added before. */
-  #addFile(path: string, usedBy = ""): boolean {
-    if (resolve(path) in this.#files) return false;
+  #addFile(path: string, usedBy = ""): void {
+    if (resolve(path) in this.#files) return;
     if (!isFile(path))
       throw refusal(`${usedBy}${path}, which is not a regular file, so it cannot be copied to the pods`);
     const { size, mode } = statSync(path);
@@ -127,7 +112,6 @@ export class InputCollector {
     if (this.#bytes > INPUTS_MAX_BYTES)
       throw refusal(`with ${path}, the files for the pods exceed ${INPUTS_MAX_BYTES >> 20} MiB: add it to the image`);
     this.#files[resolve(path)] = { base64: readFileSync(path).toString("base64"), mode: (mode & 0o111) | 0o644 };
-    return true;
   }
 }
 
@@ -167,8 +151,4 @@ export const PREPARE_TASK: Task<PodInputs, string> = {
 
 function refusal(reason: string): RunError {
   return new RunError(`--runtime kubernetes: ${reason}`, "usage");
-}
-
-function isFile(path: string): boolean {
-  return existsSync(path) && statSync(path).isFile();
 }
