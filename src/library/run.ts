@@ -5,6 +5,7 @@ import { z } from "zod";
 import { shellWord } from "../base/shell-word.ts";
 import { HISTORY_FORMATS, type HistoryFormat } from "../harness/history/import/formats.ts";
 import { metricsOf } from "../harness/metrics/metrics.ts";
+import type { KubernetesOptions } from "../harness/model/kubernetes.ts";
 import type { Metric } from "../harness/model/metric.ts";
 import type { Status } from "../harness/model/outcome.ts";
 import { RATE_MAX, WORKERS_MAX } from "../harness/model/plan.ts";
@@ -15,7 +16,7 @@ import { type AccessOptions, accessOf, targetOf } from "../harness/run/access.ts
 import { checkPath } from "../harness/run/check-path.ts";
 import type { Interruption } from "../harness/run/hooks.ts";
 import { type LoadedPlan, loadPlanFile, loadPlanText } from "../harness/run/plan-file.ts";
-import { type RunOptions as HarnessOptions, runPlan } from "../harness/run/run.ts";
+import { runPlan } from "../harness/run/run.ts";
 import {
   CLUSTER_FIELDS,
   type ClusterSettings,
@@ -54,7 +55,7 @@ export interface RunOptions extends LoadPlanOptions, OutputOptions {
    */
   readonly signal?: AbortSignal | undefined;
   /** For the runtime "kubernetes": the context, the image, and the other `--kube-` flags of `faultline run`. */
-  readonly kubernetes?: HarnessOptions["kubernetes"];
+  readonly kubernetes?: KubernetesOptions | undefined;
   /** For an external cluster: the flags of `faultline run` of the same names. */
   readonly access?: Pick<AccessOptions, "cacert" | "cert" | "key" | "user" | "yes" | "disposable"> | undefined;
 }

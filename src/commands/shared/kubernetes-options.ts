@@ -1,6 +1,7 @@
 /** The options of the commands that can run on Kubernetes. */
 import { type Command, InvalidArgumentError } from "commander";
-import { CONTEXT_VARIABLE, IMAGE_VARIABLE, type KubernetesOptions } from "../../harness/cluster/kubernetes/settings.ts";
+import { CONTEXT_VARIABLE, IMAGE_VARIABLE } from "../../harness/cluster/kubernetes/settings.ts";
+import type { KubernetesOptions } from "../../harness/model/kubernetes.ts";
 import { CommandError } from "./exit.ts";
 import { parseTime } from "./option-values.ts";
 

@@ -6,7 +6,6 @@ import { Prng } from "../../base/prng.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import { count } from "../checks/findings.ts";
 import type { Cluster } from "../cluster/cluster.ts";
-import type { KubernetesOptions } from "../cluster/kubernetes/settings.ts";
 import { type MemberProfile, writeProfiles } from "../history/profiles/files.ts";
 import {
   RUN_FILES,
@@ -20,6 +19,7 @@ import {
 import { faultlineVersion } from "../host/package.ts";
 import { sweep } from "../host/sweep.ts";
 import { EXIT } from "../model/exit.ts";
+import type { KubernetesOptions } from "../model/kubernetes.ts";
 import type { LaunchedTarget, Plan } from "../model/plan.ts";
 import { isExternal } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";

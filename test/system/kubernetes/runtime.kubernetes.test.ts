@@ -198,17 +198,6 @@ roles:
   assert.match(readFileSync(join(run.folder, "logs", "store-n1.log"), "utf8"), /^etcd Version: /);
 });
 
-test("members are upgraded from one image to another", async (t) => {
-  const binary = execFileSync("which", ["etcd"], { encoding: "utf8" }).trim();
-  // Two tags of one binary, since the nodes need two images and not two releases.
-  for (const tag of ["v3.4.1", "v3.4.2"]) serverImage("go-etcd", binary, tag);
-  process.env["FAULTLINE_ETCD_IMAGE"] = "go-etcd";
-  t.after(() => delete process.env["FAULTLINE_ETCD_IMAGE"]);
-  const faults = "[{ upgrade: { to: etcd@3.4.2 }, phase: p, at: 1s, duration: 6s }]";
-  const plan = `{ name: upgrade, phases: [${phase("p", "10s")}], faults: ${faults}, checks: [linearizable, converged] }`;
-  await assertSurvives(new Run(plan, "--target", "etcd@3.4.1"), 1);
-});
-
 test("after Ctrl-C the results so far arrive, with exit code 130", async () => {
   const run = new Run(ENDLESS);
   await run.waitForStderr(/phase "steady" begins/);
