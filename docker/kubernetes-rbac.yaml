@@ -32,7 +32,7 @@ rules:
   # Routes the links between members through the proxy.
   - { apiGroups: [""], resources: [services], verbs: [create] }
   # Only for the fan-out of hunt, sim and suite.
-  - { apiGroups: [batch], resources: [jobs], verbs: [create, list] }
+  - { apiGroups: [batch], resources: [jobs], verbs: [create, list, delete] }
   # Explains why a pod is pending.
   - { apiGroups: [""], resources: [events], verbs: [list] }
   # Only for --kube-pull-secret.

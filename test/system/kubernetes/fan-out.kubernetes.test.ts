@@ -132,3 +132,15 @@ test("an interrupted suite stops the search in every pod, and is inconclusive", 
   assert.deepEqual([code, shards], [130, ["shard 1/2 was stopped early", "shard 2/2 was stopped early"]], log);
   assert.ok(json.runs[0].times >= 2, log);
 });
+
+test("a pod that never had a node does not keep its namespace from being deleted", async (t) => {
+  const unplaceable = ["hunt", "--kube-node-selector", "no-such=node"];
+  const { code, json } = await resultOf(inPods(t, 1, ...unplaceable, "--kube-start-timeout", "3s"));
+  assert.equal(code, 69);
+  assert.match(json.headline, /^no shard could start: no pod started within 3 s/);
+  // The cleanup after a killed command deletes only the namespace, while the Job still exists.
+  const killed = inPods(t, 1, ...unplaceable);
+  await killed.waitForStderr(/a pod is pending/);
+  killed.process.kill("SIGKILL");
+  await kubectl(["delete", "namespace", namespaceOf(killed), "--timeout=120s"]);
+});

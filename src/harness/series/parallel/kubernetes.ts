@@ -14,7 +14,11 @@ import type { JobState, ShardJob } from "./job.ts";
 import { failedShardsOf, JOB_NAME, type Job, jobManifest, type PodSize, podStateOf, whyJobFailed } from "./manifest.ts";
 import { INBOX, WORK_FOLDER } from "./protocol.ts";
 
-export const JOB_PERMISSIONS: readonly Permission[] = [{ group: "batch", resource: "jobs", verbs: ["create", "list"] }];
+export const JOB_PERMISSIONS: readonly Permission[] = [
+  { group: "batch", resource: "jobs", verbs: ["create", "list", "delete"] },
+];
+
+const DELETE_TIMEOUT_MS = 10_000;
 
 export interface KubernetesFanOut {
   /** The command, for messages. */
@@ -56,10 +60,21 @@ export function kubernetesRuntime(
         log(`${needs.shards} ${needs.shards === 1 ? "pod" : "pods"} in the namespace ${namespace.name}${placement}`);
         return await body(jobIn(namespace, needs.shards));
       } finally {
+        await deleteJob(namespace);
         await namespace.close();
       }
     },
   };
+}
+
+/**
+ * A namespace deletes its pods before its Job. An evicted pod that awaits its replacement would then keep its finalizer
+ * for ever, because the Job can create no pod in a terminating namespace. Never rejects.
+ */
+async function deleteJob(namespace: RunNamespace): Promise<void> {
+  const call = { body: { propagationPolicy: "Background" }, signal: AbortSignal.timeout(DELETE_TIMEOUT_MS) };
+  // If the API server is away, the deletion of the namespace reports that.
+  await namespace.api.call("DELETE", `${namespace.path("jobs")}/${JOB_NAME}`, call).catch(() => undefined);
 }
 
 function jobIn(namespace: RunNamespace, shards: number): ShardJob {

@@ -44,6 +44,18 @@ const ALONE_ON_NODE = {
   },
 };
 
+/**
+ * The first rule that matches decides. FailIndex, unlike FailJob, lets the other shards finish. The last rule covers
+ * pods that never started: one that is due a retry keeps its finalizer, which would block the namespace's deletion.
+ */
+const FAILURE_POLICY = {
+  rules: [
+    { action: "Count", onPodConditions: [{ type: "DisruptionTarget", status: "True" }] },
+    { action: "FailIndex", onExitCodes: { containerName: MAIN_CONTAINER, operator: "NotIn", values: [0] } },
+    { action: "FailIndex", onPodConditions: ["True", "False"].map((status) => ({ type: "PodScheduled", status })) },
+  ],
+};
+
 /** What each pod gets. */
 export interface PodSize {
   /** Requested, but not limited: throttling would stall the members like a fault. */
@@ -97,13 +109,7 @@ export function jobManifest(
       parallelism: shards,
       backoffLimitPerIndex: RETRIES_MAX,
       ...(budgetMs !== null && { activeDeadlineSeconds: Math.ceil(budgetMs / 1000) + DEADLINE_MARGIN_SECONDS }),
-      // The first rule that matches decides. FailIndex, unlike FailJob, lets the other shards finish.
-      podFailurePolicy: {
-        rules: [
-          { action: "Count", onPodConditions: [{ type: "DisruptionTarget", status: "True" }] },
-          { action: "FailIndex", onExitCodes: { containerName: MAIN_CONTAINER, operator: "NotIn", values: [0] } },
-        ],
-      },
+      podFailurePolicy: FAILURE_POLICY,
       template: {
         metadata: { labels, annotations: POD_ANNOTATIONS },
         spec: {

@@ -26,6 +26,7 @@ test("the Job is valid, retries only disruptions, and reserves nodes only if ask
       [
         ["Count", "DisruptionTarget"],
         ["FailIndex", undefined],
+        ["FailIndex", "PodScheduled"],
       ],
     );
     assert.equal(template.spec?.affinity?.podAntiAffinity !== undefined, isExclusive);
