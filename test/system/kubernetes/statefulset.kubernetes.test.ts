@@ -87,6 +87,13 @@ test("a new StatefulSet", async (t) => {
     assert.notEqual(first, three[0]);
     assert.deepEqual(others, three.slice(1));
   });
+  await step("it shrinks to one member, and grows again", async () => {
+    const [first] = await set.settle(3);
+    for (const replicas of [1, 3]) {
+      await set.kubectl("scale", "statefulset/etcd", `--replicas=${replicas}`);
+      assert.equal((await set.settle(replicas))[0], first);
+    }
+  });
   await t.test("a forwarded port reaches it from outside", async (t) => {
     const [, address] = await outputOf(t, set, "kubectl port-forward service/etcd :2379", /from (127\S+) /);
     assert.equal((await fetch(`http://${address}/health`)).status, 200);
