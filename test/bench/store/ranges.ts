@@ -69,12 +69,14 @@ const CASES: readonly Case[] = [
   },
 ];
 const CONNECTIONS = 10;
+/** V8 optimizes the code that runs once per request only after thousands of requests. */
+const FIRST_WARM_ROUNDS = 6;
 const TXNS_IN_FLIGHT = 8;
 const FILL_TIMEOUT_MS = 10 * 60_000;
 /** Both servers commit their write buffer within 100 ms. */
 const COMMIT_WAIT_MS = 300;
 
-/** After a warm-up round, each case is measured on both servers, alternating which goes first. */
+/** After warm-up rounds, each case is measured on both servers, alternating which goes first. */
 export async function measureRanges(options: RangesOptions): Promise<readonly Measurement[]> {
   const { ranges, rounds, durationMs, profileDir, log } = options;
   const clusters: BenchCluster[] = [];
@@ -90,7 +92,7 @@ export async function measureRanges(options: RangesOptions): Promise<readonly Me
       const requests = Array.from({ length: ranges }, (_, range) => requestFor(each, range));
       for (const member of sides) await assertContents(member, each, requests);
       const samples = new Map(sides.map((member) => [member, [] as Sample[]]));
-      for (let round = -1; round < rounds; round++)
+      for (let round = each === CASES[0] ? -FIRST_WARM_ROUNDS : -1; round < rounds; round++)
         for (const member of round % 2 === 0 ? sides : sides.toReversed()) {
           const sample = await measure(member, each, requests, durationMs);
           if (round >= 0) samples.get(member)?.push(sample);
