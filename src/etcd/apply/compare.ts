@@ -1,5 +1,5 @@
 /** The compares of a transaction, evaluated in constant memory. */
-import { type Compare, CompareResult, CompareTarget } from "../../proto/gen/etcdserverpb.ts";
+import { type Compare, CompareResult, CompareTarget, RangeResponse } from "../../proto/gen/etcdserverpb.ts";
 import type { StoredKeyValue } from "../model.ts";
 import { type KeyRange, keyRange } from "../mvcc/key.ts";
 import type { SliceOptions } from "../mvcc/view.ts";
@@ -23,12 +23,13 @@ export function* compareRange(reads: ReadBudget, compare: Compare, meter: SliceM
   const keysOnly = compare.target !== CompareTarget.VALUE && compare.target !== CompareTarget.LEASE;
   let holdsForAll = true;
   const read = (part: KeyRange, options: SliceOptions): ReadStep => {
-    let [keys, bytes] = [0, 0];
-    const next = view.scan(part, { ...options, keysOnly }, (kv) => {
-      keys++;
+    // `encoded` verifies the values in batches, which makes it faster than `scan` even with the decoding.
+    const { kvs, keys, next } = view.encoded(part, { ...options, keysOnly });
+    let bytes = 0;
+    for (const kv of RangeResponse.decode(kvs).kvs as readonly StoredKeyValue[]) {
       bytes += kv.key.length + kv.value.length;
       holdsForAll &&= holdsFor(compare, kv);
-    });
+    }
     reads.inspected(bytes);
     return { keys, bytes, next };
   };

@@ -138,6 +138,11 @@ export class ApplyLoop {
     return this.#unfinished !== null;
   }
 
+  /** The request id of the entry that is between slices, or null. */
+  get unfinishedRequest(): bigint | null {
+    return this.#unfinished?.command.header?.id ?? null;
+  }
+
   /** Whether this is the cluster's only member, as of the applied entry and of all queued ones. */
   get isSoleMember(): boolean {
     const { voters, learners } = this.#configuration;

@@ -438,7 +438,7 @@ export class Member {
     this.#reads.expire(nowMs);
     this.#transfers.expire(nowMs);
     const disruptions = { leaderChangedMs: this.#leaderChangedMs, connectionLostMs: this.#connectionLostMs };
-    this.#proposals.expire(nowMs, disruptions);
+    this.#proposals.expire(nowMs, disruptions, this.#loop.applyLoop.unfinishedRequest);
     this.#changes.expire(nowMs);
     this.#gate.expire(nowMs);
     this.#repropose();

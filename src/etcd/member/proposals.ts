@@ -148,11 +148,12 @@ export class Proposals {
 
   /**
    * Fails proposals past their deadline. One that was submitted may still be applied, so it gets an indefinite timeout
-   * error.
+   * error. The request with the id `applying` is spared: its entry is being applied, so its outcome will follow.
    */
-  expire(nowMs: number, disruptions: Disruptions): void {
+  expire(nowMs: number, disruptions: Disruptions, applying: bigint | null = null): void {
     for (const { id, startedMs, isSubmitted } of this.#pending.values()) {
       if (nowMs - startedMs < this.#limits.timeoutMs) return;
+      if (applying === ((this.#prefix << SUFFIX_BITS) | BigInt(id))) continue;
       this.#fail(this.#takeKnown(id).callback, timeoutError(startedMs, isSubmitted, disruptions));
     }
   }

@@ -1,7 +1,7 @@
 /** What the rest of a member sees and does while a large entry is applied in slices, in logical time. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { isEtcdError } from "../../../src/etcd/errors.ts";
+import { ETCD_ERRORS, isEtcdError } from "../../../src/etcd/errors.ts";
 import type { PendingResult } from "../../../src/etcd/service/kv.ts";
 import {
   DeleteRangeRequest,
@@ -11,7 +11,7 @@ import {
   WatchResponse,
 } from "../../../src/proto/gen/etcdserverpb.ts";
 import { bucketsDifference } from "../../../src/sim/checkers/store-contents.ts";
-import { MemberCluster, type TestNode } from "../../support/members.ts";
+import { HEARTBEAT_MS, MemberCluster, REQUEST_TIMEOUT_MS, type TestNode } from "../../support/members.ts";
 import { bytes } from "../apply/arbitraries.ts";
 import { EVERYTHING, putOp, txnOf } from "../apply/txns.ts";
 
@@ -87,6 +87,17 @@ test("a sole member serves both read modes at the previous revision, and applies
   await cluster.settle();
   assert.deepEqual([deletion.result?.deleted, deletion.result?.header?.revision], [KEYS, 3]);
   assert.deepEqual([put.result?.header?.revision, store.counts.keys], [4, 1]);
+});
+
+test("a write does not time out while it is being applied, unlike one that waits for it", async () => {
+  const { cluster, leader } = await filled(1);
+  const deletion = await beginDelete(cluster, leader);
+  const put = leader.requests.put(PutRequest.create({ key: bytes("later") }));
+  const endMs = cluster.clock.nowMs + REQUEST_TIMEOUT_MS + HEARTBEAT_MS;
+  while (cluster.clock.runNext(endMs));
+  assert.equal(await put, ETCD_ERRORS.timeout);
+  await cluster.settle();
+  assert.equal(deletion.result?.deleted, KEYS);
 });
 
 test("with several members, a linearizable read waits for the entry, which another may have acknowledged", async () => {
