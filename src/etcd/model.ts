@@ -390,7 +390,9 @@ export interface SliceLimits {
 }
 
 /** A few milliseconds of work. Tests and the simulator use tiny limits, so that small requests are sliced too. */
-export const SLICE_LIMITS: SliceLimits = { keys: 1000, bytes: 256 * 1024, scannedKeys: 20_000 };
+export const SLICE_LIMITS: SliceLimits = { keys: 1000, bytes: 256 * 1024, scannedKeys: 10_000 };
+/** A key-value that is decoded counts as this many keys. Before the JIT has warmed up, a thousand take 30 ms. */
+export const DECODED_WEIGHT = 4;
 
 /**
  * The largest revision that is handed to watchers in one turn: its changes, and the bytes to read for them. Reading

@@ -35,7 +35,8 @@ export function* compareRange(reads: ReadBudget, compare: Compare, meter: SliceM
   };
   meter.spend(1, 0);
   const range = keyRange(compare.key, compare.rangeEnd);
-  const count = yield* walkRange({ view, at, meter, budget: reads }, range, { limit: Number.POSITIVE_INFINITY, read });
+  const reader = { limit: Number.POSITIVE_INFINITY, decodes: true, read };
+  const count = yield* walkRange({ view, at, meter, budget: reads }, range, reader);
   return count === 0 ? holdsForAbsent(compare) : holdsForAll;
 }
 

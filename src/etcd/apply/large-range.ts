@@ -72,7 +72,7 @@ function* inOrder(walk: Walk, range: KeyRange, request: RangeRequest, header: Re
     if (budget !== null) for (const kv of RangeResponse.decode(kvs).kvs) budget.keep(kv);
     return { keys, bytes: kvs.length, next };
   };
-  const count = yield* walkRange(walk, range, { limit, read });
+  const count = yield* walkRange(walk, range, { limit, decodes: budget !== null, read });
   return new EncodedRange(header, count > limit, count, parts, memory);
 }
 
@@ -99,7 +99,8 @@ function* sortedOrFiltered(
     return { keys, bytes, next };
   };
   const limit = readLimit(request) || Number.POSITIVE_INFINITY;
-  const count = yield* walkRange(walk, range, { limit, read, between: () => (first.isFull ? first.arrange() : null) });
+  const between = (): Slices<void> | null => (first.isFull ? first.arrange() : null);
+  const count = yield* walkRange(walk, range, { limit, decodes: true, read, between });
   if (budget?.isExceeded) return { header, kvs: [], more: false, count };
   yield* first.arrange();
   const { kvs, more } = applyLimit(request, { kvs: first.result(), count });

@@ -1,6 +1,6 @@
 /** Reads the store in slices: a walk over a key range, and the driver for reads that are not part of a log entry. */
 import type { Revision } from "../../base/ids.ts";
-import type { SliceLimits } from "../model.ts";
+import { DECODED_WEIGHT, type SliceLimits } from "../model.ts";
 import type { KeyRange } from "../mvcc/key.ts";
 import type { SliceOptions, StoreView } from "../mvcc/view.ts";
 import type { ReadBudget } from "./read-budget.ts";
@@ -25,6 +25,7 @@ export interface ReadStep {
 export interface StepReader {
   /** Maximum number of key-values to read; the rest are only counted. */
   readonly limit: number;
+  readonly decodes: boolean;
   /** Reads the first key-values of `range`. */
   read(range: KeyRange, options: SliceOptions): ReadStep;
   /** Returns work to do before the next step, if there is any. */
@@ -36,6 +37,7 @@ export function* walkRange(walk: Walk, range: KeyRange, reader: StepReader | nul
   const { view, at, meter, budget } = walk;
   let count = 0;
   let wanted = reader?.limit ?? 0;
+  const weight = reader?.decodes ? DECODED_WEIGHT : 1;
   for (let from: string | null = range.from; from !== null && !budget?.isExceeded; ) {
     if (meter.isFull) yield;
     // Each window is counted before it is read. That also bounds the deleted keys that a read has to skip.
@@ -48,8 +50,9 @@ export function* walkRange(walk: Walk, range: KeyRange, reader: StepReader | nul
     while (reader !== null && start !== null && wanted > 0 && !budget?.isExceeded) {
       if (meter.isFull) yield;
       const { keys, bytes } = meter.left;
-      const step: ReadStep = reader.read({ from: start, to }, { at, limit: Math.min(keys, wanted), maxBytes: bytes });
-      meter.spend(step.keys, step.bytes);
+      const limit = Math.min(Math.ceil(keys / weight), wanted);
+      const step: ReadStep = reader.read({ from: start, to }, { at, limit, maxBytes: bytes });
+      meter.spend(weight * step.keys, step.bytes);
       wanted -= step.keys;
       start = step.next;
       const work = reader.between?.();

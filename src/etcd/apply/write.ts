@@ -82,6 +82,6 @@ export function* applyDeleteRange(
 export function deleteSlice(state: WriteState, range: KeyRange, prevKvs: StoredKeyValue[] | null): DeletedSlice {
   const { store, leases, meter } = state;
   const slice = store.deleteSlice(range, meter.left, prevKvs, leases.hasKeys ? leases.stageDeletion : null);
-  meter.spend(slice.deleted, slice.bytes, slice.scannedKeys);
+  meter.spend(slice.keys, slice.bytes, slice.scannedKeys);
   return slice;
 }

@@ -9,6 +9,7 @@
  */
 import { assert } from "../../base/assert.ts";
 import type { LogIndex } from "../../base/ids.ts";
+import { copyOf } from "../../base/shared-bytes.ts";
 import type { Clock, Timer } from "../../env/clock.ts";
 import type { LogBase } from "../model.ts";
 import {
@@ -175,6 +176,12 @@ export class WriteBuffer implements BucketReader {
   put(bucket: Bucket, key: Uint8Array, value: Uint8Array): void {
     if (this.#aside !== null && bucket === "key") this.#aside.add(key, value);
     else this.#pending.add({ bucket, key, value });
+  }
+
+  /** Like `put`, but the caller keeps its buffers. That saves two allocations for a record that is set aside. */
+  putCopy(bucket: Bucket, key: Uint8Array, value: Uint8Array): void {
+    if (this.#aside !== null && bucket === "key") this.#aside.add(key, value);
+    else this.put(bucket, copyOf(key, 0, key.length), copyOf(value, 0, value.length));
   }
 
   delete(bucket: Bucket, key: Uint8Array): void {

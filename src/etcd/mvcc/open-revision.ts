@@ -39,16 +39,11 @@ export class OpenRevision {
         this.#events.push({ kind, kv, previous });
         return;
       }
-      for (const event of this.#events) this.#cover(event.kv.key);
+      for (const event of this.#events) this.cover(event.kv.key);
       this.#events = [];
     }
-    this.addUnheld(kv.key);
-  }
-
-  /** Like `add`, once `holdsEvents` is false. */
-  addUnheld(key: Uint8Array): void {
     this.changes++;
-    this.#cover(key);
+    this.cover(kv.key);
   }
 
   /** Returns the held events, and starts an empty revision. */
@@ -61,7 +56,8 @@ export class OpenRevision {
     return events;
   }
 
-  #cover(key: Uint8Array): void {
+  /** Once `holdsEvents` is false, a caller may count `changes` itself, and pass their lowest and highest key here. */
+  cover(key: Uint8Array): void {
     this.#span ??= { low: key, high: key };
     if (compareBytes(key, this.#span.high) > 0) this.#span.high = key;
     else if (compareBytes(key, this.#span.low) < 0) this.#span.low = key;

@@ -23,6 +23,14 @@ export function putKeyForLookup(main: number, sub: number): Uint8Array {
   return lookedUp;
 }
 
+const tombstoned = Buffer.alloc(TOMBSTONE_BYTES, TOMBSTONE_MARK);
+
+/** Returns a tombstone's revision key in a shared buffer that is valid until the next call. */
+export function tombstoneKeyToCopy(main: number, sub: number): Uint8Array {
+  writePutKey(tombstoned, main, sub);
+  return tombstoned;
+}
+
 function writePutKey(key: Buffer, main: number, sub: number): void {
   writeWord(key, 0, Math.floor(main / HALF));
   writeWord(key, 4, main);

@@ -11,12 +11,14 @@ import type { Bucket, BucketReader, ValueCopier } from "../backend/backend.ts";
 import type { StoredKeyValue } from "../model.ts";
 import type { EncodedKeyValues } from "./encoded.ts";
 import type { KeyTable, Slot } from "./key-table.ts";
-import { isTombstoneKey, mainOf, putKeyForLookup, revisionKey } from "./revision-key.ts";
+import { isTombstoneKey, mainOf, putKeyForLookup, revisionKey, tombstoneKeyToCopy } from "./revision-key.ts";
 import { KEY_VALUE_TAGS } from "./stored-head.ts";
 
 /** The storage under the MVCC store, usually a `WriteBuffer`. Writes are immediately visible to reads. */
 export interface StoreStorage extends BucketReader {
   put(bucket: Bucket, key: Uint8Array, value: Uint8Array): void;
+  /** Optionally, a `put` after which the caller may reuse both buffers. */
+  putCopy?(bucket: Bucket, key: Uint8Array, value: Uint8Array): void;
   delete(bucket: Bucket, key: Uint8Array): void;
   /**
    * Ends a batch of writes that belongs to no Raft entry. It may become durable together with the last applied entry.
@@ -43,17 +45,26 @@ interface StoredBytes {
 }
 
 export function writeChange(storage: StoreStorage, main: Revision, sub: number, change: KeyValue): StoredKeyValue {
-  // Decode the stored bytes, so that the result does not keep the request's buffer alive.
-  return decodeChange(main, storeChange(storage, main, sub, change));
-}
-
-/** Like `writeChange`, but returns the stored encoding. */
-export function storeChange(storage: StoreStorage, main: Revision, sub: number, change: KeyValue): Uint8Array {
   // Copy, because the encoder's output shares a buffer with short-lived messages and would keep it alive.
   const message = KeyValue.encode(change);
   const encoded = copyOf(message, 0, message.length);
   storage.put(KEY_BUCKET, revisionKey(main, sub, change.version === 0), encoded);
-  return encoded;
+  // Decode the stored bytes, so that the result does not keep the request's buffer alive.
+  return decodeChange(main, encoded);
+}
+
+/** The encoding of the last tombstone. The next one is built in place if its key has the same length. */
+let tombstone = { keyBytes: 0, encoded: new Uint8Array(0) };
+
+/** Like `writeChange` for a key's tombstone, usually without allocating. */
+export function writeTombstone(storage: StoreStorage, main: Revision, sub: number, table: KeyTable, slot: Slot): void {
+  const keyBytes = table.keyLength(slot);
+  // The key is a tombstone's only field, so it ends the encoding.
+  if (keyBytes === tombstone.keyBytes) table.copyKey(slot, tombstone.encoded, tombstone.encoded.length - keyBytes);
+  else tombstone = { keyBytes, encoded: KeyValue.encode(KeyValue.create({ key: table.key(slot) })).slice() };
+  const { encoded } = tombstone;
+  if (storage.putCopy !== undefined) storage.putCopy(KEY_BUCKET, tombstoneKeyToCopy(main, sub), encoded);
+  else storage.put(KEY_BUCKET, revisionKey(main, sub, true), encoded.slice());
 }
 
 /** Returns the stored encoding of a put without copying it. The bytes are valid until the next read. */

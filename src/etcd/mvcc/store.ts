@@ -17,7 +17,14 @@ import type { Revision } from "../../base/ids.ts";
 import type { KeyValue } from "../backend/backend.ts";
 import { copyValues } from "../backend/copy-values.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
-import { heldEventsOf, SLICE_LIMITS, type SliceLimits, type StoredKeyValue, type StoreEvent } from "../model.ts";
+import {
+  DECODED_WEIGHT,
+  heldEventsOf,
+  SLICE_LIMITS,
+  type SliceLimits,
+  type StoredKeyValue,
+  type StoreEvent,
+} from "../model.ts";
 import { Compaction, type StepLimits } from "./compaction.ts";
 import { EncodedKeyValues } from "./encoded.ts";
 import { EMPTY_HASH, hashOf, type RevisionHash } from "./hash.ts";
@@ -36,8 +43,8 @@ import {
   readChange,
   readVersion,
   type StoreStorage,
-  storeChange,
   writeChange,
+  writeTombstone,
 } from "./storage.ts";
 import type {
   ChangeSpan,
@@ -62,6 +69,8 @@ export interface StoreOptions {
 
 export interface DeletedSlice extends Extent {
   readonly deleted: number;
+  /** The deleted keys, weighted as `SliceLimits` counts them. */
+  readonly keys: number;
   /** The key at which the next slice starts, or null if the range is exhausted. */
   readonly next: string | null;
 }
@@ -401,10 +410,11 @@ export class MvccStore implements StoreView {
     prevKvs: StoredKeyValue[] | null,
     visit: ((key: string) => void) | null,
   ): DeletedSlice {
-    const slice = { deleted: 0, bytes: 0, scannedKeys: 0, next: null as string | null };
+    const slice = { deleted: 0, keys: 0, bytes: 0, scannedKeys: 0, next: null as string | null };
+    let lastUnheld = null as Slot | null;
     const table = this.#table;
     this.#loadedIndex().ascend(range.from, range.to, (slot) => {
-      if (slice.deleted >= limits.keys || slice.bytes >= limits.bytes || slice.scannedKeys >= limits.scannedKeys) {
+      if (slice.keys >= limits.keys || slice.bytes >= limits.bytes || slice.scannedKeys >= limits.scannedKeys) {
         slice.next = table.name(slot);
         return false;
       }
@@ -412,28 +422,38 @@ export class MvccStore implements StoreView {
       if (table.version(slot) === 0) return true;
       // Values are read only for the response and for events that are held.
       const previous = prevKvs !== null || this.#open.holdsEvents ? this.#load(slot, table.newest(slot)) : null;
-      this.#delete(slot, previous);
+      if (previous !== null && this.#open.holdsEvents) this.#delete(slot, previous);
+      else {
+        if (lastUnheld === null) this.#open.cover(table.key(slot));
+        lastUnheld = slot;
+        this.#deleteUnheld(slot);
+      }
       slice.deleted++;
+      slice.keys += previous === null ? 1 : DECODED_WEIGHT;
       slice.bytes += table.keyLength(slot) + (previous?.value.length ?? 0);
       if (previous !== null) prevKvs?.push(previous);
       visit?.(table.name(slot));
       return true;
     });
+    if (lastUnheld !== null) this.#open.cover(table.key(lastUnheld));
     if (slice.next === null) this.#deletes++;
     return slice;
   }
 
-  #delete(slot: Slot, previous: StoredKeyValue | null): void {
+  /** The recent cache may keep the key's last version: it is not asked again before a put has replaced that. */
+  #deleteUnheld(slot: Slot): void {
+    const main = this.#nextRevision();
+    const sub = this.#open.changes++;
+    this.#table.tombstone(slot, main, sub);
+    writeTombstone(this.#storage, main, sub, this.#table, slot);
+  }
+
+  #delete(slot: Slot, previous: StoredKeyValue): void {
     const main = this.#nextRevision();
     const sub = this.#open.changes;
-    const key = previous?.key ?? this.#table.key(slot);
+    const { key } = previous;
     this.#table.tombstone(slot, main, sub);
     this.#recent.forget(slot);
-    if (previous === null || !this.#open.holdsEvents) {
-      storeChange(this.#storage, main, sub, tombstone(key));
-      this.#open.addUnheld(key);
-      return;
-    }
     const kv = writeChange(this.#storage, main, sub, tombstone(key));
     // Watchers see whole revisions, so a put earlier in this revision does not count as the previous value.
     this.#open.add("delete", kv, previous.modRevision === main ? this.get(key, this.#revision) : previous);

@@ -36,7 +36,7 @@ export function measurementsTable(
     if (measurement.section !== section) rows.push([`\n${measurement.section}`]);
     section = measurement.section;
     const { name, unit, ours, theirs, target } = measurement;
-    const ratio = theirs === null ? "" : (ours / theirs).toFixed(2);
+    const ratio = theirs === null || theirs === 0 ? "" : (ours / theirs).toFixed(2);
     const met = meetsTarget(measurement);
     const verdict = met === null ? "" : met ? "PASS" : "FAIL";
     rows.push([

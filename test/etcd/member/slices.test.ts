@@ -142,7 +142,7 @@ test("a snapshot replaces the state of a follower that is between slices", async
   // The follower's store stops advancing through the range, so its entry stays unfinished.
   const { store } = follower.member;
   const stuck = t.mock.method(store, "deleteSlice", (...[range]: Parameters<typeof store.deleteSlice>) => {
-    return { deleted: 0, bytes: 0, scannedKeys: 0, next: range.from };
+    return { deleted: 0, keys: 0, bytes: 0, scannedKeys: 0, next: range.from };
   });
   stuck.mock.mockImplementationOnce(Object.getPrototypeOf(store).deleteSlice);
   const run = async (condition: () => boolean): Promise<void> => {
