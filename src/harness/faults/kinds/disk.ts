@@ -150,7 +150,9 @@ async function revive(cluster: FaultContext["cluster"], member: string): Promise
 const slow: InjectMode = async (members, diskName, { cluster, undo, metric }, syncMs) => {
   const readAll = (): Promise<readonly (Syncs | null)[]> =>
     Promise.all(members.map((member) => readSyncs(endpointOf(cluster, member))));
-  const before = await readAll();
+  const pidsNow = (): readonly unknown[] =>
+    members.map((member) => cluster.members.find(({ name }) => name === member)?.pid);
+  const [pids, atStart] = [pidsNow(), await readAll()];
   undo(await hold(cluster, members, "slow", (member) => cluster.disks.slow(member, 0)));
   for (const member of members) await cluster.disks.slow(member, syncMs);
   return {
@@ -163,6 +165,8 @@ const slow: InjectMode = async (members, diskName, { cluster, undo, metric }, sy
         return writes.includes(0) ? `no write of ${members[writes.indexOf(0)]} was delayed` : null;
       }
       const after = await readAll();
+      // A member that has restarted counts from zero again.
+      const before = pidsNow().map((pid, i) => (pid === pids[i] ? atStart[i] : { count: 0, seconds: 0 }));
       const took = members.map((_, i) => ({
         count: (after[i]?.count ?? Number.NaN) - (before[i]?.count ?? Number.NaN),
         seconds: (after[i]?.seconds ?? Number.NaN) - (before[i]?.seconds ?? Number.NaN),
