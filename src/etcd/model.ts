@@ -402,8 +402,8 @@ export function heldEventsOf({ keys, bytes }: SliceLimits): { readonly changes: 
   return { changes: keys, bytes: 16 * bytes };
 }
 
-/** Schedules a large read, which builds its response in slices. */
-export type ReadQueue = <Result>(read: () => Promise<Result>) => Promise<Result>;
+/** Schedules a large read, which builds its response in slices, and calls `throwIfCancelled` before each. */
+export type ReadQueue = <Result>(read: (throwIfCancelled: () => void) => Promise<Result>) => Promise<Result>;
 
 /** Approximate heap overhead of each key-value held for a response, charged on top of its key and value. */
 export const KV_OVERHEAD_BYTES = 512;

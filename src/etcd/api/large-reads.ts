@@ -9,7 +9,7 @@ import { GrpcError, StatusCode } from "../../grpc/status.ts";
 const RUNNING_MAX = 4;
 const CANCELLED = new GrpcError(StatusCode.CANCELLED, "context canceled");
 
-type Call = Pick<ServerCall, "remote" | "whenCancelled" | "whenWritable">;
+type Call = Pick<ServerCall, "remote" | "cancelled" | "whenCancelled" | "whenWritable">;
 
 interface Connection {
   running: number;
@@ -21,8 +21,8 @@ export class LargeReads {
   /** By client address. Only connections with a running read have an entry. */
   readonly #connections = new Map<string, Connection>();
 
-  /** Runs `read` when it is its turn. Rejects with CANCELLED if the call ends before that. */
-  async run<Result>(call: Call, read: () => Promise<Result>): Promise<Result> {
+  /** Runs `read` when it is its turn. Rejects with CANCELLED if the call ends before the read has. */
+  async run<Result>(call: Call, read: (throwIfCancelled: () => void) => Promise<Result>): Promise<Result> {
     const connection = this.#connections.get(call.remote) ?? { running: 0, waiting: new Set() };
     this.#connections.set(call.remote, connection);
     let hasPlace = false;
@@ -39,7 +39,9 @@ export class LargeReads {
         if (connection.running < RUNNING_MAX) start();
         else connection.waiting.add(start);
       });
-      return await read();
+      return await read(() => {
+        if (call.cancelled) throw CANCELLED;
+      });
     } finally {
       if (hasPlace) this.#leave(call.remote, connection);
       else connection.waiting.delete(start);

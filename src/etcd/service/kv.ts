@@ -73,7 +73,7 @@ export interface RequestLimits {
 
 /** Target size of one chunk of a streamed range, which takes a few milliseconds to read. */
 const CHUNK_BYTES = 96 * 1024;
-const AT_ONCE: ReadQueue = (read) => read();
+const AT_ONCE: ReadQueue = (read) => read(() => undefined);
 
 export class KvService {
   readonly #member: Member;
@@ -127,10 +127,11 @@ export class KvService {
     function* attempt(meter: SliceMeter): Slices<Result<Response>> {
       return authorize() ?? (yield* read(meter));
     }
-    return queue(async () => {
+    return queue(async (throwIfCancelled) => {
+      const pause = (): Promise<void> => this.#turn().then(throwIfCancelled);
       // One ReadIndex round may clear many large reads, so even the first slice waits for its turn.
-      await this.#turn();
-      return readInSlices(member.store, member.sliceLimits, attempt, () => this.#turn());
+      await pause();
+      return readInSlices(member.store, member.sliceLimits, attempt, pause);
     });
   }
 

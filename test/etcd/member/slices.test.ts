@@ -190,3 +190,19 @@ test("watchers get a large revision whole and in order, with previous values, de
   assert.equal(leader.log.buffer.range("key", {}).length, 1, "the compaction has finished");
   assert.equal(leader.member.watches.behindCount, 0);
 });
+
+test("a large read stops at the first slice after its call is cancelled", async () => {
+  const { cluster, leader } = await filled(1);
+  let slices = 0;
+  let ended: unknown = null;
+  const throwIfCancelled = (): void => {
+    if (++slices === 3) throw new Error("cancelled");
+  };
+  const pending = leader.requests.range(RangeRequest.create(EVERYTHING), undefined, (read) => read(throwIfCancelled));
+  void Promise.resolve(pending).then(
+    () => (ended = "served"),
+    (error: Error) => (ended = error.message),
+  );
+  await stepUntil(cluster, () => ended !== null);
+  assert.deepEqual([ended, slices], ["cancelled", 3]);
+});
