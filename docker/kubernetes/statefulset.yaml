@@ -63,6 +63,8 @@ spec:
       serviceAccountName: etcd
       enableServiceLinks: false
       terminationGracePeriodSeconds: 30
+      # As a container's first process, the server would miss a SIGTERM that arrives before it has a handler.
+      shareProcessNamespace: true
       # Members on one node are lost together. Three members need three nodes; five run on three as 2, 2 and 1, which
       # still survives the loss of a node. With fewer nodes, remove minDomains.
       topologySpreadConstraints:

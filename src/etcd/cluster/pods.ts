@@ -143,9 +143,17 @@ export function decideUpkeep({ id, isLeader, members }: RunningPod, replicas: nu
   return isLeader && gone !== undefined ? { kind: "remove", member: gone.id } : null;
 }
 
-/** Decides the next change of a member that is being stopped: none for a restart or a drain. */
+/**
+ * Decides the next change of a member that is being stopped: none for a restart or a drain. If the quorum after its
+ * departure would depend on other pods that are scaled away, it removes those first, as they may die without leaving.
+ */
 export function decideDeparture({ id, isLeader, members }: RunningPod, replicas: number | null): PodChange | null {
   if (!members.some((member) => member.id === id && isSurplus(member, replicas))) return null;
-  const heir = members.find((member) => member.isConnected && !member.isLearner && !isSurplus(member, replicas));
-  return isLeader && heir !== undefined ? { kind: "transfer", member: heir.id } : { kind: "remove", member: id };
+  const voters = members.filter((member) => !member.isLearner && member.id !== id);
+  const heirs = voters.filter((member) => member.isConnected && !isSurplus(member, replicas));
+  if (isLeader && heirs[0] !== undefined) return { kind: "transfer", member: heirs[0].id };
+  const surplus = voters.filter((member) => isSurplus(member, replicas));
+  const first = surplus.find((member) => !member.isConnected) ?? surplus.at(-1);
+  const isNeeded = heirs.length > 0 && heirs.length <= voters.length / 2;
+  return { kind: "remove", member: isNeeded && first !== undefined ? first.id : id };
 }

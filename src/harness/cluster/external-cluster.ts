@@ -111,7 +111,9 @@ async function fetchStatus(
   try {
     return await client.maintenance.status();
   } catch (error) {
-    throw new TargetError(`${endpoint} does not respond: ${(error as Error).message}`);
+    const { message } = error as Error;
+    const advice = message.includes("user name is empty") ? "; it has authentication enabled, so pass --user" : "";
+    throw new TargetError(`${endpoint} does not respond: ${message}${advice}`);
   } finally {
     client.close();
   }

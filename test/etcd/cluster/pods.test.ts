@@ -116,6 +116,15 @@ test("a stopping member leaves only if its pod is scaled away, and a leader firs
   assert.equal(decideDeparture(leader, 5), null);
 });
 
+test("a leaving member first removes the other surplus voters that the quorum would depend on", () => {
+  const second = { id: id(11), isLeader: false, members: pods(3) };
+  assert.deepEqual(decideDeparture(second, 1), { kind: "remove", member: id(12) });
+  assert.deepEqual(decideDeparture({ ...second, members: pods(2) }, 1), { kind: "remove", member: id(11) });
+  const fourth = { id: id(13), isLeader: false, members: pods(5, { 2: DOWN }) };
+  assert.deepEqual(decideDeparture(fourth, 2), { kind: "remove", member: id(12) });
+  assert.deepEqual(decideDeparture({ ...fourth, members: pods(5) }, 3), { kind: "remove", member: id(13) });
+});
+
 test("a learner promotes itself, and the leader removes only disconnected members whose pods are scaled away", () => {
   const learner = { id: id(13), isLeader: false, members: pods(4, { 3: { isLearner: true } }) };
   assert.deepEqual(decideUpkeep(learner, null), { kind: "promote", member: id(13) });

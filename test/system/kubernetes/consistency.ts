@@ -69,6 +69,8 @@ function checkMembers(members: Manifest, services: readonly Manifest[], report: 
   if (!covers(at(members, spread), apart as Fields)) report("the initial members must run on different nodes");
   if (at(members, "/spec/podManagementPolicy") !== "Parallel")
     report("members must start in parallel, because none becomes ready alone");
+  if (at(members, `${POD}/shareProcessNamespace`) !== true)
+    report("as process 1, a starting member would miss SIGTERM");
   const governing = services.find((service) => service.metadata["name"] === at(members, "/spec/serviceName"));
   if (governing === undefined || at(governing, "/spec/clusterIP") !== "None")
     report("serviceName must name a headless Service");

@@ -49,7 +49,10 @@ export function checkLiveness(run: Run, options: LivenessOptions): readonly Evid
   const { header, operations, events } = run;
   if (events.some(({ kind }) => kind === "harness-broke"))
     return [
-      evidence("inconclusive", "Liveness was not checked: faultline or a plugin failed and may have caused the errors"),
+      evidence(
+        "inconclusive",
+        "Liveness was not checked: faultline, its runtime or a plugin failed and may have caused the errors",
+      ),
     ];
   const electionNs = options.electionTimeoutMs * 1e6;
   const recoveryNs = RECOVERY_ELECTIONS * electionNs;
