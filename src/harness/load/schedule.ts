@@ -95,13 +95,14 @@ export class Arrivals {
   #toSkip: number;
 
   constructor(loop: OpenLoop, durationNs: number, prng: Prng, share: Share = WHOLE) {
-    assert(loop.ratePerSecond > 0 && (loop.to ?? 1) > 0, "a rate is above 0", { ratePerSecond: loop.ratePerSecond });
+    assert(Math.max(loop.ratePerSecond, loop.to ?? 0) > 0, "the rate is above 0 at one end of the phase");
     this.#intervals = intervalsOf(loop, durationNs);
     this.#prng = loop.arrivals === "poisson" ? prng : null;
     this.#stride = share.count;
     this.#toSkip = share.index;
   }
 
+  /** The next due time. After a ramp to 0 has ended, it is infinite. */
   next(): number {
     for (let i = 0; i <= this.#toSkip; i++) this.#expected += this.#prng === null ? 1 : this.#prng.exponential(1);
     this.#toSkip = this.#stride - 1;
@@ -114,8 +115,10 @@ export class Arrivals {
     const left = this.#expected - this.#before;
     // Past the phase's end the rate stays constant. These operations are never started.
     if (left > total(interval)) return Math.round(startNs + lastsNs + (left - total(interval)) / to);
-    // Solves from * t + (to - from) * t^2 / (2 * lastsNs) = left for t, in a form that also holds for from = to.
-    return Math.round(startNs + (2 * left) / (from + Math.sqrt(from ** 2 + (2 * (to - from) * left) / lastsNs)));
+    // Solves from * t + (to - from) * t^2 / (2 * lastsNs) = left for t, in a form that also holds for from = to. At the
+    // end of a ramp to 0, rounding can make the square of the rate negative.
+    const rate = Math.sqrt(Math.max(0, from ** 2 + (2 * (to - from) * left) / lastsNs));
+    return Math.round(left === 0 ? startNs : startNs + (2 * left) / (from + rate));
   }
 }
 
@@ -124,7 +127,7 @@ function intervalsOf({ ratePerSecond, to = ratePerSecond, steps = 1 }: OpenLoop,
   if (steps === 1) return [{ startNs: 0, lastsNs: durationNs, from, to: end }];
   const lastsNs = durationNs / steps;
   return Array.from({ length: steps }, (_, step) => {
-    const rate = from + ((end - from) * step) / (steps - 1);
+    const rate = step === steps - 1 ? end : from + ((end - from) * step) / (steps - 1);
     return { startNs: step * lastsNs, lastsNs, from: rate, to: rate };
   });
 }

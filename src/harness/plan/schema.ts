@@ -59,7 +59,7 @@ const targetSchema = (kinds: TargetSpecs) =>
     });
 
 const count = (max: number, min = 1) => z.int().min(min).max(max);
-const rate = z.number().positive().max(RATE_MAX);
+const rate = z.number().nonnegative().max(RATE_MAX);
 const optionalInterval = (minMs: number) =>
   duration
     .refine((ms) => ms >= minMs, `must be at least ${minMs}ms`)
@@ -73,7 +73,11 @@ const openLoop = z
     to: rate.describe("Ramp to this rate by the end of the phase. Default: a constant rate.").optional(),
     steps: count(STEPS_MAX, 2).describe("Ramp in this many equally long steps. Default: a linear ramp.").optional(),
   })
-  .refine(({ to, steps }) => steps === undefined || to !== undefined, { path: ["steps"], message: "requires `to`" });
+  .refine(({ to, steps }) => steps === undefined || to !== undefined, { path: ["steps"], message: "requires `to`" })
+  .refine(({ ratePerSecond, to = 0 }) => ratePerSecond !== 0 || to !== 0, {
+    path: ["ratePerSecond"],
+    message: "must be above 0, unless `to` is",
+  });
 
 const phaseFields = z.strictObject({
   name: z.string().min(1).max(60).describe("Unique in the plan. Faults and metric names refer to it."),

@@ -64,6 +64,24 @@ test("even and Poisson arrivals follow a linear or stepped ramp", () => {
   isNear(fifths({ to: 6000, arrivals: "poisson" }), [3000, 5000, 7000, 9000, 11000], 350);
   isNear(fifths({ to: 5000, steps: 5 }), [2000, 4000, 6000, 8000, 10000], 1);
   isNear(fifths({ ratePerSecond: 5000, to: 1000, steps: 5 }), [10000, 8000, 6000, 4000, 2000], 1);
+  isNear(fifths({ ratePerSecond: 0, to: 5000 }), [1000, 3000, 5000, 7000, 9000], 1);
+  isNear(fifths({ ratePerSecond: 5000, to: 0 }), [9000, 7000, 5000, 3000, 1000], 1);
+  isNear(fifths({ ratePerSecond: 0, to: 4000, steps: 5 }), [0, 2000, 4000, 6000, 8000], 1);
+  isNear(fifths({ ratePerSecond: 4000, to: 0, steps: 5 }), [8000, 6000, 4000, 2000, 0], 1);
+});
+
+test("a ramp from or to 0 gives rising due times that pass the phase's end", () => {
+  for (let rate = 1; rate <= 200; rate++)
+    for (const ends of [
+      { ratePerSecond: 0, to: rate },
+      { ratePerSecond: rate, to: 0 },
+    ])
+      for (const steps of [{}, { steps: 7 }]) {
+        const arrivals = new Arrivals({ kind: "open", arrivals: "even", ...ends, ...steps }, 2e9, new Prng(1));
+        const dues = Array.from({ length: rate + 2 }, () => arrivals.next());
+        const isRising = dues.every((due, i) => due >= (dues[i - 1] ?? 0));
+        assert.ok(isRising && (dues.at(-1) as number) > 2e9, JSON.stringify({ ...ends, ...steps }));
+      }
 });
 
 test("sequential keys cycle in order, and the hot 20 % of keys get 80 % of the operations", () => {

@@ -122,8 +122,9 @@ function withoutWeight<Owner extends WithMix>(owner: Owner, name: string): Owner
   return left.length === 0 ? owner : { ...owner, mix: Object.fromEntries(left) };
 }
 
-function withoutRamp({ to: _, steps: __, ...loop }: Extract<Phase["loop"], { kind: "open" }>): Phase["loop"] {
-  return loop;
+/** A constant rate: that of the ramp's start, or of its end if it starts at 0. */
+function withoutRamp({ to = 0, steps: _, ...loop }: Extract<Phase["loop"], { kind: "open" }>): Phase["loop"] {
+  return { ...loop, ratePerSecond: loop.ratePerSecond || to };
 }
 
 /** Sets the named amount to its minimum, which is looked up again because it depends on the rest of the plan. */
@@ -233,9 +234,10 @@ function withPhase(plan: Plan, index: number, change: Partial<Phase>): Plan {
 }
 
 function loadOf({ loop }: Phase): number {
-  return Math.ceil(loop.kind === "closed" ? loop.concurrency : loop.ratePerSecond);
+  return Math.ceil(loop.kind === "closed" ? loop.concurrency : loop.ratePerSecond || (loop.to ?? 0));
 }
 
 function withLoad(loop: Phase["loop"], value: number): Phase["loop"] {
-  return loop.kind === "closed" ? { ...loop, concurrency: value } : { ...loop, ratePerSecond: value };
+  if (loop.kind === "closed") return { ...loop, concurrency: value };
+  return loop.ratePerSecond === 0 ? { ...loop, to: value } : { ...loop, ratePerSecond: value };
 }
