@@ -9,7 +9,7 @@
  *
  * The file is opened once, by the one process that holds the data directory's lock.
  */
-import { open as openFile, rename, rm, stat } from "node:fs/promises";
+import { rename, rm, stat } from "node:fs/promises";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { assert } from "../../base/assert.ts";
 import { type LogBase, SLICE_LIMITS } from "../model.ts";
@@ -33,18 +33,22 @@ import { encodeBase } from "./base-codec.ts";
 import { type Checksums, ChecksumUpdate, noChecksums } from "./lmdb/checksums.ts";
 import { CommitReader } from "./lmdb/commit-reader.ts";
 import {
+  APPENDED,
   type Database,
   inLongTransaction,
   openDatabase,
+  PAGE_BYTES,
   type Stats,
   statsOf,
   throwCommitFailure,
 } from "./lmdb/database.ts";
 import { FileMap } from "./lmdb/file-map.ts";
-import { BASE_KEY, KEY_BUCKET_NUMBER, MANIFEST_KEY, NO_BYTES, type RecordKey, recordKeyOf } from "./lmdb/layout.ts";
+import { compactPathOf, directoryOf, isAbsentOrEmpty, lockPathOf, sync } from "./lmdb/files.ts";
+import { KEY_BUCKET_NUMBER, NO_BYTES, type RecordKey, recordKeyOf } from "./lmdb/layout.ts";
+import { changePageSize, openToWrite, putHead } from "./lmdb/migrate.ts";
 import { type VerifiedFile, verifyFile, verifyTotals } from "./lmdb/verify.ts";
-import { differenceOf, encodeManifest, type Totals } from "./manifest.ts";
-import { type BackendMutationPoints, CORRECT_BACKEND } from "./mutation-points.ts";
+import { differenceOf } from "./manifest.ts";
+import type { BackendMutationPoints } from "./mutation-points.ts";
 
 export interface LmdbOptions {
   readonly mutationPoints?: BackendMutationPoints | undefined;
@@ -54,6 +58,10 @@ export interface LmdbOptions {
   readonly damaged?: (error: DamageError) => void;
   /** Reports a migration: a release without checksums wrote the file last, so they were computed and committed now. */
   readonly migrated?: () => void;
+  /** Reports a migration: the file had pages of `bytesBefore`, and was rewritten. */
+  readonly pageSizeChanged?: (bytesBefore: number) => void;
+  /** The page size of the open file. Only tests set it, to write the files that earlier releases did. */
+  readonly pageBytes?: number;
   /**
    * Receives each record of the `key` bucket, in order, while the file is verified. Its bytes are valid only during the
    * call, and are known to be intact only once opening has succeeded.
@@ -63,12 +71,6 @@ export interface LmdbOptions {
 
 type Visit = Parameters<BucketReader["scan"]>[2];
 
-/**
- * Put options for LMDB's append mode, which applies to a new last key and is the only mode that leaves pages full.
- * Otherwise a page split moves the last entry to the new page, which wastes a third of each page with 1 kB values and
- * half with larger ones.
- */
-const APPENDED = { append: true } as const;
 /**
  * Minimum value size for LMDB's append mode. Below it, the saved space is not worth the promise that `lmdb` creates per
  * append.
@@ -85,14 +87,17 @@ export async function openLmdbBackend(path: string, { visitKeys, ...options }: L
   const isNew = await isAbsentOrEmpty(path);
   // A killed process may have left unsynced writes. Sync them, because from here on they count as durable.
   if (!isNew) await sync(path);
-  const file: VerifiedFile = isNew
-    ? { base: null, checksums: noChecksums(), manifest: "current" }
+  const { pageBytes = PAGE_BYTES } = options;
+  const found: VerifiedFile = isNew
+    ? { base: null, checksums: noChecksums(), pageBytes, manifest: "current" }
     : await verifyFile(path, visitKeys);
   // Remove stale lock files and any unfinished defragmentation copy.
   for (const left of [lockPathOf(path), compactPathOf(path), lockPathOf(compactPathOf(path))])
     await rm(left, { force: true });
-  const database = await openToWrite(path, file, options);
-  if (file.manifest === "outdated") options.migrated?.();
+  const file = found.pageBytes === pageBytes ? found : await changePageSize(path, found, pageBytes);
+  if (file !== found) options.pageSizeChanged?.(found.pageBytes);
+  const database = await openToWrite(path, file, options.mutationPoints);
+  if (found.manifest === "outdated") options.migrated?.();
   return new LmdbBackend(database, path, file, options);
 }
 
@@ -121,52 +126,6 @@ export async function readLmdbFile<Found>(
  */
 export async function verifyLmdbFile(path: string): Promise<LogBase | null> {
   return (await verifyTotals(path)).base;
-}
-
-async function isAbsentOrEmpty(path: string): Promise<boolean> {
-  try {
-    return (await stat(path)).size === 0;
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === "ENOENT") return true;
-    throw error;
-  }
-}
-
-/**
- * Opens a verified file and, if necessary, makes one commit that changes only the manifest. That commit is the whole
- * migration from format 1, so a crash leaves one format or the other.
- *
- * The same commit works around a crash in lmdb 3.5.6. LMDB keeps free page numbers in a separate tree, to which each
- * commit adds a list. In a compacted copy that tree is empty, and a first list of more than about 250 pages, which
- * needs overflow pages, kills the process: mdb_freelist_save creates an empty root, then mdb_page_alloc searches it for
- * reusable pages and reads an entry that does not exist. A small commit leaves a short list in the tree, which is never
- * empty again. Earlier releases installed compacted copies without this commit.
- */
-async function openToWrite(
-  path: string,
-  { base, checksums, manifest }: VerifiedFile,
-  { mutationPoints = CORRECT_BACKEND }: LmdbOptions,
-): Promise<Database> {
-  const database = openDatabase(path, false);
-  const stats = statsOf(database);
-  const needsCommit = mutationPoints.needsFreeList(stats.freeLists) || (stats.freeLists > 0 && manifest !== "current");
-  if (base === null || !needsCommit) return database;
-  try {
-    await database.batch(() => putHead(database, encodeBase(base), checksums, stats)).catch(throwCommitFailure);
-    return database;
-  } catch (error) {
-    await database.close();
-    throw error;
-  }
-}
-
-/**
- * Writes the log position and the manifest, as every commit does. Call it inside a batch, with the previous commit's
- * stats as `before`.
- */
-function putHead(database: Database, base: Uint8Array, { baseChecksum, tallies }: Totals, before: Stats): void {
-  void database.put(BASE_KEY, base);
-  void database.put(MANIFEST_KEY, encodeManifest({ transaction: before.transaction + 1, baseChecksum, tallies }));
 }
 
 class LmdbBackend implements Backend {
@@ -370,7 +329,7 @@ class LmdbBackend implements Backend {
   }
 
   /** Verifies a fresh copy. Corruption in the copy means that the store itself is corrupt. */
-  async #verifyCopy(path: string): Promise<{ readonly base: LogBase | null; readonly totals: Totals }> {
+  async #verifyCopy(path: string): ReturnType<typeof verifyTotals> {
     const copy = await verifyTotals(path).catch((error: unknown) => {
       throw error instanceof BackendError
         ? this.#damaged(`a copy of it failed verification (${error.message})`)
@@ -394,10 +353,10 @@ class LmdbBackend implements Backend {
         // The database in use may come from an earlier defragmentation, in which case its lock file has this name.
         await rm(lockPathOf(path), { force: true });
         await before.database.backup(path, true);
-        const { base, totals } = await this.#verifyCopy(path);
+        const { totals, ...copy } = await this.#verifyCopy(path);
         const difference = differenceOf(totals, checksums);
         if (difference !== null) throw this.#damaged(difference);
-        opened = await openToWrite(path, { base, checksums, manifest: "matching" }, this.#options);
+        opened = await openToWrite(path, { ...copy, checksums, manifest: "matching" }, this.#options.mutationPoints);
         compact = new FileMap(opened, path);
         await sync(path);
         this.#options.mutationPoints?.beforeRename?.();
@@ -455,27 +414,4 @@ function lastKeyIn(database: Database): Uint8Array {
   ];
   const [name] = database.getKeys({ start, end, reverse: true, limit: 1 });
   return name?.[1] ?? NO_BYTES;
-}
-
-/** The temporary path of the compacted copy during defragmentation. */
-function compactPathOf(path: string): string {
-  return `${path}.tmp`;
-}
-
-/** Returns the directory of `path`, including the trailing slash. */
-function directoryOf(path: string): string {
-  return path.slice(0, path.lastIndexOf("/") + 1);
-}
-
-async function sync(path: string): Promise<void> {
-  const file = await openFile(path, "r");
-  try {
-    await file.sync();
-  } finally {
-    await file.close();
-  }
-}
-
-function lockPathOf(path: string): string {
-  return `${path}-lock`;
 }

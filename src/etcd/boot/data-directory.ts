@@ -115,6 +115,8 @@ export async function openData(
             visitKeys,
             damaged: (error) => events.failed(error),
             migrated: () => trace.info("added checksums to a store written by an earlier release", { file: name }),
+            pageSizeChanged: (bytes) =>
+              trace.info("rewrote a store with 4 KiB pages", { file: name, "was-bytes": bytes }),
           }),
         );
       },

@@ -1,14 +1,17 @@
 /**
  * Every data directory format opens with all its data. The fixtures are one directory at three times: written by
  * release 2d1094b (format-1), then by the first build of format 2 (format-2), then by 2d1094b again
- * (format-2-rolled-back). Each writer appended its format to the key `writers`.
+ * (format-2-rolled-back). Each writer appended its format to the key `writers`. format-2-16k-pages has the records of
+ * format-2, as release e8000bac stores them on Apple silicon.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { open } from "lmdb";
+import type { LogIndex, Term } from "../../../src/base/ids.ts";
+import type { Change } from "../../../src/etcd/backend/backend.ts";
 import { openLmdbBackend } from "../../../src/etcd/backend/lmdb.ts";
 import { clientOf } from "../../client/member.ts";
 import { freePorts, ServerProcess } from "../../support/etcd-server.ts";
@@ -19,6 +22,7 @@ import { unpackFixture } from "./fixtures.ts";
 for (const [fixture, writers, revision, migrations] of [
   ["format-1", "1", 46, 1],
   ["format-2", "1,2", 47, 0],
+  ["format-2-16k-pages", "1,2", 47, 0],
   ["format-2-rolled-back", "1,2,1", 48, 1],
 ] as const) {
   test(`${fixture}: a member serves all its keys, leases and users`, async (context) => {
@@ -57,6 +61,33 @@ for (const [fixture, writers, revision, migrations] of [
     await assert.rejects(openLmdbBackend(path), /damaged: checksum mismatch in bucket key$/);
   });
 }
+
+test("a store with 16 KiB pages is rewritten once, and then takes commits that LMDB fails in such pages", async (context) => {
+  for (const records of [0, 18]) {
+    const path = join(folderOf(context), "db");
+    const change = (key: number, bytes: number): Change => ({
+      bucket: "auth",
+      key: Uint8Array.of(key),
+      value: new Uint8Array(bytes),
+    });
+    const base = { index: 1 as LogIndex, term: 1 as Term, configuration: { voters: [], learners: [] } };
+    const large = await openLmdbBackend(path, { pageBytes: 16_384 });
+    if (records > 0)
+      await large.commit(
+        Array.from({ length: records }, (_, n) => change(n, 1)),
+        base,
+      ).durable;
+    await large.close();
+    const rewritten: number[] = [];
+    for (let n = 0; n < 20; n++) {
+      const backend = await openLmdbBackend(path, { pageSizeChanged: (bytes) => rewritten.push(bytes) });
+      await backend.commit([change(200 - n, 977)], base).durable;
+      assert.equal(backend.range("auth", {}).length, records + n + 1);
+      await backend.close();
+    }
+    assert.deepEqual([rewritten, existsSync(`${path}.tmp`)], [[16_384], false]);
+  }
+});
 
 test("a migration that crashed before its meta page was written is repeated", async (context) => {
   const path = unpackFixture("format-1", folderOf(context));

@@ -48,30 +48,36 @@ test("a corrupt applied index or manifest is rejected, not mistaken for a write 
   }
 });
 
-test("a lost write of any one page is rejected, or leaves exactly one commit's state", async (context) => {
-  const { path, backend } = await filled(context);
-  const states = new Map<number, unknown>();
-  let before = Buffer.alloc(0);
-  // Pages are reused after a few commits, so a lost write then leaves a well-formed page of an earlier commit.
-  for (let index = 2; index <= 8; index++) {
-    before = readFileSync(path);
-    await backend.commit([changeOf("auth", 50, `round ${index}`)], baseOf(index)).durable;
-    states.set(index, contentsOf(backend));
-  }
-  await backend.close();
-  const after = readFileSync(path);
-  const outcomes = new Set<string>();
-  for (let at = 0; at < before.length; at += PAGE_BYTES) {
-    const stale = before.subarray(at, at + PAGE_BYTES);
-    if (stale.equals(after.subarray(at, at + PAGE_BYTES))) continue;
-    writeFileSync(path, Buffer.concat([after.subarray(0, at), stale, after.subarray(at + PAGE_BYTES)]));
-    const opened = await openLmdbBackend(path).catch((error: unknown) => assert.ok(error instanceof DamageError));
-    outcomes.add(opened === undefined ? "rejected" : `commit ${opened.base?.index}`);
-    if (opened !== undefined) assert.deepEqual(contentsOf(opened), states.get(opened.base?.index ?? 0));
-    await opened?.close();
-  }
-  assert.ok(outcomes.has("rejected") && outcomes.has("commit 7"), [...outcomes].join());
-});
+for (const [pageBytes, lostBytes] of [
+  [PAGE_BYTES, PAGE_BYTES],
+  [PAGE_BYTES, 512],
+  [16_384, 16_384],
+  [16_384, 4096],
+] as const)
+  test(`a lost write of any ${lostBytes} bytes of ${pageBytes}-byte pages is rejected, or leaves exactly one commit's state`, async (context) => {
+    const { path, backend } = await filled(context, pageBytes);
+    const states = new Map<number, unknown>();
+    let before = Buffer.alloc(0);
+    // Pages are reused after a few commits, so a lost write then leaves a well-formed page of an earlier commit.
+    for (let index = 2; index <= 8; index++) {
+      before = readFileSync(path);
+      await backend.commit([changeOf("auth", 50, `round ${index}`)], baseOf(index)).durable;
+      states.set(index, contentsOf(backend));
+    }
+    await backend.close();
+    const after = readFileSync(path);
+    const outcomes = new Set<string>();
+    for (let at = 0; at < before.length; at += lostBytes) {
+      const stale = before.subarray(at, at + lostBytes);
+      if (stale.equals(after.subarray(at, at + lostBytes))) continue;
+      writeFileSync(path, Buffer.concat([after.subarray(0, at), stale, after.subarray(at + lostBytes)]));
+      const opened = await openLmdbBackend(path).catch((error: unknown) => assert.ok(error instanceof DamageError));
+      outcomes.add(opened === undefined ? "rejected" : `commit ${opened.base?.index}`);
+      if (opened !== undefined) assert.deepEqual(contentsOf(opened), states.get(opened.base?.index ?? 0));
+      await opened?.close();
+    }
+    assert.ok(outcomes.has("rejected") && outcomes.has("commit 7"), [...outcomes].join());
+  });
 
 test("a store of a later format is rejected as too new, not as corrupt", async (context) => {
   const { path, backend } = await filled(context);
@@ -146,11 +152,14 @@ test("reads and views see the previous commit until the new one is visible", asy
   await backend.close();
 });
 
-async function filled(context: TestContext): Promise<{ path: string; backend: Backend; reported: Error[] }> {
+async function filled(
+  context: TestContext,
+  pageBytes = PAGE_BYTES,
+): Promise<{ path: string; backend: Backend; reported: Error[] }> {
   const folder = mkdtempSync(join(tmpdir(), "faultline-integrity-"));
   context.after(removeOnExit(folder));
   const [path, reported] = [join(folder, "db"), [] as Error[]];
-  const backend = await openLmdbBackend(path, { damaged: (error) => reported.push(error) });
+  const backend = await openLmdbBackend(path, { pageBytes, damaged: (error) => reported.push(error) });
   const changes = BUCKETS.flatMap((bucket) => Array.from({ length: RECORDS }, (_, n) => changeOf(bucket, n)));
   await backend.commit(changes, baseOf(1)).durable;
   return { path, backend, reported };

@@ -49,6 +49,13 @@ export interface Stats {
   readonly mapBytes: number;
 }
 
+/**
+ * Put options for LMDB's append mode, which applies to a new last key and is the only mode that leaves pages full.
+ * Otherwise a page split moves the last entry to the new page, which wastes a third of each page with 1 kB values and
+ * half with larger ones.
+ */
+export const APPENDED = { append: true } as const;
+
 const KEYS = {
   writeKey([bucket, key]: RecordKey, target: Uint8Array, start: number): number {
     target[start] = bucket;
@@ -66,14 +73,23 @@ const VALUES = {
 };
 
 /**
- * Opens a file in LMDB. It must be verified or absent, because LMDB crashes on a corrupt file. Throws `BackendError`.
+ * The page size on every system. LMDB would take the system's, which is 16 KiB on Apple silicon. In larger pages it may
+ * split a mix of small and middle-sized records so that one half does not fit, and fail a valid commit with
+ * MDB_PAGE_FULL (OpenLDAP's ITS#9806, which lmdb 3.5.6 has not fixed).
  */
-export function openDatabase(path: string, readOnly: boolean): Database {
+export const PAGE_BYTES = 4096;
+
+/**
+ * Opens a file in LMDB. It must be verified or absent, because LMDB crashes on a corrupt file. `pageBytes` applies only
+ * to a new file. Throws `BackendError`.
+ */
+export function openDatabase(path: string, readOnly: boolean, pageBytes: number = PAGE_BYTES): Database {
   try {
     return lmdb.open<Uint8Array, RecordKey>({
       path,
       noSubdir: true,
       readOnly,
+      pageSize: pageBytes,
       encoder: VALUES,
       keyEncoder: KEYS,
       cache: false,

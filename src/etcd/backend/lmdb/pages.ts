@@ -82,13 +82,27 @@ interface Walk {
 /**
  * Visits every record of the file's newest transaction in key order, yielding to the event loop between slices. Needs
  * memory for one value and a few pages, plus one byte per page. Rejects with `DamageError` if the structure is corrupt,
- * or with the system error if the file cannot be read.
+ * or with the system error if the file cannot be read. Resolves with the file's page size in bytes.
  */
-export async function readRecords(path: string, visit: RecordVisitor): Promise<void> {
+export function readRecords(path: string, visit: RecordVisitor): Promise<number> {
+  return withReader(path, async (reader) => {
+    for (const _ of reader.read(visit)) await nextTurn();
+    return reader.pageBytes;
+  });
+}
+
+/**
+ * Visits the records in the first leaf of the transaction before the newest, whose pages LMDB has not reused yet.
+ * Visits none if there is no such transaction. Rejects like `readRecords`.
+ */
+export function readPreviousHead(path: string, visit: RecordVisitor): Promise<void> {
+  return withReader(path, async (reader) => reader.readPreviousHead(visit));
+}
+
+async function withReader<Result>(path: string, read: (reader: PageReader) => Promise<Result>): Promise<Result> {
   const file = await openFile(path, "r");
   try {
-    const reader = new PageReader(path, file.fd, (await file.stat()).size);
-    for (const _ of reader.read(visit)) await nextTurn();
+    return await read(new PageReader(path, file.fd, (await file.stat()).size));
   } finally {
     await file.close();
   }
@@ -99,6 +113,7 @@ class PageReader {
   readonly #descriptor: number;
   readonly #fileBytes: number;
   readonly #meta: Meta;
+  readonly #previous: Meta;
   /** One flag per page: 1 once the page was seen in a tree or in the free list. */
   readonly #isSeen: Uint8Array;
   /** For each tree level, the pages that were read last. */
@@ -110,8 +125,26 @@ class PageReader {
     this.#path = path;
     this.#descriptor = descriptor;
     this.#fileBytes = fileBytes;
-    this.#meta = this.#newestMeta();
+    [this.#previous, this.#meta] = this.#metas();
     this.#isSeen = new Uint8Array(Math.floor(fileBytes / this.#meta.pageBytes));
+  }
+
+  get pageBytes(): number {
+    return this.#meta.pageBytes;
+  }
+
+  readPreviousHead(visit: RecordVisitor): void {
+    const { root, depth } = this.#previous.main;
+    if (root === EMPTY_ROOT) return;
+    for (let level = 1, number = root; level <= depth; level++) {
+      const isLeaf = level === depth;
+      this.#claim(number, 1);
+      const page = this.#readPage(number, level, 1);
+      this.#checkHeader(page, number, isLeaf ? KIND.leaf : KIND.branch);
+      const nodes = this.#nodesOf(page, number, isLeaf);
+      if (isLeaf) this.#visitRecords({ depth, compare: compareKeys, visit, entries: 0 }, page, nodes, 0);
+      else number = childOf(page, nodes[0] as number);
+    }
   }
 
   /** Validates both trees and visits the records. Yields after each slice. */
@@ -133,7 +166,7 @@ class PageReader {
     if (missing > 0) throw this.#truncated();
   }
 
-  #newestMeta(): Meta {
+  #metas(): readonly [older: Meta, newer: Meta] {
     const first = this.#metaAt(0, 0);
     const second = this.#metaAt(1, first.pageBytes);
     const [older, newer] = second.transaction > first.transaction ? [first, second] : [second, first];
@@ -141,7 +174,7 @@ class PageReader {
     const isInTurn = newer.transaction % 2 === (newer === first ? 0 : 1);
     const isNext = older.transaction === 0 || older.transaction === newer.transaction - 1;
     if (!isInTurn || !isNext || first.pageBytes !== second.pageBytes) throw this.#damage("its meta pages disagree");
-    return newer;
+    return [older, newer];
   }
 
   #metaAt(number: number, offset: number): Meta {

@@ -3,7 +3,9 @@
  *
  * Releases without a manifest also write these files, after a rollback or from a snapshot, and leave the manifest
  * stale. The page with the log position distinguishes a stale manifest from corruption: every commit of any release
- * rewrites that page, and LMDB stamps it with the transaction id, which the manifest also records.
+ * rewrites that page, and LMDB stamps it with the transaction id, which the manifest also records. If only a part of
+ * that page reached the disk, the two ids differ as well. But then the manifest is not that of the commit before, which
+ * a release without a manifest would have left in place.
  */
 import { equalBytes } from "../../../base/bytes.ts";
 import type { LogBase } from "../../model.ts";
@@ -12,12 +14,13 @@ import { decodeBase, isEncodedBase } from "../base-codec.ts";
 import { decodeManifest, differenceOf, FORMAT_VERSION, type Manifest, type Totals } from "../manifest.ts";
 import { type Checksums, checksumOf, noChecksums } from "./checksums.ts";
 import { BASE_KEY, bucketNumberOf, KEY_BUCKET_NUMBER, MANIFEST_KEY, OLD_KEY_BUCKET_NUMBER } from "./layout.ts";
-import { readRecords } from "./pages.ts";
+import { readPreviousHead, readRecords } from "./pages.ts";
 
 export interface VerifiedFile {
   /** The log position of the last commit; null if nothing was ever committed. */
   readonly base: LogBase | null;
   readonly checksums: Checksums;
+  readonly pageBytes: number;
   /**
    * The state of the manifest.
    * - current: written by the last commit, and matches the records.
@@ -43,8 +46,8 @@ export function verifyFile(path: string, visitKeys?: Visit): Promise<VerifiedFil
 export async function verifyTotals(
   path: string,
 ): Promise<Omit<VerifiedFile, "checksums"> & { readonly totals: Totals }> {
-  const { base, checksums, manifest } = await verify(path, false);
-  return { base, totals: checksums, manifest };
+  const { checksums, ...file } = await verify(path, false);
+  return { ...file, totals: checksums };
 }
 
 interface Head {
@@ -56,7 +59,7 @@ async function verify(path: string, fillsTables: boolean, visitKeys?: Visit): Pr
   const { tables, tallies } = noChecksums();
   const head: Head = { base: null, manifest: null };
   let records = 0;
-  await readRecords(path, (number, key, value, transaction) => {
+  const pageBytes = await readRecords(path, (number, key, value, transaction) => {
     const position = records++;
     if (position === 0) {
       if (number !== BASE_KEY[0] || key.length > 0 || !isEncodedBase(value))
@@ -81,15 +84,25 @@ async function verify(path: string, fillsTables: boolean, visitKeys?: Visit): Pr
     }
   });
   const { base, manifest } = head;
-  if (base === null) return { base, checksums: noChecksums(), manifest: "current" };
+  if (base === null) return { base, checksums: noChecksums(), pageBytes, manifest: "current" };
   const checksums = { baseChecksum: checksumOf(base.bytes), tallies, tables };
-  const found = { base: decodeBase(base.bytes), checksums };
+  const found = { base: decodeBase(base.bytes), checksums, pageBytes };
   if (manifest === null) return { ...found, manifest: "outdated" };
   const difference = differenceOf(checksums, manifest);
-  if (manifest.transaction !== base.transaction)
-    return { ...found, manifest: difference === null ? "matching" : "outdated" };
-  if (difference !== null) throw new DamageError(path, difference);
-  return { ...found, manifest: "current" };
+  const isCurrent = manifest.transaction === base.transaction;
+  if (difference === null) return { ...found, manifest: isCurrent ? "current" : "matching" };
+  if (isCurrent || (await differsFromPrevious(path, manifest))) throw new DamageError(path, difference);
+  return { ...found, manifest: "outdated" };
+}
+
+/** Whether the commit before the last has another manifest than this one. */
+async function differsFromPrevious(path: string, { transaction }: Manifest): Promise<boolean> {
+  let differs = false;
+  await readPreviousHead(path, (number, key, value) => {
+    if (number === MANIFEST_KEY[0] && equalBytes(key, MANIFEST_KEY[1]))
+      differs = readManifest(path, value).transaction !== transaction;
+  });
+  return differs;
 }
 
 function readManifest(path: string, bytes: Uint8Array | null): Manifest {
