@@ -20,6 +20,7 @@ phases:
   - name: warm-up
     closed: { concurrency: 60 }
     duration: 1500ms
+    untilSteady: 6s
     mix: { get-linearizable: 1, get-serializable: 1, put: 2 }
     measured: false
   - name: together

@@ -18,15 +18,19 @@ phases:
   - name: warm-up
     closed: { concurrency: 60 }
     duration: 1s
+    untilSteady: 6s
     mix: { get-linearizable: 1, get-serializable: 1, put: 2 }
     measured: false
+  # Closed loop: each read mode's maximum throughput. The two alternate, so that neither gains from running later.
   - name: serializable capacity
     closed: { concurrency: 60 }
     duration: 2s
+    slices: 40
     mix: { get-serializable: 1 }
   - name: linearizable capacity
     closed: { concurrency: 60 }
     duration: 2s
+    slices: 40
     mix: { get-linearizable: 1 }
   - name: steady
     open: { ratePerSecond: 1500 }

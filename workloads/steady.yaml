@@ -17,19 +17,22 @@ clients:
   watchersPerMember: 1
 
 phases:
-  # Closed loop: each read mode's maximum throughput.
   - name: warm-up
     closed: { concurrency: 60 }
     duration: 500ms
+    untilSteady: 6s
     mix: { get-linearizable: 1, get-serializable: 1, put: 2 }
     measured: false
+  # Closed loop: each read mode's maximum throughput. The two alternate, so that neither gains from running later.
   - name: serializable capacity
     closed: { concurrency: 60 }
     duration: 2s
+    slices: 40
     mix: { get-serializable: 1 }
   - name: linearizable capacity
     closed: { concurrency: 60 }
     duration: 2s
+    slices: 40
     mix: { get-linearizable: 1 }
   # Open loop at a fixed rate: latency counts from each operation's scheduled start.
   - name: steady

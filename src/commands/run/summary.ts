@@ -7,6 +7,7 @@ import { evidenceOf } from "../../harness/model/outcome.ts";
 import type { ClassSummary, Samples } from "../../harness/model/samples.ts";
 import { traitNotes, traitsOf } from "../../harness/model/store-traits.ts";
 import type { Verdict } from "../../harness/model/verdict.ts";
+import { comparisonTexts } from "../../harness/report/comparison-text.ts";
 import {
   formatCount,
   formatDuration,
@@ -67,6 +68,7 @@ export function summaryText(
     "",
     formatTable([columns, ...intervals.flatMap((row) => rowsOf(row, classes))]),
     "",
+    ...comparisonTexts(samples).map((text) => `ratio    ${text}`),
     ...outageLines(samples),
     ...stalenessLines(verdict),
     ...(leases === null ? [] : leaseLines(leases)),

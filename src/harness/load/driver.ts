@@ -1,6 +1,5 @@
 /** The load generator: owns the clients, watchers and workloads of a run, and drives them through its phases. */
 
-import { setMaxListeners } from "node:events";
 import { assert } from "../../base/assert.ts";
 import type { Prng } from "../../base/prng.ts";
 import { ProgressDeadline } from "../../base/progress-deadline.ts";
@@ -12,6 +11,7 @@ import type { StreamNetwork } from "../../env/streams.ts";
 import { RangeRequest, type RangeResponse } from "../../proto/gen/etcdserverpb.ts";
 import { KV } from "../../proto/gen/rpc.ts";
 import { CUSTOM_LIMIT_TEXT, Recorder } from "../history/recorder.ts";
+import type { PhaseGroup } from "../model/alternation.ts";
 import type { RunEvent } from "../model/events.ts";
 import type { RecordCustom } from "../model/history.ts";
 import { FINAL_PHASE } from "../model/history.ts";
@@ -21,7 +21,6 @@ import type { Profile } from "../model/store-traits.ts";
 import { settingsOf } from "../plan/workloads.ts";
 import { type Calls, NO_LANE, type Tally } from "./calls.ts";
 import { type CatchUpOptions, waitForWatchers } from "./catch-up.ts";
-import { routesByRole } from "./clients.ts";
 import { finalReadSource } from "./final-reads.ts";
 import { Keys } from "./keys.ts";
 import type { WorkloadKind } from "./kind.ts";
@@ -30,6 +29,7 @@ import { KvWorkload, PUT_KIND, UPDATE } from "./kv.ts";
 import { runLanes } from "./loops.ts";
 import { Mix, type MixClient } from "./mix.ts";
 import { reasonOf } from "./outcomes.ts";
+import { type PhaseRun, PhaseRunner } from "./phase-runner.ts";
 import { WHOLE } from "./schedule.ts";
 import { Values } from "./values.ts";
 import { type WatchedKeys, Watcher } from "./watch.ts";
@@ -45,8 +45,6 @@ const POLL_MS = 10;
 const OPEN_MS = 10_000;
 
 const LARGE_IN_FLIGHT_MAX = 2;
-/** Maximum wait for a leader at the start of a phase that routes operations by role. */
-const LEADER_TIMEOUT_MS = 5000;
 
 export interface LoadOptions {
   readonly members: readonly LoadMember[];
@@ -77,20 +75,6 @@ export interface LoadOptions {
   readonly openMs?: number;
 }
 
-/** The record of one phase. Operations started between `startNs` and `stopNs`, and all had finished by `endNs`. */
-export interface PhaseRun {
-  readonly phase: string;
-  readonly startNs: number;
-  readonly stopNs: number;
-  readonly endNs: number;
-  /** Dropped requests: due, but not sent because too many were in flight. */
-  readonly unsent: number;
-  /** This process's user and system CPU time between start and stop. */
-  readonly clientCpuMicros: number;
-  /** The utilization of the busiest thread's event loop between start and stop, from 0 to 1. */
-  readonly busy: number;
-}
-
 export interface LoadProgress extends Readonly<Tally> {
   /** The running phase, or null between phases. */
   readonly phase: string | null;
@@ -118,6 +102,7 @@ export class LoadDriver {
   readonly #watchers: Watcher[] = [];
   readonly #workloads = new Workloads();
   readonly #calls: Calls;
+  readonly #phases: PhaseRunner;
   /** The number of keys that the operation mix uses: all but those that workloads reserve. */
   readonly #ordinaryKeys: number;
   readonly #linkPrng: Prng;
@@ -127,9 +112,6 @@ export class LoadDriver {
    */
   readonly #otherPrng: Prng;
   #initialRevision = 0;
-  #running: { readonly name: string; readonly startNs: number; readonly durationMs: number } | null = null;
-  /** Whether the running phase still starts operations. Afterwards it only waits for those in flight. */
-  #isStarting = false;
   #hasDroppedCustom = false;
   #lastProgress: { readonly atNs: number; readonly ok: number } = { atNs: 0, ok: 0 };
 
@@ -209,6 +191,22 @@ export class LoadDriver {
             largePuts: values.largePuts,
             onCrash: (reason) => options.onEvent({ atNs: this.#nowNs(), kind: "harness-broke", reason }),
           });
+    this.#phases = this.#phaseRunner();
+  }
+
+  #phaseRunner(): PhaseRunner {
+    const { members, spares = [], plan, leader = async () => null, signal } = this.#options;
+    return new PhaseRunner({
+      ...this.#options,
+      phases: plan.phases,
+      members: [...members, ...spares].map(({ name }) => name),
+      leader,
+      nowNs: this.#nowNs,
+      workloads: this.#workloads,
+      send: (order, stopped) => this.#pool?.run(order, stopped) ?? this.#mix.run({ ...order, signal, stopped }),
+      successes: () => this.#total("ok"),
+      isOver: () => signal.aborted || this.hasCrashed || this.recorder.full,
+    });
   }
 
   /** Every worker needs a connection to every member, since a phase may send to only one of them. */
@@ -243,40 +241,13 @@ export class LoadDriver {
   }
 
   /** Runs one phase of the plan, and resolves when all its operations have finished. Phases must not overlap. */
-  async runPhase(phase: Phase): Promise<PhaseRun> {
-    const index = this.#options.plan.phases.indexOf(phase);
-    assert(index >= 0, "the phase is one of the plan's");
-    const order = { phase: index, leader: await this.#leaderFor(phase) };
-    const ended = new AbortController();
-    // Each workload listens, and one with several API servers listens for each of them.
-    setMaxListeners(0, ended.signal);
-    const workloads = this.#workloads.during(index, ended.signal);
-    const run = this.#measure(
-      phase.name,
-      phase.durationMs,
-      (stopped) =>
-        this.#pool?.run(order, stopped) ?? this.#mix.run({ ...order, signal: this.#options.signal, stopped }),
-    );
-    try {
-      return await run;
-    } finally {
-      ended.abort();
-      await workloads;
-    }
+  runPhase(phase: Phase): Promise<PhaseRun> {
+    return this.#phases.run(phase);
   }
 
-  /** The leader for the phase's `via`. Null if it needs none, or if none is known: requests then go to all members. */
-  async #leaderFor(phase: Phase): Promise<string | null> {
-    const { members, spares = [], leader = async () => null, onEvent, clock, signal } = this.#options;
-    if (!routesByRole(phase)) return null;
-    const leading = await pollUntil(leader, { clock, intervalMs: POLL_MS, timeoutMs: LEADER_TIMEOUT_MS, signal });
-    if ([...members, ...spares].some(({ name }) => name === leading)) return leading;
-    onEvent({
-      atNs: this.#nowNs(),
-      kind: "note",
-      text: `${phase.name}: no leader is known, so requests go to all members`,
-    });
-    return null;
+  /** Runs phases in alternating slices, and resolves with the record of each slice. */
+  alternate(group: PhaseGroup): Promise<readonly PhaseRun[]> {
+    return this.#phases.alternate(group);
   }
 
   /**
@@ -284,9 +255,10 @@ export class LoadDriver {
    * if no phase is starting operations, or if too many such puts are in flight, which would overload the store.
    */
   putLarge(): boolean {
-    const phase = this.#options.plan.phases.findIndex(({ name }) => name === this.#running?.name);
+    const phase = this.#options.plan.phases.findIndex(({ name }) => name === this.#phases.running?.name);
     const inFlight = this.#pool?.largeInFlight ?? this.#calls.outsideLanes;
-    if (phase < 0 || !this.#isStarting || !this.#calls.hasCapacity || inFlight >= LARGE_IN_FLIGHT_MAX) return false;
+    if (phase < 0 || !this.#phases.isStarting || !this.#calls.hasCapacity || inFlight >= LARGE_IN_FLIGHT_MAX)
+      return false;
     (this.#pool ?? this.#mix).putLarge(phase);
     return true;
   }
@@ -327,7 +299,7 @@ export class LoadDriver {
     });
     // The plan's deadline may be too short for any response, and these reads must succeed.
     this.#calls.deadlineNs = Math.max(this.#calls.deadlineNs, FINAL_DEADLINE_NS);
-    return this.#measure(FINAL_PHASE, idleMs, async (stopped) => {
+    return this.#phases.measure(FINAL_PHASE, idleMs, async (stopped) => {
       // Wait for broken connections to be redialled, but leave half of the time for reading in case a member is gone.
       await this.#until(idleMs / 2, () => !this.#mix.unconnected.some((name) => through.includes(name)));
       const options = { calls: this.#calls, clock, nowNs: this.#nowNs, phase: plan.phases.length, signal, stopped };
@@ -370,15 +342,14 @@ export class LoadDriver {
   /** The current counters, for a progress display. Each call starts a new interval for `perSecond`. */
   progress(): LoadProgress {
     const now = this.#nowNs();
-    const total = (outcome: keyof Tally): number => this.#calls.tally[outcome] + (this.#pool?.tally[outcome] ?? 0);
-    const [ok, failed, unknown] = [total("ok"), total("failed"), total("unknown")];
+    const [ok, failed, unknown] = [this.#total("ok"), this.#total("failed"), this.#total("unknown")];
     const seconds = (now - this.#lastProgress.atNs) / 1e9;
     const perSecond = seconds > 0 ? (ok - this.#lastProgress.ok) / seconds : 0;
     this.#lastProgress = { atNs: now, ok };
     return {
-      phase: this.#running?.name ?? null,
-      elapsedMs: this.#running === null ? 0 : (now - this.#running.startNs) / 1e6,
-      durationMs: this.#running?.durationMs ?? 0,
+      phase: this.#phases.running?.name ?? null,
+      elapsedMs: this.#phases.running === null ? 0 : (now - this.#phases.running.startNs) / 1e6,
+      durationMs: this.#phases.running?.durationMs ?? 0,
       ok,
       failed,
       unknown,
@@ -389,7 +360,7 @@ export class LoadDriver {
 
   /** Closes the workloads, watchers, connections and workers. No phase may be running. */
   close(): void {
-    assert(this.#running === null, "a driver is closed between phases");
+    assert(this.#phases.running === null, "a driver is closed between phases");
     this.#workloads.close();
     for (const watcher of this.#watchers) watcher.close();
     this.#mix.close();
@@ -398,36 +369,8 @@ export class LoadDriver {
 
   #nowNs = (): number => Math.round((this.#options.clock.monotonicMs() - this.#options.originMs) * 1e6);
 
-  async #measure(
-    name: string,
-    durationMs: number,
-    run: (stopped: (workersBusy?: number) => void) => Promise<number>,
-  ): Promise<PhaseRun> {
-    assert(this.#running === null, "one phase at a time");
-    const { onEvent } = this.#options;
-    const startNs = this.#nowNs();
-    this.#running = { name, startNs, durationMs };
-    this.#isStarting = true;
-    onEvent({ atNs: startNs, kind: "phase-started", phase: name });
-    const cpuBefore = process.cpuUsage();
-    const idleBefore = performance.eventLoopUtilization();
-    let clientCpuMicros = 0;
-    let busy = 0;
-    let stopNs = startNs;
-    const stopped = (workersBusy = 0): void => {
-      this.#isStarting = false;
-      stopNs = this.#nowNs();
-      const { user, system } = process.cpuUsage(cpuBefore);
-      clientCpuMicros = user + system;
-      busy = Math.max(workersBusy, performance.eventLoopUtilization(idleBefore).utilization);
-      onEvent({ atNs: stopNs, kind: "phase-ended", phase: name });
-    };
-    try {
-      const unsent = await run(stopped);
-      return { phase: name, startNs, stopNs, endNs: this.#nowNs(), unsent, clientCpuMicros, busy };
-    } finally {
-      this.#running = null;
-    }
+  #total(outcome: keyof Tally): number {
+    return this.#calls.tally[outcome] + (this.#pool?.tally[outcome] ?? 0);
   }
 
   async #connect(timeoutMs: number): Promise<void> {

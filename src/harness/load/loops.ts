@@ -1,5 +1,5 @@
 /** The two load models: an open loop that starts operations on schedule, and a closed loop of fixed concurrency. */
-import type { Clock } from "../../env/clock.ts";
+import type { Clock, Timer } from "../../env/clock.ts";
 import type { Calls } from "./calls.ts";
 import type { Arrivals, OperationSource } from "./schedule.ts";
 
@@ -102,6 +102,7 @@ export function runLanes(options: LoopOptions, lanes: number, source: LaneSource
   const { calls, clock, nowNs, phase, signal } = options;
   /** The number of lanes that have an operation in flight or are waiting to retry. */
   let busy = 0;
+  let timer: Timer | null = null;
   let stopped = false;
 
   return new Promise((resolve) => {
@@ -109,6 +110,13 @@ export function runLanes(options: LoopOptions, lanes: number, source: LaneSource
       if (stopped) return;
       stopped = true;
       options.stopped();
+    };
+    const endIfIdle = (): boolean => {
+      // Also wait for operations in flight that the loop's workers did not start.
+      if (!stopped || busy > 0 || calls.inFlight > 0) return false;
+      timer?.cancel();
+      resolve();
+      return true;
     };
     const step = (lane: number, now: number): void => {
       if (stopped) return;
@@ -122,7 +130,9 @@ export function runLanes(options: LoopOptions, lanes: number, source: LaneSource
     calls.ended = (lane, now, sent) => {
       if (sent) {
         busy--;
-        return step(lane, now);
+        step(lane, now);
+        // Waiting for the next tick would leave the store idle for a good part of a short slice.
+        return void endIfIdle();
       }
       clock.after(UNREACHABLE_PAUSE_MS, () => {
         busy--;
@@ -132,9 +142,7 @@ export function runLanes(options: LoopOptions, lanes: number, source: LaneSource
     const tick = (): void => {
       calls.expire();
       if (signal.aborted || nowNs() >= endNs) stop();
-      // Also wait for operations in flight that the loop's workers did not start.
-      if (stopped && busy === 0 && calls.inFlight === 0) resolve();
-      else clock.after(TICK_MS, tick);
+      if (!endIfIdle()) timer = clock.after(TICK_MS, tick);
     };
     for (let lane = 0; lane < lanes; lane++) step(lane, nowNs());
     tick();

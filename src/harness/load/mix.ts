@@ -60,6 +60,8 @@ export interface MixOptions {
 export interface PhaseOrder extends Pick<LoopOptions, "phase" | "signal" | "stopped" | "beganNs"> {
   /** The member that counts as the leader for the phase's `via`, or null to send to all members. */
   readonly leader: string | null;
+  /** How long to run a closed loop, if only for a part of its phase. The next part continues its operations. */
+  readonly partMs?: number | undefined;
 }
 
 export class Mix {
@@ -75,6 +77,8 @@ export class Mix {
   readonly #clients: readonly (Mix["initial"][number] | null)[];
   readonly #pick: KeyPicker;
   readonly #phasePrngs: readonly Prng[];
+  /** The operations of each closed-loop phase that has begun. */
+  readonly #sources: OperationSource[] = [];
   #largePuts = 0;
 
   /** Starts to connect. The caller must call `close`. */
@@ -112,7 +116,8 @@ export class Mix {
     const clientFor = clientPicker(this.#clients, phase, order.leader);
     const arrivalsPrng = prng.fork();
     const { loop } = phase;
-    if (loop.kind === "closed") return await this.#runClosed(options, phase, loop.concurrency, clientFor, prng);
+    const part = { mix: phase.mix, durationMs: order.partMs ?? phase.durationMs };
+    if (loop.kind === "closed") return await this.#runClosed(options, part, loop.concurrency, clientFor, prng);
     const source = new OperationSource(phase.mix, this.#pick, plan.ordinaryKeys - 1, prng, share);
     const arrivals = new Arrivals(loop, phase.durationMs * 1e6, arrivalsPrng, share);
     // Consecutive operations go to different members, also across threads.
@@ -137,7 +142,7 @@ export class Mix {
   /** Each thread runs a block of consecutive lanes, so that every member gets as many lanes as with one thread. */
   async #runClosed(
     options: LoopOptions,
-    { mix, durationMs }: Phase,
+    { mix, durationMs }: Pick<Phase, "mix" | "durationMs">,
     concurrency: number,
     clientFor: ClientPicker,
     prng: Prng,
@@ -146,7 +151,10 @@ export class Mix {
     const count = Math.min(share.count, concurrency);
     const firstLaneOf = (index: number): number => Math.floor((concurrency * Math.min(index, count)) / count);
     const first = firstLaneOf(share.index);
-    const source = new OperationSource(mix, this.#pick, plan.ordinaryKeys - 1, prng, { index: share.index, count });
+    const source =
+      this.#sources[options.phase] ??
+      new OperationSource(mix, this.#pick, plan.ordinaryKeys - 1, prng, { index: share.index, count });
+    this.#sources[options.phase] = source;
     const lanes: LaneSource = {
       client: 0,
       kind: 0,

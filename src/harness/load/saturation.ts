@@ -1,6 +1,6 @@
 /** Detects phases in which the load generator, not the cluster, was the bottleneck. */
 import type { Phase } from "../model/plan.ts";
-import type { PhaseRun } from "./driver.ts";
+import type { PhaseRun } from "./phase-runner.ts";
 
 /** The event loop utilization at which the load generator counts as saturated. */
 export const BUSY_SHARE = 0.95;
@@ -10,13 +10,14 @@ export function saturationWarnings(
   phases: readonly Phase[],
   runs: readonly Pick<PhaseRun, "phase" | "busy">[],
 ): readonly string[] {
-  const measured = new Set(phases.filter((phase) => phase.measured).map(({ name }) => name));
-  return runs
-    .filter(({ phase, busy }) => measured.has(phase) && busy >= BUSY_SHARE)
-    .map(
-      ({ phase, busy }) =>
-        `${warningPrefix(phase)} (${Math.floor(busy * 100)} % busy); the cluster may be faster than measured`,
-    );
+  return phases.flatMap(({ name, measured }) => {
+    // A phase that alternated has one run for each slice.
+    const own = runs.filter(({ phase }) => phase === name);
+    const busy = own.reduce((sum, run) => sum + run.busy, 0) / own.length;
+    return measured && busy >= BUSY_SHARE
+      ? `${warningPrefix(name)} (${Math.floor(busy * 100)} % busy); the cluster may be faster than measured`
+      : [];
+  });
 }
 
 /** Whether a run's warnings say that the load generator was saturated in this phase. */

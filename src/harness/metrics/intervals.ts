@@ -1,5 +1,6 @@
 /** Splits a run's phases into named intervals at every fault injection and heal. */
-import type { RunEvent } from "../model/events.ts";
+import { phaseGroups } from "../model/alternation.ts";
+import { isSliceEvent, type RunEvent } from "../model/events.ts";
 import type { Phase } from "../model/plan.ts";
 
 /** The half-open time range [startNs, endNs). */
@@ -24,14 +25,42 @@ export interface Interval extends Span {
   readonly faults: readonly string[];
 }
 
-/** When each phase ran, according to the run's events. An interrupted phase ends with the run. */
+/**
+ * When each phase ran, according to the run's events, sorted by time. A phase that alternated with others has one span
+ * for each slice. An interrupted phase ends with the run.
+ */
 export function timedPhases(phases: readonly Phase[], events: readonly RunEvent[], runNs: number): TimedPhase[] {
-  return phases.flatMap((phase) => {
-    const started = events.find((event) => event.kind === "phase-started" && event.phase === phase.name);
-    if (started === undefined) return [];
-    const ended = events.find((event) => event.kind === "phase-ended" && event.phase === phase.name);
-    return [{ phase, startNs: started.atNs, endNs: ended?.atNs ?? runNs }];
+  return phases
+    .flatMap((phase) => {
+      // Under `--profile`, phases with slices run one after the other.
+      const isSliced = phase.slices !== undefined && events.some(isSliceEvent);
+      return spansOf(isSliced ? "slice" : "phase", phase, events, runNs);
+    })
+    .sort((a, b) => a.startNs - b.startNs);
+}
+
+/** Like `timedPhases`, but phases that alternated are one span, under the first of them and all their names. */
+export function timedGroups(
+  phases: readonly Phase[],
+  events: readonly RunEvent[],
+  runNs: number,
+): (TimedPhase & { readonly label: string })[] {
+  const timed = timedPhases(phases, events, runNs);
+  return phaseGroups(phases).flatMap((group) => {
+    const spans = timed.filter(({ phase }) => group.includes(phase));
+    const [first, last] = [spans[0], spans.at(-1)];
+    if (first === undefined || last === undefined) return [];
+    return [{ ...first, endNs: last.endNs, label: group.map(({ name }) => name).join(" / ") }];
   });
+}
+
+function spansOf(what: "phase" | "slice", phase: Phase, events: readonly RunEvent[], runNs: number): TimedPhase[] {
+  const timesOf = (kind: RunEvent["kind"]): number[] =>
+    events.flatMap((event) =>
+      event.kind === kind && "phase" in event && event.phase === phase.name ? event.atNs : [],
+    );
+  const ends = timesOf(`${what}-ended`);
+  return timesOf(`${what}-started`).map((startNs, i) => ({ phase, startNs, endNs: ends[i] ?? runNs }));
 }
 
 /** The intervals of the measured phases. */
@@ -84,7 +113,7 @@ export function splitIntoIntervals(phases: readonly TimedPhase[], events: readon
 function namesOf(phases: readonly TimedPhase[], events: readonly RunEvent[]): ReadonlyMap<string, string> {
   const taken = new Set(["run", ...events.flatMap((event) => (event.kind === "fault-injected" ? [event.fault] : []))]);
   return new Map(
-    phases.map(({ phase }) => {
+    [...new Set(phases.map(({ phase }) => phase))].map((phase) => {
       const plain = slugOf(phase.name);
       let name = plain;
       for (let i = 2; taken.has(name); i++) name = `${plain}-${i}`;

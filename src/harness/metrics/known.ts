@@ -1,4 +1,5 @@
 /** Lists the metrics that a plan's run can produce, so that thresholds are validated before it starts. */
+import { groupDurationMs, phaseGroups } from "../model/alternation.ts";
 import type { RunEvent } from "../model/events.ts";
 import {
   aliasName,
@@ -62,15 +63,19 @@ export function unitOf(name: string, known: ReadonlyMap<string, MetricUnit>): Me
 function plannedIntervals({ phases, faults }: Pick<Plan, "phases" | "faults">): readonly Interval[] {
   const events: RunEvent[] = [];
   let startNs = 0;
-  for (const { name, durationMs } of phases) {
-    events.push({ atNs: startNs, kind: "phase-started", phase: name });
-    for (const { name: fault, atMs, durationMs: lastsMs } of faults.filter(({ phase }) => phase === name)) {
+  for (const group of phaseGroups(phases)) {
+    // A fault of phases that alternate lasts for all of them.
+    const othersMs = groupDurationMs(group) - group[0].durationMs;
+    for (const { name: fault, atMs, durationMs } of faults.filter(({ phase }) => phase === group[0].name)) {
       const atNs = startNs + atMs * 1e6;
       events.push({ atNs, kind: "fault-injected", fault, members: [], description: "" });
-      events.push({ atNs: atNs + lastsMs * 1e6, kind: "fault-healed", fault });
+      events.push({ atNs: atNs + (durationMs + othersMs) * 1e6, kind: "fault-healed", fault });
     }
-    startNs += durationMs * 1e6;
-    events.push({ atNs: startNs, kind: "phase-ended", phase: name });
+    for (const { name, durationMs } of group) {
+      events.push({ atNs: startNs, kind: "phase-started", phase: name });
+      startNs += durationMs * 1e6;
+      events.push({ atNs: startNs, kind: "phase-ended", phase: name });
+    }
   }
   events.sort((a, b) => a.atNs - b.atNs);
   return measuredIntervals(phases, events, startNs);

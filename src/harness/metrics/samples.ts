@@ -19,6 +19,7 @@ import type {
   SeriesPoint,
   WindowSummary,
 } from "../model/samples.ts";
+import { comparisonsOf } from "./comparisons.ts";
 import { type CpuReading, cpuIn, memoryIn } from "./cpu.ts";
 import { isIndicativeOnly } from "./indicative.ts";
 import { type Interval, idleNs, type Span, splitIntoIntervals, type TimedPhase, timedPhases } from "./intervals.ts";
@@ -164,6 +165,7 @@ class SamplesBuilder {
       tally: this.#sum(({ phase, startNs }) => phase.loop.kind === "open" && isWithin(startNs, window)),
     }));
     const startLag = summaryOf(this.#startLag);
+    const comparisons = comparisonsOf(this.#input.phases, (phase) => this.#ratesOf(phase));
     return {
       run,
       command,
@@ -174,7 +176,8 @@ class SamplesBuilder {
       total: this.#summarize(this.#intervals),
       ...(this.#charted.length === 0 ? {} : { overview: this.#overview() }),
       timeline: timelineOf(this.#measured, bucketFor(this.#measured), this.#operations),
-      capacity: this.#closed.map((timed) => this.#capacity(timed)),
+      capacity: phasesIn(this.#closed).map((phase) => this.#capacity(phase)),
+      ...(comparisons.length === 0 ? {} : { comparisons }),
       windows: windows.map(({ name, startNs, endNs, tally }) => ({
         name,
         startNs,
@@ -235,7 +238,7 @@ class SamplesBuilder {
     const outageIn = (spans: readonly Span[]): Outage | null => this.#acknowledged.outage(WRITES, spans, this.#open);
     return {
       loop,
-      phases: this.#charted.map(({ phase }) => phase.name),
+      phases: phasesIn(this.#charted).map(({ name }) => name),
       ...this.#summarize(intervals),
       writeOutage: outageIn(this.#open),
       faultOutages: [...new Set(intervals.flatMap(({ faults }) => faults))].flatMap((fault) => {
@@ -280,15 +283,22 @@ class SamplesBuilder {
     return tally;
   }
 
-  #capacity(timed: TimedPhase): CapacitySummary {
-    const { phase, startNs, endNs } = timed;
+  /** Successful requests per nanosecond in each of the phase's intervals. */
+  #ratesOf(phase: Phase): readonly number[] {
+    return this.#intervals.flatMap((interval, i) =>
+      interval.phase === phase ? (this.#tallies[i] as PeriodTally).ok / lengthOf([interval]) : [],
+    );
+  }
+
+  #capacity(phase: Phase): CapacitySummary {
+    const spans = this.#closed.filter((timed) => timed.phase === phase);
     assert(phase.loop.kind === "closed", "capacity is measured in a closed loop");
     const tally = this.#sum((interval) => interval.phase === phase);
-    const cpu = cpuIn([timed], this.#input.cpu);
+    const cpu = cpuIn(spans, this.#input.cpu);
     return {
       phase: phase.name,
       concurrency: phase.loop.concurrency,
-      classes: tally.summaries(() => endNs - startNs, STANDARD_PERCENTILES),
+      classes: tally.summaries(() => lengthOf(spans), STANDARD_PERCENTILES),
       serverCpuMicrosPerOperation: perOperation(cpu?.serverMicros, tally),
       clientCpuMicrosPerOperation: perOperation(cpu?.clientMicros, tally),
     };
@@ -333,6 +343,10 @@ class SamplesBuilder {
 function addsFault(interval: Interval, next: Interval | undefined): boolean {
   if (next?.phase !== interval.phase || next.faults.length <= interval.faults.length) return false;
   return interval.faults.every((fault) => next.faults.includes(fault));
+}
+
+function phasesIn(spans: readonly TimedPhase[]): readonly Phase[] {
+  return [...new Set(spans.map(({ phase }) => phase))];
 }
 
 function lengthOf(spans: readonly Span[]): number {

@@ -67,7 +67,8 @@ function divide(timed: TimedPhase, bucketNs: number): Bucket[] {
 
 /** The index of the phase's bucket that is nearest to `atNs`; -1 if the phase is not measured. */
 function bucketAt(buckets: readonly Bucket[], phases: readonly TimedPhase[], name: string, atNs: number): number {
-  const timed = phases.find(({ phase }) => phase.name === name);
+  const own = phases.filter(({ phase }) => phase.name === name);
+  const timed = own.findLast(({ startNs }) => startNs <= atNs) ?? own[0];
   if (timed === undefined || timed.endNs <= timed.startNs) return -1;
   const withinNs = Math.min(Math.max(atNs, timed.startNs), timed.endNs - 1);
   return partitionPoint(buckets, ({ endNs }) => endNs <= withinNs);
@@ -113,6 +114,7 @@ function summarize(bucket: Bucket, isOwn: (row: number) => boolean, source: Sour
     endNs,
     phase: timed.phase.name,
     loop: timed.phase.loop.kind,
+    ...(timed.phase.slices === undefined ? {} : { alternates: true }),
     classes: Object.fromEntries(sent.map((name) => [name, summaryOf(byClass.classes.get(name))])),
     members: members.map((member) => summaryOf(byMember[member])),
     errors,

@@ -14,6 +14,11 @@ export interface FaultMetric {
 export type RunEvent = { readonly atNs: number } & (
   | { readonly kind: "phase-started"; readonly phase: string }
   | { readonly kind: "phase-ended"; readonly phase: string }
+  /**
+   * One turn of a phase that alternates with others, up to its last response. All those phases start before the first
+   * slice, and end after the last.
+   */
+  | { readonly kind: "slice-started" | "slice-ended"; readonly phase: string }
   | { readonly kind: "member-started"; readonly member: string; readonly pid: number }
   /**
    * A member's process exited. `planned` is true if the plan caused that, `crashed` if it ended without any signal from
@@ -100,3 +105,8 @@ export type RunEvent = { readonly atNs: number } & (
   | { readonly kind: "harness-broke"; readonly reason: string }
   | { readonly kind: "note"; readonly text: string }
 );
+
+/** Whether the event is a boundary of a slice. There are too many of those to list for a reader. */
+export function isSliceEvent({ kind }: RunEvent): boolean {
+  return kind === "slice-started" || kind === "slice-ended";
+}

@@ -229,6 +229,10 @@ export interface Phase {
   readonly mix: Readonly<Partial<Record<OperationClass, number>>>;
   /** False for a warm-up phase, which is recorded in the history but excluded from all metrics. */
   readonly measured: boolean;
+  /** Prolongs a warm-up until its throughput is steady, up to this total duration. */
+  readonly untilSteadyMs?: number;
+  /** Divides the duration into this many slices, which alternate with those of adjacent phases: see `phaseGroups`. */
+  readonly slices?: number;
 }
 
 export interface PlannedFault {

@@ -108,6 +108,17 @@ export interface CapacitySummary {
   readonly clientCpuMicrosPerOperation: number | null;
 }
 
+/** The throughput of `phase` relative to that of `versus`, from the rounds in which each ran for one slice. */
+export interface PhaseComparison {
+  readonly phase: string;
+  readonly versus: string;
+  readonly rounds: number;
+  /** With its 95 % confidence interval. Null if there were too few rounds, or a slice without a successful request. */
+  readonly ratio: { readonly estimate: number; readonly low: number; readonly high: number } | null;
+  /** Null if the run cannot tell the two apart: the interval contains 1, or there is none. */
+  readonly faster: "phase" | "versus" | null;
+}
+
 /**
  * One time bucket (`bucketNs` wide) of the charts: the operations scheduled to start in it. Covers the measured
  * open-loop phases, or the closed-loop ones if there are none. Every class of the mix has a point in every bucket. p99
@@ -142,6 +153,8 @@ export interface TimeBucket {
   readonly endNs: number;
   readonly phase: string;
   readonly loop: "open" | "closed";
+  /** Set if the phase alternates with others. */
+  readonly alternates?: true;
   /** Every class of the phase's mix. */
   readonly classes: Readonly<Partial<Record<OperationClass, BucketSummary>>>;
   /** One summary for each of `Timeline.members`. */
@@ -236,6 +249,8 @@ export interface Samples {
   /** Absent in runs of earlier versions. */
   readonly timeline?: Timeline;
   readonly capacity: readonly CapacitySummary[];
+  /** Absent unless the plan has phases that alternate. */
+  readonly comparisons?: readonly PhaseComparison[];
   readonly windows: readonly WindowSummary[];
   readonly bucketNs: number;
   readonly series: readonly SeriesPoint[];

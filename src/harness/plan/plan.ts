@@ -12,6 +12,7 @@ import { parseLeniently } from "./coerce.ts";
 import { faultErrors, plannedFaults } from "./faults.ts";
 import { validationErrorsOf } from "./issues.ts";
 import { type Fields, isFields, schemaAt } from "./json-schema.ts";
+import { sequenceErrors } from "./phases.ts";
 import { fromStoredPlan, survivesStoring } from "./record.ts";
 import { type PlanKinds, planSchemas, pluginPaths } from "./schema.ts";
 import { whyNotLaunched } from "./target.ts";
@@ -76,6 +77,7 @@ function retargeted(plan: unknown, retarget?: (named: string | undefined) => str
 export function validatePlan(plan: Plan, kinds: PlanKinds): readonly ValidationError[] {
   return [
     ...crossChecks(plan),
+    ...sequenceErrors(plan),
     ...workloadErrors(plan, kinds.workloads),
     ...checkErrors(plan, kinds),
     ...faultErrors(plan, kinds.faults),

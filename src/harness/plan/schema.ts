@@ -1,5 +1,6 @@
 /** The schema of a plan file: every key with its limits, default and description. */
 import { z } from "zod";
+import { SLICES_MAX, SLICES_MIN } from "../model/alternation.ts";
 import { OPERATION_CLASSES } from "../model/operations.ts";
 import {
   DEFAULT_KEYS,
@@ -102,6 +103,12 @@ const phaseFields = z.strictObject({
     .boolean()
     .default(true)
     .describe("Set to false for a warm-up: its requests are recorded and checked, but excluded from the metrics."),
+  untilSteady: duration
+    .describe("Prolongs a closed-loop warm-up until its throughput has stopped rising, up to this total duration.")
+    .optional(),
+  slices: count(SLICES_MAX, SLICES_MIN)
+    .describe("Adjacent closed-loop phases with the same number of slices alternate, and their throughput is compared.")
+    .optional(),
 });
 
 const phaseSchema = withKeyAliases(phaseFields, { via: "ask" }).transform((phase, context): Phase => {
@@ -120,8 +127,17 @@ const phaseSchema = withKeyAliases(phaseFields, { via: "ask" }).transform((phase
     phase.closed !== undefined
       ? { kind: "closed", concurrency: phase.closed.concurrency }
       : { kind: "open", ...(phase.open as NonNullable<typeof phase.open>) };
-  const { name, duration: durationMs, mix, ask, measured } = phase;
-  return { name, loop, durationMs, mix, ...(ask === undefined ? {} : { ask }), measured };
+  const { name, duration: durationMs, mix, ask, measured, untilSteady, slices } = phase;
+  return {
+    name,
+    loop,
+    durationMs,
+    mix,
+    ...(ask === undefined ? {} : { ask }),
+    measured,
+    ...(untilSteady === undefined ? {} : { untilSteadyMs: untilSteady }),
+    ...(slices === undefined ? {} : { slices }),
+  };
 });
 
 const valueSize = count(VALUE_MAX_BYTES, VALUE_MIN_BYTES);

@@ -10,6 +10,10 @@ export function eventText(event: RunEvent): string {
       return `phase "${event.phase}" begins`;
     case "phase-ended":
       return `phase "${event.phase}" ends`;
+    case "slice-started":
+      return `a slice of phase "${event.phase}" begins`;
+    case "slice-ended":
+      return `a slice of phase "${event.phase}" ends`;
     case "member-started":
       return `${event.member} started (pid ${event.pid})`;
     case "member-exited": {

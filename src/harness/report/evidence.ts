@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { stepOf } from "../checks/steps.ts";
 import { openHistory } from "../history/reader.ts";
 import { historyOf, RUN_FILES, readEvents, readSamples, readVerdict } from "../history/run-files.ts";
+import { isSliceEvent } from "../model/events.ts";
 import type { OperationRecord } from "../model/history.ts";
 import { eventText } from "./event-text.ts";
 import { formatTimestamp } from "./format.ts";
@@ -69,7 +70,11 @@ export async function readEvidence(folder: string): Promise<PackEvidence> {
         findings.length === 0 ? [summary] : findings.slice(0, FINDINGS_MAX).map(({ text }) => text),
       ]),
     ),
-    events: nearest(events, atNs, EVENTS_MAX).map((event) => `${formatTimestamp(event.atNs)}  ${eventText(event)}`),
+    events: nearest(
+      events.filter((event) => !isSliceEvent(event)),
+      atNs,
+      EVENTS_MAX,
+    ).map((event) => `${formatTimestamp(event.atNs)}  ${eventText(event)}`),
     operations,
     logs,
   };

@@ -3,6 +3,7 @@ import { OPERATIONS, type OperationClass } from "../model/operations.ts";
 import { statusOf } from "../model/outcome.ts";
 import type { ClassSummary, RequestSummary, Samples } from "../model/samples.ts";
 import { checkSubject, type Verdict } from "../model/verdict.ts";
+import { comparisonTexts, onlyClassOf } from "./comparison-text.ts";
 import { formatCount, formatDuration, formatRate, formatShare, formatTimestamp, NO_VALUE } from "./format.ts";
 import { type Html, html } from "./html.ts";
 import { incidentLinks } from "./incidents/finding-text.ts";
@@ -41,6 +42,7 @@ ${
     ? html`<p>No phase was measured.</p>`
     : html`<div class="overview"><div class="tiles">${tiles(samples, scope)}</div>
 ${readModes(samples, verdict, scope)}</div>
+${comparisonTexts(samples).map((text) => html`<p class="after">${text}.</p>`)}
 <p class="soft after">${scope.text}</p>`
 }
 `;
@@ -157,8 +159,8 @@ function outageTile(samples: Samples, { loop, classes }: Scope): Html {
 /** Linearizable beside serializable reads; null if the run had neither. */
 function readModes(samples: Samples, { staleness }: Verdict, { loop, classes }: Scope): Html | null {
   const capacityOf = (name: OperationClass): string | null => {
-    const rates = samples.capacity.flatMap(({ classes: [one, other] }) =>
-      one?.class === name && !other ? [one.perSecond] : [],
+    const rates = samples.capacity.flatMap((one) =>
+      onlyClassOf(one) === name ? one.classes.map(({ perSecond }) => perSecond) : [],
     );
     return loop === "closed" || rates.length === 0 ? null : formatRate(Math.max(...rates));
   };

@@ -1,7 +1,7 @@
 /** The time charts of the clients' requests: by request type, by error and by member. */
 
 import { reasonText } from "../checks/steps.ts";
-import { measuredIntervals, timedPhases } from "../metrics/intervals.ts";
+import { measuredIntervals, timedGroups, timedPhases } from "../metrics/intervals.ts";
 import type { RunEvent } from "../model/events.ts";
 import { splitMetricName, standardName, WHOLE_RUN } from "../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
@@ -146,7 +146,7 @@ function inLoop(buckets: readonly TimeBucket[], loop: TimeBucket["loop"]): reado
   return buckets.filter((bucket) => bucket.loop === loop);
 }
 
-/** A point in the middle of each bucket, and a break between phases. */
+/** A point in the middle of each bucket, and a break between phases unless they alternate. */
 export function seriesOf(
   buckets: readonly TimeBucket[],
   sources: readonly Source[],
@@ -163,6 +163,7 @@ export function seriesOf(
         const value = summary === undefined ? null : measure(summary, (endNs - startNs) / 1e9);
         const point = [Math.round((startNs + endNs) / 2e6) * 1e6, value === null ? null : rounded(value)] as const;
         const previous = buckets[i - 1];
+        if (bucket.alternates && previous?.alternates) return summary === undefined ? [] : [point];
         const follows = previous === undefined || (previous.endNs === startNs && previous.phase === bucket.phase);
         return follows ? [point] : [[startNs, null] as const, point];
       }),
@@ -175,10 +176,10 @@ export function rounded(value: number): number {
 }
 
 function phasesPlot({ plan, events, samples }: Run): Plot {
-  const phases = timedPhases(plan.phases, events, samples.durationNs).map(({ phase, startNs, endNs }) => ({
+  const phases = timedGroups(plan.phases, events, samples.durationNs).map(({ phase, label, startNs, endNs }) => ({
     from: startNs,
     to: endNs,
-    label: phase.name,
+    label,
     key: !phase.measured ? 0 : phase.loop.kind === "closed" ? 1 : 2,
   }));
   const leaders = events

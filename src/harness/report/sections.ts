@@ -2,7 +2,7 @@
 import { isIndicativeOnly } from "../metrics/indicative.ts";
 import { metricsOf } from "../metrics/metrics.ts";
 import { labelledBuildText } from "../model/build.ts";
-import type { RunEvent } from "../model/events.ts";
+import { isSliceEvent, type RunEvent } from "../model/events.ts";
 import { standardName } from "../model/metric.ts";
 import type { Status } from "../model/outcome.ts";
 import type { Plan } from "../model/plan.ts";
@@ -98,9 +98,9 @@ serializable reads trade freshness for not needing a quorum. ${AS_LINEARIZABLE[v
 ${table}`;
 }
 
-/** Every event but the measurements of faults, which have tables of their own. */
+/** Every event but slices and the measurements of faults, which have tables of their own. */
 export function events(log: readonly RunEvent[]): Html {
-  const listed = log.filter(({ kind }) => kind !== "fault-measured" && kind !== "round-trips");
+  const listed = log.filter((one) => one.kind !== "fault-measured" && one.kind !== "round-trips" && !isSliceEvent(one));
   const rows = listed.map((event) => [formatTimestamp(event.atNs), eventText(event)] as const);
   return html`<div class="events">${folded(rows, 24, "events", factTable)}</div>`;
 }

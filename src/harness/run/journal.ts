@@ -1,6 +1,6 @@
 /** A run's clock and event log. */
 import { nodeClock } from "../../env/node/clock.ts";
-import type { RunEvent } from "../model/events.ts";
+import { isSliceEvent, type RunEvent } from "../model/events.ts";
 import { eventText } from "../report/event-text.ts";
 import type { Progress } from "./hooks.ts";
 
@@ -21,7 +21,7 @@ export class Journal {
   readonly record = (event: RunEvent): void => {
     this.#events.push(event);
     if (event.kind === "member-started" && event.atNs === 0) return;
-    if (event.kind === "phase-ended" || event.kind === "interrupted") return;
+    if (event.kind === "phase-ended" || event.kind === "interrupted" || isSliceEvent(event)) return;
     this.#progress.log(eventText(event));
   };
 

@@ -12,9 +12,11 @@ import type { InjectionOptions } from "../faults/injection.ts";
 import { watchLeaders } from "../faults/members/leaders.ts";
 import { watchSnapshots } from "../faults/members/snapshots.ts";
 import { StarvationMeter, unionOf } from "../host/starvation-meter.ts";
-import { LoadDriver, type PhaseRun } from "../load/driver.ts";
+import { LoadDriver } from "../load/driver.ts";
 import type { LoadMember } from "../load/kind.ts";
+import type { PhaseRun } from "../load/phase-runner.ts";
 import { saturationWarnings } from "../load/saturation.ts";
+import { type PhaseGroup, phaseGroups } from "../model/alternation.ts";
 import type { RunEvent } from "../model/events.ts";
 import { isExternal, type Plan, SNAPSHOT } from "../model/plan.ts";
 import type { Starvation } from "../model/samples.ts";
@@ -49,6 +51,8 @@ export interface LoadContext {
   readonly onEvent?: ((event: RunEvent, cluster: Cluster) => void) | undefined;
   /** Records snapshot transfers in every plan with faults, even if none waits for one. Default: false. */
   readonly recordsSnapshots?: boolean | undefined;
+  /** A CPU profile covers whole seconds of one phase, so phases do not alternate while profiles are taken. */
+  readonly isProfiled?: boolean;
   /** Called once all clients are connected, before the first request. */
   readonly opened?: (driver: LoadDriver) => void;
 }
@@ -114,9 +118,10 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
     const opened = driver;
     context.opened?.(opened);
     display = setInterval(() => showProgress(opened, context.progress), STATUS_INTERVAL_MS);
-    for (const phase of plan.phases) {
+    for (const group of phaseGroups(plan.phases)) {
+      const [phase] = group;
       if (signal.aborted || opened.hasCrashed) break;
-      const load = async (): Promise<void> => void runs.push(await opened.runPhase(phase));
+      const load = async (): Promise<void> => void runs.push(...(await runGroup(opened, group, context)));
       const planned = plan.faults.filter((fault) => fault.phase === phase.name);
       if (controller === null) await load();
       else await controller.runPhase(phase, planned, signal, load);
@@ -140,6 +145,13 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
     driver?.close();
     context.progress.end();
   }
+}
+
+async function runGroup(driver: LoadDriver, group: PhaseGroup, context: LoadContext): Promise<readonly PhaseRun[]> {
+  if (group.length > 1 && context.isProfiled !== true) return await driver.alternate(group);
+  const runs: PhaseRun[] = [];
+  for (const phase of group) if (!context.signal.aborted && !driver.hasCrashed) runs.push(await driver.runPhase(phase));
+  return runs;
 }
 
 function hasUnknownOutcome(driver: LoadDriver): boolean {

@@ -10,6 +10,7 @@ import { type FaultResult, Injection, type InjectionOptions } from "../faults/in
 import { watchLeaders } from "../faults/members/leaders.ts";
 import { watchSnapshots } from "../faults/members/snapshots.ts";
 import { RUN_FILES } from "../history/run-files.ts";
+import { groupDurationMs, phaseGroups } from "../model/alternation.ts";
 import type { RunEvent } from "../model/events.ts";
 import { isExternal, type PlannedFault, SNAPSHOT } from "../model/plan.ts";
 import { eventText } from "../report/event-text.ts";
@@ -113,11 +114,12 @@ export class ManagedCluster {
   async runFaults(signal: AbortSignal): Promise<readonly FaultResult[]> {
     const { plan, log } = this.#options;
     const results: FaultResult[] = [];
-    for (const phase of plan.phases) {
+    for (const group of phaseGroups(plan.phases)) {
+      const [phase] = group;
       if (signal.aborted) break;
-      log(`phase ${phase.name}`);
+      log(`phase ${group.map(({ name }) => name).join(" / ")}`);
       const planned = plan.faults.filter((fault) => fault.phase === phase.name);
-      const wait = (): Promise<void> => delay(phase.durationMs, undefined, { signal }).catch(() => undefined);
+      const wait = (): Promise<void> => delay(groupDurationMs(group), undefined, { signal }).catch(() => undefined);
       results.push(...(await this.#controller.runPhase(phase, planned, signal, wait)));
     }
     return results;

@@ -155,6 +155,7 @@ class Run {
         progress,
         // The load pod's disk is not the members'.
         diskFolder: runtime === null || inPod !== undefined ? undefined : this.#folder,
+        isProfiled: profile,
         recordsSnapshots: this.#options.recordsSnapshots,
         onEvent: (event, cluster) => {
           profiler?.happened(event);

@@ -5,7 +5,7 @@ import { type Cluster, type ClusterMember, isMember } from "../cluster/cluster.t
 import type { Scrape } from "../cluster/scrape.ts";
 import type { ProcessUsage } from "../host/pid.ts";
 import type { CpuReading } from "../metrics/cpu.ts";
-import type { RunEvent } from "../model/events.ts";
+import { isSliceEvent, type RunEvent } from "../model/events.ts";
 import type { SampleSpan, ServerSamples } from "../model/server.ts";
 import { SAMPLE_MIN_NS, ServerTrack } from "./server-track.ts";
 
@@ -54,6 +54,7 @@ export class ServerMeter {
   /** The largest resident set after each boundary and before the next, by the number of boundaries so far. */
   readonly #peaks = new Map<number, { readonly atNs: number; readonly bytes: number }>();
   readonly #abandon = new AbortController();
+  #betweenSlices: Promise<CpuReading> | null = null;
   #usageTimer: Timer | null = null;
   #scrapeTimer: Timer | null = null;
   #isStopped = false;
@@ -75,10 +76,17 @@ export class ServerMeter {
     this.#scheduleScrape(0);
   }
 
-  happened({ kind, atNs }: RunEvent): void {
+  happened(event: RunEvent): void {
+    const { kind, atNs } = event;
     if (this.#isStopped) return;
     if (kind === "leader") for (const { name } of this.#options.cluster.members) this.#scrapeIfIdle(name);
     if (BOUNDARY_EVENTS.includes(kind)) this.#boundaries.push(this.#readAll(atNs));
+    // A slice begins as the one before it ends, so they share a reading.
+    if (kind === "slice-ended") this.#betweenSlices = this.#readAll(atNs, true);
+    else if (kind === "slice-started") this.#betweenSlices ??= this.#readAll(atNs, true);
+    else if (kind === "phase-ended") this.#betweenSlices = null;
+    if (isSliceEvent(event) && this.#betweenSlices !== null)
+      this.#boundaries.push(this.#betweenSlices.then((reading) => ({ ...reading, atNs })));
   }
 
   /** Waits for the readings at boundaries, and abandons the others. May be called more than once. */
@@ -100,12 +108,14 @@ export class ServerMeter {
     };
   }
 
-  async #readAll(atNs: number): Promise<CpuReading> {
+  async #readAll(atNs: number, isSlice = false): Promise<CpuReading> {
     const { user, system } = process.cpuUsage();
     const known = { atNs, starts: this.#starts, clientMicros: user + system };
     const late = { startNs: atNs, endNs: this.#options.nowNs() };
     const read = async (name: string) => {
       const usage = this.#readUsage(name);
+      // A scrape for every slice would be a load of its own. The errors of the OS's ticks average out over the slices.
+      if (isSlice && usage !== null) return { name, cpuSeconds: usage.cpuSeconds, residentBytes: usage.residentBytes };
       const scrape = await this.#scrape(name, BOUNDARY_TIMEOUT_MS);
       // CPU per request is taken from the scrape, because etcd-ts reports microseconds and the OS only ticks of 10 ms.
       const total = scrape?.cpuSeconds ?? null;

@@ -7,6 +7,7 @@ import { nodeStreams } from "../../../src/env/node/streams.ts";
 import { WORKLOAD_KINDS } from "../../../src/harness/load/catalogue.ts";
 import { LoadDriver, type LoadOptions } from "../../../src/harness/load/driver.ts";
 import { LoadError } from "../../../src/harness/load/kind.ts";
+import { timedPhases } from "../../../src/harness/metrics/intervals.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import type {
   HistoryRecord,
@@ -594,3 +595,39 @@ test("API servers list as soon as they are connected, not an interval later", as
     { plan: { ...plan, phases: [long], kubernetes } },
   );
 });
+
+for (const workers of [1, 2])
+  test(`with ${workers} workers, alternating phases send only in their own slices, and continue their key sequence`, async () => {
+    const warmUp: Phase = { ...closed, measured: false, durationMs: 100, untilSteadyMs: 200 };
+    // A long duration is cut short after the first two rounds, so that a slow host cannot end the rounds early.
+    const a: Phase = { ...closed, name: "a", mix: { "get-serializable": 1 }, durationMs: 2000, slices: 50 };
+    const b: Phase = { ...a, name: "b", mix: { "get-linearizable": 1 } };
+    const keys = { ...plan.keys, count: 1_000_000, distribution: "sequential" } as const;
+    const changed = { keys, clients: { ...plan.clients, workers }, phases: [warmUp, a, b] };
+    const [abort, events] = [new AbortController(), [] as RunEvent[]];
+    const onEvent = (event: RunEvent): void => {
+      events.push(event);
+      if (events.filter(({ kind }) => kind === "slice-ended").length === 4) abort.abort();
+    };
+    await withDriver(
+      async ({ driver }) => {
+        await driver.runPhase(warmUp);
+        await driver.alternate([a, b]);
+        assert.match(
+          events.flatMap((event) => (event.kind === "note" ? event.text : [])).join(),
+          /not yet steady at the limit of 200 ms/,
+        );
+        const slices = timedPhases([a, b], events, 0);
+        assert.deepEqual(
+          slices.map(({ phase }) => phase.name),
+          ["a", "b", "b", "a"],
+        );
+        const sent = ofType(driver, "operation").filter(({ phase }) => phase !== warmUp.name);
+        for (const { phase, startNs, endNs } of sent)
+          assert.ok(slices.some((one) => one.phase.name === phase && one.startNs <= startNs && endNs <= one.endNs));
+        const read = sent.flatMap(({ phase, request }) => (phase === "a" ? request.key : []));
+        assert.ok(read.length > 0 && new Set(read).size === read.length);
+      },
+      { plan: changed, signal: abort.signal, onEvent },
+    );
+  });

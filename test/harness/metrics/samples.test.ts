@@ -22,6 +22,7 @@ import {
 import type { Phase } from "../../../src/harness/model/plan.ts";
 import type { Samples } from "../../../src/harness/model/samples.ts";
 import type { Verdict } from "../../../src/harness/model/verdict.ts";
+import { comparisonTexts } from "../../../src/harness/report/comparison-text.ts";
 
 function samplesOf(given: SamplesInput, records: readonly HistoryRecord[]): Samples {
   const operations = Operations.of(records.filter((record) => record.type === "operation"));
@@ -607,4 +608,88 @@ test("each fault has its own write outage, and the run has one without any fault
     [4.5, 7.1],
     [10.9, 11.7],
   ]);
+});
+
+const fast: Phase = { ...most, name: "fast", durationMs: 800, slices: 8 };
+const slow: Phase = { ...fast, name: "slow", mix: { "get-linearizable": 1 } };
+
+/** A run of slices of 100 ms, in which `countOf` requests succeed. Each costs the server 1 ms if fast, or else 3 ms. */
+function alternated(countOf: (phase: Phase, slice: number) => number, slices = 16): Samples {
+  const events: RunEvent[] = [fast, slow].map(({ name }) => ({ atNs: 0, kind: "phase-started", phase: name }));
+  const records: HistoryRecord[] = [];
+  const cpu = [{ atNs: 0, members: { n1: 0 }, clientMicros: 0 }];
+  for (let slice = 0; slice < slices; slice++) {
+    const phase = slice % 4 === 0 || slice % 4 === 3 ? fast : slow;
+    const [startNs, endNs, count] = [slice * 100 * MS, (slice + 1) * 100 * MS, countOf(phase, slice)];
+    events.push({ atNs: startNs, kind: "slice-started", phase: phase.name });
+    events.push({ atNs: endNs, kind: "slice-ended", phase: phase.name });
+    for (let i = 0; i < count; i++) records.push(operation(phase.name, startNs + i, MS, get(phase === fast)));
+    const n1 = (cpu.at(-1)?.members.n1 ?? 0) + count * (phase === fast ? 0.001 : 0.003);
+    cpu.push({ atNs: endNs, members: { n1 }, clientMicros: 0 });
+  }
+  return samplesOf(input([], { phases: [fast, slow], events, cpu }), records);
+}
+
+test("phases that alternate keep their own metrics, over the time of their own slices", () => {
+  const samples = alternated((phase) => (phase === fast ? 60 : 20));
+  const metrics = new Map(metricsOf(samples, { staleness: [] }).map(({ name, value }) => [name, Math.round(value)]));
+  const names = [
+    "get-serializable.fast.throughput",
+    "get-linearizable.slow.throughput",
+    "request.fast.cpu",
+    "request.slow.cpu",
+  ];
+  assert.deepEqual(
+    names.map((name) => metrics.get(name)),
+    [600, 200, MS, 3 * MS],
+  );
+  assert.deepEqual(
+    samples.capacity.map(({ phase, classes }) => [phase, classes[0]?.perSecond]),
+    [
+      ["fast", 600],
+      ["slow", 200],
+    ],
+  );
+  assert.deepEqual(
+    samples.timeline?.buckets.slice(0, 5).map(({ members }) => members[0]?.ok),
+    [60, 20, 20, 60, 60],
+  );
+});
+
+test("a server that gets four times as fast during the run neither reverses a difference nor creates one", () => {
+  const warming = (slice: number): number => 100 + 20 * slice;
+  const differing = alternated((phase, slice) => warming(slice) * (phase === fast ? 1.5 : 1));
+  const [{ ratio, faster } = assert.fail()] = differing.comparisons ?? [];
+  assert.ok(faster === "phase" && ratio !== null && ratio.low < 1.5 && ratio.high > 1.5, JSON.stringify(ratio));
+  assert.match(
+    comparisonTexts(differing).join(),
+    /^"fast" has 1\.[45]\d times the throughput of "slow" \(95 % interval 1\./,
+  );
+  const equal = alternated((_, slice) => warming(slice));
+  assert.equal(equal.comparisons?.[0]?.faster, null);
+  assert.match(
+    comparisonTexts(equal).join(),
+    /^This run cannot tell "fast" and "slow" apart \(throughput ratio: 95 % interval 0\.\d+ to 1\./,
+  );
+  assert.equal(alternated((phase) => (phase === fast ? 20 : 60)).comparisons?.[0]?.faster, "versus");
+});
+
+test("there is no ratio from too few rounds, across an outage, or for phases that ran one after the other", () => {
+  const countOf = (phase: Phase): number => (phase === fast ? 60 : 20);
+  const runs = [alternated(countOf, 11), alternated((phase, slice) => (slice === 5 ? 0 : countOf(phase)))];
+  for (const samples of runs)
+    assert.match(comparisonTexts(samples).join(), /^This run cannot tell .* apart: too few rounds/);
+  const phases = [most, { ...most, name: "steady", mix: slow.mix }];
+  const ordered = samplesOf(input([], { phases }), [
+    operation("most", 0, MS, get(true)),
+    operation("steady", 5 * SECOND, MS, get(false)),
+  ]);
+  assert.equal(ordered.comparisons, undefined);
+  assert.match(comparisonTexts(ordered).join(), /^The read modes ran one after the other/);
+});
+
+test("a fault of phases that alternate names the metrics of all of them", () => {
+  const fault = { name: "far", fault: { kind: "latency" }, phase: "fast", atMs: 0, durationMs: fast.durationMs };
+  const known = knownMetrics({ phases: [fast, slow], faults: [fault] });
+  assert.deepEqual([known.has("get-linearizable.far.throughput"), known.has("request.slow.cpu")], [true, false]);
 });

@@ -49,10 +49,10 @@ test("each validation error is one line with file, line and column", () => {
   assert.match(errorAfter("    duration: 26s\n", ""), /^w\.yaml:\d+:\d+ phases\.3\.duration: required/);
   assert.match(
     errorAfter("phase: steady", "phase: stedy"),
-    /^w\.yaml:42:5 faults\.0\.phase: no phase is named "stedy"/,
+    /^w\.yaml:45:5 faults\.0\.phase: no phase is named "stedy"/,
   );
   assert.match(errorAfter("at: 11s", "at: 25s"), /the fault ends after its phase/);
-  assert.match(errorAfter("put: 9", "putt: 9"), /^w\.yaml:38:\d+ phases\.3\.mix\.putt: unknown setting/);
+  assert.match(errorAfter("put: 9", "putt: 9"), /^w\.yaml:41:\d+ phases\.3\.mix\.putt: unknown setting/);
   assert.match(errorAfter("members: 3", "members: 1"), /the fault partition-leader needs at least 3 members/);
   assert.match(errorAfter("name: steady", "name: warm-up"), /duplicate phase name "warm-up"/);
   assert.match(
@@ -121,6 +121,7 @@ test("unnamed faults are named by kind and target, and numbered in run order", (
   const fault = (phase: string, more = ""): string =>
     `  - { partition: { isolate: leader }, phase: ${phase}, at: 0s, duration: 1s${more} }\n`;
   const text = quickstart
+    .replaceAll("    slices: 40\n", "")
     .replace(
       "name: linearizable capacity\n    closed: { concurrency: 60 }",
       "name: early\n    open: { ratePerSecond: 10 }",
@@ -137,6 +138,23 @@ test("unnamed faults are named by kind and target, and numbered in run order", (
     () => names(text.replace("name: cut", "name: a b")),
     /faults\.2\.name: must be at most 60 lower-case letters/,
   );
+});
+
+test("`slices` and `untilSteady` are refused where they would have no effect or a misleading one", () => {
+  const cases = [
+    ["    slices: 40\n", "", /phases\.2\.slices: requires an adjacent phase with `slices: 40`/],
+    ["slices: 40", "slices: 5", /phases\.1\.slices: .*6/],
+    ["2s\n    slices", "790ms\n    slices", /phases\.1\.slices: 40 slices of at least 20ms need a duration of 800ms/],
+    ["duration: 26s", "duration: 26s\n    slices: 40", /phases\.3\.slices: requires a measured closed loop/],
+    ["    measured: false\n", "", /phases\.0\.untilSteady: requires a closed loop with `measured: false`/],
+    ["untilSteady: 6s", "untilSteady: 1s", /phases\.0\.untilSteady: must be longer than `duration`/],
+    [
+      "steady\n    at: 11s\n    duration: 5s",
+      "linearizable capacity",
+      /name the first of them, "serializable capacity"/,
+    ],
+  ] as const;
+  for (const [from, to, message] of cases) assert.match(errorAfter(from, to), message);
 });
 
 /** Parses the quickstart plan with these faults, given as YAML, and returns the parsed faults. */

@@ -250,3 +250,21 @@ etcd_disk_backend_commit_duration_seconds_count 3`);
   });
   assert.deepEqual(JSON.parse(JSON.stringify(parseScrape("<html>404</html>"))), {});
 });
+
+test("slices are read from the OS without a scrape, and share one scrape per boundary in an external cluster", async () => {
+  for (const isExternal of [false, true]) {
+    const world = new World(isExternal);
+    const slices = [0, 1, 2].map((i) => ({ startNs: i * 2e8 + 1, endNs: (i + 1) * 2e8 }));
+    for (const { startNs, endNs } of slices) {
+      world.meter.happened({ kind: "slice-started", atNs: startNs, phase: "reads" });
+      await world.runTo(endNs / 1e9);
+      world.meter.happened({ kind: "slice-ended", atNs: endNs, phase: "reads" });
+    }
+    const { cpu } = await world.meter.stop();
+    assert.deepEqual(
+      slices.map((slice) => Math.round(cpuIn([slice], cpu)?.serverMicros ?? 0)),
+      [1e5, 1e5, 1e5],
+    );
+    assert.equal(world.n1.scrapes, isExternal ? 4 : 0);
+  }
+});

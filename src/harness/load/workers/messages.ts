@@ -3,7 +3,7 @@ import type { Credentials } from "../../../client/credentials.ts";
 import type { TlsOptions } from "../../../env/node/streams-tls.ts";
 import type { RelayMemory } from "../../history/relay/entries.ts";
 import type { Starvation } from "../../model/samples.ts";
-import type { MixPlan } from "../mix.ts";
+import type { MixPlan, PhaseOrder } from "../mix.ts";
 import type { Share } from "../schedule.ts";
 
 /** A worker's `workerData`. */
@@ -28,7 +28,7 @@ export interface WorkerSetup {
 }
 
 export type ToWorker =
-  | { readonly kind: "run"; readonly phase: number; readonly leader: string | null; readonly beganNs: number }
+  | ({ readonly kind: "run"; readonly beganNs: number } & Pick<PhaseOrder, "phase" | "leader" | "partMs">)
   | { readonly kind: "put-large" }
   | { readonly kind: "abort" };
 

@@ -80,11 +80,11 @@ export class WorkerPool {
    * Runs a phase, and resolves with the number of dropped requests when all its operations are in the history.
    * `stopped` receives the utilization of the busiest worker. A crash ends the phase early.
    */
-  async run({ phase, leader }: Pick<PhaseOrder, "phase" | "leader">, stopped: (busy: number) => void): Promise<number> {
+  async run(order: Pick<PhaseOrder, "phase" | "leader" | "partMs">, stopped: (busy: number) => void): Promise<number> {
     const { nowNs } = this.#options;
     const beganNs = nowNs();
-    this.#merger.begin(phase, beganNs);
-    this.#tellAll({ kind: "run", phase, leader, beganNs });
+    this.#merger.begin(order.phase, beganNs);
+    this.#tellAll({ kind: "run", ...order, beganNs });
     this.#keepMerging();
     const stops = await this.#replies("stopped");
     stopped(Math.max(0, ...(stops ?? []).map(({ busy }) => busy)));

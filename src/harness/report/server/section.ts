@@ -1,5 +1,5 @@
 /** The run report's section on the server's side: charts on the run's time axis, and each phase's totals. */
-import { timedPhases } from "../../metrics/intervals.ts";
+import { timedGroups } from "../../metrics/intervals.ts";
 import { type DiskLatency, type MemberUsage, serverUsageIn } from "../../metrics/server.ts";
 import type { RunEvent } from "../../model/events.ts";
 import type { Plan } from "../../model/plan.ts";
@@ -45,13 +45,13 @@ ${usageTable(run, server)}`;
 }
 
 function usageTable({ plan, events, samples }: Run, server: ServerSamples): Html | null {
-  const rows = timedPhases(plan.phases, events, samples.durationNs)
+  const rows = timedGroups(plan.phases, events, samples.durationNs)
     .filter(({ phase }) => phase.measured)
     .flatMap((timed): Row[] => {
       const members = serverUsageIn(server, [timed])
         .map(usageRow)
         .filter((cells) => cells.slice(1).some((cell) => cell !== NO_VALUE));
-      return members.length === 0 ? [] : [{ heading: timed.phase.name }, ...members];
+      return members.length === 0 ? [] : [{ heading: timed.label }, ...members];
     });
   return rows.length === 0 ? null : dataTable([{ title: "member", kind: "name" }, ...COLUMNS], rows);
 }

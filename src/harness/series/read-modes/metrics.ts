@@ -1,6 +1,6 @@
 /** Extracts the metrics of each read mode from a run. They are stored in read-modes.json, so their names are fixed. */
 import { wasSaturated } from "../../load/saturation.ts";
-import type { ClassSummary, NamedIntervalSummary, Samples } from "../../model/samples.ts";
+import type { ClassSummary, NamedIntervalSummary, PhaseComparison, Samples } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { type ClusterSetup, READ_MODES, type ReadMode, type Scenario, scenariosOf } from "./options.ts";
 import { DEADLINE_MS, partitionName, phaseName } from "./plan.ts";
@@ -10,6 +10,8 @@ export interface ModeMetrics extends Scenario {
   readonly mode: ReadMode;
   /** The throughput of 60 concurrent readers, in successful reads per second. Null during a partition. */
   readonly mostPerSecond: number | null;
+  /** How the throughput compares with that of linearizable reads. Null for those, and during a partition. */
+  readonly comparison: PhaseComparison | null;
   /** The load generator was saturated, so the store's capacity may be higher. */
   readonly driverWasLimit: boolean;
   /** CPU per read at maximum throughput: user and system time of all members. */
@@ -27,19 +29,20 @@ export interface ModeMetrics extends Scenario {
 
 /** The metrics of every scenario and read mode in one cluster's run. */
 export function metricsOfRun(setup: ClusterSetup, samples: Samples, verdict: Verdict): readonly ModeMetrics[] {
-  const { stretches = [], environment } = samples;
+  const { stretches = [], comparisons = [], environment } = samples;
   return scenariosOf(setup).flatMap((scenario) => {
     const steadyPhase = phaseName(scenario, null);
     const isCut = ({ faults }: NamedIntervalSummary): boolean => faults.includes(partitionName(scenario));
     const steady = stretches.find((one) => one.phase === steadyPhase && isCut(one) === scenario.cut);
     return READ_MODES.map((mode) => {
       const phase = phaseName(scenario, mode);
-      const capacity = scenario.cut ? undefined : stretches.find((one) => one.phase === phase);
+      const capacity = scenario.cut ? undefined : samples.capacity.find((one) => one.phase === phase);
       const reads = classOf(steady, mode);
       return {
         ...scenario,
         mode,
         mostPerSecond: classOf(capacity, mode)?.perSecond ?? null,
+        comparison: scenario.cut ? null : (comparisons.find((one) => one.phase === phase) ?? null),
         driverWasLimit: wasSaturated(phase, environment.warnings),
         cpuMicros: capacity?.serverCpuMicrosPerOperation ?? null,
         p50Ns: reads?.latency.p50Ns ?? null,
@@ -51,7 +54,10 @@ export function metricsOfRun(setup: ClusterSetup, samples: Samples, verdict: Ver
   });
 }
 
-function classOf(interval: NamedIntervalSummary | undefined, mode: ReadMode): ClassSummary | undefined {
+function classOf(
+  interval: Pick<NamedIntervalSummary, "classes"> | undefined,
+  mode: ReadMode,
+): ClassSummary | undefined {
   return interval?.classes.find((one) => one.class === `get-${mode}`);
 }
 

@@ -31,7 +31,7 @@ ${conclusionsOf(figures).map((text) => html`<p>${text}</p>`)}
 ${indicativeOnly === null ? null : html`<p class="warning">Indicative only: ${indicativeOnly}.</p>`}
 <p class="soft">A serializable read is served by the member that receives it. A linearizable read first waits for a quorum to confirm the leader.</p>
 ${tableOf(figures).map(part)}
-<p class="soft">Each pair is ${PAIR_LEGEND}. Max reads/s: with 60 concurrent readers. Latency: from a read's scheduled start, at 450 reads of each mode and 100 puts per second.
+<p class="soft">Each pair is ${PAIR_LEGEND}. Max reads/s: with 60 concurrent readers, in alternating slices. Latency: from a read's scheduled start, at 450 reads of each mode and 100 puts per second.
 CPU: summed over all members. Staleness: how long a newer revision had been acknowledged when the read started. ≥: limited by the load generator.</p>
 ${charts.map(chartFigure)}
 <h2>Runs</h2>

@@ -1,7 +1,10 @@
 /** Generates the plan for one cluster of the read-modes benchmark, and estimates its duration. */
 import { type ClusterSetup, READ_MODES, type ReadMode, type Scenario, scenariosOf } from "./options.ts";
 
-const WARM_UP_MS = 1500;
+/** The warm-up's minimum, typical and maximum duration. */
+const WARM_UP_MS = { min: 1500, typical: 3000, max: 6000 } as const;
+/** The read modes alternate this many times. Between distant members, a slice must last for several round trips. */
+const SLICES = { near: 20, distant: 8 } as const;
 /** The duration of the closed-loop phase that measures the maximum throughput of one read mode. */
 const CAPACITY_MS = 1000;
 /**
@@ -46,7 +49,13 @@ export function planOf(setup: ClusterSetup): WrittenPlan {
   const scenarios = scenariosOf(setup);
   const phases = scenarios.flatMap((scenario) => phasesOf(scenario, setup.pace));
   const mix = { put: 2, "get-serializable": 1, "get-linearizable": 1 };
-  const warmUp = { name: "warm-up", closed: { concurrency: 60 }, duration: `${WARM_UP_MS}ms`, mix };
+  const warmUp = {
+    name: "warm-up",
+    closed: { concurrency: 60 },
+    duration: `${WARM_UP_MS.min}ms`,
+    untilSteady: `${WARM_UP_MS.max}ms`,
+    mix,
+  };
   return {
     name: "read-modes",
     description: "Serializable versus linearizable reads, through the leader and through followers.",
@@ -67,14 +76,17 @@ export function planOf(setup: ClusterSetup): WrittenPlan {
 export function expectedMs(setup: ClusterSetup): number {
   const phases = scenariosOf(setup).flatMap((scenario) => phasesOf(scenario, setup.pace));
   const distant = phases.filter(({ delayMs }) => delayMs > 0).length;
-  return RUN_OVERHEAD_MS + WARM_UP_MS + DELAY_OVERHEAD_MS * distant + phases.reduce((sum, { ms }) => sum + ms, 0);
+  return (
+    RUN_OVERHEAD_MS + WARM_UP_MS.typical + DELAY_OVERHEAD_MS * distant + phases.reduce((sum, { ms }) => sum + ms, 0)
+  );
 }
 
 function phasesOf(scenario: Scenario, pace: number) {
   const { asked, cut, delayMs } = scenario;
   const phase = (mode: ReadMode | null, ms: number, load: object) => {
     const name = phaseName(scenario, mode);
-    return { name, delayMs, ms, written: { name, duration: `${ms}ms`, ...load } };
+    // The second read mode alternates with the first, and shares its fault.
+    return { name, delayMs: mode === READ_MODES[1] ? 0 : delayMs, ms, written: { name, duration: `${ms}ms`, ...load } };
   };
   // During the partition, writes go to the majority side, so that the old leader's reads become stale.
   const via = { "get-serializable": asked, "get-linearizable": asked, put: cut ? "follower" : "leader" };
@@ -89,6 +101,7 @@ function phasesOf(scenario: Scenario, pace: number) {
       closed: { concurrency: 60 },
       mix: { [`get-${mode}`]: 1 },
       via: asked,
+      slices: delayMs === 0 ? SLICES.near : SLICES.distant,
     }),
   );
   return [...capacity, phase(null, Math.round(STEADY_MS * pace), steady)];

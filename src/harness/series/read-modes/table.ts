@@ -1,4 +1,5 @@
 /** The result table of the read-modes benchmark, for the terminal, Markdown and HTML. */
+import { intervalText } from "../../report/comparison-text.ts";
 import { formatCount, formatDuration, formatMicros, formatShare, NO_VALUE } from "../../report/format.ts";
 import type { ModeMetrics } from "./metrics.ts";
 import { READ_MODES, type Scenario } from "./options.ts";
@@ -15,10 +16,16 @@ export const PAIR_LEGEND = "serializable / linearizable";
 
 /** Shows both read modes in each cell, with a row for each scenario and target. */
 export function tableOf(metrics: readonly ModeMetrics[]): readonly TablePart[] {
-  const healthy = partOf(metrics, false, ["max reads/s", "CPU per read"], ([first, second]) => [
-    pair(throughput(first), throughput(second)),
-    pair(formatMicros(first.cpuMicros), formatMicros(second.cpuMicros)),
-  ]);
+  const healthy = partOf(
+    metrics,
+    false,
+    ["max reads/s", "ratio (95 % interval)", "CPU per read"],
+    ([first, second]) => [
+      pair(throughput(first), throughput(second)),
+      ratio(first),
+      pair(formatMicros(first.cpuMicros), formatMicros(second.cpuMicros)),
+    ],
+  );
   const cut = partOf(metrics, true, ["success rate"], ([first, second]) => [pair(answered(first), answered(second))]);
   return [
     { title: "Healthy cluster", ...healthy },
@@ -74,6 +81,12 @@ export function readTargetText({ members, asked, cut }: Scenario): string {
 
 function throughput({ mostPerSecond, driverWasLimit }: ModeMetrics): string {
   return mostPerSecond === null ? NO_VALUE : `${driverWasLimit ? "≥ " : ""}${formatCount(Math.round(mostPerSecond))}`;
+}
+
+function ratio({ comparison }: ModeMetrics): string {
+  if (comparison?.ratio == null) return NO_VALUE;
+  const estimate = comparison.faster === null ? "cannot tell" : comparison.ratio.estimate.toFixed(2);
+  return `${estimate} (${intervalText(comparison.ratio)})`;
 }
 
 function answered({ answered: share }: ModeMetrics): string {

@@ -74,6 +74,7 @@ function everySimplification(plan: Plan, workloads: readonly string[]): readonly
     (from) => ({ ...from, flags: {} }),
     ({ env: _, ...from }) => from,
     ({ peerTls: _, ...from }) => from,
+    (from) => ({ ...from, phases: from.phases.map(({ slices: _, untilSteadyMs: __, ...phase }) => phase) }),
     ...plan.phases.flatMap((phase, i) =>
       simplerPhases(phase).map(
         (simplify): Simplify =>

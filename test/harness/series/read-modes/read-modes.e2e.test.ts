@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { saturationWarnings } from "../../../../src/harness/load/saturation.ts";
+import { comparisonsOf } from "../../../../src/harness/metrics/comparisons.ts";
 import { EXIT } from "../../../../src/harness/model/exit.ts";
 import { decideOutcome, kindOfExitCode } from "../../../../src/harness/model/outcome.ts";
 import type { ClassSummary, NamedIntervalSummary, Samples } from "../../../../src/harness/model/samples.ts";
@@ -101,7 +102,23 @@ function runOf(written: WrittenPlan, exitCode: number): RunResult {
   const machine = { cpu: "c", cores: 2, filesystem: "ext4", fsyncP99Ns: 1e6, node: "20", faultlineVersion: "1" };
   const environment = { ...machine, warnings: [] };
   const startLag = { p99Ns: 1e6 };
-  const samples = { command: "faultline run x", stretches, series, bucketNs: BUCKET_NS, environment, startLag };
+  const capacity = stretches.filter(({ loop }) => loop === "closed");
+  // The rounds through a follower vary too much to tell the modes apart.
+  const comparisons = comparisonsOf(plan.phases, ({ mix, ask, slices = 0 }) =>
+    Array.from({ length: slices }, (_, i) =>
+      "get-serializable" in mix ? 1000 : ask === "follower" && i % 2 ? 4000 : 250,
+    ),
+  );
+  const samples = {
+    command: "faultline run x",
+    capacity,
+    comparisons,
+    stretches,
+    series,
+    bucketNs: BUCKET_NS,
+    environment,
+    startLag,
+  };
   const outcome = decideOutcome(["run"], [{ subject: "run", kind: kindOfExitCode(exitCode), summary: "ended" }]);
   const verdict = { outcome, exitCode, headline: `ended with ${exitCode}`, stretchStaleness };
   return { samples, verdict, leases: null, reportPath: "out/run/report.html" } as unknown as RunResult;
@@ -153,7 +170,8 @@ test("the table pairs both modes of each scenario, and success rates count only 
   const [healthy, cut] = tableOf(figures);
   assert.equal(healthy?.rows.length, 2 * (1 + 2 * 2));
   assert.equal(cut?.rows.length, 2 * 2 * 2);
-  const row = ["3", "0 ms", "leader", "ts", "1,000 / 250", "50.0 µs / 50.0 µs"];
+  const row = ["3", "0 ms", "leader", "ts", "1,000 / 250", "4.00 (4.00 to 4.00)", "50.0 µs / 50.0 µs"];
+  assert.equal(healthy?.rows[4]?.[5], "cannot tell (0.25 to 4.00)");
   assert.deepEqual(healthy?.rows[2], [...row, "1.00 ms / 4.00 ms", "2.00 ms / 8.00 ms", "never"]);
   assert.deepEqual(cut?.rows[0]?.slice(2, 5), ["isolated leader", "ts", "100 % / 0 %"]);
   assert.equal(cut?.rows[0]?.at(-1), "2.00 s");

@@ -1,0 +1,57 @@
+/** Decides what runs next within a warm-up that waits for a steady rate, and within phases that alternate. */
+import { groupDurationMs, type PhaseGroup } from "../model/alternation.ts";
+import type { Phase } from "../model/plan.ts";
+
+/** The length of one throughput measurement of a warm-up. */
+const WINDOW_MS = 250;
+/** The number of windows in each of the two periods that are compared. */
+const PERIOD_WINDOWS = 3;
+/** A rate that grew by less than this factor from one period to the next is steady. */
+const GROWTH_MAX = 1.1;
+/** Each slice waits for its last response, so a member that hangs would prolong every one by the request timeout. */
+const OVERRUN_MAX = 3;
+
+export interface SequenceContext {
+  readonly nowMs: () => number;
+  /** Whether the load has been interrupted, or cannot go on. */
+  readonly isOver: () => boolean;
+}
+
+/**
+ * Runs a warm-up in windows: for at least `durationMs`, then until its throughput has stopped rising or `untilSteadyMs`
+ * has passed. `run` resolves with a window's number of successes. Resolves with false if the limit ended the warm-up.
+ */
+export async function warmUp(
+  { durationMs, untilSteadyMs = durationMs }: Pick<Phase, "durationMs" | "untilSteadyMs">,
+  run: (durationMs: number) => Promise<number>,
+  { nowMs, isOver }: SequenceContext,
+): Promise<boolean> {
+  const beganMs = nowMs();
+  const rates: number[] = [];
+  while (!isOver()) {
+    const startMs = nowMs();
+    if (startMs - beganMs >= durationMs && isSteady(rates)) break;
+    if (startMs - beganMs >= untilSteadyMs) return false;
+    rates.push((await run(WINDOW_MS)) / (nowMs() - startMs));
+  }
+  return true;
+}
+
+function isSteady(rates: readonly number[]): boolean {
+  if (rates.length < 2 * PERIOD_WINDOWS) return false;
+  const sum = (some: readonly number[]): number => some.reduce((a, b) => a + b, 0);
+  return sum(rates.slice(-PERIOD_WINDOWS)) < GROWTH_MAX * sum(rates.slice(-2 * PERIOD_WINDOWS, -PERIOD_WINDOWS));
+}
+
+/**
+ * Yields the phase of each slice in turn. Every second round is reversed (A B, B A), which cancels a linear drift. No
+ * round begins after `OVERRUN_MAX` times the planned duration.
+ */
+export function* turnsOf(group: PhaseGroup, { nowMs, isOver }: SequenceContext): Generator<Phase> {
+  const endMs = nowMs() + OVERRUN_MAX * groupDurationMs(group);
+  for (let round = 0; round < (group[0].slices ?? 1) && nowMs() < endMs; round++)
+    for (const phase of round % 2 === 0 ? group : group.toReversed()) {
+      if (isOver()) return;
+      yield phase;
+    }
+}
