@@ -19,6 +19,7 @@ const MODULES = [
   "src/grpc",
   "src/etcd/model.ts",
   "src/etcd/errors.ts",
+  "src/etcd/knobs.ts",
   "src/etcd/config",
   "src/etcd/raft",
   "src/etcd/wal",
@@ -82,7 +83,7 @@ const MODULES = [
 ] as const;
 type Module = (typeof MODULES)[number];
 
-const ETCD_MODEL: readonly Module[] = ["src/etcd/model.ts", "src/etcd/errors.ts"];
+const ETCD_MODEL: readonly Module[] = ["src/etcd/model.ts", "src/etcd/errors.ts", "src/etcd/knobs.ts"];
 const ANY = "anything";
 
 const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
@@ -96,6 +97,7 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
   "src/proto": ["src/base"],
   "src/grpc": ["src/base", "src/env"],
   "src/etcd/model.ts": ["src/base", "src/proto", "src/etcd/errors.ts"],
+  "src/etcd/knobs.ts": ["src/base", "src/etcd/model.ts"],
   "src/etcd/errors.ts": ["src/base", "src/proto"],
   "src/etcd/config": ["src/base", ...ETCD_MODEL],
   "src/etcd/raft": ["src/base", ...ETCD_MODEL],
@@ -399,6 +401,8 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
   "src/mutants/names.ts": [],
   // Starts a real server with a mutant's mutation hooks.
   "src/mutants/entry.ts": [
+    "src/base",
+    "src/etcd/knobs.ts",
     "src/mutants",
     "src/mutants/gofail-endpoint.ts",
     "src/etcd",

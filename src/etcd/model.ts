@@ -376,8 +376,6 @@ export type Retention =
  * up.
  */
 export const READ_SLICE: { readonly limit: number; readonly maxBytes: number } = { limit: 250, maxBytes: 128 * 1024 };
-/** Keys per event-loop turn for a read that only counts them: at most two or three milliseconds. */
-export const COUNT_SLICE_KEYS = 10_000;
 
 /** What one slice of a large request may process, in one event loop turn. */
 export interface SliceLimits {
@@ -389,7 +387,7 @@ export interface SliceLimits {
   readonly scannedKeys: number;
 }
 
-/** A few milliseconds of work. Tests and the simulator use tiny limits, so that small requests are sliced too. */
+/** A few milliseconds of work. */
 export const SLICE_LIMITS: SliceLimits = { keys: 1000, bytes: 256 * 1024, scannedKeys: 10_000 };
 /** A key-value that is decoded counts as this many keys. Before the JIT has warmed up, a thousand take 30 ms. */
 export const DECODED_WEIGHT = 4;

@@ -1,10 +1,13 @@
 /**
- * Starts etcd-ts with a deliberate bug: `main.js NAME [server flags]`. The name `healthy` adds no bug. If
+ * Starts etcd-ts with a deliberate bug: `main.js NAME [server flags]`. The name `healthy` adds no bug.
+ * Neither does `tiny-knobs`, which has tiny size thresholds (etcd/knobs.ts) from the seed in FAULTLINE_KNOBS. If
  * FAULTLINE_DISK is set, it names the file through which the harness controls disk faults (faulty-disk.ts). If
  * GOFAIL_HTTP is set, the server has failpoints (failpoints.ts), which GOFAIL_FAILPOINTS can arm at the start.
  */
 import { openSync, readFileSync, writeSync } from "node:fs";
+import { namedPrng } from "../base/named-prng.ts";
 import { nodeClock } from "../env/node/clock.ts";
+import { tinyKnobs } from "../etcd/knobs.ts";
 import { serve } from "../etcd/server/process.ts";
 import type { MutationHooks } from "../etcd/service/mutation-hooks.ts";
 import { mutantOf } from "./catalogue.ts";
@@ -20,17 +23,27 @@ const NUMBER_LENGTH = 16;
 const NO_FAULTS: DiskFaults = { syncDelayMs: 0, forgetful: false };
 
 const [name = "", ...flags] = process.argv.slice(2);
-const hooks =
-  name === "healthy"
-    ? {}
-    : name === "slower"
-      ? slower(cpuMicros)
-      : (unavailableOf(name, nodeClock) ?? delayedOf(name, nodeClock) ?? mutantOf(name));
-const started = hooks === null ? `unknown mutant "${name}"` : withFaultHooks(hooks);
+const own = hooksOf(name);
+const started = typeof own === "string" ? own : withFaultHooks(own);
 if (typeof started === "string") {
   process.stderr.write(`${started}\n`);
   process.exitCode = EXIT_USAGE;
 } else serve(flags, process.env, started);
+
+/** Returns the reason if there is no such mutant. */
+function hooksOf(name: string): MutationHooks | string {
+  if (name === "healthy") return {};
+  if (name === "slower") return slower(cpuMicros);
+  if (name === "tiny-knobs") return withTinyKnobs(process.env["FAULTLINE_KNOBS"] ?? "1");
+  return unavailableOf(name, nodeClock) ?? delayedOf(name, nodeClock) ?? mutantOf(name) ?? `unknown mutant "${name}"`;
+}
+
+/** Each member draws its own knobs, by its name, so that a knob that leaks into the replicated state is found. */
+function withTinyKnobs(seed: string): MutationHooks | string {
+  if (!/^\d{1,15}$/.test(seed)) return `FAULTLINE_KNOBS: expected a seed (a whole number), found "${seed}"`;
+  const member = /--name[= ](\S+)/.exec(flags.join(" "))?.[1] ?? "";
+  return { knobs: tinyKnobs(namedPrng(Number(seed), `knobs of ${member}`)) };
+}
 
 /** Adds the disk hooks and failpoints that the environment asks for. Returns the reason if a variable is invalid. */
 function withFaultHooks(own: MutationHooks): MutationHooks | string {

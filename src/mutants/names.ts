@@ -45,6 +45,7 @@ export const MUTANT_NAMES = [
   "slower",
   "high-latency",
   "low-capacity",
+  "tiny-knobs",
 ] as const;
 
 export type MutantName = (typeof MUTANT_NAMES)[number];

@@ -51,4 +51,6 @@ export const PLANS: Readonly<Record<MutantName, string | null>> = {
   slower: null,
   "high-latency": null,
   "low-capacity": null,
+  // It has no bug, and must pass every plan.
+  "tiny-knobs": null,
 };

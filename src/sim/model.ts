@@ -12,7 +12,8 @@
  * Machines are numbered from 0 and named n1, n2, ... Simulated time is in whole microseconds since the start.
  */
 
-import type { Change, Message, Retention, SliceLimits } from "../etcd/model.ts";
+import type { Knobs } from "../etcd/knobs.ts";
+import type { Change, Message, Retention } from "../etcd/model.ts";
 import type { KvService } from "../etcd/service/kv.ts";
 import type { LeaseService } from "../etcd/service/lease.ts";
 import type { ClientRequests } from "../etcd/service/mutation-hooks.ts";
@@ -198,9 +199,10 @@ export interface HistoryPlan {
   readonly retention: Retention | null;
 }
 
-/** Tiny slices, so that small requests take the paths of large ones, and the clients that send such requests. */
+/** Tiny knobs, so that small requests take the paths of large ones, and the clients that send such requests. */
 export interface SlicePlan {
-  readonly limits: SliceLimits;
+  /** The scenario's own settings for appends and WAL segments take precedence. */
+  readonly knobs: Knobs;
   /** Mean length of an event loop turn while an entry is unfinished. */
   readonly pauseMs: number;
   /** Probability of a crash in each such turn, until the faults end. */
@@ -230,7 +232,7 @@ export interface Scenario {
   readonly leases: LeasePlan | null;
   /** Null if the scenario has no store compactions and no historical reads. */
   readonly history: HistoryPlan | null;
-  /** Null if the members use their production slice limits, which no simulated request reaches. */
+  /** Null if the members use their production knobs, which no simulated request reaches. */
   readonly slices: SlicePlan | null;
   readonly faults: readonly PlannedFault[];
   /** When all faults end and the network becomes reliable. */

@@ -5,6 +5,7 @@
 
 import { namedPrng } from "../base/named-prng.ts";
 import { Prng } from "../base/prng.ts";
+import { tinyKnobs } from "../etcd/knobs.ts";
 import type { Change } from "../etcd/model.ts";
 import {
   type DiskPlan,
@@ -221,11 +222,7 @@ function historyOf(rng: Prng, separate: Prng): HistoryPlan | null {
 function slicesOf(rng: Prng): SlicePlan | null {
   if (rng.float() >= 0.25) return null;
   return {
-    limits: {
-      keys: rng.pick([1, 1, 2, 3]),
-      bytes: rng.pick([16, 1024, 64 * 1024]),
-      scannedKeys: rng.pick([1, 3, 100]),
-    },
+    knobs: tinyKnobs(rng),
     pauseMs: rng.pick([0.1, 1, 5]),
     crashProbability: rng.pick([0, 0.002, 0.01]),
     everyMs: rng.pick([700, 1_500]),

@@ -15,7 +15,13 @@ const place = new Workspace();
 after(() => place.remove());
 
 test("MUTANT_NAMES lists exactly the mutants that exist", () => {
-  const names = [...MUTANTS.map(({ name }) => name), ...Object.keys(UNAVAILABLE), ...Object.keys(DELAYED), "slower"];
+  const names = [
+    ...MUTANTS.map(({ name }) => name),
+    ...Object.keys(UNAVAILABLE),
+    ...Object.keys(DELAYED),
+    "slower",
+    "tiny-knobs",
+  ];
   assert.deepEqual(names.sort(), [...MUTANT_NAMES].sort());
 });
 

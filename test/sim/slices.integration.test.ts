@@ -2,8 +2,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { WriteBuffer } from "../../src/etcd/backend/write-buffer.ts";
+import { KNOBS } from "../../src/etcd/knobs.ts";
 import { MvccStore } from "../../src/etcd/mvcc/store.ts";
-import { WatchHub } from "../../src/etcd/watch/hub.ts";
+import { LiveWatchers } from "../../src/etcd/watch/live.ts";
 import { applyEdit, NO_EDIT } from "../../src/sim/edit.ts";
 import type { Scenario } from "../../src/sim/model.ts";
 import { scenarioOf } from "../../src/sim/scenario.ts";
@@ -12,12 +13,12 @@ import { simulate } from "../../src/sim/simulation.ts";
 /** A short run whose only faults are the crashes between slices. */
 function sliced(): Scenario {
   const scenario = applyEdit(scenarioOf(1), { ...NO_EDIT, faults: [], healMs: 10_000, calm: true, leaseless: true });
-  const limits = { keys: 1, bytes: 1024, scannedKeys: 2 };
+  const knobs = { ...KNOBS, slice: { keys: 1, bytes: 1024, scannedKeys: 2 } };
   return {
     ...scenario,
     endMs: 16_000,
     load: { ...scenario.load, watchersPerMember: 1 },
-    slices: { limits, pauseMs: 5, crashProbability: 0.02, everyMs: 300 },
+    slices: { knobs, pauseMs: 5, crashProbability: 0.02, everyMs: 300 },
   };
 }
 
@@ -50,7 +51,7 @@ test("a server that commits part of an entry is caught after a crash between sli
 });
 
 test("a server that does not publish large revisions is caught", async (t) => {
-  t.mock.method(WatchHub.prototype, "publishLarge", () => {});
+  t.mock.method(LiveWatchers.prototype, "overlapping", () => []);
   const { failure } = await simulate(sliced());
   assert.match(failure?.text ?? "", /^watcher \d+ on n\d was sent/);
 });

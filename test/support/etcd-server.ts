@@ -108,10 +108,11 @@ export class ServerProcess {
   }
 
   /** Starts the process. `extraFlags` apply to this start only, as does `main`, the program of an etcd-ts build. */
-  start(extraFlags: readonly string[] = [], main: string = MAIN): void {
+  start(extraFlags: readonly string[] = [], main: string | readonly string[] = MAIN): void {
     assert.equal(this.#child, null, "the server is not running");
     const { kind, binary = "etcd", nodeArgs, launcher = [] } = this.#options;
-    const program = kind === "etcd" ? [binary] : [process.execPath, ...MEMBER_NODE_OPTIONS, ...(nodeArgs ?? []), main];
+    const program =
+      kind === "etcd" ? [binary] : [process.execPath, ...MEMBER_NODE_OPTIONS, ...(nodeArgs ?? []), ...[main].flat()];
     const [command, ...first] = [...launcher, ...program];
     const child = spawn(command as string, [...first, ...this.#flags(), ...extraFlags], {
       // Modules preloaded through `nodeArgs` talk to the test over IPC.

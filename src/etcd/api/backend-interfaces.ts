@@ -25,6 +25,7 @@ import type {
   TxnRequest,
   TxnResponse,
   WatchCreateRequest,
+  WatchResponse,
 } from "../../proto/gen/etcdserverpb.ts";
 import { type EtcdError, isEtcdError } from "../errors.ts";
 import type { Caller, ClusterMember, MemberStatus, ReadQueue } from "../model.ts";
@@ -116,17 +117,8 @@ export interface MemberBackend {
 export interface WatchBackend {
   readonly streamCount: number;
   readonly watcherCount: number;
-  /**
-   * Opens a watch stream. Each response arrives encoded: `own` is specific to the watcher, while `shared` and any
-   * further `pieces` are the same for many streams.
-   */
-  openStream(sink: {
-    send(response: {
-      readonly own: Uint8Array;
-      readonly shared: Uint8Array;
-      readonly pieces?: readonly Uint8Array[];
-    }): boolean;
-  }): WatchStreamBackend;
+  /** Opens a watch stream. A response's fields and its encoded `pieces` each hold all of it. */
+  openStream(sink: { send(response: WatchResponse & Pieces): boolean }): WatchStreamBackend;
 }
 
 export interface WatchStreamBackend {

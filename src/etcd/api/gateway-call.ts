@@ -7,13 +7,15 @@ import type { BodySink, Http1Response } from "../../grpc/http1.ts";
 import type { LocalCall, LocalCallOptions, LocalConnection } from "../../grpc/local-connection.ts";
 import { GrpcError, StatusCode } from "../../grpc/status.ts";
 import type { MessageCodec } from "../../proto/wire.ts";
-import { jsonParts, SLICE_BYTES } from "./json-parts.ts";
+import { jsonParts } from "./json-parts.ts";
 import { JsonError } from "./json-scanner.ts";
 
 export interface JsonCall extends Omit<LocalCallOptions, "step"> {
   readonly method: Method<unknown, unknown>;
   /** The request messages, parsed lazily. Iterating throws `JsonError`. */
   readonly requests: Iterator<unknown>;
+  /** Encoded bytes of responses that are converted per step. */
+  readonly sliceBytes: number;
   whenCancelled(action: () => void): void;
 }
 
@@ -149,7 +151,7 @@ class GatewayCall {
     if (error !== null && (response === undefined || !this.#isStream)) {
       this.#call.close();
       this.#resolve({ ...errorResponse(error), ...(this.#isStream && { body: errorLine(error) }) });
-    } else if (!this.#isStream && response !== undefined && response.length <= SLICE_BYTES) {
+    } else if (!this.#isStream && response !== undefined && response.length <= this.#json.sliceBytes) {
       const body = this.#nextText();
       this.#call.close();
       this.#resolve({ status: 200, headers: HEADERS, body });
@@ -181,13 +183,14 @@ class GatewayCall {
     return false;
   }
 
-  /** Returns about `SLICE_BYTES` of JSON, or all that is available. A response of at most that size is never split. */
+  /** Returns about one slice of JSON, or all that is available. A response of at most that size is never split. */
   #nextText(): string {
     let text = "";
     for (let response = this.#call.response; response !== undefined; response = this.#call.response) {
-      if (text.length >= SLICE_BYTES && (this.#parts === null || response.length > SLICE_BYTES)) break;
+      if (text.length >= this.#json.sliceBytes && (this.#parts === null || response.length > this.#json.sliceBytes))
+        break;
       if (this.#parts === null) {
-        this.#parts = jsonParts(this.#json.method.response as MessageCodec<unknown>, response);
+        this.#parts = jsonParts(this.#json.method.response as MessageCodec<unknown>, response, this.#json.sliceBytes);
         if (this.#isStream) text += '{"result":';
       }
       const { done, value } = this.#parts.next();

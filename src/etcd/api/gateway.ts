@@ -9,6 +9,7 @@ import type { GrpcServer } from "../../grpc/server.ts";
 import { GrpcError, StatusCode } from "../../grpc/status.ts";
 import { parseTimeout } from "../../grpc/timeout.ts";
 import type { MessageCodec } from "../../proto/wire.ts";
+import { KNOBS, type Knobs } from "../knobs.ts";
 import { textResponse } from "./endpoint.ts";
 import { callInJson, errorResponse } from "./gateway-call.ts";
 import { methodAt } from "./gateway-paths.ts";
@@ -32,6 +33,7 @@ export function withGateway(
   server: Pick<GrpcServer, "connectLocally">,
   fallback: Http1Handler,
   usesCertAuth: () => boolean,
+  knobs: Knobs = KNOBS,
 ): Http1Handler {
   const connections = new WeakMap<StreamPeer, LocalConnection>();
   return (request) => {
@@ -54,6 +56,7 @@ export function withGateway(
       metadata: metadataOf(request),
       // grpc-gateway treats a timeout of 0 as no timeout.
       timeoutMs: timeoutMs || null,
+      sliceBytes: knobs.gatewaySliceBytes,
       whenCancelled: request.whenCancelled,
     });
   };

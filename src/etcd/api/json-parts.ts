@@ -7,17 +7,16 @@ import type { Pieces } from "../../base/codec.ts";
 import { type FieldInfo, type MessageCodec, valueIn } from "../../proto/wire.ts";
 import { base64Of, isOmitted, toJson, valueText } from "./json.ts";
 
-/** Encoded bytes converted per step. A multiple of 3, so that the base64 of consecutive slices can be concatenated. */
-export const SLICE_BYTES: number = 48 * 1024;
 const WIRE_VARINT = 0;
 const WIRE_LENGTH = 2;
 
 /**
  * Yields parts that concatenate to `toJson` of the decoded message, with fields in encoded order. The message must come
- * from this server's encoder: each field at most once, and the items of a repeated field adjacent.
+ * from this server's encoder: each field at most once, and the items of a repeated field adjacent. `sliceBytes` of
+ * it, a multiple of 3, are converted per step.
  */
-export function* jsonParts(codec: MessageCodec<unknown>, message: Pieces): Generator<string, void> {
-  const converter = new Converter(message);
+export function* jsonParts(codec: MessageCodec<unknown>, message: Pieces, sliceBytes: number): Generator<string, void> {
+  const converter = new Converter(message, sliceBytes);
   yield* converter.message(codec, message.length);
   yield converter.finish();
 }
@@ -26,14 +25,16 @@ class Converter {
   readonly #input: PieceReader;
   /** JSON that has not been yielded yet. */
   #text = "";
+  readonly #sliceBytes: number;
 
-  constructor(message: Pieces) {
+  constructor(message: Pieces, sliceBytes: number) {
+    this.#sliceBytes = sliceBytes;
     this.#input = new PieceReader(message);
   }
 
   *message(codec: MessageCodec<unknown>, length: number): Generator<string, void> {
     const input = this.#input;
-    if (length <= SLICE_BYTES) {
+    if (length <= this.#sliceBytes) {
       this.#text += toJson(codec, codec.decode(input.take(length)));
       return;
     }
@@ -64,7 +65,7 @@ class Converter {
           previous = field;
         }
       }
-      if (this.#text.length >= SLICE_BYTES) yield this.#takeText();
+      if (this.#text.length >= this.#sliceBytes) yield this.#takeText();
     }
     this.#text += previous?.repeated ? "]}" : "}";
   }
@@ -77,9 +78,9 @@ class Converter {
 
   *#bytes(length: number): Generator<string, void> {
     this.#text += '"';
-    for (let left = length; left > 0; left -= SLICE_BYTES) {
-      this.#text += base64Of(this.#input.take(Math.min(left, SLICE_BYTES)));
-      if (left > SLICE_BYTES) yield this.#takeText();
+    for (let left = length; left > 0; left -= this.#sliceBytes) {
+      this.#text += base64Of(this.#input.take(Math.min(left, this.#sliceBytes)));
+      if (left > this.#sliceBytes) yield this.#takeText();
     }
     this.#text += '"';
   }

@@ -19,7 +19,7 @@ import {
   TxnRequest,
   type TxnResponse,
   WatchCreateRequest,
-  WatchResponse,
+  type WatchResponse,
 } from "../../proto/gen/etcdserverpb.ts";
 import type { KeyValue } from "../../proto/gen/mvccpb.ts";
 import type { EtcdError } from "../errors.ts";
@@ -157,10 +157,8 @@ export class WaitQueue {
     let isOver = call.cancelled;
     let wake = (): void => {};
     const stream = this.#options.watches.openStream({
-      send: ({ shared }) => {
-        // `shared` is the encoded watch response without its watch id, which is not needed here. Decoding does not
-        // copy, so all observers share one value in memory.
-        arrived.push(WatchResponse.decode(shared));
+      send: (response) => {
+        arrived.push(response);
         wake();
         // Signal backpressure after every watch response, because the consumer may be slow.
         return false;

@@ -46,14 +46,7 @@ export class WatchApi {
         stream.abort(grpcErrorOf(error));
         return;
       }
-      watches = this.#member.watches.openStream({
-        send: ({ own, shared, pieces: rest }) => {
-          const pieces = rest === undefined ? [own, shared] : [own, shared, ...rest];
-          let length = 0;
-          for (const piece of pieces) length += piece.length;
-          return stream.sendEncoded({ pieces, length, done: null });
-        },
-      });
+      watches = this.#member.watches.openStream({ send: (response) => stream.sendEncoded(response) });
       const waiting = buffered;
       buffered = [];
       for (const request of waiting) this.#handle(stream, watches, request);

@@ -34,9 +34,9 @@ import type { Users } from "../auth/users.ts";
 import type { Alarms } from "../cluster/alarms.ts";
 import { type EtcdError, isEtcdError } from "../errors.ts";
 import type { Leases } from "../lease/leases.ts";
-import { ANONYMOUS, SLICE_LIMITS, type SliceLimits, type StoreEvent } from "../model.ts";
-import type { KeyRange } from "../mvcc/key.ts";
+import { ANONYMOUS, SLICE_LIMITS, type SliceLimits } from "../model.ts";
 import type { MvccStore } from "../mvcc/store.ts";
+import type { RevisionChanges } from "../mvcc/view.ts";
 import { AUTH_ENABLED, type V2Error, type V2Event } from "../v2/model.ts";
 import type { V2Store } from "../v2/store.ts";
 import { checkAlarms } from "./alarm.ts";
@@ -78,9 +78,8 @@ export interface ApplyResult {
   /** False if the command needs another slice. The other fields are then empty. */
   readonly isFinished: boolean;
   readonly outcome: Outcome;
-  readonly events: readonly StoreEvent[];
-  /** If the revision is too large for `events`, which is then empty: a range that covers its keys. Otherwise null. */
-  readonly unheldKeys: KeyRange | null;
+  /** An empty list if the command made no revision. */
+  readonly changes: RevisionChanges;
 }
 
 export interface ApplierOptions {
@@ -96,7 +95,7 @@ export interface ApplierOptions {
 }
 
 const OVER_BUDGET: Outcome = { kind: "over-budget" };
-const UNFINISHED: ApplyResult = { isFinished: false, outcome: { kind: "none" }, events: [], unheldKeys: null };
+const UNFINISHED: ApplyResult = { isFinished: false, outcome: { kind: "none" }, changes: [] };
 
 export class Applier {
   readonly #options: ApplierOptions;
@@ -161,7 +160,7 @@ export class Applier {
     const events = store.commit();
     leases.commit();
     assert(outcome.kind !== "refused" || store.revision === revision, "a refused command has no effect");
-    return { isFinished: true, outcome, events, unheldKeys };
+    return { isFinished: true, outcome, changes: unheldKeys ?? events };
   }
 
   *#runInSlices(command: InternalRaftRequest, reads: ReadBudget): Slices<Outcome> {

@@ -9,7 +9,6 @@
 import type { Revision } from "../../base/ids.ts";
 import type { RangeRequest } from "../../proto/gen/etcdserverpb.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
-import { COUNT_SLICE_KEYS } from "../model.ts";
 import { keyName, keyRange } from "../mvcc/key.ts";
 import type { StoreView } from "../mvcc/view.ts";
 import { EncodedRange } from "./encoded-range.ts";
@@ -37,6 +36,8 @@ export interface RangeChunks {
 export interface RangeStreamOptions {
   /** The target size of a chunk. */
   readonly chunkBytes: number;
+  /** Keys that are counted per slice. */
+  readonly countedKeys: number;
   /** Yields to the event loop. */
   readonly pause: () => Promise<void>;
 }
@@ -116,7 +117,7 @@ export class RangeStream implements RangeChunks {
     this.#rest ??= { from: start, count: 0 };
     const rest = this.#rest;
     if (rest.from !== null) {
-      const { count, next } = this.#view.countSlice({ from: rest.from, to }, this.#at, COUNT_SLICE_KEYS);
+      const { count, next } = this.#view.countSlice({ from: rest.from, to }, this.#at, this.#options.countedKeys);
       rest.count += count;
       rest.from = next;
     }

@@ -3,7 +3,7 @@
  */
 import { bytesAfter } from "../../base/bytes.ts";
 import { crc32c } from "../../base/crc32c.ts";
-import { READ_SLICE } from "../model.ts";
+import { KNOBS, type Knobs } from "../knobs.ts";
 import { BUCKETS, type BucketReader } from "./backend.ts";
 
 /**
@@ -13,13 +13,14 @@ import { BUCKETS, type BucketReader } from "./backend.ts";
 export async function hashBuckets(
   reader: Pick<BucketReader, "scan">,
   pause: () => Promise<boolean>,
+  slice: Knobs["scan"] = KNOBS.scan,
 ): Promise<number | null> {
   let hash = 0;
   for (const bucket of BUCKETS) {
     hash = crc32c(Buffer.from(bucket), hash);
     let from: Uint8Array = new Uint8Array(0);
     for (;;) {
-      const last = reader.scan(bucket, { from, ...READ_SLICE }, (key, value) => {
+      const last = reader.scan(bucket, { from, ...slice }, (key, value) => {
         hash = crc32c(value, crc32c(key, hash));
       });
       if (last === null) break;

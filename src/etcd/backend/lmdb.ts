@@ -12,7 +12,8 @@
 import { rename, rm, stat } from "node:fs/promises";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { assert } from "../../base/assert.ts";
-import { type LogBase, SLICE_LIMITS } from "../model.ts";
+import { KNOBS, type Knobs } from "../knobs.ts";
+import type { LogBase, SliceLimits } from "../model.ts";
 import {
   type Backend,
   BackendError,
@@ -51,6 +52,7 @@ import { differenceOf } from "./manifest.ts";
 import type { BackendMutationPoints } from "./mutation-points.ts";
 
 export interface LmdbOptions {
+  readonly knobs?: Knobs;
   readonly mutationPoints?: BackendMutationPoints | undefined;
   /**
    * Reports corruption in the open store. Called once, before the error is thrown, so that no caller can swallow it.
@@ -76,8 +78,6 @@ type Visit = Parameters<BucketReader["scan"]>[2];
  * append.
  */
 const APPENDED_FROM_BYTES = 512;
-/** A commit with more changes is written in slices. Only a large entry makes one: the write buffer is full before. */
-const BATCH_CHANGES_MAX = 6000;
 
 /**
  * Opens the database at `path`, creating it if it is missing or empty; the directory must exist. Rejects with
@@ -131,6 +131,7 @@ export async function verifyLmdbFile(path: string): Promise<LogBase | null> {
 class LmdbBackend implements Backend {
   readonly #path: string;
   readonly #options: LmdbOptions;
+  readonly #knobs: Knobs;
   /** The reader, log position and stats of the last visible commit. */
   #reader: CommitReader;
   #base: LogBase | null;
@@ -152,6 +153,7 @@ class LmdbBackend implements Backend {
   constructor(database: Database, path: string, { base, checksums }: VerifiedFile, options: LmdbOptions) {
     this.#path = path;
     this.#options = options;
+    this.#knobs = options.knobs ?? KNOBS;
     this.#stats = statsOf(database);
     this.#reader = new CommitReader(new FileMap(database, path), this.#stats, checksums, this.#damaged);
     this.#base = base;
@@ -246,7 +248,7 @@ class LmdbBackend implements Backend {
     const { database } = file;
     const update = new ChecksumUpdate(checksumsBefore);
     const { written, flushed } =
-      changes.length > BATCH_CHANGES_MAX
+      changes.length > this.#knobs.commitChanges
         ? { written: this.#writeInSlices(database, changes, update, encodeBase(base)), flushed: null }
         : this.#writeBatch(database, changes, update, encodeBase(base));
     const visible = written.then((checksums) => {
@@ -287,14 +289,14 @@ class LmdbBackend implements Backend {
     update: ChecksumUpdate,
     base: Uint8Array,
   ): Promise<Checksums> {
-    await eachInSlices(changes, (change) => {
+    await eachInSlices(changes, this.#knobs.slice, (change) => {
       // Fail on an overlong key now: inside the transaction, that would commit the changes before it.
       recordKeyOf(change.bucket, change.key);
       update.add(change);
     });
     const checksums = update.finish(base);
     await inLongTransaction(database, async () => {
-      await eachInSlices(changes, (change) => this.#write(database, change));
+      await eachInSlices(changes, this.#knobs.slice, (change) => this.#write(database, change));
       putHead(database, base, checksums, this.#stats);
     });
     return checksums;
@@ -393,10 +395,10 @@ class LmdbBackend implements Backend {
   }
 }
 
-async function eachInSlices(changes: Changes, visit: (change: Change) => void): Promise<void> {
+async function eachInSlices(changes: Changes, slice: SliceLimits, visit: (change: Change) => void): Promise<void> {
   let [keys, bytes] = [0, 0];
   for (const change of changes) {
-    if (keys >= SLICE_LIMITS.keys || bytes >= SLICE_LIMITS.bytes) {
+    if (keys >= slice.keys || bytes >= slice.bytes) {
       await nextTurn();
       [keys, bytes] = [0, 0];
     }

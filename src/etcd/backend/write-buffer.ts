@@ -11,6 +11,7 @@ import { assert } from "../../base/assert.ts";
 import type { LogIndex } from "../../base/ids.ts";
 import { copyOf } from "../../base/shared-bytes.ts";
 import type { Clock, Timer } from "../../env/clock.ts";
+import { KNOBS } from "../knobs.ts";
 import type { LogBase } from "../model.ts";
 import {
   type Backend,
@@ -45,7 +46,6 @@ export interface WriteBufferOptions {
 
 const COMMIT_MS = 100;
 const MAX_OPERATIONS = 2500;
-const MAX_BYTES = 16 * 1024 ** 2;
 /** The buffer is full, and the apply loop should wait, when this many commits' worth of changes is pending. */
 const FULL_AT = 2;
 
@@ -139,7 +139,7 @@ export class WriteBuffer implements BucketReader {
       committed: () => {},
       commitMs: COMMIT_MS,
       maxOperations: MAX_OPERATIONS,
-      maxBytes: MAX_BYTES,
+      maxBytes: KNOBS.bufferBytes,
       ...options,
     };
     this.#durable = options.backend.base;

@@ -6,7 +6,7 @@ import { bytesAfter } from "../../base/bytes.ts";
 import { AUTH_BUCKETS, authRange } from "../auth/buckets.ts";
 import type { BackendView, Bucket, Range } from "../backend/backend.ts";
 import { type BoltBucket, type BoltFile, type BoltRow, boltFileOf } from "../bolt/write.ts";
-import { READ_SLICE } from "../model.ts";
+import { KNOBS, type Knobs } from "../knobs.ts";
 import { mainOf, revisionKey } from "../mvcc/revision-key.ts";
 import { COMPACTION_ROWS } from "./schema.ts";
 
@@ -28,9 +28,14 @@ const NO_BYTES = new Uint8Array(0);
  * Scans the view once in slices to compute the size, and again while the backup is read. Closes the view when the
  * backup is closed, or on failure. Pass a lower `version` during a downgrade.
  */
-export async function backupOf(view: BackendView, pause: Pause, version: string = STORAGE_VERSION): Promise<Backup> {
+export async function backupOf(
+  view: BackendView,
+  pause: Pause,
+  version: string = STORAGE_VERSION,
+  slice: Knobs["scan"] = KNOBS.scan,
+): Promise<Backup> {
   try {
-    const file = await boltFileOf(bucketsOf(view, pause, Buffer.from(version)));
+    const file = await boltFileOf(bucketsOf(view, pause, slice, Buffer.from(version)));
     return { ...file, version, close: () => view.close() };
   } catch (error) {
     view.close();
@@ -38,11 +43,11 @@ export async function backupOf(view: BackendView, pause: Pause, version: string 
   }
 }
 
-function bucketsOf(view: BackendView, pause: Pause, version: Uint8Array): readonly BoltBucket[] {
+function bucketsOf(view: BackendView, pause: Pause, slice: Knobs["scan"], version: Uint8Array): readonly BoltBucket[] {
   const all =
     (bucket: Bucket, range: Range = {}): BoltBucket["rows"] =>
     (sizesOnly) =>
-      slicesOf(view, bucket, range, sizesOnly, pause);
+      slicesOf(view, bucket, { ...range, ...slice }, sizesOnly, pause);
   return [
     { name: "alarm", rows: all("alarm") },
     ...AUTH_BUCKETS.map((name) => {
@@ -60,7 +65,10 @@ function bucketsOf(view: BackendView, pause: Pause, version: Uint8Array): readon
   ];
 }
 
-/** Yields a bucket's rows in slices. With `sizesOnly`, values are not copied and only their lengths are valid. */
+/**
+ * Yields a bucket's rows in slices, each within the limits of `range`. With `sizesOnly`, values are not copied and only
+ * their lengths are valid.
+ */
 async function* slicesOf(
   view: BackendView,
   bucket: Bucket,
@@ -69,7 +77,7 @@ async function* slicesOf(
   pause: Pause,
 ): AsyncGenerator<readonly BoltRow[]> {
   for (let { from = NO_BYTES } = range; ; ) {
-    const bounds = { ...range, from, ...READ_SLICE };
+    const bounds = { ...range, from };
     const seen: BoltRow[] = [];
     if (sizesOnly) view.scan(bucket, bounds, (key, value) => seen.push({ key, value }));
     const rows = sizesOnly ? seen : view.range(bucket, bounds);

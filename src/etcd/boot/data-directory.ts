@@ -9,6 +9,7 @@ import type { Trace } from "../../env/trace.ts";
 import { BackendError } from "../backend/backend.ts";
 import { openLmdbBackend, verifyLmdbFile } from "../backend/lmdb.ts";
 import type { Config } from "../config/config.ts";
+import { KNOBS } from "../knobs.ts";
 import { forceNewCluster } from "../member/force-new-cluster.ts";
 import { openStorage, SNAPSHOT_DIRECTORY, type Storage, type StorageOptions } from "../member/storage.ts";
 import type { ClusterMember, Identity } from "../model.ts";
@@ -91,7 +92,7 @@ export async function openData(
   config: Config,
   events: StorageEvents,
   trace: Trace,
-  { disk: wrap = (disk) => disk, backend, openStore = (open) => open() }: MutationHooks = {},
+  { disk: wrap = (disk) => disk, backend, openStore = (open) => open(), knobs = KNOBS }: MutationHooks = {},
   origins: Origins = configuredOrigins(config),
 ): Promise<MemberData> {
   const folder = join(config.dataDir, MEMBER_FOLDER);
@@ -111,6 +112,7 @@ export async function openData(
         if (isDiskFull(folder)) throw new BackendError(`cannot open ${name}: the disk is full`);
         return openStore(() =>
           openLmdbBackend(join(folder, name), {
+            knobs,
             mutationPoints: backend,
             visitKeys,
             damaged: (error) => events.failed(error),
@@ -125,6 +127,8 @@ export async function openData(
       committed: (seconds) => events.committed(seconds),
       commitMs: config.backendCommitMs,
       maxOperations: config.backendOperationsMax,
+      maxBytes: knobs.bufferBytes,
+      segmentMaxBytes: knobs.walSegmentBytes,
     };
     let storage = await openStorage(options);
     if (config.forceNewCluster && storage.existed) storage = await applyForceNewCluster(storage, options, trace);

@@ -9,6 +9,7 @@ import { type MemberId, NO_MEMBER } from "../../base/ids.ts";
 import { type Answer, AnswerKind, Answers, type Question, Questions } from "../../proto/gen/leasepb.ts";
 import type { MessageCodec } from "../../proto/wire.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
+import { KNOBS } from "../knobs.ts";
 import type { Lessor } from "./lessor.ts";
 
 export interface ForwarderHost {
@@ -25,6 +26,8 @@ export interface ForwarderLimits {
   readonly timeoutMs: number;
   /** Timeout for one batch sent to a peer. */
   readonly peerTimeoutMs: number;
+  /** Requests per batch. Default and maximum: what peers accept. */
+  readonly batchMax?: number;
 }
 
 /** A lease's remaining and granted TTL in whole seconds, and its keys if they were requested. */
@@ -51,7 +54,7 @@ class Lane {
 }
 
 const WAITING_MAX = 50_000;
-const BATCH_MAX = 1_000;
+const BATCH_MAX = KNOBS.leaseBatch;
 /** Maximum protobuf fields decoded per lease request in a peer's batch: twice the number a request has today. */
 const QUESTION_FIELDS = 8;
 
@@ -144,7 +147,7 @@ export class LeaseForwarder {
   #startBatch(lane: Lane): void {
     const leader = this.#host.leader();
     if (lane.queued.length === 0 || lane.batch !== null || leader === NO_MEMBER) return;
-    lane.batch = { leader, requests: lane.queued.splice(0, BATCH_MAX) };
+    lane.batch = { leader, requests: lane.queued.splice(0, this.#limits.batchMax ?? BATCH_MAX) };
     void this.#sendBatch(lane, lane.batch);
   }
 

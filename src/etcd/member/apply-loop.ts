@@ -20,20 +20,13 @@ import type { BucketReader } from "../backend/backend.ts";
 import { hashBuckets } from "../backend/hash.ts";
 import { Alarms } from "../cluster/alarms.ts";
 import { ClusterMembers } from "../cluster/members.ts";
+import { KNOBS, type Knobs } from "../knobs.ts";
 import { Leases } from "../lease/leases.ts";
-import {
-  type Change,
-  type ClusterMember,
-  type Configuration,
-  type Entry,
-  type Identity,
-  SLICE_LIMITS,
-  type SliceLimits,
-  type StoreEvent,
-} from "../model.ts";
-import { type KeyRange, keyName } from "../mvcc/key.ts";
+import type { Change, ClusterMember, Configuration, Entry, Identity } from "../model.ts";
+import { keyName } from "../mvcc/key.ts";
 import { revisionKey } from "../mvcc/revision-key.ts";
 import { MvccStore } from "../mvcc/store.ts";
+import { isLargeRevision, type RevisionChanges } from "../mvcc/view.ts";
 import { decodeConfigEntry } from "../raft/configuration.ts";
 import { V2Store } from "../v2/store.ts";
 import type { SnapshotRecord } from "../wal/record.ts";
@@ -50,15 +43,13 @@ export interface ApplyLoopOptions {
   readonly listener: ApplyListener;
   readonly trace: Trace;
   readonly readMaxBytes?: number;
-  readonly sliceLimits?: SliceLimits;
+  readonly knobs?: Knobs;
 }
 
 /** Receives the apply loop's events, synchronously. */
 export interface ApplyListener {
-  /** Called with the events of each new store revision. */
-  published(events: readonly StoreEvent[]): void;
-  /** Called instead of `published` for a revision whose events are not held. `keys` covers its changes. */
-  publishedLarge(keys: KeyRange): void;
+  /** Called with the changes of each new store revision. */
+  published(changes: RevisionChanges): void;
   /** Called after each run of applied entries, before yielding, so that published events can be flushed. */
   paused(): void;
   /** Whether a client of this member waits for this entry's outcome. */
@@ -73,12 +64,6 @@ export interface ApplyListener {
 
 const EMPTY_CONFIGURATION: Configuration = { voters: [], learners: [] };
 const NOTHING_APPLIED = 0 as LogIndex;
-/**
- * Maximum entries applied before yielding to requests. `SLICE_BYTES` also caps entry and response bytes, for large
- * transactions.
- */
-const SLICE_ENTRIES = 1000;
-const SLICE_BYTES = 128 * 1024;
 
 export class ApplyLoop {
   /** The MVCC store. Only apply writes to it. */
@@ -91,6 +76,7 @@ export class ApplyLoop {
   /** The applied index at startup. Replay begins with the next entry. */
   readonly resumesAt: LogIndex;
   readonly #options: ApplyLoopOptions;
+  readonly #knobs: Knobs;
   readonly #applier: Applier;
   readonly #noReads: ReadBudget;
   #applied: LogIndex = NOTHING_APPLIED;
@@ -111,14 +97,15 @@ export class ApplyLoop {
 
   constructor(options: ApplyLoopOptions) {
     this.#options = options;
-    const { identity, initialMembers, storage, makeHeader, mutationPoints, sliceLimits = SLICE_LIMITS } = options;
-    this.store = new MvccStore(storage.buffer, { onCompaction: () => this.#removeCompacted(), sliceLimits });
+    const { identity, initialMembers, storage, makeHeader, mutationPoints, knobs = KNOBS } = options;
+    this.#knobs = knobs;
+    this.store = new MvccStore(storage.buffer, { onCompaction: () => this.#removeCompacted(), knobs });
     this.members = new ClusterMembers(identity, initialMembers);
     this.leases = new Leases(storage.buffer);
     this.alarms = new Alarms(storage.buffer);
     this.users = new Users(storage.buffer);
     const { store, leases, alarms, users, members: cluster, v2 } = this;
-    this.#applier = new Applier({ store, leases, alarms, users, cluster, v2, makeHeader, sliceLimits });
+    this.#applier = new Applier({ store, leases, alarms, users, cluster, v2, makeHeader, sliceLimits: knobs.slice });
     this.#noReads = new ReadBudget(store, NO_READS);
     this.resumesAt = mutationPoints.resumeAt(storage.buffer.appliedIndex);
   }
@@ -181,7 +168,7 @@ export class ApplyLoop {
         await this.pause();
         return this.store.generation === generation;
       };
-      const hash = generation === null ? null : await hashBuckets({ scan }, pause);
+      const hash = generation === null ? null : await hashBuckets({ scan }, pause, this.#knobs.scan);
       if (hash !== null) return hash;
       await this.pause();
     }
@@ -226,7 +213,7 @@ export class ApplyLoop {
     await this.leases.load(buffer, pause);
     const loader = this.#options.storage.takeLoader?.();
     await this.store.load(buffer, { pause, loader, changed: (key, lease) => this.leases.attach(keyName(key), lease) });
-    await this.v2.load(buffer, pause);
+    await this.v2.load(buffer, pause, this.#knobs.scan);
   }
 
   #release(applied: LogIndex, released: () => void): void {
@@ -253,7 +240,7 @@ export class ApplyLoop {
   #run(): void {
     const { storage, soon, listener } = this.#options;
     const { buffer } = storage;
-    const entriesMax = Math.min(this.#queue.length, SLICE_ENTRIES);
+    const entriesMax = Math.min(this.#queue.length, this.#knobs.applyTurn.entries);
     // An unfinished entry's records are outside the buffer's limit.
     const mustWait = (): boolean => buffer.isFull && this.#unfinished === null;
     let count = 0;
@@ -311,10 +298,9 @@ export class ApplyLoop {
     this.#unfinished = result.isFinished ? null : { command, reads };
     if (!result.isFinished) return false;
     this.#applied = index;
-    this.#turnUsed += Math.max(this.#applier.sliceUsed, (data.length + reads.spentBytes) / SLICE_BYTES);
-    const toPublish = mutationPoints.toPublish(result.events);
-    if (toPublish.length > 0) listener.published(toPublish);
-    if (result.unheldKeys !== null) listener.publishedLarge(result.unheldKeys);
+    this.#turnUsed += Math.max(this.#applier.sliceUsed, (data.length + reads.spentBytes) / this.#knobs.applyTurn.bytes);
+    const changes = isLargeRevision(result.changes) ? result.changes : mutationPoints.toPublish(result.changes);
+    if (isLargeRevision(changes) || changes.length > 0) listener.published(changes);
     if (command.header !== null) listener.outcome(command.header.id, data, result.outcome);
     return true;
   }

@@ -10,6 +10,7 @@
 import type { LogIndex, MemberId, Term } from "../../base/ids.ts";
 import type { MakeHeader } from "../apply/header.ts";
 import { findConflict } from "../cluster/validate.ts";
+import { KNOBS } from "../knobs.ts";
 import type { Configuration, Leadership, LogBase, Message, RaftInput, Ready } from "../model.ts";
 import { RaftCore } from "../raft/core.ts";
 import { CORRECT_RAFT } from "../raft/mutation-points.ts";
@@ -56,7 +57,7 @@ const EMPTY_BASE: LogBase = { index: 0 as LogIndex, term: 0 as Term, configurati
  * Raft's flow-control limits, sized so that the unacknowledged appends to one peer fit into its connection's send
  * queue.
  */
-const RAFT_LIMITS = { appendBytes: 512 * 1024, windowAppends: 64, uncommittedBytes: 64 * 1024 ** 2, waitingReads: 32 };
+const RAFT_LIMITS = { windowAppends: 64, uncommittedBytes: 64 * 1024 ** 2, waitingReads: 32 };
 
 export class Loop {
   readonly applyLoop: ApplyLoop;
@@ -301,7 +302,7 @@ function makeCore(options: MemberOptions, applyLoop: ApplyLoop): RaftCore {
     entries: storage.entries,
     appliedIndex: applyLoop.resumesAt,
     firstSequence: startNumber,
-    limits: { ...RAFT_LIMITS, ...raftLimits },
+    limits: { ...RAFT_LIMITS, appendBytes: (options.knobs ?? KNOBS).appendBytes, ...raftLimits },
     mutationPoints: raftMutationPoints,
     // A change can only be validated once the previous one is applied. Until then the proposer retries.
     validateChange: (change, context, since) =>

@@ -1,12 +1,14 @@
 /** Maintenance of one member's own store, which does not go through the log: backup, defragmentation and hashing. */
 import { type Backup, backupOf } from "../backup/save.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
+import type { Knobs } from "../knobs.ts";
 import type { ApplyLoop } from "./apply-loop.ts";
 import { CompactionWaiters } from "./compaction-waiters.ts";
 import type { MemberOptions } from "./options.ts";
 
 export interface MaintenanceOptions extends Pick<MemberOptions, "storage" | "clock" | "electionMs" | "trace"> {
   readonly applyLoop: ApplyLoop;
+  readonly knobs: Knobs;
   readonly hasLeader: () => boolean;
   /** Resolves once everything committed before the call is applied locally, or that has failed. Never rejects. */
   readonly readBarrier: () => Promise<unknown>;
@@ -26,14 +28,14 @@ export class Maintenance {
    * if a snapshot replaces the state, or once `isWanted` returns false.
    */
   async backup(isWanted: () => boolean): Promise<Backup> {
-    const { applyLoop, storage, trace } = this.#options;
+    const { applyLoop, storage, trace, knobs } = this.#options;
     if (applyLoop.v2.tree.bytes > 0) trace.warn("the backup does not include the v2 keys");
     const pause = async (): Promise<void> => {
       await applyLoop.pause();
       if (!isWanted()) throw new Error("the snapshot request was cancelled");
     };
     const view = await storage.buffer.view();
-    return backupOf(view, pause, applyLoop.members.downgradeTarget ?? undefined);
+    return backupOf(view, pause, applyLoop.members.downgradeTarget ?? undefined, knobs.scan);
   }
 
   /**

@@ -10,6 +10,7 @@ import type { Users } from "../auth/users.ts";
 import type { AlarmsView } from "../cluster/alarms.ts";
 import type { MembersView } from "../cluster/members.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
+import { KNOBS, type Knobs } from "../knobs.ts";
 import type { Leases } from "../lease/leases.ts";
 import {
   type Change,
@@ -18,12 +19,10 @@ import {
   type Leadership,
   type MemberStatus,
   type Ready,
-  SLICE_LIMITS,
-  type SliceLimits,
 } from "../model.ts";
 import type { MvccStore } from "../mvcc/store.ts";
 import type { V2Store } from "../v2/store.ts";
-import { spanOf, WatchHub } from "../watch/hub.ts";
+import { WatchHub } from "../watch/hub.ts";
 import { ConfigChanges } from "./config-changes.ts";
 import { LeaderHooks, type LeaderListener, type PeerRequestHandler } from "./leader-hooks.ts";
 import { LeaderTransfers } from "./leader-transfer.ts";
@@ -106,6 +105,7 @@ export class Member {
       electionMs,
       trace: options.trace,
       applyLoop: this.#loop.applyLoop,
+      knobs: this.knobs,
       hasLeader: () => this.#leadership.leader !== NO_MEMBER,
       readBarrier: () => this.#readBarrier(),
     });
@@ -114,7 +114,7 @@ export class Member {
       view: this.store,
       makeHeader: this.makeHeader,
       onWork,
-      limits: { span: spanOf(this.sliceLimits) },
+      knobs: this.knobs,
     });
     this.#timeoutMs = REQUEST_TIMEOUT_MS + 2 * electionMs;
     const limits = { requestMaxBytes, timeoutMs: this.#timeoutMs };
@@ -131,8 +131,7 @@ export class Member {
       readRound: () => (this.#leadership.leader === NO_MEMBER ? null : this.#reads.begin()),
       leadershipChanged: (leadership) => this.#leadershipChanged(leadership),
       turnEnded: (ready) => this.#turnEnded(ready),
-      published: (events) => this.watches.publish(events, this.store.revision),
-      publishedLarge: (keys) => this.watches.publishLarge(keys, this.store.revision),
+      published: (changes) => this.watches.publish(changes, this.store.revision),
       paused: () => this.watches.flush(),
       isAwaited: (id, data) => this.#proposals.isAwaited(id, data),
       outcome: (id, data, outcome) => this.#proposals.applied(id, data, outcome),
@@ -235,8 +234,8 @@ export class Member {
     return this.#options.readMaxBytes ?? READ_MAX_BYTES;
   }
 
-  get sliceLimits(): SliceLimits {
-    return this.#options.sliceLimits ?? SLICE_LIMITS;
+  get knobs(): Knobs {
+    return this.#options.knobs ?? KNOBS;
   }
 
   /** True while a large entry is partly applied. Readers see the state before it. */

@@ -6,7 +6,8 @@ import type { Prng } from "../../base/prng.ts";
 import type { Clock } from "../../env/clock.ts";
 import type { Trace } from "../../env/trace.ts";
 import type { ClusterTransport } from "../../env/transport.ts";
-import type { ClusterMember, Identity, Message, SliceLimits } from "../model.ts";
+import type { Knobs } from "../knobs.ts";
+import type { ClusterMember, Identity, Message } from "../model.ts";
 import type { RaftMutationPoints } from "../raft/mutation-points.ts";
 import type { RaftLimits } from "../raft/state.ts";
 import type { MemberMutationPoints } from "./mutation-points.ts";
@@ -36,8 +37,8 @@ export interface MemberOptions {
   readonly prng: Prng;
   /** Overrides for the default Raft limits. Tests use small ones to reach them sooner. */
   readonly raftLimits?: Partial<RaftLimits>;
-  /** The size of a large request's slices. Members may differ in it. Tests use tiny ones. */
-  readonly sliceLimits?: SliceLimits;
+  /** Default: the production values. */
+  readonly knobs?: Knobs;
   /** etcd's --max-learners. Default: unlimited. */
   readonly learnersMax?: number;
   /**

@@ -79,6 +79,7 @@ export interface StorageOptions {
   /** Interval at which the write buffer commits applied entries to the store (docs/decisions.md, D5). */
   readonly commitMs?: number;
   readonly maxOperations?: number;
+  readonly maxBytes?: number;
 }
 
 /** The directory that holds the store, received snapshots, and copies of the store. */
@@ -250,7 +251,7 @@ export class Storage implements MemberStorage {
   }
 
   #makeBuffer(backend: Backend): WriteBuffer {
-    const { clock, commitMs, maxOperations, committed } = this.#options;
+    const { clock, commitMs, maxOperations, maxBytes, committed } = this.#options;
     const failed = (error: Error): void => {
       this.#failure = error;
       this.#options.failed(error);
@@ -258,6 +259,7 @@ export class Storage implements MemberStorage {
     const optional = {
       ...(commitMs !== undefined && { commitMs }),
       ...(maxOperations !== undefined && { maxOperations }),
+      ...(maxBytes !== undefined && { maxBytes }),
       ...(committed !== undefined && { committed }),
     };
     return new WriteBuffer({ backend, clock, failed, ...optional });

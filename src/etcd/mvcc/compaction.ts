@@ -12,6 +12,7 @@ import { assert } from "../../base/assert.ts";
 import type { Revision } from "../../base/ids.ts";
 import type { BucketReader } from "../backend/backend.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
+import type { Knobs } from "../knobs.ts";
 import { CompactionHashes } from "./compaction-hashes.ts";
 import type { KeyIndex } from "./key-index.ts";
 import type { Slot } from "./key-table.ts";
@@ -20,15 +21,8 @@ import { KEY_BUCKET, type StoreStorage } from "./storage.ts";
 
 export const NEVER_COMPACTED = -1 as Revision;
 
-/** Limits for one compaction step. */
-export interface StepLimits {
-  /** Maximum number of keys to examine. */
-  readonly keys: number;
-  /** Maximum number of versions to remove. */
-  readonly changes: number;
-}
+export type StepLimits = Knobs["compactionStep"];
 
-const STEP_LIMITS: StepLimits = { keys: 2000, changes: 250 };
 /** Two, so that a small store is hashed within one step: the second slice finds its end. */
 const HASH_SLICES_PER_STEP = 2;
 const SCHEDULED = Buffer.from("scheduledCompactRev");
@@ -43,6 +37,7 @@ export class Compaction {
   readonly hashes: CompactionHashes = new CompactionHashes();
   /** Called when there is new work for `step`. */
   readonly #onWork: () => void;
+  readonly #knobs: Knobs;
   #storage: StoreStorage;
   #names: KeyIndex;
   #scheduled: Revision;
@@ -55,7 +50,8 @@ export class Compaction {
   #isStepScheduled = false;
   #waiting: Waiter[] = [];
 
-  constructor(storage: StoreStorage, index: KeyIndex, onWork: () => void) {
+  constructor(storage: StoreStorage, index: KeyIndex, onWork: () => void, knobs: Knobs) {
+    this.#knobs = knobs;
     this.#onWork = onWork;
     this.#storage = storage;
     this.#names = index;
@@ -88,7 +84,13 @@ export class Compaction {
     if (revision > current) return ETCD_ERRORS.futureRevision;
     // As in etcd, a compaction that overlaps the previous one is not hashed. Hashes thus never queue up.
     if (revision > 0 && this.revision === this.#finished)
-      this.hashes.begin({ storage: this.#storage, index: this.#names, revision, compactedRevision: this.revision });
+      this.hashes.begin({
+        storage: this.#storage,
+        index: this.#names,
+        revision,
+        compactedRevision: this.revision,
+        slice: this.#knobs.scan,
+      });
     this.#scheduled = revision;
     this.#storage.put("meta", SCHEDULED, revisionKey(revision, 0, false));
     // A compaction walk in progress is not interrupted: the walk for the new revision starts after it.
@@ -97,7 +99,7 @@ export class Compaction {
   }
 
   /** Hashes or removes one bounded batch of versions. Returns true if more work remains. */
-  step(limits: StepLimits = STEP_LIMITS): boolean {
+  step(limits: StepLimits = this.#knobs.compactionStep): boolean {
     this.#isStepScheduled = false;
     if (!this.hasWork) return false;
     for (let slice = 0; slice < HASH_SLICES_PER_STEP; slice++) this.hashes.advance();

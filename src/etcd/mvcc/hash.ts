@@ -11,7 +11,7 @@ import { bytesAfter } from "../../base/bytes.ts";
 import { crc32c } from "../../base/crc32c.ts";
 import type { Revision } from "../../base/ids.ts";
 import type { BucketReader, KeyValue } from "../backend/backend.ts";
-import { READ_SLICE } from "../model.ts";
+import type { Knobs } from "../knobs.ts";
 import type { KeyIndex } from "./key-index.ts";
 import { mainOf, revisionKey, subOf } from "./revision-key.ts";
 import { KEY_BUCKET, readChange } from "./storage.ts";
@@ -25,6 +25,7 @@ export interface RevisionHash {
 /** The state to hash. The caller pins it, so that nothing up to `revision` is removed meanwhile. */
 export interface HashedState {
   readonly storage: BucketReader;
+  readonly slice: Knobs["scan"];
   readonly index: KeyIndex;
   readonly revision: Revision;
   readonly compactedRevision: Revision;
@@ -48,13 +49,13 @@ export async function hashOf(state: HashedState, pause: AbortablePause): Promise
   }
 }
 
-export function* hashSlices({ storage, index, revision, compactedRevision }: HashedState): HashSlices {
+export function* hashSlices({ storage, index, revision, compactedRevision, slice }: HashedState): HashSlices {
   const keptAt = compactedRevision > 0 && (yield* isAnyAlive(index, revision)) ? revision : compactedRevision;
   let hash = EMPTY_HASH;
   let from: Uint8Array = new Uint8Array(0);
   const to = revisionKey(revision + 1, 0, false);
   for (;;) {
-    const last = storage.scan(KEY_BUCKET, { from, to, ...READ_SLICE }, (key, value) => {
+    const last = storage.scan(KEY_BUCKET, { from, to, ...slice }, (key, value) => {
       if (mainOf(key) <= compactedRevision && !isKept(index, { key, value }, keptAt)) return;
       hash = crc32c(value, crc32c(key, hash));
     });

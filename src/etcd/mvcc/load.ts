@@ -5,7 +5,7 @@
 import { assert } from "../../base/assert.ts";
 import { bytesAfter } from "../../base/bytes.ts";
 import type { Revision } from "../../base/ids.ts";
-import { READ_SLICE } from "../model.ts";
+import { KNOBS, type Knobs } from "../knobs.ts";
 import { KeyIndex } from "./key-index.ts";
 import type { Slot } from "./key-table.ts";
 import { isTombstoneKey, mainOf, subOf } from "./revision-key.ts";
@@ -50,10 +50,14 @@ export class IndexLoader {
   };
 
   /** Completes the index, from `storage` if no record was added. Call it once. */
-  async finish(storage: StoreStorage, { pause, changed }: LoadOptions): Promise<LoadedIndex> {
+  async finish(
+    storage: StoreStorage,
+    { pause, changed }: LoadOptions,
+    slice: Knobs["scan"] = KNOBS.scan,
+  ): Promise<LoadedIndex> {
     if (this.#failure !== null) throw this.#failure.error;
     const index = this.#index;
-    if (index.size === 0) await this.#scan(storage, pause);
+    if (index.size === 0) await this.#scan(storage, pause, slice);
     for (const _ of index.order()) await pause();
     let reported = 0;
     for (const [slot, lease] of this.#leases) {
@@ -64,9 +68,9 @@ export class IndexLoader {
     return { index, revision: this.#revision as Revision };
   }
 
-  async #scan(storage: StoreStorage, pause: () => Promise<void>): Promise<void> {
+  async #scan(storage: StoreStorage, pause: () => Promise<void>, slice: Knobs["scan"]): Promise<void> {
     for (let from: Uint8Array = new Uint8Array(0); ; await pause()) {
-      const last = storage.scan(KEY_BUCKET, { from, ...READ_SLICE }, (key, value) => this.#addChange(key, value));
+      const last = storage.scan(KEY_BUCKET, { from, ...slice }, (key, value) => this.#addChange(key, value));
       if (last === null) return;
       from = bytesAfter(last);
     }

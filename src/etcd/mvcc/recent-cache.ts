@@ -6,8 +6,7 @@ import { assert } from "../../base/assert.ts";
 import type { StoredKeyValue } from "../model.ts";
 import type { Slot } from "./key-table.ts";
 
-/** Limits for each of the cache's two generations. */
-const KEYS_MAX = 8192;
+/** The limit for each of the cache's two generations. */
 const BYTES_MAX = 4 * 1024 * 1024;
 
 export class RecentCache {
@@ -15,6 +14,11 @@ export class RecentCache {
   #older = new Map<Slot, StoredKeyValue>();
   /** Bytes added to the younger generation, including values that were replaced since. */
   #bytes = 0;
+  readonly #keysMax: number;
+
+  constructor(keysMax: number) {
+    this.#keysMax = keysMax;
+  }
 
   /** Returns the cached newest version of a live key, or null on a miss. `main` is its expected mod revision. */
   get(slot: Slot, main: number): StoredKeyValue | null {
@@ -29,7 +33,7 @@ export class RecentCache {
     if (this.#younger.get(slot) === kv) return;
     this.#younger.set(slot, kv);
     this.#bytes += kv.key.length + kv.value.length;
-    if (this.#younger.size < KEYS_MAX && this.#bytes < BYTES_MAX) return;
+    if (this.#younger.size < this.#keysMax && this.#bytes < BYTES_MAX) return;
     this.#older = this.#younger;
     this.#younger = new Map();
     this.#bytes = 0;

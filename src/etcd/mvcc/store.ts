@@ -17,14 +17,8 @@ import type { Revision } from "../../base/ids.ts";
 import type { KeyValue } from "../backend/backend.ts";
 import { copyValues } from "../backend/copy-values.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
-import {
-  DECODED_WEIGHT,
-  heldEventsOf,
-  SLICE_LIMITS,
-  type SliceLimits,
-  type StoredKeyValue,
-  type StoreEvent,
-} from "../model.ts";
+import { KNOBS, type Knobs } from "../knobs.ts";
+import { DECODED_WEIGHT, heldEventsOf, type SliceLimits, type StoredKeyValue, type StoreEvent } from "../model.ts";
 import { Compaction, type StepLimits } from "./compaction.ts";
 import { EncodedKeyValues } from "./encoded.ts";
 import { EMPTY_HASH, hashOf, type RevisionHash } from "./hash.ts";
@@ -63,8 +57,7 @@ import type {
 export interface StoreOptions {
   /** Called when compaction has new work. The owner must then call `compactStep` until it returns false. */
   readonly onCompaction?: () => void;
-  /** Determines how large a revision may be for its events to be held. */
-  readonly sliceLimits?: SliceLimits;
+  readonly knobs?: Knobs;
 }
 
 export interface DeletedSlice extends Extent {
@@ -94,7 +87,8 @@ export class MvccStore implements StoreView {
   #index = new KeyIndex();
   /** The table of `#index`. A private getter would cost a call into V8's runtime on each use. */
   #table: KeyTable = this.#index.table;
-  #recent = new RecentCache();
+  #recent: RecentCache;
+  readonly #knobs: Knobs;
   readonly #compaction: Compaction;
   readonly #open: OpenRevision;
   #isSuspended = false;
@@ -109,8 +103,10 @@ export class MvccStore implements StoreView {
   /** Unless `storage` is empty, call `load` before using the store. */
   constructor(storage: StoreStorage, options: StoreOptions = {}) {
     this.#storage = storage;
-    this.#open = new OpenRevision(heldEventsOf(options.sliceLimits ?? SLICE_LIMITS));
-    this.#compaction = new Compaction(storage, this.#index, () => options.onCompaction?.());
+    this.#knobs = options.knobs ?? KNOBS;
+    this.#recent = new RecentCache(this.#knobs.cachedKeys);
+    this.#open = new OpenRevision(heldEventsOf(this.#knobs.slice));
+    this.#compaction = new Compaction(storage, this.#index, () => options.onCompaction?.(), this.#knobs);
   }
 
   /**
@@ -125,7 +121,7 @@ export class MvccStore implements StoreView {
     this.#compaction.hashes.abandon();
     this.#index = new KeyIndex();
     this.#table = this.#index.table;
-    this.#recent = new RecentCache();
+    this.#recent = new RecentCache(this.#knobs.cachedKeys);
     const { sizeBytes, sizeInUseBytes } = this.#storage;
     this.#storage = { ...NO_STORAGE, sizeBytes, sizeInUseBytes };
   }
@@ -135,7 +131,11 @@ export class MvccStore implements StoreView {
    */
   async load(storage: StoreStorage, options: LoadOptions): Promise<void> {
     this.detach();
-    const { index, revision: last } = await (options.loader ?? new IndexLoader()).finish(storage, options);
+    const { index, revision: last } = await (options.loader ?? new IndexLoader()).finish(
+      storage,
+      options,
+      this.#knobs.scan,
+    );
     this.#index = index;
     this.#table = index.table;
     this.#storage = storage;
@@ -355,7 +355,7 @@ export class MvccStore implements StoreView {
       const [index, revision] = [this.#index, (requested > 0 ? requested : this.#revision) as Revision];
       const state = { storage: this.#storage, index, revision, compactedRevision: this.compactedRevision };
       const unpin = this.pin();
-      const found = await hashOf(state, async () => {
+      const found = await hashOf({ ...state, slice: this.#knobs.scan }, async () => {
         await pause();
         return this.#index === index;
       }).finally(unpin);

@@ -2,7 +2,7 @@
 import type { BlockMemory } from "../../base/block-memory.ts";
 import type { Revision } from "../../base/ids.ts";
 import type { EtcdError } from "../errors.ts";
-import type { StoredKeyValue } from "../model.ts";
+import type { StoredKeyValue, StoreEvent } from "../model.ts";
 import type { RevisionHash } from "./hash.ts";
 import type { KeyRange } from "./key.ts";
 
@@ -69,6 +69,16 @@ export interface SpanLimit extends ReadLimit {
    * empty. Default: unlimited.
    */
   readonly rest?: ReadLimit;
+}
+
+/**
+ * What a committed revision changed: all its events or, if they are too many to hold, a range that covers its keys.
+ * The events of such a large revision are read with `StoreView.readRevision`.
+ */
+export type RevisionChanges = readonly StoreEvent[] | KeyRange;
+
+export function isLargeRevision(changes: RevisionChanges): changes is KeyRange {
+  return !Array.isArray(changes);
 }
 
 /** Reads one revision in parts. What it reads is pinned against compaction until `close`. */

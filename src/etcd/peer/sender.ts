@@ -17,6 +17,7 @@ import { type ClientStream, GrpcConnection } from "../../grpc/connection.ts";
 import type { GrpcError } from "../../grpc/status.ts";
 import { Frame, type Sighting } from "../../proto/gen/peerpb.ts";
 import { Peer } from "../../proto/gen/rpc.ts";
+import { KNOBS, type Knobs } from "../knobs.ts";
 import type { Message } from "../model.ts";
 import type { PeerCounts } from "./counts.ts";
 import { isGoEtcdError, logGoEtcdPeer } from "./go-etcd-peer.ts";
@@ -31,6 +32,7 @@ export interface PeerTiming {
 }
 
 export interface SenderOptions extends PeerTiming, HelloSender {
+  readonly knobs?: Knobs;
   readonly peer: MemberId;
   /** The peer's addresses, tried round-robin. At least one. */
   readonly addresses: readonly StreamAddress[];
@@ -51,8 +53,6 @@ export interface SenderOptions extends PeerTiming, HelloSender {
 
 /** Maximum bytes queued for a connection that is slow or not yet established. */
 const QUEUE_MAX_BYTES = 64 * 1024 * 1024;
-/** A batch is split into frames of this size; a larger message travels alone. Peers refuse a frame above 64 MiB. */
-const FRAME_BYTES = 4 * 1024 * 1024;
 /** Maximum number of distinct failure reasons logged as warnings during one outage. */
 const REASONS_MAX = 16;
 /**
@@ -293,7 +293,7 @@ class Link {
     let frameBytes = 0;
     for (const message of messages) {
       const bytes = sizeOf(message);
-      if (frame.length > 0 && frameBytes + bytes > FRAME_BYTES) {
+      if (frame.length > 0 && frameBytes + bytes > (this.#options.knobs ?? KNOBS).peerFrameBytes) {
         this.#write(Frame.create({ messages: frame.map(toWire) }));
         frame = [];
         frameBytes = 0;

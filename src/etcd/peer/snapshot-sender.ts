@@ -13,10 +13,12 @@ import type { SnapshotSource } from "../../env/transport.ts";
 import { type ClientStream, GrpcConnection } from "../../grpc/connection.ts";
 import type { SnapshotPart } from "../../proto/gen/peerpb.ts";
 import { Peer } from "../../proto/gen/rpc.ts";
+import { KNOBS, type Knobs } from "../knobs.ts";
 import { type HelloSender, makeHello } from "./hello.ts";
 import type { PeerTiming } from "./sender.ts";
 
 export interface SnapshotSenderOptions extends PeerTiming, HelloSender {
+  readonly knobs?: Knobs;
   readonly peer: MemberId;
   readonly address: StreamAddress;
   readonly network: StreamNetwork;
@@ -24,7 +26,6 @@ export interface SnapshotSenderOptions extends PeerTiming, HelloSender {
   readonly trace: Trace;
 }
 
-const CHUNK_BYTES = 256 * 1024;
 /**
  * Election timeouts of peer inactivity before the transfer is aborted. One is too few on a slow link with a full
  * flow-control window in flight.
@@ -101,7 +102,10 @@ export class SnapshotSender {
     await this.#sendPart({ kind: "start", value: { hello: makeHello(this.#options, peer), header, bytes } });
     let checksum = 0;
     for (let at = 0; at < bytes; ) {
-      const chunk = await this.#source.read(at, Math.min(CHUNK_BYTES, bytes - at));
+      const chunk = await this.#source.read(
+        at,
+        Math.min((this.#options.knobs ?? KNOBS).snapshotChunkBytes, bytes - at),
+      );
       if (chunk.length === 0) throw new StreamEnded("the snapshot file was truncated");
       at += chunk.length;
       checksum = crc32c(chunk, checksum);

@@ -20,6 +20,7 @@ import {
 } from "../../proto/gen/peerpb.ts";
 import { Peer } from "../../proto/gen/rpc.ts";
 import type { MessageCodec } from "../../proto/wire.ts";
+import type { Knobs } from "../knobs.ts";
 import type { Message, V2Support } from "../model.ts";
 import { PeerCounts } from "./counts.ts";
 import { type HelloSender, initialStateMismatch, makeHello, OLDEST_NESTING_MAX, whyRejected } from "./hello.ts";
@@ -30,6 +31,7 @@ import { SnapshotSender } from "./snapshot-sender.ts";
 import { fromWire } from "./wire.ts";
 
 export interface PeerTransportOptions extends PeerTiming, HelloSender {
+  readonly knobs?: Knobs;
   /** Resolves a peer's URLs to addresses to dial. An empty list means that it cannot be dialled. */
   readonly addressesOf: (peer: MemberId, peerUrls: readonly string[]) => readonly StreamAddress[];
   /** Whether a peer whose host name fails may be dialled at the IP address that it connects from. Default: false. */

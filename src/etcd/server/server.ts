@@ -18,6 +18,7 @@ import { BOOTSTRAP_ENTRY, EMPTY_STATE } from "../cluster/bootstrap.ts";
 import { initialMember } from "../cluster/members.ts";
 import type { Config } from "../config/config.ts";
 import { addressesOf } from "../config/dialling.ts";
+import { KNOBS } from "../knobs.ts";
 import { Member } from "../member/member.ts";
 import type { MemberOptions } from "../member/options.ts";
 import type { Storage } from "../member/storage.ts";
@@ -70,6 +71,7 @@ export async function startServer(
 ): Promise<RunningServer> {
   const lock = await lockDataDirectory(given);
   const config = given.pod === null ? await resolveInitialCluster(given, trace) : given;
+  const { knobs = KNOBS } = hooks;
   const durations = new LatencyHistograms();
   let failed = (error: Error): void => onExit.failed(error);
   const events: StorageEvents = {
@@ -86,6 +88,7 @@ export async function startServer(
   let ownPeerUrls = (): readonly string[] => config.advertisePeerUrls;
   const transport = makeTransport(config, identity, () => ownPeerUrls(), peerNetwork, durations, trace, {
     initialState,
+    knobs,
     mismatched: (reason) => missedRestore(initialState, member, storage) && onExit.refused(reason),
   });
   const traffic = config.servesV2 ? new Traffic(nodeClock) : null;
@@ -94,6 +97,7 @@ export async function startServer(
     ...memberSettings(config),
     initialMembers: members,
     startNumber,
+    knobs,
     storage,
     clock: nodeClock,
     transport: traffic?.observe(transport) ?? transport,
@@ -258,7 +262,7 @@ function makeTransport(
   network: Network,
   durations: LatencyHistograms,
   trace: Trace,
-  initial: Pick<PeerTransportOptions, "initialState" | "mismatched">,
+  initial: Pick<PeerTransportOptions, "initialState" | "knobs" | "mismatched">,
 ): PeerTransport {
   const { heartbeatMs, electionMs } = config;
   return new PeerTransport({

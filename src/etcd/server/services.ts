@@ -72,6 +72,7 @@ export function makeServices(config: Config, served: ServiceBackends, trace: Tra
     ...options,
     interceptors: makeInterceptors(config, { member, callers, metrics, trace }),
     maxConcurrentStreams: config.streamsMax,
+    streamQueueBytes: member.knobs.streamQueueBytes,
     ...(config.minPingIntervalMs !== null && { minPingIntervalMs: config.minPingIntervalMs }),
   });
   const http = config.listenHttpUrls.length === 0 ? clients : new GrpcServer(options);
@@ -105,7 +106,7 @@ export function makeServices(config: Config, served: ServiceBackends, trace: Tra
   );
   const usesCertAuth = (): boolean => config.auth.usesClientCertAuth && member.users.isEnabled;
   http.http1(
-    withAccessControl(config.hasGateway ? withGateway(clients, router, usesCertAuth) : router, {
+    withAccessControl(config.hasGateway ? withGateway(clients, router, usesCertAuth, member.knobs) : router, {
       origins: config.httpOrigins,
       hosts: config.httpHosts,
     }),
@@ -138,7 +139,7 @@ function makeV2({ name }: Config, served: ServiceBackends, membership: ClusterSe
     peers: () => transport.v2Support,
     checkQuota: (bytes) => requests.checkQuota(bytes),
   });
-  const options = { name, member, membership, service, clock: nodeClock };
+  const options = { name, member, membership, service, clock: nodeClock, knobs: member.knobs };
   return {
     before: (handler: Http1Handler) => (traffic === null ? handler : withV2({ ...options, traffic }, handler)),
     stop: () => service.stop(),

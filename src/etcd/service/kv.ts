@@ -71,8 +71,6 @@ export interface RequestLimits {
   readonly allDecode?: (nesting: number) => boolean;
 }
 
-/** Target size of one chunk of a streamed range, which takes a few milliseconds to read. */
-const CHUNK_BYTES = 96 * 1024;
 const AT_ONCE: ReadQueue = (read) => read(() => undefined);
 
 export class KvService {
@@ -95,7 +93,7 @@ export class KvService {
     const error = validateRange(request);
     if (error !== null) return error;
     const member = this.#member;
-    if (isLargeRange(member.store, request, member.sliceLimits)) return this.#largeRange(request, caller, queue);
+    if (isLargeRange(member.store, request, member.knobs.slice)) return this.#largeRange(request, caller, queue);
     const encodes = canSkipDecoding(request);
     const answer = (): Result<RangeResponse> =>
       authorizeRange(member, caller, request) ??
@@ -131,7 +129,7 @@ export class KvService {
       const pause = (): Promise<void> => this.#turn().then(throwIfCancelled);
       // One ReadIndex round may clear many large reads, so even the first slice waits for its turn.
       await pause();
-      return readInSlices(member.store, member.sliceLimits, attempt, pause);
+      return readInSlices(member.store, member.knobs.slice, attempt, pause);
     });
   }
 
@@ -161,8 +159,12 @@ export class KvService {
     if (request.sortTarget !== SortTarget.KEY && !request.countOnly)
       return this.#sortedStreams.open(() => this.#largeRange(request, caller, AT_ONCE));
     const member = this.#member;
-    const { store, makeHeader } = member;
-    const options = { chunkBytes: CHUNK_BYTES, pause: () => this.#turn() };
+    const { store, makeHeader, knobs } = member;
+    const options = {
+      chunkBytes: knobs.rangeChunkBytes,
+      countedKeys: knobs.slice.scannedKeys,
+      pause: () => this.#turn(),
+    };
     const begin = (): Result<RangeStream> =>
       authorizeRange(member, caller, request) ?? new RangeStream(store, request, makeHeader, options);
     const read = await member.read(request.serializable, begin);
@@ -188,15 +190,15 @@ export class KvService {
     if (error !== null) return error;
     if (!isReadOnlyTxn(request)) return this.#writeTxn(request, caller);
     const member = this.#member;
-    const { store, makeHeader, readMaxBytes, sliceLimits } = member;
+    const { store, makeHeader, readMaxBytes, knobs } = member;
     const serializable = isSerializableTxn(request);
     const authorize = (): EtcdError | null => authorizeTxn(member, caller, request);
     const read = (meter: SliceMeter) => serveReadOnlyTxn(store, request, makeHeader, readMaxBytes, meter);
     // As a deferred read, the result is exempt from the limit on unread write responses.
-    if (queue !== undefined && isLargeTxn(store, request, sliceLimits))
+    if (queue !== undefined && isLargeTxn(store, request, knobs.slice))
       return this.#readInSlices(serializable, queue, authorize, read).then((result) => () => result);
     return member.read(serializable, () => {
-      const meter = new SliceMeter(sliceLimits);
+      const meter = new SliceMeter(knobs.slice);
       return authorize() ?? runAtOnce(read(meter), meter);
     });
   }

@@ -71,7 +71,7 @@ export class LeaseService {
         leader: () => member.leader,
         request: (to, request, timeoutMs) => member.requestPeer(to, request, timeoutMs),
       },
-      { timeoutMs: member.requestTimeoutMs, peerTimeoutMs: electionMs },
+      { timeoutMs: member.requestTimeoutMs, peerTimeoutMs: electionMs, batchMax: member.knobs.leaseBatch },
     );
     this.#lessor = lessor;
     this.#forwarder = forwarder;

@@ -2,12 +2,15 @@
 import type { Disk } from "../../env/disk.ts";
 import type { Backend } from "../backend/backend.ts";
 import type { BackendMutationPoints } from "../backend/mutation-points.ts";
+import type { Knobs } from "../knobs.ts";
 import type { Member } from "../member/member.ts";
 import type { MemberOptions } from "../member/options.ts";
 import type { KvService } from "./kv.ts";
 
 /** Each hook wraps or replaces one component as the server is assembled. */
 export interface MutationHooks {
+  /** Replaces the size thresholds. The simulator takes them from its scenario instead. */
+  readonly knobs?: Knobs;
   readonly disk?: (disk: Disk) => Disk;
   /** Mutation points of the store's file. Unused in the simulator, which has no such file. */
   readonly backend?: BackendMutationPoints;

@@ -12,7 +12,7 @@ import { copyOf } from "../../base/shared-bytes.ts";
 import { V2EventRecord, V2NodeRecord } from "../../proto/gen/v2pb.ts";
 import type { BucketReader } from "../backend/backend.ts";
 import { textOf } from "../backend/sorted.ts";
-import { READ_SLICE } from "../model.ts";
+import type { Knobs } from "../knobs.ts";
 import { depthOf, type V2Event, type V2Node } from "./model.ts";
 
 /** The storage that the v2 store needs. Implemented by `WriteBuffer`. */
@@ -27,8 +27,10 @@ const MEMBERS = Buffer.from("v2/m");
 
 export class V2Records {
   readonly #storage: V2Storage;
+  readonly #slice: Knobs["scan"];
 
-  constructor(storage: V2Storage) {
+  constructor(storage: V2Storage, slice: Knobs["scan"]) {
+    this.#slice = slice;
     this.#storage = storage;
   }
 
@@ -71,7 +73,7 @@ export class V2Records {
 
   async #each(prefix: Uint8Array, visit: (value: Uint8Array) => void, pause: () => Promise<void>): Promise<void> {
     for (let from = prefix; ; ) {
-      const rows = this.#storage.range("meta", { from, to: prefixEnd(prefix), ...READ_SLICE });
+      const rows = this.#storage.range("meta", { from, to: prefixEnd(prefix), ...this.#slice });
       const last = rows.at(-1);
       if (last === undefined) return;
       for (const { value } of rows) visit(value);

@@ -5,6 +5,7 @@
 import { unreachable } from "../../base/assert.ts";
 import { V2Action, type V2Command } from "../../proto/gen/v2pb.ts";
 import { bytesOf, textOf } from "../backend/sorted.ts";
+import { KNOBS, type Knobs } from "../knobs.ts";
 import { V2History } from "./history.ts";
 import { inOrderKey, isV2Error, ROOT_KEY, type V2Error, type V2Event, type V2Node, v2Error } from "./model.ts";
 import { V2Records, type V2Storage } from "./records.ts";
@@ -43,8 +44,8 @@ export class V2Store {
   }
 
   /** Loads the state from `storage` in slices, and persists later changes there. Also called after a snapshot. */
-  async load(storage: V2Storage, pause: () => Promise<void>): Promise<void> {
-    const [records, tree, history] = [new V2Records(storage), new V2Tree(), new V2History()];
+  async load(storage: V2Storage, pause: () => Promise<void>, slice: Knobs["scan"] = KNOBS.scan): Promise<void> {
+    const [records, tree, history] = [new V2Records(storage, slice), new V2Tree(), new V2History()];
     await records.eachNode((node) => tree.put(node), pause);
     await records.eachEvent((event) => history.add(event), pause);
     this.#members = records.members();

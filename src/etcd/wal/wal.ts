@@ -17,6 +17,7 @@
 import { assert } from "../../base/assert.ts";
 import type { LogIndex } from "../../base/ids.ts";
 import type { Disk, DiskFile } from "../../env/disk.ts";
+import { KNOBS } from "../knobs.ts";
 import type { Entry, HardState, Identity } from "../model.ts";
 import { type Encoded, encodeBatch, encodeHead, type WalBatch } from "./record.ts";
 import { Replay, type Replayed } from "./replay.ts";
@@ -59,7 +60,6 @@ interface PendingAppend {
   readonly done: AppendDone;
 }
 
-const SEGMENT_MAX_BYTES = 64 * 1024 * 1024;
 const PREALLOCATE_BYTES = 1024 * 1024;
 /** Maximum size of one batch: its length must fit in a u32, and its write should not take seconds. */
 const BATCH_MAX_BYTES = 64 * 1024 * 1024;
@@ -67,7 +67,7 @@ const BATCH_MAX_BYTES = 64 * 1024 * 1024;
 /** Rejects with `WalError` if the log is corrupt or belongs to another member, or with the system error. */
 export async function openWal(options: WalOptions): Promise<OpenedWal> {
   const { disk, identity, directory = "wal" } = options;
-  const { segmentMaxBytes = SEGMENT_MAX_BYTES, preallocateBytes = PREALLOCATE_BYTES } = options;
+  const { segmentMaxBytes = KNOBS.walSegmentBytes, preallocateBytes = PREALLOCATE_BYTES } = options;
   let replay: Replay | null = null;
   const read = await readLog(disk, directory, identity, {
     segment: (segment) => {

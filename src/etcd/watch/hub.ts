@@ -2,8 +2,7 @@
  * Manages all watches of a member. It only reads the store, and sets no timers: the member drives it.
  *
  *   hub.openStream(sink)            then stream.create, cancel, progress, drained, close
- *   hub.publish(events, revision)   after each apply that has events, before the next apply
- *   hub.publishLarge(keys, revision)  the same, for a revision whose events are not held
+ *   hub.publish(changes, revision)  after each apply that made a revision, before the next apply
  *   hub.flush()                     sends the published revisions, batched into one response per watcher
  *   hub.work()                      one bounded slice of catch-up; returns true if more remains
  *   hub.notifyProgress()            once per progress interval
@@ -21,16 +20,10 @@
 import { assert } from "../../base/assert.ts";
 import type { Revision } from "../../base/ids.ts";
 import type { ResponseHeader } from "../../proto/gen/etcdserverpb.ts";
-import {
-  heldEventsOf,
-  READ_SLICE,
-  SLICE_LIMITS,
-  type SliceLimits,
-  type StoredKeyValue,
-  type StoreEvent,
-} from "../model.ts";
+import { KNOBS, type Knobs } from "../knobs.ts";
+import { heldEventsOf, type StoredKeyValue, type StoreEvent } from "../model.ts";
 import { type KeyRange, keyName } from "../mvcc/key.ts";
-import type { SpanLimit } from "../mvcc/view.ts";
+import { isLargeRevision, type RevisionChanges, type SpanLimit } from "../mvcc/view.ts";
 import { History, type HistoryView } from "./history.ts";
 import { LargeRevision } from "./large-revision.ts";
 import { LiveWatchers } from "./live.ts";
@@ -44,45 +37,21 @@ export interface WatchHubOptions {
   readonly makeHeader: (revision: Revision) => ResponseHeader;
   /** Called when catch-up work appears; the owner must then call `work`. Never called from inside `work`. */
   readonly onWork: () => void;
-  readonly limits?: Partial<WatchLimits>;
+  readonly knobs?: Knobs;
 }
 
-/** Limits on the work per event loop turn. Tests lower them. */
-export interface WatchLimits {
-  /**
-   * A catch-up slice ends with the revision that reaches either limit, summed over all watchers: a few milliseconds of
-   * work.
-   */
-  readonly sliceDeliveries: number;
-  readonly sliceBytes: number;
-  /** Limits on how much history one catch-up scan reads. */
-  readonly span: SpanLimit;
-  /** Published events are flushed early rather than exceed this size, including previous values. */
-  readonly gatheredBytes: number;
-  /** Responses to watches that allow fragmentation are split at about this size. */
-  readonly fragmentBytes: number;
+/** The limits of one scan of history. */
+function spanOf({ slice, scan }: Knobs): SpanLimit {
+  const [changes, bytes] = [Math.min(slice.keys, scan.limit), Math.min(slice.bytes, scan.maxBytes)];
+  return { changes, bytes, rest: heldEventsOf(slice) };
 }
 
-/** The limits of one scan of history, for a member with these slice limits. */
-export function spanOf(limits: SliceLimits): SpanLimit {
-  const [changes, bytes] = [Math.min(limits.keys, READ_SLICE.limit), Math.min(limits.bytes, READ_SLICE.maxBytes)];
-  return { changes, bytes, rest: heldEventsOf(limits) };
-}
-
-const LIMITS: WatchLimits = {
-  sliceDeliveries: 20_000,
-  sliceBytes: 4 * 1024 * 1024,
-  span: spanOf(SLICE_LIMITS),
-  gatheredBytes: 256 * 1024,
-  // etcd's default request size limit plus its gRPC overhead.
-  fragmentBytes: 1.5 * 1024 * 1024 + 512 * 1024,
-};
 /** Every Nth catch-up slice serves the watcher that has waited longest, instead of the one furthest behind. */
 const FAIR_EVERY = 4;
 
 export class WatchHub {
   readonly #options: WatchHubOptions;
-  readonly #limits: WatchLimits;
+  readonly #knobs: Knobs;
   readonly #owner: StreamOwner;
   readonly #history: History;
   readonly #streams = new Set<WatchStream>();
@@ -104,9 +73,9 @@ export class WatchHub {
 
   constructor(options: WatchHubOptions) {
     this.#options = options;
-    this.#limits = { ...LIMITS, ...options.limits };
+    this.#knobs = options.knobs ?? KNOBS;
     this.#owner = this.#makeOwner();
-    this.#history = new History(options.view, this.#limits.span);
+    this.#history = new History(options.view, spanOf(this.#knobs));
     this.#published = options.view.revision;
   }
 
@@ -129,14 +98,19 @@ export class WatchHub {
     return stream;
   }
 
-  /** Publishes the events of `revision`, which the store has just committed. */
-  publish(events: readonly StoreEvent[], revision: Revision): void {
+  /** Publishes the changes of `revision`, which the store has just committed. */
+  publish(changes: RevisionChanges, revision: Revision): void {
     assert(revision === this.#options.view.revision, "each revision is published as it is committed", { revision });
-    assert(events.length > 0, "a revision has events");
     assert(!this.#suspended, "nothing is published while the store is being replaced", { revision });
+    if (isLargeRevision(changes)) this.#publishLarge(changes, revision);
+    else this.#publishEvents(changes, revision);
+  }
+
+  #publishEvents(events: readonly StoreEvent[], revision: Revision): void {
+    assert(events.length > 0, "a revision has events");
     let bytes = 0;
     for (const event of events) bytes += sizeOf(event.kv) + sizeOf(event.previous);
-    if (this.#gatheredBytes + bytes > this.#limits.gatheredBytes) this.flush();
+    if (this.#gatheredBytes + bytes > this.#knobs.gatheredBytes) this.flush();
     this.#published = revision;
     if (this.#counts.live === 0) return;
     this.#gatheredFrom ??= revision;
@@ -144,10 +118,7 @@ export class WatchHub {
     for (const event of events) this.#live.gather(new SharedChange(event.kv, () => event.previous));
   }
 
-  /** Like `publish`, for a revision that is too large for its events to be held. `keys` covers its changes. */
-  publishLarge(keys: KeyRange, revision: Revision): void {
-    assert(revision === this.#options.view.revision, "each revision is published as it is committed", { revision });
-    assert(!this.#suspended, "nothing is published while the store is being replaced", { revision });
+  #publishLarge(keys: KeyRange, revision: Revision): void {
     this.flush();
     this.#published = revision;
     const watchers = this.#live.overlapping(keys, revision);
@@ -168,8 +139,8 @@ export class WatchHub {
       revision,
       reader: view.readRevision(revision),
       watchers,
-      slice: this.#limits.span,
-      fragmentBytes: this.#limits.fragmentBytes,
+      slice: spanOf(this.#knobs),
+      fragmentBytes: this.#knobs.fragmentBytes,
       header: () => new EncodedHeader(makeHeader(view.revision)),
       finished: (watcher, isDelivered) => {
         if (isDelivered) watcher.next = (revision + 1) as Revision;
@@ -293,7 +264,7 @@ export class WatchHub {
    */
   #catchUp(from: Revision): void {
     const { view, makeHeader } = this.#options;
-    const { sliceDeliveries, sliceBytes } = this.#limits;
+    const { deliveries, bytes } = this.#knobs.catchUp;
     const span = this.#history.read(from);
     if (span === null) {
       const waiting = [...this.#queue].filter((watcher) => watcher.next === from);
@@ -305,7 +276,7 @@ export class WatchHub {
     let revision = from;
     for (const change of span.changes) {
       const { kv } = change;
-      if (kv.modRevision > revision && (batch.deliveries >= sliceDeliveries || batch.bytes >= sliceBytes)) {
+      if (kv.modRevision > revision && (batch.deliveries >= deliveries || batch.bytes >= bytes)) {
         next = kv.modRevision;
         break;
       }
@@ -339,7 +310,7 @@ export class WatchHub {
     watcher.quiet = false;
     const { stream, id } = watcher;
     if (!watcher.fragment) stream.send(list.response(head, id));
-    else for (const part of list.fragments(head, id, this.#limits.fragmentBytes)) stream.send(part);
+    else for (const part of list.fragments(head, id, this.#knobs.fragmentBytes)) stream.send(part);
   }
 
   #move(watcher: StreamWatcher, to: WatcherState): void {

@@ -4,6 +4,7 @@
  * its response is the id followed by the shared bytes.
  */
 import { assert } from "../../base/assert.ts";
+import type { Pieces } from "../../base/codec.ts";
 import { type ResponseHeader, WatchResponse } from "../../proto/gen/etcdserverpb.ts";
 import { type Event, EventType } from "../../proto/gen/mvccpb.ts";
 import type { StoredKeyValue } from "../model.ts";
@@ -25,15 +26,10 @@ export class WatchId {
 }
 
 /**
- * A response with its immutable encoding in two parts: `own` (the watch id), then `shared` (all other fields). Protobuf
- * allows any field order, so the id goes first and the shared part stays contiguous.
+ * A response in two forms, each of them complete: its fields, for consumers in this process, and its encoding in
+ * `pieces`. Protobuf allows any field order, so the watch id goes first and the other pieces are shared by watchers.
  */
-export interface OutgoingResponse extends WatchResponse {
-  readonly own: Uint8Array;
-  readonly shared: Uint8Array;
-  /** The events of a large revision, which follow `shared`. */
-  readonly pieces?: readonly Uint8Array[];
-}
+export interface OutgoingResponse extends WatchResponse, Pieces {}
 
 /** Builds a response without events: a create or cancel confirmation, or a progress notification. */
 export function plainResponse(
@@ -42,23 +38,25 @@ export function plainResponse(
   fields: Partial<Omit<WatchResponse, "events">>,
 ): OutgoingResponse {
   const response = WatchResponse.create({ ...fields, header, watchId });
-  return { ...response, own: NO_BYTES, shared: WatchResponse.encode(response) };
+  const encoded = WatchResponse.encode(response);
+  return { ...response, pieces: [encoded], length: encoded.length, done: null };
 }
 
-/** Builds a response from pieces of encoded events. In-process callers get `events` decoded on every access. */
+/** Builds a response from parts that each hold whole encoded events. `events` decodes them on every access. */
 export function piecedResponse(
   head: EncodedHeader,
   watchId: WatchId,
   fragment: boolean,
-  pieces: readonly Uint8Array[],
+  parts: readonly Uint8Array[],
 ): OutgoingResponse {
+  const pieces = [watchId.encoded, fragment ? joined([head.encoded, FRAGMENT]) : head.encoded, ...parts];
   return {
     ...WatchResponse.create({ header: head.header, watchId: watchId.value, fragment }),
-    own: watchId.encoded,
-    shared: fragment ? joined([head.encoded, FRAGMENT]) : head.encoded,
     pieces,
+    length: pieces.reduce((sum, { length }) => sum + length, 0),
+    done: null,
     get events() {
-      return WatchResponse.decode(Buffer.concat(pieces)).events;
+      return parts.flatMap((part) => WatchResponse.decode(part).events);
     },
   };
 }
@@ -66,21 +64,21 @@ export function piecedResponse(
 /** A response with events. One is created per watcher, so it holds only references to the shared parts. */
 class EventResponse implements OutgoingResponse {
   readonly fragment: boolean;
-  readonly shared: Uint8Array;
+  readonly pieces: readonly Uint8Array[];
+  readonly length: number;
+  readonly done = null;
   readonly #head: EncodedHeader;
   readonly #watchId: WatchId;
   readonly #list: EventList;
 
   constructor(head: EncodedHeader, watchId: WatchId, fragment: boolean, list: EventList) {
     this.fragment = fragment;
-    this.shared = list.encoded(head, fragment);
+    const shared = list.encoded(head, fragment);
+    this.pieces = [watchId.encoded, shared];
+    this.length = watchId.encoded.length + shared.length;
     this.#head = head;
     this.#watchId = watchId;
     this.#list = list;
-  }
-
-  get own(): Uint8Array {
-    return this.#watchId.encoded;
   }
 
   get header(): ResponseHeader {

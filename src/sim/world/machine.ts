@@ -279,6 +279,7 @@ export class Machine implements NetworkPort {
       segmentMaxBytes: world.scenario.disk.segmentMaxBytes,
       preallocateBytes: PREALLOCATE_BYTES,
       commitMs: world.scenario.logCompaction.commitMs,
+      ...(world.scenario.slices !== null && { maxBytes: world.scenario.slices.knobs.bufferBytes }),
     });
     const startNumber = await takeStartNumber(disk, this.clock.wallMs());
     if (opened.repaired !== null) {
@@ -334,7 +335,7 @@ export class Machine implements NetworkPort {
       trace: this.#trace(),
       prng: this.#rng.fork(),
       raftLimits: scenario.limits,
-      ...(scenario.slices !== null && { sliceLimits: scenario.slices.limits }),
+      ...(scenario.slices !== null && { knobs: scenario.slices.knobs }),
       soon: (turn) => this.#soon(process, turn),
       removed: () => this.#removed(),
       failed: (error) => {

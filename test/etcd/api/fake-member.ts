@@ -18,6 +18,7 @@ import { Metrics, type ProcessStats } from "../../../src/etcd/api/metrics.ts";
 import { WatchApi } from "../../../src/etcd/api/watch.ts";
 import { ETCD_ERRORS, type EtcdError } from "../../../src/etcd/errors.ts";
 import type { MemberStatus } from "../../../src/etcd/model.ts";
+import { plainResponse } from "../../../src/etcd/watch/responses.ts";
 import { GrpcConnection } from "../../../src/grpc/connection.ts";
 import { GrpcServer } from "../../../src/grpc/server.ts";
 import {
@@ -29,8 +30,8 @@ import {
   HashResponse,
   PutResponse,
   RangeResponse,
+  ResponseHeader,
   TxnResponse,
-  WatchResponse,
 } from "../../../src/proto/gen/etcdserverpb.ts";
 import { ALLOW_ALL } from "../../support/callers.ts";
 
@@ -112,8 +113,8 @@ function memberOf(fake: FakeMember): MemberBackend {
       streamCount: 0,
       watcherCount: 0,
       openStream: (sink) => {
-        const shared = WatchResponse.encode(WatchResponse.create({ created: true }));
-        fake.sendWatchResponse = () => sink.send({ own: new Uint8Array(0), shared });
+        const created = plainResponse(ResponseHeader.create(), 0n, { created: true });
+        fake.sendWatchResponse = () => sink.send(created);
         return {
           blocked: false,
           create: ({ key }) => {

@@ -5,8 +5,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { eachFromJson, fromJson, toJson } from "../../../src/etcd/api/json.ts";
-import { jsonParts, SLICE_BYTES } from "../../../src/etcd/api/json-parts.ts";
+import { jsonParts } from "../../../src/etcd/api/json-parts.ts";
 import { JsonError } from "../../../src/etcd/api/json-scanner.ts";
+import { KNOBS } from "../../../src/etcd/knobs.ts";
 import { PutRequest } from "../../../src/proto/gen/etcdserverpb.ts";
 import { Auth, Cluster, Election, KV, Lease, Lock, Maintenance, Watch } from "../../../src/proto/gen/rpc.ts";
 import type { FieldInfo, MessageCodec } from "../../../src/proto/wire.ts";
@@ -16,6 +17,7 @@ import { mutated, mutations, split } from "../../support/mutations.ts";
 type AnyCodec = MessageCodec<unknown>;
 
 const METHODS = [Auth, Cluster, Election, KV, Lease, Lock, Maintenance, Watch].flatMap((each) => Object.values(each));
+const SLICE_BYTES = KNOBS.gatewaySliceBytes;
 const PATTERN = Uint8Array.from({ length: 2 * SLICE_BYTES + 1 }, (_, i) => i % 251);
 
 /** Generates random messages whose bytes and string fields have one of the lengths in `sizes`. */
@@ -123,7 +125,7 @@ test("a response in any pieces becomes the same JSON in bounded parts, and its p
         assert.ok(piece === pieces[doneCount++]);
         piece.fill(0xff);
       };
-      const parts = [...jsonParts(codec, { pieces, length: bytes.length, done })];
+      const parts = [...jsonParts(codec, { pieces, length: bytes.length, done }, SLICE_BYTES)];
       assert.ok(parts.join("") === toJson(codec, message));
       assert.ok(parts.every(({ length }) => length < 6 * SLICE_BYTES));
       assert.equal(doneCount, pieces.length);

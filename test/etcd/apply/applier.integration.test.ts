@@ -14,7 +14,7 @@ import { ETCD_ERRORS, type EtcdError, isEtcdError } from "../../../src/etcd/erro
 import { Leases } from "../../../src/etcd/lease/leases.ts";
 import type { StoreEvent } from "../../../src/etcd/model.ts";
 import { MvccStore } from "../../../src/etcd/mvcc/store.ts";
-import { NEWEST } from "../../../src/etcd/mvcc/view.ts";
+import { isLargeRevision, NEWEST } from "../../../src/etcd/mvcc/view.ts";
 import { V2Store } from "../../../src/etcd/v2/store.ts";
 import {
   type DeleteRangeResponse,
@@ -67,7 +67,8 @@ test("random commands produce the same responses, events and history as the refe
       for (const each of commands) {
         // Round-trip through the codec, as a command does on its way through the log.
         const received = InternalRaftRequest.decode(InternalRaftRequest.encode(each));
-        const { outcome, events } = applier.apply(received, AT);
+        const { outcome, changes: events } = applier.apply(received, AT);
+        assert.ok(!isLargeRevision(events));
         const expected = model.command(() => runOnModel(model, each));
         assert.deepEqual(plainOutcome(outcome), expected);
         assert.deepEqual([store.revision, store.compactedRevision], [model.revision, model.compacted]);
@@ -113,7 +114,7 @@ test("response headers do not affect the resulting state", () => {
         makeHeader: (revision) => ({ clusterId: 1n, memberId: 2n, revision, raftTerm: 3 }),
       });
       for (const each of commands) {
-        assert.deepEqual(one.applier.apply(each, AT).events, other.apply(each, AT).events);
+        assert.deepEqual(one.applier.apply(each, AT).changes, other.apply(each, AT).changes);
       }
       assert.equal(one.store.sizeBytes, store.sizeBytes);
     }),
@@ -138,7 +139,7 @@ test("a member's published attributes reach the cluster and make no revision", (
     InternalRaftRequest.create({ clusterMemberAttrSet: { memberId: 9n, memberAttributes } }),
     AT,
   );
-  assert.deepEqual(result, { isFinished: true, outcome: { kind: "none" }, events: [], unheldKeys: null });
+  assert.deepEqual(result, { isFinished: true, outcome: { kind: "none" }, changes: [] });
   assert.deepEqual(published, [[9n, "n1", ["http://127.0.0.1:1"]]]);
   assert.equal(store.revision, 1);
 });

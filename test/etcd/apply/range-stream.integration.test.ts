@@ -6,13 +6,14 @@ import { serveRange } from "../../../src/etcd/apply/range.ts";
 import { RangeStream } from "../../../src/etcd/apply/range-stream.ts";
 import { MemoryBuckets } from "../../../src/etcd/backend/buckets.ts";
 import { ETCD_ERRORS, type EtcdError, isEtcdError } from "../../../src/etcd/errors.ts";
+import { KNOBS } from "../../../src/etcd/knobs.ts";
 import { MvccStore } from "../../../src/etcd/mvcc/store.ts";
 import { RangeRequest, RangeResponse } from "../../../src/proto/gen/etcdserverpb.ts";
 import { bytes } from "./arbitraries.ts";
 
 const EVERYTHING = { key: bytes("\0"), rangeEnd: bytes("\0") };
 const CHUNK_BYTES = 4_000;
-const OPTIONS = { chunkBytes: CHUNK_BYTES, pause: async () => {} };
+const OPTIONS = { countedKeys: KNOBS.slice.scannedKeys, chunkBytes: CHUNK_BYTES, pause: async () => {} };
 
 function storeOf(count: number, storage: MemoryBuckets = new MemoryBuckets()): MvccStore {
   const store = new MvccStore(storage);

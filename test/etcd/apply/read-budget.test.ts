@@ -15,8 +15,9 @@ import { MemoryBuckets } from "../../../src/etcd/backend/buckets.ts";
 import { Alarms } from "../../../src/etcd/cluster/alarms.ts";
 import { ETCD_ERRORS, isEtcdError } from "../../../src/etcd/errors.ts";
 import { Leases } from "../../../src/etcd/lease/leases.ts";
-import { SLICE_LIMITS } from "../../../src/etcd/model.ts";
+import { SLICE_LIMITS, type StoreEvent } from "../../../src/etcd/model.ts";
 import { MvccStore } from "../../../src/etcd/mvcc/store.ts";
+import { isLargeRevision } from "../../../src/etcd/mvcc/view.ts";
 import { V2Store } from "../../../src/etcd/v2/store.ts";
 import { GrpcError } from "../../../src/grpc/status.ts";
 import { outcomeOf } from "../../../src/harness/load/outcomes.ts";
@@ -68,7 +69,7 @@ test("writes and errors are the same with any read budget (etcd bug 18667)", () 
       const [full, limited] = [stateWith(0), stateWith(0)];
       for (const [each, maxBytes] of steps) {
         const [expected, found] = [full.apply(each, UNLIMITED), limited.apply(each, maxBytes)];
-        assert.deepEqual(found.events, expected.events);
+        assert.deepEqual(found.changes, expected.changes);
         if (found.outcome.kind === "over-budget") assert.notEqual(expected.outcome.kind, "refused");
         else assert.deepEqual(found.outcome, expected.outcome);
         if ("txn" in each) seen.add(found.outcome.kind);
@@ -106,8 +107,8 @@ test("each kind of read costs exactly the documented number of bytes", () => {
     assert.deepEqual(stateWith(10).apply(command, cost), stateWith(10).apply(command, UNLIMITED));
     assert.equal(stateWith(10).apply(command, cost - 1).outcome.kind, "over-budget");
   }
-  const { outcome, events } = stateWith(10).apply({ deleteRange: { ...EVERYTHING, prevKv: true } }, 6119);
-  assert.deepEqual([outcome.kind, events.length], ["over-budget", 10]);
+  const { outcome, changes } = stateWith(10).apply({ deleteRange: { ...EVERYTHING, prevKv: true } }, 6119);
+  assert.deepEqual([outcome.kind, (changes as readonly StoreEvent[]).length], ["over-budget", 10]);
 });
 
 test("deleted keys are charged too", () => {
@@ -182,8 +183,8 @@ test("a revision whose previous values exceed 4 MiB holds no events, only the sp
       const { store, apply } = stateWith(0);
       for (const key of keys) store.put(bytes(key), new Uint8Array(1024 ** 2 - 1), 0n);
       store.commit();
-      const { events, unheldKeys } = apply({ txn: txnOf(operations) }, NO_READS);
-      assert.deepEqual([events.length, unheldKeys], count === 4 ? [4, null] : [0, { from: "a", to: "e\0" }]);
+      const { changes } = apply({ txn: txnOf(operations) }, NO_READS);
+      assert.deepEqual(isLargeRevision(changes) ? changes : changes.length, count === 4 ? 4 : { from: "a", to: "e\0" });
     }
   }
 });

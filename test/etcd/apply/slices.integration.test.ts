@@ -12,6 +12,7 @@ import { Users } from "../../../src/etcd/auth/users.ts";
 import { MemoryBuckets } from "../../../src/etcd/backend/buckets.ts";
 import { Alarms } from "../../../src/etcd/cluster/alarms.ts";
 import { ETCD_ERRORS } from "../../../src/etcd/errors.ts";
+import { KNOBS } from "../../../src/etcd/knobs.ts";
 import { Leases } from "../../../src/etcd/lease/leases.ts";
 import { SLICE_LIMITS, type SliceLimits } from "../../../src/etcd/model.ts";
 import { MvccStore } from "../../../src/etcd/mvcc/store.ts";
@@ -50,7 +51,7 @@ class Machine {
   readonly #applier: Applier;
 
   constructor(sliceLimits: SliceLimits) {
-    this.store = new MvccStore(this.buckets, { sliceLimits });
+    this.store = new MvccStore(this.buckets, { knobs: { ...KNOBS, slice: sliceLimits } });
     const { store, leases, users } = this;
     const others = { alarms: new Alarms(null), cluster: { setAttributes() {}, setDowngrade() {} }, v2: new V2Store() };
     this.#applier = new Applier({ store, leases, users, ...others, makeHeader: innerHeader, sliceLimits });

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ETCD_ERRORS, isEtcdError } from "../../../src/etcd/errors.ts";
+import { KNOBS } from "../../../src/etcd/knobs.ts";
 import type { PendingResult } from "../../../src/etcd/service/kv.ts";
 import {
   DeleteRangeRequest,
@@ -17,7 +18,11 @@ import { EVERYTHING, putOp, txnOf } from "../apply/txns.ts";
 
 const KEYS = 60;
 const OPTIONS = {
-  member: { sliceLimits: { keys: 1, bytes: 1024, scannedKeys: 10 }, snapshotCount: 3, catchUpEntries: 0 },
+  member: {
+    knobs: { ...KNOBS, slice: { keys: 1, bytes: 1024, scannedKeys: 10 } },
+    snapshotCount: 3,
+    catchUpEntries: 0,
+  },
 };
 const keyOf = (i: number): string => `k${String(i).padStart(2, "0")}`;
 
@@ -61,8 +66,8 @@ const getFirst = (node: TestNode, serializable: boolean) =>
 function watch(node: TestNode, fields: Partial<WatchCreateRequest>): WatchResponse[] {
   const received: WatchResponse[] = [];
   const stream = node.member.watches.openStream({
-    send({ own, shared, pieces = [] }) {
-      const response = WatchResponse.decode(Buffer.concat([own, shared, ...pieces]));
+    send({ pieces }) {
+      const response = WatchResponse.decode(Buffer.concat(pieces));
       if (!response.created) received.push(response);
       return true;
     },

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import type { Revision } from "../../../src/base/ids.ts";
 import { MemoryBuckets } from "../../../src/etcd/backend/buckets.ts";
 import { ETCD_ERRORS } from "../../../src/etcd/errors.ts";
+import { KNOBS } from "../../../src/etcd/knobs.ts";
 import type { StoredKeyValue } from "../../../src/etcd/model.ts";
 import { contains, isEmptyRange, keyName, keyRange } from "../../../src/etcd/mvcc/key.ts";
 import type { Slot } from "../../../src/etcd/mvcc/key-table.ts";
@@ -120,7 +121,7 @@ test("the cache of recent versions never returns a stale value across puts and d
 });
 
 test("the cache of recent versions is bounded by key count and by bytes", () => {
-  const recent = new RecentCache();
+  const recent = new RecentCache(KNOBS.cachedKeys);
   const slots = Array.from({ length: 20_000 }, (_, n) => n as Slot);
   const kvOf = (n: number, size: number): StoredKeyValue => ({
     key: bytes(String(n)),

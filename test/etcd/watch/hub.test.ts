@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Revision } from "../../../src/base/ids.ts";
 import { MemoryBuckets } from "../../../src/etcd/backend/buckets.ts";
+import { KNOBS } from "../../../src/etcd/knobs.ts";
 import { keyName } from "../../../src/etcd/mvcc/key.ts";
 import { MvccStore } from "../../../src/etcd/mvcc/store.ts";
 import type { StoreView } from "../../../src/etcd/mvcc/view.ts";
@@ -36,7 +37,7 @@ class World {
       send: (response) => {
         assert.ok(state.capacity > 0 || response.events.length === 0, "no events for a full stream");
         // Decode the wire bytes, as a client would.
-        received.push(WatchResponse.decode(Buffer.concat([response.own, response.shared])));
+        received.push(WatchResponse.decode(Buffer.concat(response.pieces)));
         state.capacity--;
         return state.capacity > 0;
       },
@@ -98,7 +99,7 @@ test("a live response has its own revision in the header, and a replay has the c
 });
 
 test("consecutive revisions are batched into one response, up to a size limit", () => {
-  const world = new World({ limits: { gatheredBytes: 40 } });
+  const world = new World({ knobs: { ...KNOBS, gatheredBytes: 40 } });
   const stream = world.openStream();
   const all = { key: bytes("a"), rangeEnd: bytes("\0") };
   stream.create(create(all));
@@ -293,7 +294,7 @@ test("a watch below the compacted revision is created, then cancelled with that 
 });
 
 test("a large revision is fragmented only for a watch that allows it, and all but the last fragment are flagged", () => {
-  const world = new World({ limits: { fragmentBytes: 80 } });
+  const world = new World({ knobs: { ...KNOBS, fragmentBytes: 80 } });
   const stream = world.openStream();
   stream.create(create({ key: bytes("a"), rangeEnd: bytes("\0") }));
   stream.create(create({ key: bytes("a"), rangeEnd: bytes("\0"), fragment: true }));

@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Revision } from "../../../src/base/ids.ts";
+import { KNOBS } from "../../../src/etcd/knobs.ts";
 import type { StoredKeyValue, StoreEvent } from "../../../src/etcd/model.ts";
 import { contains, keyName } from "../../../src/etcd/mvcc/key.ts";
 import { WatchHub } from "../../../src/etcd/watch/hub.ts";
@@ -78,10 +79,10 @@ class World {
     makeHeader: (revision) => ({ clusterId: 1n, memberId: 2n, revision, raftTerm: 3 }),
     onWork: () => assert.ok(!this.working, "onWork is not called from inside work"),
     // Small limits, so that each one is reached.
-    limits: {
-      sliceDeliveries: 4,
-      sliceBytes: 100,
-      span: { changes: 3, bytes: 60 },
+    knobs: {
+      ...KNOBS,
+      catchUp: { deliveries: 4, bytes: 100 },
+      scan: { limit: 3, maxBytes: 60 },
       fragmentBytes: 60,
       gatheredBytes: 60,
     },
@@ -95,7 +96,7 @@ class World {
     const channel: Channel = { received: [], capacity, stream: null as unknown as WatchStream };
     channel.stream = this.hub.openStream({
       send: (response) => {
-        const received = WatchResponse.decode(Buffer.concat([response.own, response.shared]));
+        const received = WatchResponse.decode(Buffer.concat(response.pieces));
         // The remaining fragments of a revision may exceed the stream's capacity.
         const isRest = channel.received.at(-1)?.fragment === true;
         assert.ok(channel.capacity > 0 || isRest || received.events.length === 0, "no events for a full stream");
@@ -320,7 +321,7 @@ function counting(past: Past) {
     view: past,
     makeHeader: (revision: Revision) => ({ clusterId: 1n, memberId: 2n, revision, raftTerm: 3 }),
     onWork: () => undefined,
-    limits: { span: { changes: 1000, bytes: 1024 * 1024 } },
+    knobs: { ...KNOBS, scan: { limit: 1000, maxBytes: 1024 * 1024 } },
   });
   const streams = Array.from({ length: 10 }, () =>
     hub.openStream({

@@ -55,7 +55,7 @@ class Served {
     const number = this.handedBytes.push(0) - 1;
     return {
       send: (response) => {
-        this.handedBytes[number] = (this.handedBytes[number] as number) + response.own.length + response.shared.length;
+        this.handedBytes[number] = (this.handedBytes[number] as number) + response.length;
         return sink.send(response);
       },
     };

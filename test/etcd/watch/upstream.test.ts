@@ -6,12 +6,13 @@ import { Applier } from "../../../src/etcd/apply/applier.ts";
 import { Users } from "../../../src/etcd/auth/users.ts";
 import { MemoryBuckets } from "../../../src/etcd/backend/buckets.ts";
 import { Alarms } from "../../../src/etcd/cluster/alarms.ts";
+import { KNOBS, type Knobs } from "../../../src/etcd/knobs.ts";
 import { Leases } from "../../../src/etcd/lease/leases.ts";
 import { keyName, keyRange } from "../../../src/etcd/mvcc/key.ts";
 import { MvccStore } from "../../../src/etcd/mvcc/store.ts";
 import { V2Store } from "../../../src/etcd/v2/store.ts";
 import type { HistoryView } from "../../../src/etcd/watch/history.ts";
-import { WatchHub, type WatchLimits } from "../../../src/etcd/watch/hub.ts";
+import { WatchHub } from "../../../src/etcd/watch/hub.ts";
 import {
   CompactionRequest,
   InternalRaftRequest,
@@ -40,13 +41,13 @@ function summarize({ events, canceled, compactRevision, created, watchId, header
   });
 }
 
-function open(view: HistoryView, limits: Partial<WatchLimits> = {}) {
-  const hub = new WatchHub({ view, makeHeader, onWork: () => undefined, limits });
+function open(view: HistoryView, knobs: Partial<Knobs> = {}) {
+  const hub = new WatchHub({ view, makeHeader, onWork: () => undefined, knobs: { ...KNOBS, ...knobs } });
   const received: WatchResponse[] = [];
   let capacity = Number.POSITIVE_INFINITY;
   const stream = hub.openStream({
     send(response) {
-      received.push(WatchResponse.decode(Buffer.concat([response.own, response.shared])));
+      received.push(WatchResponse.decode(Buffer.concat(response.pieces)));
       return --capacity > 0;
     },
   });
@@ -156,7 +157,7 @@ test("17780: a crash during compaction does not lower the revision", async () =>
 test("15220: a progress response never overtakes the events of a watch that is catching up", () => {
   const disk = new Disk();
   for (let i = 0; i < 2000; i++) disk.put("a");
-  const { hub, stream, responses } = open(disk.store, { span: { changes: 100, bytes: 1024 * 1024 } });
+  const { hub, stream, responses } = open(disk.store, { scan: { limit: 100, maxBytes: 1024 * 1024 } });
   stream.create(watchOf("a", 2));
   stream.progress();
   while (hub.work()) stream.progress();
@@ -168,7 +169,7 @@ test("15220: a progress response never overtakes the events of a watch that is c
 
 test("17529: a slow watch that compaction overtakes is cancelled, without skipping any revision first", () => {
   const disk = new Disk();
-  const { hub, stream, responses, setCapacity } = open(disk.store, { sliceDeliveries: 7 });
+  const { hub, stream, responses, setCapacity } = open(disk.store, { catchUp: { ...KNOBS.catchUp, deliveries: 7 } });
   const watches = 35;
   for (let i = 0; i < watches; i++) stream.create(watchOf("a", 0));
   setCapacity(3);
@@ -262,8 +263,8 @@ test("18667: a transaction that reads a compacted revision fails without effect 
     for (let i = 0; i < 20; i++) applier.apply(InternalRaftRequest.create({ put }), at);
     applier.apply(InternalRaftRequest.create({ compaction: CompactionRequest.create({ revision: 18 }) }), at);
     while (removesAtOnce && store.compactStep()) {}
-    const { outcome, events } = applier.apply(InternalRaftRequest.create({ txn }), at);
-    assert.deepEqual(events, []);
+    const { outcome, changes } = applier.apply(InternalRaftRequest.create({ txn }), at);
+    assert.deepEqual(changes, []);
     assert.equal(outcome.kind, "refused");
     return { outcome, revision: store.revision, version: store.get(bytes("a"), store.revision)?.version };
   });

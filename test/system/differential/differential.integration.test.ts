@@ -36,7 +36,7 @@ const skip = others.length === 0 ? "Go etcd is not installed (Debian package etc
 
 test("etcd-ts responds to random requests as Go etcd does", { skip }, async () => {
   const ours = { name: "etcd-ts", binary: null, release: "newest" } as const;
-  const versions = [ours, { ...ours, name: "etcd-ts with tiny slices", isSliced: true }, ...others];
+  const versions = [ours, { ...ours, name: "etcd-ts with tiny knobs", knobSeed: SEED }, ...others];
   const lines: string[] = [];
   const log = (text: string): void => void lines.push(text);
   const result = await compareServers({ seed: SEED, requests: REQUESTS, kinds: KINDS, versions, log });

@@ -4,7 +4,7 @@
  *   npm run test:differential -- [--requests N] [--seed S] [--lanes N] [--against etcd,3.7.3]
  *
  * `etcd` is the binary on the PATH; a version is taken from the cache, or built. Exits with 1 if any responses differ.
- * Each lane has its own seed, counting up from --seed. In a lane with an odd seed, etcd-ts runs with tiny slices.
+ * Each lane has its own seed, counting up from --seed. In a lane with an odd seed, etcd-ts runs with tiny knobs.
  */
 
 import { randomInt } from "node:crypto";
@@ -51,7 +51,10 @@ const results = await Promise.all(
       seed: seed + lane,
       requests: Math.ceil(Number(values.requests) / lanes),
       kinds,
-      versions: [{ name: "etcd-ts", binary: null, release: "newest", isSliced: (seed + lane) % 2 === 1 }, ...others],
+      versions: [
+        { name: "etcd-ts", binary: null, release: "newest", ...((seed + lane) % 2 === 1 && { knobSeed: seed + lane }) },
+        ...others,
+      ],
       log: (text) => console.error(text),
     }),
   ),

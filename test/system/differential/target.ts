@@ -28,8 +28,8 @@ export interface ServerVersion {
   readonly name: string;
   /** Path of the Go etcd binary, or null for etcd-ts. */
   readonly binary: string | null;
-  /** etcd-ts only: runs it with tiny slices (sliced-server.ts). */
-  readonly isSliced?: boolean;
+  /** etcd-ts only: runs it with the tiny knobs of this seed. */
+  readonly knobSeed?: number;
   /** Selects the known differences that apply (see `differences.ts`). */
   readonly release: "newest" | "3.4";
 }
@@ -42,7 +42,7 @@ const CALL_TIMEOUT_MS = 20_000;
  * lease TTL.
  */
 const TIMING_FLAGS = ["--heartbeat-interval=20", "--election-timeout=200"];
-const SLICED_SERVER = fileURLToPath(new URL("./sliced-server.js", import.meta.url));
+const MUTANTS = fileURLToPath(new URL("../../../src/mutants/main.js", import.meta.url));
 const MEMORY_FOLDER = "/dev/shm";
 
 export class Target {
@@ -71,9 +71,10 @@ export class Target {
       ...(existsSync(MEMORY_FOLDER) ? { folder: MEMORY_FOLDER } : {}),
       clientPort,
       peerPort,
+      environment: { FAULTLINE_KNOBS: `${version.knobSeed}` },
       flags: [...TIMING_FLAGS, "--log-level=error", ...(version.release === "3.4" ? ["--logger=zap"] : [])],
     });
-    server.start([], version.isSliced ? SLICED_SERVER : undefined);
+    server.start([], version.knobSeed === undefined ? undefined : [MUTANTS, "tiny-knobs"]);
     await server.ready();
     const target = new Target(version, server, clientPort);
     const status = await target.#channel.callUnary(Maintenance.Status, StatusRequest.create());

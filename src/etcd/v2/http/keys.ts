@@ -3,6 +3,7 @@ import type { Clock, Timer } from "../../../env/clock.ts";
 import type { Http1Request, Http1Response, StreamedBody } from "../../../grpc/http1.ts";
 import { V2Action } from "../../../proto/gen/v2pb.ts";
 import { ETCD_ERRORS } from "../../errors.ts";
+import type { Knobs } from "../../knobs.ts";
 import { isRemoval, isV2Error, type V2Error, type V2Event } from "../model.ts";
 import { errorOf, TREE_MAX_BYTES, type V2Member, type V2Read, type V2Service } from "../service.ts";
 import type { WaitRequest } from "../waiters.ts";
@@ -11,10 +12,6 @@ import { eventJson, listingJson } from "./json.ts";
 import { type KeyRequest, parseKeyRequest } from "./key-request.ts";
 import { errorResponse, JSON_TYPE } from "./responses.ts";
 
-/** A listing is streamed if its nodes are larger than this, as `sizeOf` counts them. */
-const STREAMED_FROM_BYTES = 1024 ** 2;
-/** JSON per event loop turn of a streamed listing. */
-const SLICE_BYTES = 256 * 1024;
 /** The total size of the listings being streamed. Each keeps its nodes in memory, even if they are deleted. */
 const STREAMING_MAX_BYTES = 4 * TREE_MAX_BYTES;
 
@@ -22,11 +19,13 @@ export class KeysEndpoint {
   readonly #service: V2Service;
   readonly #member: Pick<V2Member, "status">;
   readonly #clock: Clock;
+  readonly #listings: Knobs["v2Listing"];
   #streamingBytes = 0;
   /** The event that was last sent to a waiter, so that it is encoded once for all. */
   #lastSent: { readonly event: V2Event; readonly bytes: Uint8Array } | null = null;
 
-  constructor(service: V2Service, member: Pick<V2Member, "status">, clock: Clock) {
+  constructor(service: V2Service, member: Pick<V2Member, "status">, clock: Clock, knobs: Knobs) {
+    this.#listings = knobs.v2Listing;
     this.#service = service;
     this.#member = member;
     this.#clock = clock;
@@ -63,7 +62,8 @@ export class KeysEndpoint {
 
   #listing(request: Http1Request, { listing, bytes, index }: V2Read, sorted: boolean): Http1Response | V2Error {
     const parts = listingJson(listing, sorted, this.#clock.wallMs());
-    if (bytes < STREAMED_FROM_BYTES) return this.#success(200, index, Buffer.from([...parts].join(""), "latin1"));
+    if (bytes < this.#listings.streamedFromBytes)
+      return this.#success(200, index, Buffer.from([...parts].join(""), "latin1"));
     if (request.method === "HEAD") return this.#success(200, index, "");
     if (this.#streamingBytes + bytes > STREAMING_MAX_BYTES) return errorOf(ETCD_ERRORS.tooManyRequests);
     return this.#success(200, index, this.#slicedBody(request, parts, bytes));
@@ -81,9 +81,9 @@ export class KeysEndpoint {
         };
         const sendSlice = (): void => {
           timer = null;
-          const slice = take(parts, SLICE_BYTES);
+          const slice = take(parts, this.#listings.sliceBytes);
           const hasRoom = sink.write(Buffer.from(slice, "latin1"));
-          if (slice.length < SLICE_BYTES) {
+          if (slice.length < this.#listings.sliceBytes) {
             release();
             sink.end();
           } else if (hasRoom) schedule();

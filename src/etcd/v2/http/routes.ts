@@ -3,6 +3,7 @@ import { hex } from "../../../base/ids.ts";
 import type { Http1Handler, Http1Request, Http1Response } from "../../../grpc/http1.ts";
 import type { MembershipBackend } from "../../api/cluster.ts";
 import { textResponse } from "../../api/endpoint.ts";
+import { KNOBS, type Knobs } from "../../knobs.ts";
 import { isV2Error } from "../model.ts";
 import { decodePath } from "./form.ts";
 import { KeysEndpoint } from "./keys.ts";
@@ -11,6 +12,7 @@ import { errorResponse, notAllowed, withHeaders } from "./responses.ts";
 import { type StatsOptions, statsEndpoints } from "./stats.ts";
 
 export interface V2ApiOptions extends StatsOptions {
+  readonly knobs?: Knobs;
   readonly member: StatsOptions["member"] & MembersSource;
   readonly membership: MembershipBackend;
 }
@@ -20,7 +22,7 @@ type Respond = () => Http1Response | Promise<Http1Response>;
 /** Serves the v2 API, and passes all other paths to `fallback`. */
 export function withV2(options: V2ApiOptions, fallback: Http1Handler): Http1Handler {
   const { service, member, membership, clock } = options;
-  const keys = new KeysEndpoint(service, member, clock);
+  const keys = new KeysEndpoint(service, member, clock, options.knobs ?? KNOBS);
   const stats = statsEndpoints(options);
   const clusterId = { "x-etcd-cluster-id": hex(member.status.identity.cluster) };
   const guarded = async (quorum: boolean, respond: Respond): Promise<Http1Response> => {

@@ -11,6 +11,7 @@ import { authorize } from "../../../../src/etcd/api/interceptors/authorization.t
 import { restrictLearner } from "../../../../src/etcd/api/interceptors/learner.ts";
 import { requireLeader } from "../../../../src/etcd/api/interceptors/require-leader.ts";
 import { ETCD_ERRORS } from "../../../../src/etcd/errors.ts";
+import { KNOBS } from "../../../../src/etcd/knobs.ts";
 import { GrpcConnection } from "../../../../src/grpc/connection.ts";
 import type { Interceptor } from "../../../../src/grpc/interceptors.ts";
 import { GrpcServer } from "../../../../src/grpc/server.ts";
@@ -188,6 +189,7 @@ test("the gateway withholds a unary response if an interceptor fails afterwards"
     requests: [RangeRequest.create()].values(),
     metadata: new Map(),
     timeoutMs: null,
+    sliceBytes: KNOBS.gatewaySliceBytes,
     whenCancelled() {},
   });
   assert.deepEqual([status, body], [500, '{"code":13,"message":"internal error"}']);
