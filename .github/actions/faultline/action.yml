@@ -8,7 +8,8 @@ inputs:
     required: true
 outputs:
   exit-code:
-    description: 0 pass; 1 crash, liveness failure, threshold or regression; 2 consistency violation; 3 inconclusive.
+    description: >-
+      0 pass; 1 crash, liveness failure, threshold or regression; 2 consistency violation; 3 inconclusive; 130 cancelled.
     value: ${{ steps.faultline.outputs.exit-code }}
 runs:
   using: composite
@@ -32,7 +33,15 @@ runs:
         args=()
         while IFS= read -r -d '' word; do args+=("$word"); done <"$words"
         rm "$words"
-        code=0
-        node "$GITHUB_ACTION_PATH/../../../dist/src/main.js" "${args[@]}" || code=$?
+        # On a cancel or a timeout the runner signals only this shell: SIGINT, and SIGTERM 7.5 s later. Bash runs a trap
+        # during `wait`, but not during a foreground command, and `wait` then returns before the child has ended.
+        node "$GITHUB_ACTION_PATH/../../../dist/src/main.js" "${args[@]}" &
+        child=$!
+        for signal in INT TERM HUP; do trap "waiting=yes; kill -$signal $child 2>/dev/null || true" "$signal"; done
+        waiting=yes
+        while [ "$waiting" = yes ]; do
+          waiting=no code=0
+          wait "$child" || code=$?
+        done
         echo "exit-code=$code" >>"$GITHUB_OUTPUT"
         exit "$code"

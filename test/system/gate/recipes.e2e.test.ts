@@ -1,13 +1,14 @@
 /** The recipes of docs/ci.md work as printed: their shell steps run here, in a user's repository, against Go etcd. */
 import assert from "node:assert/strict";
-import { execFileSync, spawnSync } from "node:child_process";
+import { execFileSync, spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { after, test } from "node:test";
 import { parse } from "yaml";
 import { readPage } from "../../docs/markdown.ts";
-import { isInstalled } from "../../support/etcd-server.ts";
+import { eventually, isInstalled } from "../../support/etcd-server.ts";
 
 interface Step {
   readonly id?: string;
@@ -134,6 +135,30 @@ test("the action groups quoted words, and lets no shell see them", { skip }, () 
   assert.deepEqual(failures, [64], log);
   assert.ok(log.includes("$(touch pwned) x.yaml"), log);
   assert.deepEqual(readdirSync(folder).sort(), [".git", "Makefile", "`id`;junit.xml"]);
+});
+
+test("cancelling the job interrupts faultline, which stops its cluster, and the action still sets its output", async (t) => {
+  const folder = project("cancelled", { "plan.yaml": PLAN.replace("duration: 1s", "duration: 2m") });
+  const steps = parse(readFileSync(join(ACTION, "action.yml"), "utf8")).runs.steps as Step[];
+  const script = steps.find(({ id }) => id === "faultline")?.run ?? assert.fail("no step");
+  const outputs = join(folder, "outputs");
+  const variables = { GITHUB_ACTION_PATH: resolve(ACTION), GITHUB_OUTPUT: outputs, FAULTLINE_ARGS: "run plan.yaml" };
+  // The runner's options for `shell: bash`. It signals this process only, not its group.
+  const step = spawn("bash", ["--noprofile", "--norc", "-eo", "pipefail", "-c", script], {
+    cwd: folder,
+    env: { ...environment, ...variables },
+    stdio: "ignore",
+  });
+  const exited = once(step, "exit");
+  t.after(() => step.kill());
+  const reports = join(folder, "reports");
+  const hasRunFile = (name: string): boolean =>
+    existsSync(reports) && readdirSync(reports).some((run) => existsSync(join(reports, run, name)));
+  await eventually(() => hasRunFile("processes.json"), "the cluster starts");
+  step.kill("SIGINT");
+  assert.deepEqual(await exited, [130, null]);
+  assert.equal(readFileSync(outputs, "utf8"), "exit-code=130\n");
+  assert.ok(!hasRunFile("processes.json"));
 });
 
 test("the nightly workflow carries its history from one empty runner to the next", { skip }, () => {
