@@ -20,6 +20,8 @@ export const PLUGIN_TIMEOUT_MS = 60_000;
 /** A method that reads `ended.aborted` this often in one turn of the event loop is taken to be in a busy loop. */
 const ENDED_READS_MAX = 100_000;
 
+const WORKLOAD_METHODS = ["during", "finish", "cleanUp", "close"] as const;
+
 const executable = z.object({ command: z.array(z.string()).min(1) });
 const activeFault = z.object({ members: z.array(z.string()), description: z.string() });
 const verification = z.string().nullable();
@@ -44,7 +46,7 @@ const observation = z.object({ members: z.record(z.string(), z.string().nullable
 export function guardTarget(kind: TargetKind): TargetKind {
   const what = `target ${kind.name}`;
   return {
-    ...withHooks(kind, what, ["parse", "whyInvalid", "format", "describe"]),
+    ...withHooks(kind, what, ["parse", "whyInvalid", "guess", "format", "describe"]),
     // `resolve` has no timeout: it may have to build the server, and the run's signal can abort it.
     async resolve(target, context) {
       try {
@@ -99,8 +101,9 @@ export function guardWorkload(kind: WorkloadKind): WorkloadKind {
     async open(settings, context) {
       const workload = await settle("open", async (): Promise<Workload> => {
         const opened = await kind.open(settings, context);
-        if (typeof (opened?.during ?? opened?.finish) === "function") return opened;
-        throw new Error("open must return an object with `during` or `finish`");
+        // An object without any method is more likely a misspelling than a workload that has nothing to end.
+        if (WORKLOAD_METHODS.some((name) => typeof opened?.[name] === "function")) return opened;
+        throw new Error(`open must return an object with at least one of ${WORKLOAD_METHODS.join(", ")}`);
       }).catch((error: unknown) => {
         throw new LoadError(`${what} could not start: ${messageOf(error)}`);
       });

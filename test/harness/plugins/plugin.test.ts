@@ -120,6 +120,24 @@ test("a workload that never yields to the event loop is stopped, and one that yi
   assert.deepEqual(await reasonsOf(async (turn) => turn % 10_000 === 0 && (await new Promise(setImmediate))), []);
 });
 
+test("a workload may have any one of its methods, but not none", async () => {
+  const open = (opened: unknown) => {
+    const kind = add({ workloads: [{ ...WORKLOAD, open: async () => opened }] }).workloads.at(-1) as WorkloadKind;
+    return kind.open({}, {} as WorkloadContext);
+  };
+  let closed = 0;
+  const workload = await open({ close: () => closed++ });
+  await workload.during?.(0, AbortSignal.abort());
+  await workload.finish?.();
+  workload.close?.();
+  assert.equal(closed, 1);
+  for (const opened of [undefined, { durring: () => undefined }])
+    await assert.rejects(
+      open(opened),
+      /open must return an object with at least one of during, finish, cleanUp, close$/,
+    );
+});
+
 test("a check passes only with a well-formed result that checked something", () => {
   const header = readHeader({ type: "history", initialRevision: 1 });
   const records = { header, operations: [], watchEvents: [], watchers: [], leases: [], events: [] };
