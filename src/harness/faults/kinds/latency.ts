@@ -59,7 +59,11 @@ const settings: z.ZodType<Latency> = withKeyAliases(
       .default(null)
       .describe("Affect only the peer traffic to (`in`) or from (`out`) that member. Default: both directions."),
     delay: durationOrZero.prefault("0ms").describe("Delay added in each direction, so a round trip gains twice this."),
-    jitter: durationOrZero.prefault("0ms").describe("The delay varies uniformly by up to this much."),
+    jitter: durationOrZero
+      .prefault("0ms")
+      .describe(
+        "The delay varies uniformly by up to this much. A stream keeps its order, so under load data waits behind more delayed data, and the mean approaches `delay` plus `jitter`.",
+      ),
     kilobytesPerSecond: z
       .int()
       .min(1)

@@ -14,8 +14,7 @@ export const PAUSE: FaultKind<{ readonly member: MemberChoice }> = {
   name: "pause",
   description: "Freezes a member's process (SIGSTOP). Its connections stay open and its clock keeps running.",
   settings: z.strictObject({ member: oneMember }),
-  // The remaining members must have a quorum.
-  minMembers: () => 3,
+  minMembers: ({ member }) => (member === "follower" ? 2 : 1),
   validate: validateMember,
   async inject({ member: choice }, context) {
     const { cluster } = context;
