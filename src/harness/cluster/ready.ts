@@ -7,7 +7,7 @@ import { LaunchError, type LaunchedCluster } from "./cluster.ts";
 import { MemberProbe } from "./probe.ts";
 
 const READY_TIMEOUT_MS = 30_000;
-export const NOT_READY: string = `was not ready within ${READY_TIMEOUT_MS / 1000} s`;
+const NOT_READY = `was not ready within ${READY_TIMEOUT_MS / 1000} s`;
 
 export interface ReadyOptions {
   readonly cluster: Pick<LaunchedCluster, "members" | "builds" | "leader" | "onExit">;
@@ -76,8 +76,9 @@ export async function firstResponse<T>(
 export async function pollStartup<T>(
   attempt: () => Promise<T | null>,
   signal: AbortSignal | undefined,
+  timeoutMs: number = READY_TIMEOUT_MS,
 ): Promise<T | null> {
-  const result = await pollUntil(attempt, { clock: nodeClock, intervalMs: 25, timeoutMs: READY_TIMEOUT_MS, signal });
+  const result = await pollUntil(attempt, { clock: nodeClock, intervalMs: 25, timeoutMs, signal });
   if (result === null) signal?.throwIfAborted();
   return result;
 }

@@ -11,6 +11,8 @@ import { descendantsOf, isRunning, type ProcessIdentity, signalEach } from "./pi
 import type { ProcessRegistry } from "./pid-registry.ts";
 
 const LOG_END_MAX_BYTES = 4 * 1024 * 1024;
+/** The first line of a usage text, as Go's flag package, cobra, urfave/cli and getopt programs print it. */
+const USAGE_HEADING = /^(incorrect )?usage( of \S+)?[:.]/i;
 const DESCENDANTS_TIMEOUT_MS = 10_000;
 /** The signals that a process cannot pass on to its children itself. */
 const FORCED_SIGNALS: readonly NodeJS.Signals[] = ["SIGKILL", "SIGSTOP", "SIGCONT"];
@@ -162,9 +164,16 @@ export class ManagedProcess {
   }
 }
 
-/** The last lines of a log, for an error message. */
+/**
+ * The last lines of a log, for an error message. A program that rejects its arguments names the cause before its usage
+ * text, so those lines take the place of most of the end.
+ */
 export function logTail(logFile: string, linesMax = 15): string {
-  return readLogEnd(logFile).trimEnd().split("\n").slice(-linesMax).join("\n");
+  const lines = readLogEnd(logFile).trimEnd().split("\n");
+  const usage = lines.slice(0, -linesMax).findIndex((line) => USAGE_HEADING.test(line));
+  if (usage < 0) return lines.slice(-linesMax).join("\n");
+  const share = Math.ceil(linesMax / 3);
+  return [...lines.slice(Math.max(0, usage - share), usage + 1), "...", ...lines.slice(-share)].join("\n");
 }
 
 /**

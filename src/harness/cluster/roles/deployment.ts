@@ -6,12 +6,12 @@ import type { Driver, MemberConfig } from "../driver.ts";
 import type { ClusterEvents, ClusterOptions } from "../launched-cluster.ts";
 import { memberLogFile } from "../paths.ts";
 import { MemberProbe } from "../probe.ts";
-import { exitText, NOT_READY, pollStartup } from "../ready.ts";
+import { exitText, pollStartup } from "../ready.ts";
 import type { FoundRole } from "../targets/file/programs.ts";
 import type { Program } from "../targets/target.ts";
 import { RoleCluster, type RoleDriver } from "./cluster.ts";
 import { type Instance, namePrefixOf } from "./layout.ts";
-import type { RoleMember } from "./member.ts";
+import { type RoleMember, withinLimit } from "./member.ts";
 
 const PROBE_TIMEOUT_MS = 5000;
 
@@ -123,19 +123,28 @@ export class Deployment {
   }
 
   async #waitFor(member: RoleMember): Promise<void> {
-    const { ready, role } = member.instance.role;
-    const probe = role.hasApi ? new MemberProbe(member.clientEndpoint, new Prng(this.#options.seed)) : null;
-    const isReady = async (): Promise<boolean> => {
+    const { role } = member.instance;
+    const probe = role.role.hasApi ? new MemberProbe(member.clientEndpoint, new Prng(this.#options.seed)) : null;
+    const whyNotReady = async (isLogged: boolean): Promise<string | null> => {
       // A client that dials too early backs off, so the port is tried first.
-      const isUp = await member.responds(PROBE_TIMEOUT_MS);
-      const serves = isUp && (probe === null || (await probe.servesLinearizable(PROBE_TIMEOUT_MS)));
+      let reason = await member.whyNotUp(PROBE_TIMEOUT_MS, isLogged);
+      if (reason === null && probe !== null && !(await probe.servesLinearizable(PROBE_TIMEOUT_MS)))
+        reason = "it accepts connections, but serves no linearizable read";
       const exit = this.#firstExit;
       if (exit !== null) throw new LaunchError(`${exit.member} ${exitText(exit)}; ${await this.#logTail(exit.member)}`);
-      return serves;
+      return reason;
     };
-    if (await pollStartup(isReady, this.#options.signal).finally(() => probe?.close())) return;
-    const how = typeof ready === "string" ? ready : ready[0];
-    throw new LaunchError(`${member.name} ${NOT_READY} (ready: ${how}); ${await this.#logTail(member.name)}`);
+    try {
+      const isReady = async (): Promise<boolean> => (await whyNotReady(false)) === null;
+      if (await pollStartup(isReady, this.#options.signal, role.startTimeout)) return;
+      // Only this last attempt is logged: the output of all of them would bury the process's own.
+      const reason = await whyNotReady(true);
+      if (reason === null) return;
+      const late = `${member.name} was not ready ${withinLimit(role, "startTimeout")}`;
+      throw new LaunchError(`${late}: ${reason}; ${await member.logTail()}`);
+    } finally {
+      probe?.close();
+    }
   }
 
   async #logTail(name: string): Promise<string> {

@@ -11,11 +11,16 @@ import { authority } from "../proxies.ts";
 import { exitText } from "../ready.ts";
 import { dialerEnvironment } from "../targets/dialer.ts";
 import { expand } from "../targets/file/placeholders.ts";
-import type { CommandLine } from "../targets/file/schema.ts";
+import type { CommandLine, RoleDescription } from "../targets/file/schema.ts";
 import type { Program } from "../targets/target.ts";
 import { type Instance, peerUrlFor, valuesOf } from "./layout.ts";
 
-const PREPARE_TIMEOUT_MS = 120_000;
+type Limit = "readyTimeout" | "startTimeout";
+
+/** Names one of a role's timeouts with its value, so that an error shows which setting to raise. */
+export function withinLimit(role: RoleDescription, limit: Limit): string {
+  return `within ${role[limit] / 1000} s (${limit})`;
+}
 
 /** What all processes of a target file share. */
 export interface SharedContext {
@@ -83,24 +88,44 @@ export abstract class RoleMember<Context extends SharedContext = SharedContext> 
 
   /** Runs the role's `prepare` command. Rejects with `LaunchError`, or with the reason of the launch's signal. */
   async prepare(): Promise<void> {
-    const { signal } = this.context.options;
     const { prepare } = this.instance.role;
     await this.handOverData();
-    signal?.throwIfAborted();
-    if (prepare === undefined) return;
-    const late = AbortSignal.timeout(PREPARE_TIMEOUT_MS);
-    const exit = await this.runToEnd(prepare, signal === undefined ? late : AbortSignal.any([late, signal]), true);
-    signal?.throwIfAborted();
-    if (exit.code === 0) return;
-    const how = late.aborted ? `did not finish within ${PREPARE_TIMEOUT_MS / 1000} s` : exitText(exit);
-    throw new LaunchError(`the prepare command of ${this.name} ${how}; ${await this.logTail()}`);
+    this.context.options.signal?.throwIfAborted();
+    const failure = prepare === undefined ? null : await this.#runAtLaunch(prepare, "startTimeout", true);
+    if (failure !== null)
+      throw new LaunchError(`the prepare command of ${this.name} ${failure}; ${await this.logTail()}`);
   }
 
-  /** Whether the process accepts a connection, and the role's `ready` command, if it has one, succeeds in time. */
+  /**
+   * During the launch: why the process is not up yet, or null if it accepts a connection within `timeoutMs` and its
+   * `ready` command, if it has one, succeeds. Rejects with the reason of the launch's signal.
+   */
+  async whyNotUp(timeoutMs: number, isLogged: boolean): Promise<string | null> {
+    const { host, clientPort, role } = this.instance;
+    if (!(await accepts(host, clientPort, timeoutMs))) return `nothing listens on ${authority(host, clientPort)}`;
+    const failure =
+      typeof role.ready === "string" ? null : await this.#runAtLaunch(role.ready, "readyTimeout", isLogged);
+    return failure === null ? null : `its ready command, ${role.ready[0]}, ${failure}`;
+  }
+
+  /** Like `whyNotUp`, after the launch, when a probe must also work in an interrupted run. */
   async responds(timeoutMs: number): Promise<boolean> {
-    const { ready } = this.instance.role;
+    const { ready, readyTimeout } = this.instance.role;
     if (!(await accepts(this.instance.host, this.instance.clientPort, timeoutMs))) return false;
-    return typeof ready === "string" || (await this.runToEnd(ready, AbortSignal.timeout(timeoutMs), false)).code === 0;
+    return (
+      typeof ready === "string" || (await this.runToEnd(ready, AbortSignal.timeout(readyTimeout), false)).code === 0
+    );
+  }
+
+  /** Runs a command within one of the role's timeouts. Resolves with how it failed, or with null. */
+  async #runAtLaunch(line: CommandLine, limit: Limit, isLogged: boolean): Promise<string | null> {
+    const { signal } = this.context.options;
+    signal?.throwIfAborted();
+    const late = AbortSignal.timeout(this.instance.role[limit]);
+    const exit = await this.runToEnd(line, signal === undefined ? late : AbortSignal.any([late, signal]), isLogged);
+    signal?.throwIfAborted();
+    if (exit.code === 0) return null;
+    return late.aborted ? `did not finish ${withinLimit(this.instance.role, limit)}` : exitText(exit);
   }
 
   /** The role's command with the plan's flags. */

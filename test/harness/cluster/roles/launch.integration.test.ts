@@ -109,3 +109,36 @@ test("a launch that fails names the process and the cause, and leaves nothing ru
   await assert.rejects(launch([{ ...role, name: "db" }, role]), /: db-n1 exited with code 3; .*\nno licence$/);
   for (const run of readdirSync(reportsDir)) assert.ok(!existsSync(join(reportsDir, run, "processes.json")));
 });
+
+test("a process that is not ready in time is named with the limit that it hit, and its ready command's output", async () => {
+  const idle = { name: "db", command: ["sh", "-c", "exec sleep 60", "{client}"], startTimeout: "50ms" };
+  await assert.rejects(launch([idle]), /n1 was not ready within 0\.05 s \(startTimeout\): nothing listens on 127\./);
+  await assert.rejects(
+    launch([{ ...idle, prepare: ["sleep", "60"] }]),
+    /prepare command of n1 did not finish within 0\.05 s \(startTimeout\); /,
+  );
+  const listen = "require('net').createServer((peer) => peer.destroy()).listen(+process.argv[1], '127.0.0.1')";
+  const command = [process.execPath, "-e", listen, "{client.port}"];
+  /** The launch's error, with a start timeout that is long enough for this machine to open the port. */
+  const errorOf = async (role: object, timeoutMs = 300): Promise<string> => {
+    const launched = launch([{ name: "db", command, startTimeout: `${timeoutMs}ms`, ...role }]);
+    const message = await launched.then(() => "launched", String);
+    return message.includes("nothing listens") ? await errorOf(role, 2 * timeoutMs) : message;
+  };
+  assert.match(
+    await errorOf({ ready: ["sh", "-c", "echo still recovering; exit 2"] }),
+    /\(startTimeout\): its ready command, sh, exited with code 2; .*:\nstill recovering$/,
+  );
+  assert.match(
+    await errorOf({ ready: ["sleep", "60"], readyTimeout: "20ms" }),
+    /its ready command, sleep, did not finish within 0\.02 s \(readyTimeout\); /,
+  );
+});
+
+test("a program that rejects a flag is quoted from before its usage text", async () => {
+  const script = "echo flag provided but not defined: -timout; echo Usage:; seq 100; exit 2";
+  await assert.rejects(
+    launch([{ name: "store", command: ["sh", "-c", script, "{client}"] }]),
+    /exited with code 2; .*\nflag provided but not defined: -timout\nUsage:\n\.\.\.\n96\n97\n98\n99\n100$/,
+  );
+});

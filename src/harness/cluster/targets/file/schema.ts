@@ -4,6 +4,7 @@ import { z } from "zod";
 import { MEMBERS_MAX } from "../../../model/plan.ts";
 import type { Action } from "../../../model/roles.ts";
 import { DEVIATIONS, PROFILES, type StoreTraits } from "../../../model/store-traits.ts";
+import { duration } from "../../../plan/duration.ts";
 import { jsonSchemaOf } from "../../../plan/json-schema.ts";
 
 /** A version may become part of a path, so it has no slash and does not start with a dot. */
@@ -27,6 +28,9 @@ export interface RoleDescription {
   readonly user?: string | undefined;
   readonly image?: string | undefined;
   readonly ready: (typeof READY_PROBES)[number] | CommandLine;
+  /** In milliseconds, as is `startTimeout`. */
+  readonly readyTimeout: number;
+  readonly startTimeout: number;
   readonly stopSignal: (typeof STOP_SIGNALS)[number];
   readonly peerDialing: "direct" | "socks5";
   readonly metrics: string;
@@ -86,6 +90,10 @@ const role = z.strictObject({
     .describe(
       "When a process is up. `range`: it serves a read. `leader`: all name the same leader. `tcp`: it accepts connections. A command: that exits with 0.",
     ),
+  readyTimeout: duration.prefault("15s").describe("How long one run of a `ready` command may take."),
+  startTimeout: duration
+    .prefault("2m")
+    .describe("How long a process may take to become ready at the launch. `prepare` may take as long again."),
   stopSignal: z.enum(STOP_SIGNALS).default("SIGTERM").describe("The signal for a graceful shutdown."),
   peerDialing: z
     .enum(["direct", "socks5"])
