@@ -9,6 +9,7 @@ import { type MetricUnit, splitMetricName } from "../harness/model/metric.ts";
 import type { Plan } from "../harness/model/plan.ts";
 import { isExternal } from "../harness/model/plan.ts";
 import { isDeclaredDisposable } from "../harness/model/roles.ts";
+import { fileKindsOf } from "../harness/plan/file-kind.ts";
 import { noSuchPlan } from "../harness/plan/shipped.ts";
 import { readPlanText } from "../harness/plan/text.ts";
 import { accessOf } from "../harness/run/access.ts";
@@ -45,14 +46,6 @@ interface ValidatedPlan {
   readonly metrics: readonly { readonly name: string; readonly unit: MetricUnit }[];
 }
 
-/**
- * Top-level keys that identify a file as a suite. Any one suffices, so that a suite with a misspelt key is not read as
- * a plan.
- */
-const SUITE_KEYS = ["budget", "targets", ...LISTS];
-/** The same for a target file. */
-const TARGET_KEYS = ["roles", "profile", "deviations", "disposable", "commands"];
-
 export function addValidate(program: Command): void {
   addPluginOptions(program.command("validate"))
     .argument("<file>", "a plan, suite or target file: a file, - for standard input, or a built-in name")
@@ -77,15 +70,9 @@ export async function validate(argument: string, options: Options): Promise<Vali
     throw new CommandError(
       `${displayName(file)}: thresholds need their plan: faultline validate PLAN --thresholds FILE`,
     );
-  if (!keys.includes("phases") && (TARGET_KEYS.some((key) => keys.includes(key)) || listsMembers(value)))
-    return { kind: "target", name: parseTargetFile(text, displayName(file)).name, plans: [] };
-  const isSuite = !keys.includes("phases") && SUITE_KEYS.some((key) => keys.includes(key));
-  return isSuite ? await validateSuite(file, text, keys, options) : await validatePlan(file, text, options);
-}
-
-/** A plan has `members` too, but as a number. */
-function listsMembers(value: unknown): boolean {
-  return Array.isArray((value as { readonly members?: unknown } | null)?.members);
+  const [kind] = fileKindsOf(value);
+  if (kind === "target file") return { kind: "target", name: parseTargetFile(text, displayName(file)).name, plans: [] };
+  return kind === "suite" ? await validateSuite(file, text, keys, options) : await validatePlan(file, text, options);
 }
 
 async function validatePlan(file: string, text: string, options: Options): Promise<Validated> {

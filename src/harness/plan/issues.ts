@@ -1,9 +1,9 @@
 /** Turns a schema's issues into readable validation errors, with a suggestion for each misspelt key or value. */
 
 import type { z } from "zod";
-import { nearest } from "../../base/nearest.ts";
+import { mapAdvice, suggestion, unknownKeyAdvice } from "./advice.ts";
 import { narrowUnionIssue } from "./coerce.ts";
-import { alternativesOf, isDuration, itemsOf, type JsonSchema, schemaAt } from "./json-schema.ts";
+import { isDuration, type JsonSchema, schemaAt } from "./json-schema.ts";
 import type { ValidationError } from "./text.ts";
 
 const TYPE_NAMES: Readonly<Record<string, string>> = {
@@ -29,27 +29,12 @@ const SUGGESTED_MAX = 20;
 export function validationErrorsOf(issues: readonly z.core.$ZodIssue[], schema: object): readonly ValidationError[] {
   return issues.flatMap(narrowUnionIssue).flatMap((issue, index): readonly ValidationError[] => {
     if (issue.code !== "unrecognized_keys") return [{ path: issue.path, message: messageOf(issue, schema) }];
-    const keys = index < SUGGESTED_MAX ? keysAt(schema, issue.path) : [];
     // Points at each unknown key, not at the map around it.
     return issue.keys.map((key, i) => {
-      const meant = i < SUGGESTED_MAX ? meantBy(key, keys) : null;
-      const advice = meant === null ? "remove or correct it" : `did you mean ${meant}?`;
-      return { path: [...issue.path, key], message: `unknown setting; ${advice}` };
+      const advice = index + i < SUGGESTED_MAX ? unknownKeyAdvice(schema, issue.path, issue.input, key) : "";
+      return { path: [...issue.path, key], message: `unknown setting${advice}` };
     });
   });
-}
-
-/** Returns a suffix such as "; did you mean steady?", or "" if no candidate is close to `word`. */
-export function suggestion(word: string, candidates: readonly string[]): string {
-  const meant = meantBy(word, candidates);
-  return meant === null ? "" : `; did you mean ${meant}?`;
-}
-
-/** The only candidate that `word` abbreviates (`rate` for `ratePerSecond`), or else the one it is a typo of. */
-function meantBy(word: string, candidates: readonly string[]): string | null {
-  const plain = (text: string): string => text.toLowerCase().replaceAll(/[-_]/g, "");
-  const begun = word.length < 3 ? [] : candidates.filter((one) => plain(one).startsWith(plain(word)));
-  return begun.length === 1 ? (begun[0] as string) : nearest(word, candidates);
 }
 
 function messageOf(issue: z.core.$ZodIssue, schema: JsonSchema): string {
@@ -62,7 +47,9 @@ function messageOf(issue: z.core.$ZodIssue, schema: JsonSchema): string {
     }
     case "invalid_type": {
       const expected = typeName(issue, schema);
-      return issue.input === undefined ? `required (${expected})` : `expected ${expected}, got ${shown(issue.input)}`;
+      if (issue.input === undefined) return `required (${expected})`;
+      const isMap = issue.expected === "object" || issue.expected === "record";
+      return `expected ${expected}, got ${shown(issue.input)}${isMap ? mapAdvice(schema, issue.path, issue.input) : ""}`;
     }
     case "invalid_key":
       return issue.issues[0]?.message ?? issue.message;
@@ -92,13 +79,4 @@ function boundMessage(issue: { message: string; origin: string }, relation: stri
 
 function shown(input: unknown): string {
   return JSON.stringify(input).slice(0, 60);
-}
-
-/** The keys that any alternative of the schema allows in the map at `path`. */
-function keysAt(schema: JsonSchema, path: readonly PropertyKey[]): readonly string[] {
-  const at = schemaAt(schema, path);
-  const maps = alternativesOf(itemsOf(at) ?? at);
-  return [
-    ...new Set(maps.flatMap((one) => [...Object.keys(one.properties ?? {}), ...(one.propertyNames?.enum ?? [])])),
-  ];
 }

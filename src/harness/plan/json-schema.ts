@@ -9,6 +9,7 @@ export interface JsonSchema {
   readonly deprecated?: boolean;
   readonly enum?: readonly unknown[];
   readonly properties?: Readonly<Record<string, JsonSchema>>;
+  readonly required?: readonly string[];
   readonly propertyNames?: { readonly enum?: readonly string[] };
   readonly additionalProperties?: JsonSchema | boolean;
   readonly items?: JsonSchema;

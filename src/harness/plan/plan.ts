@@ -10,6 +10,7 @@ import { forEditors, standardize } from "./aliases.ts";
 import { checkErrors, defaultChecks } from "./checks.ts";
 import { parseLeniently } from "./coerce.ts";
 import { faultErrors, plannedFaults } from "./faults.ts";
+import { refuseOtherKind } from "./file-kind.ts";
 import { validationErrorsOf } from "./issues.ts";
 import { type Fields, isFields, schemaAt } from "./json-schema.ts";
 import { sequenceErrors } from "./phases.ts";
@@ -44,6 +45,7 @@ export function parsePlan(
 ): Plan {
   const { parser, json } = planSchemas(kinds);
   const written = readPlanText(text, file);
+  refuseOtherKind(written.value, file, "plan");
   const value = withoutExtensions(fromStoredPlan(written.value, json, kinds.targets));
   const standard = standardize(retargeted(value, retarget), json);
   const failure = (errors: readonly ValidationError[]): Error =>

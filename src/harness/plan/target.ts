@@ -17,6 +17,8 @@ export interface TargetSpec<Stored extends Target = PluginTarget> {
   parse?(text: string): Stored | null;
   /** Explains why `parse` rejected a text. Returns null to use the general message. */
   whyInvalid?(text: string): string | null;
+  /** The target of this kind that an invalid text, such as a bare address, probably means. Null if there is none. */
+  guess?(text: string): string | null;
   /** The inverse of `parse`. */
   format?(target: Stored): string;
 }
@@ -66,8 +68,11 @@ export function whyNotTarget(text: string, kinds: TargetSpecs): string {
   if (specific !== null) return specific;
   const name = nameIn(text);
   const names = kinds.map((kind) => kind.name);
-  const meant = `${nearest(name, names) ?? name}${text.slice(name.length)}`;
-  const advice = parseTarget(meant, kinds) === null ? "" : `; did you mean ${meant}?`;
+  const respelt = `${nearest(name, names) ?? name}${text.slice(name.length)}`;
+  const meant = [...kinds.map((kind) => kind.guess?.(text)), respelt].find(
+    (guess) => typeof guess === "string" && parseTarget(guess, kinds) !== null,
+  );
+  const advice = meant === undefined ? "" : `; did you mean ${meant}?`;
   return `"${text}" is not a target; write ${targetForms(kinds)}${advice}`;
 }
 

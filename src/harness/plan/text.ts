@@ -2,7 +2,7 @@
 
 import { type Document, isAlias, isMap, isNode, isScalar, isSeq, LineCounter, parseDocument } from "yaml";
 import { PlanError } from "./error.ts";
-import { ALIASES_MAX, type LocatedError, specialSpaces, structureErrors, syntaxErrors } from "./yaml-errors.ts";
+import { ALIASES_MAX, hiddenCauses, type LocatedError, structureErrors, syntaxErrors } from "./yaml-errors.ts";
 
 export interface ValidationError {
   /** The keys and indexes from the top of the file to the setting. */
@@ -64,7 +64,7 @@ export function readPlanText(text: string, file: string, what = "plan"): PlanTex
             `${path.join(".") || what}: ${message}`,
           ],
         );
-      const hints = specialSpaces(text);
+      const hints = hiddenCauses(text);
       return refuse([...hints, ...places], hints.length + errors.length);
     },
   };

@@ -1,5 +1,5 @@
 /** Explains YAML syntax errors in plain terms, and rejects valid YAML that a plan cannot use. */
-import { type Document, isScalar, type ParsedNode, visit, type YAMLMap } from "yaml";
+import { type Document, isCollection, isScalar, type ParsedNode, visit, type YAMLMap } from "yaml";
 
 /** An error at a character offset in the text. */
 export type LocatedError = readonly [offset: number, message: string];
@@ -11,12 +11,17 @@ export const ALIASES_MAX = 1000;
 
 // Characters that copying from a web page or word processor introduces, matched only outside values.
 const SPECIAL_SPACE = /^(?:[^#"'\n]*[:-])?[ \t]*([\u00a0\u2000-\u200b\u202f\u205f\u3000\ufeff])/m;
-const TAB_INDENT = /^ *(\t)[ \t]*[^\s#]/m;
+const TAB_INDENT = /^ *(\t)(?=[ \t]*[^\s#])/m;
+/** A comment as JavaScript writes it, outside quotes. YAML reads one as text. */
+const SLASH_COMMENT = /^(?:[^"'#\n]|"(?:[^"\\\n]|\\.)*")*?(?<![^\s,{[])(\/\/|\/\*)/m;
+const NO_SLASH_COMMENTS = "JSON has no comments, and YAML's start with #; remove this one, or use #";
+/** JSON may be indented with tabs. */
+const JSON_START = /^\s*(\{|\/[/*])/;
 const FENCE = /^(```|~~~)/m;
 
 /**
- * The first syntax error of each line. A tab, code fence or special space ends the list, since it explains later
- * errors.
+ * The first syntax error of each line. A tab, code fence, special space or `//` comment ends the list, since it
+ * explains later errors.
  */
 export function syntaxErrors(
   { errors, warnings }: Document.Parsed,
@@ -25,7 +30,8 @@ export function syntaxErrors(
 ): readonly LocatedError[] {
   const problems = [...errors, ...warnings];
   if (problems.length === 0) return [];
-  const reasons = strayCharacters(text, [TAB_INDENT, FENCE, SPECIAL_SPACE]);
+  const tabs = JSON_START.test(text) ? [] : [TAB_INDENT];
+  const reasons = strayCharacters(text, [...tabs, FENCE, SPECIAL_SPACE, SLASH_COMMENT]);
   const first = Math.min(...reasons.map(([offset]) => lineOf(offset)));
   const byLine = new Map<number, LocatedError>();
   for (const { code, pos, message } of problems) {
@@ -35,9 +41,9 @@ export function syntaxErrors(
   return [...byLine.values(), ...reasons];
 }
 
-/** Finds a special space, such as a no-break space, which makes a key look right but differ. */
-export function specialSpaces(text: string): readonly LocatedError[] {
-  return strayCharacters(text, [SPECIAL_SPACE]);
+/** Finds what makes a key or value look right but differ: a special space, such as a no-break space, or a comment. */
+export function hiddenCauses(text: string): readonly LocatedError[] {
+  return strayCharacters(text, [SPECIAL_SPACE, SLASH_COMMENT]);
 }
 
 function plainMessage(code: string, message: string): string {
@@ -56,18 +62,23 @@ function strayCharacters(text: string, kinds: readonly RegExp[]): readonly Locat
       "\t": "tab in indentation; YAML requires spaces",
       "```": "Markdown code fence; remove this line",
       "~~~": "Markdown code fence; remove this line",
+      "//": NO_SLASH_COMMENTS,
+      "/*": NO_SLASH_COMMENTS,
     }[found];
     const name = `U+${found.charCodeAt(0).toString(16).toUpperCase().padStart(4, "0")}`;
     return [
       [
-        match.index + match[0].indexOf(found),
+        match.index + match[0].lastIndexOf(found),
         what ?? `special space character (${name}); replace it with a plain space`,
       ],
     ];
   });
 }
 
-/** Finds keys that are not scalars or are duplicated, and aliases that are undefined, recursive or too many. */
+/**
+ * Finds keys that are not scalars or are duplicated, aliases that are undefined, recursive or too many, and comments
+ * in JSON, which would become part of the next key or list item.
+ */
 export function structureErrors(document: Document.Parsed): readonly LocatedError[] {
   const found: LocatedError[] = [];
   let aliases = 0;
@@ -80,6 +91,10 @@ export function structureErrors(document: Document.Parsed): readonly LocatedErro
       if (++aliases <= ALIASES_MAX) return undefined;
       found.push([at, `more than ${ALIASES_MAX} aliases`]);
       return visit.BREAK;
+    },
+    Scalar(_, { type, source = "", range }, around) {
+      if (type !== "PLAIN" || !/^\/[/*].*[\s"]/s.test(source)) return;
+      if (around.some((node) => isCollection(node) && node.flow)) found.push([range?.[0] ?? 0, NO_SLASH_COMMENTS]);
     },
     Map(_, map) {
       // Push the errors one by one: spreading them could exceed the maximum number of arguments of a call.

@@ -123,7 +123,7 @@ test("older spellings of keys mean the same as the standard ones, but cannot be 
     ["plans: [steady]\nkeep: { suiteRuns: 1, nights: 1 }", /keep\.nights: an older spelling of suiteRuns/],
     ["plans: [steady]\nkeep: { failuresPerKind: 1, failedOfAKind: 1 }", /older spelling of failuresPerKind/],
     ["plans: [steady]\nmetrics: [put.stedy.p99]", /^4:11 metrics\.0: .* did you mean put\.steady\.p99/],
-    ["plans: [steady]\nfigurs: []", /figurs: unknown setting; remove or correct it/],
+    ["plans: [steady]\nfigurs: []", /figurs: unknown setting; the settings here are name, /],
   ] as const)
     assert.match(await errorOf(`${head}${lines}\n`), message);
   const { properties } = suiteJsonSchema() as { properties: Record<string, { deprecated?: true }> };

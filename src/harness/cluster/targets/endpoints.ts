@@ -23,9 +23,11 @@ export const ENDPOINTS: TargetKind<ExternalTarget> = {
   forms: [`${PREFIX}HOST:PORT,...`],
   parse: (text) => parseEndpoints(text, "http"),
   whyInvalid(text) {
-    const traits = readSuffixes(text.split("+").slice(1));
-    return typeof traits === "string" ? traits : null;
+    const read = text.startsWith(PREFIX) ? readEndpoints(text, "http") : null;
+    return typeof read === "string" ? read : null;
   },
+  // Any word is a valid host name, so only a port, a scheme or an IP address counts.
+  guess: (text) => (/:\d|^https?:|^localhost$|^\d+(\.\d+){3}/.test(text) ? `${PREFIX}${text}` : null),
   format(target) {
     const { profile, deviations } = traitsOf(target);
     const suffixes = [...(profile === DEFAULT_TRAITS.profile ? [] : [profile]), ...deviations];
@@ -41,17 +43,32 @@ export const ENDPOINTS: TargetKind<ExternalTarget> = {
  * null if an address is invalid or repeated, if the schemes differ, or if a suffix is unknown.
  */
 export function parseEndpoints(text: string, defaultScheme: "http" | "https"): ExternalTarget | null {
-  if (!text.startsWith(PREFIX)) return null;
+  const read = text.startsWith(PREFIX) ? readEndpoints(text, defaultScheme) : null;
+  return typeof read === "string" ? null : read;
+}
+
+/** The target that a text with the prefix names, or why it is invalid. */
+function readEndpoints(text: string, defaultScheme: string): ExternalTarget | string {
   const [list = "", ...suffixes] = text.slice(PREFIX.length).split("+");
   const traits = readSuffixes(suffixes);
-  if (typeof traits === "string") return null;
+  if (typeof traits === "string") return traits;
   const addresses = list.split(",");
+  if (addresses.length > ENDPOINTS_MAX) return `at most ${ENDPOINTS_MAX} endpoints, not ${addresses.length}`;
   const endpoints = addresses.map((address) => normalizedEndpoint(address, defaultScheme));
-  const schemes = new Set(endpoints.map((endpoint) => endpoint?.split(":", 1)[0]));
-  if (endpoints.length > ENDPOINTS_MAX || new Set(endpoints).size < endpoints.length || schemes.size > 1) return null;
-  return endpoints.includes(null)
-    ? null
-    : { kind: "endpoints", endpoints: endpoints as string[], ...traitsField(traits) };
+  for (const [index, address] of addresses.entries()) {
+    const reason = whyNotEndpoint(endpoints, index);
+    if (reason !== null) return `endpoint "${address}": ${reason}`;
+  }
+  return { kind: "endpoints", endpoints: endpoints as string[], ...traitsField(traits) };
+}
+
+/** Why one of a cluster's endpoints, each from `normalizedEndpoint`, cannot be used. Null if it can. */
+export function whyNotEndpoint(endpoints: readonly (string | null)[], index: number): string | null {
+  const endpoint = endpoints[index] ?? null;
+  if (endpoint === null) return "must be HOST:PORT, or an http or https URL without a path";
+  if (endpoints.indexOf(endpoint) < index) return `${endpoint} is listed twice`;
+  const isMixed = endpoints[0] !== null && endpoints[0]?.startsWith("https:") !== endpoint.startsWith("https:");
+  return isMixed ? "the endpoints must be all http or all https" : null;
 }
 
 /** The traits that the names after the addresses declare, or why they are invalid. */

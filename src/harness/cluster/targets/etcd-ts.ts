@@ -52,6 +52,10 @@ export const ETCD_TS: TargetKind<EtcdTsTarget> = {
     if (text === "ts") return { kind: "ts" };
     return text.startsWith("ts=") && text !== "ts=" ? { kind: "ts", directory: text.slice("ts=".length) } : null;
   },
+  guess(text) {
+    if (text === "etcd-ts") return "ts";
+    return text !== "" && existsSync(join(text, "package.json")) ? `ts=${text}` : null;
+  },
   format: ({ directory }) => (directory === undefined ? "ts" : `ts=${directory}`),
   resolve: ({ directory }, context) =>
     directory === undefined ? ownExecutable(null, context) : findInPackage(directory, context),

@@ -48,10 +48,17 @@ export const GO_ETCD: TargetKind<GoEtcdTarget> = {
     if (plain === null || (plain.source.kind === "version" && !HAS_FAILPOINTS.test(plain.source.version))) return null;
     return { ...plain, failpoints: true };
   },
-  whyInvalid: (text) =>
-    text.endsWith(WITH_FAILPOINTS) && parsePlain(text.slice(0, -WITH_FAILPOINTS.length)) !== null
-      ? `"${text}": failpoints need etcd 3.6 or newer`
-      : null,
+  whyInvalid(text) {
+    if (text.endsWith(WITH_FAILPOINTS) && parsePlain(text.slice(0, -WITH_FAILPOINTS.length)) !== null)
+      return `"${text}": failpoints need etcd 3.6 or newer`;
+    const [, minor, suffix = ""] = /^etcd@v?(\d+\.\d+)(?:\.x)?(\+failpoints)?$/.exec(text) ?? [];
+    return minor === undefined ? null : `"${text}" lacks the patch version, as in etcd@${minor}.0${suffix}`;
+  },
+  guess(text) {
+    const [, version] = /^(?:etcd[-@:]?)?v?(\d+\.\d+\.\d+(?:[-+].*)?)$/.exec(text) ?? [];
+    if (version !== undefined) return `etcd@${version}`;
+    return /^[^=:]*\/[^=:]*$/.test(text) ? `etcd=${text}` : null;
+  },
   format({ source, failpoints }) {
     const suffix = failpoints ? WITH_FAILPOINTS : "";
     if ("version" in source) return `etcd@${source.version}${suffix}`;

@@ -3,6 +3,7 @@
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { locatedTarget, refuseUntrusted } from "../../cluster/targets/file/consent.ts";
+import { refuseOtherKind } from "../../plan/file-kind.ts";
 import { parseTarget, type TargetSpecs, whyNotTarget } from "../../plan/target.ts";
 import { readPlanText, type ValidationError } from "../../plan/text.ts";
 import { withSuiteMetrics } from "./metrics.ts";
@@ -39,6 +40,7 @@ export async function parseSuite(
   { folder, trust }: SuiteSource = { folder: ".", trust: false },
 ): Promise<Suite> {
   const written = readPlanText(text, file, "suite");
+  refuseOtherKind(written.value, file, "suite");
   const data = withTargetsIn(folder, readSettings(written));
   if (!trust) refuseTargetFiles(data, overrides, file);
   const invalid = targetErrors(data, targetKinds);

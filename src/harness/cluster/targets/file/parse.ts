@@ -2,12 +2,14 @@
 
 import type { z } from "zod";
 import { ACTIONS, REVERSALS, type Role } from "../../../model/roles.ts";
+import { suggestion } from "../../../plan/advice.ts";
 import { parseLeniently } from "../../../plan/coerce.ts";
-import { suggestion, validationErrorsOf } from "../../../plan/issues.ts";
+import { refuseOtherKind } from "../../../plan/file-kind.ts";
+import { validationErrorsOf } from "../../../plan/issues.ts";
 import { isFields } from "../../../plan/json-schema.ts";
 import { withoutExtensions } from "../../../plan/plan.ts";
 import { readPlanText, type ValidationError } from "../../../plan/text.ts";
-import { normalizedEndpoint } from "../endpoints.ts";
+import { normalizedEndpoint, whyNotEndpoint } from "../endpoints.ts";
 import { placeholdersIn } from "./placeholders.ts";
 import {
   type CommandLine,
@@ -26,6 +28,7 @@ const MEMBER_PLACEHOLDERS = ["name", "index", "host", "others", "dir"];
 /** Parses a target file. `file` is only named in errors. Throws `PlanError`, with one located line per error. */
 export function parseTargetFile(text: string, file: string): TargetDescription {
   const written = readPlanText(text, file, "target file");
+  refuseOtherKind(written.value, file, "target file");
   const parsed = parseLeniently(targetFileSchema, withoutExtensions(written.value), written.source);
   if (!parsed.success)
     throw written.toError(validationErrorsOf(parsed.error.issues.map(explained), targetJsonSchema()));
@@ -91,15 +94,9 @@ function launchErrors(description: TargetDescription): readonly ValidationError[
 function memberErrors({ roles, members = [], commands = {} }: TargetDescription): readonly ValidationError[] {
   if (roles.length > 0) return [{ path: ["members"], message: "a target file has `roles` or `members`, not both" }];
   const endpoints = members.map(({ endpoint }) => normalizedEndpoint(endpoint, "http"));
-  const whyInvalid = (endpoint: string | null, index: number): string | null => {
-    if (endpoint === null) return "must be HOST:PORT, or an http or https URL without a path";
-    if (endpoints.indexOf(endpoint) < index) return `${endpoint} is listed twice`;
-    const isMixed = endpoints[0] !== null && endpoints[0]?.startsWith("https:") !== endpoint.startsWith("https:");
-    return isMixed ? "the endpoints must be all http or all https" : null;
-  };
   return [
-    ...endpoints.flatMap((endpoint, index) => {
-      const message = whyInvalid(endpoint, index);
+    ...endpoints.flatMap((_, index) => {
+      const message = whyNotEndpoint(endpoints, index);
       return message === null ? [] : [{ path: ["members", index, "endpoint"], message }];
     }),
     ...ACTIONS.flatMap((action) => {
