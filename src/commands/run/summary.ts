@@ -16,7 +16,7 @@ import {
   formatShare,
   NO_VALUE,
 } from "../../harness/report/format.ts";
-import { indicativeText } from "../../harness/report/indicative-text.ts";
+import { indicativeText, latencyText, legendFor } from "../../harness/report/indicative-text.ts";
 import { classIn, type IntervalRow, intervalDetails, intervalRows } from "../../harness/report/intervals.ts";
 import type { LeaseEvidence } from "../../harness/report/lease-evidence.ts";
 import { unresponsiveText } from "../../harness/report/unresponsive-text.ts";
@@ -63,10 +63,12 @@ export function summaryText(
   const isWatched = intervals.some(({ watchDelivery }) => watchDelivery.count > 0);
   const build = labelledBuildText(samples.environment);
   const columns = ["", ...classes.map((one) => OPERATIONS[one].label), isWatched ? "watch delivery" : ""];
+  const rows = intervals.flatMap((row) => rowsOf(row, classes));
   return [
     ...verdictLines(verdict),
     "",
-    formatTable([columns, ...intervals.flatMap((row) => rowsOf(row, classes))]),
+    formatTable([columns, ...rows]),
+    ...legendFor(rows),
     "",
     ...comparisonTexts(samples).map((text) => `ratio    ${text}`),
     ...outageLines(samples),
@@ -100,12 +102,12 @@ function rowsOf(row: IntervalRow, classes: readonly OperationClass[]): string[][
     }),
     watch,
   ];
-  const watched = (ns: number | null): string => (delivery.count === 0 ? "" : formatDuration(ns));
-  const quantiles = [
-    line("  p50", (one) => formatDuration(one.latency.p50Ns), watched(delivery.p50Ns)),
-    line("  p99", (one) => formatDuration(one.latency.p99Ns), watched(delivery.p99Ns)),
-    line("  p99.9", (one) => formatDuration(one.latency.p999Ns), watched(delivery.p999Ns)),
-  ].filter(([, ...cells]) => cells.some((cell) => cell !== "" && cell !== NO_VALUE));
+  const quantiles = (["p50", "p99", "p99.9"] as const)
+    .map((measure) => {
+      const watched = delivery.count === 0 ? "" : latencyText(delivery, measure);
+      return line(`  ${measure}`, (one) => latencyText(one.latency, measure), watched);
+    })
+    .filter(([, ...cells]) => cells.some((cell) => cell !== "" && cell !== NO_VALUE));
   const errorRate = ({ ok, failed, unknown }: ClassSummary): string =>
     formatShare(failed + unknown, ok + failed + unknown);
   return [

@@ -20,6 +20,7 @@ export interface ProcessUsage {
 
 const STATE_FIELD = 3;
 const START_FIELD = 22;
+const POLICY_FIELD = 41;
 /** User and system time of the process, and of the children that it has waited for. */
 const CPU_FIELDS = [14, 15, 16, 17];
 /** USER_HZ, which is the same on every architecture that Node runs on. */
@@ -42,6 +43,11 @@ export function isRunning({ pid, start }: ProcessIdentity): boolean {
 export function isStopped(pid: number): boolean {
   const state = process.platform === "linux" ? procFields(pid)(STATE_FIELD) : stateFromPs(pid)[0];
   return state?.startsWith("T") ?? false;
+}
+
+/** Whether the process's main thread has Linux's default scheduling policy. False on systems without /proc. */
+export function hasDefaultPolicy(pid: number): boolean {
+  return procFields(pid)(POLICY_FIELD) === "0";
 }
 
 /**

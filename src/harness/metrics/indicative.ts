@@ -1,15 +1,55 @@
-/** Detects runs whose latencies are unreliable because the host was noisy. */
-import type { Samples } from "../model/samples.ts";
+/** Finds the latencies that the load generator's scheduling delay may have changed. */
+import type { OperationClass } from "../model/operations.ts";
+import type { IntervalSummary, LatencySummary, Samples } from "../model/samples.ts";
+import { latenciesOf } from "./percentiles.ts";
+
+/** Timers tick once a millisecond, so delays up to this occur on any host. */
+const LAG_MAX_NS = 2e6;
+/** The share of a latency from which the delay could hide a regression, or pass for one. */
+const LAG_SHARE = 0.1;
+const HEADLINE_MEASURES = ["p50", "p99"];
+
+/** Marks each latency measure of the interval of which the same measure of `startLag` is a considerable share. */
+export function withIndicative(summary: IntervalSummary, startLag: LatencySummary): IntervalSummary {
+  const lagsNs = latenciesOf(startLag);
+  const mark = (latency: LatencySummary): LatencySummary => {
+    const indicative = [...latenciesOf(latency)].flatMap(([measure, valueNs]) => {
+      const lagNs = lagsNs.get(measure) ?? 0;
+      return lagNs > LAG_MAX_NS && lagNs >= LAG_SHARE * valueNs ? measure : [];
+    });
+    return indicative.length === 0 ? latency : { ...latency, indicative };
+  };
+  const { classes, requests, watchDelivery } = summary;
+  return {
+    ...summary,
+    startLag,
+    classes: classes.map((one) => ({ ...one, latency: mark(one.latency) })),
+    ...(requests === undefined ? {} : { requests: { ...requests, latency: mark(requests.latency) } }),
+    watchDelivery: mark(watchDelivery),
+  };
+}
 
 /**
- * The p99 scheduling delay above which latencies reflect the host more than the store: it could hide a 10% change of
- * the p99.
+ * The marked measures among the headline latencies: of all requests (`of` is null), and of each read mode. Null for a
+ * run of an earlier version, which has no marks.
  */
-const LAG_MAX_NS = 2e6;
+export function indicativeHeadlines({
+  overview,
+}: Pick<Samples, "overview">):
+  | readonly { readonly of: OperationClass | null; readonly measures: readonly string[] }[]
+  | null {
+  if (overview?.startLag === undefined) return null;
+  const reads = overview.classes.filter((one) => one.class === "get-linearizable" || one.class === "get-serializable");
+  return [{ class: null, latency: overview.requests?.latency }, ...reads].flatMap(({ class: of, latency }) => {
+    const measures = HEADLINE_MEASURES.filter((measure) => latency?.indicative?.includes(measure));
+    return measures.length === 0 ? [] : { of, measures };
+  });
+}
 
-/** Whether the load generator started requests too late for exact latencies. */
-export function isIndicativeOnly({ startLag }: Pick<Samples, "startLag">): boolean {
-  return startLag.p99Ns !== null && startLag.p99Ns > LAG_MAX_NS;
+/** Whether the load generator started requests too late for exact headline latencies. */
+export function isIndicativeOnly(samples: Pick<Samples, "startLag" | "overview">): boolean {
+  const headlines = indicativeHeadlines(samples);
+  return headlines === null ? (samples.startLag.p99Ns ?? 0) > LAG_MAX_NS : headlines.length > 0;
 }
 
 /** How much busier the host was during one run than during another, going by the load generator's scheduling delay. */

@@ -1,6 +1,5 @@
 /** Computes a run's `Samples` (throughput, latency, outages and time series) from its history. */
 import { assert } from "../../base/assert.ts";
-import { Histogram } from "../../base/histogram.ts";
 import type { Operations } from "../history/operations.ts";
 import type { WatchEvents } from "../history/watch-events.ts";
 import type { RunEvent } from "../model/events.ts";
@@ -21,7 +20,7 @@ import type {
 } from "../model/samples.ts";
 import { comparisonsOf } from "./comparisons.ts";
 import { type CpuReading, cpuIn, memoryIn } from "./cpu.ts";
-import { isIndicativeOnly } from "./indicative.ts";
+import { isIndicativeOnly, withIndicative } from "./indicative.ts";
 import { type Interval, idleNs, type Span, splitIntoIntervals, type TimedPhase, timedPhases } from "./intervals.ts";
 import { Acknowledgements } from "./outages.ts";
 import { summaryOf } from "./percentiles.ts";
@@ -80,7 +79,6 @@ class SamplesBuilder {
   readonly #charted: readonly TimedPhase[];
   readonly #bucketNs: number;
   readonly #columns = new Map<number, PeriodTally>();
-  readonly #startLag: Histogram = new Histogram();
   /**
    * Maps a value to the row of its put, for histories from other tools. The load generator's values are their own row
    * numbers.
@@ -122,7 +120,7 @@ class SamplesBuilder {
     if (tally === null) return;
     tally.of(name).add(outcome, timedOut, endNs - intendedNs);
     if (!this.#isOpenLoop(row)) return;
-    this.#startLag.record(Math.max(0, operations.startNs.get(row) - intendedNs));
+    tally.startLags.record(Math.max(0, operations.startNs.get(row) - intendedNs));
     if (this.#isPut(row) && operations.value.get(row) !== row) this.#otherPuts.set(operations.value.get(row), row);
     this.#acknowledged.add(name, outcome === "ok", endNs);
   }
@@ -164,7 +162,8 @@ class SamplesBuilder {
       ...window,
       tally: this.#sum(({ phase, startNs }) => phase.loop.kind === "open" && isWithin(startNs, window)),
     }));
-    const startLag = summaryOf(this.#startLag);
+    const startLag = summaryOf(this.#sum(() => true).startLags);
+    const overview = this.#charted.length === 0 ? {} : { overview: this.#overview() };
     const comparisons = comparisonsOf(this.#input.phases, (phase) => this.#ratesOf(phase));
     return {
       run,
@@ -174,7 +173,7 @@ class SamplesBuilder {
       environment,
       stretches: this.#summaries(),
       total: this.#summarize(this.#intervals),
-      ...(this.#charted.length === 0 ? {} : { overview: this.#overview() }),
+      ...overview,
       timeline: timelineOf(this.#measured, bucketFor(this.#measured), this.#operations),
       capacity: phasesIn(this.#closed).map((phase) => this.#capacity(phase)),
       ...(comparisons.length === 0 ? {} : { comparisons }),
@@ -190,7 +189,7 @@ class SamplesBuilder {
       distributions: windows.flatMap(({ name, tally }) => distributions(name, tally)),
       outage: this.#outage(),
       startLag,
-      indicativeOnly: isIndicativeOnly({ startLag }),
+      indicativeOnly: isIndicativeOnly({ startLag, ...overview }),
       unsent,
     };
   }
@@ -259,7 +258,7 @@ class SamplesBuilder {
     const memory = memoryIn(spans, this.#input.cpu);
     const open = spans.filter(({ phase }) => phase.loop.kind === "open");
     const outage = this.#acknowledged.outage(OPERATION_CLASSES, open, this.#open);
-    return {
+    const summary = {
       durationNs,
       classes: tally.summaries(sentNs, percentiles),
       requests: tally.requests.summary(durationNs, percentiles),
@@ -271,6 +270,7 @@ class SamplesBuilder {
       ...(outage === null ? {} : { outageNs: outage.endNs - outage.startNs }),
       ...(memory === null ? {} : { memory }),
     };
+    return withIndicative(summary, summaryOf(tally.startLags, percentiles));
   }
 
   #column(atNs: number): PeriodTally {

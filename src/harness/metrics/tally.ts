@@ -52,6 +52,8 @@ export class PeriodTally {
   readonly deliveries: Histogram = new Histogram();
   /** Watch delivery latencies measured from the put's acknowledgement instead of its start. */
   readonly lags: Histogram = new Histogram();
+  /** The scheduling delays of open-loop requests. */
+  readonly startLags: Histogram = new Histogram();
 
   of(name: OperationClass): Tally {
     let tally = this.classes.get(name);
@@ -65,10 +67,11 @@ export class PeriodTally {
   /** Merges the tallies of several periods. */
   static sum(times: readonly PeriodTally[]): PeriodTally {
     const all = new PeriodTally();
-    for (const { classes, deliveries, lags } of times) {
+    for (const { classes, deliveries, lags, startLags } of times) {
       for (const [name, tally] of classes) all.of(name).merge(tally);
       all.deliveries.merge(deliveries);
       all.lags.merge(lags);
+      all.startLags.merge(startLags);
     }
     return all;
   }

@@ -18,6 +18,8 @@ export interface LatencySummary {
    * The recorded percentiles that have enough samples, keyed by measure ("p95"). Absent in runs of earlier versions.
    */
   readonly percentilesNs?: Readonly<Record<string, number>>;
+  /** The measures ("p99", "max") that the scheduling delay may have changed. Absent if there are none. */
+  readonly indicative?: readonly string[];
 }
 
 export interface RequestSummary {
@@ -76,6 +78,8 @@ export interface IntervalSummary {
    * versions.
    */
   readonly outageNs?: number;
+  /** The scheduling delay of the open-loop requests. Absent in runs of earlier versions. */
+  readonly startLag?: LatencySummary;
   /** The largest resident set that any member reported. Absent when none did, and in runs of earlier versions. */
   readonly memory?: { readonly peakBytes: number; readonly readings: number };
 }
@@ -258,8 +262,10 @@ export interface Samples {
   readonly outage: Outage | null;
   /** The load generator's scheduling delay: how late it started operations. Indicates a noisy host. */
   readonly startLag: LatencySummary;
-  /** True if the scheduling delay was too large for exact latencies. Absent in runs of earlier versions. */
+  /** True if the scheduling delay was too large for exact headline latencies. Absent in runs of earlier versions. */
   readonly indicativeOnly?: boolean;
+  /** For how long the load generator had real-time priority. Absent in runs of earlier versions. */
+  readonly realTimeNs?: number;
   /** The periods in which the host was short of CPU or disk time. Absent in runs of earlier versions. */
   readonly starvation?: readonly Starvation[];
   /** Number of dropped requests: scheduled, but not sent because too many were in flight. */

@@ -4,6 +4,7 @@ import { OPERATIONS, type OperationClass } from "../model/operations.ts";
 import type { ClassSummary, LatencySummary, NamedIntervalSummary, Samples } from "../model/samples.ts";
 import { formatCount, formatDuration, formatMicros, formatRate, formatShare } from "./format.ts";
 import { type Html, html } from "./html.ts";
+import { latencyText, MARK_LEGEND } from "./indicative-text.ts";
 import { dataTable, folded, type Row } from "./table.ts";
 
 /** One interval as the report and the terminal display it. */
@@ -73,7 +74,7 @@ export function intervalsTable(samples: Samples): Html | null {
     );
   return html`<p class="soft after">A new interval starts with each phase, fault injection and heal. Metric names include the interval, as in <code>put.steady.p99</code>.
 The longest gap (the metric <code>outage</code>) is between two successes of that request type, and may extend beyond the interval.
-CPU is summed over all members. A dash (–) means too few samples.</p>
+CPU is summed over all members. A dash (–) means too few samples, and ${MARK_LEGEND}.</p>
 ${folded(rows, 6, "intervals", table)}`;
 }
 
@@ -102,6 +103,6 @@ function watchRow({ watchDelivery }: IntervalRow): readonly Row[] {
   return [["watch delivery", null, formatCount(watchDelivery.count), null, null, null, ...times(watchDelivery)]];
 }
 
-function times({ p50Ns, p99Ns, p999Ns, maxNs }: LatencySummary): readonly string[] {
-  return [p50Ns, p99Ns, p999Ns, maxNs].map(formatDuration);
+function times(latency: LatencySummary): readonly string[] {
+  return (["p50", "p99", "p99.9", "max"] as const).map((measure) => latencyText(latency, measure));
 }

@@ -8,7 +8,7 @@ import { formatCount, formatDuration, formatRate, formatShare, formatTimestamp, 
 import { type Html, html } from "./html.ts";
 import { incidentLinks } from "./incidents/finding-text.ts";
 import type { Incident } from "./incidents/incidents.ts";
-import { indicativeText } from "./indicative-text.ts";
+import { indicativeText, latencyText } from "./indicative-text.ts";
 import { classDot, type IntervalRow, intervalRows } from "./intervals.ts";
 import { indicativeBadge, statusBadge } from "./sections.ts";
 import { formatTarget } from "./target-text.ts";
@@ -68,7 +68,7 @@ interface Scope {
 }
 
 type Summary = Pick<RequestSummary, "ok" | "failed" | "unknown" | "perSecond"> & {
-  readonly latency: Pick<RequestSummary["latency"], "p50Ns" | "p99Ns">;
+  readonly latency: Pick<RequestSummary["latency"], "p50Ns" | "p99Ns" | "indicative">;
 };
 
 function scopeOf(samples: Samples): Scope | null {
@@ -127,11 +127,11 @@ function errorRate({ ok, failed, unknown }: Summary): string {
 function tiles(samples: Samples, scope: Scope): readonly Html[] {
   const { ok, failed, unknown, perSecond, latency } = scope.requests;
   // The highest median of an earlier release's intervals says nothing about the run.
-  const median = samples.overview === undefined ? "highest of any interval" : `p50 ${formatDuration(latency.p50Ns)}`;
+  const median = samples.overview === undefined ? "highest of any interval" : `p50 ${latencyText(latency, "p50")}`;
   const dropped = samples.unsent > 0 ? `; ${formatCount(samples.unsent)} more dropped` : "";
   return [
     tile("Throughput", formatRate(perSecond), `${formatCount(ok)} succeeded`),
-    tile("p99 latency", formatDuration(latency.p99Ns), `${latency.p99Ns === null ? "too few samples; " : ""}${median}`),
+    tile("p99 latency", latencyText(latency, "p99"), `${latency.p99Ns === null ? "too few samples; " : ""}${median}`),
     tile(
       "Error rate",
       errorRate(scope.requests),
@@ -169,8 +169,8 @@ function readModes(samples: Samples, { staleness }: Verdict, { loop, classes }: 
   const worstNs = staleness.reduce((ns, one) => Math.max(ns, one.stale > 0 ? one.worstNs : 0), 0);
   const rows = Object.entries({
     throughput: measured(({ perSecond }) => formatRate(perSecond)),
-    p50: measured(({ latency }) => formatDuration(latency.p50Ns)),
-    p99: measured(({ latency }) => formatDuration(latency.p99Ns)),
+    p50: measured(({ latency }) => latencyText(latency, "p50")),
+    p99: measured(({ latency }) => latencyText(latency, "p99")),
     "error rate": measured(errorRate),
     "max staleness": [null, staleness.length === 0 ? null : worstNs === 0 ? "none" : formatDuration(worstNs)],
     "closed-loop max": READ_MODES.map(capacityOf),

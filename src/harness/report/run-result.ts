@@ -6,7 +6,8 @@ import { OPERATIONS } from "../model/operations.ts";
 import { type Evidence, mapEvidence, type Outcome } from "../model/outcome.ts";
 import type { Samples } from "../model/samples.ts";
 import { checkSubject, RUN_SUBJECT, type Verdict } from "../model/verdict.ts";
-import { formatDuration, formatRate, formatShare } from "./format.ts";
+import { formatRate, formatShare } from "./format.ts";
+import { latencyText, legendFor } from "./indicative-text.ts";
 import { intervalRows } from "./intervals.ts";
 import { plain, table } from "./markdown.ts";
 import { formatTarget } from "./target-text.ts";
@@ -29,12 +30,13 @@ export function metricsMarkdown(samples: Samples): string {
       name,
       OPERATIONS[one.class].label,
       formatRate(one.perSecond),
-      formatDuration(one.latency.p50Ns),
-      formatDuration(one.latency.p99Ns),
+      latencyText(one.latency, "p50"),
+      latencyText(one.latency, "p99"),
       formatShare(one.failed + one.unknown, one.ok + one.failed + one.unknown),
     ]),
   );
   const build = labelledBuildText(samples.environment);
-  const metrics = table(["interval", "request", "ok/s", "p50", "p99", "error rate"], rows);
+  const columns = ["interval", "request", "ok/s", "p50", "p99", "error rate"];
+  const metrics = [table(columns, rows), ...legendFor(rows).map(plain)].join("\n\n");
   return `${plain(`${formatTarget(samples.environment.target)}${build === null ? "" : `, build ${build}`}, run ${samples.run}`)}\n\n<details><summary>Metrics</summary>\n\n${metrics}\n\n</details>`;
 }

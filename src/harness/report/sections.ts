@@ -16,7 +16,7 @@ import { dataTable, factTable, folded } from "./table.ts";
 import { formatTarget } from "./target-text.ts";
 import { measuredText } from "./threshold-text.ts";
 
-/** A badge for a run on a noisy host; otherwise null. */
+/** A badge for a run with an unreliable headline latency; otherwise null. */
 export function indicativeBadge(samples: Samples): Html | null {
   return isIndicativeOnly(samples) ? html`<span class="badge unknown">indicative only</span> ` : null;
 }
@@ -121,6 +121,9 @@ export function environment(plan: Plan, samples: Samples): Html {
       "scheduling delay p50 / p99 / max",
       [samples.startLag.p50Ns, samples.startLag.p99Ns, samples.startLag.maxNs].map(formatDuration).join(" / "),
     ],
+    ...(samples.realTimeNs
+      ? [["load generator at real-time priority", formatDuration(samples.realTimeNs)] as const]
+      : []),
     ["dropped requests", formatCount(samples.unsent)],
     ["seed", String(plan.seed)],
   ];

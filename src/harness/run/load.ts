@@ -11,6 +11,7 @@ import { FaultController } from "../faults/controller.ts";
 import type { InjectionOptions } from "../faults/injection.ts";
 import { watchLeaders } from "../faults/members/leaders.ts";
 import { watchSnapshots } from "../faults/members/snapshots.ts";
+import { GeneratorPriority, hostScheduler } from "../host/priority.ts";
 import { StarvationMeter, unionOf } from "../host/starvation-meter.ts";
 import { LoadDriver } from "../load/driver.ts";
 import type { LoadMember } from "../load/kind.ts";
@@ -61,6 +62,8 @@ export interface LoadResult extends ServerReadings {
   readonly driver: LoadDriver;
   readonly unsent: number;
   readonly starvation: readonly Starvation[];
+  /** For how long the load generator had real-time priority. */
+  readonly realTimeNs: number;
   /** Warnings that the load generator was saturated, which limits what the metrics say about the store. */
   readonly warnings: readonly string[];
 }
@@ -118,14 +121,7 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
     const opened = driver;
     context.opened?.(opened);
     display = setInterval(() => showProgress(opened, context.progress), STATUS_INTERVAL_MS);
-    for (const group of phaseGroups(plan.phases)) {
-      const [phase] = group;
-      if (signal.aborted || opened.hasCrashed) break;
-      const load = async (): Promise<void> => void runs.push(...(await runGroup(opened, group, context)));
-      const planned = plan.faults.filter((fault) => fault.phase === phase.name);
-      if (controller === null) await load();
-      else await controller.runPhase(phase, planned, signal, load);
-    }
+    const realTimeNs = await runPhases(context, opened, controller, runs);
     await driver.finish();
     const settling = { ...context, checks: plan.checks, recoveryMs: recoveryMsOf(plan, context.registry) };
     if (!signal.aborted) runs.push(await settle(settling, driver, sharesStore(plan)));
@@ -134,7 +130,14 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
     if (sharesStore(plan)) await driver.cleanUp();
     const unsent = runs.reduce((sum, run) => sum + run.unsent, 0);
     const starvation = unionOf([...(await host.stop()), ...driver.workerStarvation]);
-    return { driver, ...(await meter.stop()), unsent, starvation, warnings: saturationWarnings(plan.phases, runs) };
+    return {
+      driver,
+      ...(await meter.stop()),
+      unsent,
+      starvation,
+      realTimeNs,
+      warnings: saturationWarnings(plan.phases, runs),
+    };
   } finally {
     clearInterval(display);
     leadersEnd.abort();
@@ -145,6 +148,33 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
     driver?.close();
     context.progress.end();
   }
+}
+
+/** Runs the phases with their faults and adds them to `runs`. Resolves with the time at real-time priority, in ns. */
+async function runPhases(
+  context: LoadContext,
+  driver: LoadDriver,
+  controller: FaultController | null,
+  runs: PhaseRun[],
+): Promise<number> {
+  const { plan, signal } = context;
+  // With workers, this thread does not send the operation mix.
+  const priority = new GeneratorPriority(nodeClock, (plan.clients.workers ?? 1) === 1 ? hostScheduler() : null);
+  try {
+    for (const group of phaseGroups(plan.phases)) {
+      if (signal.aborted || driver.hasCrashed) break;
+      const [phase] = group;
+      // A closed loop has no schedule to keep, and would take a whole core from the members.
+      await priority.want(phase.loop.kind === "open");
+      const load = async (): Promise<void> => void runs.push(...(await runGroup(driver, group, context)));
+      const planned = plan.faults.filter((fault) => fault.phase === phase.name);
+      if (controller === null) await load();
+      else await controller.runPhase(phase, planned, signal, load);
+    }
+  } finally {
+    await priority.stop();
+  }
+  return priority.realTimeNs;
 }
 
 async function runGroup(driver: LoadDriver, group: PhaseGroup, context: LoadContext): Promise<readonly PhaseRun[]> {

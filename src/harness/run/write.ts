@@ -79,5 +79,5 @@ export function samplesOfRun(run: string, recorded: Recorded): Samples {
     operations,
     watchEvents,
   );
-  return { ...samples, starvation: load.starvation };
+  return { ...samples, starvation: load.starvation, realTimeNs: load.realTimeNs };
 }

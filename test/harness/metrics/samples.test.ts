@@ -23,6 +23,8 @@ import type { Phase } from "../../../src/harness/model/plan.ts";
 import type { Samples } from "../../../src/harness/model/samples.ts";
 import type { Verdict } from "../../../src/harness/model/verdict.ts";
 import { comparisonTexts } from "../../../src/harness/report/comparison-text.ts";
+import { indicativeText } from "../../../src/harness/report/indicative-text.ts";
+import { metricsMarkdown } from "../../../src/harness/report/run-result.ts";
 
 function samplesOf(given: SamplesInput, records: readonly HistoryRecord[]): Samples {
   const operations = Operations.of(records.filter((record) => record.type === "operation"));
@@ -692,4 +694,31 @@ test("a fault of phases that alternate names the metrics of all of them", () => 
   const fault = { name: "far", fault: { kind: "latency" }, phase: "fast", atMs: 0, durationMs: fast.durationMs };
   const known = knownMetrics({ phases: [fast, slow], faults: [fault] });
   assert.deepEqual([known.has("get-linearizable.far.throughput"), known.has("request.slow.cpu")], [true, false]);
+});
+
+test("only the latencies of which the scheduling delay is a tenth are indicative, interval by interval", () => {
+  /** Until the fault, 4 % of the reads start 5 ms late. Linearizable reads take 100 ms. */
+  const delayed = (serializableNs: number): Samples =>
+    samplesOf(
+      input(FAULT),
+      Array.from({ length: 10_000 }, (_, i) => {
+        const lagNs = i < 2800 && i % 50 < 2 ? 5 * MS : 0.5 * MS;
+        const tookNs = i % 2 === 0 ? serializableNs : 100 * MS;
+        return operation("steady", 4 * SECOND + i * MS, lagNs + tookNs, get(i % 2 === 0), "ok", lagNs);
+      }),
+    );
+  const samples = delayed(MS);
+  const marksIn = (name: string): unknown =>
+    samples.stretches?.find((one) => one.name === name)?.classes.map(({ latency }) => latency.indicative);
+  assert.deepEqual(marksIn("steady"), [undefined, ["p99", "max"]]);
+  assert.deepEqual(marksIn("f1"), [undefined, undefined]);
+  assert.equal(samples.indicativeOnly, true);
+  assert.match(
+    indicativeText(samples) ?? "",
+    /^indicative only \(scheduling delay p99 5\.0\d ms\): serializable get p99$/,
+  );
+  assert.match(metricsMarkdown(samples), /1\.5\d ms \| \\~6\.0\d ms .*~ marks a latency/s);
+  const slower = delayed(100 * MS);
+  assert.deepEqual([slower.indicativeOnly, indicativeText(slower)], [false, null]);
+  assert.doesNotMatch(metricsMarkdown(slower), /~/);
 });

@@ -1,8 +1,8 @@
 /** Measures what a step uses: the members from the run's samples, and the host and the proxy from the OS. */
 import { cpus } from "node:os";
 import type { Cluster } from "../../cluster/cluster.ts";
+import { stolenSeconds } from "../../host/cpu-times.ts";
 import { processUsage } from "../../host/pid.ts";
-import { stolenSeconds } from "../../host/steal.ts";
 import { serverUsageIn } from "../../metrics/server.ts";
 import type { DiskUse, Resources } from "../../model/capacity.ts";
 import type { RunEvent } from "../../model/events.ts";

@@ -19,6 +19,8 @@ export interface ModeMetrics extends Scenario {
   /** Latency of successful reads at a fixed rate, from the scheduled start to the response. */
   readonly p50Ns: number | null;
   readonly p99Ns: number | null;
+  /** Those of "p50" and "p99" that the load generator's scheduling delay may have changed. */
+  readonly indicative: readonly string[];
   /** The share of the fixed-rate reads that succeeded, from 0 to 1. */
   readonly answered: number | null;
   /**
@@ -47,6 +49,7 @@ export function metricsOfRun(setup: ClusterSetup, samples: Samples, verdict: Ver
         cpuMicros: capacity?.serverCpuMicrosPerOperation ?? null,
         p50Ns: reads?.latency.p50Ns ?? null,
         p99Ns: reads?.latency.p99Ns ?? null,
+        indicative: ["p50", "p99"].filter((measure) => reads?.latency.indicative?.includes(measure)),
         answered: steady === undefined ? null : successRateIn(samples, steady, mode),
         staleNs: mode === "serializable" && steady !== undefined ? maxStaleness(verdict, steady.name) : null,
       };

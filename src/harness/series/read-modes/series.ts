@@ -1,7 +1,7 @@
 /** Runs the read-modes benchmark, one cluster after the other, and collects its metrics. */
 import { EXIT, SIGNAL_EXITS } from "../../model/exit.ts";
 import { decideOutcome, type Evidence, interruptEvidence, type Outcome } from "../../model/outcome.ts";
-import { formatDuration } from "../../report/format.ts";
+import { MARK_LEGEND } from "../../report/indicative-text.ts";
 import type { Progress } from "../../run/hooks.ts";
 import type { RunResult } from "../../run/run.ts";
 import { evidenceOfRun, Series, type SeriesContext } from "../series.ts";
@@ -9,9 +9,6 @@ import { type ModeMetrics, metricsOfRun } from "./metrics.ts";
 import { type BenchmarkConfig, type ClusterSetup, clusterText, setupsOf } from "./options.ts";
 import { planOf, type WrittenPlan } from "./plan.ts";
 import { totalMs } from "./time.ts";
-
-/** The p99 scheduling delay above which the load generator noticeably distorts the measured latencies. */
-const LAG_MAX_NS = 2e6;
 
 /** How the run of one cluster ended. */
 export interface RunOutcome extends Pick<ClusterSetup, "target" | "members"> {
@@ -29,7 +26,7 @@ export interface ReadModesResult {
   readonly runs: readonly RunOutcome[];
   readonly interrupted: boolean;
   readonly machine: RunResult["samples"]["environment"] | null;
-  /** Why the latencies reflect the host more than the targets. Null if they are reliable. */
+  /** Which latencies are unreliable. Null if none is. */
   readonly indicativeOnly: string | null;
 }
 
@@ -48,7 +45,6 @@ export async function measureReadModes(
   const runs: RunOutcome[] = [];
   const evidence: Evidence[] = [];
   let machine: ReadModesResult["machine"] = null;
-  let lagNs = 0;
   for (const index of series.steps(setups.length)) {
     const setup = setups[index] as ClusterSetup;
     // Scale the estimate by how much slower or faster than expected the runs have been so far.
@@ -70,7 +66,6 @@ export async function measureReadModes(
     const { exitCode, headline } = verdict;
     runs.push({ target, members, exitCode, said: headline, report: reportPath, command: samples.command });
     machine ??= samples.environment;
-    lagNs = Math.max(lagNs, samples.startLag.p99Ns ?? 0);
     const measured = exitCode === EXIT.safety ? [] : metricsOfRun(setup, samples, verdict);
     figures.push(...measured);
     evidence.push(...evidenceOfRun(subject, end, samples.command));
@@ -79,8 +74,7 @@ export async function measureReadModes(
   }
   evidence.push(...interruptEvidence("bench", context.interruption.by));
   const outcome = decideOutcome(setups.map(clusterText), evidence);
-  const indicativeOnly =
-    lagNs > LAG_MAX_NS ? `noisy host: the p99 scheduling delay of requests was ${formatDuration(lagNs)}` : null;
+  const indicativeOnly = figures.some(({ indicative }) => indicative.length > 0) ? MARK_LEGEND : null;
   return { outcome, figures, runs, interrupted: series.isInterrupted, machine, indicativeOnly };
 }
 

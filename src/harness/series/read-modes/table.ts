@@ -1,6 +1,7 @@
 /** The result table of the read-modes benchmark, for the terminal, Markdown and HTML. */
 import { intervalText } from "../../report/comparison-text.ts";
 import { formatCount, formatDuration, formatMicros, formatShare, NO_VALUE } from "../../report/format.ts";
+import { latencyText } from "../../report/indicative-text.ts";
 import type { ModeMetrics } from "./metrics.ts";
 import { READ_MODES, type Scenario } from "./options.ts";
 
@@ -52,8 +53,8 @@ function partOf(
         readTargetText(first),
         first.target,
         ...cells(modes),
-        pair(formatDuration(first.p50Ns), formatDuration(second.p50Ns)),
-        pair(formatDuration(first.p99Ns), formatDuration(second.p99Ns)),
+        pair(latencyText(first, "p50"), latencyText(second, "p50")),
+        pair(latencyText(first, "p99"), latencyText(second, "p99")),
         first.staleNs === 0 ? "never" : formatDuration(first.staleNs),
       ];
     }),
