@@ -19,7 +19,7 @@ phases:
     closed: { concurrency: 60 }
     duration: 1s
     untilSteady: 6s
-    mix: { get-linearizable: 1, get-serializable: 1, put: 2 }
+    mix: { get-linearizable: 9, get-serializable: 9, put: 2 }
     measured: false
   # Closed loop: each read mode's maximum throughput. The two alternate, so that neither gains from running later.
   - name: serializable capacity

@@ -6,8 +6,8 @@ import type { Phase } from "../model/plan.ts";
 const WINDOW_MS = 250;
 /** The number of windows in each of the two periods that are compared. */
 const PERIOD_WINDOWS = 3;
-/** A rate that grew by less than this factor from one period to the next is steady. */
-const GROWTH_MAX = 1.1;
+/** A rate that changed by less than this factor from one period to the next is steady. */
+const CHANGE_MAX = 1.1;
 /** Each slice waits for its last response, so a member that hangs would prolong every one by the request timeout. */
 const OVERRUN_MAX = 3;
 
@@ -18,7 +18,7 @@ export interface SequenceContext {
 }
 
 /**
- * Runs a warm-up in windows: for at least `durationMs`, then until its throughput has stopped rising or `untilSteadyMs`
+ * Runs a warm-up in windows: for at least `durationMs`, then until its throughput is steady or `untilSteadyMs`
  * has passed. `run` resolves with a window's number of successes. Resolves with false if the limit ended the warm-up.
  */
 export async function warmUp(
@@ -40,7 +40,9 @@ export async function warmUp(
 function isSteady(rates: readonly number[]): boolean {
   if (rates.length < 2 * PERIOD_WINDOWS) return false;
   const sum = (some: readonly number[]): number => some.reduce((a, b) => a + b, 0);
-  return sum(rates.slice(-PERIOD_WINDOWS)) < GROWTH_MAX * sum(rates.slice(-2 * PERIOD_WINDOWS, -PERIOD_WINDOWS));
+  const [before, last] = [sum(rates.slice(-2 * PERIOD_WINDOWS, -PERIOD_WINDOWS)), sum(rates.slice(-PERIOD_WINDOWS))];
+  // The rate may also dip, while the JIT compiler takes a core.
+  return Math.max(before, last) < CHANGE_MAX * Math.min(before, last);
 }
 
 /**

@@ -104,7 +104,7 @@ const phaseFields = z.strictObject({
     .default(true)
     .describe("Set to false for a warm-up: its requests are recorded and checked, but excluded from the metrics."),
   untilSteady: duration
-    .describe("Prolongs a closed-loop warm-up until its throughput has stopped rising, up to this total duration.")
+    .describe("Prolongs a closed-loop warm-up until its throughput is steady, up to this total duration.")
     .optional(),
   slices: count(SLICES_MAX, SLICES_MIN)
     .describe("Adjacent closed-loop phases with the same number of slices alternate, and their throughput is compared.")

@@ -18,11 +18,12 @@ async function warmedUp(rateAt: (ms: number) => number, durationMs = 500, overMs
   return [nowMs, isSteady];
 }
 
-test("a warm-up lasts until the throughput has stopped rising, between its minimum and its limit", async () => {
+test("a warm-up lasts until the throughput is steady, between its minimum and its limit", async () => {
   assert.deepEqual(await warmedUp(() => 100), [1500, true]);
   assert.deepEqual(await warmedUp(() => 100, 4000), [4000, true]);
   assert.deepEqual(await warmedUp((ms) => Math.min(ms, 3000)), [3750, true]);
   assert.deepEqual(await warmedUp((ms) => ms), [6000, false]);
+  assert.deepEqual(await warmedUp((ms) => 7000 - ms), [6000, false]);
   assert.deepEqual(await warmedUp(() => 0), [6000, false]);
   assert.deepEqual(await warmedUp((ms) => ms, 500, 750), [750, true]);
 });

@@ -48,7 +48,7 @@ export function partitionName(scenario: Scenario): string {
 export function planOf(setup: ClusterSetup): WrittenPlan {
   const scenarios = scenariosOf(setup);
   const phases = scenarios.flatMap((scenario) => phasesOf(scenario, setup.pace));
-  const mix = { put: 2, "get-serializable": 1, "get-linearizable": 1 };
+  const mix = { put: 2, "get-serializable": 9, "get-linearizable": 9 };
   const warmUp = {
     name: "warm-up",
     closed: { concurrency: 60 },
