@@ -18,6 +18,7 @@ phases:
   - name: warm-up
     closed: { concurrency: 30 }
     duration: 1s
+    untilSteady: 4s
     mix: { put: 1, get-linearizable: 1, connect: 1 }
     measured: false
   - name: calm

@@ -67,7 +67,7 @@ export function requestPlots(run: Run): readonly Plot[] {
     height: hasOpenLoop ? 75 : 150,
     series: closed,
   };
-  const [first] = buckets;
+  const first = buckets.find(({ alternates }) => !alternates) ?? buckets[0];
   const slice =
     first === undefined ? "" : ` about ${formatDuration(Number((first.endNs - first.startNs).toPrecision(2)))}`;
   return [
