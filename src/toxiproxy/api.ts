@@ -2,7 +2,7 @@
  * The HTTP API of the embedded Toxiproxy: routes, responses and errors as in Shopify's server, plus extensions under
  * /x/.
  */
-import { randomUUID } from "node:crypto";
+import { createHash, randomUUID, timingSafeEqual } from "node:crypto";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { posix } from "node:path";
 import { ApiError, badRequestBody } from "./errors.ts";
@@ -176,14 +176,22 @@ async function populateOrError(proxies: Proxies, body: string): Promise<Populate
   }
 }
 
-/** Creates the HTTP server. Requests are handled one at a time, in the order in which their bodies arrive. */
-export function createApi(state: ServerState): Server {
+/**
+ * Creates the HTTP server. Requests are handled one at a time, in the order in which their bodies arrive. With a
+ * `token`, the API is under /TOKEN/ and everything else gets 401, so any Toxiproxy client can use it through its URL.
+ */
+export function createApi(state: ServerState, token?: string): Server {
   let tail: Promise<void> = Promise.resolve();
   const server = createServer({ requestTimeout: READ_TIMEOUT_MS, keepAliveTimeout: KEEP_ALIVE_TIMEOUT_MS });
   server.on("request", async (incoming, response) => {
+    const [, given = ""] = (incoming.url ?? "").split(/[/?]/, 2);
+    if (token !== undefined && !timingSafeEqual(digestOf(given), digestOf(token))) {
+      response.setHeader("connection", "close");
+      return send(response, plainError(401, encode({ error: "token required", status: 401 })));
+    }
     try {
       const body = await readBody(incoming);
-      tail = tail.then(() => handle(state, incoming, body, response));
+      tail = tail.then(() => handle(state, incoming, token === undefined ? "" : `/${token}`, body, response));
     } catch {
       response.destroy();
     }
@@ -191,18 +199,21 @@ export function createApi(state: ServerState): Server {
   return server;
 }
 
+const digestOf = (text: string): Buffer => createHash("sha256").update(text).digest();
+
 async function handle(
   state: ServerState,
   incoming: IncomingMessage,
+  root: string,
   body: string | ApiError,
   response: ServerResponse,
 ): Promise<void> {
   const [rawPath = "/", query] = (incoming.url ?? "/").split("?", 2);
-  const path = decodePath(rawPath);
+  const path = decodePath(rawPath.slice(root.length) || "/");
   if (path === null) return send(response, { status: 400, type: TEXT_TYPE, body: "400 Bad Request" });
   const clean = posix.normalize(path);
   if (clean !== path) {
-    response.setHeader("location", encodeURI(clean) + (query === undefined ? "" : `?${query}`));
+    response.setHeader("location", root + encodeURI(clean) + (query === undefined ? "" : `?${query}`));
     return send(response, { status: 301 });
   }
   const routes = state.metrics.wanted ? [...ROUTES, METRICS_ROUTE] : ROUTES;

@@ -59,7 +59,7 @@ export class ToxiproxyClient {
     this.#toxiproxy = new Toxiproxy(this.url);
     // Replace the HTTP client of `toxiproxy-node-client`, which drops the server's status and error text. Its type has
     // private members, hence the cast.
-    this.#toxiproxy.api = new HttpClient() as unknown as Toxiproxy["api"];
+    this.#toxiproxy.api = new HttpClient(this.url) as unknown as Toxiproxy["api"];
   }
 
   async version(): Promise<string> {
@@ -165,6 +165,12 @@ function state({ name, listen, upstream, enabled }: ProxyState): ProxyState {
  * errors.
  */
 class HttpClient {
+  readonly #root: string;
+
+  constructor(root: string) {
+    this.#root = root;
+  }
+
   async get<T>(url: string): Promise<{ data: T }> {
     return this.#request("GET", url);
   }
@@ -187,7 +193,8 @@ class HttpClient {
   }
 
   async #fetch(method: string, url: string, body?: unknown): Promise<string> {
-    const what = `${method} ${new URL(url).pathname}`;
+    // The root is left out, because it may hold a token.
+    const what = `${method} ${url.slice(this.#root.length).split("?", 1)[0]}`;
     const { status, text } = await fetch(url, {
       method,
       headers: { "content-type": "application/json" },

@@ -21,6 +21,7 @@ const USAGE = `Usage of toxiproxy:
   -proxy-metrics      serve per-proxy byte counters at /metrics
   -runtime-metrics    serve process metrics at /metrics
   -version            print the version
+If TOXIPROXY_TOKEN is set, the HTTP API is served only under /TOKEN/.
 `;
 
 const ON = /^(--(?:proxy-metrics|runtime-metrics|version|help))=true$/;
@@ -31,6 +32,7 @@ interface Flags {
   readonly port: number;
   readonly seed: number;
   readonly config: string | null;
+  readonly token: string | undefined;
   readonly metrics: { readonly proxy: boolean; readonly runtime: boolean };
   readonly print: "version" | "usage" | null;
 }
@@ -58,7 +60,11 @@ function readFlags(argv: readonly string[]): Flags {
   const seed = Number(values.seed);
   if (!Number.isInteger(port) || port < 0 || port > 65535) throw new Error(`-port: not a port: ${values.port}`);
   if (!Number.isSafeInteger(seed)) throw new Error(`-seed: not an integer: ${values.seed}`);
+  const token = process.env["TOXIPROXY_TOKEN"];
+  if (token !== undefined && !/^[\w-]{16,}$/.test(token))
+    throw new Error("TOXIPROXY_TOKEN must have at least 16 characters, all of them letters, digits, _ or -");
   return {
+    token,
     host: values.host,
     port,
     seed,
@@ -84,7 +90,7 @@ async function serve(flags: Flags): Promise<void> {
   const events = new EventLog(nodeClock, (event) => log.event(event));
   const metrics = new Metrics(flags.metrics);
   const proxies = new Proxies({ clock: nodeClock, events, metrics }, flags.seed);
-  const api = createApi({ proxies, events, metrics });
+  const api = createApi({ proxies, events, metrics }, flags.token);
   if (flags.config !== null) await populateFrom(flags.config, proxies, log);
   api.once("error", (error) => {
     console.error(`toxiproxy: ${error.message}`);

@@ -11,6 +11,7 @@ import { authority, type ProxyControl } from "../../proxies.ts";
 import { firstResponse, pollStartup } from "../../ready.ts";
 import type { RoleSite } from "../../roles/deployment.ts";
 import { routesOf } from "../../roles/layout.ts";
+import { hashOfToken } from "../agent/protocol.ts";
 import { Unpacker } from "../pods/archive.ts";
 import { FETCH_MAX_BYTES } from "../pods/files.ts";
 import { IMAGE_ROOT } from "../pods/spec.ts";
@@ -46,6 +47,7 @@ export class PodSite implements RoleSite {
   /** The node and the volume of the first pod that serves clients. Null until `start` has measured them. */
   machine: MachineEnvironment | null = null;
   readonly #options: PodLaunchOptions;
+  readonly #proxyToken: string;
   readonly #events: ClusterEvents;
   readonly #pods: ReadonlyMap<string, AgentPod>;
 
@@ -54,7 +56,9 @@ export class PodSite implements RoleSite {
     this.#events = events;
     const all = [...options.layout.pods, { name: PROXY_NAME, images: [options.image] }];
     this.#pods = new Map(all.map((pod) => [pod.name, this.#createPod(pod)]));
-    this.proxyUrl = this.urlOf(PROXY_NAME, PROXY_API_PORT);
+    // Plugins see the proxy's URL, so it must not give away the token that the agents accept.
+    this.#proxyToken = hashOfToken(`${PROXY_NAME} ${options.token}`);
+    this.proxyUrl = `${this.urlOf(PROXY_NAME, PROXY_API_PORT)}/${this.#proxyToken}`;
     this.control = options.connect(this.proxyUrl);
     this.disks = new PodDisks((member) => this.pod(member).agent, options.resources.dataMegabytes !== null);
   }
@@ -112,7 +116,7 @@ export class PodSite implements RoleSite {
       this.#events.helperExited(PROXY_NAME, exit);
     };
     const flags = ["-host", proxy.address, "-port", String(PROXY_API_PORT), "-seed", String(seed)];
-    await proxy.start({ command: [...PROXY_COMMAND, ...flags], environment: {} });
+    await proxy.start({ command: [...PROXY_COMMAND, ...flags], environment: { TOXIPROXY_TOKEN: this.#proxyToken } });
     const version = await firstResponse(
       () => this.control.version(),
       signal,
