@@ -3,8 +3,8 @@
 #
 #   npm run build
 #   tar -c package.json package-lock.json dist/src workloads docker/kubernetes/Dockerfile | docker build -f docker/kubernetes/Dockerfile -t faultline:0.2.0 -
-#   kubectl apply -f docker/kubernetes/job.yaml
-#   until kubectl logs job/faultline | grep -q .; do sleep 2; done; kubectl logs -f job/faultline
+#   kubectl -n etcd-ts apply -f docker/kubernetes/job.yaml
+#   until kubectl -n etcd-ts logs job/faultline | grep -q .; do sleep 2; done; kubectl -n etcd-ts logs -f job/faultline
 #
 # The loop waits for the first line, because `kubectl logs` does not wait for a pod to start.
 # --yes confirms that this cluster may be put under load.

@@ -1,10 +1,12 @@
 # Three members of etcd-ts, each with a name, an address and a volume that outlive its pod.
 #
 #   docker build -f docker/Dockerfile --target etcd-ts -t etcd-ts:0.2.0 .     # then push it, or load it into the cluster's nodes
-#   kubectl apply -f docker/kubernetes/services.yaml -f docker/kubernetes/disruption-budget.yaml -f docker/kubernetes/statefulset.yaml
-#   kubectl apply -f docker/kubernetes/service-monitor.yaml                   # where the Prometheus operator runs
-#   kubectl apply -f docker/kubernetes/job.yaml                               # load and checks
+#   kubectl create namespace etcd-ts &&
+#     kubectl -n etcd-ts apply -f docker/kubernetes/services.yaml -f docker/kubernetes/disruption-budget.yaml -f docker/kubernetes/statefulset.yaml
+#   kubectl -n etcd-ts apply -f docker/kubernetes/service-monitor.yaml        # where the Prometheus operator runs
+#   kubectl -n etcd-ts apply -f docker/kubernetes/job.yaml                    # load and checks
 #
+# Use a new namespace: most objects are named etcd, and would replace those of another etcd, such as a Helm release's.
 # The members follow `kubectl scale`, and a pod that has lost its volume joins as a new member: see docs/statefulset.md.
 apiVersion: v1
 kind: ServiceAccount

@@ -101,7 +101,7 @@ test("a new StatefulSet", async (t) => {
   await t.test("the command in job.yaml shows the run's log", async (t) => {
     const [, command] = /^# +(until kubectl .*)$/m.exec(readFileSync("docker/kubernetes/job.yaml", "utf8")) ?? [];
     await set.apply("docker/kubernetes/job.yaml");
-    await outputOf(t, set, String(command), /steady/);
+    await outputOf(t, set, String(command).replaceAll(" -n etcd-ts ", " "), /steady/);
   });
 });
 
