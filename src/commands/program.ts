@@ -29,6 +29,11 @@ const COMMANDS: readonly CommandEntry[] = [
     load: async () => (await import("./run/run.ts")).addRun,
   },
   {
+    usage: "fetch [options] <namespace>",
+    description: "fetch the results that a run has left in a Kubernetes cluster, and delete its namespace",
+    load: async () => (await import("./run/fetch.ts")).addFetch,
+  },
+  {
     usage: "suite [options] [suite]",
     description: "run a suite of plans on several targets, and track failures and regressions over time",
     load: async () => (await import("./suite/suite.ts")).addSuite,

@@ -31,7 +31,8 @@ export async function pollUntil<T>(
   }
 }
 
-function pause(clock: Clock, ms: number, signal: AbortSignal | undefined): Promise<void> {
+/** Resolves after `ms` milliseconds, or when `signal` aborts during them. */
+export function pause(clock: Clock, ms: number, signal: AbortSignal | undefined): Promise<void> {
   return new Promise((resolve) => {
     const end = (): void => {
       timer.cancel();

@@ -103,6 +103,9 @@ const RUN_FIELDS: z.ZodRawShape = {
       storageClass: text,
       volumeGibibytes: z.int().positive(),
       startTimeoutMs: z.int().min(1000).max(3_600_000),
+      retryTimeoutMs: z.int().min(0).max(3_600_000),
+      limits: z.strictObject({ cpus: z.number().positive(), memoryMebibytes: z.int().positive() }).partial(),
+      user: z.int32().positive(),
     })
     .partial(),
   access: z

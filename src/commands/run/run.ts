@@ -1,15 +1,9 @@
 /** `faultline run <plan>`: parses the options, runs the plan once or repeatedly, and publishes the outcome. */
 import type { Command } from "commander";
 import { STANDARD_INPUT } from "../../env/node/text-files.ts";
-import { amendVerdict } from "../../harness/checks/verdict.ts";
 import { TARGET_FORMS } from "../../harness/cluster/targets/catalogue.ts";
-import { metricsOf } from "../../harness/metrics/metrics.ts";
-import type { StopSignal } from "../../harness/model/events.ts";
-import { interruptEvidence } from "../../harness/model/outcome.ts";
 import { isExternal, type ProxyChoice, type Runtime } from "../../harness/model/plan.ts";
-import { RUN_SUBJECT } from "../../harness/model/verdict.ts";
 import { scaleOf } from "../../harness/plan/scale.ts";
-import { detailedOutcome, metricsMarkdown } from "../../harness/report/run-result.ts";
 import { type AccessOptions, accessArguments, accessOf, targetOf } from "../../harness/run/access.ts";
 import { loadPlanFile } from "../../harness/run/plan-file.ts";
 import { type RunResult, runPlan } from "../../harness/run/run.ts";
@@ -24,15 +18,15 @@ import {
   kubernetesOptionsOf,
 } from "../shared/kubernetes-options.ts";
 import { addTo, labelOption, parseCount, parseSeed } from "../shared/option-values.ts";
-import { addOutputOptions, type CommandResult, type OutputOptions, publishResult } from "../shared/outputs.ts";
+import { addOutputOptions, type OutputOptions, publishResult } from "../shared/outputs.ts";
 import { addPluginOptions, type PluginOptions, pluginArguments, registryOf } from "../shared/plugin-options.ts";
 import { print } from "../shared/print.ts";
 import { commandText } from "../shared/program-text.ts";
 import { Progress } from "../shared/progress.ts";
 import { proxyOption, runRuntimeOption } from "../shared/runtime-options.ts";
 import { repeatResult, runLines } from "./repeat.ts";
+import { resultOf } from "./result.ts";
 import { addScaleOptions, type ScaleOptions, scaleArguments } from "./scale-options.ts";
-import { summaryText } from "./summary.ts";
 
 interface RunOptions extends AccessOptions, KubeOptions, OutputOptions, PluginOptions, ScaleOptions {
   readonly target?: string;
@@ -133,23 +127,6 @@ async function run(planArgument: string, options: RunOptions): Promise<number> {
   } finally {
     interrupt.close();
   }
-}
-
-function resultOf(
-  { samples, verdict: written, leases, reportPath }: RunResult,
-  signal: StopSignal | null,
-): CommandResult {
-  // Record a signal that arrived while the report was being written, so that its exit code stops the calling script.
-  const verdict = written.interrupted ? written : amendVerdict(written, interruptEvidence(RUN_SUBJECT, signal));
-  return {
-    name: verdict.run,
-    outcome: detailedOutcome(verdict, samples),
-    headline: verdict.headline,
-    command: samples.command,
-    markdown: metricsMarkdown(samples),
-    text: summaryText(samples, verdict, leases, reportPath),
-    json: { samples, verdict, figures: metricsOf(samples, verdict), ...(leases === null ? {} : { leases }) },
-  };
 }
 
 /** Builds the command line that reproduces one run. */

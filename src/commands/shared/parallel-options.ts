@@ -1,10 +1,10 @@
 /** `--runtime kubernetes --parallel N`, for the series that can fan out to pods. */
-import { type Command, InvalidArgumentError, Option } from "commander";
+import { type Command, Option } from "commander";
 import { kubernetesSettings } from "../../harness/cluster/kubernetes/settings.ts";
 import type { FanOutRuntime } from "../../harness/series/parallel/fan-out.ts";
 import type { SeriesContext } from "../../harness/series/series.ts";
 import { CommandError } from "./exit.ts";
-import { addKubeOptions, type KubeOptions, kubernetesOptionsOf } from "./kubernetes-options.ts";
+import { addKubeOptions, type KubeOptions, kubernetesOptionsOf, parseCpus, parseMemory } from "./kubernetes-options.ts";
 import { parseCount } from "./option-values.ts";
 
 export interface ParallelOptions extends KubeOptions {
@@ -17,7 +17,6 @@ export interface ParallelOptions extends KubeOptions {
 
 /** The coordinator holds a connection to each pod. */
 const PODS_MAX = 500;
-const CPUS_MAX = 256;
 
 export function addParallelOptions(command: Command): Command {
   const runtime = new Option("--runtime <runtime>", "work on this machine (default), or in the pods of a Job");
@@ -60,16 +59,4 @@ export async function fanOutRuntime(
   const size = { cpus: podCpus(options), memoryMebibytes: options.podMemory ?? null };
   const { kubernetesRuntime } = await import("../../harness/series/parallel/kubernetes.ts");
   return kubernetesRuntime({ name, parallel: options.parallel ?? 1, size, settings }, context);
-}
-
-function parseCpus(text: string): number {
-  const cpus = Number(text);
-  if (/^\d+(\.\d{1,3})?$/.test(text) && cpus > 0 && cpus <= CPUS_MAX) return cpus;
-  throw new InvalidArgumentError(`expected a number from 0.001 to ${CPUS_MAX}, such as 0.5 or 4.`);
-}
-
-function parseMemory(text: string): number {
-  const [, number, unit] = /^([1-9]\d{0,5})(Mi|Gi)$/.exec(text) ?? [];
-  if (number === undefined) throw new InvalidArgumentError("a size is a whole number of MiB or GiB, such as 4Gi.");
-  return Number(number) * (unit === "Gi" ? 1024 : 1);
 }

@@ -1,5 +1,10 @@
 /** The options of the runtime "kubernetes". They belong to a command, not to a plan. */
 
+export interface ContainerLimits {
+  readonly cpus?: number | undefined;
+  readonly memoryMebibytes?: number | undefined;
+}
+
 /** Where and how pods run. Each setting has a command-line option: `context` is `--kube-context`, and so on. */
 export interface KubernetesOptions {
   /** The kubeconfig's context. Default: FAULTLINE_KUBE_CONTEXT. The current context is never used. */
@@ -18,4 +23,10 @@ export interface KubernetesOptions {
   readonly volumeGibibytes?: number | undefined;
   /** How long a pod may take to be scheduled, pull its images and start, in milliseconds. Default: 5 minutes. */
   readonly startTimeoutMs?: number | undefined;
+  /** How long a call is retried after a transient error, in milliseconds. Default: 1 minute. */
+  readonly retryTimeoutMs?: number | undefined;
+  /** The limits of each container that has none of its own. Default: none, unless a quota demands them. */
+  readonly limits?: ContainerLimits | undefined;
+  /** The user and group ID of every pod. Default: the one that the platform assigns, or else 1000. */
+  readonly user?: number | undefined;
 }

@@ -27,8 +27,9 @@ export function shippedSuites(): readonly ShippedPlan[] {
 
 /** Lists the shipped plans, or the shipped suites. They share one folder; a suite is recognized by its `budget`. */
 function shipped(suites: boolean): readonly ShippedPlan[] {
+  // An image that was built on macOS may have a file "._NAME" of attributes beside each plan.
   return readdirSync(FOLDER, { recursive: true, encoding: "utf8" })
-    .filter((file) => file.endsWith(".yaml") && dirname(file) !== "targets")
+    .filter((file) => file.endsWith(".yaml") && dirname(file) !== "targets" && !basename(file).startsWith("._"))
     .flatMap((file) => {
       const { value } = readPlanText(readFileSync(join(FOLDER, file), "utf8"), file);
       const { description = "", budget } = value as { readonly description?: string; readonly budget?: string };

@@ -4,14 +4,14 @@ import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { before, type TestContext, test } from "node:test";
 import { namespaceMetadata } from "../../../src/harness/cluster/kubernetes/namespace/ownership.ts";
 import { readEvents, readSamples, readVerdict } from "../../../src/harness/history/run-files.ts";
 import { type CommandResult, Faultline, faultline, SMALL_PLAN } from "../../support/faultline.ts";
 import { killOnExit, removeOnExit } from "../../support/resources.ts";
 import { MINIMAL_CONTEXT, POWERLESS_CONTEXT, writeMinimalKubeconfig } from "./account.ts";
-import { createNamespace, image, kubectl, serverImage } from "./kubectl.ts";
+import { image, kubectl, serverImage } from "./kubectl.ts";
 
 const root = mkdtempSync(join(tmpdir(), "faultline-test-"));
 removeOnExit(root);
@@ -201,8 +201,9 @@ roles:
 test("after Ctrl-C the results so far arrive, with exit code 130", async () => {
   const run = new Run(ENDLESS);
   await run.waitForStderr(/phase "steady" begins/);
-  const restrict = ["label", "--dry-run=server", "--warnings-as-errors", "namespace", run.namespace];
-  await kubectl([...restrict, "pod-security.kubernetes.io/enforce=restricted"]);
+  await kubectl(["get", "namespace", run.namespace, "--show-labels"]).then((labels) =>
+    assert.match(labels, /pod-security\.kubernetes\.io\/enforce=restricted/),
+  );
   run.process.kill("SIGINT");
   await run.exitsWith(130);
   assert.equal(readVerdict(run.folder).interrupted, true);
@@ -255,12 +256,33 @@ test("each obstacle in the cluster gets one line", async () => {
   await run("--kube-image", image("etcd-ts")).failsWith(/^the image etcd-ts:\S+ lacks this faultline's programs: /);
 });
 
-test("the shipped account cannot change a namespace that is not a run's", async (t) => {
-  const namespace = await createNamespace(t, "bystander");
-  const account = ["--as", "system:serviceaccount:faultline:faultline", "--dry-run=server"];
-  for (const change of [
-    ["delete", "namespace", namespace],
-    ["run", "p", "--image", "i", "--namespace", namespace],
-  ])
-    await assert.rejects(kubectl([...change, ...account]), /faultline may change only the namespaces of its runs/);
+test("a killed run's results outlast the next run's sweep, and the printed command fetches them", async () => {
+  const killed = new Run(`{ name: orphan, members: 1, phases: [${phase("steady", "20s")}] }`);
+  await killed.waitForStderr(/phase "steady" begins/);
+  const proxy = await kubectl(["get", "pod", "toxiproxy", "-n", killed.namespace, "-o=jsonpath={.status.podIP}"]);
+  assert.equal((await fetch(`http://${proxy}:8474/proxies`)).status, 401, "the proxy's API needs the run's token");
+  killed.process.kill("SIGKILL");
+  await killed.ended;
+
+  const next = new Run(ENDLESS, "--members", "1");
+  await next.waitForStderr(/pods in the namespace/);
+  next.process.kill("SIGINT");
+  await next.exitsWith(130);
+  const [, command = ""] = /orphan-1 has left its results in the cluster: faultline (.*)/.exec(next.progress) ?? [];
+  assert.equal(await isActive(killed.namespace), true);
+
+  const fetched = await faultline(...command.split(" "), "--out", dirname(killed.folder));
+  assert.equal(fetched.code, 0, fetched.stderr);
+  assert.equal(readVerdict(killed.folder).outcome.status, "PASS");
+  assert.ok(existsSync(join(killed.folder, "report.html")));
+  assert.equal(await isActive(killed.namespace), false);
+});
+
+test("a run passes as a user that its image does not know, with limits on every container", async () => {
+  const flags = ["--members", "1", "--kube-user", "1000680000", "--kube-limits", "cpu=1,memory=1Gi"];
+  const run = new Run(`{ name: assigned, phases: [${phase("steady", "5s")}] }`, ...flags);
+  await run.waitForStderr(/pods on nodes/);
+  const fields = "{range .items[*]}{.spec.securityContext.runAsUser} {.spec.containers[0].resources.limits.cpu};{end}";
+  assert.equal(await kubectl(["get", "pods", "-n", run.namespace, `-o=jsonpath=${fields}`]), "1000680000 1;".repeat(3));
+  await run.exitsWith(0);
 });

@@ -3,18 +3,19 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { PodAdmitter } from "../../../src/harness/cluster/kubernetes/namespace/pod-admitter.ts";
 import { RunNamespace } from "../../../src/harness/cluster/kubernetes/namespace/run-namespace.ts";
 import { fetchFolder, sendFiles } from "../../../src/harness/cluster/kubernetes/pods/files.ts";
 import { followLog } from "../../../src/harness/cluster/kubernetes/pods/log.ts";
 import { requireSameBuild } from "../../../src/harness/cluster/kubernetes/pods/same-build.ts";
-import { basePodSpec, MAIN_CONTAINER } from "../../../src/harness/cluster/kubernetes/pods/spec.ts";
+import { basePodSpec, CONTAINER_SECURITY, MAIN_CONTAINER } from "../../../src/harness/cluster/kubernetes/pods/spec.ts";
 import { waitUntilRunning } from "../../../src/harness/cluster/kubernetes/pods/wait.ts";
 import { kubernetesSettings } from "../../../src/harness/cluster/kubernetes/settings.ts";
 import { temporaryDirectory } from "../../harness/cluster/support.ts";
 import { MINIMAL_CONTEXT, writeMinimalKubeconfig } from "./account.ts";
 import { image, kubectl } from "./kubectl.ts";
 
-test("20 MB reach a pod and come back, a fetch past its limit leaves nothing, the log ends with the pod, and a quota is named", async (t) => {
+test("20 MB reach a pod and come back, a fetch past its limit leaves nothing, the log ends with the pod, and a quota is met or named", async (t) => {
   const folder = temporaryDirectory(t);
   const kubeconfig = join(folder, "kubeconfig");
   await writeMinimalKubeconfig(kubeconfig);
@@ -24,7 +25,9 @@ test("20 MB reach a pod and come back, a fetch past its limit leaves nothing, th
   const namespace = await RunNamespace.open(options);
   t.after(() => namespace.close());
   const script = "echo first; until [ -e /tmp/in/end ]; do sleep 1; done; sleep 2; echo last";
-  const containers = [{ name: MAIN_CONTAINER, image: settings.image, command: ["sh", "-c", script] }];
+  const containers = [
+    { name: MAIN_CONTAINER, image: settings.image, command: ["sh", "-c", script], securityContext: CONTAINER_SECURITY },
+  ];
   await namespace.create("pods", { metadata: { name: "p" }, spec: { ...basePodSpec(settings), containers } });
   await waitUntilRunning(namespace, ["p"], signal);
   await requireSameBuild(namespace, "p");
@@ -33,6 +36,8 @@ test("20 MB reach a pod and come back, a fetch past its limit leaves nothing, th
 
   const content = Buffer.alloc(20e6, "0123456789\n");
   await sendFiles(namespace, "p", "/tmp/in", new Map([["a/b", content]]));
+  await sendFiles(namespace, "p", "/tmp/in", new Map([["a/b", "a repeated exec changes nothing"]]));
+  await assert.rejects(fetchFolder(namespace, "p", "/tmp/absent", join(folder, "all")), /failed: ENOENT.*absent'$/);
   await fetchFolder(namespace, "p", "/tmp/in", join(folder, "all"));
   assert.ok(readFileSync(join(folder, "all", "a", "b")).equals(content));
   const limited = fetchFolder(namespace, "p", "/tmp/in", join(folder, "none"), { bytesMax: 2 ** 20 });
@@ -43,7 +48,17 @@ test("20 MB reach a pod and come back, a fetch past its limit leaves nothing, th
   await followed;
   assert.deepEqual(lines, ["first", "last"]);
 
+  await assert.rejects(sendFiles(namespace, "p", "/tmp/in", new Map()), /^KubernetesError: pod p has ended$/);
+
+  const hard = "limits.cpu=4,limits.memory=8Gi";
+  await kubectl(["create", "quota", "limits", "--hard", hard, "--namespace", namespace.name]);
+  await kubectl(["wait", "quota/limits", "--for=jsonpath={.status.used}", "--namespace", namespace.name]);
+  const pod = { metadata: { name: "limited" }, spec: { ...basePodSpec(settings), containers: containers as object[] } };
+  const template = await new PodAdmitter(namespace).adapt(pod, signal);
+  assert.deepEqual(template.spec.containers?.[0]?.resources?.limits, { cpu: "1000m", memory: "2048Mi" });
+  await new PodAdmitter(namespace).create(pod, signal);
+
   await kubectl(["create", "quota", "none", "--hard", "pods=0", "--namespace", namespace.name]);
-  const another = namespace.create("pods", { metadata: { name: "q" }, spec: { ...basePodSpec(settings), containers } });
+  const another = namespace.create("pods", { ...template, metadata: { name: "q" } });
   await assert.rejects(another, /^KubernetesError: a resource quota is in the way: .*exceeded quota: none/);
 });

@@ -2,7 +2,7 @@
 import { PROXY_NAME } from "../../cluster/driver.ts";
 import type { Pod } from "../../cluster/kubernetes/api/objects.ts";
 import { KubernetesError } from "../../cluster/kubernetes/error.ts";
-import { LOAD_POD, type Placement } from "../../cluster/kubernetes/hosting/layout.ts";
+import { LOAD_POD, type MemberPod, type Placement } from "../../cluster/kubernetes/hosting/layout.ts";
 import {
   loadPod,
   type ManifestOptions,
@@ -10,6 +10,7 @@ import {
   proxyPod,
   routeService,
 } from "../../cluster/kubernetes/hosting/manifests.ts";
+import { PodAdmitter } from "../../cluster/kubernetes/namespace/pod-admitter.ts";
 import type { RunNamespace } from "../../cluster/kubernetes/namespace/run-namespace.ts";
 import { IMAGE_ADVICE, requireSameBuild } from "../../cluster/kubernetes/pods/same-build.ts";
 import { imageCommand, MAIN_CONTAINER } from "../../cluster/kubernetes/pods/spec.ts";
@@ -17,6 +18,7 @@ import { waitUntilRunning } from "../../cluster/kubernetes/pods/wait.ts";
 import { WORK_DIR } from "./messages.ts";
 
 const LOAD_PROGRAM = imageCommand(new URL("./load-pod-main.js", import.meta.url));
+const ROUTE_ATTEMPTS_MAX = 5;
 
 interface Service {
   readonly spec: { readonly clusterIP: string };
@@ -29,15 +31,15 @@ export async function createPods(
   signal: AbortSignal,
 ): Promise<Readonly<Record<string, Placement>>> {
   const routes = new Map<string, string>();
+  const admitter = new PodAdmitter(namespace);
   // The members come first, so that the scheduler has the most room to spread them.
   for (const pod of options.pods) {
-    const service = routeService(pod, options);
-    if (service !== null)
-      routes.set(pod.name, (await namespace.create<Service>("services", service, signal)).spec.clusterIP);
-    await namespace.create("pods", memberPod(pod, routes.get(pod.name), options), signal);
+    const route = await createRoute(namespace, pod, options, signal);
+    if (route !== undefined) routes.set(pod.name, route);
+    await admitter.create(memberPod(pod, route, options), signal);
   }
-  await namespace.create("pods", proxyPod(options), signal);
-  await namespace.create("pods", loadPod([...LOAD_PROGRAM, String(options.waitSeconds)], WORK_DIR, options), signal);
+  await admitter.create(proxyPod(options), signal);
+  await admitter.create(loadPod([...LOAD_PROGRAM, String(options.waitSeconds)], WORK_DIR, options), signal);
   const names = [...options.pods.map(({ name }) => name), PROXY_NAME, LOAD_POD];
   const pods = await waitUntilRunning(namespace, names, signal).catch((error: Error) => {
     if (!/Cannot find module|"node": executable file not found/.test(error.message)) throw error;
@@ -53,6 +55,27 @@ export async function createPods(
       name,
       { address: status?.podIP as string, node: spec.nodeName as string, route: routes.get(name) },
     ]),
+  );
+}
+
+/**
+ * Resolves with the address of the pod's Service, if it needs one. Only the response to a create tells the address,
+ * because the shipped role cannot read Services. If that response is lost, an equal Service with another name does too.
+ */
+async function createRoute(
+  namespace: RunNamespace,
+  pod: MemberPod,
+  options: ManifestOptions,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  for (let attempt = 1; attempt <= ROUTE_ATTEMPTS_MAX; attempt++) {
+    const service = routeService(pod, options, attempt);
+    if (service === null) return undefined;
+    const created = await namespace.create<Service>("services", service, signal);
+    if (created !== null) return created.spec.clusterIP;
+  }
+  throw new KubernetesError(
+    `the responses to ${ROUTE_ATTEMPTS_MAX} attempts to create a Service for pod ${pod.name} were lost`,
   );
 }
 

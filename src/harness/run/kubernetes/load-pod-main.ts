@@ -1,6 +1,6 @@
 /**
  * The load pod's program. It waits for its request, for as many seconds as its argument says, and runs the plan. It
- * then stays for an hour, or until the pod is deleted, so that the run folder can be fetched.
+ * then stays for a day, or until the pod is deleted, so that the run folder can be fetched.
  */
 import { existsSync, mkdirSync, readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
@@ -19,6 +19,7 @@ import {
   POD_REPORTS_DIR,
   type PodMessage,
   REQUEST_FILE,
+  RESULTS_KEPT_HOURS,
   type RunRequest,
   STOP_FILE,
   WORK_DIR,
@@ -28,7 +29,6 @@ import { podRuntime } from "./pod-runtime.ts";
 const POLL_INTERVAL_MS = 100;
 /** Every status is a line in the pod's log, which the kubelet stores. */
 const STATUS_INTERVAL_MS = 500;
-const STAY_MS = 3_600_000;
 
 const emit = (message: PodMessage): void => console.log(formatMessage(message));
 /** Ends the run early: after an interrupt, a lost pod, or an error that nothing caught. */
@@ -95,5 +95,5 @@ const requestFile = join(WORK_DIR, REQUEST_FILE);
 const polling = { clock: nodeClock, intervalMs: POLL_INTERVAL_MS, timeoutMs: Number(process.argv[2]) * 1000 };
 if (await pollUntil(() => existsSync(requestFile), polling)) {
   await run(JSON.parse(readFileSync(requestFile, "utf8")) as RunRequest).catch(fail);
-  setTimeout(() => process.exit(0), STAY_MS);
+  setTimeout(() => process.exit(0), RESULTS_KEPT_HOURS * 3_600_000);
 }

@@ -14,6 +14,8 @@ export const PLUGIN_DIR = "request/plugins";
 /** Holds the name of the signal with which the user has interrupted the run. */
 export const STOP_FILE = "stop";
 export const POD_REPORTS_DIR = "/work/reports";
+/** How long the load pod stays after its run, unless the run folder is fetched. */
+export const RESULTS_KEPT_HOURS = 24;
 
 export interface RunRequest {
   /** The run folder's name. */

@@ -28,15 +28,15 @@ export interface JobState {
   readonly warning: string | null;
 }
 
-/** A running Job. Each method rejects with an error whose message is one line. */
+/** A running Job. Each method retries transient failures, and rejects with an error whose message is one line. */
 export interface ShardJob {
   read(): Promise<JobState>;
   /** Passes on each line of the pod's log, from its start. Resolves once the pod has ended or is gone. */
   followLog(pod: string, onLine: (line: string) => void, signal: AbortSignal): Promise<void>;
   /** Rejects unless the running pod has this build of faultline. */
-  checkImage(pod: string): Promise<void>;
+  checkImage(pod: string, signal: AbortSignal): Promise<void>;
   /** Writes a file into the worker's inbox. */
-  deliver(pod: string, file: string, text: string): Promise<void>;
+  deliver(pod: string, file: string, text: string, signal: AbortSignal): Promise<void>;
   /** Copies the content of a folder in the pod into an existing local folder. */
   download(pod: string, from: string, to: string): Promise<void>;
 }

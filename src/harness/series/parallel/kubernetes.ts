@@ -2,6 +2,7 @@
 import { nodeClock } from "../../../env/node/clock.ts";
 import type { Pod } from "../../cluster/kubernetes/api/objects.ts";
 import type { Permission } from "../../cluster/kubernetes/api/permissions.ts";
+import { PodAdmitter } from "../../cluster/kubernetes/namespace/pod-admitter.ts";
 import { RunNamespace } from "../../cluster/kubernetes/namespace/run-namespace.ts";
 import { fetchFolder, sendFiles } from "../../cluster/kubernetes/pods/files.ts";
 import { followLog } from "../../cluster/kubernetes/pods/log.ts";
@@ -11,7 +12,16 @@ import { RunError } from "../../run/error.ts";
 import type { SeriesContext } from "../series.ts";
 import type { FanOutRuntime } from "./fan-out.ts";
 import type { JobState, ShardJob } from "./job.ts";
-import { failedShardsOf, JOB_NAME, type Job, jobManifest, type PodSize, podStateOf, whyJobFailed } from "./manifest.ts";
+import {
+  failedShardsOf,
+  JOB_NAME,
+  type Job,
+  jobManifest,
+  type PodSize,
+  podStateOf,
+  shardPod,
+  whyJobFailed,
+} from "./manifest.ts";
 import { INBOX, WORK_FOLDER } from "./protocol.ts";
 
 export const JOB_PERMISSIONS: readonly Permission[] = [
@@ -55,7 +65,10 @@ export function kubernetesRuntime(
       });
       const namespace = await opening.catch(asInterrupt);
       try {
-        await namespace.create("jobs", jobManifest(needs, size, settings), signal).catch(asInterrupt);
+        const template = await new PodAdmitter(namespace)
+          .adapt(shardPod(needs, size, settings), signal)
+          .catch(asInterrupt);
+        await namespace.create("jobs", jobManifest(needs, template), signal).catch(asInterrupt);
         const placement = needs.isExclusive ? ", each on a node of its own (--shared-nodes waives that)" : "";
         log(`${needs.shards} ${needs.shards === 1 ? "pod" : "pods"} in the namespace ${namespace.name}${placement}`);
         return await body(jobIn(namespace, needs.shards));
@@ -81,8 +94,9 @@ function jobIn(namespace: RunNamespace, shards: number): ShardJob {
   return {
     read: () => readState(namespace, shards),
     followLog: (pod, onLine, signal) => followLog(namespace, pod, onLine, signal),
-    checkImage: (pod) => requireSameBuild(namespace, pod),
-    deliver: (pod, file, text) => sendFiles(namespace, pod, `${WORK_FOLDER}/${INBOX}`, new Map([[file, text]])),
+    checkImage: (pod, signal) => requireSameBuild(namespace, pod, signal),
+    deliver: (pod, file, text, signal) =>
+      sendFiles(namespace, pod, `${WORK_FOLDER}/${INBOX}`, new Map([[file, text]]), signal),
     download: (pod, from, to) => fetchFolder(namespace, pod, from, to),
   };
 }

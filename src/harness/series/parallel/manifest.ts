@@ -1,5 +1,6 @@
 /** The Indexed Job of a fan-out: its manifest, and what its status and that of its pods mean for the shards. */
 import type { ApiObject, Explained, Pod } from "../../cluster/kubernetes/api/objects.ts";
+import type { PodManifest } from "../../cluster/kubernetes/pods/admission.ts";
 import {
   basePodSpec,
   CONTAINER_SECURITY,
@@ -8,11 +9,12 @@ import {
   POD_ANNOTATIONS,
 } from "../../cluster/kubernetes/pods/spec.ts";
 import {
+  hasEnded,
   isRunning,
   whyCannotStart,
   whyDisrupted,
   whyFailed,
-  whyUnscheduled,
+  whyPending,
 } from "../../cluster/kubernetes/pods/status.ts";
 import type { KubernetesSettings } from "../../cluster/kubernetes/settings.ts";
 import type { JobNeeds } from "./fan-out.ts";
@@ -28,6 +30,7 @@ const GRACE_SECONDS = 60;
 const DEADLINE_MARGIN_SECONDS = 2 * 3600;
 const MEMORY_REQUEST_MEBIBYTES = 1024;
 const INDEX_ANNOTATION = "batch.kubernetes.io/job-completion-index";
+const LABELS = { "app.kubernetes.io/name": "faultline", "app.kubernetes.io/component": JOB_NAME };
 const NODE_LABEL = "kubernetes.io/hostname";
 /** The reason of the disruption that a pod gets when its node no longer exists. */
 const NODE_GONE = "DeletionByPodGC";
@@ -72,12 +75,7 @@ export interface Job extends ApiObject {
   };
 }
 
-export function jobManifest(
-  { shards, isExclusive, budgetMs }: JobNeeds,
-  size: PodSize,
-  settings: KubernetesSettings,
-): object {
-  const labels = { "app.kubernetes.io/name": "faultline", "app.kubernetes.io/component": JOB_NAME };
+export function shardPod({ isExclusive }: JobNeeds, size: PodSize, settings: KubernetesSettings): PodManifest {
   const memory = `${size.memoryMebibytes ?? MEMORY_REQUEST_MEBIBYTES}Mi`;
   const container = {
     name: MAIN_CONTAINER,
@@ -88,21 +86,37 @@ export function jobManifest(
       ...(size.memoryMebibytes !== null && { limits: { memory } }),
     },
     securityContext: CONTAINER_SECURITY,
+    terminationMessagePolicy: "FallbackToLogsOnError",
     volumeMounts: [{ name: "work", mountPath: WORK_FOLDER }],
   };
   const spread = {
     maxSkew: 1,
     topologyKey: NODE_LABEL,
     whenUnsatisfiable: "ScheduleAnyway",
-    labelSelector: { matchLabels: labels },
+    labelSelector: { matchLabels: LABELS },
   };
   const placement = isExclusive
     ? { affinity: { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [ALONE_ON_NODE] } } }
     : { topologySpreadConstraints: [spread] };
   return {
+    metadata: { labels: LABELS, annotations: POD_ANNOTATIONS },
+    spec: {
+      ...basePodSpec(settings),
+      ...placement,
+      terminationGracePeriodSeconds: GRACE_SECONDS,
+      // The pod's own first process then reaps orphaned members, which Node as PID 1 would leave as zombies.
+      shareProcessNamespace: true,
+      containers: [container],
+      volumes: [{ name: "work", emptyDir: {} }],
+    },
+  };
+}
+
+export function jobManifest({ shards, budgetMs }: JobNeeds, template: PodManifest): object {
+  return {
     apiVersion: "batch/v1",
     kind: "Job",
-    metadata: { name: JOB_NAME, labels },
+    metadata: { name: JOB_NAME, labels: LABELS },
     spec: {
       completionMode: "Indexed",
       completions: shards,
@@ -110,18 +124,7 @@ export function jobManifest(
       backoffLimitPerIndex: RETRIES_MAX,
       ...(budgetMs !== null && { activeDeadlineSeconds: Math.ceil(budgetMs / 1000) + DEADLINE_MARGIN_SECONDS }),
       podFailurePolicy: FAILURE_POLICY,
-      template: {
-        metadata: { labels, annotations: POD_ANNOTATIONS },
-        spec: {
-          ...basePodSpec(settings),
-          ...placement,
-          terminationGracePeriodSeconds: GRACE_SECONDS,
-          // The pod's own first process then reaps orphaned members, which Node as PID 1 would leave as zombies.
-          shareProcessNamespace: true,
-          containers: [container],
-          volumes: [{ name: "work", emptyDir: {} }],
-        },
-      },
+      template,
     },
   };
 }
@@ -131,16 +134,14 @@ export function podStateOf(pod: Pod): PodState {
   const disruption = status?.conditions?.find((each) => each.type === "DisruptionTarget" && each.status === "True");
   const isEvicted = disruption !== undefined && disruption.reason !== NODE_GONE;
   const failure = whyDisrupted(metadata.name, pod) ?? whyCannotStart(pod) ?? whyFailed(pod);
-  const hasExited = status?.containerStatuses?.some(({ state }) => state?.terminated !== undefined) === true;
-  const hasEnded = hasExited || status?.phase === "Succeeded" || status?.phase === "Failed";
   const started = isRunning(pod) ? "running" : "pending";
   return {
     name: metadata.name,
     shard: Number(metadata.annotations?.[INDEX_ANNOTATION]) + 1,
     node: spec.nodeName ?? null,
-    phase: hasEnded ? "ended" : started,
+    phase: hasEnded(pod) ? "ended" : started,
     isEvicted,
-    reason: failure ?? whyUnscheduled(pod),
+    reason: failure ?? whyPending(pod),
     isFatal: failure !== null && !isEvicted,
   };
 }

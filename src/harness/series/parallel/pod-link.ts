@@ -7,7 +7,6 @@ import { HEARTBEAT_MS, type Message, messageFile, parseRecordLine, type WorkerRe
 const SILENCE_TIMEOUT_MS = 3 * 60_000;
 /** A pod that ends without a word is taken to be fully heard if its last record is no older than this. */
 const IN_TOUCH_MS = 3 * HEARTBEAT_MS;
-const COMMAND_ATTEMPTS_MAX = 5;
 const OUTPUT_LINES_MAX = 5;
 const OUTPUT_LINE_MAX_LENGTH = 300;
 
@@ -52,14 +51,15 @@ export class PodLink {
   /** Delivers messages in order. Resolves with null if the message arrived or the pod has ended, or with the error. */
   send(message: Message): Promise<string | null> {
     const file = messageFile(this.#messages++);
-    const deliver = (): Promise<void> => this.#job.deliver(this.state.name, file, JSON.stringify(message));
-    this.#delivering = this.#delivering.then(() => this.#persist(deliver));
+    const deliver = (): Promise<void> =>
+      this.#job.deliver(this.state.name, file, JSON.stringify(message), this.#closed.signal);
+    this.#delivering = this.#delivering.then(() => this.#command(deliver));
     return this.#delivering;
   }
 
   /** Resolves with why the pod's image cannot be used, or with null. */
   checkImage(): Promise<string | null> {
-    return this.#persist(() => this.#job.checkImage(this.state.name));
+    return this.#command(() => this.#job.checkImage(this.state.name, this.#closed.signal));
   }
 
   /** Reads the pod's state again. It stays as it is if the API server does not respond. */
@@ -79,18 +79,16 @@ export class PodLink {
     return this.#closed.signal.aborted;
   }
 
-  /** Repeats a command in the pod while that runs, because a connection to it can fail for a moment. */
-  async #persist(command: () => Promise<void>): Promise<string | null> {
-    for (let attempt = 1; !this.#isOver && this.state.phase !== "ended"; attempt++) {
-      try {
-        await command();
-        return null;
-      } catch (error) {
-        if (attempt === COMMAND_ATTEMPTS_MAX) return (error as Error).message;
-        await this.refresh();
-      }
+  /** Resolves with the error of a command in the pod, unless the pod has ended, which then is the cause. */
+  async #command(command: () => Promise<void>): Promise<string | null> {
+    const isUp = (): boolean => !this.#isOver && this.state.phase !== "ended";
+    try {
+      if (isUp()) await command();
+      return null;
+    } catch (error) {
+      if (isUp()) await this.refresh();
+      return isUp() ? (error as Error).message : null;
     }
-    return null;
   }
 
   async #follow(): Promise<void> {

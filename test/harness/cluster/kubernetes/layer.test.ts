@@ -4,17 +4,19 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, symlinkSync, writeFi
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { refusalText } from "../../../../src/harness/cluster/kubernetes/api/api.ts";
+import { refusalError } from "../../../../src/harness/cluster/kubernetes/api/failures.ts";
 import type { Pod } from "../../../../src/harness/cluster/kubernetes/api/objects.ts";
 import {
   EXITED_TIMEOUT_MS,
   namespaceMetadata,
+  resultsAnnotation,
+  resultsOf,
   SILENCE_TIMEOUT_MS,
   standingOf,
 } from "../../../../src/harness/cluster/kubernetes/namespace/ownership.ts";
 import { packFiles, packFolder, Unpacker } from "../../../../src/harness/cluster/kubernetes/pods/archive.ts";
 import { LogPosition } from "../../../../src/harness/cluster/kubernetes/pods/log.ts";
-import { whyLost, whyUnscheduled } from "../../../../src/harness/cluster/kubernetes/pods/status.ts";
+import { whyLost, whyPending, whyUnscheduled } from "../../../../src/harness/cluster/kubernetes/pods/status.ts";
 import { kubernetesSettings } from "../../../../src/harness/cluster/kubernetes/settings.ts";
 import { removeOnExit } from "../../../support/resources.ts";
 
@@ -58,8 +60,16 @@ test("a namespace that lacks any one of the marks is never taken for ours", () =
   for (const other of others) assert.equal(seenFrom("here", 10 * SILENCE_TIMEOUT_MS, false, other), "foreign");
 });
 
+test("a run folder's name from the cluster cannot lead out of the reports folder", () => {
+  const runOf = (run: string) => resultsOf({ annotations: resultsAnnotation({ run, pod: "load", image: "i" }) })?.run;
+  assert.equal(runOf("20260101-000000-a.b-1"), "20260101-000000-a.b-1");
+  for (const run of ["", "..", "../x", "/x", "a/../../x", "a\\b"]) assert.equal(runOf(run), undefined, run);
+});
+
 test("refusals by the API server become one line that names the cause", () => {
   const status = (message: string): string => JSON.stringify({ kind: "Status", message });
+  const refusalText = (context: string, status: number, body: string): string =>
+    refusalError(context, { method: "GET", status, body }).message;
   assert.match(refusalText("c", 401, ""), /context c rejects its credentials/);
   assert.match(refusalText("c", 403, status('User "u" cannot create resource "pods"')), /^missing permission: .*rbac/);
   assert.match(refusalText("c", 403, status("forbidden: exceeded quota: q")), /^a resource quota is in the way/);
@@ -76,6 +86,28 @@ test("a pod's status tells a failed pull, an eviction, a deletion and an OOM kil
     pod({ containerStatuses: [{ name: "main", image: "i:1", state: { waiting: { reason, message } } }] });
   assert.match(whyLost("n1", waiting("ErrImagePull", "not found")) ?? "", /cannot pull the image i:1 \(not found\)/);
   assert.equal(whyLost("n1", waiting("ErrImagePull", "pull QPS exceeded")), null);
+  const head = 'failed to resolve reference "r.test:500/i:503": ';
+  for (const cause of [
+    "unexpected status from HEAD request to https://r.test/v2/i/manifests/1: 503 Service Unavailable",
+    "unexpected status code https://r.test/v2/i/manifests/1: 429 Too Many Requests",
+    "dial tcp 192.0.2.1:443: i/o timeout",
+    "dial tcp 192.0.2.1:443: connect: connection refused",
+    "net/http: TLS handshake timeout",
+    "failed to copy: unexpected EOF",
+  ]) {
+    assert.equal(whyLost("n1", waiting("ErrImagePull", head + cause)), null, cause);
+    assert.equal(whyPending(waiting("ErrImagePull", head + cause)), head + cause);
+  }
+  assert.equal(whyLost("n1", waiting("ImagePullBackOff", 'Back-off pulling image "i:1"')), null);
+  for (const cause of ["not found", "401 Unauthorized", "dial tcp: lookup r.test: no such host"])
+    for (const reason of ["ErrImagePull", "ImagePullBackOff"])
+      assert.match(whyLost("n1", waiting(reason, head + cause)) ?? "", /cannot pull the image/, cause);
+  const wrongProgram = { exitCode: 255, message: "exec /usr/local/bin/node: exec format error\n" };
+  for (const foreign of [
+    waiting("ErrImagePull", "failed to pull and unpack image: no match for platform in manifest: not found"),
+    pod({ containerStatuses: [{ name: "main", image: "i:1", state: { terminated: wrongProgram } }] }),
+  ])
+    assert.match(whyLost("n1", foreign) ?? "", /the image i:1 is built for another architecture .* --platform/);
   assert.equal(whyLost("n1", waiting("ContainerCreating", "")), null);
   assert.equal(whyLost("n1", undefined), "pod n1 was deleted");
   const evicted = pod({ conditions: [{ type: "DisruptionTarget", status: "True", message: "drain" }] });

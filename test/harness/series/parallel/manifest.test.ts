@@ -4,7 +4,13 @@ import { test } from "node:test";
 import { Job as JobModel } from "kubernetes-models/batch/v1/Job";
 import type { Pod } from "../../../../src/harness/cluster/kubernetes/api/objects.ts";
 import { kubernetesSettings } from "../../../../src/harness/cluster/kubernetes/settings.ts";
-import { failedShardsOf, type Job, jobManifest, podStateOf } from "../../../../src/harness/series/parallel/manifest.ts";
+import {
+  failedShardsOf,
+  type Job,
+  jobManifest,
+  podStateOf,
+  shardPod,
+} from "../../../../src/harness/series/parallel/manifest.ts";
 
 const settings = kubernetesSettings({ context: "c", image: "i" }, {});
 const metadata = {
@@ -17,7 +23,9 @@ const metadata = {
 test("the Job is valid, retries only disruptions, and reserves nodes only if asked to", () => {
   for (const isExclusive of [false, true]) {
     const needs = { shards: 3, isExclusive, budgetMs: isExclusive ? 60_000 : null };
-    const job = new JobModel(jobManifest(needs, { cpus: 0.5, memoryMebibytes: isExclusive ? 512 : null }, settings));
+    const job = new JobModel(
+      jobManifest(needs, shardPod(needs, { cpus: 0.5, memoryMebibytes: isExclusive ? 512 : null }, settings)),
+    );
     job.validate();
     const { completions, parallelism, podFailurePolicy, template, activeDeadlineSeconds } = job.spec ?? assert.fail();
     assert.deepEqual([completions, parallelism, activeDeadlineSeconds], [3, 3, isExclusive ? 7260 : undefined]);

@@ -1,40 +1,50 @@
-/**
- * Sends requests to the API server, with timeouts, retries and one-line errors. The package's generated clients offer
- * none of these, and hide the Date header that heartbeats are timed with.
- */
+/** Sends requests to the API server, with credentials, timeouts, the retry policy and one-line errors. */
 import { request as httpRequest, type IncomingMessage } from "node:http";
 import { request as httpsRequest, type RequestOptions } from "node:https";
 import { text } from "node:stream/consumers";
-import { setTimeout as delay } from "node:timers/promises";
-import { KubernetesError } from "../error.ts";
-import type { Client } from "./client.ts";
+import { nodeClock } from "../../../../env/node/clock.ts";
+import { hasStatus, KubernetesError } from "../error.ts";
+import type { ConnectionSettings } from "../settings.ts";
+import { Client } from "./client.ts";
+import { refusalError, shortened, unreachableError } from "./failures.ts";
+import { withRetries } from "./retry.ts";
 
-const REQUEST_TIMEOUT_MS = 15_000;
-/** How long a request is repeated while the API server is away, as during an upgrade of the control plane. */
-const RETRY_TIMEOUT_MS = 60_000;
-const RETRY_INTERVAL_MS = 500;
-const MESSAGE_MAX_CHARACTERS = 600;
-export const RBAC_ADVICE = "docker/kubernetes-rbac.yaml has the permissions that faultline needs";
-/** Refusals that pass once the controllers have caught up with a new namespace. */
-const NOT_SET_UP_YET = /serviceaccount "default" not found|status unknown for quota/;
+export const REQUEST_TIMEOUT_MS = 15_000;
+/** An API server that has never responded is more often misconfigured than briefly away. */
+const FIRST_CONTACT_RETRY_MS = 10_000;
+/** An outage hits all concurrent calls, and gets one line in this time. */
+const OUTAGE_LOG_INTERVAL_MS = 30_000;
 
 export type Method = "GET" | "POST" | "PATCH" | "DELETE";
 
-export interface CallOptions {
-  /** Sent as JSON; with PATCH, as a merge patch. */
-  readonly body?: object;
+export interface RetryLimits {
   readonly signal?: AbortSignal | undefined;
-  /** How long to repeat a request that failed for a passing reason. Default: 60 s. */
+  /** Shortens the time for which transient failures are retried, in milliseconds. */
   readonly retryMs?: number;
 }
 
+export interface CallOptions extends RetryLimits {
+  /** Sent as JSON; with PATCH, as a merge patch. */
+  readonly body?: object;
+}
+
+/** Its methods reject with `KubernetesError`, or with the reason of the signal that they are given. */
 export class KubernetesApi {
+  /** The owner of this object must close it. */
   readonly client: Client;
+  readonly #retryTimeoutMs: number;
+  readonly #log: (text: string) => void;
   /** The API server's clock minus `performance.now()`, in milliseconds. */
   #clockOffsetMs: number | null = null;
+  #outageLoggedMs = Number.NEGATIVE_INFINITY;
+  /** Once credentials have worked, a failed login or a 401 may be an outage of the identity provider. */
+  #wasAccepted = false;
 
-  constructor(client: Client) {
-    this.client = client;
+  /** Does not contact the cluster. Throws `PlanError`. */
+  constructor(settings: ConnectionSettings, environment: NodeJS.ProcessEnv, log: (text: string) => void) {
+    this.client = new Client(settings, environment);
+    this.#retryTimeoutMs = settings.retryTimeoutMs;
+    this.#log = log;
   }
 
   /** The time on the API server's clock, to about a second. Null before its first response. */
@@ -42,83 +52,107 @@ export class KubernetesApi {
     return this.#clockOffsetMs === null ? null : Math.round(this.#clockOffsetMs + performance.now());
   }
 
-  /** Resolves with the response's JSON. Rejects with `KubernetesError`, or with the signal's reason. */
-  async call<Response>(method: Method, path: string, options: CallOptions = {}): Promise<Response> {
-    const { body, signal, retryMs = RETRY_TIMEOUT_MS } = options;
-    const untilMs = performance.now() + retryMs;
-    for (;;) {
+  /** The first call. Resolves with the API server's version, such as "v1.34.3". */
+  async version(signal: AbortSignal): Promise<string> {
+    const limits = { signal, retryMs: FIRST_CONTACT_RETRY_MS };
+    return (await this.call<{ readonly gitVersion: string }>("GET", "/version", limits)).gitVersion;
+  }
+
+  /** Runs `attempt` under the retry policy. It must be safe to repeat after a failure of unknown effect. */
+  retry<T>(attempt: () => Promise<T>, { signal, retryMs = this.#retryTimeoutMs }: RetryLimits): Promise<T> {
+    const timeoutMs = Math.min(retryMs, this.#retryTimeoutMs);
+    const onOutage = (cause: string): void => {
+      if (performance.now() - this.#outageLoggedMs < OUTAGE_LOG_INTERVAL_MS) return;
+      this.#outageLoggedMs = performance.now();
+      this.#log(`retrying for up to ${timeoutMs / 1000} s: ${cause}`);
+    };
+    return withRetries(attempt, { clock: nodeClock, timeoutMs, signal: dependentOf(signal), onOutage });
+  }
+
+  /** Resolves with the response's JSON. A POST that is repeated may find that its first attempt took effect. */
+  call<Response>(method: Method, path: string, options: CallOptions = {}): Promise<Response> {
+    return this.retry(() => this.callOnce(method, path, options), options);
+  }
+
+  /** One attempt of `call`. */
+  callOnce<Response>(method: Method, path: string, { body, signal }: Omit<CallOptions, "retryMs">): Promise<Response> {
+    return this.authenticated(signal, async (options) => {
+      const timeout = AbortSignal.timeout(REQUEST_TIMEOUT_MS);
+      const limit = signal === undefined ? timeout : AbortSignal.any([signal, timeout]);
       try {
-        const timeout = AbortSignal.timeout(REQUEST_TIMEOUT_MS);
-        const limit = signal === undefined ? timeout : AbortSignal.any([signal, timeout]);
-        return JSON.parse(await text(await this.open(method, path, limit, body))) as Response;
-      } catch (cause) {
-        signal?.throwIfAborted();
-        const error = cause instanceof KubernetesError ? cause : this.#unreachable(cause);
-        if (!mayRepeat(method, error) || performance.now() >= untilMs) throw error;
+        return JSON.parse(await text(await this.send(method, path, options, limit, body))) as Response;
+      } catch (error) {
+        throw timeout.aborted ? timeout.reason : error;
       }
-      await delay(RETRY_INTERVAL_MS);
+    });
+  }
+
+  /**
+   * Calls `connect` with the options for a connection, and after a 401 once more with new credentials. A login counts
+   * against no timeout of a request. Any error of `connect` but a `KubernetesError` is taken for the network's.
+   */
+  async authenticated<T>(
+    signal: AbortSignal | undefined,
+    connect: (options: RequestOptions) => Promise<T>,
+  ): Promise<T> {
+    const { client } = this;
+    for (let isRenewed = false; ; isRenewed = true) {
+      const credentials = await untilAborted(client.credentials(), dependentOf(signal)).catch(({ message }: Error) => {
+        signal?.throwIfAborted();
+        const line = `cannot get the credentials of context ${client.context}: ${shortened(message)}`;
+        throw new KubernetesError(line, { isTransient: this.#wasAccepted });
+      });
+      try {
+        return await connect(client.optionsFor(credentials, REQUEST_TIMEOUT_MS));
+      } catch (error) {
+        signal?.throwIfAborted();
+        if (!(error instanceof KubernetesError)) throw unreachableError(client.description, error);
+        if (!hasStatus(error, 401)) throw error;
+        client.reject(credentials);
+        if (isRenewed) throw new KubernetesError(error.message, { status: 401, isTransient: this.#wasAccepted });
+      }
     }
   }
 
-  /** Sends one request, and resolves once a successful response begins. Rejects with `KubernetesError`. */
-  async open(method: Method, path: string, signal: AbortSignal, body?: object): Promise<IncomingMessage> {
-    const { client } = this;
+  /** Sends one request inside `authenticated`, and resolves once a successful response begins. */
+  async send(
+    method: Method,
+    path: string,
+    options: RequestOptions,
+    signal: AbortSignal,
+    body?: object,
+  ): Promise<IncomingMessage> {
+    const { server } = this.client;
     const type = method === "PATCH" ? "application/merge-patch+json" : "application/json";
     const payload = body === undefined ? "" : JSON.stringify(body);
-    const headers = { "content-type": type, "content-length": Buffer.byteLength(payload), "user-agent": "faultline" };
-    const options: RequestOptions = { method, signal, headers };
-    await untilAborted(client.authenticate(options), signal).catch((error: Error) => {
-      throw new KubernetesError(`cannot get the credentials of context ${client.context}: ${shortened(error.message)}`);
+    const headers = { ...options.headers, "content-type": type, "content-length": Buffer.byteLength(payload) };
+    const request = server.startsWith("https:") ? httpsRequest : httpRequest;
+    const responded = new Promise<IncomingMessage>((resolve, reject) => {
+      request(`${server}${path}`, { ...options, method, signal, headers }, resolve)
+        .on("error", reject)
+        .end(payload);
     });
-    const send = client.server.startsWith("https:") ? httpsRequest : httpRequest;
-    const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      send(`${client.server}${path}`, options, resolve).on("error", reject).end(payload);
-    }).catch((error: unknown) => {
-      throw this.#unreachable(error);
-    });
+    // A request that still waits for its proxy ignores the signal.
+    const response = await untilAborted(responded, signal);
+    const { statusCode = 0 } = response;
+    if (statusCode < 200 || statusCode >= 300) throw await this.refusal(method, response);
     const dateMs = Date.parse(response.headers.date ?? "");
     if (!Number.isNaN(dateMs)) this.#clockOffsetMs = dateMs - performance.now();
-    const { statusCode = 0 } = response;
-    if (statusCode >= 200 && statusCode < 300) return response;
-    throw new KubernetesError(
-      refusalText(client.context, statusCode, await text(response).catch(() => "")),
-      statusCode,
-    );
+    this.#wasAccepted = true;
+    return response;
   }
 
-  #unreachable(error: unknown): KubernetesError {
-    const { name, message, code } = error as NodeJS.ErrnoException;
-    const known = { AbortError: "timed out", SyntaxError: "its response is not JSON" }[name];
-    const { context, server } = this.client;
-    return new KubernetesError(
-      `cannot reach the API server of context ${context} at ${server}: ${known ?? (message || code)}`,
-    );
+  /** Reads an error response. Never rejects. */
+  async refusal(method: Method, response: IncomingMessage): Promise<KubernetesError> {
+    const { statusCode: status = 0, headers } = response;
+    const body = await text(response).catch(() => "");
+    return refusalError(this.client.context, { method, status, body, retryAfter: headers["retry-after"] });
   }
 }
 
-/** Explains an error response, whose `body` is usually a Status object. */
-export function refusalText(context: string, status: number, body: string): string {
-  if (status === 401) return `the API server of context ${context} rejects its credentials: log in again`;
-  let message = body;
-  try {
-    message = String((JSON.parse(body) as { readonly message?: unknown }).message ?? body);
-  } catch {
-    // A proxy in front of the API server responds with plain text.
-  }
-  message = shortened(message);
-  if (/exceeded quota|failed quota/.test(message)) return `a resource quota is in the way: ${message}`;
-  if (status === 403 && / cannot \w+ resource /.test(message)) return `missing permission: ${message}; ${RBAC_ADVICE}`;
-  return `the API server of context ${context} responds with ${status}: ${message}`;
-}
-
-/** A POST without a response may have created its object, so it is repeated only after a definite refusal. */
-function mayRepeat(method: Method, { status, message }: KubernetesError): boolean {
-  if (status === 429 || NOT_SET_UP_YET.test(message)) return true;
-  return method !== "POST" && (status === null || status >= 500);
-}
-
-function shortened(message: string): string {
-  return message.length > MESSAGE_MAX_CHARACTERS ? `${message.slice(0, MESSAGE_MAX_CHARACTERS)}…` : message;
+/** Many calls wait on one signal at once, and Node warns of a leak if a signal has more than ten listeners. */
+function dependentOf(signal: AbortSignal | undefined): AbortSignal {
+  return AbortSignal.any(signal === undefined ? [] : [signal]);
 }
 
 /** Settles like `work`, or rejects with the signal's reason as soon as it aborts. */

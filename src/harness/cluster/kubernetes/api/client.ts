@@ -1,114 +1,102 @@
-/**
- * Loads the optional dependency `@kubernetes/client-node`, and opens one named context with it. The package reads
- * kubeconfigs, runs their credential plugins, and speaks the exec protocol.
- */
-import { existsSync } from "node:fs";
-import type { RequestOptions } from "node:https";
-import { homedir } from "node:os";
-import { delimiter, join } from "node:path";
-import type { Readable, Writable } from "node:stream";
-import { whyNotInstalled } from "../../../host/optional-package.ts";
-import { PlanError } from "../../../plan/error.ts";
-import { KubernetesError } from "../error.ts";
-import type { KubernetesSettings } from "../settings.ts";
+/** The way to the API server of one context: its proxy, its TLS settings, and credentials that are renewed. */
+import { Agent as HttpAgent } from "node:http";
+import { Agent as HttpsAgent, type RequestOptions } from "node:https";
+import { isIP } from "node:net";
+import { checkServerIdentity } from "node:tls";
+import { HttpProxyAgent, HttpsProxyAgent } from "hpagent";
+import { SocksProxyAgent } from "socks-proxy-agent";
+import type { ConnectionSettings } from "../settings.ts";
+import { runPlugin } from "./credential-plugin.ts";
+import { type Credentials, credentialsOf } from "./credentials.ts";
+import { type ClusterConfig, readContext, type UserConfig } from "./kubeconfig.ts";
+import { hostOf, proxyOf } from "./proxy.ts";
 
-/** The name is in a variable, and the types are declared here, so that the project compiles without the package. */
-const PACKAGE: string = "@kubernetes/client-node";
-const CONTEXTS_LISTED = 10;
-
-interface Named {
-  readonly name: string;
-}
-
-interface KubeConfig {
-  readonly clusters: readonly Named[];
-  readonly users: readonly Named[];
-  readonly contexts: readonly Named[];
-  loadFromFile(file: string, options: { readonly onInvalidEntry: "filter" }): void;
-  loadFromOptions(options: Pick<KubeConfig, "clusters" | "users" | "contexts"> & { currentContext: string }): void;
-  getCurrentCluster(): { readonly server: string } | null;
-  applyToHTTPSOptions(options: RequestOptions): Promise<void>;
-}
-
-export interface ExecSocket {
-  on(event: "close" | "error", listener: () => void): void;
-  terminate(): void;
-}
-
-export type Exec = (
-  namespace: string,
-  pod: string,
-  container: string,
-  command: readonly string[],
-  stdout: Writable,
-  stderr: Writable,
-  stdin: Readable | null,
-  tty: false,
-  onStatus: (status: { readonly status?: string; readonly message?: string }) => void,
-) => Promise<ExecSocket>;
-
-interface Package {
-  readonly KubeConfig: new () => KubeConfig;
-  readonly Exec: new (config: KubeConfig) => { readonly exec: Exec };
-}
-
-/** The API server and the credentials of one context. */
-export interface Client {
+/** Owns the process of a credential plugin, which `close` ends. */
+export class Client {
+  readonly settings: ConnectionSettings;
   readonly context: string;
   /** The API server's URL, without a trailing slash. */
   readonly server: string;
-  /** Adds TLS settings and credentials to a request. It may run a credential plugin. */
-  authenticate(options: RequestOptions): Promise<void>;
-  readonly exec: Exec;
-}
+  /** Names the API server and its proxy, for messages. */
+  readonly description: string;
+  readonly #environment: NodeJS.ProcessEnv;
+  readonly #cluster: ClusterConfig;
+  readonly #proxy: URL | null;
+  readonly #closed = new AbortController();
+  #user: UserConfig;
+  #credentials: Credentials | null = null;
+  #login: Promise<Credentials> | null = null;
 
-/**
- * Opens the named context without contacting the cluster. The package's own defaults are avoided: they fall back to a
- * pod's service account and to localhost:8080. Rejects with `PlanError` or `KubernetesError`.
- */
-export async function openClient(settings: KubernetesSettings, environment: NodeJS.ProcessEnv): Promise<Client> {
-  const { context } = settings;
-  const files = kubeconfigFiles(settings.kubeconfig, environment);
-  const absent = whyNotInstalled(PACKAGE);
-  if (absent !== null) throw new KubernetesError(`Kubernetes needs ${absent}`);
-  const { KubeConfig, Exec } = (await import(PACKAGE)) as Package;
-  const parts = files.map((file) => {
-    const part = new KubeConfig();
-    try {
-      part.loadFromFile(file, { onInvalidEntry: "filter" });
-    } catch (error) {
-      // Further lines quote the file, which holds credentials.
-      throw new PlanError(`cannot read the kubeconfig ${file}: ${(error as Error).message.split("\n", 1)[0]}`);
-    }
-    return part;
-  });
-  // As in kubectl, the first file that defines a name decides.
-  const all = (key: "clusters" | "users" | "contexts"): readonly Named[] => parts.flatMap((part) => part[key]);
-  const names = [...new Set(all("contexts").map(({ name }) => name))];
-  if (!names.includes(context)) {
-    const listed = `${names.slice(0, CONTEXTS_LISTED).join(", ")}${names.length > CONTEXTS_LISTED ? ", …" : ""}`;
-    throw new PlanError(`there is no context "${context}" in ${files.join(", ")}; there are: ${listed || "none"}`);
+  /** Does not contact the cluster. Throws `PlanError`. */
+  constructor(settings: ConnectionSettings, environment: NodeJS.ProcessEnv) {
+    const { cluster, user } = readContext(settings.context, settings.kubeconfig, environment);
+    this.context = settings.context;
+    this.server = cluster.server;
+    this.settings = settings;
+    this.#environment = environment;
+    this.#cluster = cluster;
+    this.#user = user;
+    this.#proxy = proxyOf(cluster, environment);
+    const through = this.#proxy === null ? "" : ` through the proxy ${this.#proxy.host}`;
+    this.description = `the API server of context ${this.context} at ${this.server}${through}`;
   }
-  const config = new KubeConfig();
-  const merged = { clusters: all("clusters"), users: all("users"), contexts: all("contexts") };
-  config.loadFromOptions({ ...merged, currentContext: context });
-  const server = config.getCurrentCluster()?.server ?? "";
-  if (!/^https?:\/\//.test(server) || !URL.canParse(server))
-    throw new PlanError(`the context "${context}" in ${files.join(", ")} has no cluster with a valid server URL`);
-  const executor = new Exec(config);
-  return {
-    context,
-    server: server.replace(/\/+$/, ""),
-    authenticate: (options) => config.applyToHTTPSOptions(options),
-    exec: (...call) => executor.exec(...call),
-  };
-}
 
-function kubeconfigFiles(named: string | undefined, environment: NodeJS.ProcessEnv): readonly string[] {
-  const listed = named === undefined ? (environment["KUBECONFIG"] ?? "").split(delimiter).filter(Boolean) : [named];
-  const wanted = listed.length > 0 ? listed : [join(environment["HOME"] ?? homedir(), ".kube", "config")];
-  const found = wanted.filter((file) => existsSync(file));
-  if (found.length === 0)
-    throw new PlanError(`there is no kubeconfig at ${wanted.join(", ")}; name one with --kubeconfig`);
-  return found;
+  /** The current credentials. Concurrent callers share one login, which may take minutes. Rejects if that fails. */
+  async credentials(): Promise<Credentials> {
+    if (this.#credentials !== null && Date.now() < this.#credentials.expiresMs) return this.#credentials;
+    const cluster = this.#cluster;
+    // As with kubectl, secrets are not sent in plain text, except to a cluster that is marked as insecure.
+    const isTrusted = this.server.startsWith("https:") || cluster["insecure-skip-tls-verify"] === true;
+    const { as, "as-uid": uid, "as-groups": groups, "as-user-extra": extra } = this.#user;
+    const user = isTrusted
+      ? this.#user
+      : ({ as, "as-uid": uid, "as-groups": groups, "as-user-extra": extra } as UserConfig);
+    this.#login ??= credentialsOf(user, (plugin) => runPlugin(plugin, cluster, this.#environment, this.#closed.signal))
+      .then((credentials) => (this.#credentials = credentials))
+      .finally(() => (this.#login = null));
+    return await this.#login;
+  }
+
+  /** Drops credentials that got a 401. The kubeconfig is read again, in case the user has logged in meanwhile. */
+  reject(credentials: Credentials): void {
+    if (credentials !== this.#credentials) return;
+    this.#credentials = null;
+    try {
+      const { cluster, user } = readContext(this.context, this.settings.kubeconfig, this.#environment);
+      if (cluster.server === this.server) this.#user = user;
+    } catch {
+      // The file is being rewritten, or was temporary.
+    }
+  }
+
+  /** The options of one request or WebSocket. `timeoutMs` limits the wait for a proxy. */
+  optionsFor({ headers, cert, key }: Credentials, timeoutMs: number): RequestOptions {
+    const cluster = this.#cluster;
+    const { "certificate-authority-data": ca, "tls-server-name": name = hostOf(new URL(this.server)) } = cluster;
+    return {
+      agent: this.#newAgent(timeoutMs),
+      headers: { ...headers, "user-agent": "faultline" },
+      cert,
+      key,
+      ca: ca && Buffer.from(ca, "base64"),
+      rejectUnauthorized: cluster["insecure-skip-tls-verify"] !== true,
+      servername: isIP(name) === 0 ? name : "",
+      // In a tunnel, Node would check the certificate of a server without a host name against the proxy's.
+      checkServerIdentity: (_, certificate) => checkServerIdentity(name, certificate),
+    };
+  }
+
+  close(): void {
+    this.#closed.abort();
+  }
+
+  #newAgent(timeout: number): HttpAgent {
+    const proxy = this.#proxy;
+    const isSecure = this.server.startsWith("https:");
+    if (proxy === null) return isSecure ? new HttpsAgent() : new HttpAgent();
+    if (!proxy.protocol.startsWith("socks"))
+      return new (isSecure ? HttpsProxyAgent : HttpProxyAgent)({ proxy, timeout });
+    // Go lets a SOCKS5 proxy resolve the name, which this package calls socks5h.
+    return new SocksProxyAgent(proxy.href.replace(/^socks5:/, "socks5h:"));
+  }
 }

@@ -1,6 +1,7 @@
 /** The permissions that faultline needs, and the check that reports missing ones before anything is created. */
 import { KubernetesError } from "../error.ts";
-import { type KubernetesApi, RBAC_ADVICE } from "./api.ts";
+import type { KubernetesApi } from "./api.ts";
+import { RBAC_ADVICE } from "./failures.ts";
 
 /** A rule of docker/kubernetes-rbac.yaml. `resource` may name a subresource, as in "pods/log". */
 export interface Permission {

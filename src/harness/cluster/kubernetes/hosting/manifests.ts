@@ -2,6 +2,7 @@
 import type { Resources } from "../../../model/plan.ts";
 import { PROXY_NAME } from "../../driver.ts";
 import { AGENT_DIR, VOLUME_DIR } from "../agent/protocol.ts";
+import type { PodManifest } from "../pods/admission.ts";
 import {
   basePodSpec,
   CONTAINER_SECURITY,
@@ -43,15 +44,16 @@ export interface ManifestOptions {
   readonly waitSeconds: number;
 }
 
-/** The Service through which a member dials its peers. Null if it has none. */
-export function routeService(pod: MemberPod, { pods }: ManifestOptions): object | null {
+/** The Service through which a member dials its peers. Null if it has none. Each attempt has its own name. */
+export function routeService(pod: MemberPod, { pods }: ManifestOptions, attempt: number): object | null {
   const ports = routedPorts(pod, pods);
   if (ports.length === 0) return null;
-  return { metadata: { name: `from-${pod.name}` }, spec: { selector: { [GROUP_LABEL]: PROXY_NAME }, ports } };
+  const name = `from-${pod.name}${attempt === 1 ? "" : `-try-${attempt}`}`;
+  return { metadata: { name }, spec: { selector: { [GROUP_LABEL]: PROXY_NAME }, ports } };
 }
 
 /** `route` is the address of the pod's `routeService`. */
-export function memberPod(pod: MemberPod, route: string | undefined, options: ManifestOptions): object {
+export function memberPod(pod: MemberPod, route: string | undefined, options: ManifestOptions): PodManifest {
   const hostAliases = [
     // etcd 3.4 resolves its own peer name when it joins.
     { ip: "127.0.0.1", hostnames: [peerName(pod.name)] },
@@ -60,14 +62,14 @@ export function memberPod(pod: MemberPod, route: string | undefined, options: Ma
   return podOf(pod, options.settings, { ...agentSpec(pod.images, options, dataVolume(options)), hostAliases });
 }
 
-export function proxyPod(options: ManifestOptions): object {
+export function proxyPod(options: ManifestOptions): PodManifest {
   const { settings } = options;
   const spec = agentSpec([settings.image], { ...options, resources: NO_LIMITS }, { emptyDir: {} });
   return podOf({ name: PROXY_NAME, group: PROXY_NAME, user: IMAGE_USER }, settings, spec);
 }
 
 /** The pod that runs the harness with `command`, and has an empty volume at `workDir`. */
-export function loadPod(command: readonly string[], workDir: string, { settings }: ManifestOptions): object {
+export function loadPod(command: readonly string[], workDir: string, { settings }: ManifestOptions): PodManifest {
   const main = containerOf(MAIN_CONTAINER, settings.image, command, [{ name: "work", mountPath: workDir }]);
   return podOf({ name: LOAD_POD, group: LOAD_POD, user: IMAGE_USER }, settings, {
     containers: [{ ...main, resources: { requests: LOAD_REQUESTS } }],
@@ -79,7 +81,7 @@ function podOf(
   { name, group, user }: Pick<MemberPod, "name" | "group" | "user">,
   settings: KubernetesSettings,
   spec: object,
-): object {
+): PodManifest {
   const apartFrom = (weight: number, labelSelector: object): object => ({
     weight,
     podAffinityTerm: { labelSelector, topologyKey: "kubernetes.io/hostname" },

@@ -15,6 +15,7 @@ const MANAGED_BY = "app.kubernetes.io/managed-by";
 const ID = "faultline/id";
 const OWNER = "faultline/owner";
 const HEARTBEAT = "faultline/heartbeat";
+const RESULTS = "faultline/results";
 export const OWN_NAMESPACES: string = `${MANAGED_BY}=faultline`;
 
 export interface Owner extends ProcessIdentity {
@@ -22,6 +23,15 @@ export interface Owner extends ProcessIdentity {
   readonly run: string;
   /** Equal only for processes that can see each other by their process ID. */
   readonly machine: string;
+}
+
+/** Says that a namespace holds a run folder, or will. It is written first, because an outage may prevent that later. */
+export interface Results {
+  /** The run folder's name. */
+  readonly run: string;
+  /** The pod that has the folder, for as long as it runs. */
+  readonly pod: string;
+  readonly image: string;
 }
 
 /** What can be told about one namespace. `exited`: its process is gone, and it is dead in `waitMs` unless it beats. */
@@ -49,12 +59,36 @@ export function namespaceMetadata(
   return {
     name: namespaceName(id),
     labels: { [MANAGED_BY]: "faultline", [ID]: id },
-    annotations: { [OWNER]: JSON.stringify(owner), ...heartbeatAnnotation(serverTimeMs) },
+    annotations: ownerAnnotations(owner, serverTimeMs),
   };
+}
+
+export function ownerAnnotations(owner: Owner, serverTimeMs: number): Readonly<Record<string, string>> {
+  return { [OWNER]: JSON.stringify(owner), ...heartbeatAnnotation(serverTimeMs) };
 }
 
 export function heartbeatAnnotation(serverTimeMs: number): Readonly<Record<string, string>> {
   return { [HEARTBEAT]: new Date(serverTimeMs).toISOString() };
+}
+
+export function resultsAnnotation(results: Results): Readonly<Record<string, string>> {
+  return { [RESULTS]: JSON.stringify(results) };
+}
+
+/** Null if the namespace has no results. The names become paths, so nothing but a plain name is accepted. */
+export function resultsOf({ annotations = {} }: Pick<Metadata, "annotations">): Results | null {
+  try {
+    const { run, pod, image } = JSON.parse(annotations[RESULTS] ?? "") as Results;
+    const isValid = [run, pod].every((name) => typeof name === "string" && /^\w[^/\\\p{Cc}]*$/u.test(name));
+    return isValid && typeof image === "string" ? { run, pod, image } : null;
+  } catch {
+    return null;
+  }
+}
+
+/** When the namespace's owner was last heard of, in the API server's time. NaN if it has no heartbeat. */
+export function heartbeatOf({ annotations = {} }: Pick<Metadata, "annotations">): number {
+  return Date.parse(annotations[HEARTBEAT] ?? "");
 }
 
 /** A namespace is `foreign` unless its name, labels and annotations are all those that `namespaceMetadata` writes. */
@@ -62,7 +96,7 @@ export function standingOf(namespace: Pick<Metadata, "name" | "labels" | "annota
   const { name, labels = {}, annotations = {} } = namespace;
   const id = labels[ID] ?? "";
   const owner = parseOwner(annotations[OWNER] ?? "");
-  const silentMs = observer.serverTimeMs - Date.parse(annotations[HEARTBEAT] ?? "");
+  const silentMs = observer.serverTimeMs - heartbeatOf(namespace);
   const isMarked = labels[MANAGED_BY] === "faultline" && /^[0-9a-f]{12}$/.test(id) && name === namespaceName(id);
   if (!isMarked || owner === null || Number.isNaN(silentMs)) return { kind: "foreign" };
   const { run } = owner;

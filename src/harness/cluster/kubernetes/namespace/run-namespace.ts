@@ -1,18 +1,33 @@
 /** The namespace that one command creates, keeps alive and deletes. Everything else that it creates is inside. */
 import { randomBytes } from "node:crypto";
-import { readFileSync } from "node:fs";
+import { nodeClock } from "../../../../env/node/clock.ts";
+import { pause } from "../../../../env/poll.ts";
 import { PlanError } from "../../../plan/error.ts";
-import { KubernetesApi } from "../api/api.ts";
-import { openClient } from "../api/client.ts";
-import type { ApiObject, Explained, List, Pod } from "../api/objects.ts";
+import { KubernetesApi, type RetryLimits } from "../api/api.ts";
+import type { ApiObject, Explained, List, Metadata, Pod } from "../api/objects.ts";
 import { BASE_PERMISSIONS, type Permission, PULL_SECRET_PERMISSION, requirePermissions } from "../api/permissions.ts";
-import { hasStatus, KubernetesError } from "../error.ts";
-import { PULL_SECRET } from "../pods/spec.ts";
-import type { KubernetesSettings } from "../settings.ts";
-import { HEARTBEAT_INTERVAL_MS, heartbeatAnnotation, namespaceMetadata, namespaceName } from "./ownership.ts";
-import { NAMESPACES, ownerOf, serverTime, sweepNamespaces } from "./sweep.ts";
+import { hasStatus, isTransient, KubernetesError, PodGoneError } from "../error.ts";
+import { hasEnded, whyLost } from "../pods/status.ts";
+import { type ConnectionSettings, type KubernetesSettings, kubernetesSettings } from "../settings.ts";
+import {
+  EXITED_TIMEOUT_MS,
+  HEARTBEAT_INTERVAL_MS,
+  heartbeatAnnotation,
+  heartbeatOf,
+  namespaceMetadata,
+  namespaceName,
+  ownerAnnotations,
+  type Results,
+  resultsAnnotation,
+  resultsOf,
+  standingOf,
+} from "./ownership.ts";
+import { pullSecretOf } from "./pull-secret.ts";
+import { NAMESPACES, observerOf, ownerOf, serverTime, sweepNamespaces } from "./sweep.ts";
 
 const DELETE_TIMEOUT_MS = 20_000;
+/** The statuses with which authorization and admission refuse an object. */
+const REFUSED = [400, 403, 422];
 
 /** The API group and version of each resource that faultline uses. */
 const API_PATHS = {
@@ -26,11 +41,14 @@ const API_PATHS = {
 
 export type Resource = keyof typeof API_PATHS;
 
-/** Proxies and stores have no authentication, so only the run's own pods may connect to them. */
+/** Stores have no authentication, so only the run's own pods may connect to them. */
 const OWN_PODS_ONLY = {
   metadata: { name: "own-pods-only" },
   spec: { podSelector: {}, policyTypes: ["Ingress"], ingress: [{ from: [{ podSelector: {} }] }] },
 };
+
+/** docker/kubernetes-rbac.yaml requires this label, which makes the API server refuse privileged pods. */
+const RESTRICTED = { "pod-security.kubernetes.io/enforce": "restricted" };
 
 export interface NamespaceOptions {
   readonly settings: KubernetesSettings;
@@ -56,7 +74,12 @@ export class RunNamespace {
   #heartbeat: NodeJS.Timeout | undefined;
   #closing: Promise<void> | null = null;
 
-  private constructor(api: KubernetesApi, name: string, version: string, { settings, log }: NamespaceOptions) {
+  private constructor(
+    api: KubernetesApi,
+    name: string,
+    version: string,
+    { settings, log }: Pick<NamespaceOptions, "settings" | "log">,
+  ) {
     this.api = api;
     this.name = name;
     this.version = version;
@@ -71,28 +94,70 @@ export class RunNamespace {
   static async open(options: NamespaceOptions): Promise<RunNamespace> {
     const { settings, environment, log, signal } = options;
     const secret = settings.pullSecret === undefined ? null : pullSecretOf(settings.pullSecret);
-    const api = new KubernetesApi(await openClient(settings, environment));
-    const { gitVersion } = await api.call<{ readonly gitVersion: string }>("GET", "/version", { signal, retryMs: 0 });
-    const id = randomBytes(6).toString("hex");
-    const needed = [...BASE_PERMISSIONS, ...options.permissions, ...(secret === null ? [] : [PULL_SECRET_PERMISSION])];
-    await requirePermissions(api, needed, namespaceName(id), signal);
-    await sweepNamespaces(api, log, signal);
-    const metadata = namespaceMetadata(id, ownerOf(options.run), serverTime(api));
-    // Without the signal: an aborted request could create a namespace that this process never learns of.
-    await api.call("POST", NAMESPACES, { body: { metadata } });
-    const namespace = new RunNamespace(api, metadata.name, gitVersion, options);
-    namespace.#scheduleHeartbeat();
+    const api = new KubernetesApi(settings, environment, log);
+    let namespace: RunNamespace | undefined;
     try {
+      const version = await api.version(signal);
+      const id = randomBytes(6).toString("hex");
+      const needed = [...BASE_PERMISSIONS, ...options.permissions, ...(secret ? [PULL_SECRET_PERMISSION] : [])];
+      await requirePermissions(api, needed, namespaceName(id), signal);
+      await sweepNamespaces(api, log, signal);
+      const metadata = namespaceMetadata(id, ownerOf(options.run), serverTime(api));
+      namespace = new RunNamespace(api, metadata.name, version, options);
+      await createNamespace(api, metadata, signal).catch((error: unknown) => {
+        // After a definite refusal there is nothing to delete.
+        if (hasStatus(error, ...REFUSED)) namespace = undefined;
+        throw error;
+      });
+      namespace.#scheduleHeartbeat();
       await namespace.create("networkpolicies", OWN_PODS_ONLY, signal);
       if (secret !== null) await namespace.create("secrets", secret, signal);
+      return namespace;
     } catch (error) {
-      await namespace.close();
+      await namespace?.close();
+      api.client.close();
       throw error;
     }
-    return namespace;
   }
 
-  /** Aborts when `close` is called, which ends every wait in the namespace. */
+  /**
+   * Takes over the namespace of a run that has left its results. It waits up to 15 s to be sure that no other command
+   * attends to it. Rejects with `PlanError`, `KubernetesError` or the signal's reason, and then has changed nothing.
+   */
+  static async adopt(
+    name: string,
+    connection: ConnectionSettings,
+    { environment, log, signal }: Pick<NamespaceOptions, "environment" | "log" | "signal">,
+  ): Promise<{ readonly namespace: RunNamespace; readonly results: Results }> {
+    const api = new KubernetesApi(connection, environment, log);
+    try {
+      const version = await api.version(signal);
+      const found = await readMetadata(api, name, signal);
+      if (found === undefined || found.deletionTimestamp !== undefined)
+        throw new KubernetesError(
+          `context ${connection.context} has no namespace ${name}: its results were fetched or have expired`,
+        );
+      const results = standingOf(found, observerOf(api)).kind === "foreign" ? null : resultsOf(found);
+      if (results === null) throw new PlanError(`the namespace ${name} holds no results of faultline run`);
+      const waitMs = Math.min(EXITED_TIMEOUT_MS - (serverTime(api) - heartbeatOf(found)), EXITED_TIMEOUT_MS);
+      if (waitMs > 0) {
+        log(`waiting ${Math.ceil(waitMs / 1000)} s to be sure that no other command attends to ${results.run}`);
+        await pause(nodeClock, waitMs, signal);
+        if (heartbeatOf((await readMetadata(api, name, signal)) ?? {}) !== heartbeatOf(found))
+          throw new PlanError(`another command still attends to ${results.run}, and will fetch its results`);
+      }
+      const settings = kubernetesSettings({ ...connection, image: results.image }, environment);
+      const namespace = new RunNamespace(api, name, version, { settings, log });
+      await namespace.#annotate(ownerAnnotations(ownerOf(results.run), serverTime(api)), { signal });
+      namespace.#scheduleHeartbeat();
+      return { namespace, results };
+    } catch (error) {
+      api.client.close();
+      throw error;
+    }
+  }
+
+  /** Aborts when `close` or `leave` is called, which ends every wait in the namespace. */
   get closed(): AbortSignal {
     return this.#closed.signal;
   }
@@ -107,13 +172,44 @@ export class RunNamespace {
     return signal === undefined ? this.closed : AbortSignal.any([signal, this.closed]);
   }
 
-  async create<Created = ApiObject>(resource: Resource, body: object, signal?: AbortSignal): Promise<Created> {
-    return await this.api.call<Created>("POST", this.path(resource), { body, signal: this.until(signal) });
+  /** Resolves with null if an earlier attempt, whose response was lost, has created the object. */
+  async create<Created = ApiObject>(resource: Resource, body: object, signal?: AbortSignal): Promise<Created | null> {
+    const creating = this.api.call<Created>("POST", this.path(resource), { body, signal: this.until(signal) });
+    return await creating.catch(nullIfExists);
+  }
+
+  /** The namespace's own metadata. Resolves with undefined if it is gone. */
+  metadata(signal?: AbortSignal): Promise<Metadata | undefined> {
+    return readMetadata(this.api, this.name, this.until(signal));
+  }
+
+  /** From now on, sweeps spare the namespace while the pod with the results runs. */
+  async announce(results: Results, signal: AbortSignal): Promise<void> {
+    await this.#annotate(resultsAnnotation(results), { signal });
+  }
+
+  /**
+   * Runs `attempt`, which connects to a pod through its kubelet, under the retry policy. Rejects with `PodGoneError` as
+   * soon as the pod's state explains a failure.
+   */
+  reach<T>(name: string, attempt: () => Promise<T>, signal?: AbortSignal): Promise<T> {
+    const until = this.until(signal);
+    const explained = async (error: unknown): Promise<never> => {
+      // A kubelet that does not know the pod or its container yet responds with 400 or 404.
+      if (!isTransient(error) && !hasStatus(error, 400, 404)) throw error;
+      const path = this.#listPath("pods", `metadata.name=${name}`);
+      const list = await this.api.callOnce<List<Pod>>("GET", path, { signal: until }).catch(() => null);
+      const pod = list?.items[0];
+      if (list !== null && (pod === undefined || hasEnded(pod)))
+        throw new PodGoneError(whyLost(name, pod) ?? `pod ${name} has ended`);
+      throw new KubernetesError(error.message, { ...error, isTransient: true });
+    };
+    return this.api.retry(() => attempt().catch(explained), { signal: until });
   }
 
   /** Lists objects, all of them unless `fieldSelector` is given. */
   async list<Item>(resource: Resource, signal?: AbortSignal, fieldSelector = ""): Promise<readonly Item[]> {
-    const path = `${this.path(resource)}?${new URLSearchParams({ fieldSelector })}`;
+    const path = this.#listPath(resource, fieldSelector);
     return (await this.api.call<List<Item>>("GET", path, { signal: this.until(signal) })).items;
   }
 
@@ -134,40 +230,73 @@ export class RunNamespace {
     return this.#closing;
   }
 
+  /** Leaves the namespace to `faultline fetch` and to later sweeps. `close` then does nothing. */
+  leave(): void {
+    if (this.#closing !== null) return;
+    this.#closing = Promise.resolve();
+    this.#stop(`the namespace ${this.name} was left`);
+    this.api.client.close();
+  }
+
   async #delete(): Promise<void> {
-    clearTimeout(this.#heartbeat);
-    this.#closed.abort(new KubernetesError(`the namespace ${this.name} is being deleted`));
+    this.#stop(`the namespace ${this.name} is being deleted`);
     const limits = { signal: AbortSignal.timeout(DELETE_TIMEOUT_MS), retryMs: DELETE_TIMEOUT_MS / 2 };
     await this.api.call("DELETE", `${NAMESPACES}/${this.name}`, limits).catch((error: Error) => {
       if (!hasStatus(error, 404, 409))
-        this.log(`cannot delete the namespace ${this.name}; the next run tries again: ${error.message}`);
+        this.log(`cannot delete the namespace ${this.name}; a later run tries again: ${error.message}`);
     });
+    this.api.client.close();
+  }
+
+  #stop(reason: string): void {
+    clearTimeout(this.#heartbeat);
+    this.#closed.abort(new KubernetesError(reason));
+  }
+
+  #listPath(resource: Resource, fieldSelector: string): string {
+    return `${this.path(resource)}?${new URLSearchParams({ fieldSelector })}`;
+  }
+
+  async #annotate(annotations: Readonly<Record<string, string>>, limits: RetryLimits): Promise<void> {
+    const options = { ...limits, body: { metadata: { annotations } }, signal: this.until(limits.signal) };
+    await this.api.call("PATCH", `${NAMESPACES}/${this.name}`, options);
   }
 
   #scheduleHeartbeat(): void {
     const beat = async (): Promise<void> => {
-      const body = { metadata: { annotations: heartbeatAnnotation(serverTime(this.api)) } };
       // The next heartbeat makes up for one that fails, and the caller's own requests report a lasting outage.
-      await this.api
-        .call("PATCH", `${NAMESPACES}/${this.name}`, { body, signal: this.closed, retryMs: 0 })
-        .catch(() => undefined);
+      await this.#annotate(heartbeatAnnotation(serverTime(this.api)), { retryMs: 0 }).catch(() => undefined);
       if (!this.closed.aborted) this.#scheduleHeartbeat();
     };
     this.#heartbeat = setTimeout(beat, HEARTBEAT_INTERVAL_MS).unref();
   }
 }
 
-/** Only the file's `auths` are sent: nodes cannot run the credential helpers that it may also name. */
-function pullSecretOf(file: string): object {
-  let auths: Readonly<Record<string, object | null>>;
-  try {
-    auths = JSON.parse(readFileSync(file, "utf8"))?.auths ?? {};
-  } catch (error) {
-    const reason = error instanceof SyntaxError ? "it is not JSON" : (error as Error).message;
-    throw new PlanError(`--kube-pull-secret: cannot read ${file}: ${reason}`);
-  }
-  if (!Object.values(auths).some((entry) => Object.keys(entry ?? {}).length > 0))
-    throw new PlanError(`--kube-pull-secret: ${file} has no credentials under "auths"`);
-  const stringData = { ".dockerconfigjson": JSON.stringify({ auths }) };
-  return { metadata: { name: PULL_SECRET }, type: "kubernetes.io/dockerconfigjson", stringData };
+async function createNamespace(
+  api: KubernetesApi,
+  metadata: Pick<Metadata, "name" | "labels" | "annotations">,
+  signal: AbortSignal,
+): Promise<void> {
+  const create = (labels: object): Promise<unknown> => {
+    const body = { metadata: { ...metadata, labels: { ...metadata.labels, ...labels } } };
+    // The signal ends only the pauses: an aborted request could create the namespace after its deletion.
+    return api.retry(() => api.callOnce("POST", NAMESPACES, { body }), { signal }).catch(nullIfExists);
+  };
+  await create(RESTRICTED).catch(async (error: unknown) => {
+    if (!hasStatus(error, ...REFUSED)) throw error;
+    // Some platforms reserve the Pod Security labels for their administrators.
+    await create({}).catch((again: unknown) => Promise.reject(hasStatus(again, ...REFUSED) ? error : again));
+  });
+}
+
+/** It lists, because the shipped role has no permission to get. */
+async function readMetadata(api: KubernetesApi, name: string, signal: AbortSignal): Promise<Metadata | undefined> {
+  const path = `${NAMESPACES}?${new URLSearchParams({ fieldSelector: `metadata.name=${name}` })}`;
+  return (await api.call<List<ApiObject>>("GET", path, { signal })).items[0]?.metadata;
+}
+
+/** The namespace's name is random, so whatever exists under a name that this run creates is this run's. */
+function nullIfExists(error: unknown): null {
+  if (hasStatus(error, 409) && error.reason === "AlreadyExists") return null;
+  throw error;
 }

@@ -1,13 +1,15 @@
-/** Deletes the namespaces that killed runs left behind. */
+/** Deletes the namespaces that killed runs left behind, except those whose results can still be fetched. */
 import { createHash } from "node:crypto";
 import { readlinkSync } from "node:fs";
 import { hostname } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
+import { shellWord } from "../../../../base/shell-word.ts";
 import { isRunning, processStart } from "../../../host/pid.ts";
 import type { KubernetesApi } from "../api/api.ts";
-import type { ApiObject, List } from "../api/objects.ts";
+import type { ApiObject, List, Metadata, Pod } from "../api/objects.ts";
 import { hasStatus, KubernetesError } from "../error.ts";
-import { OWN_NAMESPACES, type Owner, standingOf } from "./ownership.ts";
+import { hasEnded, whyLost } from "../pods/status.ts";
+import { type Observer, OWN_NAMESPACES, type Owner, resultsOf, standingOf } from "./ownership.ts";
 
 export const NAMESPACES = "/api/v1/namespaces";
 /** The Date header has whole seconds, so two readings of the API server's clock may be this far apart. */
@@ -24,22 +26,33 @@ export async function sweepNamespaces(
   log: (text: string) => void,
   signal: AbortSignal,
 ): Promise<void> {
-  const waitMs = await sweepOnce(api, log, signal);
+  const spared = new Set<string>();
+  const waitMs = await sweepOnce(api, spared, log, signal);
   if (waitMs === null) return;
   log(`an earlier run was killed: waiting ${Math.ceil(waitMs / 1000)} s to be sure that its namespace is abandoned`);
   await delay(waitMs, undefined, { signal }).catch(() => signal.throwIfAborted());
-  await sweepOnce(api, log, signal);
+  await sweepOnce(api, spared, log, signal);
 }
 
 /** Resolves with the time after which the runs that have just exited can be swept, or with null if there are none. */
-async function sweepOnce(api: KubernetesApi, log: (text: string) => void, signal: AbortSignal): Promise<number | null> {
+async function sweepOnce(
+  api: KubernetesApi,
+  spared: Set<string>,
+  log: (text: string) => void,
+  signal: AbortSignal,
+): Promise<number | null> {
   const path = `${NAMESPACES}?labelSelector=${encodeURIComponent(OWN_NAMESPACES)}`;
   const { items } = await api.call<List<ApiObject>>("GET", path, { signal });
-  const observer = { serverTimeMs: serverTime(api), machine: thisMachine(), isRunning };
+  const observer = observerOf(api);
   let waitMs: number | null = null;
   for (const { metadata } of items) {
-    if (metadata.deletionTimestamp !== undefined) continue;
+    if (metadata.deletionTimestamp !== undefined || spared.has(metadata.name)) continue;
     const standing = standingOf(metadata, observer);
+    if ("run" in standing && (await holdsResults(api, metadata, signal))) {
+      spared.add(metadata.name);
+      log(`${standing.run} has left its results in the cluster: ${fetchCommand(api, metadata.name)}`);
+      continue;
+    }
     if (standing.kind === "exited") waitMs = Math.max(waitMs ?? 0, standing.waitMs + CLOCK_ERROR_MS);
     if (standing.kind !== "dead") continue;
     const { name, uid, resourceVersion } = metadata;
@@ -54,6 +67,26 @@ async function sweepOnce(api: KubernetesApi, log: (text: string) => void, signal
     }
   }
   return waitMs;
+}
+
+async function holdsResults(api: KubernetesApi, namespace: Metadata, signal: AbortSignal): Promise<boolean> {
+  const name = resultsOf(namespace)?.pod;
+  if (name === undefined) return false;
+  const path = `${NAMESPACES}/${namespace.name}/pods?${new URLSearchParams({ fieldSelector: `metadata.name=${name}` })}`;
+  const [pod] = (await api.call<List<Pod>>("GET", path, { signal })).items;
+  return pod !== undefined && !hasEnded(pod) && whyLost(name, pod) === null;
+}
+
+/** The command that fetches the results in a namespace and then deletes it. */
+export function fetchCommand({ client }: KubernetesApi, namespace: string): string {
+  const { context, kubeconfig } = client.settings;
+  const file = kubeconfig === undefined ? [] : ["--kubeconfig", kubeconfig];
+  return ["faultline", "fetch", namespace, "--kube-context", context, ...file].map(shellWord).join(" ");
+}
+
+/** This process as the observer of namespaces, now. */
+export function observerOf(api: KubernetesApi): Observer {
+  return { serverTimeMs: serverTime(api), machine: thisMachine(), isRunning };
 }
 
 /** The API server's time. Throws `KubernetesError` if no response has told it. */

@@ -1,22 +1,29 @@
 /** The pod's side of a file transfer: `pack FOLDER` writes an archive to its output, `unpack FOLDER` reads one. */
-import { mkdtempSync, readdirSync, renameSync, rmdirSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { makeDirectories } from "../../../../env/node/directories.ts";
 import { packFolder, Unpacker } from "./archive.ts";
 
-/** Unpacks beside the folder's files and then renames, so that a program that waits for a file never sees a part. */
+/**
+ * Unpacks beside the folder's files and then renames, so that a program that waits for a file never sees a part. A name
+ * that exists is from an earlier attempt whose response was lost, and may be in use.
+ */
 async function unpack(folder: string): Promise<void> {
   makeDirectories(folder);
   const staging = mkdtempSync(join(folder, ".incoming-"));
   const unpacker = new Unpacker(staging, Number.POSITIVE_INFINITY);
-  for await (const chunk of process.stdin) {
-    unpacker.write(chunk as Buffer);
-    if (unpacker.isComplete) break;
+  try {
+    for await (const chunk of process.stdin) {
+      unpacker.write(chunk as Buffer);
+      if (unpacker.isComplete) break;
+    }
+    if (!unpacker.isComplete) throw new Error("the archive is incomplete");
+    for (const name of readdirSync(staging))
+      if (!existsSync(join(folder, name))) renameSync(join(staging, name), join(folder, name));
+  } finally {
+    rmSync(staging, { recursive: true, force: true });
   }
-  if (!unpacker.isComplete) throw new Error("the archive is incomplete");
-  for (const name of readdirSync(staging)) renameSync(join(staging, name), join(folder, name));
-  rmdirSync(staging);
 }
 
 const [action, folder = ""] = process.argv.slice(2);

@@ -2,20 +2,19 @@
 import { mkdtempSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { makeDirectories } from "../../../../env/node/directories.ts";
-import { KubernetesError } from "../error.ts";
+import { KubernetesError, PodGoneError } from "../error.ts";
 import type { RunNamespace } from "../namespace/run-namespace.ts";
 import { packFiles, Unpacker } from "./archive.ts";
-import { execInPod } from "./exec.ts";
+import { execInPod, execOnce } from "./exec.ts";
 import { imageCommand } from "./spec.ts";
 
 const SEND_MAX_BYTES = 64 * 2 ** 20;
 export const FETCH_MAX_BYTES: number = 16 * 2 ** 30;
-const FETCH_ATTEMPTS = 3;
 const PROGRAM = imageCommand(new URL("./files-main.js", import.meta.url));
 
 /**
  * Puts up to 64 MiB of files, keyed by relative path, into `folder` in the pod. Each top-level name appears complete or
- * not at all. Rejects with `KubernetesError`, or with the signal's reason.
+ * not at all, and one that exists is left as it is. Rejects with `KubernetesError`, or with the signal's reason.
  */
 export async function sendFiles(
   namespace: RunNamespace,
@@ -38,7 +37,7 @@ export interface FetchOptions {
 
 /**
  * Copies the regular files under `from` in a running pod into the local folder `to`, which gets all of them or none. An
- * interrupted transfer is repeated twice. Rejects with `KubernetesError`, or with the signal's reason.
+ * interrupted transfer starts over. Rejects as `RunNamespace.reach` does.
  */
 export async function fetchFolder(
   namespace: RunNamespace,
@@ -47,31 +46,25 @@ export async function fetchFolder(
   to: string,
   { bytesMax = FETCH_MAX_BYTES, signal }: FetchOptions = {},
 ): Promise<void> {
-  for (let attempt = 1; ; attempt++) {
-    let staging: string | undefined;
-    let isRefused = false;
+  const attempt = async (): Promise<void> => {
+    makeDirectories(to);
+    const staging = mkdtempSync(join(to, ".incoming-"));
+    const unpacker = new Unpacker(staging, bytesMax);
     try {
-      makeDirectories(to);
-      staging = mkdtempSync(join(to, ".incoming-"));
-      const unpacker = new Unpacker(staging, bytesMax);
-      const onOutput = (chunk: Buffer): void => {
-        try {
-          unpacker.write(chunk);
-        } catch (error) {
-          isRefused = true;
-          throw error;
-        }
-      };
-      await execInPod(namespace, pod, [...PROGRAM, "pack", from], { onOutput, signal }).finally(() => unpacker.close());
-      if (!unpacker.isComplete) throw new KubernetesError("the transfer was cut off");
+      await execOnce(namespace, pod, [...PROGRAM, "pack", from], {
+        onOutput: (chunk) => unpacker.write(chunk),
+        signal,
+      });
+      if (!unpacker.isComplete) throw new KubernetesError("the transfer was cut off", { isTransient: true });
       for (const name of readdirSync(staging)) renameSync(join(staging, name), join(to, name));
-      return;
-    } catch (error) {
-      namespace.until(signal).throwIfAborted();
-      if (isRefused || !(error instanceof KubernetesError) || attempt === FETCH_ATTEMPTS)
-        throw new KubernetesError(`cannot fetch the results of pod ${pod} into ${to}: ${(error as Error).message}`);
     } finally {
-      if (staging !== undefined) rmSync(staging, { recursive: true, force: true });
+      unpacker.close();
+      rmSync(staging, { recursive: true, force: true });
     }
-  }
+  };
+  await namespace.reach(pod, attempt, signal).catch((error: Error) => {
+    namespace.until(signal).throwIfAborted();
+    const line = `cannot fetch the results of pod ${pod} into ${to}: ${error.message}`;
+    throw error instanceof PodGoneError ? new PodGoneError(line) : new KubernetesError(line);
+  });
 }

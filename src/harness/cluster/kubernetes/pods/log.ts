@@ -1,13 +1,16 @@
 /** Follows a pod's log, across dropped connections. */
 import { createInterface } from "node:readline";
 import { setTimeout as delay } from "node:timers/promises";
-import { hasStatus } from "../error.ts";
+import { hasStatus, KubernetesError, PodGoneError } from "../error.ts";
 import type { RunNamespace } from "../namespace/run-namespace.ts";
 import { MAIN_CONTAINER } from "./spec.ts";
+import { hasEnded } from "./status.ts";
 
 const RECONNECT_DELAY_MS = 500;
 /** A connection is renewed after this much silence, because a load balancer may have dropped it without notice. */
 const IDLE_TIMEOUT_MS = 30_000;
+/** The log of an ended pod may have gone with its node, and a replacement pod may be waiting. */
+const LAST_READ_RETRY_MS = 5000;
 /** The kubelet's timestamp has nine decimals, so timestamps compare as strings. */
 const STAMPED = /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{9}(?:Z|[+-]\d\d:\d\d)) (.*)$/s;
 
@@ -33,7 +36,7 @@ export class LogPosition {
 
 /**
  * Passes each line of the main container's log to `onLine`, once. Resolves when the container has ended and its log is
- * read, when the pod is gone, or when `signal` aborts. Rejects with `KubernetesError` if the API server stays away.
+ * read, when the pod is gone, or when `signal` aborts. Rejects with `KubernetesError` if the log stays out of reach.
  */
 export async function followLog(
   namespace: RunNamespace,
@@ -43,14 +46,22 @@ export async function followLog(
 ): Promise<void> {
   const until = namespace.until(signal);
   const position = new LogPosition();
+  const read = (): Promise<boolean> => readLog(namespace, pod, position, onLine, until);
+  const readRest = async (): Promise<void> => {
+    if (!(await read())) throw new KubernetesError(`the log of pod ${pod} was cut off`, { isTransient: true });
+  };
   try {
     for (;;) {
       // The state is read first, so that the last pass gets everything that the container wrote.
       const found = await namespace.pod(pod, until);
       if (found === undefined) return;
-      const hasEnded = found.status?.phase === "Succeeded" || found.status?.phase === "Failed";
-      await readLog(namespace, pod, position, onLine, until);
-      if (hasEnded) return;
+      if (hasEnded(found))
+        return await namespace.api.retry(readRest, { signal: until, retryMs: LAST_READ_RETRY_MS }).catch((error) => {
+          if (hasStatus(error, 401, 403)) throw error;
+        });
+      await namespace.reach(pod, read, until).catch((error: unknown) => {
+        if (!(error instanceof PodGoneError)) throw error;
+      });
       await delay(RECONNECT_DELAY_MS, undefined, { signal: until });
     }
   } catch (error) {
@@ -58,33 +69,35 @@ export async function followLog(
   }
 }
 
+/** Reads from one connection, and resolves with whether that ended in order. Rejects if it cannot be opened. */
 async function readLog(
   namespace: RunNamespace,
   pod: string,
   position: LogPosition,
   onLine: (text: string) => void,
   signal: AbortSignal,
-): Promise<void> {
+): Promise<boolean> {
+  const { api } = namespace;
   const query = new URLSearchParams({ container: MAIN_CONTAINER, follow: "true", timestamps: "true" });
   if (position.stamp !== "") query.set("sinceTime", position.stamp.replace(/\.\d+/, ""));
-  const idle = new AbortController();
-  const timer = setTimeout(() => idle.abort(), IDLE_TIMEOUT_MS);
-  const textOf = position.resume();
-  try {
-    const path = `${namespace.path("pods")}/${pod}/log?${query}`;
-    const input = await namespace.api.open("GET", path, AbortSignal.any([signal, idle.signal]));
-    await new Promise((resolve) => {
-      const lines = createInterface({ input }).on("error", resolve).on("close", resolve);
-      lines.on("line", (line) => {
-        timer.refresh();
-        const text = textOf(line);
-        if (text !== null) onLine(text);
+  const path = `${namespace.path("pods")}/${pod}/log?${query}`;
+  return await api.authenticated(signal, async (options) => {
+    const idle = new AbortController();
+    const timer = setTimeout(() => idle.abort(), IDLE_TIMEOUT_MS);
+    const textOf = position.resume();
+    try {
+      const input = await api.send("GET", path, options, AbortSignal.any([signal, idle.signal]));
+      await new Promise((resolve) => {
+        const lines = createInterface({ input }).on("error", resolve).on("close", resolve);
+        lines.on("line", (line) => {
+          timer.refresh();
+          const text = textOf(line);
+          if (text !== null) onLine(text);
+        });
       });
-    });
-  } catch (error) {
-    // Any other failure passes, or shows in the pod's state: the container has not started, or its node is away.
-    if (hasStatus(error, 401, 403)) throw error;
-  } finally {
-    clearTimeout(timer);
-  }
+      return input.complete;
+    } finally {
+      clearTimeout(timer);
+    }
+  });
 }

@@ -17,20 +17,25 @@ import { IMAGE_ROOT } from "./spec.ts";
 export function buildOf(files: typeof fs, { createHash }: typeof crypto, root: string): string {
   const { version } = JSON.parse(files.readFileSync(`${root}/package.json`, "utf8")) as { readonly version: string };
   const hash = createHash("sha256");
+  // The tar of macOS adds a file "._NAME" for each file with extended attributes.
   for (const name of files.readdirSync(`${root}/dist/src`, { recursive: true, encoding: "utf8" }).sort())
-    if (name.endsWith(".js")) hash.update(name).update(files.readFileSync(`${root}/dist/src/${name}`));
+    if (name.endsWith(".js") && !/(^|\/)\._/.test(name))
+      hash.update(name).update(files.readFileSync(`${root}/dist/src/${name}`));
   return `${version} (build ${hash.digest("hex").slice(0, 12)})`;
 }
 
 /** What to do about an image that is not this build. */
 export const IMAGE_ADVICE = "build the image from this package, and push it under a new tag";
 
+/** Hashed once, because a fan-out checks each of its pods. */
+let ours: string | undefined;
+
 /** Rejects with `KubernetesError` unless the running pod has this build, or with the signal's reason. */
 export async function requireSameBuild(namespace: RunNamespace, pod: string, signal?: AbortSignal): Promise<void> {
   const call = `(${buildOf.toString()})(require("node:fs"), require("node:crypto"), "${IMAGE_ROOT}")`;
   const program = `try { console.log("faultline " + ${call}) } catch { console.log("no faultline") }`;
   const theirs = (await execInPod(namespace, pod, ["node", "-e", program], { signal })).trim();
-  const ours = `faultline ${buildOf(fs, crypto, PACKAGE_FOLDER)}`;
+  ours ??= `faultline ${buildOf(fs, crypto, PACKAGE_FOLDER)}`;
   if (theirs !== ours)
     throw new KubernetesError(
       `the image ${namespace.settings.image} has ${theirs}, but this is ${ours}: ${IMAGE_ADVICE}`,

@@ -1,10 +1,17 @@
 /** Explains a pod's status in one line: why it has not started, will never start, or was lost. */
 import type { ContainerStatus, Explained, Pod } from "../api/objects.ts";
+import { MAIN_CONTAINER } from "./spec.ts";
 
 const PULL_FAILURES = ["ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull", "InvalidImageName"];
 const CREATE_FAILURES = ["CreateContainerConfigError", "RunContainerError"];
-/** The kubelet's own rate limit, which passes. */
-const THROTTLED = "pull QPS exceeded";
+/** Causes that the kubelet's own retries overcome: its rate limit, a registry's 429 or 5xx, and a broken connection. */
+const TRANSIENT =
+  /pull QPS exceeded|toomanyrequests|(?:\s|code:?\s?)(?:429|5\d\d)(?:\s|$)|i\/o timeout|handshake timeout|Client\.Timeout|timed out|deadline exceeded|context canceled|connection reset|: (?:unexpected )?EOF|dial tcp [^l]\S* connect: connection refused/;
+/** Older kubelets give no cause during the back-off. The failure before it had one. */
+const BARE_BACK_OFF = /^Back-off pulling image "[^"]*"$/;
+/** What containerd, Docker and CRI-O say of an image without the node's platform, and Linux of such a program. */
+const OTHER_PLATFORM =
+  /no match for platform|no matching manifest|no image found in \w+ (?:list|index)|exec format error/;
 
 /** Whether all containers run, and the pod has an address. */
 export function isRunning({ status }: Pod): boolean {
@@ -12,15 +19,30 @@ export function isRunning({ status }: Pod): boolean {
   return running && status?.phase === "Running" && status.podIP !== undefined;
 }
 
+/** Whether the pod's main container has ended, after which no command can run in it. */
+export function hasEnded({ status }: Pod): boolean {
+  const main = status?.containerStatuses?.find(({ name }) => name === MAIN_CONTAINER);
+  return main?.state?.terminated !== undefined || status?.phase === "Succeeded" || status?.phase === "Failed";
+}
+
 /** Why a container of the pod cannot be created, or null if waiting may still help. */
 export function whyCannotStart(pod: Pod): string | null {
   for (const { image, state } of containersOf(pod)) {
     const { reason = "", message = "" } = state?.waiting ?? {};
-    if (PULL_FAILURES.includes(reason) && !message.includes(THROTTLED))
+    if (OTHER_PLATFORM.test(message)) return otherPlatformText(pod, image);
+    if (TRANSIENT.test(message) || BARE_BACK_OFF.test(message)) continue;
+    if (PULL_FAILURES.includes(reason))
       return `pod ${pod.metadata.name} cannot pull the image ${image} (${message || reason}); push it to a registry that the nodes can reach, and pass --kube-pull-secret if that is private`;
     if (CREATE_FAILURES.includes(reason)) return `pod ${pod.metadata.name} cannot start: ${message || reason}`;
   }
   return null;
+}
+
+/** What keeps a pod pending although it may still start: the scheduler, or a failure that the kubelet retries. */
+export function whyPending(pod: Pod): string | null {
+  const failures = [...PULL_FAILURES, ...CREATE_FAILURES];
+  const retried = containersOf(pod).find(({ state }) => failures.includes(state?.waiting?.reason ?? ""));
+  return whyUnscheduled(pod) ?? retried?.state?.waiting?.message ?? null;
 }
 
 /** The scheduler's reason for not placing the pod, or null if it has none. */
@@ -43,9 +65,10 @@ export function whyDisrupted(name: string, pod: Pod | undefined): string | null 
 
 /** How a container of the pod failed, or null if none did. */
 export function whyFailed(pod: Pod): string | null {
-  for (const { state } of containersOf(pod)) {
+  for (const { image, state } of containersOf(pod)) {
     const { exitCode = 0, reason, message = "" } = state?.terminated ?? {};
     if (reason === "OOMKilled") return `pod ${pod.metadata.name} ran out of memory`;
+    if (exitCode !== 0 && OTHER_PLATFORM.test(message)) return otherPlatformText(pod, image);
     // Node prints the location before an error's message, and the stack after it.
     const cause = /^\w*Error\b.*$/m.exec(message)?.[0] ?? message.trim().split("\n").at(-1);
     if (exitCode !== 0) return `pod ${pod.metadata.name} exited with code ${exitCode}${cause ? `: ${cause}` : ""}`;
@@ -56,6 +79,10 @@ export function whyFailed(pod: Pod): string | null {
 /** Why a pod that should keep running does not, or null if it does or still may. */
 export function whyLost(name: string, pod: Pod | undefined): string | null {
   return whyDisrupted(name, pod) ?? whyCannotStart(pod as Pod) ?? whyFailed(pod as Pod);
+}
+
+function otherPlatformText({ metadata, spec }: Pod, image: string): string {
+  return `pod ${metadata.name} cannot start: the image ${image} is built for another architecture than the node ${spec.nodeName} has; build it with docker build --platform, or select other nodes with --kube-node-selector kubernetes.io/arch=ARCH`;
 }
 
 function containersOf({ status }: Pod): readonly ContainerStatus[] {

@@ -1,0 +1,27 @@
+/** Turns the result of one run into what `run` and `fetch` publish. */
+import { amendVerdict } from "../../harness/checks/verdict.ts";
+import { metricsOf } from "../../harness/metrics/metrics.ts";
+import type { StopSignal } from "../../harness/model/events.ts";
+import { interruptEvidence } from "../../harness/model/outcome.ts";
+import { RUN_SUBJECT } from "../../harness/model/verdict.ts";
+import { detailedOutcome, metricsMarkdown } from "../../harness/report/run-result.ts";
+import type { RunResult } from "../../harness/run/run.ts";
+import type { CommandResult } from "../shared/outputs.ts";
+import { summaryText } from "./summary.ts";
+
+export function resultOf(
+  { samples, verdict: written, leases, reportPath }: RunResult,
+  signal: StopSignal | null,
+): CommandResult {
+  // Record a signal that arrived while the report was being written, so that its exit code stops the calling script.
+  const verdict = written.interrupted ? written : amendVerdict(written, interruptEvidence(RUN_SUBJECT, signal));
+  return {
+    name: verdict.run,
+    outcome: detailedOutcome(verdict, samples),
+    headline: verdict.headline,
+    command: samples.command,
+    markdown: metricsMarkdown(samples),
+    text: summaryText(samples, verdict, leases, reportPath),
+    json: { samples, verdict, figures: metricsOf(samples, verdict), ...(leases === null ? {} : { leases }) },
+  };
+}

@@ -1,0 +1,42 @@
+/** Fetches the results that a run has left in a cluster, after an outage or because its command was killed. */
+import { existsSync, readdirSync } from "node:fs";
+import { join } from "node:path";
+import { RunNamespace } from "../../cluster/kubernetes/namespace/run-namespace.ts";
+import { connectionSettings } from "../../cluster/kubernetes/settings.ts";
+import { RunError } from "../error.ts";
+import { checkReportsDir, makeFolder } from "../folder.ts";
+import type { RunOptions, RunResult } from "../run.ts";
+import { RemoteResults } from "./results.ts";
+
+export type FetchOptions = Pick<
+  RunOptions,
+  "kubernetes" | "reportsDir" | "environment" | "progress" | "interruption" | "noPage"
+>;
+
+/**
+ * Waits for the run in the namespace `name` if it is still going, and then resolves and rejects as `runPlan` does. A
+ * forced stop leaves the results where they are.
+ */
+export async function fetchRun(name: string, options: FetchOptions): Promise<RunResult> {
+  const { reportsDir, environment, progress, interruption } = options;
+  checkReportsDir(reportsDir);
+  const connection = connectionSettings(options.kubernetes ?? {}, environment);
+  const context = { environment, log: (text: string) => progress.log(text), signal: interruption.signal };
+  const { namespace, results } = await RunNamespace.adopt(name, connection, context).catch((error: unknown) => {
+    throw interruption.by === null
+      ? error
+      : new RunError("interrupted; the results stay in the cluster", interruption.by);
+  });
+  try {
+    const { run, pod } = results;
+    // A killed run has left its folder empty.
+    const isEmpty = existsSync(join(reportsDir, run)) && readdirSync(join(reportsDir, run)).length === 0;
+    const folder = join(reportsDir, isEmpty ? run : makeFolder(reportsDir, run));
+    const collecting = new RemoteResults({ ...options, namespace, run, folder, pods: [pod] }).collect();
+    const outcome = await Promise.race([collecting, interruption.again]);
+    if (typeof outcome !== "string") return outcome;
+    throw new RunError("stopped immediately; the results stay in the cluster", outcome);
+  } finally {
+    namespace.leave();
+  }
+}
