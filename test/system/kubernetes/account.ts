@@ -6,9 +6,10 @@ export const MINIMAL_CONTEXT = "minimal";
 /** A context whose service account has no role. */
 export const POWERLESS_CONTEXT = "powerless";
 
-/** Applies the shipped manifest, and writes a kubeconfig with both contexts to `file`. */
+/** Applies the shipped manifests, and writes a kubeconfig with both contexts to `file`. */
 export async function writeMinimalKubeconfig(file: string): Promise<void> {
   await kubectl(["apply", "-f", "docker/kubernetes-rbac.yaml"]);
+  await kubectl(["apply", "-f", "docker/kubernetes-rbac-binding.yaml"]);
   const path = "jsonpath={.clusters[0].cluster}";
   const cluster: unknown = JSON.parse(await kubectl(["config", "view", "--minify", "--flatten", "-o", path]));
   const userOf = async (name: string, account: string): Promise<object> => {

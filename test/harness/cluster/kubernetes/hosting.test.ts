@@ -87,7 +87,7 @@ test("what pods cannot do is refused before a kubeconfig is even looked for", as
   assert.deepEqual(fs.readdirSync(folder), []);
 });
 
-test("two builds of one version differ by their code, and not by their source maps", (t) => {
+test("two builds of one version differ by their code, and not by source maps or the attribute files of macOS", (t) => {
   const root = temporaryDirectory(t);
   fs.mkdirSync(join(root, "dist", "src"), { recursive: true });
   fs.writeFileSync(join(root, "package.json"), '{ "version": "1.2.3" }');
@@ -98,6 +98,7 @@ test("two builds of one version differ by their code, and not by their source ma
   const first = after("a.js", "1");
   assert.match(first, /^1\.2\.3 \(build [0-9a-f]{12}\)$/);
   assert.equal(after("a.js.map", "1"), first);
+  assert.equal(after("._a.js", "1"), first);
   assert.notEqual(after("a.js", "2"), first);
 });
 
@@ -109,6 +110,14 @@ test("the shipped role grants every permission that a run checks for", () => {
   );
   for (const { group, resource, verbs } of [...BASE_PERMISSIONS, ...RUN_PERMISSIONS, PULL_SECRET_PERMISSION])
     for (const verb of verbs) assert.ok(granted.includes(`${group} ${resource} ${verb}`), `${verb} ${resource}`);
+});
+
+test("the manifest with the admission policy binds no role, so applying a part of it grants nothing", () => {
+  const kindsIn = (file: string): readonly string[] =>
+    parseAllDocuments(fs.readFileSync(`docker/${file}.yaml`, "utf8")).map((each) => each.toJS().kind);
+  const bindings = kindsIn("kubernetes-rbac").filter((kind) => kind.endsWith("Binding"));
+  assert.deepEqual(bindings, ["ValidatingAdmissionPolicyBinding"]);
+  assert.deepEqual(kindsIn("kubernetes-rbac-binding"), ["ClusterRoleBinding"]);
 });
 
 test("the agent imports only what is copied into other images", () => {
