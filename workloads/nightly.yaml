@@ -29,6 +29,9 @@ plans:
   # The whole API under faults. Old releases of Go etcd have known bugs in the watches that it opens.
   - plan: api
     targets: [ts, etcd@3.7.3]
+  # Locks and historical reads. Old releases of Go etcd diverge on the latter (etcd issue 18667).
+  - plan: locks
+    targets: [ts, etcd@3.7.3]
   # The leader is paused for longer than the lease TTL.
   - bugs/etcd-15247
 

@@ -5,7 +5,7 @@ budget: 45m
 targets: [ts]
 
 upgrades: [upgrade]
-plans: [quickstart, faults, kubernetes, api, lease-churn, bugs/etcd-15247]
+plans: [quickstart, faults, kubernetes, api, locks, lease-churn, bugs/etcd-15247]
 compare:
   - { plan: steady, budget: 15m }
 # Uses the rest of the budget.

@@ -16,6 +16,7 @@ import { Login } from "./login.ts";
 import { MaintenanceClient } from "./maintenance.ts";
 import { toTimeoutMs } from "./request.ts";
 import { Caller } from "./retry.ts";
+import type { RouteOptions } from "./route.ts";
 import type { QueueOptions } from "./wait-queue.ts";
 import { WatchClient } from "./watch.ts";
 
@@ -52,6 +53,8 @@ export interface ClientOptions {
   readonly syncIntervalMs?: number;
   /** Functions that wrap each request; the first is the outermost. Default: none. */
   readonly interceptors?: readonly Interceptor[];
+  /** @internal Wraps each endpoint's channel. Unlike an interceptor, it sees the messages of streams. */
+  readonly wrapChannel?: RouteOptions["wrapChannel"];
   /** The credentials to authenticate with. Default: none, in which case a client certificate may identify the user. */
   readonly user?: Credentials | SharedLogin | undefined;
 }
@@ -98,6 +101,7 @@ export class EtcdClient {
       messageLimits: options.messageLimits,
       login,
       interceptors,
+      wrapChannel: options.wrapChannel,
       healthChecks,
     });
     const caller = new Caller({ balancer, clock, prng, timeoutMs, pinned });

@@ -34,6 +34,11 @@ export const LOGIN_LATE = "deadline exceeded while logging in";
 /** The errors that mean a token is no longer valid. */
 const STALE = ["etcdserver: user name is empty", "etcdserver: invalid auth token", OLD_REVISION] as const;
 
+/** Whether an error with this message means that the token is no longer valid. */
+export function isStaleToken(reason: string): boolean {
+  return STALE.some((text) => reason.includes(text));
+}
+
 /** A client's auth token. All its channels share it, since every member accepts the same token. */
 export class Login implements SharedLogin {
   readonly isShared = true;
@@ -70,7 +75,7 @@ export class Login implements SharedLogin {
 
   /** Whether logging in again can fix an error with this message. */
   isStale(reason: string): boolean {
-    return this.#password !== null && STALE.some((text) => reason.includes(text));
+    return this.#password !== null && isStaleToken(reason);
   }
 
   /** Drops the token `stale`, unless a newer one has replaced it already. */

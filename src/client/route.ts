@@ -41,6 +41,7 @@ export interface RouteOptions {
   /** The auth token state that all channels share; null for a client without credentials. */
   readonly login: Login | null;
   readonly interceptors: readonly Interceptor[];
+  readonly wrapChannel?: ((channel: Calls, endpoint: Endpoint) => Calls) | undefined;
 }
 
 export class Route {
@@ -79,7 +80,8 @@ export class Route {
     });
     this.#intercepted =
       interceptors.length === 0 ? this.#raw : new InterceptedChannel(this.#raw, endpoint.text, interceptors, clock);
-    this.channel = login === null ? this.#intercepted : new LoggedInChannel(this.#intercepted, login, clock);
+    const channel = login === null ? this.#intercepted : new LoggedInChannel(this.#intercepted, login, clock);
+    this.channel = options.wrapChannel?.(channel, endpoint) ?? channel;
   }
 
   get isFaulty(): boolean {

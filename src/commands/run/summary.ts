@@ -72,6 +72,11 @@ export function summaryText(
     "",
     ...comparisonTexts(samples).map((text) => `ratio    ${text}`),
     ...outageLines(samples),
+    ...(samples.recoveryNs === undefined
+      ? []
+      : [
+          `recovery ${formatDuration(samples.recoveryNs)} from the last heal until every member served every request shape`,
+        ]),
     ...stalenessLines(verdict),
     ...(leases === null ? [] : leaseLines(leases)),
     ...samples.environment.warnings.map((text) => `warning  ${text}`),

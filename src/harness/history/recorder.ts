@@ -14,6 +14,7 @@ import type {
   WatcherRecord,
 } from "../model/history.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
+import { Account } from "./account.ts";
 import { HistoryCursor, type OtherRecord, type Reservation, type WriteRecord } from "./cursor.ts";
 import { newTexts, Operations } from "./operations.ts";
 import { bytesOf, type RecordLists, recordLists } from "./record-lists.ts";
@@ -127,6 +128,8 @@ export class Recorder {
   readonly otherRecords: OtherRecord[] = [];
   /** The requests that `reserve` was called for, in the order in which they started. */
   readonly reserved: Reservation[] = [];
+  /** How the requests ended that are not among `operations`. It is not part of the history. */
+  readonly account: Account = new Account();
   readonly operationsMax: number;
   /** During a handover, returns the number of operations that have started, on any thread. */
   #started: (() => number) | null = null;

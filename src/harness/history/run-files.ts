@@ -1,7 +1,9 @@
 /** Reads and writes the files of a run folder. */
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { gunzipSync, gzipSync } from "node:zlib";
 import { readText } from "../../base/text.ts";
+import type { AccountEntry } from "../model/account.ts";
 import type { RunEvent } from "../model/events.ts";
 import { withNames } from "../model/fault-names.ts";
 import { decideOutcome, kindOfExitCode, type Outcome } from "../model/outcome.ts";
@@ -9,6 +11,7 @@ import type { Plan } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";
 import type { ServerSamples } from "../model/server.ts";
 import { RUN_SUBJECT, type Verdict } from "../model/verdict.ts";
+import { shapeTotals } from "./account.ts";
 import { RunFileError } from "./run-file-error.ts";
 
 /** The names of the files in a run folder, from which every stage after the load can be repeated. */
@@ -18,6 +21,7 @@ export const RUN_FILES = {
   planText: "plan.yaml",
   events: "events.jsonl",
   history: "history.jsonl.gz",
+  account: "requests.jsonl.gz",
   samples: "samples.json",
   server: "server.json",
   verdict: "verdict.json",
@@ -43,7 +47,11 @@ export function writePlanText(folder: string, text: string): void {
 }
 
 export function writeEvents(folder: string, events: readonly RunEvent[]): void {
-  writeFileSync(join(folder, RUN_FILES.events), events.map((event) => `${JSON.stringify(event)}\n`).join(""));
+  writeFileSync(join(folder, RUN_FILES.events), jsonLines(events));
+}
+
+export function writeAccount(folder: string, entries: readonly AccountEntry[]): void {
+  writeFileSync(join(folder, RUN_FILES.account), gzipSync(jsonLines(entries)));
 }
 
 export function writeSamples(folder: string, samples: Samples): void {
@@ -69,8 +77,28 @@ export function readPlan(folder: string): Plan {
 }
 
 export function readEvents(folder: string): readonly RunEvent[] {
-  const lines = readText(readFileSync(join(folder, RUN_FILES.events))).split("\n");
-  return lines.flatMap((line, i) => (line === "" ? [] : [parse<RunEvent>(line, `${RUN_FILES.events}:${i + 1}`)]));
+  return parseLines(readFileSync(join(folder, RUN_FILES.events)), RUN_FILES.events);
+}
+
+/** Undefined for a run of release e8000bac or earlier, which kept no account. `samples` tells which the run is. */
+export function readAccount(folder: string, samples: Samples): readonly AccountEntry[] | undefined {
+  if (samples.account === undefined) return undefined;
+  const path = join(folder, RUN_FILES.account);
+  const plain = path.replace(/\.gz$/, "");
+  const bytes = !existsSync(path) && existsSync(plain) ? readFileSync(plain) : gunzip(readFileSync(path), path);
+  const entries = parseLines<AccountEntry>(bytes, RUN_FILES.account);
+  for (const entry of entries) requireFields(entry, ACCOUNT_FIELDS, path);
+  if (JSON.stringify(shapeTotals(entries)) !== JSON.stringify(samples.account))
+    throw new RunFileError(`${path} is damaged: its totals differ from those in ${RUN_FILES.samples}`);
+  return entries;
+}
+
+function gunzip(bytes: Buffer, path: string): Buffer {
+  try {
+    return gunzipSync(bytes, { maxOutputLength: ACCOUNT_MAX_BYTES });
+  } catch (error) {
+    throw new RunFileError(`${path} is damaged: ${(error as Error).message}`);
+  }
 }
 
 export function readSamples(folder: string): Samples {
@@ -147,6 +175,16 @@ const SAMPLES_FIELDS: Fields = {
   startLag: "object",
 };
 const SPAN_FIELDS: Fields = { startNs: "number", endNs: "number" };
+const ACCOUNT_FIELDS: Fields = {
+  ...SPAN_FIELDS,
+  workload: "string",
+  shape: "string",
+  member: "string",
+  outcome: "string",
+  count: "number",
+};
+/** An account of a run of several hours has under 100 MB. */
+const ACCOUNT_MAX_BYTES = 500 * 1024 * 1024;
 
 function requireFields(value: unknown, fields: Fields, path: string): void {
   for (const [name, type] of Object.entries(fields)) {
@@ -154,6 +192,15 @@ function requireFields(value: unknown, fields: Fields, path: string): void {
     if ((Array.isArray(field) ? "array" : typeof field) !== type)
       throw new RunFileError(`${path} is damaged: expected the ${type} "${name}"`);
   }
+}
+
+function jsonLines(values: readonly unknown[]): string {
+  return values.map((value) => `${JSON.stringify(value)}\n`).join("");
+}
+
+function parseLines<Value>(bytes: Buffer, name: string): Value[] {
+  const lines = readText(bytes).split("\n");
+  return lines.flatMap((line, i) => (line === "" ? [] : [parse<Value>(line, `${name}:${i + 1}`)]));
 }
 
 function writeJson(folder: string, name: string, value: unknown): void {

@@ -1,7 +1,9 @@
 /** Tracks the operations in flight: starts them, enforces their deadline, and records their outcomes. */
 import type { GrpcError } from "../../grpc/status.ts";
+import type { Account } from "../history/account.ts";
 import type { OperationLog } from "../history/recorder.ts";
-import { DEADLINE_REASON } from "../model/history.ts";
+import { MIX } from "../model/account.ts";
+import { DEADLINE_REASON, NOT_CONNECTED_REASON } from "../model/history.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
 import type { CallHandle, KvResponse, KvWorkload } from "./kv.ts";
 import type { Connection, Link } from "./link.ts";
@@ -14,7 +16,6 @@ export const IN_FLIGHT_MAX = 10_000;
 const CONNECT = OPERATION_CLASSES.indexOf("connect");
 const NEEDS_SPACE = OPERATION_CLASSES.map((name) => OPERATIONS[name].request === "put");
 const IS_CONDITIONAL = OPERATION_CLASSES.map((name) => OPERATIONS[name].conditional);
-const NOT_CONNECTED = "not connected";
 
 /** Called when an operation has finished. `sent` is false if it was never sent because there was no connection. */
 export type CallEnded = (lane: number, endNs: number, sent: boolean) => void;
@@ -39,6 +40,8 @@ interface Call {
   readonly key: number;
   readonly lane: number;
   readonly startNs: number;
+  /** The scheduling delay. */
+  readonly lateNs: number;
   handle: CallHandle | null;
   /** A dedicated connection that is closed with this call. Null if the call uses its client's connection. */
   own: Connection | null;
@@ -49,6 +52,9 @@ interface Call {
 
 export interface CallsOptions {
   readonly links: readonly (Link | undefined)[];
+  /** The name of each client's member. */
+  readonly members: readonly string[];
+  readonly account: Account;
   readonly workload: KvWorkload;
   readonly recorder: OperationLog;
   readonly nowNs: () => number;
@@ -78,6 +84,8 @@ export class Calls {
   #newest: Call | null = null;
   #inFlight = 0;
   #outsideLanes = 0;
+  /** Over the calls in flight, the sum of the times at which each has waited as long as it was started late. */
+  #breakEvenSumNs = 0;
 
   constructor(options: CallsOptions) {
     this.#options = options;
@@ -116,7 +124,7 @@ export class Calls {
     if (connection === null) {
       // Without its condition, an `update` would be counted as a `put`.
       if (IS_CONDITIONAL[kind] === true) recorder.condition(id, "mod-revision", 0);
-      recorder.fail(id, startNs, "failed", NOT_CONNECTED);
+      recorder.fail(id, startNs, "failed", NOT_CONNECTED_REASON);
       this.tally.failed++;
       this.#notifyEnded(lane, startNs, false);
       return;
@@ -128,6 +136,7 @@ export class Calls {
       key,
       lane,
       startNs,
+      lateNs: startNs - (intendedNs ?? startNs),
       handle: null,
       own,
       open: true,
@@ -138,7 +147,28 @@ export class Calls {
     else this.#newest.newer = call;
     this.#newest = call;
     this.#inFlight++;
+    this.#breakEvenSumNs += startNs + call.lateNs;
     call.handle = workload.send(connection, kind, key, id, (error, response) => this.#finish(call, error, response));
+  }
+
+  /**
+   * Accounts for an operation that was due at `dueNs` but could not start. The store is the cause if the operations in
+   * flight have on average waited longer for it than for the load generator, which starts a burst after a stall.
+   */
+  drop(client: number, kind: number, dueNs: number): void {
+    const { account, members, recorder, nowNs } = this.#options;
+    const isStore = !recorder.full && nowNs() * this.#inFlight > this.#breakEvenSumNs;
+    account.add({
+      workload: MIX,
+      shape: OPERATION_CLASSES[kind] as string,
+      member: members[client] as string,
+      outcome: "not-sent",
+      reason: recorder.full ? "dropped: the history was full" : "dropped: too many requests were in flight",
+      heldUpBy: isStore ? "store" : "generator",
+      count: 1,
+      startNs: dueNs,
+      endNs: dueNs,
+    });
   }
 
   /** Times out overdue operations. Their outcome is unknown: they may have taken effect, or still may. */
@@ -187,6 +217,8 @@ export class Calls {
     call.open = false;
     call.own?.close();
     this.#inFlight--;
+    // Starting again from zero discards the rounding errors of a large sum.
+    this.#breakEvenSumNs = this.#inFlight === 0 ? 0 : this.#breakEvenSumNs - call.startNs - call.lateNs;
     if (call.older === null) this.#oldest = call.newer;
     else call.older.newer = call.newer;
     if (call.newer === null) this.#newest = call.older;

@@ -42,7 +42,7 @@ export function lockName(prefix: string, index: number | string): string {
 
 export type LocksContext = Pick<
   WorkloadContext,
-  "members" | "network" | "login" | "clock" | "nowNs" | "prng" | "deadlineMs" | "keys" | "recorder"
+  "members" | "network" | "login" | "clock" | "nowNs" | "prng" | "deadlineMs" | "keys" | "recorder" | "accountant"
 >;
 
 interface Timing {
@@ -236,7 +236,7 @@ export abstract class Contenders {
   ): Promise<Timing & { readonly result: Response | GrpcError | null }> {
     const { nowNs, deadlineMs } = this.#context;
     const startNs = nowNs();
-    const connection = this.connectionTo(member);
+    const connection = this.#links[member]?.connectionFor(method, request) ?? null;
     if (connection === null) return { startNs, endNs: startNs, result: null };
     const result = await new Promise<Response | GrpcError | null>((resolve) => {
       const options = waiting === null ? { timeoutMs: deadlineMs } : {};

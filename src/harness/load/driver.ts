@@ -11,6 +11,7 @@ import type { StreamNetwork } from "../../env/streams.ts";
 import { RangeRequest, type RangeResponse } from "../../proto/gen/etcdserverpb.ts";
 import { KV } from "../../proto/gen/rpc.ts";
 import { CUSTOM_LIMIT_TEXT, Recorder } from "../history/recorder.ts";
+import type { RecoveryFailure } from "../model/account.ts";
 import type { PhaseGroup } from "../model/alternation.ts";
 import type { RunEvent } from "../model/events.ts";
 import type { RecordCustom } from "../model/history.ts";
@@ -30,9 +31,11 @@ import { runLanes } from "./loops.ts";
 import { Mix, type MixClient } from "./mix.ts";
 import { reasonOf } from "./outcomes.ts";
 import { type PhaseRun, PhaseRunner } from "./phase-runner.ts";
+import { type ProbeResult, type ProbeSettings, probeRecovery } from "./recovery/probe.ts";
 import { WHOLE } from "./schedule.ts";
 import { Values } from "./values.ts";
-import { type WatchedKeys, Watcher } from "./watch.ts";
+import type { Watcher } from "./watch.ts";
+import { requestOwedProgress, startWatchers } from "./watchers.ts";
 import { WorkerPool } from "./workers/pool.ts";
 import { Workloads } from "./workloads.ts";
 
@@ -99,7 +102,7 @@ export class LoadDriver {
   readonly #mix: Mix;
   /** Null if this thread sends the operation mix. */
   readonly #pool: WorkerPool | null;
-  readonly #watchers: Watcher[] = [];
+  #watchers: readonly Watcher[] = [];
   readonly #workloads = new Workloads();
   readonly #calls: Calls;
   readonly #phases: PhaseRunner;
@@ -174,6 +177,7 @@ export class LoadDriver {
       },
       workload: this.#workload,
       recorder: this.recorder,
+      account: this.recorder.account,
       nowNs: this.#nowNs,
     };
     const ownsTurn = (turn: number): boolean => workers === 1 || turn === 0;
@@ -339,6 +343,33 @@ export class LoadDriver {
     }
   }
 
+  /** What the members still owe the open streams after the load. Poll it: it repeats the progress requests. */
+  outstanding(sinceNs: number): readonly RecoveryFailure[] {
+    return [...requestOwedProgress(this.#watchers, sinceNs), ...this.#workloads.outstanding()];
+  }
+
+  /** Closes the workloads and watchers, which ends the history and the account. */
+  endWorkloads(): void {
+    this.#workloads.close();
+    for (const watcher of this.#watchers) watcher.close();
+  }
+
+  /** Runs the recovery probe through these members, on connections of the mix. Call `endWorkloads` first. */
+  probeRecovery(through: readonly string[], settings: ProbeSettings): Promise<ProbeResult> {
+    const { members, profile = "etcd", logins } = this.#options;
+    const linked = members.map((member, i) => ({ ...member, link: (this.#mix.initial[i] as Mix["initial"][0]).link }));
+    return probeRecovery({
+      ...this.#options,
+      ...settings,
+      members: linked.filter(({ name }) => through.includes(name)),
+      profile,
+      operator: logins?.operator,
+      prefix: `${this.#keys.prefix}recovery/`,
+      otherProbes: this.#workloads.probes,
+      nowNs: this.#nowNs,
+    });
+  }
+
   /** The current counters, for a progress display. Each call starts a new interval for `perSecond`. */
   progress(): LoadProgress {
     const now = this.#nowNs();
@@ -361,8 +392,7 @@ export class LoadDriver {
   /** Closes the workloads, watchers, connections and workers. No phase may be running. */
   close(): void {
     assert(this.#phases.running === null, "a driver is closed between phases");
-    this.#workloads.close();
-    for (const watcher of this.#watchers) watcher.close();
+    this.endWorkloads();
     this.#mix.close();
     this.#pool?.close();
   }
@@ -374,7 +404,7 @@ export class LoadDriver {
   }
 
   async #connect(timeoutMs: number): Promise<void> {
-    const { members, plan, clock, network, profile } = this.#options;
+    const { plan, clock } = this.#options;
     // Workers time their own connections, from the moment at which they have loaded.
     const unreached = (await this.#pool?.opened()) ?? [];
     const until = clock.monotonicMs() + timeoutMs;
@@ -383,30 +413,18 @@ export class LoadDriver {
     const missing = new Set([...unreached, ...this.#mix.unconnected]);
     if (missing.size > 0) throw new LoadError(`no connection to ${[...missing].join(", ")} within ${timeoutMs} ms`);
     this.#initialRevision = await this.#readInitialRevision(left);
-    for (let watcher = 0; watcher < plan.clients.watchersPerMember * members.length; watcher++) {
-      const { name: member, address, scheme = "http" } = members[watcher % members.length] as LoadMember;
-      this.#watchers.push(
-        new Watcher({
-          watcher,
-          member,
-          link: { network, address, scheme, clock, prng: this.#linkPrng.fork(), login: this.#loginOf(watcher) },
-          clock,
-          nowNs: this.#nowNs,
-          keys: this.#keys,
-          workload: this.#workload,
-          recorder: this.recorder,
-          fromRevision: this.#initialRevision + 1,
-          // On each member, every second watcher covers only half of the keys. Overall, every second one requests
-          // `prev_kv`.
-          range: this.#randomWatchedKeys() ?? (Math.floor(watcher / members.length) % 2 === 0 ? "all" : "half"),
-          start: plan.clients.watchFrom ?? "next",
-          prevKv: watcher % 2 === 1 || profile === "kubernetes",
-          profile,
-          progressEveryMs: plan.clients.progressEveryMs ?? null,
-          rewatchEveryMs: plan.clients.watchAgainEveryMs ?? null,
-        }),
-      );
-    }
+    this.#watchers = startWatchers({
+      ...this.#options,
+      clients: plan.clients,
+      nowNs: this.#nowNs,
+      keys: this.#keys,
+      workload: this.#workload,
+      recorder: this.recorder,
+      fromRevision: this.#initialRevision + 1,
+      linkPrng: this.#linkPrng,
+      prng: this.#otherPrng,
+      loginOf: (watcher) => this.#loginOf(watcher),
+    });
     if (!(await this.#until(left(), () => this.#watchers.every((watcher) => watcher.open))))
       throw new LoadError(`not all watches were created within ${timeoutMs} ms`);
   }
@@ -415,14 +433,6 @@ export class LoadDriver {
   #loginOf(client: number): Login | undefined {
     const { logins, members } = this.#options;
     return logins?.clients[Math.floor(client / members.length) % logins.clients.length];
-  }
-
-  /** A random range of `watchedKeys` keys, or null if the plan does not set that. */
-  #randomWatchedKeys(): WatchedKeys | null {
-    const { keys, clients } = this.#options.plan;
-    const watched = Math.min(clients.watchedKeys ?? 0, keys.count);
-    if (watched === 0) return null;
-    return { first: this.#otherPrng.below(keys.count - watched + 1), count: watched };
   }
 
   async #openWorkloads(): Promise<void> {

@@ -50,12 +50,13 @@ export class KeepAliveStream {
     if (this.#inFlight.has(lease)) return;
     const { nowNs, ended } = this.#options;
     const startNs = nowNs();
-    if (this.#stream === null) {
+    const request = LeaseKeepAliveRequest.create({ id: lease });
+    if (this.#link.connectionFor(Lease.LeaseKeepAlive, request) === null || this.#stream === null) {
       ended(lease, startNs, startNs, { kind: "failed", reason: "not connected" });
       return;
     }
     this.#inFlight.set(lease, startNs);
-    this.#stream.send(LeaseKeepAliveRequest.create({ id: lease }));
+    this.#stream.send(request);
   }
 
   /** Whether the lease has a keepalive in flight. */

@@ -6,11 +6,13 @@ import type { Login } from "../../client/login.ts";
 import type { Clock } from "../../env/clock.ts";
 import type { StreamAddress, StreamNetwork } from "../../env/streams.ts";
 import type { Recorder } from "../history/recorder.ts";
+import type { RecoveryFailure } from "../model/account.ts";
 import type { Capability } from "../model/capabilities.ts";
 import type { RunEvent } from "../model/events.ts";
 import type { RecordCustom } from "../model/history.ts";
 import type { Profile } from "../model/store-traits.ts";
 import type { WorkloadSpec } from "../plan/workloads.ts";
+import type { Accountant } from "./account/accountant.ts";
 import type { Keys } from "./keys.ts";
 import type { KvWorkload } from "./kv.ts";
 import type { Watcher } from "./watch.ts";
@@ -77,6 +79,8 @@ export interface WorkloadContext {
   /** Sends and records operations on that key space. */
   readonly kv: KvWorkload;
   readonly recorder: Recorder;
+  /** @internal Accounts for the workload's requests. `client` and each `Link` with this context use it. */
+  readonly accountant: Accountant;
   /** The plan's watchers, assigned to the members round-robin. */
   readonly watchers: readonly Watcher[];
   readonly onEvent: (event: RunEvent) => void;
@@ -88,6 +92,15 @@ export interface Workload {
   during?(phase: number, ended: AbortSignal): Promise<void>;
   /** Called once after the last phase, with all faults healed, for final reads. */
   finish?(): Promise<void>;
+  /** @internal What the members still owe the workload's open streams after `finish`. It is polled until empty. */
+  outstanding?(): readonly RecoveryFailure[];
+  /**
+   * @internal The recovery probes of shapes that are not gRPC requests. Each resolves with the reason of its error, or
+   * null. They run between two calls of `close`.
+   */
+  readonly probes?: Readonly<
+    Record<string, (member: LoadMember, key: string, deadlineMs: number) => Promise<string | null>>
+  >;
   /** Removes what the workload left outside `keyPrefix` in an external cluster. Also called after an interrupt. */
   cleanUp?(): Promise<void>;
   /** Ends the workload's own streams, timers and connections. May be called more than once. */

@@ -15,6 +15,7 @@ import {
 import { Lease } from "../../proto/gen/rpc.ts";
 import type { Recorder } from "../history/recorder.ts";
 import type { LeaseRecord } from "../model/history.ts";
+import type { Accountant } from "./account/accountant.ts";
 import { KeepAliveStream } from "./keepalive.ts";
 import { LoadError, type LoadMember } from "./kind.ts";
 import { Link } from "./link.ts";
@@ -65,6 +66,7 @@ export interface LeasesOptions {
   readonly originMs: number;
   readonly prng: Prng;
   readonly recorder: Recorder;
+  readonly accountant: Accountant;
   /** Stops the grants and the final TimeToLive requests. */
   readonly signal: AbortSignal;
   /** Timeout for `open`. Default: 10 s plus 1 ms per lease. */
@@ -137,7 +139,7 @@ export class Leases {
 
   private constructor(options: LeasesOptions) {
     this.#options = options;
-    const { plan, network, clock, prng, deadlineMs, login } = options;
+    const { plan, network, clock, prng, deadlineMs, login, accountant } = options;
     const members = chosen(options);
     const link = ({ address, scheme = "http" }: LoadMember) => ({
       network,
@@ -145,6 +147,7 @@ export class Leases {
       scheme,
       clock,
       login,
+      accountant,
       prng: prng.fork(),
     });
     this.#members = members;
@@ -338,7 +341,7 @@ export class Leases {
   async #requestLease(member: number, ttl: number, timeoutMs: number): Promise<Result> {
     const name = this.#nameOf(member);
     let header: ResponseHeader | null | undefined;
-    const result = await this.#call(member, timeoutMs, (connection, options, done) =>
+    const result = await this.#call(member, Lease.LeaseGrant, timeoutMs, (connection, options, done) =>
       connection.unary(Lease.LeaseGrant, LeaseGrantRequest.create({ ttl }), options, (failure, response) => {
         header = response?.header;
         done(failure, response?.id ?? 0n, response?.ttl ?? 0);
@@ -366,12 +369,16 @@ export class Leases {
   /** Returns the lease's remaining TTL in seconds, -1 if it was not found, or null after an error. */
   async #queryTtl(member: number, lease: bigint): Promise<number | null> {
     const request = LeaseTimeToLiveRequest.create({ id: lease });
-    const result = await this.#call(member, this.#options.deadlineMs, (connection, options, done) =>
-      connection.unary(Lease.LeaseTimeToLive, request, options, (failure, response) => {
-        // A lease that has expired but is not yet revoked has a negative TTL. It still exists, so record 0.
-        const left = response === null || response.grantedTtl === 0 ? -1 : Math.max(0, response.ttl);
-        done(failure, lease, left);
-      }),
+    const result = await this.#call(
+      member,
+      Lease.LeaseTimeToLive,
+      this.#options.deadlineMs,
+      (connection, options, done) =>
+        connection.unary(Lease.LeaseTimeToLive, request, options, (failure, response) => {
+          // A lease that has expired but is not yet revoked has a negative TTL. It still exists, so record 0.
+          const left = response === null || response.grantedTtl === 0 ? -1 : Math.max(0, response.ttl);
+          done(failure, lease, left);
+        }),
     );
     this.#record("time-to-live", lease, this.#nameOf(member), result.startNs, this.#nowNs(), outcomeFrom(result));
     return result.error === null ? result.ttlSeconds : null;
@@ -391,6 +398,7 @@ export class Leases {
       let revision = 0;
       const result = await this.#call(
         member,
+        Lease.LeaseRevoke,
         Math.min(deadlineMs, untilMs - clock.monotonicMs()),
         (connection, options, done) =>
           connection.unary(Lease.LeaseRevoke, request, options, (failure, response) => {
@@ -420,6 +428,7 @@ export class Leases {
 
   async #call(
     member: number,
+    method: { readonly path: string },
     timeoutMs: number,
     send: (
       connection: NonNullable<Link["connection"]>,
@@ -428,7 +437,7 @@ export class Leases {
     ) => void,
   ): Promise<Result> {
     const startNs = this.#nowNs();
-    const connection = this.#links[member]?.connection ?? null;
+    const connection = this.#links[member]?.connectionFor(method) ?? null;
     if (connection === null) return { startNs, error: "not connected", lease: 0n, ttlSeconds: 0 };
     return await new Promise((resolve) => {
       send(connection, { timeoutMs: Math.max(1, timeoutMs) }, (error, lease, ttlSeconds) =>

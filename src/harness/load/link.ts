@@ -4,6 +4,8 @@ import { type Calls, LoggedInChannel, type Login } from "../../client/login.ts";
 import type { Clock, Timer } from "../../env/clock.ts";
 import type { StreamAddress, StreamNetwork } from "../../env/streams.ts";
 import { GrpcConnection } from "../../grpc/connection.ts";
+import type { Accountant } from "./account/accountant.ts";
+import { AccountedChannel } from "./account/channel.ts";
 
 const BACKOFF_FIRST_MS = 20;
 const BACKOFF_MAX_MS = 1000;
@@ -22,6 +24,8 @@ export interface LinkOptions {
   readonly prng: Prng;
   /** The credentials, if authentication is on. */
   readonly login?: Login | undefined;
+  /** Accounts for every request on the connection. Absent for the operation mix, whose history does. */
+  readonly accountant?: Accountant | undefined;
   /** Called each time a connection becomes ready. */
   readonly opened?: (connection: Connection) => void;
 }
@@ -36,6 +40,8 @@ export class Link {
   #connection: Connection | null = null;
   #timer: Timer | null = null;
   #backoffMs = BACKOFF_FIRST_MS;
+  /** Whether the first dial has succeeded or failed. */
+  #hasDialled = false;
   #closed = false;
 
   constructor(options: LinkOptions) {
@@ -48,16 +54,25 @@ export class Link {
     return this.#connection;
   }
 
+  /** Like `connection`, for a request that is due now. If there is none, the request counts as failed. */
+  connectionFor({ path }: { readonly path: string }, request: unknown = null): Connection | null {
+    const { accountant, address } = this.#options;
+    if (this.#connection === null && this.#hasDialled && !this.#closed)
+      accountant?.notConnected(accountant.open(accountant.memberAt(address), path, request));
+    return this.#connection;
+  }
+
   /** Opens an extra connection to the member, usable at once. The caller must close it; it is never redialled. */
   openExtra(): Connection {
-    return this.#withLogin(this.#connect());
+    return this.#wrap(this.#connect());
   }
 
   close(): void {
     this.#closed = true;
     this.#timer?.cancel();
+    const open = this.#connection ?? this.#dialled;
     this.#connection = null;
-    this.#dialled?.close();
+    open?.close();
   }
 
   #connect(): GrpcConnection {
@@ -65,9 +80,10 @@ export class Link {
     return new GrpcConnection(network.connect(address), { clock, scheme });
   }
 
-  #withLogin(connection: GrpcConnection): Connection {
-    const { login, clock } = this.#options;
-    return login === undefined ? connection : new LoggedInChannel(connection, login, clock);
+  #wrap(connection: GrpcConnection): Connection {
+    const { login, clock, accountant, address } = this.#options;
+    const channel = login === undefined ? connection : new LoggedInChannel(connection, login, clock);
+    return accountant === undefined ? channel : new AccountedChannel(channel, accountant, address);
   }
 
   #dial(): void {
@@ -80,12 +96,14 @@ export class Link {
       if (this.#closed || this.#dialled !== connection) return;
       this.#timer?.cancel();
       this.#backoffMs = BACKOFF_FIRST_MS;
-      this.#connection = this.#withLogin(connection);
+      this.#hasDialled = true;
+      this.#connection = this.#wrap(connection);
       this.#options.opened?.(this.#connection);
     });
   }
 
   #broken(): void {
+    this.#hasDialled = true;
     this.#connection = null;
     this.#dialled = null;
     this.#timer?.cancel();

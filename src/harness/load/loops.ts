@@ -48,9 +48,12 @@ export function runOpenLoop(
     starting = true;
     while (dueNs <= now - beganNs && dueNs < durationNs && !signal.aborted) {
       source.next();
-      if (calls.hasCapacity)
-        calls.begin(phase, clientFor(source.kind, started), source.kind, source.key, beganNs + dueNs, 0);
-      else unsent++;
+      const client = clientFor(source.kind, started);
+      if (calls.hasCapacity) calls.begin(phase, client, source.kind, source.key, beganNs + dueNs, 0);
+      else {
+        calls.drop(client, source.kind, beganNs + dueNs);
+        unsent++;
+      }
       started++;
       dueNs = arrivals.next();
     }

@@ -5,6 +5,7 @@ import { Prng } from "../../base/prng.ts";
 import type { Login } from "../../client/login.ts";
 import type { Clock } from "../../env/clock.ts";
 import type { StreamNetwork } from "../../env/streams.ts";
+import type { Account } from "../history/account.ts";
 import type { OperationLog } from "../history/recorder.ts";
 import type { Phase, Plan } from "../model/plan.ts";
 import type { Profile } from "../model/store-traits.ts";
@@ -53,6 +54,8 @@ export interface MixOptions {
   readonly values: Values;
   readonly workload: KvWorkload;
   readonly recorder: OperationLog;
+  /** Gets the operations that are dropped. */
+  readonly account: Account;
   readonly refusals?: NoSpaceTracker;
 }
 
@@ -97,6 +100,7 @@ export class Mix {
     this.calls = new Calls({
       ...options,
       links: this.#clients.map((client) => client?.link),
+      members: plan.clients.map(({ member }) => member.name),
       deadlineNs: plan.deadlineMs * 1e6,
       inFlightMax: Math.ceil(IN_FLIGHT_MAX / share.count),
     });

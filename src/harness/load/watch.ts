@@ -81,6 +81,9 @@ export class Watcher {
    */
   #isRestarting = false;
   #keepsWatch = false;
+  /** The start revision of the current watch. */
+  #watchedFrom = 0;
+  #notifiedNs = 0;
   #closed = false;
 
   constructor(options: WatcherOptions) {
@@ -88,6 +91,10 @@ export class Watcher {
     this.#nextRevision = options.fromRevision;
     this.#oldestRevision = options.fromRevision;
     this.#link = new Link({ ...options.link, opened: (connection) => this.#watch(connection) });
+  }
+
+  get member(): string {
+    return this.#options.member;
   }
 
   /** The member has confirmed the watch, and it has not ended since. */
@@ -122,6 +129,17 @@ export class Watcher {
     if (!this.#open || progressEveryMs === null) return;
     recorder.watcher(watcher, nowNs(), "progress-requested", this.seenRevision, "");
     this.#stream?.send(WatchRequest.create({ requestUnion: { kind: "progressRequest", value: {} } }));
+  }
+
+  /**
+   * Whether the member owes a response to a progress request and has sent none since `sinceNs`. etcd sends one only if
+   * the watch has caught up, and the store has reached its start revision.
+   */
+  lacksProgress(sinceNs: number): boolean {
+    const { progressEveryMs, workload } = this.#options;
+    const isOwed =
+      progressEveryMs !== null && this.#open && this.hasCaughtUp && this.#watchedFrom <= workload.newestChange;
+    return isOwed && this.#notifiedNs < sinceNs;
   }
 
   /** Stops the periodic recreation of the watch, so that it can catch up at the end of the run. */
@@ -227,6 +245,7 @@ export class Watcher {
       this.#watchId = response.watchId;
       this.#open = true;
       this.#nextRevision = startRevision;
+      this.#watchedFrom = startRevision;
       this.#isRestarting = false;
       const detail = { ...place, selects: this.#selects(), watchId: watchNumber(response.watchId) };
       recorder.watcher(watcher, atNs, "opened", this.#nextRevision, "", detail);
@@ -249,6 +268,7 @@ export class Watcher {
       stream.cancel();
     } else if (!response.created && response.events.length === 0) {
       recorder.watcher(watcher, atNs, "progress", revision, "", place);
+      this.#notifiedNs = atNs;
       this.#nextRevision = Math.max(this.#nextRevision, revision + 1);
     }
   }

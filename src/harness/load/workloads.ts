@@ -2,11 +2,15 @@
 
 import { prefixEnd } from "../../base/bytes.ts";
 import { EtcdClient } from "../../client/client.ts";
+import type { RecoveryFailure } from "../model/account.ts";
 import { settingsOf } from "../plan/workloads.ts";
+import { Accountant } from "./account/accountant.ts";
+import { accountedBy } from "./account/channel.ts";
+import { WORKLOAD_KINDS } from "./catalogue.ts";
 import type { Workload, WorkloadContext, WorkloadKind } from "./kind.ts";
 
 /** The part of a workload's context that the driver supplies. */
-export type SharedContext = Omit<WorkloadContext, "client" | "keyPrefix">;
+export type SharedContext = Omit<WorkloadContext, "client" | "keyPrefix" | "accountant">;
 
 /** A prefix of the workload's own that is neither inside `runPrefix` nor contains it. */
 export function workloadPrefix(workload: string, runPrefix: string): string {
@@ -28,7 +32,14 @@ export class Workloads {
     for (const kind of kinds) {
       const settings = settingsOf(plan, kind);
       if (settings === null) continue;
-      const shared = sharedContext();
+      const given = sharedContext();
+      const accountant = new Accountant({
+        ...given,
+        account: given.recorder.account,
+        workload: kind.name,
+        mayProvokeErrors: !WORKLOAD_KINDS.includes(kind),
+      });
+      const shared = { ...given, accountant };
       const keyPrefix = workloadPrefix(kind.name, shared.keys.prefix);
       const clients = new Map<string, EtcdClient>();
       const client = (member: string): EtcdClient => {
@@ -49,6 +60,14 @@ export class Workloads {
     for (const workload of this.#opened) await workload.finish?.();
   }
 
+  outstanding(): readonly RecoveryFailure[] {
+    return this.#opened.flatMap((workload) => workload.outstanding?.() ?? []);
+  }
+
+  get probes(): NonNullable<Workload["probes"]> {
+    return Object.assign({}, ...this.#opened.map(({ probes }) => probes));
+  }
+
   /** Removes the workloads' keys from an external cluster. Resolves with the prefixes that could not be deleted. */
   async cleanUp(): Promise<readonly string[]> {
     for (const workload of this.#opened) await workload.cleanUp?.();
@@ -65,7 +84,8 @@ export class Workloads {
     for (const client of this.#clients) client.close();
   }
 
-  #connect(name: string, { members, network, clock, prng, deadlineMs, login }: SharedContext): EtcdClient {
+  #connect(name: string, context: Omit<WorkloadContext, "client" | "keyPrefix">): EtcdClient {
+    const { members, network, clock, prng, deadlineMs, login, accountant } = context;
     const member = members.find((each) => each.name === name);
     if (member === undefined)
       throw new Error(`no member is named ${name}; the members are ${members.map((each) => each.name).join(", ")}`);
@@ -79,6 +99,7 @@ export class Workloads {
       timeoutMs: deadlineMs,
       pinned: true,
       user: login,
+      ...accountedBy(accountant),
     });
     this.#clients.push(client);
     return client;

@@ -5,6 +5,7 @@ import {
   aliasName,
   type MetricUnit,
   percentileOf,
+  RECOVERY_METRIC,
   STANDARD_PERCENTILES,
   splitMetricName,
   standardName,
@@ -41,6 +42,7 @@ export function planMetrics(plan: Pick<Plan, "phases" | "faults">): ReadonlyMap<
     }
     add("member", { memory: "bytes" });
   }
+  if (plan.faults.length > 0) known.set(RECOVERY_METRIC, "ns");
   return known;
 }
 

@@ -1,5 +1,5 @@
 /** Turns a run's samples into a flat list of metrics named WHAT.WHERE.MEASURE. */
-import { aliasName, type Metric, WHOLE_RUN } from "../model/metric.ts";
+import { aliasName, type Metric, RECOVERY_METRIC, WHOLE_RUN } from "../model/metric.ts";
 import type {
   IntervalSummary,
   LatencySummary,
@@ -22,6 +22,7 @@ export function metricsOf(samples: Samples, verdict: Staleness): readonly Metric
   return [
     ...intervals.flatMap((interval) => intervalMetrics(interval, interval.name)),
     ...(total === undefined ? outagesOfRun(intervals) : intervalMetrics(total, WHOLE_RUN)),
+    ...(samples.recoveryNs === undefined ? [] : [time(RECOVERY_METRIC, samples.recoveryNs, 1)]),
     ...stalenessOf(verdict),
   ].flatMap((metric) => {
     const alias = aliasName(metric.name);

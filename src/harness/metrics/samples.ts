@@ -1,9 +1,10 @@
 /** Computes a run's `Samples` (throughput, latency, outages and time series) from its history. */
 import { assert } from "../../base/assert.ts";
+import { shapeTotals } from "../history/account.ts";
 import type { Operations } from "../history/operations.ts";
 import type { WatchEvents } from "../history/watch-events.ts";
+import type { AccountEntry } from "../model/account.ts";
 import type { RunEvent } from "../model/events.ts";
-import { isTimeout } from "../model/history.ts";
 import { STANDARD_PERCENTILES } from "../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../model/operations.ts";
 import type { Phase } from "../model/plan.ts";
@@ -24,6 +25,7 @@ import { isIndicativeOnly, withIndicative } from "./indicative.ts";
 import { type Interval, idleNs, type Span, splitIntoIntervals, type TimedPhase, timedPhases } from "./intervals.ts";
 import { Acknowledgements } from "./outages.ts";
 import { summaryOf } from "./percentiles.ts";
+import { recoveryNsOf } from "./recovery.ts";
 import { classesOf, PeriodTally, quantile } from "./tally.ts";
 import { timelineOf } from "./timeline.ts";
 
@@ -43,6 +45,8 @@ export interface SamplesInput
   readonly phases: readonly Phase[];
   readonly events: readonly RunEvent[];
   readonly cpu: readonly CpuReading[];
+  /** The account of requests. Absent in runs of earlier versions. */
+  readonly entries?: readonly AccountEntry[];
   /** Percentiles to record in addition to the standard ones: see `percentilesIn`. */
   readonly percentiles?: readonly number[];
 }
@@ -56,7 +60,11 @@ export function samplesOf(input: SamplesInput, operations: Operations, watchEven
   const builder = new SamplesBuilder(input, operations);
   for (let row = 0; row < operations.length; row++) builder.operation(row);
   for (let row = 0; row < watchEvents.length; row++) builder.delivery(watchEvents, row);
-  return builder.finish();
+  const { events, entries } = input;
+  if (entries === undefined) return builder.finish();
+  for (const entry of entries) if (entry.heldUpBy === "store") builder.dropped(entry);
+  const recoveryNs = recoveryNsOf(events, operations, entries);
+  return { ...builder.finish(), account: shapeTotals(entries), ...(recoveryNs === null ? {} : { recoveryNs }) };
 }
 
 /** Accumulates the samples. Add all operations, then all watch events, then call `finish`. */
@@ -109,20 +117,28 @@ class SamplesBuilder {
     const operations = this.#operations;
     const name = this.#classOf(row);
     const outcome = operations.outcome(row);
-    const timedOut = outcome !== "ok" && isTimeout(operations.reason(row));
+    const reason = outcome === "ok" ? "" : operations.reason(row);
     const phaseName = operations.texts.phases.text(operations.phase.get(row));
     const [intendedNs, endNs] = [operations.intendedNs.get(row), operations.endNs.get(row)];
     if (this.#charted.some(({ phase }) => phase.name === phaseName))
       this.#column(intendedNs)
         .of(name)
-        .add(outcome, timedOut, endNs - intendedNs);
+        .add(outcome, reason, endNs - intendedNs);
     const tally = this.#tallyOf(intendedNs, endNs, phaseName);
     if (tally === null) return;
-    tally.of(name).add(outcome, timedOut, endNs - intendedNs);
+    tally.of(name).add(outcome, reason, endNs - intendedNs);
     if (!this.#isOpenLoop(row)) return;
     tally.startLags.record(Math.max(0, operations.startNs.get(row) - intendedNs));
     if (this.#isPut(row) && operations.value.get(row) !== row) this.#otherPuts.set(operations.value.get(row), row);
     this.#acknowledged.add(name, outcome === "ok", endNs);
+  }
+
+  /** Adds operations of the mix that were not sent. */
+  dropped({ shape, count, startNs }: AccountEntry): void {
+    const name = shape as OperationClass;
+    const tally = this.#tallies[this.#intervals.findIndex((interval) => isWithin(startNs, interval))];
+    tally?.of(name).addDropped(count);
+    if (tally !== undefined) this.#column(startNs).of(name).addDropped(count);
   }
 
   delivery(events: WatchEvents, row: number): void {

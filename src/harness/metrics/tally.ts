@@ -2,7 +2,7 @@
 import { assert } from "../../base/assert.ts";
 import { Histogram } from "../../base/histogram.ts";
 import type { Operations } from "../history/operations.ts";
-import type { OperationOutcome } from "../model/history.ts";
+import { isBackpressure, isTimeout, type OperationOutcome } from "../model/history.ts";
 import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../model/operations.ts";
 import type { ClassSummary, RequestSummary } from "../model/samples.ts";
 import { percentilesOf, summaryOf } from "./percentiles.ts";
@@ -13,14 +13,24 @@ export class Tally {
   failed = 0;
   unknown = 0;
   timeouts = 0;
+  dropped = 0;
+  backpressure = 0;
   /** Latencies of successful requests only: a quick error is not a fast response, and a timeout has no latency. */
   readonly latency: Histogram = new Histogram();
 
-  /** Counts one request. `latencyNs` is measured from its scheduled start. */
-  add(outcome: OperationOutcome["kind"], timedOut: boolean, latencyNs: number): void {
+  /** Counts one request. `reason` is that of its error. `latencyNs` is measured from its scheduled start. */
+  add(outcome: OperationOutcome["kind"], reason: string, latencyNs: number): void {
     this[outcome] += 1;
     if (outcome === "ok") this.latency.record(latencyNs);
-    else if (timedOut) this.timeouts += 1;
+    else if (isTimeout(reason)) this.timeouts += 1;
+    else if (isBackpressure(reason)) this.backpressure += 1;
+  }
+
+  /** Counts requests that the store kept from being sent. Their clients would have waited as for a timeout. */
+  addDropped(count: number): void {
+    this.failed += count;
+    this.timeouts += count;
+    this.dropped += count;
   }
 
   merge(other: Tally): void {
@@ -28,17 +38,21 @@ export class Tally {
     this.failed += other.failed;
     this.unknown += other.unknown;
     this.timeouts += other.timeouts;
+    this.dropped += other.dropped;
+    this.backpressure += other.backpressure;
     this.latency.merge(other.latency);
   }
 
   /** Summarizes the requests. `spanNs` is the length of the interval, from which the throughput is computed. */
   summary(spanNs: number, percentiles: readonly number[]): RequestSummary {
-    const { ok, failed, unknown, timeouts, latency } = this;
+    const { ok, failed, unknown, timeouts, dropped, backpressure, latency } = this;
     return {
       ok,
       failed,
       unknown,
       timeouts,
+      ...(dropped === 0 ? {} : { dropped }),
+      ...(backpressure === 0 ? {} : { backpressure }),
       perSecond: spanNs > 0 ? ok / (spanNs / 1e9) : 0,
       latency: summaryOf(latency, percentiles),
       ...(timeouts === 0 ? {} : { withTimeoutsNs: percentilesOf(latency, percentiles, timeouts) }),

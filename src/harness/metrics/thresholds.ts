@@ -130,9 +130,19 @@ export function evaluateRunThresholds(
 ): readonly ThresholdResult[] {
   if (thresholds.length === 0) return [];
   return evaluateThresholds(thresholds, metricsOf(samples, staleness)).map((plain, i) => {
+    if (plain.verdict === "missed" && isBeyondTiming(plain, samples)) return { ...plain, beyondTiming: true };
     const latency = latencyNamed(plain.figure, samples);
     return latency === null ? plain : evaluateLatency(thresholds[i] as Threshold, latency.measure, latency.population);
   });
+}
+
+/** Whether a missed threshold is also missed without everything that depends on the host's speed. */
+function isBeyondTiming(result: ThresholdResult, samples: Samples): boolean {
+  const { what, where } = splitMetricName(result.figure) ?? {};
+  const requests = result.unit === "share" ? populationOf(samples, what, where) : undefined;
+  if (requests === undefined) return result.unit === "bytes";
+  const { ok, failed, unknown, timeouts = 0, backpressure = 0 } = requests;
+  return !meetsThreshold(result, (failed + unknown - timeouts - backpressure) / (ok + failed + unknown));
 }
 
 /**

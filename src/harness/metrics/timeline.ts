@@ -92,9 +92,9 @@ function summarize(bucket: Bucket, isOwn: (row: number) => boolean, source: Sour
     if (!isOwn(row)) continue;
     const [outcome, member] = [operations.outcome(row), operations.member.get(row)];
     const latencyNs = operations.endNs.get(row) - operations.intendedNs.get(row);
-    byClass.of(classOf(row)).add(outcome, false, latencyNs);
+    byClass.of(classOf(row)).add(outcome, "", latencyNs);
     byMember[member] ??= new Tally();
-    byMember[member].add(outcome, false, latencyNs);
+    byMember[member].add(outcome, "", latencyNs);
     if (outcome === "ok") {
       const i = Math.floor(LATENCY_ROWS_PER_DECADE * Math.log10(Math.max(LATENCY_MIN_NS, latencyNs)));
       rows[i] = (rows[i] ?? 0) + 1;

@@ -1,4 +1,5 @@
 /** The timeline of a run (events.jsonl): phases, faults, leader changes and member processes. */
+import type { RecoveryFailure } from "./account.ts";
 
 /** A signal that stops a run gracefully: faults are healed, members stopped and the results so far written. */
 export type StopSignal = "SIGHUP" | "SIGINT" | "SIGTERM";
@@ -101,6 +102,19 @@ export type RunEvent = { readonly atNs: number } & (
    * none.
    */
   | { readonly kind: "leases-revoked"; readonly counts: Readonly<Record<string, number>> }
+  /**
+   * The result of the recovery probe, which began at `startNs`: whether each of `shapes` succeeded again through each
+   * of `members`. Absent in runs of earlier versions, and if the load has left nothing to doubt.
+   */
+  | {
+      readonly kind: "recovery-probed";
+      readonly startNs: number;
+      readonly members: readonly string[];
+      readonly shapes: readonly string[];
+      readonly failures: readonly RecoveryFailure[];
+      /** When the probe's last error ended that successes followed. Absent if there was none. */
+      readonly lastErrorNs?: number;
+    }
   /** faultline itself failed, so the run proves nothing. */
   | { readonly kind: "harness-broke"; readonly reason: string }
   | { readonly kind: "note"; readonly text: string }

@@ -107,9 +107,22 @@ export type OperationOutcome = { readonly kind: "ok"; readonly response: Operati
 /** The reason recorded for a request that timed out in the client. Stored histories contain this text. */
 export const DEADLINE_REASON = "no answer by the deadline";
 
+/** The reason recorded for a request that was due while there was no connection to its member. */
+export const NOT_CONNECTED_REASON = "not connected";
+
 /** Whether a recorded reason is a timeout: the client's deadline, gRPC's, or etcd's own "request timed out". */
 export function isTimeout(reason: string): boolean {
   return reason === DEADLINE_REASON || /deadline exceeded|request timed out/.test(reason);
+}
+
+/** Whether a recorded reason says that the store is overloaded, and that the client should slow down. */
+export function isBackpressure(reason: string): boolean {
+  return reason.includes("too many requests");
+}
+
+/** Whether a recorded reason says that a revision has been compacted. */
+export function isCompacted(reason: string): boolean {
+  return reason.includes("has been compacted");
 }
 
 /** The extra phase after the load, in which lagging watchers are sent a marker write and every key is read. */

@@ -23,6 +23,9 @@ export type MetricUnit = "ns" | "share" | "per-second" | "bytes";
 /** The middle part of the names of metrics that cover all measured phases, as in `put.run.p99`. */
 export const WHOLE_RUN = "run";
 
+/** The time from the last heal until every shape of request succeeded again through every member. */
+export const RECOVERY_METRIC: string = `request.${WHOLE_RUN}.recovery`;
+
 /** Every run records these percentiles; any other is recorded when a threshold names it. */
 export const STANDARD_PERCENTILES: readonly number[] = [50, 90, 95, 99, 99.9];
 

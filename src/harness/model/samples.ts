@@ -1,4 +1,5 @@
 /** The measurements of a run (samples.json): throughput and latency per interval and over time, and the host. */
+import type { ShapeTotal } from "./account.ts";
 import type { BuildIdentity } from "./build.ts";
 import type { OperationClass } from "./operations.ts";
 
@@ -28,6 +29,10 @@ export interface RequestSummary {
   readonly unknown: number;
   /** How many of `failed` and `unknown` were timeouts. Absent in runs of earlier versions. */
   readonly timeouts?: number;
+  /** How many of `timeouts` were never sent, because the store held up earlier requests. They count as `failed`. */
+  readonly dropped?: number;
+  /** How many of `failed` and `unknown` were "too many requests". Absent if none, and in runs of earlier versions. */
+  readonly backpressure?: number;
   /** Successful operations per second. */
   readonly perSecond: number;
   readonly latency: LatencySummary;
@@ -270,4 +275,8 @@ export interface Samples {
   readonly starvation?: readonly Starvation[];
   /** Number of dropped requests: scheduled, but not sent because too many were in flight. */
   readonly unsent: number;
+  /** The totals of the account of requests. Absent in runs of earlier versions. */
+  readonly account?: readonly ShapeTotal[];
+  /** The time from the last heal until every shape of request succeeded again. Absent if that was not shown. */
+  readonly recoveryNs?: number;
 }

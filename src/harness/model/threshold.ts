@@ -22,6 +22,8 @@ export interface ThresholdResult extends Threshold {
   readonly samples: number;
   /** Why `value` is null or inconclusive: "57 of 60 requests timed out", "too few samples (114 of 1,000)". */
   readonly reason?: string;
+  /** Set on a miss that a slow host cannot explain: of memory, or of errors besides timeouts and backpressure. */
+  readonly beyondTiming?: true;
 }
 
 /** The status that is displayed for each stored threshold verdict. */

@@ -51,6 +51,13 @@ export function eventText(event: RunEvent): string {
     }
     case "watchers-waited":
       return event.caughtUp ? "every watcher has caught up" : "a watcher has not caught up";
+    case "recovery-probed": {
+      const [failure] = event.failures;
+      if (failure !== undefined)
+        return `recovery probe: ${failure.shape} failed on ${failure.member}: ${failure.reason}`;
+      if (event.members.length === 0) return "recovery probe: skipped, because the cluster does not serve";
+      return `recovery probe: every request shape (${event.shapes.length}) succeeded on ${event.members.join(", ")}`;
+    }
     case "leases-revoked":
       return `expired leases revoked, from the members' counters: ${formatCounts(event.counts)}`;
     case "observed":

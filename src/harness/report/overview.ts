@@ -128,7 +128,7 @@ function tiles(samples: Samples, scope: Scope): readonly Html[] {
   const { ok, failed, unknown, perSecond, latency } = scope.requests;
   // The highest median of an earlier release's intervals says nothing about the run.
   const median = samples.overview === undefined ? "highest of any interval" : `p50 ${latencyText(latency, "p50")}`;
-  const dropped = samples.unsent > 0 ? `; ${formatCount(samples.unsent)} more dropped` : "";
+  const dropped = droppedText(samples);
   return [
     tile("Throughput", formatRate(perSecond), `${formatCount(ok)} succeeded`),
     tile("p99 latency", latencyText(latency, "p99"), `${latency.p99Ns === null ? "too few samples; " : ""}${median}`),
@@ -138,7 +138,17 @@ function tiles(samples: Samples, scope: Scope): readonly Html[] {
       `${formatCount(failed)} failed, ${formatCount(unknown)} unknown${dropped}`,
     ),
     outageTile(samples, scope),
+    ...(samples.recoveryNs === undefined
+      ? []
+      : [tile("Time to recover", formatDuration(samples.recoveryNs), "from the last heal")]),
   ];
+}
+
+/** The dropped requests that the store caused are among the failed ones. Earlier releases counted none of them. */
+function droppedText({ unsent, overview }: Samples): string {
+  const counted = overview?.requests?.dropped ?? 0;
+  const more = unsent > counted ? `; ${formatCount(unsent - counted)} more dropped` : "";
+  return counted > 0 ? `; ${formatCount(counted)} of them dropped${more}` : more;
 }
 
 function outageTile(samples: Samples, { loop, classes }: Scope): Html {

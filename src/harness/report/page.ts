@@ -19,7 +19,7 @@ import { plotGroup } from "./plot/figure.ts";
 import { memberPlots, requestPlots } from "./request-plots.ts";
 import { roundTrips } from "./round-trips.ts";
 import { RUN_STYLE } from "./run-style.ts";
-import { environment, events, staleness, thresholds } from "./sections.ts";
+import { account, environment, events, staleness, thresholds } from "./sections.ts";
 import { type PhaseProfiles, profilesSection } from "./server/profiles.ts";
 import { serverSection } from "./server/section.ts";
 import { timeAxis } from "./time-axis.ts";
@@ -53,6 +53,7 @@ export function page(run: RunFiles): string {
     { id: "faults", title: "Faults", body: faultEffects(run.events, samples) },
     { id: "round-trips", title: "Round-trip times", body: roundTrips(run.events) },
     { id: "intervals", title: "Metrics by interval", body: intervalsTable(samples) },
+    { id: "account", title: "Other requests", body: account(samples) },
     { id: "staleness", title: "Staleness", body: staleness(verdict) },
     { id: "events", title: "Events", body: events(run.events) },
     { id: "environment", title: "Environment", body: environment(plan, samples) },

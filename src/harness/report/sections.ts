@@ -1,6 +1,7 @@
 /** The text and table sections of the run report. */
 import { isIndicativeOnly } from "../metrics/indicative.ts";
 import { metricsOf } from "../metrics/metrics.ts";
+import { ACCOUNT_OUTCOMES, shapeLabel } from "../model/account.ts";
 import { labelledBuildText } from "../model/build.ts";
 import { isSliceEvent, type RunEvent } from "../model/events.ts";
 import { standardName } from "../model/metric.ts";
@@ -95,6 +96,24 @@ export function staleness(verdict: Verdict): Html | null {
   );
   return html`<p class="soft after">A serializable read is stale if any client had seen a newer revision before it started. That is not a violation:
 serializable reads trade freshness for not needing a quorum. ${AS_LINEARIZABLE[verdict.serializableAsLinearizable]}</p>
+${table}`;
+}
+
+/** How the requests outside the operation mix ended; null if there were none. */
+export function account({ account: totals = [] }: Samples): Html | null {
+  if (totals.length === 0) return null;
+  const table = dataTable(
+    [
+      { title: "request shape", kind: "name" },
+      "succeeded",
+      "expected error or silence",
+      "failed",
+      "unknown",
+      "not sent",
+    ],
+    totals.map((one) => [shapeLabel(one), ...ACCOUNT_OUTCOMES.map((outcome) => formatCount(one.outcomes[outcome]))]),
+  );
+  return html`<p class="soft after">The requests of workloads and watchers, and the dropped operations of the mix, over the whole run with its faults.</p>
 ${table}`;
 }
 

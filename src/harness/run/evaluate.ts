@@ -6,7 +6,15 @@ import type { LivenessOptions } from "../checks/liveness/liveness.ts";
 import { runChecks } from "../checks/run-checks.ts";
 import { amendVerdict } from "../checks/verdict.ts";
 import type { Recorder } from "../history/recorder.ts";
-import { historyOf, RUN_FILES, readEvents, readPlan, readSamples, writeVerdict } from "../history/run-files.ts";
+import {
+  historyOf,
+  RUN_FILES,
+  readAccount,
+  readEvents,
+  readPlan,
+  readSamples,
+  writeVerdict,
+} from "../history/run-files.ts";
 import { LEASES } from "../load/kinds/leases.ts";
 import { measuredIntervals } from "../metrics/intervals.ts";
 import { evaluateRunThresholds, readThresholds } from "../metrics/thresholds.ts";
@@ -21,7 +29,7 @@ import { memberFlags } from "./extra-targets.ts";
 import { afterInterrupt, gate } from "./gate.ts";
 import { sharesStore } from "./load.ts";
 import { type ReadTables, readTables } from "./read-tables.ts";
-import { electionTimeoutMsOf } from "./recovery.ts";
+import { electionTimeoutMsOf, hasQuota } from "./recovery.ts";
 import { currentSamples, starvationOf } from "./released-samples.ts";
 
 /** The inputs of a run's verdict other than its history. */
@@ -39,7 +47,7 @@ export interface RunFacts {
 export async function checkRunFolder(folder: string, registry: Registry): Promise<Verdict> {
   if (!existsSync(join(folder, RUN_FILES.samples))) return await checkUnfinished(folder, registry);
   const run = { plan: readPlan(folder), registry, events: readEvents(folder), samples: readSamples(folder) };
-  const verdict = checkTables(run, await readTables(historyOf(folder), run.events));
+  const verdict = checkTables(run, await readTables(historyOf(folder), run.events), readAccount(folder, run.samples));
   writeVerdict(folder, verdict);
   return verdict;
 }
@@ -58,7 +66,11 @@ async function checkUnfinished(folder: string, registry: Registry): Promise<Verd
 /** Checks a run that has just ended from its in-memory recording, so the verdict does not depend on its files. */
 export function checkRecorded(run: RunFacts, header: HistoryHeader, recorder: Recorder): Verdict {
   const { operations, watchEvents } = recorder;
-  return checkTables(run, { header, operations, watchEvents, events: run.events, ...recorder.lists() });
+  return checkTables(
+    run,
+    { header, operations, watchEvents, events: run.events, ...recorder.lists() },
+    recorder.account.entries,
+  );
 }
 
 /** Derives the liveness check's options from `plan`. Errors are counted per interval of `intervals`. */
@@ -67,6 +79,7 @@ export function livenessOptionsOf(
   registry: Registry,
   intervals: LivenessOptions["intervals"],
   starvation: LivenessOptions["starvation"],
+  account: LivenessOptions["account"],
 ): LivenessOptions {
   return {
     intervals,
@@ -74,8 +87,9 @@ export function livenessOptionsOf(
     thresholds: readThresholds(plan).thresholds,
     electionTimeoutMs: electionTimeoutMsOf(plan, registry),
     deadlineMs: plan.clients.deadlineMs,
-    hasQuota: "--quota-backend-bytes" in memberFlags(plan, registry),
+    hasQuota: hasQuota(plan, registry),
     starvation,
+    account,
   };
 }
 
@@ -89,7 +103,11 @@ function compactsUnrecorded(plan: Plan, registry: Registry): boolean {
   return byFault || sharesStore(plan) || "--auto-compaction-retention" in memberFlags(plan, registry);
 }
 
-function checkTables({ plan, registry, events, samples }: RunFacts, tables: ReadTables): Verdict {
+function checkTables(
+  { plan, registry, events, samples }: RunFacts,
+  tables: ReadTables,
+  account: LivenessOptions["account"],
+): Verdict {
   const interrupted = events.find((event) => event.kind === "interrupted");
   const { thresholds } = readThresholds(plan);
   const intervals = measuredIntervals(plan.phases, events, samples.durationNs);
@@ -100,7 +118,7 @@ function checkTables({ plan, registry, events, samples }: RunFacts, tables: Read
     hasUnrecordedCompactions: compactsUnrecorded(plan, registry),
     windows: samples.windows,
     intervals,
-    liveness: livenessOptionsOf(plan, registry, intervals, starvationOf(samples)),
+    liveness: livenessOptionsOf(plan, registry, intervals, starvationOf(samples), account),
     interruptedBy: interrupted === undefined ? null : interrupted.signal,
     doubts: tables.doubts ?? [],
     nowMs: () => performance.now(),

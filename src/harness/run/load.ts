@@ -26,7 +26,7 @@ import type { Registry } from "../registry.ts";
 import { formatCount, formatRate } from "../report/format.ts";
 import type { Progress } from "./hooks.ts";
 import type { Journal } from "./journal.ts";
-import { recoveryMsOf } from "./recovery.ts";
+import { recoveryMsOf, verifyRecovery } from "./recovery.ts";
 import { ServerMeter, type ServerReadings } from "./server-meter.ts";
 import { lateWrites, settle } from "./settle.ts";
 
@@ -123,11 +123,7 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
     display = setInterval(() => showProgress(opened, context.progress), STATUS_INTERVAL_MS);
     const realTimeNs = await runPhases(context, opened, controller, runs);
     await driver.finish();
-    const settling = { ...context, checks: plan.checks, recoveryMs: recoveryMsOf(plan, context.registry) };
-    if (!signal.aborted) runs.push(await settle(settling, driver, sharesStore(plan)));
-    // A write of unknown outcome could still take effect after the cleanup, and would leave a key behind.
-    if (sharesStore(plan) && hasUnknownOutcome(driver)) await lateWrites(context.progress);
-    if (sharesStore(plan)) await driver.cleanUp();
+    runs.push(...(await afterLoad(context, driver)));
     const unsent = runs.reduce((sum, run) => sum + run.unsent, 0);
     const starvation = unionOf([...(await host.stop()), ...driver.workerStarvation]);
     return {
@@ -175,6 +171,22 @@ async function runPhases(
     await priority.stop();
   }
   return priority.realTimeNs;
+}
+
+/** Settles the cluster, cleans up after the workloads and probes recovery. Resolves with the run of the final reads. */
+async function afterLoad(context: LoadContext, driver: LoadDriver): Promise<readonly PhaseRun[]> {
+  const { plan, registry, signal, progress } = context;
+  const settling = { ...context, checks: plan.checks, recoveryMs: recoveryMsOf(plan, registry) };
+  const settled = signal.aborted ? null : await settle(settling, driver, sharesStore(plan));
+  const cleanUp = async (): Promise<void> => {
+    if (!sharesStore(plan)) return;
+    // A write of unknown outcome could still take effect after the cleanup, and would leave a key behind.
+    if (hasUnknownOutcome(driver)) await lateWrites(progress);
+    await driver.cleanUp();
+  };
+  const hadErrors = await verifyRecovery(context, driver, settled?.recovered ?? [], cleanUp);
+  if (sharesStore(plan) && hadErrors) await lateWrites(progress);
+  return settled === null ? [] : [settled.finalReads];
 }
 
 async function runGroup(driver: LoadDriver, group: PhaseGroup, context: LoadContext): Promise<readonly PhaseRun[]> {

@@ -9,6 +9,7 @@ import type { Cluster } from "../cluster/cluster.ts";
 import { type MemberProfile, writeProfiles } from "../history/profiles/files.ts";
 import {
   RUN_FILES,
+  writeAccount,
   writeEvents,
   writePlan,
   writePlanText,
@@ -220,6 +221,7 @@ class Run {
       });
       try {
         writeEvents(folder, events);
+        writeAccount(folder, recorder.account.entries);
         writeSamples(folder, samples);
         writeServer(folder, load.server);
         writeProfiles(folder, this.#profiles);

@@ -56,12 +56,18 @@ export interface Settling {
   readonly signal: AbortSignal;
 }
 
+export interface Settled {
+  readonly finalReads: PhaseRun;
+  /** The members that must serve, if each has served a read and a write. Otherwise none, as probing adds nothing. */
+  readonly recovered: readonly string[];
+}
+
 /**
  * Runs after the load, with every fault healed: verifies the proxies, waits for members to converge and watchers to
  * catch up, and reads every key if a check needs it. `shared` means that other clients may write to the store. An
  * interrupt cuts the waits short, and then no member or watcher is reported as late.
  */
-export async function settle(context: Settling, driver: LoadDriver, shared: boolean): Promise<PhaseRun> {
+export async function settle(context: Settling, driver: LoadDriver, shared: boolean): Promise<Settled> {
   const { cluster, checks, signal } = context;
   const { nowNs, record } = context.journal;
   await verifyProxies(context);
@@ -88,7 +94,10 @@ export async function settle(context: Settling, driver: LoadDriver, shared: bool
   const areNeeded = context.registry.checks.some(
     ({ name, needsFinalReads }) => needsFinalReads && checks.includes(name),
   );
-  return await driver.finalReads(FINAL_READS_IDLE_MS, areNeeded ? serving() : []);
+  const finalReads = await driver.finalReads(FINAL_READS_IDLE_MS, areNeeded ? serving() : []);
+  const expected = expectedMembers(context);
+  const hasQuorum = hasQuorumWithout(cluster.members.length - expected.length, cluster.members.length);
+  return { finalReads, recovered: hasQuorum && Object.keys(unserved).length === 0 ? expected : [] };
 }
 
 /** The members that must serve: those that have not crashed and are not exempt. */

@@ -71,6 +71,7 @@ export function samplesOfRun(run: string, recorded: Recorded): Samples {
         proxy: cluster.proxyVersion,
       },
       unsent: load.unsent,
+      entries: load.driver.recorder.account.entries,
       phases: plan.phases,
       events,
       cpu: load.cpu,

@@ -19,6 +19,12 @@ function openLoop(bench: Bench, ratePerSecond = 1000): Promise<number> {
   return runOpenLoop(bench.options, bench.source(), arrivals, () => 0, 100 * MS);
 }
 
+function droppedBy({ recorder }: Bench): Record<string, number> {
+  const counts = {};
+  for (const { heldUpBy, count } of recorder.account.entries) counts[heldUpBy] = (counts[heldUpBy] ?? 0) + count;
+  return counts;
+}
+
 function endless(): LaneSource {
   return { client: 0, kind: PUT, key: 0, next: () => true };
 }
@@ -64,6 +70,23 @@ test("operations beyond the in-flight limit are counted as dropped", async () =>
   for (const done of [...bench.waiting]) bench.answer(done);
   bench.clock.advanceTo(200);
   assert.equal(await loop, 49_999 - IN_FLIGHT_MAX);
+  assert.deepEqual(droppedBy(bench), { store: 49_999 - IN_FLIGHT_MAX });
+});
+
+test("the drops of the burst after a stall, and of a full history, are the load generator's", async () => {
+  const stalled = new Bench(1000);
+  const loop = openLoop(stalled, 500_000);
+  stalled.clock.nowMs = 100;
+  stalled.clock.advanceTo(101);
+  for (const done of [...stalled.waiting]) stalled.answer(done);
+  stalled.clock.advanceTo(200);
+  assert.deepEqual(droppedBy(stalled), { generator: await loop });
+
+  const full = new Bench(1000, 40);
+  full.serve = (done) => full.answer(done);
+  const short = openLoop(full);
+  full.clock.advanceTo(200);
+  assert.deepEqual([await short, droppedBy(full)], [59, { generator: 59 }]);
 });
 
 test("at its deadline an operation is recorded as unknown, canceled, and a late response is ignored", async () => {

@@ -58,6 +58,8 @@ export class Bench {
     } as Link;
     this.calls = new Calls({
       links: [link],
+      members: ["n1"],
+      account: this.recorder.account,
       workload: new KvWorkload(keys, new Values(16), this.recorder, { prng: new Prng(1) }),
       recorder: this.recorder,
       nowNs: this.nowNs,

@@ -3,6 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
 import { checkRecipes } from "../../../src/harness/checks/recipes/recipes.ts";
+import { Account } from "../../../src/harness/history/account.ts";
+import { Accountant } from "../../../src/harness/load/account/accountant.ts";
 import type { WorkloadContext } from "../../../src/harness/load/kind.ts";
 import { RECIPES } from "../../../src/harness/load/kinds/recipes.ts";
 import type { CustomRecord } from "../../../src/harness/model/history.ts";
@@ -18,8 +20,11 @@ async function run(revokes: boolean): Promise<CheckResult> {
   const records: CustomRecord[] = [];
   const nowNs = (): number => cluster.clock.nowMs * 1e6;
   const { follower, leader, clock } = cluster;
+  const members = cluster.startingWith(follower).map((name) => ({ name, address: { host: name, port: 2379 } }));
+  const account = new Account();
   const context: Partial<WorkloadContext> = {
-    members: cluster.startingWith(follower).map((name) => ({ name, address: { host: name, port: 2379 } })),
+    members,
+    accountant: new Accountant({ account, workload: "recipes", members, nowNs, deadlineMs: 1000 }),
     client: () => cluster.connect().etcd.client,
     keyPrefix: "~recipes/",
     record: (name, data, startNs = nowNs()) =>
@@ -49,6 +54,8 @@ async function run(revokes: boolean): Promise<CheckResult> {
   ended.abort();
   await cluster.run(Promise.resolve(running).then(() => workload.finish?.()));
   workload.close?.();
+  const failing = account.entries.flatMap(({ outcome, member }) => (outcome === "unknown" ? member : []));
+  assert.ok(failing.includes(follower), "the library's requests are in the account");
   return checkRecipes(records);
 }
 

@@ -1,10 +1,12 @@
 /**
  * Liveness: while no fault is active the store serves its requests and does what is due, and after the last fault every
- * member serves again. Every run is checked; a failure is exit code 1, since no safety guarantee was violated.
+ * member serves every shape of request again. Every run is checked; a failure is exit code 1, since no safety guarantee
+ * was violated.
  */
+import { groupBy } from "../../../base/group-by.ts";
 import type { Interval } from "../../metrics/intervals.ts";
+import { type AccountEntry, MIX, shapeLabel } from "../../model/account.ts";
 import type { RunEvent } from "../../model/events.ts";
-import { exemptMembers } from "../../model/exempt.ts";
 import { standardName, WHOLE_RUN } from "../../model/metric.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import type { PlannedFault } from "../../model/plan.ts";
@@ -13,23 +15,25 @@ import type { Threshold } from "../../model/threshold.ts";
 import { count } from "../findings.ts";
 import { Terms } from "../terms.ts";
 import { type Disruptions, disruptionsOf } from "./disruptions.ts";
-import { type ClassTotal, classTotals, type ErrorRate, errorRates } from "./error-rates.ts";
+import { type ClassTotal, classTotals, type ErrorRate, errorRates, seeksCapacity } from "./error-rates.ts";
 import { type Overdue, overdue, type Run } from "./overdue.ts";
+import { checkRecovery } from "./recovery.ts";
 import { SpanSet } from "./span-set.ts";
+import { evidence, failure, oneLine, percent, seconds, starvationText } from "./texts.ts";
 
-/** Number of election timeouts that the cluster has to recover after a fault. */
+/** Number of election timeouts for which errors after a fault are not counted. The recovery probe follows. */
 export const RECOVERY_ELECTIONS = 10;
 const ERROR_RATE_MAX = 0.05;
 /** Minimum number of errors that can fail a run, whatever the error rate. */
 const ERRORS_MIN = 10;
+/** A workload may send a shape only a few times, and one election can fail this many without a fault. */
+const STRAY_ERRORS_MAX = 2;
 /** A backlog may outlast the starvation that caused it by this multiple of its length, up to the recovery time. */
 const BACKLOG_FACTOR = 5;
 /** An election can lose requests within this many election timeouts of the time at which the new leader was seen. */
 const ELECTION_REACH = 3;
 /** What is due may take this long plus two election timeouts, which is etcd's own request timeout. */
 const GRACE_NS = 5e9;
-const DETAILS_MAX = 20;
-const SUBJECT = "liveness";
 
 export interface LivenessOptions {
   /** The measured intervals, sorted by time. */
@@ -42,12 +46,15 @@ export interface LivenessOptions {
   /** Whether the plan sets a quota, so that writes may be rejected for lack of space. */
   readonly hasQuota: boolean;
   readonly starvation: readonly Starvation[];
+  /** The requests besides the operations. Absent for runs of earlier versions, which had no recovery probe. */
+  readonly account?: readonly AccountEntry[] | undefined;
 }
 
 /** Returns failures and inconclusive evidence, or else one pass and its warnings. An interrupted run gets no pass. */
 export function checkLiveness(run: Run, options: LivenessOptions): readonly Evidence[] {
   const { header, operations, events } = run;
-  if (events.some(({ kind }) => kind === "harness-broke"))
+  const has = (wanted: RunEvent["kind"]): boolean => events.some(({ kind }) => kind === wanted);
+  if (has("harness-broke"))
     return [
       evidence(
         "inconclusive",
@@ -65,7 +72,7 @@ export function checkLiveness(run: Run, options: LivenessOptions): readonly Evid
     .slice(1)
     .map(({ atNs }) => ({ startNs: atNs - ELECTION_REACH * electionNs, endNs: atNs + ELECTION_REACH * electionNs }));
   const starved = new SpanSet(withBacklog);
-  const rates = errorRates(operations, {
+  const all = errorRates(operations, options.account ?? [], {
     intervals: options.intervals,
     disruptions,
     members: header.members,
@@ -74,28 +81,31 @@ export function checkLiveness(run: Run, options: LivenessOptions): readonly Evid
     starved,
     elections: new SpanSet(elections),
   });
+  const rates = all.filter(({ member }) => member === null);
   const overloaded = rates.filter(
     ({ errors, overload, requests }) => errors + overload >= Math.max(ERRORS_MIN, requests * ERROR_RATE_MAX),
   );
   const unhealthy = new SpanSet([...disruptions.spans.spans, ...elections, ...overloaded]);
   const found = [
-    ...checkMembers(run, disruptions, options.starvation),
-    ...checkRates(rates, options),
+    ...checkRecovery(run, disruptions, options.starvation),
+    ...checkRates(all, options),
     ...checkOverdue(overdue(run, { unhealthy, graceNs: GRACE_NS + 2 * electionNs }), starved, options.starvation),
+    ...checkGenerator(options),
   ];
-  if (found.length > 0 || events.some(({ kind }) => kind === "interrupted")) return found;
-  if (!events.some(({ kind }) => kind === "converged"))
+  if (found.length > 0 || has("interrupted")) return found;
+  const lacksProbe = options.account !== undefined && has("fault-injected") && !has("recovery-probed");
+  if (!has("converged") || lacksProbe)
     return [evidence("inconclusive", "Liveness is inconclusive: the members were not probed after the load")];
   const doubts = mostlyFailing(rates, disruptions, options.thresholds);
   if (doubts.length > 0) return doubts;
   return [
-    evidence("pass", passText(rates, [...disruptions.lostNs.keys()])),
-    ...unchecked(classTotals(operations, options.intervals), rates),
+    evidence("pass", passText(rates, events, [...disruptions.lostNs.keys()])),
+    ...(has("recovery-probed") ? [] : unchecked(classTotals(operations, options.intervals), rates)),
   ];
 }
 
 /**
- * Prevents a pass if most of a class's fault-free requests failed, even when the errors are too few to fail the run. A
+ * Prevents a pass if most of a shape's fault-free requests failed, even when the errors are too few to fail the run. A
  * hung store gets few requests from a closed loop, which sends the next one only after a timeout.
  */
 function mostlyFailing(
@@ -103,14 +113,13 @@ function mostlyFailing(
   { spans }: Disruptions,
   thresholds: readonly Threshold[],
 ): Evidence[] {
-  return [...new Set(rates.map((rate) => rate.class))].flatMap((name) => {
-    const own = rates.filter((rate) => rate.class === name);
+  return [...groupBy(rates, shapeLabel)].flatMap(([name, own]) => {
     // A fault takes effect a moment before it is recorded, so a few errors just before it prove nothing.
     const over = own.filter(
       (rate) => rate.errors / rate.requests > limitOf(rate, thresholds) && !spans.touches(rate.endNs, rate.endNs),
     );
     const [errors, requests] = [total(over, "errors"), total(own, "requests")];
-    if (errors <= requests / 2) return [];
+    if (errors <= Math.max(requests / 2, own[0]?.workload === MIX ? 0 : STRAY_ERRORS_MAX)) return [];
     const failed = `${errors.toLocaleString("en")} of ${count(requests, `${name} request`)} failed with no fault active`;
     const reason = reasonText(over.reduce((a, b) => (b.errors > a.errors ? b : a)));
     return [
@@ -122,11 +131,14 @@ function mostlyFailing(
   });
 }
 
-/** Warns about each class that mostly failed during faults and had too few fault-free requests to be checked. */
+/**
+ * For a run without a recovery probe: warns about each class that mostly failed during faults and had too few
+ * fault-free requests to be checked.
+ */
 function unchecked(totals: readonly ClassTotal[], rates: readonly ErrorRate[]): Evidence[] {
   return totals.flatMap(({ class: name, requests, errors }) => {
     const checked = total(
-      rates.filter((rate) => rate.class === name),
+      rates.filter((rate) => shapeLabel(rate) === name),
       "requests",
     );
     if (checked >= ERRORS_MIN || errors < ERRORS_MIN || errors <= requests / 2) return [];
@@ -136,139 +148,96 @@ function unchecked(totals: readonly ClassTotal[], rates: readonly ErrorRate[]): 
 }
 
 function checkRates(rates: readonly ErrorRate[], { thresholds, starvation }: LivenessOptions): Evidence[] {
-  const exceeds = (rate: ErrorRate, errors: number): boolean =>
-    errors >= ERRORS_MIN && errors / rate.requests > limitOf(rate, thresholds);
+  const exceeds = (rate: ErrorRate, errors: number, limit: number): boolean =>
+    errors >= ERRORS_MIN && errors / rate.requests > limit;
+  // A threshold measures the mix, so for a workload it excuses only the errors that the mix can cause by its load.
+  const limitFor = (rate: ErrorRate): number =>
+    rate.workload !== MIX && exceeds(rate, rate.defects, ERROR_RATE_MAX) ? ERROR_RATE_MAX : limitOf(rate, thresholds);
   const over = rates
-    .filter((rate) => exceeds(rate, rate.errors))
-    .sort((a, b) => b.errors / b.requests - a.errors / a.requests);
-  const failed = over.filter((rate) => exceeds(rate, rate.errors - rate.starved));
+    // A threshold bounds the errors of all members together, and lets one member have them all.
+    .filter((rate) => rate.member === null || limitFor(rate) === ERROR_RATE_MAX)
+    .filter((rate) => exceeds(rate, rate.errors, limitFor(rate)))
+    .sort(
+      (a, b) => Number(a.member !== null) - Number(b.member !== null) || b.errors / b.requests - a.errors / a.requests,
+    );
+  const failed = over.filter((rate) => exceeds(rate, rate.errors - rate.starved, limitFor(rate)));
   const [worst] = failed.length > 0 ? failed : over;
   if (worst === undefined) return [];
-  const text = (rate: ErrorRate): string => rateText(rate, limitOf(rate, thresholds));
-  return [failure(worst, over, text, failed.length > 0 ? null : starvation)];
+  const others = over.filter((rate) => rate !== worst && (rate.member === null || worst.member !== null));
+  const symptoms = [worst, ...others].map((rate) => rateText(rate, limitFor(rate)));
+  return [failure(symptoms, failed.length > 0 ? null : starvationText(starvation))];
 }
 
 function checkOverdue(all: readonly Overdue[], starved: SpanSet, starvation: readonly Starvation[]): Evidence[] {
   const failed = all.find((one) => starved.freeNs(one) > one.limitNs);
   const first = failed ?? all[0];
-  return first === undefined ? [] : [failure(first, all, ({ text }) => text, failed ? null : starvation)];
+  if (first === undefined) return [];
+  const symptoms = [first, ...all.filter((one) => one !== first)].map(({ text }) => text);
+  return [failure(symptoms, failed ? null : starvationText(starvation))];
 }
 
-/** Reports `main`, with the rest of `all` as details: a failure, or inconclusive if `excuse` explains it. */
-function failure<One>(
-  main: One,
-  all: readonly One[],
-  text: (one: One) => string,
-  excuse: readonly Starvation[] | null,
-): Evidence {
-  const details = all.filter((one) => one !== main).slice(0, DETAILS_MAX);
-  const cause =
-    excuse === null
-      ? "Liveness failure"
-      : `The host starved the run (${starvationText(excuse)}), so liveness is inconclusive`;
-  return {
-    ...evidence(excuse === null ? "liveness" : "inconclusive", `${cause}: ${text(main)}`),
-    details: details.map(text),
-  };
+/** A run cannot pass if the load generator did not send the plan's load, unless that was meant to find a limit. */
+function checkGenerator({ account = [], intervals, thresholds }: LivenessOptions): Evidence[] {
+  const dropped = account.filter(({ workload, shape, heldUpBy, startNs }) => {
+    if (heldUpBy !== "generator") return false;
+    const interval = intervals.find((one) => one.startNs <= startNs && startNs < one.endNs);
+    if (interval === undefined || seeksCapacity(interval.phase)) return false;
+    return limitOf({ workload, shape, interval }, thresholds) < 1;
+  });
+  const [first] = dropped;
+  if (first === undefined) return [];
+  const requests = count(
+    dropped.reduce((sum, entry) => sum + entry.count, 0),
+    "request",
+  );
+  const symptom = `${requests} never sent, from ${seconds(first.startNs)} on (${first.reason})`;
+  return [failure([symptom], "The load generator fell behind")];
 }
 
 /**
  * The error-rate limit: the default, or a higher one from the plan's thresholds. A lower threshold is enforced
  * separately.
  */
-function limitOf({ class: name, interval }: ErrorRate, thresholds: readonly Threshold[]): number {
-  const metrics = [name, "request"].flatMap((what) => [interval.name, WHOLE_RUN].map((at) => `${what}.${at}.errors`));
+function limitOf(
+  { workload, shape, interval }: Pick<ErrorRate, "workload" | "shape" | "interval">,
+  thresholds: readonly Threshold[],
+): number {
+  const metrics = [...(workload === MIX ? [shape] : []), "request"].flatMap((what) =>
+    [interval.name, WHOLE_RUN].map((at) => `${what}.${at}.errors`),
+  );
   const own = thresholds.filter(
     ({ figure, comparison }) => comparison.startsWith("<") && metrics.includes(standardName(figure)),
   );
   return Math.max(ERROR_RATE_MAX, ...own.map(({ limit }) => limit));
 }
 
-/** Checks that every member served requests again after the load. */
-function checkMembers(
-  { header, events }: Run,
-  disruptions: Disruptions,
-  starvation: readonly Starvation[],
-): Evidence[] {
-  const final = events.find((event) => event.kind === "converged");
-  if (final === undefined) return [];
-  const exempt = exemptMembers(events, header.members);
-  const unserved = Object.entries(final.unserved ?? unservedOfRelease(final, events)).filter(
-    ([member]) => header.members.includes(member) && !exempt.includes(member) && !disruptions.lostNs.has(member),
-  );
-  if (unserved.length === 0) return [];
-  const text = (["reads", "writes"] as const)
-    .map((what) => [unserved.flatMap(([member, lack]) => (lack === what ? [member] : [])), what] as const)
-    .flatMap(([members, what]) => (members.length === 0 ? [] : [`${members.join(", ")} served no ${what}`]))
-    .join(", and ");
-  const { atNs, waitedNs = 0 } = final;
-  const symptom = `${text} ${waitedNs > 0 ? `within ${seconds(waitedNs)} ` : ""}after the load`;
-  const inconclusive = (why: string): Evidence[] => [
-    evidence("inconclusive", `${why}, so liveness is inconclusive: ${symptom}`),
-  ];
-  if (disruptions.unhealed.length > 0) return inconclusive(`Fault ${disruptions.unhealed.join(", ")} was not healed`);
-  if (final.progressing === true) return inconclusive("The members were still catching up");
-  if (new SpanSet(starvation).freeNs({ startNs: atNs - waitedNs, endNs: atNs }) < waitedNs / 2)
-    return inconclusive(`The host starved the run (${starvationText(starvation)})`);
-  return [evidence("liveness", `Liveness failure: ${symptom}`)];
-}
-
-/**
- * Finds the members that did not serve, in runs of releases up to 2d1094b. Those recorded only a missing revision,
- * which a crash or a signal also explains.
- */
-function unservedOfRelease(
-  { revisions }: Extract<RunEvent, { kind: "converged" }>,
-  events: readonly RunEvent[],
-): Readonly<Record<string, "reads">> {
-  if (events.some(({ kind }) => kind === "member-exited" || kind === "interrupted")) return {};
-  return Object.fromEntries(
-    Object.keys(revisions).flatMap((name) => (revisions[name] === -1 ? [[name, "reads"]] : [])),
-  );
-}
-
 function rateText(rate: ErrorRate, limit: number): string {
-  const { class: name, interval, startNs, endNs, errors, requests } = rate;
+  const { member, interval, startNs, endNs, errors, requests } = rate;
+  const what = `${shapeLabel(rate)} requests${member === null ? "" : ` to ${member}`}`;
   const counts = `${errors.toLocaleString("en")} of ${requests.toLocaleString("en")}`;
   const where = `${interval.name} (${seconds(startNs)} to ${seconds(endNs)})`;
-  return `${percent(errors / requests)} of ${name} requests failed in ${where} with no fault active (${counts}, limit ${percent(limit)}); ${reasonText(rate)}`;
+  return `${percent(errors / requests)} of ${what} failed in ${where} with no fault active (${counts}, limit ${percent(limit)}); ${reasonText(rate)}`;
 }
 
 function reasonText({ reason }: ErrorRate): string {
-  return `most frequent error: ${reason.replaceAll(/\s+/g, " ").slice(0, 200)}`;
+  return `most frequent error: ${oneLine(reason)}`;
 }
 
 function total(rates: readonly ErrorRate[], part: "requests" | "errors" | "overload"): number {
   return rates.reduce((sum, rate) => sum + rate[part], 0);
 }
 
-function passText(rates: readonly ErrorRate[], lost: readonly string[]): string {
+function passText(rates: readonly ErrorRate[], events: readonly RunEvent[], lost: readonly string[]): string {
   const overloaded = total(rates, "overload");
   const overload = overloaded === 0 ? "" : ` (and ${overloaded.toLocaleString("en")} from deliberate overload)`;
+  const when = events.some(({ kind }) => kind === "fault-injected")
+    ? "outside faults and their recovery time"
+    : "with no fault active";
   const errors =
     rates.length === 0
       ? "No measured request fell outside faults and their recovery time"
-      : `${count(total(rates, "errors"), "error")}${overload} in ${count(total(rates, "requests"), "request")} with no fault active`;
-  return `${errors}; ${lost.length === 0 ? "every member served after the load" : `${lost.join(", ")} stayed down`}.`;
-}
-
-function starvationText(starvation: readonly Starvation[]): string {
-  return (["cpu", "disk"] as const)
-    .flatMap((resource) => {
-      const ns = starvation.reduce((sum, one) => sum + (one.resource === resource ? one.endNs - one.startNs : 0), 0);
-      return ns === 0 ? [] : [`${resource === "cpu" ? "short of CPU" : "disk stalled"} for ${seconds(ns)}`];
-    })
-    .join(", ");
-}
-
-function evidence(kind: "liveness" | "inconclusive" | "warning" | "pass", summary: string): Evidence {
-  return { subject: SUBJECT, kind, summary };
-}
-
-function seconds(ns: number): string {
-  return `${(ns / 1e9).toFixed(1)} s`;
-}
-
-function percent(share: number): string {
-  return `${Number((share * 100).toPrecision(3))} %`;
+      : `${count(total(rates, "errors"), "error")}${overload} in ${count(total(rates, "requests"), "request")} ${when}`;
+  const probe = events.find((event) => event.kind === "recovery-probed");
+  const shapes = probe === undefined ? "" : ` ${count(probe.shapes.length, "request shape")}`;
+  return `${errors}; ${lost.length === 0 ? `every member served${shapes} after the load` : `${lost.join(", ")} stayed down`}.`;
 }

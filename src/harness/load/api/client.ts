@@ -30,7 +30,7 @@ import {
 
 export type ApiContext = Pick<
   WorkloadContext,
-  "network" | "clock" | "prng" | "login" | "recorder" | "nowNs" | "deadlineMs"
+  "network" | "clock" | "prng" | "login" | "recorder" | "nowNs" | "deadlineMs" | "accountant"
 >;
 
 type Unsuccessful = Exclude<CallRecord["outcome"], { kind: "ok" }>;
@@ -77,8 +77,9 @@ export class ApiClient {
   }
 
   keepAlive(lease: string): Promise<LeaseRecord["outcome"]> {
+    const request = LeaseKeepAliveRequest.create({ id: leaseId(lease) });
     return this.#ttl(lease, "keepalive", () =>
-      this.#send<LeaseKeepAliveResponse>((connection, done) => this.#keepAliveOnce(connection, lease, done)),
+      this.#send(Lease.LeaseKeepAlive, request, (connection, done) => this.#keepAliveOnce(connection, request, done)),
     );
   }
 
@@ -139,7 +140,7 @@ export class ApiClient {
   }
 
   /** Sends one keepalive on a stream of its own. */
-  #keepAliveOnce(connection: Connection, lease: string, done: Done<LeaseKeepAliveResponse>): void {
+  #keepAliveOnce(connection: Connection, request: LeaseKeepAliveRequest, done: Done<LeaseKeepAliveResponse>): void {
     let received: LeaseKeepAliveResponse | null = null;
     const stream = connection.stream(
       Lease.LeaseKeepAlive,
@@ -155,7 +156,7 @@ export class ApiClient {
         },
       },
     );
-    stream.send(LeaseKeepAliveRequest.create({ id: leaseId(lease) }));
+    stream.send(request);
   }
 
   #unary<Request, Response extends Headed>(
@@ -163,14 +164,16 @@ export class ApiClient {
     request: Request,
   ): Promise<Outcome<Response>> {
     const options = { timeoutMs: this.#context.deadlineMs };
-    return this.#send<Response>((connection, done) => connection.unary(method, request, options, done));
+    return this.#send(method, request, (connection, done) => connection.unary(method, request, options, done));
   }
 
-  #send<Response extends Headed>(
+  #send<Request, Response extends Headed>(
+    method: Method<Request, Response>,
+    request: Request,
     start: (connection: Connection, done: Done<Response>) => void,
   ): Promise<Outcome<Response>> {
     const { recorder, nowNs } = this.#context;
-    const { connection } = this.#link;
+    const connection = this.#link.connectionFor(method, request);
     const startNs = nowNs();
     return new Promise((resolve) => {
       const end = (outcome: Outcome<Response>): void => {

@@ -4,7 +4,8 @@ import { FilterType, WatchCreateRequest, WatchRequest, type WatchResponse } from
 import { type Event, EventType } from "../../../proto/gen/mvccpb.ts";
 import { Watch } from "../../../proto/gen/rpc.ts";
 import type { WatcherDetail } from "../../history/recorder.ts";
-import type { KeyRange } from "../../model/calls.ts";
+import type { RecoveryFailure } from "../../model/account.ts";
+import type { KeyRange, RecordedKeyValue } from "../../model/calls.ts";
 import type { WatcherRecord, WatchSelection } from "../../model/history.ts";
 import type { Connection } from "../link.ts";
 import { reasonOf } from "../outcomes.ts";
@@ -32,6 +33,7 @@ interface ConfirmedWatch {
   readonly watcher: number;
   readonly watchId: bigint;
   readonly prevKv: boolean;
+  readonly selects: WatchSelection;
   /** Everything up to this revision has been delivered. */
   revision: number;
   isCancelling: boolean;
@@ -126,6 +128,17 @@ export class WatchStream {
     return true;
   }
 
+  /** The open watches that have not yet delivered the put that made one of `kvs`. */
+  lagging(kvs: readonly RecordedKeyValue[]): RecoveryFailure[] {
+    return this.#open().flatMap(({ watcher, revision, selects: { from, to, kinds } }) => {
+      const isSelected = (key: string): boolean => kinds !== "deletes" && key >= from && (to === null || key < to);
+      const kv = kvs.find(({ key, modRevision }) => modRevision > revision && isSelected(key));
+      if (kv === undefined) return [];
+      const reason = `watcher ${watcher} never received the put of ${kv.key} at revision ${kv.modRevision}`;
+      return [{ shape: "watch-event", member: this.#options.member, reason }];
+    });
+  }
+
   close(reason: string): void {
     this.#ended(reason);
     this.#stream.cancel();
@@ -174,13 +187,14 @@ export class WatchStream {
     const { key, rangeEnd = `${key}\0`, kinds, prevKv, startRevision } = spec;
     const first = startRevision === 0 ? (header?.revision ?? 0) + 1 : startRevision;
     const watcher = recorder.addWatcher(member);
-    const watch = { watcher, watchId, prevKv, revision: 0, isCancelling: false, isClosed: false };
+    const selects = { from: key, to: rangeEnd, kinds };
+    const watch = { watcher, watchId, prevKv, selects, revision: 0, isCancelling: false, isClosed: false };
     this.#watches.set(watchId, watch);
     this.confirmed++;
     this.#advance(watch, first - 1);
     this.#record(watch, atNs, "opened", first, "", {
       ...place,
-      selects: { from: key, to: rangeEnd, kinds },
+      selects,
       watchId: watchNumber(watchId),
       stream: number,
       ...(startRevision === 0 ? { fromNow: true } : {}),

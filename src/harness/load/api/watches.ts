@@ -1,6 +1,8 @@
 /** The watches of the `api` workload: a stream of random ones per client, and one of the whole prefix per member. */
 import type { Prng } from "../../../base/prng.ts";
 import type { Timer } from "../../../env/clock.ts";
+import type { RecoveryFailure } from "../../model/account.ts";
+import type { RecordedKeyValue } from "../../model/calls.ts";
 import type { Pauses } from "../pause.ts";
 import type { ApiClient, ApiContext } from "./client.ts";
 import type { ApiSpace } from "./space.ts";
@@ -69,6 +71,11 @@ export class ApiWatches {
       if (stream.progressResponses !== before || !stream.requestProgress()) return;
       await pauses.wait(RETRY_MS);
     }
+  }
+
+  /** The open watches that have not yet delivered the put that made one of `kvs`. */
+  lagging(kvs: readonly RecordedKeyValue[]): readonly RecoveryFailure[] {
+    return this.#current().flatMap((stream) => stream.lagging(kvs));
   }
 
   close(reason: string): void {

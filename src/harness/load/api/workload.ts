@@ -1,7 +1,8 @@
 /** Runs the `api` workload: its clients' steps during the phases, and its final reads. */
 import type { Prng } from "../../../base/prng.ts";
 import { pollUntil } from "../../../env/poll.ts";
-import type { Call } from "../../model/calls.ts";
+import type { RecoveryFailure } from "../../model/account.ts";
+import type { Call, RecordedKeyValue } from "../../model/calls.ts";
 import { LoadError, type LoadMember, type Workload, type WorkloadContext } from "../kind.ts";
 import { Pauses } from "../pause.ts";
 import { ApiClient } from "./client.ts";
@@ -31,6 +32,8 @@ export class ApiWorkload implements Workload {
   readonly #watches: ApiWatches;
   /** Aborted when the history has no more room for the workload. */
   readonly #full = new AbortController();
+  /** The keys that the last final read returned. */
+  #finalState: readonly RecordedKeyValue[] = [];
 
   /** Rejects with `LoadError` if the workload's prefix cannot be read or is not empty. */
   static async open(plan: ApiPlan, context: WorkloadContext): Promise<ApiWorkload> {
@@ -79,6 +82,11 @@ export class ApiWorkload implements Workload {
         .toLocaleString("en-US");
     const watches = this.#watches.confirmed.toLocaleString("en-US");
     this.#note(`requests: ${sum("ok")} ok, ${sum("failed")} failed, ${sum("unknown")} unknown; watches: ${watches}`);
+  }
+
+  /** A watch that is silent for good shows no gap between its events, so each must reach the final state. */
+  outstanding(): readonly RecoveryFailure[] {
+    return this.#watches.lagging(this.#finalState);
   }
 
   /** The keys are deleted after this, without a record, so no watch may see that. */
@@ -144,8 +152,9 @@ export class ApiWorkload implements Workload {
   async #finalReads(observer: ApiClient): Promise<void> {
     const send = this.#sender(observer);
     const read = { kind: "range", ...this.#space.whole } as const;
-    if ((await this.#retry(() => observer.connection !== null && send(read))) === null)
-      this.#note(`no final read through ${observer.member}`);
+    const result = await this.#retry(() => observer.connection !== null && send(read));
+    if (result?.kind === "range") this.#finalState = result.kvs;
+    if (result === null) this.#note(`no final read through ${observer.member}`);
     else if (hasStep(this.#plan.mix, "serializable")) await send({ ...read, serializable: true });
   }
 

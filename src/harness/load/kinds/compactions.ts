@@ -1,5 +1,6 @@
 /** The workload `compactions`: a client that compacts at random intervals. */
 import { z } from "zod";
+import { KV } from "../../../proto/gen/rpc.ts";
 import { duration } from "../../plan/duration.ts";
 import { compact } from "../compact.ts";
 import type { LoadMember, WorkloadContext, WorkloadKind } from "../kind.ts";
@@ -66,7 +67,7 @@ class Compactor {
   }
 
   async #compact(index: number, revision: number): Promise<void> {
-    const connection = this.#links[index]?.connection ?? null;
+    const connection = this.#links[index]?.connectionFor(KV.Compact) ?? null;
     const { name } = this.#context.members[index] as LoadMember;
     if (connection !== null && (await compact(connection, name, revision, this.#context))) this.#compacted = revision;
   }

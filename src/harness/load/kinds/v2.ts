@@ -104,14 +104,29 @@ class V2Registers implements Workload {
     await Promise.all(Array.from({ length: this.#settings.clients }, (_, client) => loop(client)));
   }
 
+  get probes(): NonNullable<Workload["probes"]> {
+    const probe = (request: V2Request) => async (member: LoadMember, key: string, deadlineMs: number) => {
+      const outcome = await this.#send(member, key, request, deadlineMs);
+      return outcome.kind === "unknown" ? outcome.reason : null;
+    };
+    return {
+      "v2-read": probe({ kind: "read", mode: this.#settings.reads.includes("quorum") ? "quorum" : "plain" }),
+      "v2-write": probe({ kind: "write", value: "0" }),
+      "v2-cas": probe({ kind: "cas", expected: "0", value: "1" }),
+    };
+  }
+
   close(): void {
     this.#agent.destroy();
   }
 
   async #run(client: number, member: LoadMember, key: string, request: V2Request): Promise<void> {
-    const { nowNs, record, deadlineMs } = this.#context;
+    const { nowNs, record, deadlineMs, accountant } = this.#context;
     const startNs = nowNs();
     const outcome = await this.#send(member, key, request, deadlineMs);
+    const sent = { member: member.name, shape: `v2-${request.kind}`, startNs };
+    if (outcome.kind === "unknown") accountant.record(sent, "unknown", outcome.reason);
+    else accountant.record(sent, "ok");
     const seen =
       outcome.kind === "found" ? outcome.value : outcome.kind === "written" && "value" in request && request.value;
     if (seen) this.#lastSeen.set(key, seen);

@@ -11,6 +11,7 @@ import type { Session } from "../../../client/app/session.ts";
 import { LeaseLost } from "../../../client/lease-keeper.ts";
 import { GrpcError } from "../../../grpc/status.ts";
 import { RECIPES_ENTRY, type RecipeEntry } from "../../model/recipes.ts";
+import { accountedBy } from "../account/channel.ts";
 import type { LoadMember, WorkloadContext } from "../kind.ts";
 import { Pauses } from "../pause.ts";
 
@@ -23,7 +24,17 @@ export interface RecipePlan {
 
 export type RecipeContext = Pick<
   WorkloadContext,
-  "members" | "keyPrefix" | "record" | "nowNs" | "prng" | "deadlineMs" | "signal" | "login" | "network" | "clock"
+  | "members"
+  | "keyPrefix"
+  | "record"
+  | "nowNs"
+  | "prng"
+  | "deadlineMs"
+  | "signal"
+  | "login"
+  | "network"
+  | "clock"
+  | "accountant"
 >;
 
 /** The prefix of all keys that a session holds: locks, elections and the service. */
@@ -67,7 +78,16 @@ export class RecipeClient {
     const known = index % 2 === 0 ? members : [members[(index >> 1) % members.length] as LoadMember];
     const endpoints = known.map(urlOf);
     const prng = this.#prng.fork();
-    this.#etcd = new Etcd({ endpoints, network, secureNetwork: network, clock, prng, timeoutMs, user });
+    this.#etcd = new Etcd({
+      endpoints,
+      network,
+      secureNetwork: network,
+      clock,
+      prng,
+      timeoutMs,
+      user,
+      ...accountedBy(context.accountant),
+    });
     this.keys = this.#etcd.namespace(context.keyPrefix);
   }
 

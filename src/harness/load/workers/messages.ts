@@ -2,6 +2,7 @@
 import type { Credentials } from "../../../client/credentials.ts";
 import type { TlsOptions } from "../../../env/node/streams-tls.ts";
 import type { RelayMemory } from "../../history/relay/entries.ts";
+import type { AccountEntry } from "../../model/account.ts";
 import type { Starvation } from "../../model/samples.ts";
 import type { MixPlan, PhaseOrder } from "../mix.ts";
 import type { Share } from "../schedule.ts";
@@ -38,6 +39,11 @@ export type FromWorker =
   /** The phase's last operation has started. `busy` is the event loop's utilization up to then. */
   | { readonly kind: "stopped"; readonly busy: number }
   /** The phase's last operation has ended. `starvation` covers the worker's whole life. */
-  | { readonly kind: "ended"; readonly unsent: number; readonly starvation: readonly Starvation[] }
+  | {
+      readonly kind: "ended";
+      readonly unsent: number;
+      readonly dropped: readonly AccountEntry[];
+      readonly starvation: readonly Starvation[];
+    }
   /** A requested large put has ended, or will not be sent. */
   | { readonly kind: "large-ended" };

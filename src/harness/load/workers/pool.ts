@@ -95,6 +95,7 @@ export class WorkerPool {
       return 0;
     }
     this.#merger.end();
+    for (const entry of ends.flatMap(({ dropped }) => dropped)) this.#options.recorder.account.add(entry);
     this.starvation = ends.flatMap(({ starvation }) => starvation);
     return ends.reduce((sum, { unsent }) => sum + unsent, 0);
   }

@@ -7,6 +7,7 @@ import { nodeClock as clock } from "../../../env/node/clock.ts";
 import { nodeStreams } from "../../../env/node/streams.ts";
 import { tlsStreams } from "../../../env/node/streams-tls.ts";
 import { pollUntil } from "../../../env/poll.ts";
+import { Account } from "../../history/account.ts";
 import { RelayedLog } from "../../history/relay/relayed-log.ts";
 import { StarvationMeter } from "../../host/starvation-meter.ts";
 import { Keys } from "../keys.ts";
@@ -26,6 +27,7 @@ assert(clock.monotonicMs() >= setup.createdMs, "all threads share one monotonic 
 const post = (message: FromWorker): void => parentPort?.postMessage(message);
 const nowNs = (): number => Math.round((clock.monotonicMs() - originMs) * 1e6);
 const recorder = new RelayedLog(setup.relay);
+const account = new Account();
 const values = new Values(plan.keys.valueBytes, setup.largePuts);
 const logins = setup.users.map((user) => new Login(user));
 const mix = new Mix({
@@ -45,6 +47,7 @@ const mix = new Mix({
     onChange: (key, revision, isDeletion) => recorder.change(key, revision, isDeletion),
   }),
   recorder,
+  account,
   refusals: new NoSpaceTracker(setup.refusals),
 });
 mix.calls.endedOutsideLanes = () => post({ kind: "large-ended" });
@@ -62,7 +65,7 @@ async function run(order: Extract<ToWorker, { kind: "run" }>): Promise<void> {
   };
   starting = order.phase;
   const unsent = await mix.run({ ...order, signal: aborted.signal, stopped });
-  post({ kind: "ended", unsent, starvation: meter.found });
+  post({ kind: "ended", unsent, dropped: account.take(), starvation: meter.found });
 }
 
 /**

@@ -119,6 +119,7 @@ export class Bench {
       durationNs: journal.nowNs(),
       environment: { ...machine, faultlineVersion: "", target: description, proxy: cluster.proxyVersion },
       unsent: load.unsent,
+      entries: load.driver.recorder.account.entries,
       events: journal.events,
       cpu: load.cpu,
       percentiles,
@@ -137,6 +138,7 @@ export class Bench {
       this.#registry,
       measuredIntervals(plan.phases, events, measured.durationNs),
       load.starvation,
+      measured.entries,
     );
     const liveness = checkLiveness(run, options).filter(({ kind }) => statusOf(kind) !== "PASS");
     if (capacityPerSecond === 0)

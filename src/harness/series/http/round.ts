@@ -7,6 +7,7 @@ import type { EventEmitter } from "node:events";
 import { type ConnectionOptions, createSecureContext, type TLSSocket } from "node:tls";
 import { contextOptions, type TlsOptions } from "../../../env/node/streams-tls.ts";
 import { Tally } from "../../metrics/tally.ts";
+import { DEADLINE_REASON } from "../../model/history.ts";
 
 /** How often autocannon checks whether it should stop. */
 const STOP_POLL_MS = 20;
@@ -48,7 +49,7 @@ export class Reads {
 
   /** Counts one request, which succeeded if `reason` is null. */
   add(reason: string | null, latencyNs: number): void {
-    this.tally.add(reason === null ? "ok" : "failed", reason === TIMED_OUT, latencyNs);
+    this.tally.add(reason === null ? "ok" : "failed", reason === TIMED_OUT ? DEADLINE_REASON : "", latencyNs);
     if (reason === null) return;
     const line = reason.replaceAll(/\s+/g, " ").trim().slice(0, REASON_MAX_LENGTH);
     const name = this.reasons.has(line) || this.reasons.size < REASONS_MAX ? line : "other";

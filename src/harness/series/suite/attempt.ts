@@ -33,6 +33,8 @@ export interface Attempt {
   readonly crashes: readonly (string | null)[];
   /** Missed thresholds, as they were written. */
   readonly missed: readonly string[];
+  /** Those of `missed` that a slow host cannot explain. Absent if there are none. */
+  readonly missedBeyondTiming?: readonly string[];
   readonly figures: readonly SuiteMetric[];
   /** The shard of a fan-out that ran it, from 1. Absent in a local run. */
   readonly pod?: number;

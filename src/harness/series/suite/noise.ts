@@ -11,15 +11,19 @@ export function isTimed({ part, plan, thresholds, metrics }: PlanSettings): bool
   return part === "compare" || thresholds.length + metrics.length + (plan.thresholds?.length ?? 0) > 0;
 }
 
-/** Marks a run as noisy. Thresholds and regressions become warnings; all other failures still count. */
+/**
+ * Marks a run as noisy. Regressions, and the missed thresholds that a slow host can explain, become warnings; all other
+ * failures still count.
+ */
 export function asNoisy(attempt: Attempt): Attempt {
+  const { missedBeyondTiming: missed = [] } = attempt;
   const isTiming = ({ kind, subject }: Evidence): boolean =>
-    kind === "threshold" ||
+    (kind === "threshold" && !missed.map(thresholdSubject).includes(subject)) ||
     kind === "regression" ||
     (kind === "inconclusive" && subject.startsWith(thresholdSubject("")));
   if (!attempt.evidence.some(isTiming)) return { ...attempt, isNoisy: true };
   const evidence = attempt.evidence.map(
     (one): Evidence => (isTiming(one) ? { ...one, kind: "warning", summary: `${one.summary} (on a noisy node)` } : one),
   );
-  return { ...attempt, isNoisy: true, evidence, missed: [], exitCode: outcomeOfEntry(evidence).exitCode };
+  return { ...attempt, isNoisy: true, evidence, missed, exitCode: outcomeOfEntry(evidence).exitCode };
 }

@@ -48,7 +48,7 @@ export function outcomeOfEntry(evidence: readonly Evidence[]): Outcome {
 
 function noiseWarning(runs: readonly SuiteEntry[]): readonly Evidence[] {
   const noisy = new Set(runs.filter(({ noisyFigures }) => noisyFigures !== undefined).map(runSubject));
-  const summary = `Timed on a noisy node, so thresholds do not gate and metrics enter no baseline: ${[...noisy].join(", ")}`;
+  const summary = `Timed on a noisy node, so thresholds on timing do not gate and metrics enter no baseline: ${[...noisy].join(", ")}`;
   return noisy.size === 0 ? [] : [{ subject: "noisy node", kind: "warning", summary }];
 }
 

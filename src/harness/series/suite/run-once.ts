@@ -108,6 +108,7 @@ function outcomeIn(report: ChildEnd["report"]): Outcome | undefined {
 function factsOf({ samples, verdict, figures }: RunReport, { job, folder }: RunRequest): Partial<Attempt> {
   const { target, build = null } = samples.environment;
   const violated = verdict.checks.filter((one) => one.verdict === "invalid");
+  const beyondTiming = (verdict.thresholds ?? []).flatMap((one) => (one.beyondTiming ? [one.text] : []));
   // An upgrade runs two builds.
   const isOneBuild = job.part !== "upgrades";
   return {
@@ -119,6 +120,7 @@ function factsOf({ samples, verdict, figures }: RunReport, { job, folder }: RunR
     rules: Object.fromEntries(violated.flatMap(({ check, rules }) => (rules === undefined ? [] : [[check, rules]]))),
     crashes: (verdict.crashed ?? []).length === 0 ? [] : crashesIn(join(folder, verdict.run)),
     missed: (verdict.thresholds ?? []).flatMap((one) => (one.verdict === "missed" ? [one.text] : [])),
+    ...(beyondTiming.length === 0 ? {} : { missedBeyondTiming: beyondTiming }),
     figures: trackedValues(job.entry, { figures, samples }),
   };
 }

@@ -6,6 +6,7 @@ import { runChecks } from "../../../../src/harness/checks/run-checks.ts";
 import { Operations } from "../../../../src/harness/history/operations.ts";
 import { measuredIntervals } from "../../../../src/harness/metrics/intervals.ts";
 import { readThresholds } from "../../../../src/harness/metrics/thresholds.ts";
+import type { AccountEntry, RecoveryFailure } from "../../../../src/harness/model/account.ts";
 import type { RunEvent } from "../../../../src/harness/model/events.ts";
 import { DEADLINE_REASON, FINAL_PHASE, type OperationRecord } from "../../../../src/harness/model/history.ts";
 import type { Phase } from "../../../../src/harness/model/plan.ts";
@@ -302,4 +303,88 @@ test("convergence is not required of a member that refused to start, nor for a m
   assert.equal(verdictOf({ n1: 1200, n2: -1, n3: 1200 }, refused("n2", 5)), "valid");
   assert.equal(verdictOf({ n1: 1200, n2: -1, n3: 1199 }, refused("n2", 5)), "invalid");
   assert.equal(verdictOf({ n1: 900, n2: -1, n3: -1 }, refused("n2", 5), refused("n3", 6)), "valid");
+});
+
+/** One entry of the account for each second of the load. */
+const entries = (own: Partial<AccountEntry>, count = 1): AccountEntry[] =>
+  Array.from({ length: 40 }, (_, second) => ({
+    workload: "api",
+    shape: "nested-txn",
+    member: "n1",
+    outcome: "ok",
+    count,
+    startNs: second * S,
+    endNs: second * S + 1e6,
+    ...own,
+  }));
+const probed = (failures: readonly RecoveryFailure[] = []): RunEvent => ({
+  atNs: 83 * S,
+  kind: "recovery-probed",
+  startNs: 63 * S,
+  members: MEMBERS,
+  shapes: ["put"],
+  failures,
+});
+const dropped = (heldUpBy: "store" | "generator") =>
+  entries({ workload: "mix", shape: "put", outcome: "not-sent", reason: "dropped", heldUpBy }, 10);
+
+test("the errors of a workload count by shape, and expected ones do not", () => {
+  const others = entries({ shape: "put" }, 100);
+  const [failure] = evidenceOf({ account: [...others, ...entries({ outcome: "unknown", reason: INTERNAL })] });
+  assert.match(failure.summary, /^Liveness failure: 100 % of nested-txn \(api\) requests failed in steady/);
+  assert.equal(kindOf({ account: [...others, ...entries({ outcome: "expected", reason: "compacted" })] }), "pass");
+});
+
+test("a rare shape that always fails is inconclusive, unless one election can explain its errors", () => {
+  const failing = entries({ shape: "compaction", outcome: "unknown", reason: NO_LEADER });
+  assert.equal(kindOf({ account: failing.slice(0, 2) }), "pass");
+  assert.equal(kindOf({ account: failing.slice(0, 3) }), "inconclusive");
+});
+
+test("one member's errors fail the run although the others dilute them, unless a threshold allows more", () => {
+  const put = (_: number, member: string, i: number) => member === "n2" && i % 30 === 1 && INTERNAL;
+  assert.match(evidenceOf({ put })[0].summary, /^Liveness failure: 10 % of put requests to n2 failed/);
+  assert.equal(kindOf({ put, thresholds: ["put.run.errors < 6%"] }), "pass");
+});
+
+test("a threshold on the mix excuses a workload's timeouts, but not its other errors", () => {
+  const thresholds = ["request.run.errors <= 100%"];
+  assert.equal(kindOf({ thresholds, account: entries({ outcome: "unknown", reason: DEADLINE_REASON }) }), "pass");
+  assert.equal(kindOf({ thresholds, account: entries({ outcome: "unknown", reason: INTERNAL }) }), "liveness");
+});
+
+test("dropped requests are the store's errors or make the run inconclusive, except in deliberate overload", () => {
+  assert.equal(kindOf({ account: dropped("store") }), "liveness");
+  assert.equal(kindOf({ account: dropped("generator") }), "inconclusive");
+  const ramp = { loop: { kind: "open", ratePerSecond: 30, to: 90, arrivals: "even" } } as const;
+  for (const account of [dropped("store"), dropped("generator")]) {
+    assert.equal(kindOf({ account, phase: ramp }), "pass");
+    assert.equal(kindOf({ account, thresholds: ["request.run.errors <= 100%"] }), "pass");
+  }
+});
+
+test("a failed recovery probe fails the run whatever its thresholds, unless the host was starved meanwhile", () => {
+  const events = [...fault(30, 39), probed(MEMBERS.map((member) => ({ shape: "put", member, reason: INTERNAL })))];
+  const scenario = { events, account: [], thresholds: ["request.run.errors <= 100%"] };
+  assert.deepEqual(
+    evidenceOf(scenario).map(({ summary }) => summary),
+    [
+      "Liveness failure: put did not recover on n1, n2, n3 in 20.0 s of probing after the load; last error: internal: boom",
+    ],
+  );
+  assert.equal(kindOf({ ...scenario, starvation: starved(63, 80) }), "inconclusive");
+});
+
+test("a run with a fault needs the recovery probe, unless it is a release's that had none", () => {
+  assert.equal(kindOf({ events: [...fault(30, 39), probed()], account: [] }), "pass");
+  assert.equal(kindOf({ events: fault(30, 39), account: [] }), "inconclusive");
+  assert.equal(kindOf({ events: fault(30, 39) }), "pass");
+});
+
+test("the errors of a phase that alternates are counted over all its slices", () => {
+  const events = Array.from({ length: 40 }, (_, i): RunEvent[] => [
+    { atNs: i * S, kind: "slice-started", phase: "steady" },
+    { atNs: (i + 0.9) * S, kind: "slice-ended", phase: "steady" },
+  ]).flat();
+  assert.equal(kindOf({ events, phase: { slices: 40 }, put: (_, __, i) => i % 5 === 0 && INTERNAL }), "liveness");
 });

@@ -1,0 +1,68 @@
+/** Checks the end of a run: every member must serve again, and pass the recovery probe. */
+import { groupBy } from "../../../base/group-by.ts";
+import type { Span } from "../../metrics/intervals.ts";
+import type { RunEvent } from "../../model/events.ts";
+import { exemptMembers } from "../../model/exempt.ts";
+import type { Evidence } from "../../model/outcome.ts";
+import type { Starvation } from "../../model/samples.ts";
+import type { Disruptions } from "./disruptions.ts";
+import type { Run } from "./overdue.ts";
+import { SpanSet } from "./span-set.ts";
+import { failure, oneLine, seconds, starvationText } from "./texts.ts";
+
+/** Returns a failure or inconclusive evidence for each of the two steps that went wrong. */
+export function checkRecovery(run: Run, disruptions: Disruptions, starvation: readonly Starvation[]): Evidence[] {
+  const excuse = ({ startNs, endNs }: Span, isProgressing = false): string | null => {
+    if (disruptions.unhealed.length > 0) return `Fault ${disruptions.unhealed.join(", ")} was not healed`;
+    if (isProgressing) return "The members were still catching up";
+    const isStarved = new SpanSet(starvation).freeNs({ startNs, endNs }) < (endNs - startNs) / 2;
+    return isStarved ? starvationText(starvation) : null;
+  };
+  const hadFaults = run.events.some(({ kind }) => kind === "fault-injected");
+  return run.events.flatMap((event) => {
+    if (event.kind === "converged") {
+      const { atNs, waitedNs = 0, progressing } = event;
+      const symptom = unservedText(run, event, disruptions);
+      return symptom === null
+        ? []
+        : [failure([symptom], excuse({ startNs: atNs - waitedNs, endNs: atNs }, progressing))];
+    }
+    if (event.kind !== "recovery-probed") return [];
+    const { startNs, atNs: endNs } = event;
+    const failures = event.failures.filter(({ member }) => !disruptions.lostNs.has(member));
+    const symptoms = [...groupBy(failures, ({ shape }) => shape)].map(([shape, own]) => {
+      const members = [...new Set(own.map(({ member }) => member))].sort().join(", ");
+      const what = `${shape} ${hadFaults ? "did not recover" : "failed"} on ${members}`;
+      return `${what} in ${seconds(endNs - startNs)} of probing after the load; last error: ${oneLine(own[0]?.reason ?? "")}`;
+    });
+    return symptoms.length === 0 ? [] : [failure(symptoms, excuse({ startNs, endNs }))];
+  });
+}
+
+type Converged = Extract<RunEvent, { kind: "converged" }>;
+
+/** Names the members that served no read or no write after the load; null if there are none. */
+function unservedText({ header, events }: Run, final: Converged, { lostNs }: Disruptions): string | null {
+  const exempt = exemptMembers(events, header.members);
+  const unserved = Object.entries(final.unserved ?? unservedOfRelease(final, events)).filter(
+    ([member]) => header.members.includes(member) && !exempt.includes(member) && !lostNs.has(member),
+  );
+  if (unserved.length === 0) return null;
+  const text = (["reads", "writes"] as const)
+    .map((what) => [unserved.flatMap(([member, lack]) => (lack === what ? [member] : [])), what] as const)
+    .flatMap(([members, what]) => (members.length === 0 ? [] : [`${members.join(", ")} served no ${what}`]))
+    .join(", and ");
+  const { waitedNs = 0 } = final;
+  return `${text} ${waitedNs > 0 ? `within ${seconds(waitedNs)} ` : ""}after the load`;
+}
+
+/**
+ * Finds the members that did not serve, in runs of releases up to 2d1094b. Those recorded only a missing revision,
+ * which a crash or a signal also explains.
+ */
+function unservedOfRelease({ revisions }: Converged, events: readonly RunEvent[]): Readonly<Record<string, "reads">> {
+  if (events.some(({ kind }) => kind === "member-exited" || kind === "interrupted")) return {};
+  return Object.fromEntries(
+    Object.keys(revisions).flatMap((name) => (revisions[name] === -1 ? [[name, "reads"]] : [])),
+  );
+}

@@ -1,0 +1,94 @@
+/** Decides how each request of one workload ended, and adds it to the run's account. */
+import type { StreamAddress } from "../../../env/streams.ts";
+import { type GrpcError, StatusCode } from "../../../grpc/status.ts";
+import type { Account } from "../../history/account.ts";
+import type { AccountOutcome } from "../../model/account.ts";
+import { DEADLINE_REASON, NOT_CONNECTED_REASON } from "../../model/history.ts";
+import { outcomeOf, reasonOf } from "../outcomes.ts";
+import { isExpectedError, isRejection, mayBeSilent, shapeOf } from "./shapes.ts";
+
+const ABANDONED_REASON = "the client stopped waiting";
+
+export interface AccountantOptions {
+  readonly account: Account;
+  readonly workload: string;
+  readonly members: readonly { readonly name: string; readonly address: StreamAddress }[];
+  readonly nowNs: () => number;
+  /** The plan's request timeout. */
+  readonly deadlineMs: number;
+  /** Whether faultline does not know what the workload expects, so that any rejection may be intended. */
+  readonly mayProvokeErrors?: boolean;
+}
+
+/** A request that has been sent. */
+export interface OpenRequest {
+  readonly member: string;
+  readonly shape: string;
+  readonly startNs: number;
+  /** The gRPC method's path, and the message. */
+  readonly path: string;
+  readonly message: unknown;
+}
+
+export class Accountant {
+  readonly #options: AccountantOptions;
+
+  constructor(options: AccountantOptions) {
+    this.#options = options;
+  }
+
+  /** The name of the member at this address. One that is not among the members goes by the address. */
+  memberAt({ host, port }: StreamAddress): string {
+    const member = this.#options.members.find(({ address }) => address.host === host && address.port === port);
+    return member?.name ?? `${host}:${port}`;
+  }
+
+  open(member: string, path: string, message: unknown, shape: string = shapeOf(path, message)): OpenRequest {
+    return { member, shape, startNs: this.#options.nowNs(), path, message };
+  }
+
+  /** Ends a request with its response (`error` is null), or with an error. `timeoutMs` is that of its call. */
+  ended(request: OpenRequest, error: GrpcError | null, timeoutMs: number = Number.POSITIVE_INFINITY): void {
+    const { deadlineMs, mayProvokeErrors = false } = this.#options;
+    if (error === null) {
+      this.record(request, "ok");
+      return;
+    }
+    const isImpatient =
+      error.code === StatusCode.DEADLINE_EXCEEDED && (timeoutMs < deadlineMs / 2 || mayBeSilent(request.shape));
+    const isExpected =
+      isImpatient || isExpectedError(request.path, request.message, error) || (mayProvokeErrors && isRejection(error));
+    this.record(request, isExpected ? "expected" : outcomeOf(error), reasonOf(error));
+  }
+
+  /** Ends a request that its client no longer waits for. It timed out if the store had its time to respond. */
+  abandoned(request: OpenRequest): void {
+    const { nowNs, deadlineMs } = this.#options;
+    const endNs = Math.min(nowNs(), request.startNs + deadlineMs * 1e6);
+    // A client's own timer may start before this request does, so it does not always wait for the whole timeout.
+    const isTimeout = endNs - request.startNs >= deadlineMs * 0.9e6 && !mayBeSilent(request.shape);
+    this.record(request, isTimeout ? "unknown" : "expected", isTimeout ? DEADLINE_REASON : ABANDONED_REASON, endNs);
+  }
+
+  /** Whether the request timeout has passed since `request` was sent. */
+  isOverdue({ startNs }: OpenRequest): boolean {
+    return this.#options.nowNs() - startNs >= this.#options.deadlineMs * 1e6;
+  }
+
+  /** Counts a request that was due while there was no connection to its member. */
+  notConnected(request: OpenRequest): void {
+    this.record(request, "failed", NOT_CONNECTED_REASON);
+  }
+
+  /** Adds a request that does not go through an `AccountedChannel`, or whose outcome its sender has decided. */
+  record(
+    { member, shape, startNs }: Pick<OpenRequest, "member" | "shape" | "startNs">,
+    outcome: Exclude<AccountOutcome, "not-sent">,
+    reason?: string,
+    endNs: number = this.#options.nowNs(),
+  ): void {
+    const { account, workload } = this.#options;
+    const why = reason === undefined ? {} : { reason };
+    account.add({ workload, shape, member, outcome, ...why, count: 1, startNs, endNs });
+  }
+}

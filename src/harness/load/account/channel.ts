@@ -1,0 +1,201 @@
+/**
+ * A channel that accounts for every request that passes through it, including those inside watch and keepalive streams.
+ * Workloads get only such channels, so liveness covers a workload without knowing it.
+ */
+import type { Method } from "../../../base/codec.ts";
+import type { ClientOptions } from "../../../client/client.ts";
+import { type Calls, isStaleToken } from "../../../client/login.ts";
+import type { StreamAddress } from "../../../env/streams.ts";
+import type {
+  CallOptions,
+  ClientCall,
+  ClientStream,
+  ClientStreamHandler,
+  UnaryDone,
+} from "../../../grpc/connection.ts";
+import { GrpcError, StatusCode } from "../../../grpc/status.ts";
+import type {
+  LeaseKeepAliveRequest,
+  LeaseKeepAliveResponse,
+  WatchRequest,
+  WatchResponse,
+} from "../../../proto/gen/etcdserverpb.ts";
+import { Election, Lease, Watch } from "../../../proto/gen/rpc.ts";
+import type { KnownShape } from "../../model/account.ts";
+import type { Accountant, OpenRequest } from "./accountant.ts";
+
+const ENDED_EARLY = new GrpcError(StatusCode.UNAVAILABLE, "the stream ended without a response");
+
+/** The option of an `EtcdClient` that has `accountant` account for its requests. */
+export function accountedBy(accountant: Accountant): Pick<ClientOptions, "wrapChannel"> {
+  return { wrapChannel: (channel, { address }) => new AccountedChannel(channel, accountant, address) };
+}
+
+export class AccountedChannel implements Calls {
+  readonly #channel: Calls;
+  readonly #accountant: Accountant;
+  readonly #member: string;
+  #isClosed = false;
+
+  constructor(channel: Calls, accountant: Accountant, address: StreamAddress) {
+    this.#channel = channel;
+    this.#accountant = accountant;
+    this.#member = accountant.memberAt(address);
+  }
+
+  unary<Request, Response>(
+    method: Method<Request, Response>,
+    request: Request,
+    options: CallOptions,
+    done: UnaryDone<Response>,
+  ): ClientCall {
+    // Only `KvWorkload` encodes its own requests, and the history has each of them as an operation.
+    if (request instanceof Uint8Array) return this.#channel.unary(method, request, options, done);
+    const open = this.#accountant.open(this.#member, method.path, request);
+    let isCancelled = false;
+    const call = this.#channel.unary(method, request, options, (error, response) => {
+      if (error !== null && (isCancelled || this.#isClosed)) this.#accountant.abandoned(open);
+      else this.#accountant.ended(open, error, options.timeoutMs);
+      done(error, response);
+    });
+    return {
+      cancel() {
+        isCancelled = true;
+        call.cancel();
+      },
+    };
+  }
+
+  stream<Request, Response>(
+    method: Method<Request, Response>,
+    options: CallOptions,
+    handler: ClientStreamHandler<Response>,
+  ): ClientStream<Request> {
+    const requests = new StreamRequests(this.#accountant, this.#member, method.path);
+    const stream = this.#channel.stream(method, options, {
+      message(response) {
+        requests.received(response);
+        handler.message(response);
+      },
+      drained: () => handler.drained?.(),
+      closed: (error) => {
+        if (this.#isClosed) requests.abandon();
+        requests.closed(error, options.timeoutMs);
+        handler.closed(error);
+      },
+    });
+    return {
+      send(request) {
+        requests.sent(request);
+        return stream.send(request);
+      },
+      sendEncoded(request) {
+        requests.sent(method.request.decode(request));
+        return stream.sendEncoded(request);
+      },
+      cancel() {
+        requests.abandon();
+        stream.cancel();
+      },
+      end: () => stream.end(),
+      pause: () => stream.pause(),
+      resume: () => stream.resume(),
+      get queuedBytes() {
+        return stream.queuedBytes;
+      },
+    };
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#channel.close();
+  }
+}
+
+/** What a response must name to answer a request: a lease, a watch to cancel, or the kind of request. */
+type ResponseKey = bigint | "creation" | "progress" | "stream";
+
+/** The unanswered requests of one stream. A member answers those with the same key in order. */
+class StreamRequests {
+  readonly #accountant: Accountant;
+  readonly #member: string;
+  readonly #path: string;
+  readonly #pending: { readonly key: ResponseKey; readonly request: OpenRequest }[] = [];
+  /** The watches that the member has confirmed and not ended. */
+  readonly #watches = new Set<bigint>();
+
+  constructor(accountant: Accountant, member: string, path: string) {
+    this.#accountant = accountant;
+    this.#member = member;
+    this.#path = path;
+  }
+
+  sent(message: unknown): void {
+    if (this.#path === Watch.Watch.path) this.#watchRequest(message as WatchRequest);
+    else if (this.#path === Lease.LeaseKeepAlive.path) this.#expect((message as LeaseKeepAliveRequest).id, message);
+    else this.#expect("stream", message);
+  }
+
+  received(message: unknown): void {
+    if (this.#path === Watch.Watch.path) this.#watchResponse(message as WatchResponse);
+    else if (this.#path === Lease.LeaseKeepAlive.path) this.#answer((message as LeaseKeepAliveResponse).id);
+    // Unlike other streams of responses, this one has no end.
+    else if (this.#path === Election.Observe.path) this.#answer("stream");
+  }
+
+  abandon(): void {
+    for (const { request } of this.#pending.splice(0)) this.#accountant.abandoned(request);
+  }
+
+  closed(error: GrpcError | null, timeoutMs: number | undefined): void {
+    for (const { key, request } of this.#pending.splice(0)) {
+      // A request that was overdue already did not fail for the reason that ended its stream, such as a later fault.
+      if (key !== "stream" && this.#accountant.isOverdue(request)) this.#accountant.abandoned(request);
+      else this.#accountant.ended(request, error ?? (key === "stream" ? null : ENDED_EARLY), timeoutMs);
+    }
+  }
+
+  #watchRequest({ requestUnion: request }: WatchRequest): void {
+    if (request?.kind === "createRequest")
+      this.#expect("creation", null, request.value.startRevision > 0 ? "watch-from-revision" : "watch-from-now");
+    else if (request?.kind === "progressRequest") {
+      // A lagging stream answers none, so they would otherwise pile up.
+      const first = this.#pending.find(({ key }) => key === "progress");
+      if (first !== undefined && this.#accountant.isOverdue(first.request))
+        this.#accountant.abandoned(this.#take("progress") as OpenRequest);
+      this.#expect("progress", null, "watch-progress");
+      // A member need not confirm the cancellation of a watch that it has ended itself.
+    } else if (request?.kind === "cancelRequest" && this.#watches.has(request.value.watchId))
+      this.#expect(request.value.watchId, null, "watch-cancel");
+  }
+
+  #watchResponse({ created, canceled, watchId, events, cancelReason, compactRevision }: WatchResponse): void {
+    if (created && canceled) {
+      const request = this.#take("creation");
+      const isExpected = compactRevision > 0 || isStaleToken(cancelReason);
+      if (request !== null && isExpected) this.#accountant.record(request, "expected", `canceled: ${cancelReason}`);
+      else if (request !== null)
+        this.#accountant.ended(request, new GrpcError(StatusCode.FAILED_PRECONDITION, cancelReason, false));
+    } else if (created) {
+      this.#watches.add(watchId);
+      this.#answer("creation");
+    } else if (canceled) {
+      this.#watches.delete(watchId);
+      this.#answer(watchId);
+    } else if (events.length === 0) this.#answer("progress");
+  }
+
+  #expect(key: ResponseKey, message: unknown, shape?: KnownShape): void {
+    this.#pending.push({ key, request: this.#accountant.open(this.#member, this.#path, message, shape) });
+  }
+
+  #answer(key: ResponseKey): void {
+    const request = this.#take(key);
+    if (request !== null) this.#accountant.ended(request, null);
+  }
+
+  #take(key: ResponseKey): OpenRequest | null {
+    const at = this.#pending.findIndex((one) => one.key === key);
+    return at < 0 ? null : (this.#pending.splice(at, 1)[0]?.request ?? null);
+  }
+}

@@ -1,0 +1,159 @@
+/**
+ * The recovery probe: shows that each shape of request that the load has sent succeeds again through each member. It
+ * runs after the history has ended and on keys of its own, so it can neither hide a lost write nor enter a metric.
+ */
+import type { Login } from "../../../client/login.ts";
+import { pollUntil } from "../../../env/poll.ts";
+import type { GrpcError } from "../../../grpc/status.ts";
+import { RECOVERY_STREAK, type RecoveryFailure } from "../../model/account.ts";
+import type { Workload } from "../kind.ts";
+import { Link, type LinkOptions } from "../link.ts";
+import { Pauses } from "../pause.ts";
+import { Attempt, type AttemptOptions, type ProbedMember, ProbeError } from "./attempt.ts";
+import { PROBES, type Probe, probeExpiry } from "./probes.ts";
+
+/** The attempts of one probe that run at the same time. `ProbeWatches.create` has this many variants. */
+const BATCH = 8;
+/** The pause after an error. It limits the number of streaks that a failing store can try. */
+const RETRY_MS = 100;
+const CONNECT_POLL_MS = 10;
+/** The shapes whose requests change keys. */
+const WRITES = /^(put|delete|update|remove|look-back|rewrite|range-delete|multi-write-txn|lock|campaign)/;
+
+/** What the run decides about its probe. */
+export interface ProbeSettings extends Pick<AttemptOptions, "deadlineMs"> {
+  /** The shapes to probe. One that has no probe is left out. */
+  readonly shapes: readonly string[];
+  /** Whether each shape needs a whole streak. If not, one attempt at a time shows that the store answers it at all. */
+  readonly isThorough: boolean;
+  /** No streak begins after this long. One that has begun may finish. */
+  readonly timeoutMs: number;
+  /** How much longer than `timeoutMs` an expiry may take, because of other leases that expire first. */
+  readonly expiryBacklogMs: number;
+  /** Whether an error counts as a success, because the plan asks for it. */
+  readonly tolerates: (error: GrpcError) => boolean;
+}
+
+export interface ProbeOptions
+  extends ProbeSettings,
+    Pick<AttemptOptions, "profile" | "clock" | "prefix">,
+    Pick<LinkOptions, "network" | "prng"> {
+  readonly members: readonly ProbedMember[];
+  /** The login of root, if authentication is on. */
+  readonly operator?: Login | undefined;
+  /** The probes of shapes that are not gRPC requests. */
+  readonly otherProbes: NonNullable<Workload["probes"]>;
+  readonly nowNs: () => number;
+  readonly signal: AbortSignal;
+}
+
+export interface ProbeResult {
+  /** The shapes that were probed. */
+  readonly shapes: readonly string[];
+  readonly failures: readonly RecoveryFailure[];
+  /** When the last error that a streak followed ended. Absent if there was none. */
+  readonly lastErrorNs?: number;
+}
+
+/** Never rejects because of the store. After an abort, the result says nothing. */
+export async function probeRecovery(options: ProbeOptions): Promise<ProbeResult> {
+  const { members, isThorough, timeoutMs, expiryBacklogMs, signal } = options;
+  const known: Record<string, Probe> = { ...PROBES };
+  for (const [shape, send] of Object.entries(options.otherProbes))
+    known[shape] = async ({ options: { member, name, deadlineMs } }) => {
+      const reason = await send(member, `recovery-${name}`, deadlineMs);
+      if (reason !== null) throw new ProbeError(shape, reason);
+    };
+  const shapes = Object.keys(known).filter((shape) => options.shapes.includes(shape));
+  const prober = new Prober(
+    options,
+    shapes.some((shape) => WRITES.test(shape)),
+  );
+  const probes = [...new Set(shapes.map((shape) => known[shape] as Probe))];
+  const streak = isThorough ? { batches: RECOVERY_STREAK / BATCH, width: BATCH } : { batches: 2, width: 1 };
+  const onEachMember = (probe: Probe, length = streak, through = members): Promise<void>[] =>
+    through.map((member) => prober.untilStreak(probe, member, length));
+  const expiry: Probe = (attempt) => probeExpiry(attempt, timeoutMs + expiryBacklogMs, signal);
+  await Promise.all([
+    ...probes.filter((probe) => probe !== PROBES.compaction).flatMap((probe) => onEachMember(probe)),
+    ...(isThorough && shapes.includes("lease-grant") ? onEachMember(expiry, { batches: 1, width: 1 }) : []),
+  ]);
+  // Compactions come last, because they would take away the revisions that other probes read and watch.
+  if (prober.failures.length === 0 && shapes.includes("compaction"))
+    await asOperator(options, (through) => Promise.all(onEachMember(PROBES.compaction, streak, through)));
+  const { failures, lastErrorNs } = prober;
+  return { shapes, failures, ...(lastErrorNs === null ? {} : { lastErrorNs }) };
+}
+
+/** Runs `use` with connections that have the root role, which compactions need. */
+async function asOperator(
+  { members, operator: login, network, clock, prng, deadlineMs }: ProbeOptions,
+  use: (members: readonly ProbedMember[]) => Promise<unknown>,
+): Promise<unknown> {
+  if (login === undefined) return await use(members);
+  const own = members.map((member) => ({ ...member, link: new Link({ ...member, network, clock, prng, login }) }));
+  try {
+    const isConnected = (): boolean => own.every(({ link }) => link.connection !== null);
+    await pollUntil(isConnected, { clock, intervalMs: CONNECT_POLL_MS, timeoutMs: deadlineMs });
+    return await use(own);
+  } finally {
+    for (const { link } of own) link.close();
+  }
+}
+
+class Prober {
+  /** At most one for each shape and member. */
+  readonly failures: RecoveryFailure[] = [];
+  lastErrorNs: number | null = null;
+  readonly #options: ProbeOptions;
+  readonly #mayWrite: boolean;
+  readonly #pauses: Pauses;
+  #lanes = 0;
+
+  constructor(options: ProbeOptions, mayWrite: boolean) {
+    this.#options = options;
+    this.#mayWrite = mayWrite;
+    this.#pauses = new Pauses(options.clock, options.signal);
+  }
+
+  /** Repeats the probe until `batches` batches of `width` attempts have succeeded in a row, or the time is up. */
+  async untilStreak(
+    probe: Probe,
+    member: ProbedMember,
+    { batches, width }: { readonly batches: number; readonly width: number },
+  ): Promise<void> {
+    const { clock, timeoutMs, nowNs } = this.#options;
+    const untilMs = clock.monotonicMs() + timeoutMs;
+    let lane = this.#lanes++;
+    for (let left = batches; left > 0 && !this.#pauses.over; left--) {
+      const attempts = Array.from({ length: width }, (_, variant) => {
+        const options = { ...this.#options, member, mayWrite: this.#mayWrite, name: `${lane}-${variant}`, variant };
+        return this.#errorOf(probe, new Attempt(options));
+      });
+      const error = (await Promise.all(attempts)).find((one) => one !== null);
+      if (error === undefined) continue;
+      if (clock.monotonicMs() >= untilMs)
+        return this.#failed({ shape: error.shape, member: member.name, reason: error.message });
+      this.lastErrorNs = nowNs();
+      left = batches + 1;
+      // New keys, because a failed attempt may still hold a lock on its own.
+      lane = this.#lanes++;
+      await this.#pauses.wait(RETRY_MS);
+    }
+  }
+
+  async #errorOf(probe: Probe, attempt: Attempt): Promise<ProbeError | null> {
+    try {
+      await probe(attempt);
+      return null;
+    } catch (error) {
+      if (!(error instanceof ProbeError)) throw error;
+      return error.status !== null && this.#options.tolerates(error.status) ? null : error;
+    }
+  }
+
+  #failed(failure: RecoveryFailure): void {
+    if (!this.failures.some(({ shape, member }) => shape === failure.shape && member === failure.member))
+      this.failures.push(failure);
+  }
+}

@@ -1,0 +1,58 @@
+/** The watchers that a plan's `clients.watchersPerMember` adds, assigned to the members round-robin. */
+import type { Prng } from "../../base/prng.ts";
+import type { Login } from "../../client/login.ts";
+import type { StreamNetwork } from "../../env/streams.ts";
+import { type RecoveryFailure, WATCHERS } from "../model/account.ts";
+import type { Plan } from "../model/plan.ts";
+import { Accountant } from "./account/accountant.ts";
+import type { LoadMember } from "./kind.ts";
+import { type WatchedKeys, Watcher, type WatcherOptions } from "./watch.ts";
+
+export interface WatchersOptions
+  extends Pick<WatcherOptions, "clock" | "nowNs" | "keys" | "workload" | "recorder" | "fromRevision" | "profile"> {
+  readonly members: readonly LoadMember[];
+  readonly clients: Plan["clients"];
+  readonly network: StreamNetwork;
+  /** Forked for each watcher's connection. */
+  readonly linkPrng: Prng;
+  /** Chooses the ranges of `watchedKeys`. */
+  readonly prng: Prng;
+  readonly loginOf: (watcher: number) => Login | undefined;
+}
+
+/** Starts the watchers. The caller must close them. */
+export function startWatchers(options: WatchersOptions): Watcher[] {
+  const { members, clients, network, linkPrng, prng, loginOf, ...common } = options;
+  const { clock, nowNs, keys, recorder, profile } = common;
+  const { deadlineMs } = clients;
+  const accountant = new Accountant({ account: recorder.account, workload: WATCHERS, members, nowNs, deadlineMs });
+  const watched = Math.min(clients.watchedKeys ?? 0, keys.count);
+  const randomKeys = (): WatchedKeys | null =>
+    watched === 0 ? null : { first: prng.below(keys.count - watched + 1), count: watched };
+  return Array.from({ length: clients.watchersPerMember * members.length }, (_, watcher) => {
+    const { name: member, address, scheme = "http" } = members[watcher % members.length] as LoadMember;
+    return new Watcher({
+      ...common,
+      watcher,
+      member,
+      link: { network, address, scheme, clock, prng: linkPrng.fork(), login: loginOf(watcher), accountant },
+      // On each member, every second watcher covers only half of the keys. Overall, every second one requests
+      // `prev_kv`.
+      range: randomKeys() ?? (Math.floor(watcher / members.length) % 2 === 0 ? "all" : "half"),
+      start: clients.watchFrom ?? "next",
+      prevKv: watcher % 2 === 1 || profile === "kubernetes",
+      progressEveryMs: clients.progressEveryMs ?? null,
+      rewatchEveryMs: clients.watchAgainEveryMs ?? null,
+    });
+  });
+}
+
+/** Requests progress on each watcher that is owed a response and has had none since `sinceNs`, and lists them. */
+export function requestOwedProgress(watchers: readonly Watcher[], sinceNs: number): readonly RecoveryFailure[] {
+  return watchers.flatMap((watcher, i) => {
+    if (!watcher.lacksProgress(sinceNs)) return [];
+    watcher.requestProgress();
+    const reason = `watcher ${i} had caught up, but none of its progress requests was answered`;
+    return [{ shape: "watch-progress", member: watcher.member, reason }];
+  });
+}

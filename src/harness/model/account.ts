@@ -1,0 +1,91 @@
+/**
+ * The account of a run's requests (requests.jsonl.gz), which the liveness check reads. The history has what the store
+ * answered; the account has how each request ended. It covers every request that is not an operation in the history.
+ */
+import type { OperationClass } from "./operations.ts";
+
+/** The shapes of request besides the classes of the operation mix. A store can serve one and fail another. */
+export const API_SHAPES = [
+  "put-with-lease",
+  "range-delete",
+  "count",
+  "first-page",
+  "later-page",
+  "historical-read",
+  "range-stream",
+  "read-only-txn",
+  "multi-write-txn",
+  "nested-txn",
+  "lease-grant",
+  "lease-keepalive",
+  "lease-time-to-live",
+  "lease-revoke",
+  "watch-from-now",
+  "watch-from-revision",
+  "watch-cancel",
+  "watch-progress",
+  "lock",
+  "unlock",
+  "campaign",
+  "proclaim",
+  "leader",
+  "observe",
+  "resign",
+  "compaction",
+] as const;
+
+/** The shapes that the recovery probe can send. Any other request has its method's name as its shape. */
+export type KnownShape = OperationClass | (typeof API_SHAPES)[number];
+
+/** The `workload` of the operation mix, and of the watchers that `clients.watchersPerMember` adds. */
+export const MIX = "mix";
+export const WATCHERS = "watchers";
+
+/**
+ * How a request ended. `expected` is an error that its request can get from a correct store, such as "compacted", or
+ * silence that etcd permits, such as that of a waiting Lock. `failed` and `unknown` are as in the history.
+ */
+export const ACCOUNT_OUTCOMES = ["ok", "expected", "failed", "unknown", "not-sent"] as const;
+export type AccountOutcome = (typeof ACCOUNT_OUTCOMES)[number];
+
+/** Requests that started at about the same time, and agree in every other field. */
+export interface AccountEntry {
+  readonly workload: string;
+  readonly shape: string;
+  readonly member: string;
+  readonly outcome: AccountOutcome;
+  /** Absent for `ok`. */
+  readonly reason?: string;
+  /** For `not-sent`: who held up the requests that filled the load generator's limit. */
+  readonly heldUpBy?: "store" | "generator";
+  readonly count: number;
+  /** The earliest start, and the latest end. */
+  readonly startNs: number;
+  readonly endNs: number;
+}
+
+/** The number of requests of one workload and shape by outcome, over the whole run. */
+export interface ShapeTotal {
+  readonly workload: string;
+  readonly shape: string;
+  readonly outcomes: Readonly<Record<AccountOutcome, number>>;
+}
+
+/** A shape as messages name it: "put" in the operation mix, "put (api)" in a workload. */
+export function shapeLabel({ workload, shape }: Pick<AccountEntry, "workload" | "shape">): string {
+  return workload === MIX ? shape : `${shape} (${workload})`;
+}
+
+/**
+ * The number of consecutive successes that shows recovery. At an error rate of 20 %, one attempt in 1.6 million gets
+ * that far, and a run has time for about 200.
+ */
+export const RECOVERY_STREAK = 64;
+
+/** A request shape that one member did not serve again, or something that it left undone. */
+export interface RecoveryFailure {
+  readonly shape: string;
+  readonly member: string;
+  /** The last error. */
+  readonly reason: string;
+}

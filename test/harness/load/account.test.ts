@@ -1,0 +1,117 @@
+/** How an accounted channel ends each request, on a scripted connection and a manual clock. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { op } from "../../../src/client/txn.ts";
+import { GrpcError, StatusCode } from "../../../src/grpc/status.ts";
+import { Account, shapeTotals } from "../../../src/harness/history/account.ts";
+import { Accountant } from "../../../src/harness/load/account/accountant.ts";
+import { AccountedChannel } from "../../../src/harness/load/account/channel.ts";
+import { PutRequest, RangeRequest, TxnRequest, WatchResponse } from "../../../src/proto/gen/etcdserverpb.ts";
+import { KV, Lease, Lock, Maintenance, Watch } from "../../../src/proto/gen/rpc.ts";
+
+const ADDRESS = { host: "127.0.0.1", port: 1 };
+const COMPACTED = new GrpcError(StatusCode.OUT_OF_RANGE, "etcdserver: mvcc: required revision has been compacted");
+const CANCELLED = new GrpcError(StatusCode.CANCELLED, "cancelled");
+const key = Uint8Array.of(1);
+
+function setUp(mayProvokeErrors = false) {
+  const account = new Account();
+  const own = { nowMs: 0, done: null, handler: null };
+  const members = [{ name: "n1", address: ADDRESS }];
+  const nowNs = () => own.nowMs * 1e6;
+  const accountant = new Accountant({ account, workload: "w", members, nowNs, deadlineMs: 1000, mayProvokeErrors });
+  const connection = {
+    unary(_method, _request, _options, done) {
+      own.done = done;
+      return { cancel: () => done(CANCELLED, null) };
+    },
+    stream(_method, _options, handler) {
+      own.handler = handler;
+      return { send: () => true, cancel: () => handler.closed(CANCELLED) };
+    },
+  };
+  const channel = new AccountedChannel(connection, accountant, ADDRESS);
+  const outcomes = () => account.take().flatMap((one) => Array(one.count).fill(`${one.shape} ${one.outcome}`));
+  const call = (method, request, error, options = {}) => {
+    channel.unary(method, request, options, () => {});
+    own.done(error, {});
+    return outcomes().join();
+  };
+  return { own, channel, outcomes, call, open: (method) => channel.stream(method, {}, { message() {}, closed() {} }) };
+}
+
+const create = { requestUnion: { kind: "createRequest", value: { startRevision: 0 } } };
+const cancel = (watchId: bigint) => ({ requestUnion: { kind: "cancelRequest", value: { watchId } } });
+const progress = { requestUnion: { kind: "progressRequest", value: {} } };
+
+test("an error is expected only for a request that can cause it", () => {
+  const { call } = setUp();
+  assert.equal(call(KV.Range, RangeRequest.create({ key, revision: 3, limit: 1 }), COMPACTED), "later-page expected");
+  assert.equal(call(KV.Range, RangeRequest.create({ key }), COMPACTED), "get-linearizable failed");
+  const nested = TxnRequest.create({ failure: [op.txn({ success: [op.range({ key, revision: 3 })] })] });
+  assert.equal(call(KV.Txn, nested, COMPACTED), "nested-txn expected");
+  const noLease = new GrpcError(StatusCode.NOT_FOUND, "etcdserver: requested lease not found");
+  assert.equal(call(KV.Put, PutRequest.create({ key, lease: 5n }), noLease), "put-with-lease expected");
+  assert.equal(call(KV.Put, PutRequest.create({ key }), noLease), "put failed");
+  assert.equal(call(Maintenance.Status, {}, null), "Maintenance/Status ok");
+});
+
+test("a plugin may provoke rejections and set short timeouts, but its other errors count", () => {
+  const { call } = setUp(true);
+  const put = PutRequest.create({ key });
+  const late = new GrpcError(StatusCode.DEADLINE_EXCEEDED, "deadline exceeded");
+  assert.equal(call(KV.Put, put, new GrpcError(StatusCode.INVALID_ARGUMENT, "too large")), "put expected");
+  assert.equal(call(KV.Put, put, late, { timeoutMs: 10 }), "put expected");
+  assert.equal(call(KV.Put, put, late, { timeoutMs: 1000 }), "put unknown");
+  assert.equal(call(KV.Put, put, new GrpcError(StatusCode.INTERNAL, "boom")), "put unknown");
+});
+
+test("a Lock may wait for ever, but an Unlock that its client gave up on after the timeout has timed out", () => {
+  const { own, channel, outcomes } = setUp();
+  const calls = [Lock.Lock, Lock.Unlock].map((method) => channel.unary(method, {}, {}, () => {}));
+  own.nowMs = 5000;
+  for (const call of calls) call.cancel();
+  assert.deepEqual(outcomes(), ["lock expected", "unlock unknown"]);
+});
+
+test("each request on a watch stream ends once, by its response or with the stream", () => {
+  const { own, outcomes, open } = setUp();
+  const stream = open(Watch.Watch);
+  const respond = (response) => own.handler.message(WatchResponse.create(response));
+  for (const request of [create, create, create, progress]) stream.send(request);
+  for (const watchId of [0n, 1n]) respond({ created: true, watchId });
+  respond({ watchId: -1n });
+  assert.deepEqual(outcomes(), ["watch-from-now ok", "watch-from-now ok", "watch-progress ok"]);
+  // The member has ended watch 1 itself, so only the cancellation of watch 0 needs a response.
+  respond({ canceled: true, watchId: 1n, compactRevision: 7 });
+  for (const request of [cancel(0n), cancel(1n), progress]) stream.send(request);
+  own.nowMs = 1000;
+  stream.send(create);
+  stream.cancel();
+  assert.deepEqual(outcomes(), [
+    "watch-from-now unknown",
+    "watch-cancel unknown",
+    "watch-progress expected",
+    "watch-from-now expected",
+  ]);
+});
+
+test("a keepalive that was overdue when a fault broke its stream ends at its timeout, before the fault", () => {
+  const account = setUp();
+  const stream = account.open(Lease.LeaseKeepAlive);
+  for (const id of [1n, 2n]) stream.send({ id });
+  account.own.handler.message({ id: 2n });
+  account.own.nowMs = 9000;
+  stream.send({ id: 2n });
+  account.own.handler.closed(new GrpcError(StatusCode.UNAVAILABLE, "reset", false));
+  assert.deepEqual(account.outcomes(), ["lease-keepalive ok", "lease-keepalive unknown", "lease-keepalive failed"]);
+});
+
+test("the account loses no request when it widens its slots and runs out of reasons", () => {
+  const account = new Account(100);
+  const entry = { workload: "w", shape: "put", member: "n1", outcome: "failed", count: 1 } as const;
+  for (let i = 0; i < 100_000; i++)
+    account.add({ ...entry, reason: `error ${Math.min(i, 1500)}`, startNs: i * 100e6, endNs: i * 100e6 });
+  assert.ok(account.entries.length < 1200, `${account.entries.length} entries`);
+  assert.equal(shapeTotals(account.entries)[0].outcomes.failed, 100_000);
+});
