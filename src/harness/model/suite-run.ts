@@ -137,6 +137,8 @@ export interface SuiteEntry {
   readonly unmeasured?: readonly string[];
   /** The suite's list that the plan is in: "plans", "search", "mustFail". */
   readonly part?: string;
+  /** What the plan measured. Absent if the suite tracks none of its metrics. */
+  readonly fingerprint?: PlanFingerprint;
   /** The build that was tested. Absent if the run did not start, or had two builds. */
   readonly build?: BuildIdentity;
   /** Total duration of the runs that the entry covers. */
@@ -150,6 +152,16 @@ export interface SuiteEntry {
    * conclusive.
    */
   readonly isTolerable?: true;
+}
+
+/** Hashes of the settings that decide what a plan measures. */
+export interface PlanFingerprint {
+  /** The hash of all of them. Values are compared only with those of the same id. */
+  readonly id: string;
+  /** A hash for each top-level key that is not at its default, to tell what an edit changed. */
+  readonly keys: Readonly<Record<string, string>>;
+  /** Set for a shipped plan that has changed since the releases that recorded no fingerprint. */
+  readonly isRevised?: true;
 }
 
 /** The build that an entry tested: its version and commit if they were recorded, and the suite run's label. */

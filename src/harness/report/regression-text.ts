@@ -18,19 +18,33 @@ export function levelText(regression: Regression, which: "before" | "after"): st
 }
 
 /** The builds between which the regression began, and the Node versions if they differ too. */
-export function onsetText({ last, first }: Regression): string {
-  const [from, to] = [buildOf(last), buildOf(first)];
-  const builds = from === to ? `on the same build, ${to}` : `between ${from} and ${to}`;
-  const [nodeBefore, nodeAfter] = [last.suiteRun.machine.node, first.suiteRun.machine.node];
+export function onsetText({ last, first, driftedTo }: Regression): string {
+  const end = driftedTo ?? first;
+  const [from, to] = [buildOf(last), buildOf(end)];
+  const where = from === to ? `on the same build, ${to}` : `between ${from} and ${to}`;
+  const builds = driftedTo === null ? where : `a gradual drift ${where}`;
+  const [nodeBefore, nodeAfter] = [last.suiteRun.machine.node, end.suiteRun.machine.node];
   return nodeBefore === nodeAfter ? builds : `${builds}; Node changed too, from ${nodeBefore} to ${nodeAfter}`;
 }
 
 /** Why it is uncertain that the build under test has this regression. Returns "" if it is certain. */
-export function doubtText({ first, host }: Regression, current: SeriesRun): string {
+export function doubtText({ first, host, inheritedAcross }: Regression): string {
   const foundOn = hostKind(first.suiteRun.machine);
-  if (foundOn !== hostKind(current.machine))
+  if (inheritedAcross === "plan")
+    return "; it was open when the plan changed, and the present plan has no baseline from before the regression";
+  if (inheritedAcross === "host")
     return `; it is open on another kind of host (${foundOn}), and this host has no baseline from before the regression`;
   return host?.isCause === true ? `; the host's ${host.probe} probe changed too, ${formatChange(host.ratio)}` : "";
+}
+
+/** The suite run from which a regression's level is the new baseline, if it is accepted. A drift has no earlier one. */
+export function levelStartOf({ first, driftedTo }: Regression): SeriesRun {
+  return (driftedTo ?? first).suiteRun;
+}
+
+/** For example "the plan changed (phases, keys)". */
+export function planChangeText(keys: readonly string[]): string {
+  return `the plan changed ${keys.length === 0 ? "with this version of faultline" : `(${keys.join(", ")})`}`;
 }
 
 /** The hint with the `accepted` entry that starts a new baseline at the given suite run. */

@@ -3,6 +3,7 @@
  * sequential, so the result for one suite run never changes with later ones.
  */
 import { median } from "../../stats/median.ts";
+import { theilSenSlope } from "../../stats/theil-sen.ts";
 
 /**
  * Maximum baseline size. The baseline is the first values at a level, not a sliding window, which would absorb a
@@ -28,6 +29,8 @@ interface Test {
 
 const FAST: Test = { runs: CONFIRMING_RUNS, deviations: 3.3, caution: 6.5 };
 const SLOW: Test = { runs: 5, deviations: 2.4, caution: 4 };
+/** Replaces `SLOW` while the baseline is growing. That makes up for the false alarms of the tests for a drift. */
+const SLOWEST: Test = { ...SLOW, runs: 6 };
 /**
  * Confirming an improvement takes more runs: if a few lucky values became the baseline, the usual level would be a
  * regression.
@@ -43,6 +46,20 @@ const MODES_KNOWN_AFTER = 15;
 const MODE_SIZE_MAX = Math.log(2.5);
 /** Maximum number of values by which a regression's start may precede the values that confirm it. */
 const LOOK_BACK = 10;
+/** Number of the latest values among which a step's start is sought. */
+const ONSET_RUNS = IMPROVEMENT.runs + LOOK_BACK;
+
+/**
+ * Tests for a drift, which the tests for a shift miss if it begins while the baseline is still growing: the baseline
+ * takes it for noise. A line through the latest `runs` values must rise by `deviations` of the values around that line.
+ */
+const DRIFTS: readonly Omit<Test, "caution">[] = [
+  { runs: 20, deviations: 6.6 },
+  { runs: 36, deviations: 5 },
+];
+/** Smallest rise that is reported as a drift: 28%. A smaller one is too often a slow wave in the host's speed. */
+const DRIFT_MIN = 0.25;
+const LATEST_MAX = Math.max(ONSET_RUNS, ...DRIFTS.map(({ runs }) => runs));
 
 /** A confirmed regression that is neither fixed nor accepted. */
 export interface OpenRegression {
@@ -51,6 +68,8 @@ export interface OpenRegression {
   /** `before` is the baseline and `after` the current level, in the metric's unit. */
   readonly before: number;
   readonly after: number;
+  /** For a drift, the number of values over which it was confirmed; null for a step. */
+  readonly driftRuns: number | null;
 }
 
 /**
@@ -72,8 +91,7 @@ interface Shift {
   readonly points: readonly Point[];
 }
 
-interface Episode {
-  readonly since: number;
+interface Episode extends Pick<OpenRegression, "since" | "driftRuns"> {
   readonly baseline: number;
   /** The highest cost at which the regression counts as fixed. */
   readonly fixedAt: number;
@@ -107,8 +125,8 @@ export class BaselineTracker {
   get regression(): OpenRegression | null {
     const episode = this.#episode;
     if (episode === null || episode.fixed.length > 0) return null;
-    const { since, baseline, worse } = episode;
-    return { since, before: this.#valueOf(baseline), after: this.#valueOf(median(worse)) };
+    const { since, driftRuns, baseline, worse } = episode;
+    return { since, driftRuns, before: this.#valueOf(baseline), after: this.#valueOf(median(worse)) };
   }
 
   /** Discards the baseline, so that the next value begins a new one. This accepts a regression. */
@@ -128,15 +146,43 @@ export class BaselineTracker {
   #keep(point: Point): void {
     if (this.#first.length < BASELINE_MAX) this.#first.push(point);
     this.#latest.push(point);
-    if (this.#latest.length > IMPROVEMENT.runs + LOOK_BACK) this.#latest.shift();
+    if (this.#latest.length > LATEST_MAX) this.#latest.shift();
   }
 
   #test(): void {
     const fast = this.#shift(FAST, 1);
-    const worse = fast !== null && !mayBeSecondMode(fast) ? fast : this.#shift(SLOW, 1);
+    const worse = fast !== null && !mayBeSecondMode(fast) ? fast : this.#slowShift();
     const better = this.#shift(IMPROVEMENT, -1);
-    if (worse !== null) this.#open(worse);
+    const drift = DRIFTS.reduce<Shift | null>((found, test) => found ?? this.#drift(test), null);
+    if (worse !== null) this.#open(worse, null);
     else if (better !== null) this.#beginLevel(better.points);
+    else if (drift !== null) this.#open(drift, drift.points.length);
+  }
+
+  #slowShift(): Shift | null {
+    const slow = this.#shift(SLOW, 1);
+    return slow !== null && slow.level.costs.length < BASELINE_MAX ? this.#shift(SLOWEST, 1) : slow;
+  }
+
+  /** Detects a drift: returns null unless the latest values rise along a line, and end well above the baseline. */
+  #drift({ runs, deviations }: (typeof DRIFTS)[number]): Shift | null {
+    if (this.#latest.length < runs) return null;
+    const points = this.#latest.slice(-runs);
+    const costs = points.map(({ cost }) => cost);
+    const end = Math.min(...costs.slice(-CONFIRMING_RUNS));
+    // This also spares most series the fit, which takes quadratic time.
+    if (end - median(costs.slice(0, CONFIRMING_RUNS)) < DRIFT_MIN / 2) return null;
+    const earlier = this.#levelBefore((points[0] as Point).index);
+    // A complete baseline from before the drift has the true noise, so the tests for a shift suffice.
+    if (earlier?.costs.length === BASELINE_MAX) return null;
+    const slope = theilSenSlope(costs);
+    const detrended = levelOf(costs.map((cost, i) => cost - slope * i));
+    // A noisy metric sometimes lines up by chance, which a long baseline reveals.
+    const known = earlier !== null && earlier.costs.length >= MODES_KNOWN_AFTER ? earlier.deviation : 0;
+    if (slope * (runs - 1) < Math.max(DRIFT_MIN, deviations * Math.max(detrended.deviation, known))) return null;
+    // A return to the baseline from a spell of better values is no regression.
+    const before = (earlier ?? detrended).median;
+    return end - before < DRIFT_MIN / 2 ? null : { level: { ...detrended, median: before }, points };
   }
 
   /**
@@ -161,15 +207,16 @@ export class BaselineTracker {
     return level;
   }
 
-  #open({ level, points }: Shift): void {
+  #open({ level, points }: Shift, driftRuns: number | null): void {
     const worse = points.slice(-CONFIRMING_RUNS).map(({ cost }) => cost);
     const size = median(worse) - level.median;
-    const since = onsetOf(this.#latest, level.median + size / 2);
+    const midpoint = level.median + size / 2;
+    const since = driftRuns === null ? onsetOf(this.#latest.slice(-ONSET_RUNS), midpoint) : (points[1] as Point).index;
     this.#first = this.#first.filter(({ index }) => index < since);
     this.#latest = [];
     this.#fullLevel = null;
     const fixedAt = level.median + Math.min(size / 2, limitOf(level, SLOW));
-    this.#episode = { since, baseline: level.median, fixedAt, worse, fixed: [] };
+    this.#episode = { since, driftRuns, baseline: level.median, fixedAt, worse, fixed: [] };
   }
 
   /**

@@ -1,12 +1,20 @@
 /** Compares one metric of a suite run with its history: finds its baseline and any open regression. */
 
 import { standardName } from "../../model/metric.ts";
-import type { Acceptance, BaselineThreshold, SuiteEntry, SuiteMetric, SuiteRun } from "../../model/suite-run.ts";
+import type {
+  Acceptance,
+  BaselineThreshold,
+  PlanFingerprint,
+  SuiteEntry,
+  SuiteMetric,
+  SuiteRun,
+} from "../../model/suite-run.ts";
 import { median } from "../../stats/median.ts";
 import { meetsThreshold } from "../thresholds.ts";
 import { BASELINE_MIN, BaselineTracker, CONFIRMING_RUNS } from "./baseline.ts";
 import { type HostChange, hostChange } from "./host-noise.ts";
-import { FLOORS, hostKind } from "./trends.ts";
+import { changedKeys, planVersionsOf } from "./plan-versions.ts";
+import { comparableGroups, conditionsOf, FLOORS, hostKind } from "./trends.ts";
 
 /** The fields of a suite run that assign its values to a series. */
 export type SeriesRun = Pick<SuiteRun, "suite" | "startedAt" | "machine" | "runs" | "label" | "shard">;
@@ -22,17 +30,32 @@ export interface SeriesPoint {
   readonly suiteRun: SeriesRun;
   readonly run: SuiteEntry;
   readonly measured: SuiteMetric;
+  readonly version: PlanFingerprint;
 }
 
 export interface Regression {
   /** `last` is the last value before the regression, `first` the first regressed one. */
   readonly last: SeriesPoint;
   readonly first: SeriesPoint;
+  /** For a drift, the series' latest value; null for a step. */
+  readonly driftedTo: SeriesPoint | null;
   /** `before` is the baseline and `after` the current level, in the metric's unit. */
   readonly before: number;
   readonly after: number;
   /** How the host's probes changed at the same time; null if they did not. */
   readonly host: HostChange | null;
+  /** What separates this suite run from the series in which the regression is open; null if it is its own. */
+  readonly inheritedAcross: "host" | "plan" | null;
+}
+
+/** A plan that is not the one with which its metrics were last measured. */
+export interface PlanChange {
+  /** The top-level keys that differ. Empty if they are not known. */
+  readonly keys: readonly string[];
+  /** The last suite run with the previous version. */
+  readonly after: SeriesRun;
+  /** If the edit was a revert, the last suite run with the present version; otherwise null. */
+  readonly revertsTo: SeriesRun | null;
 }
 
 export interface Standing {
@@ -51,6 +74,8 @@ export interface SeriesStanding extends Standing {
   readonly series: Series;
   /** False if there is no regression only for lack of a value or of a baseline. */
   readonly isChecked: boolean;
+  /** Null unless the plan was edited since the metric's last value. */
+  readonly planChange: PlanChange | null;
 }
 
 /** The standing of every metric that `current` tracks. `history` holds every suite run of the reports directory. */
@@ -59,82 +84,79 @@ export function standingsOf(
   history: readonly SuiteRun[],
   accepted: readonly Acceptance[],
 ): readonly SeriesStanding[] {
-  const [earlier, hosts] = [comparableSuiteRuns(current, history), suiteRunsByHost(current, history)];
+  const earlier = earlierSuiteRuns(current, history);
+  const versionOf = planVersionsOf([...earlier, current]);
+  const pointsOf = ({ plan, target, metric }: Series, suiteRuns: readonly SeriesRun[]): SeriesPoint[] =>
+    suiteRuns.flatMap((suiteRun) => {
+      const run = suiteRun.runs.find((one) => one.plan === plan && one.target === target);
+      const measured = findMetric(run?.figures ?? [], metric);
+      return run === undefined || measured === undefined ? [] : [{ suiteRun, run, measured, version: versionOf(run) }];
+    });
   // Each run of a plan in the `search` list has different faults, so its metrics cannot be compared over time.
   const runs = current.runs.filter(({ part }) => part !== "search");
   return runs.flatMap((run) =>
     [...run.figures.map(({ name }) => name), ...(run.unmeasured ?? [])].map((metric) => {
       const series = { plan: run.plan, target: run.target, metric };
-      const { baseline, regression: own } = standingOf(series, current, earlier, accepted);
-      const regression = own ?? inheritedRegression(series, current, hosts, accepted);
+      const [points, [point], version] = [pointsOf(series, earlier), pointsOf(series, [current]), versionOf(run)];
+      const restartsMs = accepted.filter((one) => covers(one, series)).map(({ since }) => Date.parse(since));
+      const groups = comparableGroups(points);
+      const own = groups.get(conditionsOf({ suiteRun: current, version })) ?? [];
+      const { baseline, regression: found } = replay(own, point, current, restartsMs);
+      const others = [...groups.values()].filter((group) => group !== own);
+      const regression = found ?? inheritedRegression(others, own, current, restartsMs);
       const isChecked = regression !== null || (baseline.length >= BASELINE_MIN && !run.unmeasured?.includes(metric));
-      return { run, series, baseline, regression, isChecked };
+      return { run, series, baseline, regression, isChecked, planChange: planChangeOf(points, version) };
     }),
   );
 }
 
-/**
- * The suite runs that `suiteRun` can be compared with, oldest first: earlier ones of the same suite on the same kind of
- * host. A shard counts only once it is merged.
- */
-export function comparableSuiteRuns(suiteRun: SeriesRun, history: readonly SuiteRun[]): readonly SeriesRun[] {
-  return suiteRunsByHost(suiteRun, history).get(hostKind(suiteRun.machine)) ?? [];
-}
-
-/** The suite runs before `suiteRun`, oldest first, grouped by `hostKind`. */
-export function suiteRunsByHost(
-  suiteRun: SeriesRun,
-  history: readonly SuiteRun[],
-): ReadonlyMap<string, readonly SeriesRun[]> {
-  const earlier = history
-    .filter((one) => one.suite === suiteRun.suite && one.startedAt < suiteRun.startedAt && (one.shard?.of ?? 1) === 1)
+/** The runs of the same suite before `current`, oldest first. A shard counts only once it is merged. */
+function earlierSuiteRuns(current: SeriesRun, history: readonly SuiteRun[]): readonly SeriesRun[] {
+  return history
+    .filter((one) => one.suite === current.suite && one.startedAt < current.startedAt && (one.shard?.of ?? 1) === 1)
     .sort((a, b) => Date.parse(a.startedAt) - Date.parse(b.startedAt));
-  const hosts = new Map<string, SeriesRun[]>();
-  for (const one of earlier) {
-    const name = hostKind(one.machine);
-    const same = hosts.get(name) ?? [];
-    hosts.set(name, same);
-    same.push(one);
-  }
-  return hosts;
+}
+
+function planChangeOf(earlier: readonly SeriesPoint[], version: PlanFingerprint): PlanChange | null {
+  const last = earlier.at(-1);
+  if (last === undefined || last.version.id === version.id) return null;
+  const revertsTo = earlier.findLast((one) => one.version.id === version.id)?.suiteRun ?? null;
+  return { keys: changedKeys(last.version, version), after: last.suiteRun, revertsTo };
 }
 
 /**
- * A regression that is still open on another kind of host, and that this host cannot detect because it has no baseline
- * from before it. Returns null if there is none. `hosts` comes from `suiteRunsByHost`.
+ * A regression that is still open on another kind of host or with another version of the plan, and that the `own`
+ * series cannot detect because it has no baseline from before it. Returns null if there is none.
  */
-export function inheritedRegression(
-  series: Series,
-  suiteRun: SeriesRun,
-  hosts: ReadonlyMap<string, readonly SeriesRun[]>,
-  accepted: readonly Acceptance[],
+function inheritedRegression(
+  others: readonly (readonly SeriesPoint[])[],
+  own: readonly SeriesPoint[],
+  current: SeriesRun,
+  restartsMs: readonly number[],
 ): Regression | null {
-  const host = hostKind(suiteRun.machine);
-  const own = pointsOf(series, hosts.get(host) ?? []);
-  for (const [name, earlier] of hosts) {
-    if (name === host) continue;
-    const { regression } = standingOf(series, { ...suiteRun, runs: [] }, earlier, accepted);
+  for (const points of others) {
+    const { regression } = replay(points, undefined, current, restartsMs);
     if (regression === null) continue;
-    const before = own.filter((one) => one.suiteRun.startedAt < regression.first.suiteRun.startedAt);
-    if (before.length < BASELINE_MIN) return regression;
+    const { startedAt, machine } = regression.first.suiteRun;
+    if (own.filter((one) => one.suiteRun.startedAt < startedAt).length >= BASELINE_MIN) continue;
+    return { ...regression, inheritedAcross: hostKind(machine) === hostKind(current.machine) ? "plan" : "host" };
   }
   return null;
 }
 
-/** Replays the series over `earlier` (from `comparableSuiteRuns`) and then `suiteRun`. */
-export function standingOf(
-  series: Series,
+/** Replays the `earlier` values and then `own`, that of `suiteRun`. The baseline restarts at each of `restartsMs`. */
+function replay(
+  earlier: readonly SeriesPoint[],
+  own: SeriesPoint | undefined,
   suiteRun: SeriesRun,
-  earlier: readonly SeriesRun[],
-  accepted: readonly Acceptance[],
+  restartsMs: readonly number[],
 ): Standing {
   // A shard result that was merged twice counts as one measurement.
-  const points = [...new Map(pointsOf(series, earlier).map((one) => [one.suiteRun.startedAt, one])).values()];
-  const [own] = pointsOf(series, [suiteRun]);
+  const points = [...new Map(earlier.map((one) => [one.suiteRun.startedAt, one])).values()];
   const measured = (own ?? points[0])?.measured;
   if (measured === undefined) return { baseline: [], regression: null };
   const tracker = new BaselineTracker(measured.better);
-  let restarts = accepted.filter((one) => covers(one, series)).map(({ since }) => Date.parse(since));
+  let restarts = restartsMs;
   const reach = ({ startedAt }: SeriesRun): void => {
     const later = restarts.filter((sinceMs) => sinceMs > Date.parse(startedAt));
     if (later.length < restarts.length) tracker.restart();
@@ -151,13 +173,16 @@ export function standingOf(
     tracker.add(flooredValue(own.measured));
   }
   if (tracker.regression === null) return { baseline, regression: null };
-  const { since, before, after } = tracker.regression;
+  const { since, before, after, driftRuns } = tracker.regression;
   const hosts = (from: number, to: number): SeriesRun["machine"][] =>
     points.slice(Math.max(0, from), to).map((one) => one.suiteRun.machine);
   const slower = measured.better === "lower" ? after / before : before / after;
-  const host = hostChange(hosts(since - PROBED_RUNS, since), hosts(since, since + PROBED_RUNS), slower);
+  // The two halves of a drift differ by half of its size.
+  const [at, step] = driftRuns === null ? [since, slower] : [since + Math.floor(driftRuns / 2), Math.sqrt(slower)];
+  const host = hostChange(hosts(at - PROBED_RUNS, at), hosts(at, at + PROBED_RUNS), step);
   const [last, first] = points.slice(since - 1) as [SeriesPoint, SeriesPoint];
-  return { baseline, regression: { last, first, before, after, host } };
+  const driftedTo = driftRuns === null ? null : (points.at(-1) as SeriesPoint);
+  return { baseline, regression: { last, first, driftedTo, before, after, host, inheritedAcross: null } };
 }
 
 /** The result of a threshold that refers to the baseline, in the metric's unit. */
@@ -191,14 +216,6 @@ export function findMetric(metrics: readonly SuiteMetric[], wanted: string): Sui
     metrics.find(({ name }) => name === wanted) ??
     metrics.find(({ name }) => standardName(name) === standardName(wanted))
   );
-}
-
-function pointsOf({ plan, target, metric }: Series, suiteRuns: readonly SeriesRun[]): SeriesPoint[] {
-  return suiteRuns.flatMap((suiteRun) => {
-    const run = suiteRun.runs.find((one) => one.plan === plan && one.target === target);
-    const measured = findMetric(run?.figures ?? [], metric);
-    return run === undefined || measured === undefined ? [] : [{ suiteRun, run, measured }];
-  });
 }
 
 function covers({ plan, target, metric }: Acceptance, series: Series): boolean {

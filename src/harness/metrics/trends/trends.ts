@@ -1,6 +1,7 @@
 /** Builds the time series of the trend dashboard from the suite history, and finds their change points. */
 import type { MetricUnit } from "../../model/metric.ts";
 import {
+  type PlanFingerprint,
   type SuiteEntry,
   type SuiteHost,
   type SuiteMetric,
@@ -9,6 +10,7 @@ import {
 } from "../../model/suite-run.ts";
 import { type ChangePoint, changePoints } from "../../stats/change-points.ts";
 import { type HostChange, hostChange } from "./host-noise.ts";
+import { planVersionsOf } from "./plan-versions.ts";
 
 /** One metric of one plan across the runs of a suite, with a line for each target. */
 export interface Trend {
@@ -29,6 +31,7 @@ export interface TrendPoint {
   readonly suiteRun: SuiteRun;
   readonly run: SuiteEntry;
   readonly value: number;
+  readonly version: PlanFingerprint;
 }
 
 /** A change point of a metric, at or near the two suite runs `last` and `first`. */
@@ -57,6 +60,7 @@ const NEARBY_RUNS = 3;
 /** The trend of every metric of every plan, in order of first appearance. `suiteRuns` must be oldest first. */
 export function trendsOf(suiteRuns: readonly SuiteRun[]): readonly Trend[] {
   const trends = new Map<string, Omit<Trend, "lines"> & { readonly lines: Map<string, TrendPoint[]> }>();
+  const versionOf = planVersionsOf(suiteRuns);
   for (const suiteRun of suiteRuns)
     for (const run of suiteRun.runs)
       for (const { name, unit, better, value } of run.figures) {
@@ -70,7 +74,7 @@ export function trendsOf(suiteRuns: readonly SuiteRun[]): readonly Trend[] {
         trends.set(key, trend);
         const points = trend.lines.get(run.target) ?? [];
         trend.lines.set(run.target, points);
-        points.push({ suiteRun, run, value });
+        points.push({ suiteRun, run, value, version: versionOf(run) });
       }
   return [...trends.values()].map((trend) => ({
     ...trend,
@@ -78,19 +82,32 @@ export function trendsOf(suiteRuns: readonly SuiteRun[]): readonly Trend[] {
   }));
 }
 
-/**
- * Finds change points per kind of host. Values from different hosts are never compared; a host that returns continues
- * its own series.
- */
 function stepsOf(points: readonly TrendPoint[], metric: Trend["metric"]): readonly Step[] {
-  const hosts = new Map<string, TrendPoint[]>();
+  return [...comparableGroups(points).values()].flatMap((same) => stepsAmong(same, metric));
+}
+
+interface Measured {
+  readonly suiteRun: Pick<SuiteRun, "machine">;
+  readonly version: PlanFingerprint;
+}
+
+/** The kind of host and the version of the plan. Values are compared only if both are the same. */
+export function conditionsOf({ suiteRun, version }: Measured): string {
+  return `${hostKind(suiteRun.machine)} ${version.id}`;
+}
+
+/** Groups values by `conditionsOf`. A host that returns, or an edit that is reverted, thus continues its own series. */
+export function comparableGroups<Point extends Measured>(
+  points: readonly Point[],
+): ReadonlyMap<string, readonly Point[]> {
+  const groups = new Map<string, Point[]>();
   for (const point of points) {
-    const name = hostKind(point.suiteRun.machine);
-    const same = hosts.get(name) ?? [];
-    hosts.set(name, same);
+    const key = conditionsOf(point);
+    const same = groups.get(key) ?? [];
+    groups.set(key, same);
     same.push(point);
   }
-  return [...hosts.values()].flatMap((same) => stepsOnHost(same, metric));
+  return groups;
 }
 
 /**
@@ -101,7 +118,7 @@ export function hostKind({ cpu, cores, node, filesystem }: SuiteHost): string {
   return `${cpu}, ${cores} cores, Node ${node.split(".")[0]}, ${filesystem}`;
 }
 
-function stepsOnHost(points: readonly TrendPoint[], { unit, better }: Trend["metric"]): readonly Step[] {
+function stepsAmong(points: readonly TrendPoint[], { unit, better }: Trend["metric"]): readonly Step[] {
   const found = changePoints(points.map(({ value }) => Math.max(value, FLOORS[unit])));
   return found.map(({ index, before, after, pValue }, i) => {
     const from = found[i - 1]?.index ?? 0;

@@ -1,7 +1,9 @@
 /** The dashboard's trend charts, as hand-written SVG that stays small for a year of suite runs. */
-import { hostKind, type Trend, type TrendLine, type TrendPoint } from "../../metrics/trends/trends.ts";
+import { changedKeys } from "../../metrics/trends/plan-versions.ts";
+import { conditionsOf, type Trend, type TrendLine, type TrendPoint } from "../../metrics/trends/trends.ts";
 import { formatChange, formatMetric } from "../format.ts";
 import { type Html, html, raw } from "../html.ts";
+import { planChangeText } from "../regression-text.ts";
 import { causeOf, stepKind } from "./change-points.ts";
 import { dayOf, MONTHS } from "./text.ts";
 
@@ -74,23 +76,41 @@ ${valueTicks(low, high).map(
     html`<text x="${interpolate(share, LEFT, WIDTH - RIGHT)}" y="${HEIGHT - 8}" text-anchor="${share === 0 ? "start" : share === 1 ? "end" : "middle"}">${name}</text>`,
 )}
 ${lines.map((line) => html`<path class="line" style="stroke:${colours.get(line.target) as string}" d="${path(line, scale)}"/>`)}
-${lines.flatMap((line) => stepMarks(trend, line, scale))}</svg>`;
+${editMarks(lines, scale)}${lines.flatMap((line) => stepMarks(trend, line, scale))}</svg>`;
 }
 
-/** The SVG path of a line, broken wherever the kind of host changed, since those values are not comparable. */
+/** The SVG path of a line, broken wherever the plan or the kind of host changed: those values are not comparable. */
 function path({ points }: TrendLine, { x, y }: Scale): string {
-  let host = "";
+  let conditions = "";
   let [lastX, lastY] = [0, 0];
   return points
     .map((point) => {
-      const name = hostKind(point.suiteRun.machine);
+      const name = conditionsOf(point);
       const [toX, toY] = [x(point), y(point.value)];
-      const step = name === host ? `l${toX - lastX} ${toY - lastY}` : `M${toX} ${toY}l0 0`;
-      [host, lastX, lastY] = [name, toX, toY];
+      const step = name === conditions ? `l${toX - lastX} ${toY - lastY}` : `M${toX} ${toY}l0 0`;
+      [conditions, lastX, lastY] = [name, toX, toY];
       return step;
     })
     .join("")
     .replaceAll(" -", "-");
+}
+
+/** A dashed rule wherever the plan was edited. Only the last has a label, so that close ones stay readable. */
+function editMarks(lines: readonly TrendLine[], { x }: Scale): readonly Html[] {
+  const edits = new Map<number, string>();
+  for (const { points } of lines)
+    points.slice(1).forEach((point, i) => {
+      const last = points[i] as TrendPoint;
+      if (last.version.id === point.version.id) return;
+      const text = `${dayOf(point.suiteRun)}: ${planChangeText(changedKeys(last.version, point.version))}`;
+      edits.set(Math.round((x(last) + x(point)) / 2), text);
+    });
+  const lastAt = Math.max(...edits.keys());
+  return [...edits].map(([at, text]) => {
+    const [from, anchor] = at > WIDTH / 2 ? [at - 6, "end"] : [at + 6, "start"];
+    const label = html`<text x="${from}" y="${HEIGHT - BOTTOM - 4}" text-anchor="${anchor}">plan changed</text>`;
+    return html`<g class="edit"><title>${text}</title><path d="M${at} ${TOP}V${HEIGHT - BOTTOM}"/>${at === lastAt ? label : null}</g>`;
+  });
 }
 
 /** Marks the levels before and after each change point, labelled with the change unless the host caused it. */

@@ -1,4 +1,5 @@
 /** The data that the dashboard embeds for its script. */
+import { planVersionsOf } from "../../metrics/trends/plan-versions.ts";
 import { type SuiteEntry, type SuiteMetric, type SuiteRun, testedBuild } from "../../model/suite-run.ts";
 import { median } from "../../stats/median.ts";
 import type { ReportLinks } from "./links.ts";
@@ -24,6 +25,8 @@ export interface DashboardData {
 interface RowData {
   readonly label: string;
   readonly versions: readonly (string | null)[];
+  /** The id of the plan's version. */
+  readonly plans: readonly (string | null)[];
   readonly headlines: readonly (string | null)[];
   readonly commands: readonly (string | null)[];
   /** Report paths; null if the report no longer exists. */
@@ -58,9 +61,11 @@ function rowData({ label, runs }: RunRow, suiteRuns: readonly SuiteRun[], links:
       known.values[column] = Number(metric.value.toPrecision(DIGITS));
     }
   });
+  const versionOf = planVersionsOf(runs.flatMap((run) => (run === null ? [] : [{ suite: "", runs: [run] }])).reverse());
   return {
     label,
     versions: all(testedBuild),
+    plans: all((run) => versionOf(run).id),
     headlines: all(({ headline }) => headline),
     commands: all(({ command }) => command),
     reports: all(({ report }) => (report !== null && links.has(report) ? report : null)),

@@ -5,7 +5,7 @@ import { standardName } from "../../model/metric.ts";
 import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
 import { formatChange, formatCount } from "../format.ts";
 import { type Html, html } from "../html.ts";
-import { acceptanceText, doubtText, levelText, onsetText, regressionSize } from "../regression-text.ts";
+import { acceptanceText, doubtText, levelStartOf, levelText, onsetText, regressionSize } from "../regression-text.ts";
 import { dataTable, type Row } from "../table.ts";
 import { dayOf } from "./text.ts";
 
@@ -37,7 +37,7 @@ export function suiteStanding(latest: SuiteRun, history: readonly SuiteRun[]): S
     return { ...run, unmeasured: last?.figures.map(({ name }) => name) ?? [] };
   };
   const all = standingsOf({ ...latest, runs: latest.runs.map(withNames) }, history, latest.gate?.accepted ?? []);
-  const doubt = ({ regression }: OpenRegression): number => (doubtText(regression, latest) === "" ? 0 : 1);
+  const doubt = ({ regression }: OpenRegression): number => (doubtText(regression) === "" ? 0 : 1);
   const open = all
     .filter((one): one is OpenRegression => one.regression !== null)
     .sort((a, b) => doubt(a) - doubt(b) || regressionSize(b.regression) - regressionSize(a.regression));
@@ -49,17 +49,17 @@ export type ChartOf = (open: OpenRegression) => string | null;
 
 /** Null if the suite tracks no metrics. */
 export function regressionsCard(standing: SuiteStanding, chartOf: ChartOf): Html | null {
-  const { latest, open, metrics, unchecked } = standing;
+  const { open, metrics, unchecked } = standing;
   if (metrics === 0) return null;
-  const caveat = html`<span class="soft">${formatCount(unchecked)} of ${formatCount(metrics)} metrics could not be checked for regressions: not measured, or fewer than ${BASELINE_MIN} earlier values on this kind of host.</span>`;
+  const caveat = html`<span class="soft">${formatCount(unchecked)} of ${formatCount(metrics)} metrics could not be checked for regressions: not measured, or fewer than ${BASELINE_MIN} earlier values of this plan on this kind of host.</span>`;
   if (open.length === 0)
     return html`<p class="no-regression">${unchecked === metrics ? null : html`<b>No open regression.</b> `}${unchecked === 0 ? null : caveat}</p>
 `;
-  const table = (some: readonly OpenRegression[]): Html => regressionsTable(some, latest, chartOf);
+  const table = (some: readonly OpenRegression[]): Html => regressionsTable(some, chartOf);
   const listed = open.slice(0, LISTED_MAX);
   const rest = listed.slice(EXPANDED);
   const hints = listed.map(
-    ({ run, series, regression }) => `${acceptanceText(series, regression.first.suiteRun)}\nrepeat: ${run.command}`,
+    ({ run, series, regression }) => `${acceptanceText(series, levelStartOf(regression))}\nrepeat: ${run.command}`,
   );
   return html`<section class="regressions"><h2>${formatCount(open.length)} open ${open.length === 1 ? "regression" : "regressions"}</h2>
 ${table(listed.slice(0, EXPANDED))}
@@ -70,11 +70,11 @@ ${unchecked === 0 ? null : html`<p>${caveat}</p>`}</section>
 }
 
 /** Regressions that began together share a heading. */
-function regressionsTable(open: readonly OpenRegression[], latest: SuiteRun, chartOf: ChartOf): Html {
+function regressionsTable(open: readonly OpenRegression[], chartOf: ChartOf): Html {
   const groups = new Map<string, Row[]>();
   for (const one of open) {
     const { run, series, regression } = one;
-    const doubt = doubtText(regression, latest);
+    const doubt = doubtText(regression);
     const heading = `Since ${dayOf(regression.first.suiteRun)}, ${onsetText(regression)}${doubt}`;
     const [name, chart] = [html`<code>${standardName(series.metric)}</code>`, chartOf(one)];
     const row = [

@@ -23,12 +23,12 @@ const SELECTION_SCRIPT = `
     const at = cell.cellIndex - 1;
     const metrics = new Map(row.metrics.flatMap((one) => (one.values[at] === null ? [] : [[one.name, { ...one, value: one.values[at] }]])));
     return { label: row.label, suiteRun: suite.suiteRuns[at], outcome: outcomes[cell.textContent], version: row.versions[at] ?? "unknown",
-      headline: row.headlines[at], command: row.commands[at], report: row.reports[at], metrics };
+      plan: row.plans[at], headline: row.headlines[at], command: row.commands[at], report: row.reports[at], metrics };
   };
-  const change = (a, b) => {
+  const change = (a, b, isEdited) => {
     const ratio = b.value / a.value;
     const isNoise = a.noise === null || b.noise === null || Math.abs(Math.log(ratio)) <= Math.max(a.noise, b.noise);
-    return element("td", formatChange(ratio), { className: isNoise ? "" : changeKind(ratio, a.better) });
+    return element("td", formatChange(ratio), { className: isNoise || isEdited ? "" : changeKind(ratio, a.better) });
   };
   const show = () => {
     for (const cell of document.querySelectorAll(".chosen")) cell.classList.remove("chosen");
@@ -37,19 +37,21 @@ const SELECTION_SCRIPT = `
     if (panel.hidden) return;
     const runs = chosen.map(runOf);
     const [a, b] = runs;
+    const isEdited = b?.label === a.label && a.plan !== b.plan;
     const line = (name, of) => element("tr", [element("th", name, { scope: "row" }), ...runs.map((run) => element("td", of(run), { className: "text" })), b ? element("td") : null]);
     const names = [...new Set(runs.flatMap((run) => [...run.metrics.keys()]))];
     const metric = (name) => {
       const values = runs.map((run) => run.metrics.get(name));
       const cells = values.map((one) => element("td", one ? formatMetric(one) : NO_VALUE));
       const breakable = name.split(/(?<=\\.)/).flatMap((part) => [part, document.createElement("wbr")]);
-      return element("tr", [element("th", breakable, { scope: "row" }), ...cells, b ? (values[0] && values[1] ? change(...values) : element("td")) : null]);
+      return element("tr", [element("th", breakable, { scope: "row" }), ...cells, b ? (values[0] && values[1] ? change(...values, isEdited) : element("td")) : null]);
     };
     const both = b && a.report && b.report;
     const folders = both ? runs.map((run) => shellWord(data.folder + "/" + run.report.replace(/\\/[^/]*$/, ""))) : [];
     panel.querySelector("h2").textContent = b ? "Two runs side by side" : a.label;
     panel.querySelector("div").replaceChildren(
       element("p", b ? (both ? ["To compare their charts: ", element("code", "faultline report " + folders.join(" "))] : "Their charts cannot be compared: a run folder is no longer kept.") : "Select a second run to compare it with this one.", { className: "soft" }),
+      ...(isEdited ? [element("p", "The plan changed between these runs, so their metrics are not comparable.", { className: "warning" })] : []),
       element("div", element("table", element("tbody", [
         line("run", (run) => element("b", run.label)),
         line("suite run", (run) => run.suiteRun),

@@ -33,6 +33,7 @@ header, .suite-runs { overflow-wrap: anywhere; } figure:target { outline: 3px so
 .charts i { display: inline-block; width: 10px; height: 10px; border-radius: 50%; margin-right: 5px; }
 .charts .soft { font-size: 13px; font-weight: 400; margin-left: 6px; }
 .rule { stroke: currentColor; opacity: .14; } .line { fill: none; stroke-width: 2; stroke-linejoin: round; stroke-linecap: round; opacity: .75; }
+.edit path { stroke: currentColor; stroke-width: 2; stroke-dasharray: 6 5; opacity: .5; }
 .step path { fill: none; stroke: currentColor; stroke-width: 4; } .step.host path { stroke-width: 2; } .charts .step text { font-weight: 600; paint-order: stroke; stroke: var(--card); stroke-width: 6px; }
 .host { color: var(--soft); }
 .suite-runs { list-style: none; padding: 0; } .suite-runs li { border-top: 1px solid var(--line); padding: 8px 0; } .suite-runs p { margin: 6px 0 2px; } .suite-runs pre { margin: 2px 0 8px; }

@@ -116,12 +116,13 @@ function isTolerable(ended: readonly Attempt[], evidence: readonly Evidence[]): 
 }
 
 function entryOf(
-  { part, entry }: Job,
+  job: Job,
   shown: Attempt,
   ended: readonly Attempt[],
   evidence: readonly Evidence[],
   { reportOf }: SuiteRunFacts,
 ): SuiteEntry {
+  const { part, entry } = job;
   const { plan, target, version, build, seed, command, broken } = shown;
   const outcome = outcomeOfEntry(evidence);
   const known = evidence.filter(({ kind }) => kind === "known").map(({ summary }) => summary);
@@ -133,6 +134,7 @@ function entryOf(
     plan,
     target,
     part,
+    ...fingerprintField(job),
     version,
     ...(build === null ? {} : { build }),
     seed,
@@ -150,12 +152,18 @@ function entryOf(
   };
 }
 
+function fingerprintField({ part, entry, target }: Job): Pick<SuiteEntry, "fingerprint"> {
+  const fingerprint = entry.fingerprints[target];
+  return fingerprint === undefined || part === "search" || trackedMetrics(entry).length === 0 ? {} : { fingerprint };
+}
+
 function skipped(job: Job, { suite, seed: suiteSeed, shard, program, whyNotRun }: SuiteRunFacts): SuiteEntry {
   const seed = seedOf(suiteSeed, job, shard);
   return {
     plan: job.entry.name,
     target: job.target,
     part: job.part,
+    ...fingerprintField(job),
     version: null,
     seed,
     outcome: "skipped",

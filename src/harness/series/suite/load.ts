@@ -12,6 +12,7 @@ import type { Registry } from "../../registry.ts";
 import { accessOf } from "../../run/access.ts";
 import { exitCodeOfError } from "../../run/error.ts";
 import {
+  findPlan,
   type LoadedPlan,
   type LoadPlanOptions,
   loadPlanFile,
@@ -19,6 +20,7 @@ import {
   readThresholdFile,
 } from "../../run/plan-file.ts";
 import { refuseOutsideProfile } from "../../run/requirements.ts";
+import { fingerprintOf, isRevisedSinceRelease } from "./fingerprint.ts";
 import { type PlanFinder, type PlanRequest, parseSuite } from "./parse.ts";
 import type { Suite } from "./suite.ts";
 import { withThresholds } from "./thresholds.ts";
@@ -74,8 +76,15 @@ function finderIn(folder: string, options: LoadSuiteOptions): PlanFinder {
     const beside = join(folder, request.argument);
     const argument = isFile(beside) ? beside : request.argument;
     try {
-      const [loaded] = await Promise.all(request.targets.map((target) => load(argument, target, request, options)));
-      return loaded === undefined ? "no target" : { ...loaded, argument };
+      const all = await Promise.all(request.targets.map((target) => load(argument, target, request, options)));
+      if (all[0] === undefined) return "no target";
+      const shipped = shippedFile(argument);
+      const isRevised = shipped !== null && shipped === findPlan(argument) && isRevisedSinceRelease(shipped);
+      const fingerprints = all.map(({ plan, registry }, i) => [
+        request.targets[i],
+        { ...fingerprintOf(plan, registry), ...(isRevised ? { isRevised } : {}) },
+      ]);
+      return { ...all[0], argument, fingerprints: Object.fromEntries(fingerprints) };
     } catch (error) {
       if (exitCodeOfError(error) === EXIT.usage) return (error as Error).message.split("\n", 1)[0] as string;
       throw error;

@@ -16,7 +16,9 @@ import { validateSuite } from "./validate.ts";
 export type PlanRequest = Pick<SuitePlan, "part" | "argument" | "scale" | "targets"> & Pick<Suite, "against">;
 
 /** Loads a plan, and returns it with the argument that `faultline run` needs for it. Returns a string on error. */
-export type PlanFinder = (request: PlanRequest) => Promise<Pick<SuitePlan, "plan" | "registry" | "argument"> | string>;
+export type PlanFinder = (
+  request: PlanRequest,
+) => Promise<Pick<SuitePlan, "plan" | "fingerprints" | "registry" | "argument"> | string>;
 
 /** The folder that a suite's paths are relative to, and whether the user allows its target files to run. */
 export interface SuiteSource {

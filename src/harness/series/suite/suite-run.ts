@@ -145,8 +145,7 @@ export class SuiteRunner {
   /** Applies what the child process does not know: the suite's known failures and baseline thresholds. */
   #withSuiteRules(attempt: Attempt): Attempt {
     if (SELF_CHECKS.includes(attempt.part)) return attempt;
-    const { suite, startedAt } = this.#opened.header;
-    const current = { suite, startedAt, machine: { ...this.#machine, probes: [] }, runs: [] };
+    const current = this.result();
     const entry = this.#share.entries.find(({ part, name }) => part === attempt.part && name === attempt.plan);
     const missed = attempt.isNoisy === true ? [] : missedAgainstBaseline(attempt, current, this.#gate, this.#history);
     return {

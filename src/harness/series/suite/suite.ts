@@ -1,6 +1,6 @@
 /** The model of a parsed suite: plans that each run on several targets, within a time budget. */
 import type { Plan } from "../../model/plan.ts";
-import type { Acceptance } from "../../model/suite-run.ts";
+import type { Acceptance, PlanFingerprint } from "../../model/suite-run.ts";
 import type { Registry } from "../../registry.ts";
 
 /**
@@ -50,6 +50,8 @@ export interface SuitePlan {
   readonly scale: PlanScale;
   /** The plan after scaling, as loaded for its first target. */
   readonly plan: Plan;
+  /** What the plan measures on each target, which may decide the cluster's size. */
+  readonly fingerprints: Readonly<Record<string, PlanFingerprint>>;
   /** The registry that `plan` was parsed with. */
   readonly registry: Registry;
   /** The targets, written as on the command line. */

@@ -69,9 +69,46 @@ test("one good value suspends a regression, and three close it", () => {
   assert.deepEqual(alarms(levels([30, 100], [3, 200], [3, 100], [2, 200])), [32]);
 });
 
+test("a moderate step takes one more value while the baseline is growing", () => {
+  assert.deepEqual(alarms(levels([14, 100], [6, 160])), [19]);
+});
+
 test("a slow drift is found, since the baseline does not follow it", () => {
   const drifting = Array.from({ length: 150 }, (_, i) => 100 * 1.002 ** i);
   assert.notEqual(reported(drifting).at(-1), null);
+});
+
+test("a drift of 1 % or 2 % per run is reported before it reaches 1.5 times, also while the baseline is young", (t) => {
+  for (const [rate, start] of [
+    [1.02, 0],
+    [1.02, 10],
+    [1.01, 0],
+  ] as const) {
+    const length = start + Math.ceil(Math.log(1.5) / Math.log(rate));
+    const shares = [0.01, 0.03, 0.05, 0.1].map((spread) => {
+      const isFound = (_: unknown, seed: number): boolean => {
+        const [noise] = noisyHistory(50_000 + seed, length, [spread]) as [number[]];
+        return alarms(noise.map((value, i) => value * rate ** Math.max(0, i - start))).some((i) => i > start);
+      };
+      return Array.from({ length: 200 }, isFound).filter(Boolean).length / 200;
+    });
+    const text = `${rate} times per run from run ${start}, at spreads of 1, 3, 5 and 10 %: ${shares.join(", ")}`;
+    t.diagnostic(text);
+    assert.ok(Math.min(...shares.slice(0, 3)) >= 0.9, text);
+  }
+});
+
+test("a drift is measured from its start, stays open where it levels off, and closes when it is undone", () => {
+  const drifting = Array.from({ length: 20 }, (_, i) => 100 * 1.02 ** i);
+  const { since, driftRuns, before, after } = reported(drifting).at(-1) as OpenRegression;
+  assert.deepEqual([since, driftRuns, Math.round(before), Math.round(after)], [1, 20, 100, 143]);
+  assert.equal(alarms([...drifting, ...levels([50, 146], [5, 100])]).length, 51);
+  const falling = drifting.map((value) => 1 / value);
+  assert.deepEqual([reported(falling, "higher").at(-1)?.driftRuns, alarms(falling)], [20, []]);
+});
+
+test("a gradual return to the baseline is no drift", () => {
+  assert.deepEqual(alarms([...levels([4, 100]), ...Array.from({ length: 20 }, (_, i) => 70 * 1.02 ** i)]), []);
 });
 
 test("a lasting improvement becomes the baseline, and a short one does not", () => {

@@ -7,8 +7,11 @@ import { suiteRunResult } from "../../../../src/commands/suite/text.ts";
 import { readSuiteHistory, SUITE_HISTORY_FILE } from "../../../../src/harness/history/suite-history.ts";
 import { parseThreshold } from "../../../../src/harness/metrics/thresholds.ts";
 import type { SuiteHost } from "../../../../src/harness/model/suite-run.ts";
+import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { annotationsOf } from "../../../../src/harness/report/github.ts";
+import { loadSuite } from "../../../../src/harness/series/suite/load.ts";
 import type { DecidedSuiteRun } from "../../../../src/harness/series/suite/outcome.ts";
+import type { Suite, SuitePlan } from "../../../../src/harness/series/suite/suite.ts";
 import { type FakeSuiteRunner, fakeSuiteRunner, suiteOf } from "./fake-runner.ts";
 
 const HEAD = "name: own\nbudget: 10m\nmustFail: null\nplans: [steady]\n";
@@ -22,10 +25,10 @@ const GOOD = [5, 5.1, 4.9, 5, 5.2, 4.8];
  */
 async function runEach(
   fake: FakeSuiteRunner,
-  text: string,
+  text: string | Suite,
   values: readonly (number | null)[],
 ): Promise<DecidedSuiteRun[]> {
-  const suite = await suiteOf(text);
+  const suite = typeof text === "string" ? await suiteOf(text) : text;
   const results: DecidedSuiteRun[] = [];
   for (const ms of values)
     results.push(
@@ -119,6 +122,77 @@ test("a host with a baseline from before another host's regression uses its own 
   await runEach(fake, FAILING, [5, 5, 5, ...GOOD, 25, 25, 25]);
   moveHost(fake, { cpu: "another CPU" }, (i) => i >= 3);
   assert.deepEqual(exitCodes(await runEach(fake, FAILING, [5])), [0]);
+});
+
+test("a drift names its first and latest build, and is accepted at its present level", async (t) => {
+  const fake = fakeSuiteRunner(t);
+  const drifting = Array.from({ length: 21 }, (_, i) => 8 * 1.02 ** i);
+  const results = await runEach(fake, FAILING, drifting);
+  assert.equal(exitCodes(results).indexOf(1), 19);
+  const last = results.at(-1) as DecidedSuiteRun;
+  assert.match(last.headline, /since 2026-01-02, a gradual drift between 1\.0 \(aaaaaaa\) and 1\.0 \(bbbbbbb\)/);
+  assert.deepEqual(exitCodes(await runEach(fake, `${FAILING}${accepting(last)}`, [12, 12])), [0, 0]);
+});
+
+/** The suite `text`, with its plan at another rate. */
+function atRate(rate: number, text: string): Promise<Suite> {
+  return loadSuite("-", { registry: BUILT_IN }, text.replace("[steady]", `[{ plan: steady, rate: ${rate} }]`));
+}
+
+function seriesNotes(results: readonly DecidedSuiteRun[]): readonly (string | undefined)[] {
+  return results.map(({ outcome }) => outcome.notes.find(({ subject }) => subject === "series of steady")?.summary);
+}
+
+test("an edited plan starts a new series and says so once, and a revert continues the old one", async (t) => {
+  const fake = fakeSuiteRunner(t);
+  await runEach(fake, await atRate(100, FAILING), GOOD);
+  const edited = await runEach(fake, await atRate(900, FAILING), [25]);
+  const note = "steady: the plan changed (phases) after 2026-01-06, so its metrics start a new series";
+  assert.ok(suiteRunResult(edited[0] as DecidedSuiteRun, "").text.includes(note));
+  assert.ok(readFileSync(join(fake.reports, "index.html"), "utf8").includes(note));
+  edited.push(...(await runEach(fake, await atRate(900, FAILING), [25, 25, 25])));
+  assert.deepEqual(exitCodes(edited), [0, 0, 0, 0]);
+  assert.deepEqual(seriesNotes(edited), [note, undefined, undefined, undefined]);
+  const page = readFileSync(join(fake.reports, "index.html"), "utf8");
+  assert.match(page, /<g class="edit"><title>Wed 7 Jan: the plan changed \(phases\)/);
+  assert.match(page, /No change points/);
+  const reverted = await runEach(fake, await atRate(100, FAILING), [25, 25, 25]);
+  assert.match(seriesNotes(reverted)[0] ?? "", /continue the series that ended on 2026-01-06$/);
+  assert.deepEqual(exitCodes(reverted), [0, 0, 1]);
+});
+
+test("an edit does not hide an open regression, which ends when it is accepted or shown to be fixed", async (t) => {
+  const fake = fakeSuiteRunner(t);
+  await runEach(fake, await atRate(100, FAILING), [...GOOD, 25, 25, 25]);
+  const [edited] = (await runEach(fake, await atRate(900, FAILING), [5])) as [DecidedSuiteRun];
+  assert.equal(edited.exitCode, 3);
+  assert.match(edited.headline, /^Regression .* since 2026-01-07, .*; it was open when the plan changed/);
+  assert.deepEqual(exitCodes(await runEach(fake, await atRate(900, `${FAILING}${accepting(edited)}`), [5])), [0]);
+  assert.deepEqual(exitCodes(await runEach(fake, await atRate(100, FAILING), [25, 5])), [1, 0]);
+  assert.deepEqual(exitCodes(await runEach(fake, await atRate(900, FAILING), [5])), [0]);
+});
+
+test("a baseline threshold is neither missed nor measured again because of an edit", async (t) => {
+  const [fake, suite] = [fakeSuiteRunner(t), `${HEAD}thresholds: [put.steady.p99 < baseline + 10%]\n`];
+  await runEach(fake, await atRate(100, suite), [5, 5]);
+  const results = await runEach(fake, await atRate(900, suite), [25, 25]);
+  assert.deepEqual([exitCodes(results), fake.ran.length], [[3, 0], 4]);
+  assert.match(results[0]?.headline ?? "", /no baseline yet, because the plan changed \(phases\)/);
+});
+
+test("a history without fingerprints keeps its series, unless the upgrade revised the shipped plan", async (t) => {
+  for (const isRevised of [false, true]) {
+    const [fake, suite] = [fakeSuiteRunner(t), await suiteOf(FAILING)];
+    const withFingerprints = (fingerprints: SuitePlan["fingerprints"]): Suite => ({
+      ...suite,
+      entries: suite.entries.map((entry) => ({ ...entry, fingerprints })),
+    });
+    await runEach(fake, withFingerprints({}), GOOD);
+    const upgraded = withFingerprints({ ts: { id: "a", keys: {}, ...(isRevised ? { isRevised } : {}) } });
+    const results = await runEach(fake, upgraded, [25, 25, 25]);
+    assert.deepEqual(exitCodes(results), [0, 0, isRevised ? 0 : 1]);
+    assert.equal(/changed with this version of faultline/.test(seriesNotes(results)[0] ?? ""), isRevised);
+  }
 });
 
 test("a metric keeps its baseline and chart when its alias is replaced, and a level of zero is shown as at most the floor", async (t) => {
