@@ -170,6 +170,11 @@ export async function run(source: PlanSource | LoadedPlan, options: RunOptions =
 export interface CheckOptions extends TrustOptions {
   /** The history's format, as for `--format`. Default: guessed from the content. */
   readonly format?: HistoryFormat | undefined;
+  /**
+   * The initial value of the registers in a Jepsen history: a number, null for nil, or text as for `--initial`, such as
+   * `":empty"` or `'"a"'`. Default: nil.
+   */
+  readonly initial?: number | string | null | undefined;
 }
 
 /**
@@ -177,9 +182,12 @@ export interface CheckOptions extends TrustOptions {
  * read, and with `PlanError` if it needs a plugin that is missing or not allowed.
  */
 export async function check(path: string, options: CheckOptions = {}): Promise<Verdict> {
-  validateOptions("check", options, { ...TRUST_FIELDS, format: z.enum(HISTORY_FORMATS) });
+  const fields = { format: z.enum(HISTORY_FORMATS), initial: z.union([z.number(), z.string(), z.null()]) };
+  validateOptions("check", options, { ...TRUST_FIELDS, ...fields });
   if (typeof path !== "string") throw new PlanError("check: expected the path of a run folder or a history file");
-  return await checkPath(path, await registryOf(options), options.trust === true, options.format);
+  const { format, initial } = options;
+  const stated = { format, initial: initial === undefined ? undefined : String(initial) };
+  return await checkPath(path, await registryOf(options), options.trust === true, stated);
 }
 
 async function load(source: PlanSource, options: RunOptions): Promise<LoadedPlan> {

@@ -23,3 +23,9 @@ test("--format overrides the guess, and bad input exits with 64 and one line", (
   assert.equal(status, 64);
   assert.match(stderr, /^standard input:1: expected an operation .*\n$/);
 });
+
+test("--initial states the value that a register starts with", () => {
+  const { status, stdout } = checkInput("--initial", "1");
+  assert.equal(status, 0);
+  assert.match(stdout, /Assumes the initial value 1 \(--initial\)/);
+});

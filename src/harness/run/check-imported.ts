@@ -11,7 +11,8 @@ const HEAP_SHARE_MAX = 0.75;
 /** Maximum memory outside the heap, where the searches keep their visited configurations. */
 const EXTERNAL_MAX_BYTES = 2 ** 30;
 
-export function checkWithinLimits(history: ImportedHistory): Verdict {
+/** `initial` is as for `checkImported`. */
+export function checkWithinLimits(history: ImportedHistory, initial: string | null): Verdict {
   const nowMs = (): number => performance.now();
   const deadlineMs = nowMs() + SEARCH_TIMEOUT_MS;
   const externalBefore = getHeapStatistics().external_memory;
@@ -28,5 +29,5 @@ export function checkWithinLimits(history: ImportedHistory): Verdict {
       heap.external_memory - externalBefore > EXTERNAL_MAX_BYTES;
     return isExpired;
   };
-  return checkImported(history, { steps: DEFAULT_STEPS, expired }, nowMs);
+  return checkImported(history, { steps: DEFAULT_STEPS, expired }, nowMs, initial);
 }

@@ -1,28 +1,31 @@
 /** Checks the linearizability of a history that another tool recorded, and returns the usual verdict. */
 import type { ImportedHistory } from "../../history/import/imported.ts";
-import { type CheckResult, type Finding, RUN_SUBJECT, type Verdict, type VerdictKind } from "../../model/verdict.ts";
+import { type CheckResult, RUN_SUBJECT, type Verdict } from "../../model/verdict.ts";
 import { count, Findings } from "../findings.ts";
-import { type Budget, runPartitions } from "../search/partitions.ts";
+import type { Budget } from "../search/partitions.ts";
 import { combine, guarded } from "../verdict.ts";
-import { keySubject, registerProblem, stringProblem } from "./keys.ts";
-import { ProblemSearch } from "./problem.ts";
+import { stringProblem } from "./keys.ts";
+import { type KeysResult, searchAll } from "./problem.ts";
+import { checkRegisters } from "./registers.ts";
 import { checkReport } from "./store.ts";
+import { checkVersioned } from "./versioned.ts";
 
 const CHECK = { name: "linearizable", whenEmpty: "No operation succeeded" } as const;
 const SUBJECTS_SHOWN = 5;
 
 type KeyedHistory = Exclude<ImportedHistory, { model: "etcd" }>;
 
-interface Partition {
-  readonly subject: string;
-  readonly search: { readonly steps: number; readonly finding: Finding | null; run(steps: number): VerdictKind };
-}
-
-export function checkImported(history: ImportedHistory, budget: Budget, nowMs: () => number): Verdict {
+/** `initial` is the initial value of a register history, as canonical EDN, if the user stated it. */
+export function checkImported(
+  history: ImportedHistory,
+  budget: Budget,
+  nowMs: () => number,
+  initial: string | null = null,
+): Verdict {
   const checks =
     history.model === "etcd"
       ? checkReport(history.entries, history.hasAllClients, budget, nowMs)
-      : [guarded(CHECK.name, nowMs, () => linearizable(history, budget))];
+      : [guarded(CHECK.name, nowMs, () => linearizable(history, initial, budget))];
   const verdict = combine({
     run: "",
     planned: [CHECK.name],
@@ -39,38 +42,39 @@ export function checkImported(history: ImportedHistory, budget: Budget, nowMs: (
   return { ...verdict, outcome: { ...verdict.outcome, notes } };
 }
 
-function linearizable(history: KeyedHistory, budget: Budget): CheckResult {
-  const partitions = partitionsOf(history, budget.expired);
-  const verdicts = runPartitions(
-    partitions.map(({ search }) => search),
-    budget,
-  );
-  const violations = partitions.flatMap(({ search }) => search.finding ?? []);
-  const undecided = partitions.filter((_, i) => verdicts[i] === "unknown").map(({ subject }) => subject);
+function linearizable(history: KeyedHistory, initial: string | null, budget: Budget): CheckResult {
+  const { results, assumption, isConclusive } = checkKeys(history, initial, budget);
+  const violations = results.flatMap(({ finding }) => finding ?? []);
+  const undecided = results.filter(({ verdict }) => verdict === "unknown").map(({ subject }) => subject);
   const all: readonly { readonly end: number | null }[] = [...history.keys.values()].flat();
   const checked = all.filter(({ end }) => end !== null).length;
-  const scope = `${count(checked, "operation")} and ${count(all.length - checked, "write")} of unknown outcome on ${count(partitions.length, "key")} (${history.model} model)`;
+  const scope = `${count(checked, "operation")} and ${count(all.length - checked, "write")} of unknown outcome on ${count(results.length, "key")} (${history.model} model)`;
   const findings = new Findings();
   const [first] = violations;
   for (const finding of violations) findings.addFinding(finding);
   const more = undecided.length > SUBJECTS_SHOWN ? ` and ${undecided.length - SUBJECTS_SHOWN} more` : "";
   const sentences = [
     first === undefined ? `No violation found in ${scope}.` : `${count(violations.length, "violation")} in ${scope}.`,
+    ...(assumption === null ? [] : [assumption]),
     ...(undecided.length === 0
       ? []
       : [`The search budget ran out for: ${undecided.slice(0, SUBJECTS_SHOWN).join(", ")}${more}.`]),
   ];
-  return findings.result(CHECK, checked, undecided.length === 0 ? "valid" : "unknown", sentences.join(" "));
+  return findings.result(
+    CHECK,
+    checked,
+    undecided.length === 0 && isConclusive ? "valid" : "unknown",
+    sentences.join(" "),
+  );
 }
 
-function partitionsOf(history: KeyedHistory, expired: () => boolean): Partition[] {
-  if (history.model === "register")
-    return [...history.keys].map(([key, operations]) => ({
-      subject: keySubject(key),
-      search: new ProblemSearch(registerProblem(key, operations), expired),
-    }));
-  return [...history.keys].map(([key, operations]) => ({
-    subject: keySubject(key),
-    search: new ProblemSearch(stringProblem(key, operations), expired),
-  }));
+function checkKeys(history: KeyedHistory, initial: string | null, budget: Budget): KeysResult {
+  if (history.model === "register") return checkRegisters(history.keys, initial, budget);
+  if (history.model === "versioned-register") {
+    const assumption = "Assumes that every key starts empty, at version 0.";
+    return { results: checkVersioned(history.keys, budget), assumption, isConclusive: true };
+  }
+  const problems = [...history.keys].map(([key, operations]) => stringProblem(key, operations));
+  const assumption = "Assumes that every key starts as the empty string.";
+  return { results: searchAll(problems, budget), assumption, isConclusive: true };
 }

@@ -14,9 +14,11 @@ export function keySubject(key: string): string {
   return key === SINGLE_REGISTER ? "the register" : `key ${excerpt(key)}`;
 }
 
+/** `initial` is canonical EDN. */
 export function registerProblem(
   key: string,
   operations: readonly ImportedOperation<RegisterAction>[],
+  initial = "nil",
 ): Problem<string | null, RegisterAction> {
   const needed = new Set(
     operations.flatMap(({ action }) =>
@@ -24,17 +26,20 @@ export function registerProblem(
     ),
   );
   return {
-    model: { ...registerModel, initial: "nil" },
+    model: { ...registerModel, initial },
     // A write of unknown outcome explains nothing unless some operation reads or expects its value.
     operations: operations.filter(({ action, end }) => end !== null || needed.has(action.value)),
-    subject: () => keySubject(key),
-    describe: (action: RegisterAction) =>
-      action.kind === "cas"
-        ? `cas ${excerpt(action.expected)} to ${excerpt(action.value)}`
-        : `${action.kind} ${excerpt(action.value)}`,
+    subject: keySubject(key),
+    describe: registerText,
     describeState: (state: string | null) => excerpt(state ?? "nil"),
     affects: ({ kind }: RegisterAction) => kind !== "read",
   };
+}
+
+export function registerText(action: RegisterAction): string {
+  return action.kind === "cas"
+    ? `cas ${excerpt(action.expected)} to ${excerpt(action.value)}`
+    : `${action.kind} ${excerpt(action.value)}`;
 }
 
 export function stringProblem(
@@ -45,7 +50,7 @@ export function stringProblem(
   return {
     model: appendModel(new Set(operations.flatMap(({ action }) => (action.kind === "get" ? [action.value] : [])))),
     operations,
-    subject: () => keySubject(key),
+    subject: keySubject(key),
     describe: ({ kind, value }: StringAction) => `${kind} ${quoted(value)}`,
     describeState: (state: string | null) => (state === null ? "a value that no get returned" : quoted(state)),
     affects: ({ kind }: StringAction) => kind !== "get",

@@ -1,19 +1,37 @@
 /** One linearizability search over imported operations, and the finding that explains its counterexample. */
 import type { ImportedOperation } from "../../history/import/imported.ts";
 import type { Finding, VerdictKind } from "../../model/verdict.ts";
+import { type Budget, runPartitions } from "../search/partitions.ts";
 import { LinearizationSearch, type Model, type UncertainClass } from "../search/wgl.ts";
 
 /** A part of a history that is linearizable independently of the rest. */
 export interface Problem<State, Input> {
   readonly model: Model<State, Input>;
   readonly operations: readonly ImportedOperation<Input>[];
-  /** Names what an operation accesses: "key 3". */
-  subject(input: Input): string;
+  /** Names what the operations access: "key 3". */
+  readonly subject: string;
   describe(input: Input): string;
   /** Describes the part of a state that matters to `blocked`, the operation that cannot be linearized. */
   describeState(state: State, blocked: Input): string;
   /** Whether `input` writes something that `blocked` accesses. */
   affects(input: Input, blocked: Input): boolean;
+}
+
+/** How the search of one key ended. */
+export interface KeyResult {
+  readonly subject: string;
+  readonly verdict: VerdictKind;
+  readonly finding: Finding | null;
+  /** The return time of the operation that cannot be linearized; 0 without a violation. */
+  readonly blockedAt: number;
+}
+
+export interface KeysResult {
+  readonly results: readonly KeyResult[];
+  /** A sentence on the initial state, if the results rest on it. */
+  readonly assumption: string | null;
+  /** False if that state is a guess, so that the history cannot pass. */
+  readonly isConclusive: boolean;
 }
 
 /** Maximum size of one search's table of visited configurations, in 32-bit words. */
@@ -37,11 +55,21 @@ export function uncertainClasses<Input>(
   return [...classes.values()];
 }
 
+/** Searches independent problems within one budget. The results are in the order of `problems`. */
+export function searchAll<State, Input>(problems: readonly Problem<State, Input>[], budget: Budget): KeyResult[] {
+  const searches = problems.map((problem) => new ProblemSearch(problem, budget.expired));
+  return runPartitions(searches, budget).map((verdict, i) => {
+    const { finding, blockedAt } = searches[i] as ProblemSearch<State, Input>;
+    return { subject: (problems[i] as Problem<State, Input>).subject, verdict, finding, blockedAt };
+  });
+}
+
 /** Adapts a problem to `runPartitions`. The search is created in its first slice, and released once it has ended. */
 export class ProblemSearch<State, Input> {
   steps = 0;
   /** The violation, once `run` has returned `invalid`. */
   finding: Finding | null = null;
+  blockedAt = 0;
   readonly #problem: Problem<State, Input>;
   readonly #expired: () => boolean;
   #search: LinearizationSearch<State, Input> | null = null;
@@ -60,7 +88,7 @@ export class ProblemSearch<State, Input> {
       // A search that stops without a verdict before its slice ends has filled its table.
       const hasEnded = verdict !== "unknown" || this.#search.steps < this.steps + POLL_STEPS;
       this.steps = this.#search.steps;
-      if (verdict === "invalid") this.finding = explain(this.#problem, this.#search);
+      if (verdict === "invalid") [this.finding, this.blockedAt] = explain(this.#problem, this.#search);
       if (hasEnded) [this.#verdict, this.#search] = [verdict, null];
     }
     return this.#verdict ?? "unknown";
@@ -75,7 +103,11 @@ function searchOf<State, Input>({ model, operations }: Problem<State, Input>): L
   return new LinearizationSearch(model, { known, uncertain }, TABLE_MAX_WORDS / (uncertain.length + 16));
 }
 
-function explain<State, Input>(problem: Problem<State, Input>, search: LinearizationSearch<State, Input>): Finding {
+/** The finding, and the return time of its operation. */
+function explain<State, Input>(
+  problem: Problem<State, Input>,
+  search: LinearizationSearch<State, Input>,
+): [Finding, number] {
   type Operation = ImportedOperation<Input>;
   const { operation, states } = search.counterexample();
   const blocked = problem.operations[operation] as Operation;
@@ -98,11 +130,12 @@ function explain<State, Input>(problem: Problem<State, Input>, search: Lineariza
   const possible = new Set(states.map((state) => problem.describeState(state, blocked.action)));
   const more = overlapping.length > shown.length ? `, and ${overlapping.length - shown.length} more` : "";
   const sentences = [
-    `${problem.subject(blocked.action)}: ${cite(blocked)} cannot be linearized`,
+    `${problem.subject}: ${cite(blocked)} cannot be linearized`,
     `Possible states before it include: ${[...possible].join("; ")}`,
     ...previous.map((write) => `Last write acknowledged before it: ${cite(write)}`),
     ...(shown.length === 0 ? [] : [`Concurrent writes: ${shown.map(cite).join(", ")}${more}`]),
   ];
   const sources = [blocked, ...previous, ...shown].map(({ source }) => source);
-  return { text: `${sentences.join(". ")}.`, operations: sources.map(({ line }) => line), atNs: null, sources };
+  const text = `${sentences.join(". ")}.`;
+  return [{ text, operations: sources.map(({ line }) => line), atNs: null, sources }, blocked.end as number];
 }

@@ -1,4 +1,7 @@
-/** A streaming reader for EDN as Clojure prints it, including records and tagged literals. It evaluates nothing. */
+/**
+ * A streaming reader for EDN as Clojure prints it, including records and tagged literals. It evaluates nothing. It also
+ * reads JSON, which differs only in its atoms and colons, and so gets the same line numbers, limits and exact integers.
+ */
 import { excerpt } from "./imported.ts";
 import { ImportError, type LineParser, OPERATION_MAX_CHARACTERS } from "./input.ts";
 
@@ -25,6 +28,8 @@ const DEPTH_MAX = 100;
 const DISCARD = "#_";
 /** Whitespace, a comment, an opening or closing token, or an atom. Every character starts one of them. */
 const TOKEN = /[\s,]+|;.*|#[{_]|#?"|[[\](){}]|\\?.[^\s,;"[\](){}]*/sy;
+const JSON_TOKEN = /[\s,:]+|["[\]{}]|[^\s,:"[\]{}]+/y;
+const JSON_ATOM = /^(?:null|true|false|-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?)$/;
 const STRING_STOP = /["\\]/g;
 const OPENERS: ReadonlyMap<string, readonly [EdnCollection["kind"], closer: string]> = new Map([
   ["[", ["vector", "]"]],
@@ -34,23 +39,33 @@ const OPENERS: ReadonlyMap<string, readonly [EdnCollection["kind"], closer: stri
 ]);
 const ESCAPES: Readonly<Record<string, string>> = { n: "\n", t: "\t", r: "\r", b: "\b", f: "\f" };
 
+export type Notation = "EDN" | "JSON";
+
 export class EdnReader implements LineParser {
   readonly #emit: (form: Edn, line: number) => void;
   readonly #unwraps: boolean;
+  readonly #notation: Notation;
   readonly #open: Open[] = [];
   /** The top-level vector whose elements are being emitted. */
   #outer: { readonly closer: string; readonly line: number } | null = null;
   /** The string being read, with its escapes still in place. */
   #string: { raw: string; readonly line: number } | null = null;
   #formCharacters = 0;
+  #endsInVector = false;
 
   /**
    * `emit` receives each top-level form and its first line. With `unwraps`, it receives the elements of a top-level
    * vector instead of the vector, which is never held in memory.
    */
-  constructor(emit: (form: Edn, line: number) => void, unwraps: boolean) {
+  constructor(emit: (form: Edn, line: number) => void, unwraps: boolean, notation: Notation = "EDN") {
     this.#emit = emit;
     this.#unwraps = unwraps;
+    this.#notation = notation;
+  }
+
+  /** Whether the last form that was emitted is an element of a top-level vector. */
+  get endsInVector(): boolean {
+    return this.#endsInVector;
   }
 
   line(text: string, number: number): void {
@@ -69,26 +84,33 @@ export class EdnReader implements LineParser {
   end(): void {
     const unfinished = this.#open[0] ?? this.#string ?? this.#outer;
     if (unfinished !== null)
-      throw new ImportError("truncated: the EDN form that starts here is never closed", unfinished.line);
+      throw new ImportError(`truncated: the ${this.#notation} form that starts here is never closed`, unfinished.line);
   }
 
   #count(characters: number): void {
     const form = this.#open[0] ?? this.#string;
     this.#formCharacters = form === null ? 0 : this.#formCharacters + characters;
     if (this.#formCharacters > OPERATION_MAX_CHARACTERS)
-      throw new ImportError("EDN form is larger than 16 MiB", form?.line);
+      throw new ImportError(`${this.#notation} form is larger than 16 MiB`, form?.line);
   }
 
   #token(text: string, at: number, line: number): number {
-    TOKEN.lastIndex = at;
-    const [token] = TOKEN.exec(text) as RegExpExecArray;
+    const pattern = this.#notation === "JSON" ? JSON_TOKEN : TOKEN;
+    pattern.lastIndex = at;
+    const [token] = pattern.exec(text) as RegExpExecArray;
     const opener = OPENERS.get(token);
     if (opener !== undefined) this.#begin(opener[0], opener[1], line);
     else if (token === "]" || token === ")" || token === "}") this.#close(token);
     else if (token === '"' || token === '#"') this.#string = { raw: "", line };
+    else if (this.#notation === "JSON") this.#jsonAtom(token, line);
     else if (/^#[^#']/.test(token)) this.#push({ prefix: token, line });
     else if (!/^[\s,;]/.test(token)) this.#complete(canonicalAtom(token), line);
     return at + token.length;
+  }
+
+  #jsonAtom(token: string, line: number): void {
+    if (JSON_ATOM.test(token)) this.#complete(token === "null" ? "nil" : canonicalAtom(token), line);
+    else if (!/^[\s,:]/.test(token)) throw new ImportError(`invalid JSON: unexpected ${excerpt(token)}`);
   }
 
   #stringPart(string: { raw: string; readonly line: number }, text: string, at: number): number {
@@ -111,7 +133,8 @@ export class EdnReader implements LineParser {
   }
 
   #push(open: Open): void {
-    if (this.#open.push(open) > DEPTH_MAX) throw new ImportError(`EDN is nested deeper than ${DEPTH_MAX} levels`);
+    if (this.#open.push(open) > DEPTH_MAX)
+      throw new ImportError(`${this.#notation} is nested deeper than ${DEPTH_MAX} levels`);
   }
 
   #close(closer: string): void {
@@ -121,16 +144,18 @@ export class EdnReader implements LineParser {
       return;
     }
     if (open === undefined || "prefix" in open || open.closer !== closer)
-      throw new ImportError(`invalid EDN: unexpected ${closer}`);
+      throw new ImportError(`invalid ${this.#notation}: unexpected ${closer}`);
     if (open.collection.kind === "map" && open.collection.items.length % 2 === 1)
-      throw new ImportError("invalid EDN: a map has a key without a value", open.line);
+      throw new ImportError(`invalid ${this.#notation}: a map has a key without a value`, open.line);
     this.#complete(open.collection, open.line);
   }
 
   #complete(form: Edn, line: number): void {
     const parent = this.#open.at(-1);
-    if (parent === undefined) this.#emit(form, line);
-    else if ("collection" in parent) parent.collection.items.push(form);
+    if (parent === undefined) {
+      this.#endsInVector = this.#outer !== null;
+      this.#emit(form, line);
+    } else if ("collection" in parent) parent.collection.items.push(form);
     else {
       this.#open.pop();
       // A collection's tag is dropped, so that a record reads as a map.
@@ -146,6 +171,21 @@ export function firstForm(text: string): Edn | undefined {
   const reader = new EdnReader((form) => forms.push(form), false);
   for (let at = 0; at < text.length && forms.length === 0; ) at = reader.advance(text, at, 0);
   return forms[0];
+}
+
+/** The canonical text of one scalar, in EDN or JSON. Returns null if `text` is anything else. */
+export function scalarOf(text: string): string | null {
+  const forms: Edn[] = [];
+  const reader = new EdnReader((form) => forms.push(form), false);
+  try {
+    reader.line(text, 0);
+    reader.end();
+  } catch (error) {
+    if (error instanceof ImportError) return null;
+    throw error;
+  }
+  const [form] = forms;
+  return forms.length !== 1 || typeof form !== "string" ? null : form.replace(/^null$/, "nil");
 }
 
 /** Formats a form for a message, shortened if it is long. */

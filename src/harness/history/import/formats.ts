@@ -1,21 +1,57 @@
 /** The history formats that `faultline check` reads: guesses a file's format, and selects its importer. */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
 import { TextReader } from "../../../base/text.ts";
 import { displayName, readBytes } from "../../../env/node/text-files.ts";
 import type { ImportedHistory } from "./imported.ts";
 import { parseLines } from "./input.ts";
 import { JepsenHistory } from "./jepsen.ts";
-import { ednParser, LOG_OPERATION, logParser } from "./jepsen-events.ts";
+import { LOG_OPERATION, logParser, mapsParser } from "./jepsen-events.ts";
 import { importReportFile } from "./robustness.ts";
 
-export const HISTORY_FORMATS = ["faultline", "jepsen", "jepsen-log", "porcupine", "etcd-robustness"] as const;
+export const HISTORY_FORMATS = [
+  "faultline",
+  "jepsen",
+  "jepsen-json",
+  "jepsen-log",
+  "porcupine",
+  "etcd-robustness",
+] as const;
 export type HistoryFormat = (typeof HISTORY_FORMATS)[number];
+type ImportedFormat = Exclude<HistoryFormat, "faultline">;
 
 /** Number of bytes from which the format is guessed. */
 const HEAD_BYTES = 64 * 1024;
 
-/** The start of an operation map, possibly a record, possibly inside a vector. */
-const EDN_START = /^(?:[[(]\s*)?(?:#[\w.$/-]+\s*)?\{[\s,]*:/;
-const ROBUSTNESS_START = /^\{\s*"ClientId"\s*:\s*\d+\s*,\s*"Input"\s*:/;
+/** The start of a map or a JSON object, possibly a record, possibly inside a vector. */
+const MAP_START = /^(?:[[(]\s*)?(?:#[\w.$/-]+\s*)?\{/;
+/** The formats that consist of maps, each with what only it contains, in the order in which they are tried. */
+const MAP_FORMATS: readonly (readonly [HistoryFormat, RegExp])[] = [
+  ["jepsen", /^[^{]*\{[\s,]*:/],
+  ["faultline", /^.*"type"\s*:\s*"history"/],
+  ["etcd-robustness", /"ClientId"\s*:\s*\d/],
+  ["jepsen-json", /":?type"\s*:\s*":?(?:invoke|ok|fail|info)"/],
+  ["jepsen", /:type[\s,]+:(?:invoke|ok|fail|info)\b/],
+];
+
+/** The histories in the folder of a Jepsen run, best first: the others drop fields or may lose entries. */
+const JEPSEN_FILES: readonly (readonly [name: string, ImportedFormat])[] = [
+  ["history.edn", "jepsen"],
+  ["history.json", "jepsen-json"],
+  ["history.txt", "jepsen-log"],
+  ["jepsen.log", "jepsen-log"],
+];
+
+/** The history in the folder of a Jepsen run, in `format` if that is given. Returns null if there is none. */
+export function jepsenFileIn(
+  folder: string,
+  format: HistoryFormat | undefined,
+): { readonly file: string; readonly format: ImportedFormat } | null {
+  const files = JEPSEN_FILES.filter(([, own]) => own === (format ?? own)).flatMap(([name, own]) =>
+    [name, `${name}.gz`].map((file) => ({ file: join(folder, file), format: own })),
+  );
+  return files.find(({ file }) => existsSync(file)) ?? null;
+}
 
 export interface HistorySource {
   readonly format: HistoryFormat;
@@ -67,9 +103,7 @@ function guessFormat(head: Uint8Array): HistoryFormat {
   }
   const lines = text.split("\n").filter((line) => !/^\s*(;|$)/.test(line));
   const start = lines.join("\n").trimStart();
-  if (ROBUSTNESS_START.test(start) && !/"type"\s*:\s*"history"/.test(lines[0] ?? "")) return "etcd-robustness";
-  if (EDN_START.test(start)) return "jepsen";
-  if (/^\[?\s*\{/.test(start)) return "faultline";
+  if (MAP_START.test(start)) return MAP_FORMATS.find(([, mark]) => mark.test(start))?.[0] ?? "faultline";
   // A jepsen.log can begin with more set-up messages than the head holds.
   const isLog = lines.some((line) => LOG_OPERATION.test(line) || /\bjepsen\.(core|cli)\b/.test(line));
   return isLog ? "jepsen-log" : "faultline";
@@ -78,11 +112,12 @@ function guessFormat(head: Uint8Array): HistoryFormat {
 /** Reads another tool's history from `bytes`, the content of `file`. Rejects with `HistoryError` or a system error. */
 export async function importFile(
   file: string,
-  format: Exclude<HistoryFormat, "faultline">,
+  format: ImportedFormat,
   bytes: AsyncIterable<Uint8Array> = readBytes(file),
 ): Promise<ImportedHistory> {
   if (format === "etcd-robustness") return await importReportFile(file, bytes);
   const history = new JepsenHistory(displayName(file), format === "porcupine" ? "key-value" : null);
-  await parseLines(file, bytes, format === "jepsen-log" ? logParser(history) : ednParser(history));
+  const notation = format === "jepsen-json" ? "JSON" : "EDN";
+  await parseLines(file, bytes, format === "jepsen-log" ? logParser(history) : mapsParser(history, notation));
   return history.finish();
 }

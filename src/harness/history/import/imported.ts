@@ -25,6 +25,12 @@ export type RegisterAction =
   | { readonly kind: "read" | "write"; readonly value: string }
   | { readonly kind: "cas"; readonly expected: string; readonly value: string };
 
+/**
+ * An operation on a register that counts its writes, as in Jepsen's etcd test. `version` is the one that was read or
+ * created; null if it is not known.
+ */
+export type VersionedAction = RegisterAction & { readonly version: number | null };
+
 /** An operation on a string in Porcupine's key-value model. */
 export interface StringAction {
   readonly kind: "get" | "put" | "append";
@@ -50,6 +56,7 @@ export type ImportedHistory = {
   readonly doubts: readonly string[];
 } & (
   | { readonly model: "register"; readonly keys: KeyedOperations<RegisterAction> }
+  | { readonly model: "versioned-register"; readonly keys: KeyedOperations<VersionedAction> }
   | { readonly model: "key-value"; readonly keys: KeyedOperations<StringAction> }
   | {
       readonly model: "etcd";

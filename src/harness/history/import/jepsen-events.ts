@@ -1,24 +1,23 @@
-/** Parses the two notations of a Jepsen history, EDN and log lines, into invocations and completions. */
-import { type Edn, EdnReader, firstForm, showEdn } from "./edn.ts";
+/** Parses the notations of a Jepsen history, EDN, JSON and log lines, into invocations and completions. */
+import { type Edn, EdnReader, firstForm, type Notation, showEdn } from "./edn.ts";
 import { ImportError, type LineParser } from "./input.ts";
+import { type Call, workloadHint } from "./jepsen-values.ts";
 
-/** One entry of a client process. All fields but `line` are canonical EDN. */
-export interface JepsenEvent {
+/** One entry of a client process. */
+export interface JepsenEvent extends Call {
   readonly process: string;
-  readonly type: string;
-  readonly f: string;
-  readonly key: Edn | undefined;
-  readonly value: Edn;
-  readonly line: number;
 }
 
 export interface EventSink {
   add(event: JepsenEvent): void;
   /** Records a reason why the history cannot pass. */
   doubt(line: number, reason: string): void;
+  /** Records that the input itself shows that nothing was cut off. */
+  markComplete(): void;
 }
 
 const NEMESIS = ":nemesis";
+const KEYWORD_FIELDS: readonly Edn[] = [":process", ":type", ":f"];
 const UNTERMINATED = "the last line has no newline and may be truncated";
 
 /** An operation in `jepsen.log` or `history.txt`, after any logger prefix: process, type, and the rest. */
@@ -27,14 +26,15 @@ export const LOG_OPERATION: RegExp = /(?:^|\s)(\d+|:nemesis)[ \t]+(:invoke|:ok|:
 const LOG_INVOCATION = /\s:invoke\s(?<!:type\s+:invoke\s)/;
 
 /** Parses operation maps, either in sequence or inside one vector. */
-export function ednParser(sink: EventSink): LineParser {
+export function mapsParser(sink: EventSink, notation: Notation): LineParser {
   let lastIndex = Number.NEGATIVE_INFINITY;
-  return new EdnReader((form, line) => {
-    const fields = fieldsOf(form, line);
+  const add = (form: Edn, line: number): void => {
+    const fields = fieldsOf(form, line, notation);
     const scalar = (name: string): string => {
       const value = fields.get(name);
       if (typeof value === "string") return value;
-      throw new ImportError(`${name}: ${value === undefined ? "required" : `unexpected ${showEdn(value)}`}`, line);
+      const problem = value === undefined ? "required" : `unexpected ${showEdn(value)}`;
+      throw new ImportError(`${name}: ${problem}${workloadHint(fields.get(":f"), fields.get(":value"))}`, line);
     };
     const process = scalar(":process");
     if (process === NEMESIS) return;
@@ -52,19 +52,33 @@ export function ednParser(sink: EventSink): LineParser {
     // If a missing value counted as nil, a history that keeps its values in another field would pass.
     if (type === ":ok" && !fields.has(":value")) throw new ImportError(":value: required", line);
     sink.add({ process, type, f, key: fields.get(":key"), value: fields.get(":value") ?? "nil", line });
-  }, true);
+  };
+  const reader = new EdnReader(add, true, notation);
+  return {
+    line: (text, number) => reader.line(text, number),
+    end(): void {
+      reader.end();
+      if (reader.endsInVector) sink.markComplete();
+    },
+  };
 }
 
-function fieldsOf(form: Edn, line: number): ReadonlyMap<Edn, Edn> {
+function fieldsOf(form: Edn, line: number, notation: Notation): ReadonlyMap<Edn, Edn> {
   if (typeof form === "string" || form.kind !== "map")
     throw new ImportError(`expected an operation such as {:process 0, :type :invoke, …}, got ${showEdn(form)}`, line);
   const fields = new Map<Edn, Edn>();
   for (let i = 0; i < form.items.length; i += 2) {
-    const name = form.items[i] as Edn;
-    if (fields.has(name)) throw new ImportError(`invalid EDN: duplicate key ${showEdn(name)}`, line);
-    fields.set(name, form.items[i + 1] as Edn);
+    const [key, value] = [form.items[i], form.items[i + 1]] as [Edn, Edn];
+    const name = notation === "JSON" ? keywordOf(key) : key;
+    if (fields.has(name)) throw new ImportError(`invalid ${notation}: duplicate key ${showEdn(name)}`, line);
+    fields.set(name, notation === "JSON" && KEYWORD_FIELDS.includes(name) ? keywordOf(value) : value);
   }
   return fields;
+}
+
+/** JSON has no keywords, so converters write `:ok` as `"ok"` or `":ok"`. Any other form is returned unchanged. */
+function keywordOf(form: Edn): Edn {
+  return typeof form === "string" ? form.replace(/^":?(.*)"$/, ":$1") : form;
 }
 
 /** Parses the operation lines of a log, and skips all other lines. */

@@ -44,6 +44,14 @@ export function edn(...events: readonly string[]): string {
     .join("");
 }
 
+/** Expands the same lines into the objects of elle-cli's JSON form. Their values may be integers, nil and vectors. */
+export function jsonObjects(...events: readonly string[]): object[] {
+  return events.map((event) => {
+    const [process, type, f, ...rest] = event.split(" ");
+    return { value: JSON.parse(rest.join(",").replaceAll("nil", "null")), f, process: Number(process), type };
+  });
+}
+
 /** Expands the same lines into a log. */
 export function log(...events: readonly string[]): string {
   return events

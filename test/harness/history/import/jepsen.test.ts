@@ -1,11 +1,12 @@
 /** Checking Jepsen's and Porcupine's histories: notations, outcomes, refusals, truncation and limits. */
 import assert from "node:assert/strict";
+import { dirname } from "node:path";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
 import { checkImported } from "../../../../src/harness/checks/imported/check.ts";
 import { importFile } from "../../../../src/harness/history/import/formats.ts";
 import { check, PlanError } from "../../../../src/index.ts";
-import { checkContent, edn, exitCodeOf, folder, log, refusal, relative, write } from "./files.ts";
+import { checkContent, edn, exitCodeOf, folder, jsonObjects, log, refusal, relative, write } from "./files.ts";
 
 const done = (f: string, value: string, type = "ok"): string[] => [
   `0 invoke ${f} ${f === "read" ? value.replace(/[^ \]]+(\]?)$/, "nil$1") : value}`,
@@ -22,6 +23,10 @@ test("every notation and encoding is guessed, and gives the same verdicts", asyn
     (events) => edn(...events).replaceAll("{", "#jepsen.history.Op{:index -1, "),
     (events) => `\ufeff${edn(...events).replaceAll("\n", "\r\n")}`,
     (events) => gzipSync(edn(...events)),
+    (events) => edn(...events).replaceAll("{", '{"node" "n1", '),
+    (events) => JSON.stringify([{ process: "nemesis", type: "info", f: "start" }, ...jsonObjects(...events)]),
+    (events) => JSON.stringify(jsonObjects(...events), null, 2).replace(/"(invoke|ok|read|write|cas)"/g, '":$1"'),
+    (events) => jsonObjects(...events).reduce((text, one) => `${text}${JSON.stringify(one)}\r\n`, "\ufeff"),
     (events) => log(...events),
     (events) => log(...events).trimEnd(),
     (events) => log(...events).replaceAll("INFO  jepsen.util - ", ""),
@@ -92,12 +97,17 @@ test("Porcupine's histories are checked key by key, with unknown outcomes", asyn
 
 test("unmodelled workloads and malformed histories are refused with their line and cause", async () => {
   const cases: readonly (readonly [string | Uint8Array, RegExp])[] = [
-    [edn(...GOOD, "0 invoke add 1"), /^h:7: unsupported operation :add: the register model has :read, :write, :cas$/],
+    [edn(...GOOD, "0 invoke add 1"), /^h:7: unsupported operation :add: the register model has :read, :write, :cas; /],
     [edn("0 invoke txn [[:append 1 2]]"), /^h:1: unsupported operation :txn/],
     [edn(...GOOD, ":checker invoke reset nil"), /^h:7: unsupported operation :reset/],
     [edn("0 invoke read nil", "0 ok read #{1 2}"), /^h:2: unsupported value #\{1 2\} of :read/],
     [edn("0 invoke read nil", "0 ok read [1 2]"), /^h:2: :read \[1 2\] does not match its invocation on line 1/],
-    [edn("0 invoke write [1 [nil 3]]"), /^h:1: unsupported value/],
+    [edn("0 invoke write [1 [2 3]]"), /^h:1: unsupported value/],
+    [edn(...done("write", "[1 [nil 3]]"), "0 invoke cas [1 3]"), /^h:3: .* expected \[key \[version \[old new/],
+    [edn("0 invoke write [1 [nil 3]]", "0 ok write [1 [1 4]]"), /^h:2: :write \[1 \[1 4\]\] does not match/],
+    [edn("0 invoke write [1 [nil 3]]", "0 ok write [1 [:a 3]]"), /^h:2: unsupported value/],
+    ['[{"type":"invoke","process":0,"f":"read","value":nil}]', /^h:1: invalid JSON: unexpected nil$/],
+    [JSON.stringify(jsonObjects(...GOOD)).slice(0, -1), /^h:1: truncated: the JSON form/],
     [edn(...done("write", "[1 2]"), "0 invoke read nil"), /^h:3: this operation has no key, unlike the one on line 1/],
     [edn("0 invoke write 1", "0 ok write 2"), /^h:2: :write 2 does not match/],
     [edn("0 invoke write 1", "0 fail read 1"), /^h:2: :read 1 does not match/],
@@ -120,6 +130,62 @@ test("unmodelled workloads and malformed histories are refused with their line a
   for (const [content, message] of cases) assert.match(await refusal(checkContent(content)), message);
   assert.match(await refusal(check(folder, { format: "jepsen" })), /is a folder: expected a file/);
   await assert.rejects(check(folder, { format: "elle" as "jepsen" }), PlanError);
+});
+
+test("other Jepsen workloads are named as unsupported", async () => {
+  for (const [content, name] of [
+    [edn("0 invoke add 1"), "a set or a counter"],
+    [log("0 invoke acquire nil"), "a lock"],
+    [edn(...done("write", "1"), "1 invoke watch nil"), "watches"],
+    [edn("0 invoke read nil", "0 ok read {0 5, 1 5}"), "bank"],
+    [edn("0 invoke read nil", "0 ok read [1 2]"), "set or list"],
+    ['[{"type":"invoke","process":0,"value":[["append",1,2]]}]', "transactions"],
+  ] as const)
+    assert.match(await refusal(checkContent(content)), new RegExp(`Jepsen workload \\(.*${name}.*\\) is unsupported$`));
+});
+
+test("a pending invocation has an unknown outcome in a closed vector, and suggests truncation elsewhere", async () => {
+  const events = ["1 invoke write 2", ...done("read", "2")];
+  assert.equal(await exitCodeOf(`[${edn(...events)}]`), 0);
+  assert.equal(await exitCodeOf(JSON.stringify(jsonObjects(...events))), 0);
+  assert.equal(await exitCodeOf(edn(...events)), 3);
+  assert.equal(await exitCodeOf(`[${edn(...GOOD)}]${edn(...events)}`), 3);
+});
+
+test("a Jepsen run's folder is checked by its best history, or by the one in the given format", async () => {
+  const run = dirname(write("run/jepsen.log", log(...GOOD)));
+  assert.equal((await check(run)).exitCode, 0);
+  write("run/history.edn.gz", gzipSync(edn(...STALE)));
+  assert.match(relative((await check(run)).checks[0]?.findings[0]?.text ?? ""), /\(run\/history\.edn\.gz:5-6\)/);
+  assert.equal((await check(run, { format: "jepsen-log" })).exitCode, 0);
+  assert.match(await refusal(check(dirname(write("binary/test.jepsen", "")))), /its test\.jepsen is unsupported$/);
+});
+
+test("the versioned registers of Jepsen's etcd test are checked by value and by version", async () => {
+  const op = (f: string, value: string, version: string, type = "ok"): string[] => [
+    `0 invoke ${f} [7 [nil ${f === "read" ? "nil" : value}]]`,
+    `0 ${type} ${f} [7 [${version} ${value}]]`,
+  ];
+  const start = [...op("read", "nil", "nil"), ...op("write", "3", "1")];
+  const lost = op("write", "4", "nil", "info");
+  const cases: readonly (readonly [string[], number])[] = [
+    [[...op("cas", "[3 4]", "2"), ...op("cas", "[3 0]", "nil", "fail"), ...op("read", "4", "2")], 0],
+    [[...op("cas", "[3 4]", "nil"), ...op("read", "4", "2")], 0],
+    [[...lost, ...op("write", "3", "3")], 0],
+    [[...lost, ...op("write", "3", "4")], 2],
+    [[...op("write", "3", "2"), ...op("read", "3", "1")], 2],
+    [op("write", "4", "1"), 2],
+    [op("read", "nil", "nil"), 2],
+  ];
+  for (const [rest, code] of cases) {
+    const events = [...start, ...rest];
+    const oneKey = events.map((event) => event.replace(/\[7 (.*)\]$/, "$1"));
+    for (const content of [edn(...events), log(...events), JSON.stringify(jsonObjects(...events)), edn(...oneKey)])
+      assert.equal(await exitCodeOf(content), code, content);
+  }
+  const [result] = (await checkContent(edn(...start, ...op("read", "3", "2")))).checks;
+  assert.match(result?.summary ?? "", /\(versioned-register model\)\. Assumes that every key starts empty/);
+  assert.match(result?.findings[0]?.text ?? "", /^key 7: read 3 at version 2 .* include: version 1\./);
 });
 
 test("a history without a successful operation does not pass", async () => {

@@ -194,6 +194,11 @@ test("a store that was not empty, or a missing client, is not reported as a viol
   assert.match(await refusal(check(join(folder, "r/client-0/operations.json"))), /only one client's operations/);
 });
 
+test("a report is recognized whatever the order of its keys", async () => {
+  const reversed = serialize(TWO_PUTS).map((text) => Object.fromEntries(Object.entries(JSON.parse(text)).reverse()));
+  assert.equal((await checkContent(reversed.map((one) => JSON.stringify(one)).join("\n"))).exitCode, 0);
+});
+
 test("a report that lacks a client's folder does not pass, even if the rest is correct", async () => {
   assert.equal((await checkReport(TWO_PUTS)).exitCode, 0);
   write("r/client-9/operations.json", serialize([get("b", 1, [])]).join(""));
