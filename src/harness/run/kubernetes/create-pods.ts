@@ -41,15 +41,17 @@ export async function createPods(
   await admitter.create(proxyPod(options), signal);
   await admitter.create(loadPod([...LOAD_PROGRAM, String(options.waitSeconds)], WORK_DIR, options), signal);
   const names = [...options.pods.map(({ name }) => name), PROXY_NAME, LOAD_POD];
-  const pods = await waitUntilRunning(namespace, names, signal).catch((error: Error) => {
+  // A pod whose program is missing may be seen running for a moment, so either step can find that out.
+  const explain = (error: Error): never => {
     if (!/Cannot find module|"node": executable file not found/.test(error.message)) throw error;
     throw new KubernetesError(`the image ${options.settings.image} lacks this faultline's programs: ${IMAGE_ADVICE}`);
-  });
+  };
+  const pods = await waitUntilRunning(namespace, names, signal).catch(explain);
   // Nodes may have cached different builds under one tag, so each distinct image is checked in one of its pods.
   const foreign = options.pods.filter(({ images }) => images[0] !== options.settings.image).map(({ name }) => name);
   const own = pods.filter(({ metadata }) => !foreign.includes(metadata.name));
   const byImage = new Map(own.map((pod) => [imageIdOf(pod), pod.metadata.name]));
-  for (const name of byImage.values()) await requireSameBuild(namespace, name, signal);
+  for (const name of byImage.values()) await requireSameBuild(namespace, name, signal).catch(explain);
   return Object.fromEntries(
     pods.map(({ metadata: { name }, spec, status }) => [
       name,

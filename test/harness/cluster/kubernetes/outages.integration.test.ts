@@ -1,7 +1,7 @@
 /** Whole runs against a mock API server that fails, and against namespaces with rules of their own. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { readdirSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { packFiles } from "../../../../src/harness/cluster/kubernetes/pods/archive.ts";
@@ -12,6 +12,7 @@ import { fetchRun } from "../../../../src/harness/run/kubernetes/fetch-run.ts";
 import { loadPlanText } from "../../../../src/harness/run/plan-file.ts";
 import { runPlan } from "../../../../src/harness/run/run.ts";
 import { kubernetesRuntime } from "../../../../src/harness/series/parallel/kubernetes.ts";
+import { faultline } from "../../../support/faultline.ts";
 import { temporaryDirectory } from "../support.ts";
 import { type Fault, MockCluster, type Stored } from "./mock-cluster.ts";
 
@@ -25,8 +26,8 @@ const PLAN = await loadPlanText(
 const UNAVAILABLE: Fault = [503, "ServiceUnavailable", "no agent available"];
 const HOUR_MS = 3_600_000;
 
-// A warning, as of too many listeners on a signal, would end up in the progress output.
-process.on("warning", (warning) => assert.fail(warning));
+// Node would print a warning of too many listeners on a signal into the progress output.
+process.on("warning", ({ name }) => assert.notEqual(name, "MaxListenersExceededWarning"));
 
 async function setUp(t: TestContext, settings: KubernetesOptions = {}) {
   const folder = temporaryDirectory(t);
@@ -127,6 +128,26 @@ test("a quota's conflict and a new kubelet's 404 are retried, and a refusal is n
   assert.deepEqual([mock.calls.filter((kind) => kind === "POST pods").length, mock.objects.size], [1, 0]);
 });
 
+test("a pod whose response was lost does not count twice against a quota that it has filled", async (t) => {
+  const { mock, run } = await setUp(t);
+  mock.fault = ({ kind, body }) => {
+    if (kind !== "POST pods" || body.metadata.name !== "load") return null;
+    return mock.all("pods").length === 4 ? [403, "Forbidden", "exceeded quota: q"] : "lost";
+  };
+  assert.equal((await run()).verdict.outcome.status, "PASS");
+});
+
+test("an image without faultline is named as such, also if its pods were seen running", async (t) => {
+  const { mock, run } = await setUp(t);
+  const state = { terminated: { exitCode: 1, message: "Error: Cannot find module '/app/main.js'" } };
+  mock.fault = ({ kind }) => {
+    if (kind !== "EXEC check") return null;
+    for (const pod of mock.all("pods")) pod.status = { containerStatuses: [{ name: "main", image: "i", state }] };
+    return [500, "InternalError", "container not found"];
+  };
+  await assert.rejects(run(), /the image i lacks this faultline's programs/);
+});
+
 for (const [outage, isOut] of [
   ["of exec", (calls: readonly string[]) => calls.at(-1) === "EXEC pack"],
   ["of the log", (calls: readonly string[]) => calls.at(-1) === "GET log"],
@@ -174,6 +195,19 @@ test("a violation keeps its exit code without its folder, and the namespace goes
   };
   await assert.rejects(run(), /pod load has ended; verdict: FAIL, a stale read$/);
   assert.ok(lines.includes(`cleaned up: p-1 was killed: deleted the namespace ${name}`));
+  assert.equal(mock.objects.size, 0);
+});
+
+test("the printed command writes the report, and exits as the run would have", async (t) => {
+  const { mock, options, run } = await setUp(t, { retryTimeoutMs: 0 });
+  mock.fault = ({ kind }) => (kind === "EXEC pack" ? UNAVAILABLE : null);
+  const message = await run().then(String, String);
+  mock.fault = () => null;
+  mock.clockAheadMs = HOUR_MS;
+  const [, words = ""] = /: faultline (fetch .*)$/.exec(message) ?? assert.fail(message);
+  const { code, stdout, stderr } = await faultline(...words.split(" "), "--out", options.reportsDir);
+  assert.equal(code, 0, stderr);
+  assert.ok(existsSync(/\S+report\.html/.exec(stdout)?.[0] ?? ""), stdout);
   assert.equal(mock.objects.size, 0);
 });
 

@@ -22,7 +22,11 @@ export class PodAdmitter {
   }
 
   async create(pod: PodManifest, signal: AbortSignal): Promise<void> {
-    await this.#admit(pod, (body) => this.#namespace.create("pods", body, signal), signal);
+    const namespace = this.#namespace;
+    await this.#admit(pod, (body) => namespace.create("pods", body, signal), signal).catch(async (error) => {
+      // Admission precedes the check of the name, so a full quota also refuses the repeat of a create that took effect.
+      if (!hasStatus(error, 403) || (await namespace.pod(pod.metadata.name ?? "", signal)) === undefined) throw error;
+    });
   }
 
   /** Adapts the template of a Job by a dry run, because the Job would only keep failing to create its pods. */

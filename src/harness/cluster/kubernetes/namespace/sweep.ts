@@ -46,17 +46,19 @@ async function sweepOnce(
   const observer = observerOf(api);
   let waitMs: number | null = null;
   for (const { metadata } of items) {
-    if (metadata.deletionTimestamp !== undefined || spared.has(metadata.name)) continue;
-    const standing = standingOf(metadata, observer);
-    if ("run" in standing && (await holdsResults(api, metadata, signal))) {
-      spared.add(metadata.name);
-      log(`${standing.run} has left its results in the cluster: ${fetchCommand(api, metadata.name)}`);
-      continue;
-    }
-    if (standing.kind === "exited") waitMs = Math.max(waitMs ?? 0, standing.waitMs + CLOCK_ERROR_MS);
-    if (standing.kind !== "dead") continue;
     const { name, uid, resourceVersion } = metadata;
+    const standing = standingOf(metadata, observer);
+    if (metadata.deletionTimestamp !== undefined || spared.has(name) || !("run" in standing)) continue;
     try {
+      if (await holdsResults(api, metadata, signal)) {
+        spared.add(name);
+        log(`${standing.run} has left its results in the cluster: ${fetchCommand(api, name)}`);
+        continue;
+      }
+      if (standing.kind === "exited") {
+        waitMs = Math.max(waitMs ?? 0, standing.waitMs + CLOCK_ERROR_MS);
+        continue;
+      }
       // A heartbeat since the list changes the resource version, and the deletion then fails.
       await api.call("DELETE", `${NAMESPACES}/${name}`, { body: { preconditions: { uid, resourceVersion } }, signal });
       log(`cleaned up: ${standing.run} was killed: deleted the namespace ${name}`);

@@ -23,7 +23,7 @@ interface Container {
 
 /** A pod, or the template of one. Quantities of CPU are in "m", and those of memory in "Mi". */
 export interface PodManifest {
-  readonly metadata: object;
+  readonly metadata: { readonly name?: string; readonly labels?: object; readonly annotations?: object };
   readonly spec: {
     readonly securityContext?: object;
     readonly initContainers?: readonly Container[];
