@@ -125,7 +125,10 @@ export class Choices {
       const isUndoable = effect > 0 && isSpare && this.#canUndo(key, version > 0, revision);
       const isPair = isUndoable && isPostponed && urgentUntil === 0;
       if (isPair) this.#raised.add(key);
-      if ((isHarmless && !isEarly) || isPair) yield { candidate, changes };
+      // Deletes are scarce, and versions do not show every need for one, so a put that does as well comes first.
+      const isWasted = !isPostponed && isHarmless && effect === 0 && version === 0 && isUnconditional(candidate);
+      if (isWasted) later[0]?.push({ candidate, changes });
+      else if ((isHarmless && !isEarly) || isPair) yield { candidate, changes };
       else if (isHarmless) later[0]?.unshift({ candidate, changes });
       else later[isUndoable ? 1 : isSpare ? 2 : 3]?.push({ candidate, changes, isLastResort: true });
     }

@@ -60,7 +60,7 @@ export class LogSearch {
   readonly #choices: Choices;
   readonly #clues: Clues;
   readonly #options: SearchOptions;
-  #stack: { readonly revision: number; readonly choices: Iterator<Choice> }[] = [];
+  #stack: { readonly revision: number; readonly choices: Iterator<Choice>; isSwapped?: boolean }[] = [];
   /** Whether the stack holds every choice so far. */
   #isComplete = true;
   #path: Path | null = null;
@@ -204,7 +204,7 @@ export class LogSearch {
     }
     const conflict = this.#conflict;
     const hasBudget = (): boolean => this.#work < Math.min(conflict.stepsLimit, budget.steps) && !budget.expired();
-    if (hasBudget() && this.#retry(position)) return;
+    if (hasBudget() && (this.#swapPrevious(position) || this.#retry(position))) return;
     for (let top = this.#stack.at(-1); top !== undefined && hasBudget(); top = this.#stack.at(-1)) {
       this.#rewind(top.revision);
       const next = top.choices.next();
@@ -222,6 +222,20 @@ export class LogSearch {
     this.#forget(0);
     this.#acceptedUntil = conflict.position;
     this.#conflict = null;
+  }
+
+  /**
+   * A gap is often left without a write because the gap just before it took one too soon, such as the delete that must
+   * come last. Tries that gap's next choice, which costs far less than `#retry`. Returns false if neither is possible.
+   */
+  #swapPrevious(position: number): boolean {
+    const top = this.#stack.at(-1);
+    if (top === undefined || position !== 2 * (top.revision + 1) || top.isSwapped) return false;
+    top.isSwapped = true;
+    this.#rewind(top.revision);
+    const next = top.choices.next();
+    if ((next.done || next.value.isLastResort) && this.#retry(position)) return true;
+    return !next.done && this.#apply(next.value);
   }
 
   /**
