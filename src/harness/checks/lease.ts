@@ -1,11 +1,16 @@
-/** Checks that no lease expires before its acknowledged TTL has passed, returns after its end, or has a wrong TTL. */
+/**
+ * Checks that no lease expires or is granted again before its acknowledged TTL has passed, returns after its end, or
+ * has a wrong TTL.
+ */
 import { groupBy } from "../../base/group-by.ts";
 import type { RunEvent } from "../model/events.ts";
 import type { LeaseRecord } from "../model/history.ts";
+import { traitsOf } from "../model/store-traits.ts";
 import type { CheckResult, Finding } from "../model/verdict.ts";
 import { lacksWorkload } from "../plan/checks.ts";
 import { count, duration, Findings, timestamp } from "./findings.ts";
 import type { CheckKind } from "./kind.ts";
+import { type Lifetime, lifetimesOf } from "./lease-lifetimes.ts";
 import { anomaly } from "./record-finding.ts";
 import { Terms } from "./terms.ts";
 
@@ -17,6 +22,7 @@ export const EXPIRIES_PER_SECOND = 750;
 const NO_EXPIRY_SECONDS = 9_223_372_036;
 
 const premature = anomaly("Expiry", "premature expiry");
+const regranted = anomaly("Expiry", "duplicate grant");
 const revived = anomaly("Revocation", "revived lease");
 const wrongTtl = anomaly("TTL", "wrong TTL");
 
@@ -36,8 +42,19 @@ export const LEASE: CheckKind = {
     "No lease expires within its TTL of the start of its last acknowledged keepalive, returns after its end, or reports an impossible TTL.",
   whenEmpty: "No keepalive was acknowledged",
   whyNotApplicable: (plan) => lacksWorkload(plan, "leases"),
-  check: (run, { leases: planned }) => checkLease(run.leases, { planned, terms: new Terms(run), events: run.events }),
+  check(run, { leases: planned }) {
+    const sharesIds = traitsOf(run.header).profile === "kubernetes";
+    return checkLease(run.leases, { planned, terms: new Terms(run), events: run.events, sharesIds });
+  },
 };
+
+export interface LeaseCheckOptions {
+  readonly planned: number;
+  readonly terms?: Terms;
+  readonly events?: readonly RunEvent[];
+  /** Whether grants may return the same id. kube-apiserver never renews or revokes a lease, so it does not mind. */
+  readonly sharesIds?: boolean;
+}
 
 /**
  * Times are the client's; the store's clock is assumed to run at the same rate. Inconclusive if fewer leases were
@@ -45,24 +62,23 @@ export const LEASE: CheckKind = {
  */
 export function checkLease(
   records: readonly LeaseRecord[],
-  {
-    planned,
-    terms = new Terms(),
-    events,
-  }: { readonly planned: number; readonly terms?: Terms; readonly events?: readonly RunEvent[] },
+  { planned, terms = new Terms(), events, sharesIds = false }: LeaseCheckOptions,
 ): CheckResult {
   const findings = new Findings(events);
-  const leases = groupBy(records, ({ lease }) => lease);
+  const lifetimes = allLifetimes(records);
   let [expired, early] = [0, 0];
-  for (const own of leases.values()) {
-    // An id can be granted again after its end, and the records do not say which lifetime they belong to.
-    if (own.filter(({ action, outcome }) => action === "grant" && outcome.kind !== "failed").length > 1) continue;
+  for (const lifetime of lifetimes) {
+    const { records: own, mayRestart } = lifetime;
     const gone = endOf(own, terms);
     if (gone !== undefined && !mayBeRevoked(own, gone)) expired++;
-    const broken = earlyExpiry(own, terms);
+    const broken = earlyExpiry(lifetime, terms);
     if (broken !== null) early++;
-    const ended = broken === null ? revival(own, gone, terms) : prematureFinding(broken);
-    for (const finding of [ended, ttlAnomaly(own, terms, leases.size)]) if (finding) findings.addFinding(finding);
+    const found = [
+      broken !== null ? prematureFinding(broken) : !mayRestart && revival(own, gone, terms),
+      broken === null && !sharesIds && duplicateGrant(lifetime),
+      !mayRestart && ttlAnomaly(own, terms, lifetimes.length),
+    ];
+    for (const finding of found) if (finding) findings.addFinding(finding);
   }
   const renewals = records.filter(isRenewal);
   const granted = renewals.filter(({ action }) => action === "grant").length;
@@ -75,9 +91,13 @@ export function checkLease(
 
 /** The leases that expired early, in order of expiry. */
 export function earlyExpiries(records: readonly LeaseRecord[], terms: Terms = new Terms()): readonly EarlyExpiry[] {
-  return [...groupBy(records, ({ lease }) => lease).values()]
-    .flatMap((own) => earlyExpiry(own, terms) ?? [])
+  return allLifetimes(records)
+    .flatMap((lifetime) => earlyExpiry(lifetime, terms) ?? [])
     .sort((a, b) => a.gone.endNs - b.gone.endNs);
+}
+
+function allLifetimes(records: readonly LeaseRecord[]): readonly Lifetime[] {
+  return [...groupBy(records, ({ lease }) => lease).values()].flatMap(lifetimesOf);
 }
 
 /** The time until which an acknowledged grant or keepalive guarantees that the lease is alive. */
@@ -127,12 +147,13 @@ function mayBeRevoked(own: readonly LeaseRecord[], { endNs }: LeaseRecord): bool
 /**
  * The store renews a lease at some time after the request starts, and an expired lease never returns. So a "not found"
  * response must come later than the start of every acknowledged grant or keepalive plus its TTL, however the requests
- * overlapped.
+ * overlapped. If the id may have been granted again unnoticed, only the renewals before that request count.
  */
-function earlyExpiry(own: readonly LeaseRecord[], terms: Terms): EarlyExpiry | null {
+function earlyExpiry({ records: own, mayRestart }: Lifetime, terms: Terms): EarlyExpiry | null {
   const gone = endOf(own, terms);
   if (gone === undefined || mayBeRevoked(own, gone)) return null;
-  const broken = own.filter((record) => isRenewal(record) && gone.endNs < untilNs(record));
+  const renewals = own.filter((record) => isRenewal(record) && (!mayRestart || record.endNs < gone.startNs));
+  const broken = renewals.filter((record) => gone.endNs < untilNs(record));
   const before = broken.filter(({ endNs }) => endNs <= gone.endNs);
   const acknowledged = best(before.length > 0 ? before : broken, untilNs);
   return acknowledged === undefined ? null : { lease: gone.lease, acknowledged, gone };
@@ -143,6 +164,17 @@ function prematureFinding({ lease, acknowledged, gone }: EarlyExpiry): Finding {
     `lease ${lease} was gone at ${timestamp(gone.endNs)} (${gone.member}), ${duration(untilNs(acknowledged) - gone.endNs)} early: ` +
     `${acknowledged.member} acknowledged its ${acknowledged.action} called at ${timestamp(acknowledged.startNs)} with a TTL of ${ttlOf(acknowledged)} s`;
   return premature(text, gone, acknowledged);
+}
+
+/** A grant succeeds only if the id is free, so it shows the end of the lifetime before it. */
+function duplicateGrant({ records, next }: Lifetime): Finding | undefined {
+  if (next === undefined || mayBeRevoked(records, next)) return undefined;
+  const held = records.findLast((one) => isRenewal(one) && next.endNs < untilNs(one) && one.endNs < untilNs(next));
+  if (held === undefined) return undefined;
+  const text =
+    `lease ${next.lease} was granted again at ${timestamp(next.endNs)} (${next.member}), while it was alive: ` +
+    `${held.member} acknowledged its ${held.action} called at ${timestamp(held.startNs)} with a TTL of ${ttlOf(held)} s`;
+  return regranted(text, next, held);
 }
 
 /**

@@ -117,6 +117,7 @@ function watchStep(record: WatchEventRecord | WatcherRecord): CounterexampleStep
 function responseOf(action: string, ok: Extract<(LeaseRecord | LockRecord)["outcome"], { kind: "ok" }>): string {
   if ("ttlSeconds" in ok) {
     if (action === "revoke") return "revoked";
+    if (ok.keys !== undefined) return `TTL ${ok.ttlSeconds} s and ${count(ok.keys.length, "key")}`;
     return ok.ttlSeconds < (action === "time-to-live" ? 0 : 1) ? "lease not found" : `TTL ${ok.ttlSeconds} s`;
   }
   if (ok.line !== undefined) return `[${ok.line.join(", ")}] at revision ${ok.revision}`;

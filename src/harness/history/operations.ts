@@ -87,6 +87,8 @@ export class Operations {
   readonly #rangeTo = new IntColumn({ sparse: true });
   readonly #rangeCount = new IntColumn();
   readonly #rangeDigest = new IntColumn({ sparse: true });
+  /** The number of keys that a `rewrite` deleted, plus one; 0 if it was not recorded. */
+  readonly #replaced = new IntColumn({ sparse: true });
   readonly #unexpected = new Map<number, readonly UnexpectedField[]>();
   #length = 0;
 
@@ -211,10 +213,11 @@ export class Operations {
   /** The rarely present parts of a successful operation's response; undefined if it has none. */
   details(row: number): ResponseDetails | undefined {
     const to = this.#rangeTo.get(row);
+    const replaced = this.#replaced.get(row) - 1;
     const unexpected = this.#unexpected.size === 0 ? undefined : this.#unexpected.get(row);
-    if ((to === 0 && unexpected === undefined) || !this.isOk(row)) return undefined;
+    if ((to === 0 && replaced === -1 && unexpected === undefined) || !this.isOk(row)) return undefined;
     const details = unexpected === undefined ? {} : { unexpected };
-    if (to === 0) return details;
+    if (to === 0) return replaced === -1 ? details : { ...details, replaced };
     const { keys } = this.texts;
     const [count, digest] = [this.#rangeCount.get(row), this.#rangeDigest.get(row)];
     return { ...details, range: { from: keys.text(this.#rangeFrom.get(row)), to: keys.text(to), count, digest } };
@@ -226,6 +229,10 @@ export class Operations {
     this.#rangeTo.set(row, to);
     this.#rangeCount.set(row, count);
     this.#rangeDigest.set(row, digest);
+  }
+
+  setReplaced(row: number, keys: number): void {
+    this.#replaced.set(row, keys + 1);
   }
 
   setUnexpected(row: number, fields: readonly UnexpectedField[]): void {
@@ -331,10 +338,11 @@ export class Operations {
 
   #addResponse(row: number, endNs: number, response: OperationResponse): void {
     const { keys, values } = this.texts;
-    const { revision, unexpected, range } = response;
+    const { revision, unexpected, range, replaced } = response;
     this.complete(row, endNs, revision);
     if (unexpected !== undefined) this.setUnexpected(row, unexpected);
     if (range !== undefined) this.setRange(row, keys.code(range.from), keys.code(range.to), range.count, range.digest);
+    if (replaced !== undefined) this.setReplaced(row, replaced);
     if (response.kind === "delete") this.deleted.set(row, response.deleted);
     if (response.kind !== "get" || response.kv === null) return;
     const { value, createRevision, modRevision, version, lease } = response.kv;

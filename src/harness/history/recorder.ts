@@ -326,8 +326,10 @@ export class Recorder {
     if (present) this.operations.setResult(id, value, createRevision, modRevision, version);
   }
 
-  completePut(id: number, endNs: number, revision: number): void {
+  /** `replaced` is the number of keys that a `rewrite` deleted, and -1 for any other put. */
+  completePut(id: number, endNs: number, revision: number, replaced = -1): void {
     this.operations.complete(id, endNs, revision);
+    if (replaced !== -1) this.operations.setReplaced(id, replaced);
   }
 
   completeDelete(id: number, endNs: number, revision: number, deleted: number): void {

@@ -191,7 +191,7 @@ function readOutcome(fields: Fields): OperationOutcome {
   if (fields["kind"] !== "ok") return readUnsuccessful(fields);
   const input = object(fields["response"], "response");
   const response = readResponse(input);
-  const isPlain = input["unexpected"] === undefined && input["range"] === undefined;
+  const isPlain = input["unexpected"] === undefined && input["range"] === undefined && input["replaced"] === undefined;
   return { kind: "ok", response: isPlain ? response : { ...response, ...readDetails(input) } };
 }
 
@@ -213,6 +213,7 @@ function readDetails(fields: Fields): ResponseDetails {
   return {
     ...optional(fields, "unexpected", (_, name) => listOf(fields, name, readUnexpected)),
     ...optional(fields, "range", (_, name) => readRangeSummary(object(fields[name], name))),
+    ...optional(fields, "replaced", integer),
   };
 }
 
@@ -301,7 +302,14 @@ function readLease(fields: Fields): LeaseRecord {
 
 function readLeaseOutcome(fields: Fields): LeaseRecord["outcome"] {
   if (fields["kind"] !== "ok") return readUnsuccessful(fields);
-  return { kind: "ok", ttlSeconds: integer(fields, "ttlSeconds"), ...optional(fields, "revision", integer) };
+  const details = { ...optional(fields, "revision", integer), ...optional(fields, "keys", readKeys) };
+  return { kind: "ok", ttlSeconds: integer(fields, "ttlSeconds"), ...details };
+}
+
+function readKeys(fields: Fields, name: string): readonly string[] {
+  const keys = fields[name];
+  if (Array.isArray(keys) && keys.every((key) => typeof key === "string")) return keys;
+  throw invalidField(fields, name, "a list of keys");
 }
 
 function readList(fields: Fields): ListRecord {

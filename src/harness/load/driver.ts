@@ -26,6 +26,7 @@ import { finalReadSource } from "./final-reads.ts";
 import { Keys } from "./keys.ts";
 import type { WorkloadKind } from "./kind.ts";
 import { LoadError, type LoadMember } from "./kind.ts";
+import { KUBERNETES } from "./kinds/kubernetes.ts";
 import { KvWorkload, PUT_KIND, UPDATE } from "./kv.ts";
 import { runLanes } from "./loops.ts";
 import { Mix, type MixClient } from "./mix.ts";
@@ -416,6 +417,7 @@ export class LoadDriver {
     this.#watchers = startWatchers({
       ...this.#options,
       clients: plan.clients,
+      requiresLeader: this.#options.profile === "kubernetes" || settingsOf(plan, KUBERNETES) !== null,
       nowNs: this.#nowNs,
       keys: this.#keys,
       workload: this.#workload,

@@ -246,6 +246,7 @@ export class KvWorkload {
     const unexpected = this.#unexpected;
     if (form === "range") this.#recordRange(key, id, endNs, revision, response as RangeResponse);
     else if (form === "look-back") this.#recordLookBack(key, id, endNs, revision, response as TxnResponse);
+    else if (form === "rewrite") this.#recordRewrite(key, id, endNs, revision, response as TxnResponse);
     else if (conditional) this.#recordTxn(key, id, endNs, request === "put", response as TxnResponse);
     else if (request === "get") {
       unexpected.get(key, response as RangeResponse);
@@ -254,9 +255,7 @@ export class KvWorkload {
       unexpected.delete(response as DeleteRangeResponse);
       this.#recordDelete(key, id, endNs, revision, (response as DeleteRangeResponse).deleted);
     } else {
-      if (form === "rewrite")
-        unexpected.txn(key, response as TxnResponse, true, ["responseDeleteRange", "responsePut"]);
-      else unexpected.put(response as PutResponse);
+      unexpected.put(response as PutResponse);
       this.#recordPut(key, id, endNs, revision);
     }
     const fields = unexpected.take();
@@ -301,6 +300,12 @@ export class KvWorkload {
     this.#recordPut(key, id, endNs, revision);
   }
 
+  #recordRewrite(key: number, id: number, endNs: number, revision: number, response: TxnResponse): void {
+    this.#unexpected.txn(key, response, true, ["responseDeleteRange", "responsePut"]);
+    const result = response.responses[0]?.response;
+    this.#recordPut(key, id, endNs, revision, result?.kind === "responseDeleteRange" ? result.value.deleted : -1);
+  }
+
   #recordRange(firstKey: number, id: number, endNs: number, revision: number, response: RangeResponse): void {
     const from = this.#ranges.from(firstKey);
     const { key, kv, digest, stray } = this.#ranges.summaryOf(from, response);
@@ -311,9 +316,9 @@ export class KvWorkload {
     this.#recordRead(key, id, endNs, revision, kv ?? undefined);
   }
 
-  #recordPut(key: number, id: number, endNs: number, revision: number): void {
+  #recordPut(key: number, id: number, endNs: number, revision: number, replaced = -1): void {
     this.changed(key, revision, false);
-    this.#recorder.completePut(id, endNs, revision);
+    this.#recorder.completePut(id, endNs, revision, replaced);
   }
 
   #recordDelete(key: number, id: number, endNs: number, revision: number, deleted: number): void {

@@ -1,5 +1,6 @@
 /** A watcher that records every event and progress notification it receives, and resumes after a disconnect. */
 
+import { REQUIRE_LEADER } from "../../client/route.ts";
 import type { Clock, Timer } from "../../env/clock.ts";
 import type { ClientStream } from "../../grpc/connection.ts";
 import type { GrpcError } from "../../grpc/status.ts";
@@ -47,6 +48,8 @@ export interface WatcherOptions {
   readonly prevKv: boolean;
   /** With `kubernetes`, the watch asks for periodic progress notifications, as kube-apiserver does. Default: etcd. */
   readonly profile?: Profile | undefined;
+  /** Whether a member without a leader should refuse or end the watch, as kube-apiserver asks. Default: no. */
+  readonly requiresLeader?: boolean;
   /** Interval between progress requests, or null for none. */
   readonly progressEveryMs: number | null;
   /** Interval after which the watch is cancelled and recreated, or null for never. */
@@ -163,20 +166,16 @@ export class Watcher {
     const startRevision = this.#startRevision();
     const token = link.login?.token;
     if (start !== "next") this.#isRestarting = true;
-    const stream = connection.stream(
-      Watch.Watch,
-      {},
-      {
-        message: (response) => {
-          // A member rejects a stale auth token by cancelling the watch, not the stream.
-          if (response.canceled && link.login?.isStale(response.cancelReason)) link.login.forget(token);
-          this.#received(stream, startRevision, response);
-        },
-        closed: (error: GrpcError | null) => {
-          if (this.#stream === stream) this.#broken(error === null ? "ended by the member" : reasonOf(error));
-        },
+    const stream = connection.stream(Watch.Watch, this.#options.requiresLeader ? { metadata: REQUIRE_LEADER } : {}, {
+      message: (response) => {
+        // A member rejects a stale auth token by cancelling the watch, not the stream.
+        if (response.canceled && link.login?.isStale(response.cancelReason)) link.login.forget(token);
+        this.#received(stream, startRevision, response);
       },
-    );
+      closed: (error: GrpcError | null) => {
+        if (this.#stream === stream) this.#broken(error === null ? "ended by the member" : reasonOf(error));
+      },
+    });
     this.#stream = stream;
     this.#responses = 0;
     this.#watchId = null;

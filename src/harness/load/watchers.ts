@@ -13,6 +13,7 @@ export interface WatchersOptions
   readonly members: readonly LoadMember[];
   readonly clients: Plan["clients"];
   readonly network: StreamNetwork;
+  readonly requiresLeader: boolean;
   /** Forked for each watcher's connection. */
   readonly linkPrng: Prng;
   /** Chooses the ranges of `watchedKeys`. */

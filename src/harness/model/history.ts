@@ -86,6 +86,8 @@ export interface ResponseDetails {
   readonly unexpected?: readonly UnexpectedField[];
   /** For the form `range`, whose `kv` is one sample: the whole response. `digest` is from `addToDigest`. */
   readonly range?: { readonly from: string; readonly to: string; readonly count: number; readonly digest: number };
+  /** For the form `rewrite`: the number of keys that its delete removed. Absent in older histories. */
+  readonly replaced?: number;
 }
 
 export interface UnexpectedField {
@@ -252,9 +254,17 @@ export interface LeaseRecord {
   readonly endNs: number;
   /**
    * A `revoke` has a `ttlSeconds` of 0, and the header's `revision`: that in which its keys were deleted, if any. An
-   * imported `grant` has its header's too.
+   * imported `grant` has its header's too. A `time-to-live` that asked for the lease's keys and found the lease has
+   * `keys`.
    */
-  readonly outcome: { readonly kind: "ok"; readonly ttlSeconds: number; readonly revision?: number } | Unsuccessful;
+  readonly outcome:
+    | {
+        readonly kind: "ok";
+        readonly ttlSeconds: number;
+        readonly revision?: number;
+        readonly keys?: readonly string[];
+      }
+    | Unsuccessful;
 }
 
 /**

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
+import { readRecord } from "../../../src/harness/history/records.ts";
 import { WORKLOAD_KINDS } from "../../../src/harness/load/catalogue.ts";
 import { LoadDriver, type LoadOptions } from "../../../src/harness/load/driver.ts";
 import { LoadError } from "../../../src/harness/load/kind.ts";
@@ -444,6 +445,19 @@ test("each watch that starts at the oldest revision receives all events from the
   );
 });
 
+test("watches require a leader beside API servers, and otherwise not", async () => {
+  const kubernetes = { apiServers: 1, pageKeys: 5, listEveryMs: 5, compactEveryMs: LONG_MS, keysPerLease: 10 };
+  for (const [changes, expected] of [
+    [{}, undefined],
+    [{ plan: { ...plan, kubernetes } }, "true"],
+    [{ profile: "kubernetes" }, "true"],
+  ] as const)
+    await withDriver(async ({ server }) => {
+      const sent = [...server.streams].map(({ metadata }) => metadata.get("hasleader"));
+      assert.deepEqual(sent, Array(MEMBERS).fill(expected));
+    }, changes);
+});
+
 test("rewrite and look-back operations are recorded so that all checks pass", async () => {
   const phase: Phase = { ...closed, mix: { put: 1, delete: 1, rewrite: 3, "look-back": 3, "get-linearizable": 1 } };
   const clients = { ...plan.clients, watchersPerMember: 2 };
@@ -461,6 +475,13 @@ test("rewrite and look-back operations are recorded so that all checks pass", as
       assert.equal(lists.length, withSetting("look-back").length);
       assert.equal(checkOne("linearizable", { operations }).verdict, "valid");
       assert.equal(checkOne("lists", { operations, lists }).verdict, "valid");
+      const miscounted = operations.map((one) => {
+        if (one.outcome.kind !== "ok" || one.outcome.response.replaced === undefined) return one;
+        const response = { ...one.outcome.response, replaced: 1 - one.outcome.response.replaced };
+        return readRecord({ ...one, outcome: { kind: "ok", response } }) as OperationRecord;
+      });
+      const [finding] = checkOne("linearizable", { operations: miscounted }).findings;
+      assert.match(finding?.text ?? "", /deleted is [01] and should be [01]/);
       assert.equal(watchVerdict(driver), "valid");
     },
     { plan: { ...plan, keys, clients, phases: [phase] } },

@@ -246,7 +246,8 @@ function entriesOf({ calls = [], lists = [], leases, compactions = [], watchers 
     ...compactions.map((record) => other(record, record.outcome.kind === "ok" ? record.revision : 0)),
     ...leases.flatMap((record) => {
       const { action, outcome } = record;
-      if (action !== "revoke" && action !== "grant") return [];
+      if (action !== "revoke" && action !== "grant")
+        return outcome.kind === "ok" && outcome.keys ? other(record, 0) : [];
       const revision = (outcome.kind === "ok" && outcome.revision) || 0;
       return [other(record, revision, revision > 0 ? "read" : "witness")];
     }),

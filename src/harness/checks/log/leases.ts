@@ -1,4 +1,5 @@
 /** What the history says about the lifetime of each lease that has keys. */
+import { groupBy } from "../../../base/group-by.ts";
 import type { LeaseRecord } from "../../model/history.ts";
 import type { Key } from "../model/store.ts";
 import { steps } from "./calls.ts";
@@ -43,13 +44,13 @@ export function leasesOf(evidence: Evidence): ReadonlyMap<string, Lease> {
     const [initial] = key.changes;
     if (initial?.lease) attach(initial.lease, key, -1, false);
   }
-  for (const record of evidence.history.leases) {
-    const lease = leases.get(record.lease);
-    if (lease !== undefined) addRenewal(lease, record);
+  for (const [id, own] of groupBy(evidence.history.leases, ({ lease }) => lease)) {
+    const lease = leases.get(id);
+    if (lease !== undefined) addRenewals(lease, own);
   }
   for (const [at, { record, revision }] of evidence.entries.entries()) {
     const lease = record.type === "lease" && record.outcome.kind !== "failed" ? leases.get(record.lease) : undefined;
-    if (lease === undefined || record.type !== "lease") continue;
+    if (lease === undefined || record.type !== "lease" || record.action === "time-to-live") continue;
     if (record.action === "grant") lease.origin = operations.length + at;
     else if (revision > 0 && lease.grants === 1 && lease.revocation >= 0) continue;
     else if (revision > 0 && lease.grants <= 1) lease.revocation = operations.length + at;
@@ -58,11 +59,17 @@ export function leasesOf(evidence: Evidence): ReadonlyMap<string, Lease> {
   return leases;
 }
 
-function addRenewal(lease: Lease, { action, startNs, outcome }: LeaseRecord): void {
-  if (action === "grant" && outcome.kind !== "failed")
-    lease.grantedNs = lease.grants++ === 0 ? startNs : Math.min(lease.grantedNs, startNs);
-  else if (action === "grant" && lease.grants === 0) lease.grantedNs = Number.POSITIVE_INFINITY;
-  if (lease.grants > 1) lease.endsFromNs = 0;
-  else if (outcome.kind === "ok" && outcome.ttlSeconds > 0 && (action === "grant" || action === "keepalive"))
-    lease.endsFromNs = Math.max(lease.endsFromNs, startNs + outcome.ttlSeconds * 1e9);
+function addRenewals(lease: Lease, own: readonly LeaseRecord[]): void {
+  const attempts = own.filter(({ action }) => action === "grant");
+  const grants = attempts.filter(({ outcome }) => outcome.kind !== "failed");
+  const lowest = (times: readonly number[]): number => times.reduce((a, b) => Math.min(a, b), Number.POSITIVE_INFINITY);
+  const untilNs = ({ action, startNs, outcome }: LeaseRecord): number =>
+    outcome.kind === "ok" && outcome.ttlSeconds > 0 && action !== "time-to-live"
+      ? startNs + outcome.ttlSeconds * 1e9
+      : 0;
+  lease.grants = grants.length;
+  if (attempts.length > 0) lease.grantedNs = lowest(grants.map(({ startNs }) => startNs));
+  // A keepalive does not say which lifetime it renews, but each of them lasts for the TTL of its grant.
+  lease.endsFromNs =
+    grants.length > 1 ? lowest(grants.map(untilNs)) : own.reduce((ns, record) => Math.max(ns, untilNs(record)), 0);
 }

@@ -6,6 +6,7 @@ import { LogSearch } from "../log/search.ts";
 import type { Budget } from "../search/partitions.ts";
 import type { CheckAnomalies, ModelCheck } from "./anomalies.ts";
 import { Compactions, checkErrors } from "./errors.ts";
+import { checkLeaseKeyLists } from "./lease-key-lists.ts";
 import { checkLeasedKeys } from "./leased-keys.ts";
 import { Oracle } from "./oracle.ts";
 import { checkGaps, checkMonotonicReads, checkRealTime } from "./order.ts";
@@ -151,6 +152,7 @@ function compare(replay: Replay, compactions: Compactions): Replay {
   checkMonotonicReads(replay);
   checkGaps(replay);
   checkLeasedKeys(replay);
+  checkLeaseKeyLists(replay);
   checkErrors(replay, compactions);
   replay.watchDoubt = checkWatches(replay, compactions);
   return replay;

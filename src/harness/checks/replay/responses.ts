@@ -130,7 +130,7 @@ function checkDetails(
   replay: Replay,
   check: ModelCheck,
   row: number,
-  { unexpected = [], range }: ResponseDetails,
+  { unexpected = [], range, replaced }: ResponseDetails,
 ): void {
   const revision = replay.evidence.revision(row);
   const add = (difference: Difference, isProven = true): void => {
@@ -147,6 +147,15 @@ function checkDetails(
     });
   };
   for (const { field, got, expected } of unexpected) add(wrongField(field, got, expected));
+  if (replaced !== undefined) {
+    const key = replay.evidence.keyOf(replay.evidence.operations.key.get(row));
+    const existed = key.at(revision - 1) === null ? 0 : 1;
+    // The delete is open-ended, so it also counts the keys of writers that the history does not have.
+    const mayCountOthers = replaced > existed && (!replay.evidence.isExclusive || replay.clues.mayHaveOldKeys);
+    if (mayCountOthers || replay.sharedKeys.has(key)) replay.skip(check, SHARED);
+    else if (replaced !== existed)
+      add(wrongField("deleted", replaced, existed, false), replay.certainty.isCertain(key, revision - 1));
+  }
   if (range === undefined || unexpected.length > 0) return;
   const keys = replay.evidence.store.keysIn({ key: range.from, rangeEnd: range.to });
   const mayLackVersions = declares(replay.evidence.history.header, "no-key-version");

@@ -124,7 +124,7 @@ export class Merger {
       this.tally.inFlight--;
     } else if (type === Entry.GET || type === Entry.GET_NOTHING)
       recorder.completeGet(id, a, b, codeOf(source, c), d, e, f, type === Entry.GET);
-    else if (type === Entry.PUT) recorder.completePut(id, a, b);
+    else if (type === Entry.PUT) recorder.completePut(id, a, b, c);
     else if (type === Entry.CHANGE) onChange(id, a, b !== 0);
     else if (type === Entry.DELETE) recorder.completeDelete(id, a, b, c);
     else if (type === Entry.CONDITION) recorder.condition(id, a === 0 ? "mod-revision" : "version", b);

@@ -118,8 +118,8 @@ export class RelayedLog implements OperationLog {
     );
   }
 
-  completePut(id: number, endNs: number, revision: number): void {
-    this.#add(Entry.PUT, id, endNs, revision);
+  completePut(id: number, endNs: number, revision: number, replaced = -1): void {
+    this.#add(Entry.PUT, id, endNs, revision, replaced);
   }
 
   completeDelete(id: number, endNs: number, revision: number, deleted: number): void {

@@ -24,6 +24,7 @@ import {
   putResult,
   rangeRequest,
   rangeResult,
+  textOf,
   txnRequest,
   txnResult,
 } from "./messages.ts";
@@ -84,12 +85,14 @@ export class ApiClient {
   }
 
   timeToLive(lease: string): Promise<LeaseRecord["outcome"]> {
-    const request = LeaseTimeToLiveRequest.create({ id: leaseId(lease) });
+    const request = LeaseTimeToLiveRequest.create({ id: leaseId(lease), keys: true });
     return this.#ttl(lease, "time-to-live", async () => {
       const sent = await this.#unary(Lease.LeaseTimeToLive, request);
+      if (sent.kind !== "ok") return sent;
+      const { ttl, grantedTtl, keys } = sent.response;
+      if (ttl < 0 && grantedTtl <= 0) return { ...sent, response: { ttl } };
       // Go etcd counts on below zero until it has revoked an expired lease, but -1 in a history means "not found".
-      const isOverdue = sent.kind === "ok" && sent.response.grantedTtl > 0 && sent.response.ttl < 0;
-      return isOverdue ? { ...sent, response: { ttl: 0 } } : sent;
+      return { ...sent, response: { ttl: Math.max(ttl, 0), attached: keys.map(textOf) } };
     });
   }
 
@@ -129,12 +132,14 @@ export class ApiClient {
   async #ttl(
     lease: string,
     action: LeaseRecord["action"],
-    send: () => Promise<Outcome<{ readonly ttl: number }>>,
+    send: () => Promise<Outcome<{ readonly ttl: number; readonly attached?: readonly string[] }>>,
   ): Promise<LeaseRecord["outcome"]> {
     const { recorder, nowNs } = this.#context;
     const startNs = nowNs();
     const sent = await send();
-    const outcome = sent.kind === "ok" ? { kind: sent.kind, ttlSeconds: sent.response.ttl } : sent;
+    const keys = sent.kind === "ok" ? sent.response.attached : undefined;
+    const outcome =
+      sent.kind === "ok" ? { kind: sent.kind, ttlSeconds: sent.response.ttl, ...(keys && { keys }) } : sent;
     const record = { type: "lease", lease, action, member: this.member, startNs, endNs: nowNs(), outcome } as const;
     return recorder.lease(record) ? outcome : HISTORY_FULL;
   }

@@ -141,6 +141,6 @@ export function recordedKeyValue(kv: KeyValue): RecordedKeyValue {
   return withLeaseOf(kv, { key: textOf(kv.key), value: textOf(kv.value), createRevision, modRevision, version });
 }
 
-function textOf(bytes: Uint8Array): string {
+export function textOf(bytes: Uint8Array): string {
   return bytes.length > TEXT_MAX_BYTES ? foreignText(bytes) : decoder.decode(bytes);
 }

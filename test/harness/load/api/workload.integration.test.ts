@@ -90,3 +90,14 @@ test("an interrupt leaves no call unrecorded, and the cleanup empties the prefix
   await open(t, "cut/");
   assert.equal(recorder.watchEvents.length, events);
 });
+
+test("time-to-live requests record the lease's keys, in a form that the file keeps", async (t) => {
+  const { recorder, workloads, interrupt } = await open(t, "keys/");
+  const running = workloads.during(0, new AbortController().signal);
+  const listed = () => recorder.leases.find(({ outcome }) => outcome.kind === "ok" && outcome.keys?.length);
+  await eventually(() => listed() !== undefined, "a lease with keys");
+  interrupt.abort();
+  await running;
+  assert.match(JSON.stringify(listed()), /"time-to-live".*"keys":\["~api\/keys\//);
+  assert.deepEqual(readRecord(JSON.parse(JSON.stringify(listed()))), listed());
+});
