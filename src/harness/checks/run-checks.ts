@@ -4,7 +4,6 @@ import { Operations } from "../history/operations.ts";
 import { WatchEvents } from "../history/watch-events.ts";
 import type { RunEvent } from "../model/events.ts";
 import type { WindowSummary } from "../model/samples.ts";
-import { declares } from "../model/store-traits.ts";
 import type { Verdict, VerdictKind } from "../model/verdict.ts";
 import { CHECK_KINDS } from "./catalogue.ts";
 import { withinTraits } from "./deviations.ts";
@@ -42,8 +41,12 @@ export interface RunChecksOptions {
   readonly budget?: Budget;
   /** Number of leases that the plan holds. */
   readonly leases?: number;
-  /** Whether the store may have been compacted without a history record. Default: true if a run recorded it. */
+  /** Whether the store may be compacted at any time without a history record. Default: true if a run recorded it. */
   readonly hasUnrecordedCompactions?: boolean;
+  /** The names of the faults that compact the store until they are healed. Default: none. */
+  readonly compactingFaults?: readonly string[];
+  /** Whether the store has other clients, which may compact it. Default: no. */
+  readonly isShared?: boolean;
   /** Absent for a standalone history, which does not record when faults were active. */
   readonly liveness?: LivenessOptions;
 }
@@ -60,14 +63,12 @@ export function runChecks(all: RunRecords | RunHistory, options: RunChecksOption
   const reads = staleness(operations);
   // Only the plan tells whether faultline recorded every compaction of a run.
   const { checks: names, hasUnrecordedCompactions = records.header.run !== "", leases = 1 } = options;
+  const { compactingFaults = [], isShared = false } = options;
   let analysed: Analysis | null = null;
   const analysis = (): Analysis => {
     const budget = budgetOf(options, operations.length);
-    analysed ??= new Analysis(withinTraits(records), {
-      checks: names,
-      budget,
-      hasUnrecordedCompactions: hasUnrecordedCompactions || declares(records.header, "own-compaction"),
-    });
+    const unrecorded = { anyTime: hasUnrecordedCompactions, faults: compactingFaults, isShared };
+    analysed ??= new Analysis(withinTraits(records), { checks: names, budget, unrecorded });
     return analysed;
   };
   const checks = names

@@ -28,7 +28,6 @@ export const WATCH: ModelCheckKind = {
       scope: `${count(watchers, "watcher")}, ${count(watchEvents.length, "event")}`,
       success: `in order, no duplicates, none missing${until}${idle > 0 ? ` (${count(idle, "watcher")} received none)` : ""}`,
       features: RULES,
-      doubt: analysis.replay.watchDoubt,
     });
   },
 };

@@ -93,14 +93,12 @@ export function livenessOptionsOf(
   };
 }
 
-/** Whether a fault, the members themselves or other clients may compact the store, which the history does not show. */
-function compactsUnrecorded(plan: Plan, registry: Registry): boolean {
-  const byFault = registry.faults.some(({ name, compacts }) =>
-    plan.faults.some(
-      ({ fault }) => fault.kind === name && (typeof compacts === "function" ? compacts(fault) : compacts),
-    ),
-  );
-  return byFault || sharesStore(plan) || "--auto-compaction-retention" in memberFlags(plan, registry);
+/** The faults that compact the store, which the history does not show. */
+function compactingFaults(plan: Plan, registry: Registry): string[] {
+  return plan.faults.flatMap(({ name, fault }) => {
+    const { compacts } = registry.faults.find((kind) => kind.name === fault.kind) ?? {};
+    return (typeof compacts === "function" ? compacts(fault) : compacts) ? name : [];
+  });
 }
 
 function checkTables(
@@ -115,7 +113,9 @@ function checkTables(
     kinds: registry.checks,
     checks: plan.checks,
     leases: settingsOf(plan, LEASES)?.count ?? 0,
-    hasUnrecordedCompactions: compactsUnrecorded(plan, registry),
+    hasUnrecordedCompactions: "--auto-compaction-retention" in memberFlags(plan, registry),
+    compactingFaults: compactingFaults(plan, registry),
+    isShared: sharesStore(plan),
     windows: samples.windows,
     intervals,
     liveness: livenessOptionsOf(plan, registry, intervals, starvationOf(samples), account),

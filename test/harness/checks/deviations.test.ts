@@ -102,6 +102,9 @@ const VIOLATIONS: Histories = {
   "a revision that two writes got": recordsOf(written(2)),
   "a stale linearizable read": goesBack(kv("1", 2), false),
   "a serializable read that is wrong at its revision": goesBack(kv("2", 2), true),
+  "a serializable read from before the store began": recordsOf(
+    written().get("a", null, 0, { ...at(20), serializable: true }),
+  ),
   "a wrong read of a compacted revision": { ...list(2, kv("2", 3, 2, 2)), compactions },
   "a wrong error": { ...recordsOf(written()), lists: [listed(2, failure("is a future revision"))] },
   "a changed cluster id": identities({ clusterId: "d" }),

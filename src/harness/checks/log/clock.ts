@@ -3,6 +3,12 @@ import { partitionPoint } from "../../../base/partition-point.ts";
 import { numbersOf, type Rows, rowsFrom, rowsWhere, sortedBy } from "../rows.ts";
 import type { Evidence } from "./evidence.ts";
 
+/** The linearizable requests by start, and the lowest revision from each on. */
+interface LaterRequests {
+  readonly rows: Rows;
+  readonly lowest: Float64Array;
+}
+
 /** The responses and events that raised the highest known revision, in order of time and therefore of revision. */
 export class RevisionClock {
   /** Responses whose revision needs a write that started only after they had ended, each with that write. */
@@ -13,8 +19,8 @@ export class RevisionClock {
   readonly #witnesses: Rows;
   readonly #timesNs: Float64Array;
   readonly #revisions: Float64Array;
-  /** The linearizable requests by start, and the lowest revision from each on. Made on first use. */
-  #later: { readonly rows: Rows; readonly lowest: Float64Array } | null = null;
+  /** Made on first use. */
+  #later: LaterRequests | null = null;
   #hint = 0;
 
   constructor(evidence: Evidence) {
@@ -50,6 +56,18 @@ export class RevisionClock {
 
   /** The highest revision that the store can have had at `ns`, according to the requests that started later. */
   revisionAfter(ns: number): number {
+    const { rows, lowest } = this.#laterRequests();
+    return lowest[partitionPoint(rows, (i) => this.#evidence.startNs(i) <= ns)] ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** A time before which `revision` did not exist, according to the requests that did not see it. */
+  earliestNs(revision: number): number {
+    const { rows, lowest } = this.#laterRequests();
+    const last = rows[partitionPoint(lowest, (each) => each < revision) - 1];
+    return last === undefined ? 0 : this.#evidence.startNs(last);
+  }
+
+  #laterRequests(): LaterRequests {
     const evidence = this.#evidence;
     if (this.#later === null) {
       const ordered = rowsWhere(evidence.length, (i) => evidence.role(i) !== "witness");
@@ -59,8 +77,7 @@ export class RevisionClock {
         lowest[at] = Math.min(lowest[at] as number, lowest[at + 1] as number);
       this.#later = { rows, lowest };
     }
-    const { rows, lowest } = this.#later;
-    return lowest[partitionPoint(rows, (i) => evidence.startNs(i) <= ns)] ?? Number.POSITIVE_INFINITY;
+    return this.#later;
   }
 
   /** The first response that proves that `revision` exists, or -1. */

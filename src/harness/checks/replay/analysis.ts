@@ -5,7 +5,9 @@ import type { CheckKind, RunHistory } from "../kind.ts";
 import { LogSearch } from "../log/search.ts";
 import type { Budget } from "../search/partitions.ts";
 import type { CheckAnomalies, ModelCheck } from "./anomalies.ts";
-import { Compactions, checkErrors } from "./errors.ts";
+import { checkCompactionPace } from "./compaction-pace.ts";
+import { Compactions, type UnrecordedCompactions } from "./compactions.ts";
+import { checkErrors } from "./errors.ts";
 import { checkLeaseKeyLists } from "./lease-key-lists.ts";
 import { checkLeasedKeys } from "./leased-keys.ts";
 import { Oracle } from "./oracle.ts";
@@ -21,7 +23,7 @@ export interface AnalysisOptions {
   /** The checks whose results are wanted. An anomaly is explained by a finding of one of these only. */
   readonly checks: readonly string[];
   readonly budget: Budget;
-  readonly hasUnrecordedCompactions: boolean;
+  readonly unrecorded: UnrecordedCompactions;
 }
 
 /** What a check adds to the model's result. */
@@ -44,10 +46,10 @@ export class Analysis {
   readonly #isRefuted: boolean;
   readonly #hasUnrecordedCompactions: boolean;
 
-  constructor(history: RunHistory, { checks, budget, hasUnrecordedCompactions }: AnalysisOptions) {
+  constructor(history: RunHistory, { checks, budget, unrecorded }: AnalysisOptions) {
     const oracle = new Oracle(history);
     const { evidence, clues, certainty } = oracle;
-    const compactions = new Compactions(clues, hasUnrecordedCompactions);
+    const compactions = new Compactions(clues, unrecorded);
     let latest: { readonly replay: Replay; readonly rewinds: number } | null = null;
     const replayed = (): Replay => {
       if (latest?.rewinds !== search.rewinds)
@@ -70,7 +72,7 @@ export class Analysis {
     this.replay = replayed();
     this.#isRefuted = search.isRefuted;
     this.#anomalies = this.replay.anomalies.summarize(checks, search.isRefuted);
-    this.#hasUnrecordedCompactions = hasUnrecordedCompactions;
+    this.#hasUnrecordedCompactions = compactions.isIncomplete;
   }
 
   /** How often the history exercised a rule of a check. */
@@ -113,6 +115,8 @@ export class Analysis {
   }
 
   #doubt(check: ModelCheck, undecided: number): string | null {
+    const doubt = this.replay.doubts.get(check);
+    if (doubt !== undefined) return doubt;
     const [overwritten] = [...this.replay.sharedKeys].find(([, isOursToo]) => isOursToo) ?? [];
     if (overwritten !== undefined && this.replay.unchecked[check].has(SHARED))
       return `another client wrote ${overwritten.name}, which the history writes too`;
@@ -127,7 +131,7 @@ export class Analysis {
     );
     for (const [rule, number] of this.#anomalies.get(check)?.unchecked ?? [])
       notes.push(
-        `${count(number, rule === "Errors" ? "error" : rule === "Lease" ? "lease" : "range")} not checked in full: unobserved writes of unknown outcome may matter.`,
+        `${count(number, rule === "Errors" ? "error" : rule === "Lease" ? "lease" : rule === "Field deleted" ? "rewrite" : "range")} not checked in full: unobserved writes of unknown outcome may matter.`,
       );
     if (check === "linearizable" && !evidence.isExclusive)
       notes.push(
@@ -154,6 +158,8 @@ function compare(replay: Replay, compactions: Compactions): Replay {
   checkLeasedKeys(replay);
   checkLeaseKeyLists(replay);
   checkErrors(replay, compactions);
-  replay.watchDoubt = checkWatches(replay, compactions);
+  const doubt = checkWatches(replay, compactions);
+  if (doubt !== null) replay.doubts.set("watch", doubt);
+  checkCompactionPace(replay, compactions);
   return replay;
 }

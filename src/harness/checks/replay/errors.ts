@@ -1,12 +1,10 @@
 /** Checks the errors that depend on the store's state, and that compactions take effect. */
-import { partitionPoint } from "../../../base/partition-point.ts";
-import type { CompactionRecord } from "../../model/history.ts";
-import { comparisons, executedSteps, isSerializable, rangesOf, type Step } from "../log/calls.ts";
-import type { Clues } from "../log/clues.ts";
+import { comparisons, executedSteps, isSerializable, rangesOf, type Step, steps } from "../log/calls.ts";
 import type { Entry, Evidence } from "../log/evidence.ts";
 import type { Lease } from "../log/leases.ts";
 import { Execution } from "../model/execute.ts";
-import type { Explanation } from "./anomalies.ts";
+import type { Explanation, ModelCheck } from "./anomalies.ts";
+import type { Compactions } from "./compactions.ts";
 import type { Replay } from "./replay.ts";
 import { checkOf } from "./responses.ts";
 
@@ -28,78 +26,6 @@ const ERRORS = Object.keys(REASONS);
 /** A failed request that overlaps more revisions than this is not compared with each of them. */
 const WINDOW_MAX = 1000;
 
-interface Compaction {
-  readonly index: number;
-  readonly ns: number;
-  readonly revision: number;
-}
-
-/** How far the store may have been compacted, and how far it must have been, at each time. */
-export class Compactions {
-  readonly #begun: readonly Compaction[];
-  readonly #ended: readonly Compaction[];
-  /** The first acknowledged compaction to each revision. */
-  readonly #byRevision: ReadonlyMap<number, Compaction>;
-  /** The revision up to which the store may have been compacted without a record. */
-  readonly #unrecordedUntil: number;
-
-  /** `isIncomplete` means that compactions happened that the history does not record. */
-  constructor({ evidence, clock, candidates, hasOtherWriters }: Clues, isIncomplete: boolean) {
-    const writesMax = hasOtherWriters ? Number.POSITIVE_INFINITY : evidence.writes.length + candidates.startsNs.length;
-    const revisionMax = Math.max(clock.lastRevision, evidence.initialRevision + writesMax);
-    const all = (outcomes: readonly string[], time: "startNs" | "endNs"): Compaction[] =>
-      evidence.entries
-        .flatMap(({ record }, at) =>
-          record.type === "compaction" && outcomes.includes(record.outcome.kind)
-            ? { index: evidence.operations.length + at, ns: record[time], revision: record.revision }
-            : [],
-        )
-        .sort((a, b) => a.ns - b.ns);
-    const acknowledged = all(["ok"], "endNs");
-    this.#begun = all(["ok", "unknown"], "startNs")
-      .filter(({ revision }) => revision <= revisionMax)
-      .sort((a, b) => a.revision - b.revision);
-    this.#ended = rises(acknowledged);
-    this.#byRevision = new Map(acknowledged.toReversed().map((one) => [one.revision, one]));
-    this.#unrecordedUntil = isIncomplete
-      ? Number.POSITIVE_INFINITY
-      : evidence.initialRevision > 1
-        ? evidence.initialRevision
-        : 0;
-  }
-
-  /** Whether a compaction to `revision` or beyond may have happened by `ns`, while the store was at `current`. */
-  mayHaveReached(revision: number, ns: number, current: number = Number.POSITIVE_INFINITY): boolean {
-    if (revision <= this.#unrecordedUntil) return true;
-    const begun = this.#begun;
-    for (
-      let at = partitionPoint(begun, (one) => one.revision < revision);
-      (begun[at]?.revision ?? Number.NaN) <= current;
-      at++
-    )
-      if ((begun[at] as Compaction).ns <= ns) return true;
-    return false;
-  }
-
-  /** Another acknowledged compaction that rules out the success of compaction `index`. */
-  rival(index: number, { revision, startNs }: CompactionRecord): Compaction | undefined {
-    const [same, earlier] = [this.#byRevision.get(revision), this.before(startNs)];
-    return same?.index !== index ? same : (earlier?.revision ?? 0) > revision ? earlier : undefined;
-  }
-
-  /** The furthest compaction that was acknowledged before `ns`. */
-  before(ns: number): Compaction | undefined {
-    return this.#ended[partitionPoint(this.#ended, (one) => one.ns < ns) - 1];
-  }
-}
-
-/** The compactions that go further than all before them. */
-function rises(compactions: readonly Compaction[]): Compaction[] {
-  const result: Compaction[] = [];
-  for (const one of compactions) if (one.revision > (result.at(-1)?.revision ?? 0)) result.push(one);
-  return result;
-}
-
 export function checkErrors(replay: Replay, compactions: Compactions): void {
   const { evidence, anomalies } = replay;
   const { operations } = evidence;
@@ -113,11 +39,22 @@ export function checkErrors(replay: Replay, compactions: Compactions): void {
     if (error === COMPACTED && record?.type !== "compaction") replay.exercise(check, "compacted errors");
     const wrong =
       error === undefined ? servedCompacted(evidence, compactions, i) : wrongError(replay, compactions, i, error);
+    if (wrong === null && error === COMPACTED) noteLoss(replay, check, i);
     if (wrong === null) continue;
     const { isProven = true } = wrong;
     const anomaly = { check, rule: "Errors", source: i, revision: evidence.revision(i), isProven, isOptional: true };
     anomalies.add({ ...anomaly, explain: () => wrong });
   }
+}
+
+/** Notes the least compaction that explains the error "compacted" of request `i`. */
+function noteLoss({ evidence, clues, losses }: Replay, check: ModelCheck, i: number): void {
+  const { call } = evidence.call(i);
+  if (call === null) return;
+  // Only a stream fails at the current revision, if that is compacted while it is sent.
+  const named = steps(call).flatMap((step) => (step.kind === "range" && step.revision) || []);
+  const read = named.length > 0 ? Math.min(...named) : clues.clock.revisionBefore(evidence.startNs(i));
+  losses.push({ check, source: i, revision: read + 1, atNs: evidence.endNs(i) });
 }
 
 /** The error of a request that definitely failed, or null. */
@@ -186,8 +123,8 @@ function wrongError(replay: Replay, compactions: Compactions, i: number, error: 
   const keys = rangesOf(call).flatMap((range) => evidence.store.keysIn(range));
   if (keys.some((key) => replay.sharedKeys.has(key)) || (clues.mayHaveOldKeys && call.kind === "txn")) return null;
   const failsAt = (revision: number): boolean => {
-    const { errors, steps } = new Execution(evidence.store, revision, i, call);
-    return errors.some((one) => error.endsWith(one)) || steps.some((step) => isCause(step, revision));
+    const { errors, steps: taken } = new Execution(evidence.store, revision, i, call);
+    return errors.some((one) => error.endsWith(one)) || taken.some((step) => isCause(step, revision));
   };
   if (failsAt(first)) return null;
   if ((error === COMPACTED || error === FUTURE) && comparisons(call).length === 0) return wrong;

@@ -73,7 +73,7 @@ export function checkMonotonicReads(replay: Replay): void {
   const byEnd = sortedBy(responses, (i) => evidence.endNs(i));
   const newest = new Map<number, number>();
   replay.exercise("serializable", "sessions", new Set(Array.from(reads, sessionOf)).size);
-  if (declares(evidence.history.header, "cached-serializable-reads")) return;
+  const mayBeCached = declares(evidence.history.header, "cached-serializable-reads");
   let next = 0;
   for (const read of sortedBy(reads, (i) => evidence.startNs(i))) {
     for (
@@ -86,7 +86,7 @@ export function checkMonotonicReads(replay: Replay): void {
       if (known === undefined || evidence.revision(response) > evidence.revision(known))
         newest.set(sessionOf(response), response);
     }
-    const [against, revision] = [newest.get(sessionOf(read)), evidence.revision(read)];
+    const [against, revision] = [mayBeCached ? undefined : newest.get(sessionOf(read)), evidence.revision(read)];
     // In a shared store, a member may lag behind writes from before the run.
     const least = against === undefined ? (evidence.isExclusive ? initialRevision : 0) : evidence.revision(against);
     if (revision >= least) continue;

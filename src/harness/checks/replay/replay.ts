@@ -5,9 +5,17 @@ import type { Clues } from "../log/clues.ts";
 import type { Evidence } from "../log/evidence.ts";
 import type { Unexplained } from "../log/unexplained.ts";
 import { type Change, type Key, type KeyState, NO_WRITER } from "../model/store.ts";
-import { Anomalies, type ModelCheck } from "./anomalies.ts";
+import { Anomalies, type ModelCheck, type Source } from "./anomalies.ts";
 import { Classifier } from "./classify.ts";
 import type { Oracle } from "./oracle.ts";
+
+/** A response that is right only if the store had been compacted to `revision` or beyond by `atNs`. */
+export interface Loss {
+  readonly check: ModelCheck;
+  readonly source: Source;
+  readonly revision: number;
+  readonly atNs: number;
+}
 
 export class Replay {
   readonly oracle: Oracle;
@@ -22,8 +30,9 @@ export class Replay {
   /** For each check: how often each rule was put to use, and how many responses could not be checked, by reason. */
   readonly exercised: Record<ModelCheck, Map<string, number>> = tallies();
   readonly unchecked: Record<ModelCheck, Map<string, number>> = tallies();
-  /** Why the watch check cannot pass, or null. */
-  watchDoubt: string | null = null;
+  /** Why a check cannot pass although it has no anomaly. */
+  readonly doubts: Map<ModelCheck, string> = new Map();
+  readonly losses: Loss[] = [];
 
   constructor(oracle: Oracle, unexplained: ReadonlyMap<number, Unexplained>) {
     this.oracle = oracle;

@@ -8,7 +8,7 @@ import { isSameState } from "../model/difference.ts";
 import { type Change, type Key, type Store, UNKNOWN } from "../model/store.ts";
 import { mismatchText, stateText } from "../steps.ts";
 import type { Explanation, Source } from "./anomalies.ts";
-import type { Compactions } from "./errors.ts";
+import type { Compactions } from "./compactions.ts";
 import { type Replay, SHARED } from "./replay.ts";
 
 /** Checks every session. Returns why the check is inconclusive, or null. */
@@ -243,10 +243,14 @@ class SessionCheck {
     if (before !== null) this.#uses.PrevKV++;
     if (isSameState(before, previous)) return;
     // etcd reads prev_kv when it sends the event, and omits it for a new key or if it has been compacted by then.
-    const mayOmit =
-      (change.version === 1 && !evidence.events.recreatesKey(row)) ||
-      this.#compactions.mayHaveReached(modRevision, evidence.events.atNs.get(row));
-    if (previous === null && mayOmit) return;
+    const atNs = evidence.events.atNs.get(row);
+    if (previous === null && change.version === 1 && !evidence.events.recreatesKey(row)) return;
+    if (previous === null && this.#compactions.mayHaveReached(modRevision, atNs)) {
+      const isLoss = this.#replay.certainty.isCertain(key, modRevision - 1) && !this.#replay.sharedKeys.has(key);
+      if (isLoss)
+        this.#replay.losses.push({ check: "watch", source: evidence.eventIndex(row), revision: modRevision, atNs });
+      return;
+    }
     const reason =
       before === null || previous === null
         ? `the store had ${stateText(key.name, before)} before`
@@ -270,6 +274,8 @@ class SessionCheck {
         class: "wrong cancellation",
         reason: "no compaction had removed the watch's revisions",
       });
+    else if (compactRevision)
+      this.#replay.losses.push({ check: "watch", source: record, revision: compactRevision, atNs });
     if (what !== "progress") return;
     this.#uses.Bookmarkable++;
     // On equal timestamps, the order of a notification and an event is known only if responses are numbered.
