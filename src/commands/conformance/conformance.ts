@@ -146,8 +146,8 @@ async function targetsOf(options: ConformanceOptions, rows: readonly Row[]): Pro
   for (const name of names) {
     const load = (text: string) =>
       loadPlanText(text, "conformance", ".", { ...overrides, target: targetOf(name, options) });
-    const { target } = (await load(clusterPlanText({}))).plan;
-    targets.push({ name, ...(await load(subjectPlanText(target, outages))) });
+    const { plan } = await load(clusterPlanText({}));
+    targets.push({ name, ...(await load(subjectPlanText(plan, outages))) });
   }
   return withAccess(targets, options);
 }

@@ -10,6 +10,7 @@ import { DELIVERY_ROWS } from "./rows/delivery.ts";
 import { DURABILITY_ROWS, POWER_LOSS_ROW } from "./rows/durability.ts";
 import { LEASE_ROWS } from "./rows/lease.ts";
 import { MAINTENANCE_ROWS, MEMBER_ROWS } from "./rows/maintenance.ts";
+import { QUORUM_ROWS } from "./rows/quorum.ts";
 import { RANGE_ROWS } from "./rows/range.ts";
 import { TXN_ROWS } from "./rows/txn.ts";
 import { WATCH_ROWS } from "./rows/watch.ts";
@@ -32,6 +33,7 @@ export const ROWS: readonly Row[] = [
   ...COMPACT_ROWS,
   ...MEMBER_ROWS,
   ...AUTH_ROWS,
+  ...QUORUM_ROWS,
   ...DURABILITY_ROWS,
 ];
 

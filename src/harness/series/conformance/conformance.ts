@@ -93,13 +93,13 @@ async function testSubject(
   { rows: selected, complete, loadMs, profile = traitsOf(plan.target).profile }: ConformanceOptions,
   { progress, interruption: { signal } }: SeriesContext,
 ): Promise<TargetConformance> {
-  const { store, outage, description, version, deviations } = subject;
+  const { store, outage, withoutQuorum, description, version, deviations } = subject;
   const crashedIn = new Map<string, Row | undefined>();
   let current: Row | undefined;
   const noteCrashes = (): void => {
     for (const member of subject.crashed()) if (!crashedIn.has(member)) crashedIn.set(member, current);
   };
-  const observations = await runRows(selected, { store, outage, loadMs, signal }, (row) => {
+  const observations = await runRows(selected, { store, outage, withoutQuorum, loadMs, signal }, (row) => {
     noteCrashes();
     current = row;
     progress.status(`${name}: row ${selected.indexOf(row) + 1} of ${selected.length}, ${row.id}`);

@@ -12,6 +12,8 @@ const EXCHANGES_MAX = 5;
 const POLL_MS = 100;
 
 export type Outage = "kill" | "power-loss";
+/** The outage of all members but the first. */
+export const NO_QUORUM = "no-quorum";
 
 export interface ProbeContext {
   readonly store: Store;
@@ -22,6 +24,11 @@ export interface ProbeContext {
    * with `RunError`. Null if faultline does not control the members.
    */
   readonly outage: ((kind: Outage, recovered: () => Promise<void>) => Promise<void>) | null;
+  /**
+   * Takes down all of the members that elect a leader but the first, awaits `during`, and starts them again. Rejects
+   * with `RunError`. Absent if the store has no such members, or only one.
+   */
+  readonly withoutQuorum?: ((during: () => Promise<void>) => Promise<void>) | undefined;
   readonly signal: AbortSignal;
 }
 

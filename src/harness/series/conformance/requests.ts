@@ -25,8 +25,12 @@ export function createTxn(key: string, value: string, lease = 0n): Input<TxnRequ
   return { compare: [compare(key, { modRevision: 0 })], success: [op.put({ key, value, lease })] };
 }
 
-export function updateTxn(key: string, modRevision: number, value: Bytes): Input<TxnRequest> {
-  return { compare: [compare(key, { modRevision })], success: [op.put({ key, value })], failure: [op.range({ key })] };
+export function updateTxn(key: string, modRevision: number, value: Bytes, lease = 0n): Input<TxnRequest> {
+  return {
+    compare: [compare(key, { modRevision })],
+    success: [op.put({ key, value, lease })],
+    failure: [op.range({ key })],
+  };
 }
 
 export function deleteTxn(key: Bytes, modRevision: number): Input<TxnRequest> {
@@ -44,9 +48,9 @@ export async function create(probe: Probe, name: string, value: string = name, l
   return afterPut(key, value, await prepare(probe, createTxn(key, value, lease), 0), null);
 }
 
-export async function update(probe: Probe, before: Stored, value: string): Promise<Stored> {
+export async function update(probe: Probe, before: Stored, value: string, lease = 0n): Promise<Stored> {
   const { key, modRevision } = before;
-  return afterPut(key, value, await prepare(probe, updateTxn(key, modRevision, value), modRevision), before);
+  return afterPut(key, value, await prepare(probe, updateTxn(key, modRevision, value, lease), modRevision), before);
 }
 
 /** Deletes a key, and resolves with the revision of the deletion. */

@@ -1,7 +1,7 @@
 /** The definition of a conformance row: one call, request shape or guarantee. */
 import type { KnownIssue } from "../../cluster/targets/target.ts";
 import type { Deviation } from "../../model/store-traits.ts";
-import type { Outage, Probe } from "./probe.ts";
+import type { NO_QUORUM, Outage, Probe } from "./probe.ts";
 
 export interface RowTraits {
   /**
@@ -14,14 +14,16 @@ export interface RowTraits {
   /** The row waits for leases, elections or restarts, which takes seconds. */
   readonly slow?: true;
   /** The fault that the row injects, which the cluster must be launched for. */
-  readonly outage?: Outage;
+  readonly outage?: Outage | typeof NO_QUORUM;
   /** The minor release of etcd 3 that added the call. A store that reports an older version may lack it. */
   readonly since?: number;
   /** The bug of Go etcd that fails the row, and its issue number in etcd-io/etcd. */
   readonly bug?: readonly [KnownIssue, number];
+  /** kube-apiserver knows the releases with that bug, and does not send them the request. */
+  readonly kubernetesAvoidsBug?: true;
   /** The deviation that a target declares if it fails the row by design. */
   readonly deviation?: Deviation;
-  /** The difference that the bug or the deviation causes. It excuses no other. Default: any. */
+  /** The difference that the bug or the deviation causes. They excuse no other. */
   readonly symptom?: RegExp;
 }
 

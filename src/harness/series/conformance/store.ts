@@ -7,13 +7,14 @@ import type { Method } from "../../../base/codec.ts";
 import { Prng } from "../../../base/prng.ts";
 import { parseEndpoint } from "../../../client/endpoints.ts";
 import { type Input, toMessage } from "../../../client/request.ts";
+import { REQUIRE_LEADER } from "../../../client/route.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { nodeStreams } from "../../../env/node/streams.ts";
 import { type TlsOptions, tlsStreams } from "../../../env/node/streams-tls.ts";
 import { GrpcChannel } from "../../../grpc/channel.ts";
 import type { ClientStreamHandler } from "../../../grpc/client-call.ts";
 import type { LeaseGrantResponse } from "../../../proto/gen/etcdserverpb.ts";
-import { Auth, Lease } from "../../../proto/gen/rpc.ts";
+import { Auth, Lease, Watch } from "../../../proto/gen/rpc.ts";
 import type { MessageCodec } from "../../../proto/wire.ts";
 import type { Scope } from "./scope.ts";
 
@@ -110,7 +111,9 @@ export class Store {
     handler: ClientStreamHandler<Response>,
     { via = 0, token = this.#token }: SendOptions = {},
   ): OpenStream<Request> {
-    const stream = this.#channel(via).stream(method, { metadata: metadataOf(token) }, handler);
+    // kube-apiserver sends this metadata with its watches, and with no other call.
+    const metadata = new Map([...metadataOf(token), ...(method.path === Watch.Watch.path ? REQUIRE_LEADER : [])]);
+    const stream = this.#channel(via).stream(method, { metadata }, handler);
     const send = (request: Request): void => {
       stream.send(this.#admitted(method, request));
       if (!method.requestStream) stream.end();

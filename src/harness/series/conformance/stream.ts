@@ -50,6 +50,11 @@ export class Stream<Request, Response> {
     this.#open.cancel();
   }
 
+  /** The error with which the stream has ended, or null. */
+  get error(): GrpcError | null {
+    return this.#end instanceof GrpcError ? this.#end : null;
+  }
+
   /** The next response, or null if none arrives within `waitMs`. The end of the stream ends the row. */
   async within(waitMs: number): Promise<Response | null> {
     const response = await this.#take(waitMs);
@@ -77,13 +82,23 @@ export class Stream<Request, Response> {
     }
   }
 
+  /** Discards the responses until the stream ends, and resolves with how it did. Null if it is open after `waitMs`. */
+  async ending(waitMs: number): Promise<GrpcError | "ok" | null> {
+    const deadlineMs = performance.now() + waitMs;
+    while (this.#end === null && performance.now() < deadlineMs) {
+      this.#queue.length = 0;
+      await this.#arrival(deadlineMs - performance.now());
+    }
+    return this.#end;
+  }
+
   /** Compares a response, and records it with the last request. */
   check(expected: Pattern<Response> | EtcdError, actual: Response): void {
     this.#probe.check(this.#method, this.#request as Input<Request>, expected, actual);
   }
 
   /** The row's ending for a store that demonstrably serves the stream, but did not respond to the last request. */
-  ignored(expected: Pattern<Response>, detail: string): RowEnded {
+  ignored(expected: Pattern<Response> | EtcdError, detail: string): RowEnded {
     const expectation = { method: this.#method, request: this.#request, expected };
     const exchange = { ...exchangeOf(expectation, new GrpcError(StatusCode.OK, "")), actual: "no response" };
     return new RowEnded("wrong", `${methodName(this.#method)}: ${detail}`, exchange);
@@ -95,18 +110,22 @@ export class Stream<Request, Response> {
   }
 
   async #take(waitMs: number): Promise<Response | "ok" | null> {
-    this.#probe.throwIfStopped();
-    if (this.#queue.length === 0 && this.#end === null && waitMs > 0)
-      await new Promise<void>((resolve) => {
-        const timer = setTimeout(resolve, waitMs);
-        this.#wake = () => {
-          clearTimeout(timer);
-          resolve();
-        };
-      });
+    await this.#arrival(waitMs);
     if (this.#queue.length > 0) return this.#queue.shift() as Response;
     if (this.#end instanceof GrpcError) throw this.#failure(this.#end);
     return this.#end;
+  }
+
+  async #arrival(waitMs: number): Promise<void> {
+    this.#probe.throwIfStopped();
+    if (this.#queue.length > 0 || this.#end !== null || waitMs <= 0) return;
+    await new Promise<void>((resolve) => {
+      const timer = setTimeout(resolve, waitMs);
+      this.#wake = () => {
+        clearTimeout(timer);
+        resolve();
+      };
+    });
   }
 
   #failure(error: GrpcError): RowEnded {

@@ -4,15 +4,16 @@ import { assert } from "../../../base/assert.ts";
 import { GrpcError } from "../../../grpc/status.ts";
 import { KV, Maintenance } from "../../../proto/gen/rpc.ts";
 import { NO_DATA } from "../../faults/members/data.ts";
-import { isExternal, type Target } from "../../model/plan.ts";
+import { isExternal, memberNames, type Plan, type PlannedFault } from "../../model/plan.ts";
 import { isFileTarget } from "../../model/roles.ts";
 import { traitsOf } from "../../model/store-traits.ts";
 import { RunError } from "../../run/error.ts";
-import { clusterPlanText, ManagedCluster } from "../../run/managed-cluster.ts";
+import { clusterPlanText, type InjectedFault, ManagedCluster } from "../../run/managed-cluster.ts";
 import type { BenchTarget } from "../bench-target.ts";
 import type { SeriesContext } from "../series.ts";
 import { errorText } from "./exchange.ts";
-import type { Outage, ProbeContext } from "./probe.ts";
+import { NO_QUORUM, type Outage, type ProbeContext } from "./probe.ts";
+import type { Row } from "./row.ts";
 import { cleanUp } from "./runner.ts";
 import { Scope } from "./scope.ts";
 import { channelTo, Store } from "./store.ts";
@@ -28,7 +29,7 @@ export interface SubjectOptions {
 }
 
 /** A store that is ready for rows. */
-export interface Subject extends StoreFacts, Pick<ProbeContext, "store" | "outage"> {
+export interface Subject extends StoreFacts, Pick<ProbeContext, "store" | "outage" | "withoutQuorum"> {
   /** Describes the store for the report. */
   readonly description: string;
   /** The members that have crashed so far. */
@@ -39,15 +40,28 @@ export interface Subject extends StoreFacts, Pick<ProbeContext, "store" | "outag
 }
 
 /**
- * The plan of a target's cluster. It names the outages, so that the disks are set up for them at launch. Each reaches
- * every role of a target file, because the role that serves the clients may not be the one that stores the data.
+ * The plan of a target's cluster. It names the outages, so that the disks are set up for them at launch. An outage
+ * of all members reaches every role of a target file, because the role that serves the clients may not be the one
+ * that stores the data.
  */
-export function subjectPlanText(target: Target, outages: readonly Outage[]): string {
-  const roles = isFileTarget(target) ? target.roles.map(({ name }) => name) : [undefined];
-  const faults = (isExternal(target) ? [] : outages)
-    .flatMap((kind) => roles.map((role) => ({ [kind]: { member: "all" }, role })))
-    .map((fault, i) => ({ ...fault, name: `outage-${i + 1}`, at: `${i}m` }));
-  return clusterPlanText({}, faults);
+export function subjectPlanText({ target, members }: Plan, outages: readonly NonNullable<Row["outage"]>[]): string {
+  const roles = isFileTarget(target) ? target.roles : [{ name: undefined, count: null, hasLeader: true }];
+  const electing = roles.findLast(({ hasLeader }) => hasLeader);
+  const others = memberNames(electing === undefined ? 0 : (electing.count ?? members)).slice(1);
+  const faults = (isExternal(target) ? [] : outages).flatMap((kind): object[] =>
+    kind === NO_QUORUM
+      ? others.map((member) => ({ kill: { member }, role: electing?.name, name: `${NO_QUORUM}-${member}` }))
+      : roles.map(({ name: role }, i) => ({ [kind]: { member: "all" }, role, name: `${kind}-${i + 1}` })),
+  );
+  return clusterPlanText(
+    {},
+    faults.map((fault, i) => ({ ...fault, at: `${i}m` })),
+  );
+}
+
+/** The faults that `subjectPlanText` planned for an outage. */
+function faultsOf({ faults }: Plan, kind: NonNullable<Row["outage"]>): readonly PlannedFault[] {
+  return faults.filter(({ name }) => name.startsWith(`${kind}-`));
 }
 
 /** Rejects with `RunError`, leaving nothing running. */
@@ -94,6 +108,7 @@ export async function openSubject(
   });
   const endpoints = managed.cluster.members.map(({ directClientEndpoint }) => directClientEndpoint);
   const store = storeAt(endpoints, true);
+  const kills = faultsOf(plan, NO_QUORUM);
   const close = (): Promise<void> => {
     store.close();
     return managed.stop();
@@ -105,6 +120,7 @@ export async function openSubject(
     knownIssues: managed.cluster.builds.initial.knownIssues,
     deviations,
     outage: (kind, recovered) => outage(managed, target, kind, recovered),
+    withoutQuorum: kills.length === 0 ? undefined : (during) => whileInjected(managed, kills, during),
     crashed: () => managed.crashed,
     close,
     killAll: () => managed.cluster.killAll(),
@@ -117,7 +133,7 @@ async function outage(
   kind: Outage,
   recovered: () => Promise<void>,
 ): Promise<void> {
-  const faults = plan.faults.filter(({ fault }) => fault.kind === kind);
+  const faults = faultsOf(plan, kind);
   assert(faults.length > 0, "the cluster was launched for the row's outage", { kind });
   let stateless = 0;
   for (const planned of faults) {
@@ -127,6 +143,26 @@ async function outage(
     if ((unproven !== null && !isExcused) || !healed)
       throw new RunError(`fault ${kind}: ${unproven ?? "the members did not come back"}`, "environment");
     await recovered();
+  }
+}
+
+async function whileInjected(
+  managed: ManagedCluster,
+  faults: readonly PlannedFault[],
+  during: () => Promise<void>,
+): Promise<void> {
+  const injected: InjectedFault[] = [];
+  const heal = async (): Promise<void> => {
+    // A member is not ready until a quorum is back, so they start together.
+    for (const { fault, unproven, healed } of await Promise.all(injected.map((one) => one.heal())))
+      if (unproven !== null || !healed)
+        throw new RunError(`fault ${fault}: ${unproven ?? "the member did not come back"}`, "environment");
+  };
+  try {
+    for (const planned of faults) injected.push(await managed.inject(planned));
+    await during();
+  } finally {
+    await heal();
   }
 }
 

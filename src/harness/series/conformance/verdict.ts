@@ -58,7 +58,7 @@ function exemptionOf(row: Row, { status, detail }: Observation, facts: StoreFact
   const minor = Number(/^3\.(\d+)\./.exec(facts.version ?? "")?.[1]);
   if (status === "unsupported" && since !== undefined && minor < since)
     return { kind: "newer-call", text: `added in etcd 3.${since}` };
-  if (status !== "wrong" || symptom?.test(detail) === false) return null;
+  if (status !== "wrong" || !symptom?.test(detail)) return null;
   if (bug !== undefined && facts.knownIssues.includes(bug[0]))
     return { kind: "known-bug", text: `known bug, etcd issue ${bug[1]}` };
   const isDeclared = deviation !== undefined && facts.deviations.includes(deviation);
@@ -71,7 +71,8 @@ function hasFailed({ status }: RowResult): boolean {
 
 /**
  * The verdict on one profile. `complete` are the rows of a complete run, so that one that was not selected counts as
- * untested. etcd's own bugs and versions are exceptions, but a declared deviation is still a difference from etcd.
+ * untested. etcd's own bugs and versions are exceptions, but a declared deviation is still a difference from etcd,
+ * and a known bug is still a danger to a kube-apiserver that does not avoid it.
  */
 export function verdictOf(
   profile: Profile,
@@ -80,7 +81,10 @@ export function verdictOf(
   crashed: readonly string[] = [],
 ): ProfileVerdict {
   const relevant = results.filter(({ profiles }) => profiles.includes(profile));
-  const isException = ({ exemption }: RowResult): boolean => exemption !== undefined && exemption.kind !== "deviation";
+  const isException = ({ id, exemption }: RowResult): boolean =>
+    exemption?.kind === "known-bug"
+      ? profile === "etcd" || complete.some((row) => row.id === id && row.kubernetesAvoidsBug)
+      : exemption?.kind === "newer-call";
   const failed = relevant.filter((result) => hasFailed(result) && !isException(result));
   const exceptions = relevant.filter(isException);
   const tested = new Set(results.filter(({ status }) => status !== "not-tested").map(({ id }) => id));

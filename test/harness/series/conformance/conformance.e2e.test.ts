@@ -4,6 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
 import { toMessage } from "../../../../src/client/request.ts";
+import { GrpcError, StatusCode } from "../../../../src/grpc/status.ts";
 import { completeRows, selectRows } from "../../../../src/harness/series/conformance/catalogue.ts";
 import type { ConformanceResult } from "../../../../src/harness/series/conformance/conformance.ts";
 import { textOf } from "../../../../src/harness/series/conformance/pattern.ts";
@@ -12,6 +13,7 @@ import { Scope } from "../../../../src/harness/series/conformance/scope.ts";
 import { type Channel, channelTo, Store } from "../../../../src/harness/series/conformance/store.ts";
 import { createRequest } from "../../../../src/harness/series/conformance/watcher.ts";
 import { type RangeResponse, WatchRequest, type WatchResponse } from "../../../../src/proto/gen/etcdserverpb.ts";
+import { type Event, EventType } from "../../../../src/proto/gen/mvccpb.ts";
 import { KV, Lease, Watch } from "../../../../src/proto/gen/rpc.ts";
 import { eventually, freePorts, ServerProcess } from "../../../support/etcd-server.ts";
 import { faultline, Workspace } from "../../../support/faultline.ts";
@@ -125,6 +127,41 @@ describe("faultline conformance", { concurrency: true }, () => {
       assert.equal(observation?.status, "wrong", `${id}: ${observation?.detail}`);
       assert.match(observation.detail, detail);
     }
+  });
+
+  test("the rows of the profile kubernetes catch what breaks kube-apiserver's watches and lists", async (t) => {
+    const url = await serve(t);
+    const onDeletes = (change: (event: Event) => Event[]): Channel =>
+      distorted(channelTo(url, {}), (path, _, response) => {
+        if (path !== Watch.Watch.path) return response;
+        const { events } = response as WatchResponse;
+        const changed = events.flatMap((event) => (event.type === EventType.DELETE ? change(event) : event));
+        return { ...(response as WatchResponse), events: changed };
+      });
+    const streamsEndWith = (code: StatusCode): Channel => ({
+      ...distorted(channelTo(url, {}), (_path, _request, response) => response),
+      stream(_method, _options, handler) {
+        queueMicrotask(() => handler.closed(new GrpcError(code, "not supported")));
+        return { send() {}, end() {}, cancel() {} } as never;
+      },
+    });
+    for (const [i, [id, channel, expected]] of (
+      [
+        ["lease.expiry", onDeletes((event) => [{ ...event, prevKv: null }]), /^wrong: .*prev_kv is absent/],
+        ["compact.watch-delete", onDeletes(() => []), /^wrong: .*events has length 1/],
+        ["range.stream", streamsEndWith(StatusCode.UNKNOWN), /^wrong: .*or UNIMPLEMENTED/],
+        ["range.stream", streamsEndWith(StatusCode.UNIMPLEMENTED), /^unsupported/],
+      ] as const
+    ).entries()) {
+      const observation = await observe(storeOn(t, channel, `/test-${i}/`), id);
+      assert.match(`${observation?.status}: ${observation?.detail}`, expected);
+      assert.ok(selectRows({ only: ["kubernetes"] }).some((row) => row.id === id));
+    }
+  });
+
+  test("etcd-ts ends the watches that require a leader when it loses its quorum", async () => {
+    const { code, rows, stderr } = await conformance("--only", "quorum", "--timeout", "60s");
+    assert.deepEqual([code, rows.map(({ status, detail }) => [status, detail])], [0, [["supported", ""]]], stderr);
   });
 });
 

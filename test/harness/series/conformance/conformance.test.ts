@@ -7,7 +7,7 @@ import type { Input } from "../../../../src/client/request.ts";
 import { compare, op } from "../../../../src/client/txn.ts";
 import { GrpcError, StatusCode } from "../../../../src/grpc/status.ts";
 import { decideOutcome } from "../../../../src/harness/model/outcome.ts";
-import type { Profile } from "../../../../src/harness/model/store-traits.ts";
+import { DEVIATIONS, type Profile } from "../../../../src/harness/model/store-traits.ts";
 import { completeRows, ROWS, selectRows } from "../../../../src/harness/series/conformance/catalogue.ts";
 import { evidenceOfTarget, type TargetConformance } from "../../../../src/harness/series/conformance/conformance.ts";
 import { conformanceReport } from "../../../../src/harness/series/conformance/page.ts";
@@ -182,6 +182,33 @@ test("the exit code follows the chosen profile, and each verdict follows its own
     targetWith({ "range.key": "unsupported", "txn.update": "wrong", "txn.delete": "wrong" }).target.verdicts[1]
       ?.summary,
     "safe under Kubernetes: no, because txn.update and txn.delete are wrong, and range.key is unsupported",
+  );
+});
+
+test("a known bug is unsafe under Kubernetes, unless kube-apiserver avoids it", () => {
+  const facts: StoreFacts = { ...PLAIN, knownIssues: ["watch-start-revision", "progress-overtakes-events"] };
+  const summaryOf = (id: string, text: string) => targetWith({ [id]: "wrong" }, { facts, text }).summary;
+  assert.deepEqual(summaryOf("compact.watch-delete", "events has length 1, expected 2"), [0, "yes", "no"]);
+  assert.deepEqual(summaryOf("delivery.progress-not-ahead", "header.revision is 9,"), [0, "yes", "yes"]);
+});
+
+test("a deviation or a known bug excuses only its own difference in a row", () => {
+  const facts: StoreFacts = { ...PLAIN, deviations: DEVIATIONS };
+  const compacted = `'${COMPACTED.message}'`;
+  for (const [id, named, other] of [
+    ["compact.range", `succeeded, expected ${compacted}`, `UNKNOWN 'oops', expected ${compacted}`],
+    ["compact.watch", "canceled is false, expected true", "compact_revision is 99, expected 4"],
+    ["compact.invalid", `succeeded, expected ${compacted}`, `succeeded, expected '${FUTURE_REVISION.message}'`],
+    ["key.consecutive-revisions", "header.revision is 9, expected 8", "header.revision is 7, expected at least 8"],
+    ["consistency.serializable", "header.revision is 7, expected at least 8", "kvs has length 2, expected 1"],
+    ["maintenance.header", 'header.member_id is "1", expected "2"', "header is absent, expected {}"],
+  ] as const) {
+    const codes = [named, other].map((text) => targetWith({ [id]: "wrong" }, { facts, text }).outcome.exitCode);
+    assert.deepEqual(codes, [0, 2], id);
+  }
+  assert.deepEqual(
+    ROWS.filter(({ bug, deviation, symptom }) => (bug ?? deviation) && !symptom),
+    [],
   );
 });
 

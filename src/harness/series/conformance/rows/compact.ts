@@ -3,13 +3,19 @@ import { GrpcError } from "../../../../grpc/status.ts";
 import { KV, Watch } from "../../../../proto/gen/rpc.ts";
 import type { Probe } from "../probe.ts";
 import { create, expectKeys, remove, type Stored, update } from "../requests.ts";
+import { RowEnded } from "../result.ts";
 import { CLUSTER_WIDE, KUBERNETES, type Row, type RowTraits, row } from "../row.ts";
 import { Stream } from "../stream.ts";
 import { createRequest, deleteEvent, expectEvents, joined, putEvent, responsesUntil, watch } from "../watcher.ts";
 import { COMPACTED, FAR_FUTURE, FUTURE_REVISION } from "./errors.ts";
 
 const FOR_KUBERNETES: RowTraits = { ...KUBERNETES, ...CLUSTER_WIDE };
-const ON_REQUEST: RowTraits = { clusterWide: true, deviation: "own-compaction" };
+/** A store that decides when it compacts may still serve what it was asked to compact. */
+const ON_REQUEST: RowTraits = {
+  clusterWide: true,
+  deviation: "own-compaction",
+  symptom: /succeeded, expected .*has been compacted|canceled is false,/,
+};
 
 /** Writes one key four times, and compacts at the third write. */
 async function compacted(t: Probe, physical = true): Promise<readonly [Stored, Stored, Stored, Stored]> {
@@ -63,18 +69,27 @@ export const COMPACT_ROWS: readonly Row[] = [
   row(
     "compact.watch-delete",
     "A watcher from the compaction's revision gets a delete at that revision",
-    { clusterWide: true, bug: ["watch-start-revision", 18089], symptom: /events has length 1,/ },
+    {
+      kubernetes: "optional",
+      clusterWide: true,
+      bug: ["watch-start-revision", 18089],
+      symptom: /events has length 1,/,
+    },
     async (t) => {
       const a = await create(t, "a");
       const [revision, b] = [await remove(t, a), await create(t, "b")];
       await t.given(t.call(KV.Compact, { revision, physical: true }));
       const { stream } = await watch(t, { ...t.all, startRevision: revision });
-      await expectEvents(stream, [deleteEvent(a.key, revision), putEvent(b)]);
+      const all = joined(await responsesUntil(stream, b.modRevision));
+      // kube-apiserver lists again after a cancellation. After a lost delete, its cache keeps the object.
+      if (all.canceled && all.compactRevision > 0 && all.events.length === 0)
+        throw new RowEnded("unsupported", "Watch.Watch: the watcher was cancelled as compacted");
+      stream.check({ canceled: false, events: [deleteEvent(a.key, revision), putEvent(b)] }, all);
     },
   ),
   row("compact.invalid", "Compacting a compacted or a future revision is an error", ON_REQUEST, async (t) => {
     const [, , third] = await t.given(compacted(t));
-    await t.rejects(KV.Compact, { revision: third.modRevision }, COMPACTED);
     await t.rejects(KV.Compact, { revision: FAR_FUTURE }, FUTURE_REVISION);
+    await t.rejects(KV.Compact, { revision: third.modRevision }, COMPACTED);
   }),
 ];

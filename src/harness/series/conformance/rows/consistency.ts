@@ -136,7 +136,7 @@ export const CONSISTENCY_ROWS: readonly Row[] = [
   row(
     "consistency.serializable",
     "A serializable read is not older than an earlier response on its connection",
-    { deviation: "cached-serializable-reads" },
+    { deviation: "cached-serializable-reads", symptom: /revision is \d+, expected at least|kvs has length 0,/ },
     async (t) => {
       const [constant, budget] = [await create(t, "constant"), new Budget(t)];
       const client = async (via: number): Promise<void> => {

@@ -33,7 +33,12 @@ const PROGRESS_WRITERS = 2;
 const IDLE_PROGRESS_REQUESTS = 5;
 const IDLE_PROGRESS_EVERY_MS = 100;
 
-const PROGRESS: RowTraits = { ...KUBERNETES, bug: ["progress-overtakes-events", 15220], symptom: /header.revision is/ };
+const PROGRESS: RowTraits = {
+  ...KUBERNETES,
+  bug: ["progress-overtakes-events", 15220],
+  kubernetesAvoidsBug: true,
+  symptom: /header.revision is/,
+};
 
 interface Watcher {
   readonly stream: WatchStream;

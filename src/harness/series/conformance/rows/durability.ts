@@ -7,7 +7,7 @@ import { formatCount } from "../../../report/format.ts";
 import { RunError } from "../../../run/error.ts";
 import { Budget, tasks, WRITERS } from "../load.ts";
 import { textOf } from "../pattern.ts";
-import type { Outage, Probe } from "../probe.ts";
+import type { Outage, Probe, ProbeContext } from "../probe.ts";
 import { afterPut, create, createTxn, revisionOf, type Stored } from "../requests.ts";
 import { RowEnded } from "../result.ts";
 import { type Row, type RowTraits, row } from "../row.ts";
@@ -18,20 +18,28 @@ const RESTARTS: RowTraits = { clusterWide: true, slow: true, outage: "kill" };
 
 /** Returns a function that takes the members down, and waits until each endpoint serves reads again. */
 function restarter(t: Probe, kind: Outage): () => Promise<void> {
-  const { outage } = t.context;
+  const outage = outageOf(t);
+  return () => outage(kind, () => recovered(t)).catch(notInjected);
+}
+
+export function outageOf({ context: { outage } }: Probe): NonNullable<ProbeContext["outage"]> {
   if (outage === null) throw new RowEnded("prerequisite", "faultline cannot restart this cluster's members");
-  const recovered = async (): Promise<void> => {
-    for (const via of t.store.endpoints) {
-      const read = () => t.attempt(KV.Range, t.all, { via });
-      const response = await t.poll(read, (one) => !(one instanceof GrpcError), RESTART_EXTRA_MS);
-      if (response instanceof GrpcError)
-        throw new RowEnded("no-response", `no read succeeded after the restart: ${response.message}`);
-    }
-  };
-  return () =>
-    outage(kind, recovered).catch((error: unknown) => {
-      throw error instanceof RunError ? new RowEnded("prerequisite", error.message) : error;
-    });
+  return outage;
+}
+
+/** Waits until each endpoint serves reads. */
+export async function recovered(t: Probe): Promise<void> {
+  for (const via of t.store.endpoints) {
+    const read = () => t.attempt(KV.Range, t.all, { via });
+    const response = await t.poll(read, (one) => !(one instanceof GrpcError), RESTART_EXTRA_MS);
+    if (response instanceof GrpcError)
+      throw new RowEnded("no-response", `no read succeeded after the restart: ${response.message}`);
+  }
+}
+
+/** Rethrows the error of an outage so that its row is not tested. */
+export function notInjected(error: unknown): never {
+  throw error instanceof RunError ? new RowEnded("prerequisite", error.message) : error;
 }
 
 /** Creates keys until the members go down in the middle of it. Every acknowledged key must exist afterwards. */

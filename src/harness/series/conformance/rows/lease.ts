@@ -10,7 +10,7 @@ import { create, expectKeys, type Stored, update } from "../requests.ts";
 import { RowEnded } from "../result.ts";
 import { CLUSTER_WIDE, KUBERNETES, type Row, row } from "../row.ts";
 import { Stream } from "../stream.ts";
-import { deleteEvent, watch } from "../watcher.ts";
+import { deleteEvent, type WatchStream, watch } from "../watcher.ts";
 import { etcdError, LEASE_NOT_FOUND } from "./errors.ts";
 
 /** Outlasts a run, so that no expiry takes a revision while a later row counts them. */
@@ -104,16 +104,28 @@ export const LEASE_ROWS: readonly Row[] = [
   }),
   row(
     "lease.expiry",
-    "A key is deleted after its lease's TTL, not before",
+    "A lease's keys are deleted after its TTL, not before, and their events have prev_kv",
     { ...KUBERNETES, slow: true },
     async (t) => {
-      const { kv, ttlMs, grantedAtMs } = await shortLived(t);
-      const { stream } = await t.given(watch(t, { key: kv.key, startRevision: kv.modRevision + 1 }));
-      const read = (): Promise<boolean> => exists(t, kv, grantedAtMs + ttlMs);
-      await t.poll(read, (isThere) => !isThere, ttlMs);
-      await expectKeys(t, []);
-      const event = { type: EventType.DELETE, kv: { key: kv.key } };
-      stream.check({ events: [event] }, await stream.next(({ events }) => events.length > 0));
+      const [longer, unleased] = [await grant(t), await create(t, "b")];
+      const { kv, id, ttlMs, grantedAtMs } = await shortLived(t);
+      // kube-apiserver shares a lease among objects, and renews an object by putting it on a new one.
+      const expiring = [kv, await update(t, unleased, "2", id)];
+      const renewed = await update(t, await create(t, "c", "1", id), "2", longer);
+      const streams: WatchStream[] = [];
+      for (const { key, modRevision } of expiring)
+        streams.push((await t.given(watch(t, { key, startRevision: modRevision + 1, prevKv: true }))).stream);
+      for (const one of expiring) {
+        const read = (): Promise<boolean> => exists(t, one, grantedAtMs + ttlMs);
+        await t.poll(read, (isThere) => !isThere, ttlMs);
+      }
+      await expectKeys(t, [renewed]);
+      // kube-apiserver ends a watch at a delete event without prev_kv.
+      for (const [i, stream] of streams.entries()) {
+        const prevKv = expiring[i] as Stored;
+        const event = { type: EventType.DELETE, kv: { key: prevKv.key }, prevKv };
+        stream.check({ events: [event] }, await stream.next(({ events }) => events.length > 0));
+      }
     },
   ),
   row("lease.renewal", "A lease that is kept alive outlasts its TTL", { slow: true }, async (t) => {

@@ -65,7 +65,7 @@ export const MAINTENANCE_ROWS: readonly Row[] = [
   row(
     "maintenance.header",
     "Response headers name the cluster, the term and the endpoint's member",
-    { deviation: "backend-member-ids" },
+    { deviation: "backend-member-ids", symptom: /header\.(cluster_id|member_id|raft_term) is/ },
     async (t) => {
       const seen: bigint[] = [];
       const memberId = new Condition("not 0 or another endpoint's", (id: bigint) => id !== 0n && !seen.includes(id));
@@ -124,27 +124,22 @@ export const MAINTENANCE_ROWS: readonly Row[] = [
     const inHex = Buffer.from(Buffer.from(last.blob).toString("hex"));
     stream.check({ remainingBytes: 0, blob: hash.digest("hex") }, { ...last, blob: inHex });
   }),
-  row(
-    "maintenance.move-leader",
-    "MoveLeader transfers the leadership",
-    { clusterWide: true, deviation: "backend-member-ids" },
-    async (t) => {
-      const all = await t.given(statuses(t));
-      const ids = all.map(({ header }) => header?.memberId ?? 0n);
-      const via = Math.max(0, ids.indexOf(all[0]?.leader ?? 0n));
-      // With one endpoint, the leader transfers to itself.
-      const targetId = ids[(via + 1) % ids.length] as bigint;
-      const response = await t.attempt(Maintenance.MoveLeader, { targetId }, { via });
-      if (etcdError("not leader").matches(response))
-        throw new RowEnded("prerequisite", "no endpoint leads to the leader");
-      t.check(Maintenance.MoveLeader, { targetId }, null, response);
-      const after = await t.poll(
-        () => statuses(t),
-        (found) => found.every(({ leader }) => leader === targetId),
-      );
-      for (const status of after) t.check(Maintenance.Status, {}, { leader: targetId }, status);
-    },
-  ),
+  row("maintenance.move-leader", "MoveLeader transfers the leadership", CLUSTER_WIDE, async (t) => {
+    const all = await t.given(statuses(t));
+    const ids = all.map(({ header }) => header?.memberId ?? 0n);
+    const via = Math.max(0, ids.indexOf(all[0]?.leader ?? 0n));
+    // With one endpoint, the leader transfers to itself.
+    const targetId = ids[(via + 1) % ids.length] as bigint;
+    const response = await t.attempt(Maintenance.MoveLeader, { targetId }, { via });
+    if (etcdError("not leader").matches(response))
+      throw new RowEnded("prerequisite", "no endpoint leads to the leader");
+    t.check(Maintenance.MoveLeader, { targetId }, null, response);
+    const after = await t.poll(
+      () => statuses(t),
+      (found) => found.every(({ leader }) => leader === targetId),
+    );
+    for (const status of after) t.check(Maintenance.Status, {}, { leader: targetId }, status);
+  }),
   row("maintenance.downgrade", "Downgrade validates the target version", { clusterWide: true, since: 5 }, (t) => {
     const invalid = etcdError("invalid downgrade target version");
     return t.rejects(Maintenance.Downgrade, { action: DowngradeAction.VALIDATE, version: "3.0.0" }, invalid);

@@ -5,6 +5,7 @@ import { KV } from "../../../../proto/gen/rpc.ts";
 import { EtcdError } from "../exchange.ts";
 import { atLeast } from "../pattern.ts";
 import { create, createThree, expectKeys, remove, type Stored, update } from "../requests.ts";
+import { RowEnded } from "../result.ts";
 import { CLUSTER_WIDE, KUBERNETES, type Row, row } from "../row.ts";
 import { Stream } from "../stream.ts";
 import { FAR_FUTURE, FUTURE_REVISION, NO_KEY } from "./errors.ts";
@@ -117,9 +118,16 @@ export const RANGE_ROWS: readonly Row[] = [
     for (let i = 0; i < STREAMED_KEYS; i++) kvs.push(await create(t, `k${10 + i}`));
     const stream = new Stream(t, KV.RangeStream, t.all);
     let all = RangeResponse.create();
-    await stream.drain(({ rangeResponse: chunk }) => {
-      all = { ...(chunk ?? all), kvs: [...all.kvs, ...(chunk?.kvs ?? [])] };
-    });
+    try {
+      await stream.drain(({ rangeResponse: chunk }) => {
+        all = { ...(chunk ?? all), kvs: [...all.kvs, ...(chunk?.kvs ?? [])] };
+      });
+    } catch (error) {
+      // kube-apiserver falls back to Range only on this code, and fails the list on any other.
+      const isUnsupported = error instanceof RowEnded && error.status === "unsupported";
+      if (!isUnsupported || stream.error?.code === StatusCode.UNIMPLEMENTED) throw error;
+      throw new RowEnded("wrong", `${error.message}, expected a response or UNIMPLEMENTED`, error.exchange);
+    }
     const header = { revision: atLeast(kvs.at(-1)?.modRevision ?? 0) };
     stream.check({ rangeResponse: { header, kvs, count: kvs.length, more: false } }, { rangeResponse: all });
   }),

@@ -1,4 +1,5 @@
 /** The rows for Put and DeleteRange, and for the revisions and versions that writes produce. */
+
 import { KV } from "../../../../proto/gen/rpc.ts";
 import { atLeast } from "../pattern.ts";
 import {
@@ -111,12 +112,15 @@ export const KEY_ROWS: readonly Row[] = [
   row(
     "key.consecutive-revisions",
     "Each write takes the next revision, and a failed one takes none",
-    { clusterWide: true, deviation: "revision-gaps", symptom: /header.revision is/ },
+    { clusterWide: true, deviation: "revision-gaps", symptom: /header.revision is \d+, expected \d+$/ },
     async (t) => {
       let { key, modRevision: revision } = await create(t, "a");
       for (let i = 0; i < GAP_ROUNDS; i++) {
         await t.call(KV.Txn, createTxn(key, "again"), { succeeded: false });
-        await t.call(KV.Txn, updateTxn(key, revision, `${i}`), { header: { revision: ++revision }, succeeded: true });
+        const txn = updateTxn(key, revision++, `${i}`);
+        // The deviation excuses only the second comparison: a revision may be skipped, but not used again.
+        const response = await t.call(KV.Txn, txn, { header: { revision: atLeast(revision) }, succeeded: true });
+        t.check(KV.Txn, txn, { header: { revision } }, response);
       }
     },
   ),
