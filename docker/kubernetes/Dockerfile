@@ -1,5 +1,5 @@
 # The image of faultline itself, for job.yaml and for --runtime kubernetes. docs/kubernetes.md has the build command.
-ARG BASE=node:20-bookworm-slim
+ARG BASE=node:24-bookworm-slim
 
 FROM ${BASE}
 WORKDIR /app

@@ -12,13 +12,12 @@ import { buildImage, builtImage, inspectImage, pullImage } from "./build.ts";
 import { ImageError, type ImageOptions, type MemberImage, type ProxyImage } from "./model.ts";
 import type { TarFile } from "./tar.ts";
 
-const BASE_IMAGE = "node:20-bookworm-slim";
+const BASE_IMAGE = "node:24-bookworm-slim";
 /**
  * The fallback base image, built from this host's Node (docker/local-base). It has its own name so that other projects
  * do not build on it.
  */
 const LOCAL_BASE_IMAGE = "faultline-base:local";
-const LOCAL_BASE_LABEL = "local.base";
 const TOXIPROXY_IMAGE = "ghcr.io/shopify/toxiproxy:2.12.0";
 const LOCAL_BASE_TIMEOUT_MS = 2 * 60_000;
 const LDD_TIMEOUT_MS = 10_000;
@@ -81,22 +80,13 @@ export async function findProxyImage(choice: ProxyChoice, options: ImageOptions)
  * with `ImageError`.
  */
 export async function ensureBase(options: ImageOptions): Promise<Base> {
-  const { environment, log } = options;
-  const reference = setting(environment["FAULTLINE_BASE_IMAGE"], BASE_IMAGE);
+  const reference = setting(options.environment["FAULTLINE_BASE_IMAGE"], BASE_IMAGE);
   const found = await inspectImage(reference, options);
-  // Release 0.1.0 tagged its locally built base with the public name, which other projects build on too.
-  const isMisnamed = reference === BASE_IMAGE && found?.labels[LOCAL_BASE_LABEL] === "1";
-  if (found !== null && !isMisnamed) return { reference, id: found.id };
+  if (found !== null) return { reference, id: found.id };
   const local = await inspectImage(LOCAL_BASE_IMAGE, options);
   if (local !== null) return { reference: LOCAL_BASE_IMAGE, id: local.id };
   const pullError = await pullImage(reference, options);
-  if (pullError !== null) {
-    if (isMisnamed)
-      log(
-        `${reference} in the engine is not the public image but was built locally: docker rmi ${reference} removes it`,
-      );
-    return await makeLocalBase(reference, pullError, options);
-  }
+  if (pullError !== null) return await makeLocalBase(reference, pullError, options);
   const pulled = await inspectImage(reference, options);
   if (pulled === null) throw new ImageError(`${reference} was pulled, but is not in this Docker engine`);
   return { reference, id: pulled.id };

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { ensureBase } from "../../../../../src/harness/cluster/docker/images/images.ts";
 import { ImageError, type ImageOptions } from "../../../../../src/harness/cluster/docker/images/model.ts";
 
-const PUBLIC = "node:20-bookworm-slim";
+const PUBLIC = "node:24-bookworm-slim";
 const LOCAL = "faultline-base:local";
 
 /** Runs `ensureBase` on a mock engine that has `images` (name to labels) and can pull those in `registry`. */
@@ -46,14 +46,11 @@ test("the public image is used if present or pullable, and a local base only und
   assert.equal((await baseOf({ [LOCAL]: { "local.base": "1" } })).base, LOCAL);
 });
 
-test("the local base that release 0.1.0 tagged with the public name is not mistaken for it", async () => {
-  const misnamed = { [PUBLIC]: { "local.base": "1" } };
-  assert.deepEqual(await baseOf({ ...misnamed, [LOCAL]: {} }), { base: LOCAL, messages: "" });
+test("a local base is built if the public image cannot be pulled, whatever release 0.1.0 left in the engine", async () => {
   assert.match(
-    (await baseOf({ ...misnamed })).messages,
-    /docker rmi node:20-bookworm-slim removes it\n.*building faultline-base:local/,
+    (await baseOf({ "node:20-bookworm-slim": { "local.base": "1" } })).messages,
+    /^node:24-bookworm-slim cannot be pulled .*building faultline-base:local/,
   );
-  assert.equal((await baseOf({ ...misnamed }, [PUBLIC])).base, PUBLIC);
 });
 
 test("an image named by FAULTLINE_BASE_IMAGE is used whatever its origin", async () => {
