@@ -185,7 +185,9 @@ test("the nightly workflow carries its history from one empty runner to the next
   assert.deepEqual([failures.length, outputs], [1, ""]);
 });
 
-test("the GitLab, Jenkins and git bisect recipes install our package, and follow its exit code", { skip }, () => {
+test("the tutorial and the GitLab, Jenkins and git bisect recipes install our package, and follow its exit code", {
+  skip,
+}, () => {
   const folder = project("installed", { "plan.yaml": PLAN, ".gitignore": "bin\nreports\n.faultline\n*.tgz\n" });
   // Without scripts: prepack would remove the build that is running this test.
   const tarball = runOrFail(`npm pack --silent --ignore-scripts --pack-destination "${folder}"`, ".").trim();
@@ -194,6 +196,14 @@ test("the GitLab, Jenkins and git bisect recipes install our package, and follow
   runOrFail("make build", folder);
   runOrFail(parse(recipe(/^faultline:\n/)).faultline.script.join("\n"), folder, variables);
   assert.match(junit(), /failures="0" errors="0"/);
+
+  const tutorial = readPage("docs/tutorial.md", readFileSync("docs/tutorial.md", "utf8")).blocks;
+  const [setUp, plan] = [/^npm install/, /^# my-plan/].map(
+    (start) => tutorial.find(({ text }) => start.test(text))?.text,
+  );
+  writeFileSync(join(folder, "my-plan.yaml"), plan as string);
+  const steps = `shopt -s expand_aliases\n${setUp}\ncd bin\nfaultline validate ../my-plan.yaml --target mutant:read-locally`;
+  assert.match(runOrFail(steps, folder, variables), /my-plan/);
 
   writeFileSync(join(folder, "plan.yaml"), PLAN + UNREACHABLE_THRESHOLD);
   const jenkins = [...recipe(/^stage\(/).matchAll(/sh '(.*)'/g)].map(([, step]) => step).join("\n");
