@@ -1,10 +1,11 @@
 /**
  * The step of `npm run build` that bundles each program into one script, with its position table, its code cache and
- * the licences of the packages in it. A bundle is rebuilt only if one of its inputs has changed.
+ * the licences of the packages in it, and does the same for testcontainers. A bundle is rebuilt only if one of its
+ * inputs has changed.
  */
 import { createHash } from "node:crypto";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { dirname, join, relative } from "node:path";
+import { join, relative } from "node:path";
 import { build, type Plugin } from "esbuild";
 import { positionsFile } from "../env/node/source-positions.ts";
 import { replaceFile, writeCodeCache } from "./code-cache.ts";
@@ -14,6 +15,7 @@ import { bundleFile, cacheFile, PROGRAMS, type Program } from "./run.ts";
 const ROOT = join(import.meta.dirname, "..", "..", "..");
 /** The folder of the innermost package in a path, and that package's name. */
 const PACKAGE = /^.*node_modules\/((?:@[^/]+\/)?[^/]+)/;
+const NOTICE = /^(licen[cs]e|notice)/i;
 /** Files that affect every bundle. The lock file stands for the contents of all packages. */
 const COMMON_INPUTS = [
   "package-lock.json",
@@ -41,6 +43,14 @@ const TRIMMED: Readonly<Record<string, string>> = {
   // lmdb's default encoder, which has a native addon. The backend brings its own encoder.
   msgpackr: `export class Encoder { constructor() { throw new Error("msgpackr is not bundled"); } }`,
 };
+
+/** Where `loadTestcontainers` finds the bundle. It is outside this folder, which the server's image contains. */
+const TESTCONTAINERS_FILE = join(ROOT, "dist/src/harness/cluster/docker/engine/testcontainers.bundle.cjs");
+/**
+ * What testcontainers loads for features that the harness never uses, some of it native: SSH (the harness relays a
+ * remote engine to a local socket), and gRPC for BuildKit (it uses the classic builder).
+ */
+const UNUSED_BY_HARNESS = /^(ssh2|ssh-remote-port-forward|protobufjs|@grpc\/.*)$/;
 
 /** Adapts ES modules to a script, through the `Host` of run.ts. */
 const AS_SCRIPT: Plugin = {
@@ -113,6 +123,33 @@ async function writeBundle(program: Program): Promise<readonly string[]> {
   return inputs;
 }
 
+/** Installed as a package, testcontainers and its dependencies would be a quarter of an installation. */
+async function writeTestcontainers(): Promise<readonly string[]> {
+  const withoutUnused: Plugin = {
+    name: "without-unused",
+    setup(plugin) {
+      plugin.onResolve({ filter: UNUSED_BY_HARNESS }, ({ path }) => ({ path, namespace: "unused" }));
+      plugin.onLoad({ filter: /./, namespace: "unused" }, () => ({ contents: "" }));
+    },
+  };
+  const { outputFiles, metafile, warnings } = await build({
+    entryPoints: ["testcontainers"],
+    absWorkingDir: ROOT,
+    bundle: true,
+    platform: "node",
+    format: "cjs",
+    target: "node20.19",
+    plugins: [withoutUnused],
+    metafile: true,
+    write: false,
+  });
+  if (warnings.length > 0) throw new Error("bundling testcontainers caused warnings");
+  const inputs = Object.keys(metafile.inputs);
+  replaceFile(`${TESTCONTAINERS_FILE}.licenses.txt`, licences(inputs));
+  replaceFile(TESTCONTAINERS_FILE, outputFiles[0]?.text as string);
+  return inputs;
+}
+
 /** The bundle is read as Latin-1, which needs no decoding. esbuild escapes all but comments and regular expressions. */
 function asAscii(code: string): string {
   return code.replace(/[\x80-\uffff]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
@@ -123,7 +160,9 @@ function licences(inputs: readonly string[]): string {
   const sections = [...folders].sort().map((folder) => {
     const read = (name: string): string => readFileSync(join(ROOT, folder, name), "utf8");
     const { name, version, license } = JSON.parse(read("package.json"));
-    const notices = readdirSync(join(ROOT, folder)).filter((each) => /^(licen[cs]e|notice)/i.test(each));
+    const named = (pattern: RegExp): string[] => readdirSync(join(ROOT, folder)).filter((each) => pattern.test(each));
+    // A package without a licence file has its notice and its author in these.
+    const notices = named(named(NOTICE).length > 0 ? NOTICE : /^(readme|package\.json)/i);
     return [`===== ${name} ${version} (${license})`, ...notices.map(read)].join("\n\n");
   });
   return `${sections.join("\n\n")}\n`;
@@ -138,16 +177,25 @@ function digestOf(sources: readonly string[]): string {
   return hash.digest("hex");
 }
 
-async function update(program: Program): Promise<void> {
-  const file = bundleFile(program);
+/** Calls `write`, which returns its inputs, unless all `outputs` exist and no input has changed since the last call. */
+async function update(
+  name: string,
+  outputs: readonly string[],
+  write: () => Promise<readonly string[]>,
+): Promise<void> {
   // Outside dist/src, so that it is not packed.
-  const record = join(dirname(file), "..", "..", `.${program}.bundleinfo`);
-  if ([record, file, cacheFile(file)].every(existsSync)) {
+  const record = join(ROOT, "dist", `.${name}.bundleinfo`);
+  if ([record, ...outputs].every(existsSync)) {
     const { sources, digest } = JSON.parse(readFileSync(record, "utf8"));
     if (digest === digestOf(sources)) return;
   }
-  const sources = (await writeBundle(program)).filter((input) => input.startsWith("src/"));
+  const sources = (await write()).filter((input) => input.startsWith("src/"));
   replaceFile(record, JSON.stringify({ sources, digest: digestOf(sources) }));
 }
 
-await Promise.all(PROGRAMS.map(update));
+await Promise.all([
+  ...PROGRAMS.map((program) =>
+    update(program, [bundleFile(program), cacheFile(bundleFile(program))], () => writeBundle(program)),
+  ),
+  update("testcontainers", [TESTCONTAINERS_FILE], writeTestcontainers),
+]);

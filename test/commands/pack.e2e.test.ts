@@ -8,7 +8,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { startRecorded } from "../etcdctl/recorded-server.ts";
-import { mockEngine } from "../harness/cluster/docker/mock-engine.ts";
 import { SMALL_PLAN } from "../support/faultline.ts";
 
 /** Tests run with the repository root as their working directory. */
@@ -155,16 +154,6 @@ test("the packed package installs in an empty project, its programs run, and a p
     const absent = await run(PROJECT, "node_modules/.bin/faultline", "run", "quickstart", "--target", "etcd=./absent");
     assert.equal(absent.code, 69, absent.stderr);
     assert.match(absent.stderr, /absent is not an executable program/);
-  });
-
-  await context.test("without testcontainers, --runtime docker fails with installation instructions", async (sub) => {
-    rmSync(join(PROJECT, "node_modules", "testcontainers"), { recursive: true });
-    const { at } = await mockEngine(sub);
-    const up = await run(PROJECT, "env", `DOCKER_HOST=${at}`, "node_modules/.bin/faultline", "up", "--runtime=docker");
-    const line =
-      /^containers need the package testcontainers, which is not installed: npm install testcontainers@11\.\S+, or use --runtime process\n$/;
-    assert.equal(up.code, 69);
-    assert.match(up.stderr, line);
   });
 
   await context.test("a run writes reports/ in the working directory", async () => {

@@ -2,7 +2,6 @@
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { pingEngine } from "../../harness/cluster/docker/engine/ping.ts";
-import { whyNoTestcontainers } from "../../harness/cluster/docker/engine/testcontainers.ts";
 import { cacheFolder } from "../../harness/cluster/targets/go-etcd-build.ts";
 import { CommandFailure, runCommand } from "../../harness/host/exec.ts";
 import type { Finding } from "./finding.ts";
@@ -162,12 +161,11 @@ async function checkDocker(environment: NodeJS.ProcessEnv): Promise<Finding> {
   const clientVersion = client.figures["version"] ?? null;
   if (engine.kind === "engine") {
     const { endpoint, version, apiVersion } = engine;
-    const missing = whyNoTestcontainers();
     return {
       ...about,
-      state: missing === null ? "ok" : "missing",
+      state: "ok",
       found: `engine ${version} (API ${apiVersion}) at ${endpoint.host} (${endpoint.setting})`,
-      remedy: missing,
+      remedy: null,
       figures: { host: endpoint.host, setting: endpoint.setting, version, apiVersion, clientVersion },
     };
   }

@@ -78,7 +78,7 @@ export async function findRuntime(options: RuntimeOptions, reportsDir: string): 
     throw new RunError("this command cannot launch members on Kubernetes: use the runtime process or docker", "usage");
   for (const line of await sweep(reportsDir)) options.log(`cleaned up: ${line}`);
   if (options.runtime === "process") return await findProcesses(options);
-  // Imported lazily, because testcontainers takes half a second to load.
+  // Imported lazily, because most runs need none of the code for containers.
   const { findContainers } = await import("./runtime-docker.ts");
   return await findContainers(options);
 }

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, lstatSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { after, before, test } from "node:test";
@@ -41,6 +41,31 @@ before(() => {
 test("the package has the docs and the licence, and no tests", () => {
   const has = (path: string): boolean => existsSync(join(project, "node_modules/faultline", path));
   assert.deepEqual(["docs/extending.md", "LICENSE", "dist/test"].map(has), [true, true, false]);
+});
+
+test("the installation takes less than 130 MB on a disk with 4 KiB blocks", (t) => {
+  const folder = join(project, "node_modules");
+  const blocks = readdirSync(folder, { recursive: true, encoding: "utf8" }).map((path) => {
+    const stats = lstatSync(join(folder, path));
+    return stats.isFile() ? Math.ceil(stats.size / 4096) : 1;
+  });
+  const megabytes = (4096 * blocks.reduce((sum, count) => sum + count)) / 1e6;
+  t.diagnostic(`${megabytes.toFixed(1)} MB`);
+  assert.ok(megabytes < 130, `${megabytes} MB`);
+});
+
+test("testcontainers works from its bundle alone, which comes with the licence of every package in it", async () => {
+  const engine = join(project, "node_modules/faultline/dist/src/harness/cluster/docker/engine");
+  assert.ok(!existsSync(join(project, "node_modules/testcontainers")));
+  const { loadTestcontainers } = await import(join(engine, "testcontainers.js"));
+  assert.equal(new (loadTestcontainers().GenericContainer)("store:1").createOpts.Image, "store:1");
+  const read = (name: string): string => readFileSync(join(engine, `testcontainers.bundle.cjs${name}`), "utf8");
+  const licences = read(".licenses.txt");
+  const bundled = new Set(
+    [...read("").matchAll(/^\/\/ .*node_modules\/((?:@[^/]+\/)?[^/]+)/gm)].map(([, name]) => name),
+  );
+  assert.ok(bundled.has("dockerode"));
+  for (const name of bundled) assert.ok(licences.includes(`===== ${name} `), name);
 });
 
 test("bench http finds autocannon, and measures a launched cluster", () => {

@@ -65,7 +65,7 @@ export async function connectEngine(environment: NodeJS.ProcessEnv): Promise<Eng
 }
 
 async function open(endpoint: EngineEndpoint, version: string, environment: NodeJS.ProcessEnv): Promise<Engine> {
-  const testcontainers = await loadTestcontainers();
+  const testcontainers = loadTestcontainers();
   try {
     const at = addressOf(endpoint);
     const socket = at.kind === "socket" ? at.path : await relayEngine(endpoint);

@@ -1,15 +1,9 @@
-/**
- * Loads the optional dependency `testcontainers`, which is half of faultline's install size and only needed for
- * containers.
- */
+/** Loads `testcontainers` from the bundle that the build writes next to this file. */
+import { createRequire } from "node:module";
 import type Dockerode from "dockerode";
 import type { ContainerCreateOptions, HostConfig } from "dockerode";
-import { whyNotInstalled } from "../../../host/optional-package.ts";
-import { LaunchError } from "../../cluster.ts";
 
-/**
- * The parts of the package that faultline uses. The types are declared here so that the project compiles without it.
- */
+/** The parts of the package that faultline uses, including members that its own types declare as protected. */
 export interface Testcontainers {
   /** Returns one client for the whole process, for the first engine that it finds. */
   getContainerRuntimeClient(): Promise<RuntimeClient>;
@@ -48,24 +42,7 @@ export interface GenericContainer {
   start(): Promise<unknown>;
 }
 
-/** The package name is in a variable so that the compiler does not try to resolve this optional dependency. */
-const PACKAGE: string = "testcontainers";
-
-/** Imports testcontainers, which takes half a second. Rejects with `LaunchError` if it is not installed. */
-export async function loadTestcontainers(): Promise<Testcontainers> {
-  try {
-    return (await import(PACKAGE)) as Testcontainers;
-  } catch (error) {
-    const absent = whyNoTestcontainers();
-    if (absent === null) throw error;
-    throw new LaunchError(`${absent}, or use --runtime process`);
-  }
-}
-
-/**
- * Returns null if the package is installed, and otherwise a message with the command that installs the right version.
- */
-export function whyNoTestcontainers(): string | null {
-  const absent = whyNotInstalled(PACKAGE);
-  return absent === null ? null : `containers need ${absent}`;
+/** Loads testcontainers, which only runs in containers need. */
+export function loadTestcontainers(): Testcontainers {
+  return createRequire(import.meta.url)("./testcontainers.bundle.cjs") as Testcontainers;
 }

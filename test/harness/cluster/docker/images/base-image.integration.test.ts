@@ -49,7 +49,7 @@ test("the public image is used if present or pullable, and a local base only und
 test("a local base is built if the public image cannot be pulled, whatever release 0.1.0 left in the engine", async () => {
   assert.match(
     (await baseOf({ "node:20-bookworm-slim": { "local.base": "1" } })).messages,
-    /^node:24-bookworm-slim cannot be pulled .*building faultline-base:local/,
+    /\nnode:24-bookworm-slim cannot be pulled .*building faultline-base:local/,
   );
 });
 
