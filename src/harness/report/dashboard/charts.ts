@@ -108,7 +108,7 @@ function editMarks(lines: readonly TrendLine[], { x }: Scale): readonly Html[] {
   const lastAt = Math.max(...edits.keys());
   return [...edits].map(([at, text]) => {
     const [from, anchor] = at > WIDTH / 2 ? [at - 6, "end"] : [at + 6, "start"];
-    const label = html`<text x="${from}" y="${HEIGHT - BOTTOM - 4}" text-anchor="${anchor}">plan changed</text>`;
+    const label = html`<text x="${from}" y="${(TOP + HEIGHT - BOTTOM) / 2}" text-anchor="${anchor}">plan changed</text>`;
     return html`<g class="edit"><title>${text}</title><path d="M${at} ${TOP}V${HEIGHT - BOTTOM}"/>${at === lastAt ? label : null}</g>`;
   });
 }

@@ -34,7 +34,7 @@ header, .suite-runs { overflow-wrap: anywhere; } figure:target { outline: 3px so
 .charts .soft { font-size: 13px; font-weight: 400; margin-left: 6px; }
 .rule { stroke: currentColor; opacity: .14; } .line { fill: none; stroke-width: 2; stroke-linejoin: round; stroke-linecap: round; opacity: .75; }
 .edit path { stroke: currentColor; stroke-width: 2; stroke-dasharray: 6 5; opacity: .5; }
-.step path { fill: none; stroke: currentColor; stroke-width: 4; } .step.host path { stroke-width: 2; } .charts .step text { font-weight: 600; paint-order: stroke; stroke: var(--card); stroke-width: 6px; }
+.step path { fill: none; stroke: currentColor; stroke-width: 4; } .step.host path { stroke-width: 2; } .charts :is(.step, .edit) text { font-weight: 600; paint-order: stroke; stroke: var(--card); stroke-width: 6px; }
 .host { color: var(--soft); }
 .suite-runs { list-style: none; padding: 0; } .suite-runs li { border-top: 1px solid var(--line); padding: 8px 0; } .suite-runs p { margin: 6px 0 2px; } .suite-runs pre { margin: 2px 0 8px; }
 #chosen { position: sticky; bottom: 0; z-index: 2; max-height: 70vh; overflow: auto; background: var(--card); border: 1px solid var(--line);

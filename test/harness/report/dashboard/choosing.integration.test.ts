@@ -14,8 +14,9 @@ const skip = NO_BROWSER;
 const folder = mkdtempSync(join(tmpdir(), "faultline dashboard-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
 
-async function withDashboard(window: Window, use: (page: Page) => Promise<void>): Promise<void> {
-  const suiteRuns = generatedHistory({ length: 40, plans: 4, metrics: 6, seed: 7, failures: 0.01 });
+const HISTORY = generatedHistory({ length: 40, plans: 4, metrics: 6, seed: 7, failures: 0.01 });
+
+async function withDashboard(window: Window, use: (page: Page) => Promise<void>, suiteRuns = HISTORY): Promise<void> {
   writeFileSync(
     join(folder, SUITE_HISTORY_FILE),
     suiteRuns.map((suiteRun) => `${JSON.stringify(suiteRun)}\n`).join(""),
@@ -53,6 +54,22 @@ test("clicking two runs compares them, with the change of each metric", { skip }
     assert.match(first ?? "", /^\/20261119-\S+-steady-\d+' '$/);
     assert.match(second ?? "", /^\/20261218-\S+-steady-\d+'$/);
   });
+});
+
+test("runs on either side of an edit of their plan are not comparable", { skip }, async () => {
+  const edited = HISTORY.map((suiteRun, i) => ({
+    ...suiteRun,
+    runs: suiteRun.runs.map((run) => ({ ...run, fingerprint: { id: i < 20 ? "a" : "b", keys: {} } })),
+  }));
+  const compare = async (page: Page): Promise<void> => {
+    await page.evaluate(`${CELL(0, 30)}.click()`);
+    await page.until(`!${PANEL}.hidden`);
+    await page.evaluate(`${CELL(0, 1)}.click()`);
+    await page.until(`${PANEL}.querySelector("h2")?.textContent === "Two runs side by side"`);
+    assert.match((await page.evaluate(`${PANEL}.textContent`)) as string, /The plan changed between these runs/);
+    assert.equal(await page.evaluate(`${PANEL}.querySelectorAll(".worse, .better").length`), 0);
+  };
+  await withDashboard({ width: 1280, dark: false }, compare, edited);
 });
 
 test("the grid of runs supports keyboard navigation and selection", { skip }, async () => {
