@@ -13,8 +13,10 @@ export interface ServerCall {
   readonly metadata: ReadonlyMap<string, string>;
   /** The client's `grpc-timeout`, or null if it sent none. */
   readonly timeoutMs: number | null;
-  /** "host:port" of the client. */
+  /** "host:port" of the client. All clients of a Unix socket have the same. */
   readonly remote: string;
+  /** Identifies the call's connection, for limits per connection. */
+  readonly connection: object;
   /** Common name of the client's certificate, if the listener requires one. */
   readonly commonName: string | null;
   /** True once the call was cancelled, exceeded its deadline or lost its connection. */
@@ -128,6 +130,8 @@ export class ServerRpc extends Http2Stream implements ServerStream<unknown, unkn
   backlog: Uint8Array[] | null = null;
   /** Bytes of this call's incomplete request that count against the connection's limit. */
   heldBytes = 0;
+  /** Bytes that the handler has sent since `send` began to return false. */
+  excessBytes = 0;
   /** The body of a plain HTTP request. */
   body: BodyBuffer | null = null;
   /** Callbacks registered with `whenCancelled`. */
@@ -148,6 +152,10 @@ export class ServerRpc extends Http2Stream implements ServerStream<unknown, unkn
 
   get remote(): string {
     return this.owner.remote;
+  }
+
+  get connection(): object {
+    return this.owner;
   }
 
   get commonName(): string | null {

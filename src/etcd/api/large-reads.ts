@@ -9,7 +9,7 @@ import { GrpcError, StatusCode } from "../../grpc/status.ts";
 const RUNNING_MAX = 4;
 const CANCELLED = new GrpcError(StatusCode.CANCELLED, "context canceled");
 
-type Call = Pick<ServerCall, "remote" | "cancelled" | "whenCancelled" | "whenWritable">;
+type Call = Pick<ServerCall, "connection" | "cancelled" | "whenCancelled" | "whenWritable">;
 
 interface Connection {
   running: number;
@@ -18,13 +18,13 @@ interface Connection {
 }
 
 export class LargeReads {
-  /** By client address. Only connections with a running read have an entry. */
-  readonly #connections = new Map<string, Connection>();
+  /** Only connections with a running read have an entry. */
+  readonly #connections = new Map<object, Connection>();
 
   /** Runs `read` when it is its turn. Rejects with CANCELLED if the call ends before the read has. */
   async run<Result>(call: Call, read: (throwIfCancelled: () => void) => Promise<Result>): Promise<Result> {
-    const connection = this.#connections.get(call.remote) ?? { running: 0, waiting: new Set() };
-    this.#connections.set(call.remote, connection);
+    const connection = this.#connections.get(call.connection) ?? { running: 0, waiting: new Set() };
+    this.#connections.set(call.connection, connection);
     let hasPlace = false;
     let start = (): void => {};
     try {
@@ -43,15 +43,15 @@ export class LargeReads {
         if (call.cancelled) throw CANCELLED;
       });
     } finally {
-      if (hasPlace) this.#leave(call.remote, connection);
+      if (hasPlace) this.#leave(call.connection, connection);
       else connection.waiting.delete(start);
     }
   }
 
-  #leave(remote: string, connection: Connection): void {
+  #leave(id: object, connection: Connection): void {
     connection.running--;
     const [next] = connection.waiting;
     next?.();
-    if (connection.running === 0) this.#connections.delete(remote);
+    if (connection.running === 0) this.#connections.delete(id);
   }
 }

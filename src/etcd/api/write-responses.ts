@@ -14,13 +14,11 @@ const WAITING_MAX_BYTES = 256 * 1024 ** 2;
 /** Responses up to this size are not counted: the limit on writes in flight bounds them. */
 const SMALL_BYTES = 16 * 1024;
 
-type Call = Pick<ServerCall, "remote" | "whenCancelled">;
+type Call = Pick<ServerCall, "connection" | "whenCancelled">;
 
 export class WriteResponses {
-  /**
-   * Bytes of write responses waiting to be sent, by client address. Only connections with such responses have an entry.
-   */
-  readonly #waitingBytes = new Map<string, number>();
+  /** Bytes of write responses waiting to be sent. Only connections with such responses have an entry. */
+  readonly #waitingBytes = new Map<object, number>();
 
   /** Like `unwrapResult`, but rejects with `appliedWithFullConnection` if the call's connection is at the limit. */
   unwrap<Response extends object>(
@@ -38,22 +36,22 @@ export class WriteResponses {
   }
 
   #hold<Response>(response: Response, bytes: number, call: Call): () => Response {
-    const { remote } = call;
-    if ((this.#waitingBytes.get(remote) ?? 0) >= WAITING_MAX_BYTES)
+    const { connection } = call;
+    if ((this.#waitingBytes.get(connection) ?? 0) >= WAITING_MAX_BYTES)
       throw grpcErrorOf(ETCD_ERRORS.appliedWithFullConnection);
-    this.#count(remote, bytes);
-    const forget = call.whenCancelled(() => this.#count(remote, -bytes));
+    this.#count(connection, bytes);
+    const forget = call.whenCancelled(() => this.#count(connection, -bytes));
     return () => {
       forget();
-      this.#count(remote, -bytes);
+      this.#count(connection, -bytes);
       return response;
     };
   }
 
-  #count(remote: string, bytes: number): void {
-    const total = (this.#waitingBytes.get(remote) ?? 0) + bytes;
-    if (total === 0) this.#waitingBytes.delete(remote);
-    else this.#waitingBytes.set(remote, total);
+  #count(connection: object, bytes: number): void {
+    const total = (this.#waitingBytes.get(connection) ?? 0) + bytes;
+    if (total === 0) this.#waitingBytes.delete(connection);
+    else this.#waitingBytes.set(connection, total);
   }
 }
 

@@ -34,14 +34,15 @@ test("large reads wait for one of four places and for capacity, and cancelled on
     for (const finish of finishers) finish();
     await turn();
   };
-  const connection = server.connectLocally("client:1");
+  const connection = server.connectLocally("@");
   const calls = Array.from({ length: 20 }, () => send(connection));
   await turn();
   assert.equal(finishers.length, 4);
   // The next four start before the first response has filled the queue.
   for (let round = 0; round < 3; round++) await finishAll();
   assert.equal(finishers.length, 8);
-  const other = send(server.connectLocally("client:2"));
+  // All clients of a Unix socket have the same address.
+  const other = send(server.connectLocally("@"));
   await turn();
   assert.equal(finishers.length, 9);
   for (const call of calls.slice(0, -1).reverse()) call.close();
