@@ -32,7 +32,8 @@ export interface CallRunnerOptions {
   readonly maxConcurrentStreams: number;
   /**
    * Limit on unsent response bytes over all streams. Above it, deferred responses wait and new calls are refused. The
-   * same limit applies to a single stream's queue, to the total of incomplete requests, and to that of the backlogs.
+   * same limit applies to what a stream sends despite backpressure, to the total of incomplete requests, and to that
+   * of the backlogs.
    */
   readonly connectionQueueBytes: number;
 }
@@ -214,7 +215,7 @@ export abstract class CallRunner implements CallOwner, DeferredResponsesOwner {
     const { response: codec } = route.method;
     const message = codec.pieces?.(response) ?? null;
     if (message === null) this.sendResponse(call, codec.encode(response), response);
-    else this.sendPieces(call, checkSize(message), response);
+    else this.sendPieces(call, message, response);
     this.finish(call, null);
   }
 
@@ -248,13 +249,16 @@ export abstract class CallRunner implements CallOwner, DeferredResponsesOwner {
 
   #maySend(call: ServerRpc, bytes: number, response: unknown): boolean {
     if (call.detached) return false;
-    const failure = call.route?.chain.sent(call, bytes, response) ?? null;
+    const failure = whyTooLarge(bytes) ?? call.route?.chain.sent(call, bytes, response) ?? null;
     if (failure !== null) this.abort(call, failure);
+    call.excessBytes = call.blocked ? call.excessBytes + bytes : 0;
     return !call.finished;
   }
 
+  /** The message that fills a stream's queue may have any size: its handler cannot send less than one message. */
   #checkOverflow(call: ServerRpc, more: boolean): boolean {
-    if (!more && call.route?.kind === "stream" && call.queuedBytes > this.options.connectionQueueBytes) {
+    if (more || call.route?.kind !== "stream") return more;
+    if (Math.min(call.excessBytes, call.queuedBytes) > this.options.connectionQueueBytes) {
       // Bounds the memory used by a handler that ignores backpressure.
       this.options.trace.warn("stream send queue overflowed", { method: call.head?.path ?? "", remote: this.remote });
       this.overflowed(call);
@@ -306,10 +310,9 @@ export abstract class CallRunner implements CallOwner, DeferredResponsesOwner {
   }
 }
 
-/** Throws RESOURCE_EXHAUSTED with etcd's error text if the message exceeds the maximum size. */
-function checkSize(message: Pieces): Pieces {
-  const { length } = message;
-  if (length <= MESSAGE_MAX_BYTES) return message;
+/** Returns RESOURCE_EXHAUSTED with etcd's error text if a message of this length exceeds the maximum size. */
+function whyTooLarge(length: number): GrpcError | null {
+  if (length <= MESSAGE_MAX_BYTES) return null;
   const text = `grpc: trying to send message larger than max (${length} vs. ${MESSAGE_MAX_BYTES})`;
-  throw new GrpcError(StatusCode.RESOURCE_EXHAUSTED, text);
+  return new GrpcError(StatusCode.RESOURCE_EXHAUSTED, text);
 }

@@ -35,8 +35,8 @@ export interface GrpcServerOptions {
   /** Unsent bytes above which a stream's `send` returns false. Default: 1 MiB. */
   readonly streamQueueBytes?: number;
   /**
-   * Unsent response bytes per connection above which deferred responses wait and new calls are refused. A single stream
-   * that exceeds it is reset. Default: 64 MiB.
+   * Unsent response bytes per connection above which deferred responses wait and new calls are refused. A stream is
+   * reset if its handler queues this much after `send` has returned false. Default: 64 MiB.
    */
   readonly connectionQueueBytes?: number;
   /** Maximum number of connections. Further ones are closed immediately. Default: 10,000. */

@@ -385,7 +385,8 @@ describe("a stream", () => {
     peer.send(FrameType.SETTINGS, 0, 0, Buffer.from([0, 4, 0, 0, 0, 0]));
     peer.headers(1, to("/test.Echo/Chat"), false);
     await peer.settle();
-    for (let i = 0; i < 11; i++) streams[0]?.send(Buffer.alloc(100));
+    // The first message fills the stream's queue, and the others exceed the limit.
+    for (let i = 0; i < 1 + 11; i++) streams[0]?.send(Buffer.alloc(100));
     assert.equal(nameOf(await peer.reset(1)), "ENHANCE_YOUR_CALM");
     assert.deepEqual(events, ["cancelled"]);
     assert.equal(streams[0]?.queuedBytes, 0);

@@ -125,9 +125,12 @@ export class Compaction {
     this.#notifyWaiters();
   }
 
-  /** Keeps every currently readable version until the returned function is called. */
-  pin(): () => void {
-    const pin = { revision: this.revision };
+  /**
+   * Keeps every version that is readable after a compaction at `revision`, until the returned function is called. A
+   * revision below the current compacted one must be pinned already.
+   */
+  pin(revision: Revision = this.revision): () => void {
+    const pin = { revision };
     this.#pins.add(pin);
     return () => {
       if (this.#pins.delete(pin)) this.#requestStep();

@@ -45,6 +45,7 @@ import type {
   EncodedSlice,
   Extent,
   PartialCount,
+  PinnedHistory,
   RangeOptions,
   RangeResult,
   RevisionReader,
@@ -290,7 +291,11 @@ export class MvccStore implements StoreView {
   }
 
   changesFrom(revision: Revision, limit: SpanLimit): ChangeSpan {
-    assert(revision >= this.compactedRevision, "history goes back to the compacted revision", { revision });
+    return this.#changesFrom(revision, limit, this.compactedRevision);
+  }
+
+  #changesFrom(revision: Revision, limit: SpanLimit, compacted: Revision): ChangeSpan {
+    assert(revision >= compacted, "history goes back to the compacted revision", { revision });
     assert(!this.#isDetached, "the store is loaded before it is used");
     const end = (this.#revision + 1) as Revision;
     const bounds = { limit: limit.changes, maxBytes: limit.bytes };
@@ -305,13 +310,16 @@ export class MvccStore implements StoreView {
     const rest = this.#storage.range(KEY_BUCKET, { ...after, limit: changes, maxBytes: bytes });
     const restBytes = rest.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
     if (rest.length < changes && restBytes < bytes)
-      return { changes: this.#decode(rest.length === 0 ? found : [...found, ...rest], this.compactedRevision), next };
+      return { changes: this.#decode(rest.length === 0 ? found : [...found, ...rest], compacted), next };
     const before = found.filter(({ key }) => mainOf(key) < next - 1);
-    return { changes: this.#decode(before, this.compactedRevision), next: (next - 1) as Revision };
+    return { changes: this.#decode(before, compacted), next: (next - 1) as Revision };
   }
 
   readRevision(revision: Revision): RevisionReader {
-    const compacted = this.compactedRevision;
+    return this.#readRevision(revision, this.compactedRevision);
+  }
+
+  #readRevision(revision: Revision, compacted: Revision): RevisionReader {
     assert(revision >= compacted && revision <= this.#revision, "history holds committed revisions", { revision });
     const to = revisionKey(revision + 1, 0, false);
     let from = revisionKey(revision, 0, false);
@@ -324,7 +332,7 @@ export class MvccStore implements StoreView {
         return this.#decode(found, compacted);
       },
       previousOf: (change) => this.#previousOf(change, compacted),
-      close: this.pin(),
+      close: this.#compaction.pin(compacted),
     };
   }
 
@@ -370,6 +378,21 @@ export class MvccStore implements StoreView {
 
   pin(): () => void {
     return this.#compaction.pin();
+  }
+
+  pinHistory(): PinnedHistory {
+    const { compactedRevision } = this;
+    const current = (): Revision => this.#revision;
+    return {
+      get revision() {
+        return current();
+      },
+      compactedRevision,
+      changesFrom: (revision, limit) => this.#changesFrom(revision, limit, compactedRevision),
+      readRevision: (revision) => this.#readRevision(revision, compactedRevision),
+      previousOf: (change) => this.#previousOf(change, compactedRevision),
+      close: this.pin(),
+    };
   }
 
   /** Writes one key in the open revision. Returns the previous version, or null if the key is new. */

@@ -107,6 +107,18 @@ export interface StoreCounts {
   readonly deletes: number;
 }
 
+/** The part of the store from which watchers read past revisions. */
+export type HistoryView = Pick<
+  StoreView,
+  "revision" | "compactedRevision" | "changesFrom" | "previousOf" | "readRevision"
+>;
+
+/** A history that gains new revisions, but that no later compaction shortens. */
+export interface PinnedHistory extends HistoryView {
+  /** Lets compactions proceed. Idempotent. */
+  close(): void;
+}
+
 export interface StoreView {
   /** The last committed revision; 1 before the first write. */
   readonly revision: Revision;
@@ -164,4 +176,6 @@ export interface StoreView {
   compactionHash(revision: number, pause: () => Promise<void>): Promise<RevisionHash | null>;
   /** Keeps every currently readable version until the returned function is called. Hold it only for a bounded time. */
   pin(): () => void;
+  /** Like `pin`, with a view of the pinned history. Close it before the store is replaced. */
+  pinHistory(): PinnedHistory;
 }

@@ -6,13 +6,10 @@
 import { assert } from "../../base/assert.ts";
 import type { Revision } from "../../base/ids.ts";
 import { partitionPoint } from "../../base/partition-point.ts";
-import type { SpanLimit, StoreView } from "../mvcc/view.ts";
+import type { HistoryView, PinnedHistory, SpanLimit, StoreView } from "../mvcc/view.ts";
 import { SharedChange } from "./responses.ts";
 
-export type HistoryView = Pick<
-  StoreView,
-  "revision" | "compactedRevision" | "changesFrom" | "previousOf" | "readRevision"
->;
+export type WatchedStore = HistoryView & Pick<StoreView, "pinHistory">;
 
 /** Revision 1 is the empty store, so the first change has revision 2. */
 const FIRST_CHANGE = 2 as Revision;
@@ -25,14 +22,34 @@ interface Span {
 }
 
 export class History {
-  readonly #view: HistoryView;
+  readonly #store: WatchedStore;
+  #pinned: PinnedHistory | null = null;
   /** Limits one scan, and thus roughly the size of the cached span. */
   readonly #limit: SpanLimit;
   #span: Span | null = null;
 
-  constructor(view: HistoryView, limit: SpanLimit) {
-    this.#view = view;
+  constructor(store: WatchedStore, limit: SpanLimit) {
+    this.#store = store;
     this.#limit = limit;
+  }
+
+  /** What can be read: the pinned history, or else the store's. */
+  get view(): HistoryView {
+    return this.#pinned ?? this.#store;
+  }
+
+  /** Keeps the store's current history readable through later compactions, and gives up any older history. */
+  pin(): void {
+    if (this.#pinned?.compactedRevision === this.#store.compactedRevision) return;
+    this.unpin();
+    this.#pinned = this.#store.pinHistory();
+  }
+
+  unpin(): void {
+    if (this.#pinned === null) return;
+    this.#pinned.close();
+    this.#pinned = null;
+    this.forget();
   }
 
   /**
@@ -40,7 +57,7 @@ export class History {
    * is too large to be read at once.
    */
   read(from: Revision): Span | null {
-    const view = this.#view;
+    const { view } = this;
     assert(
       from <= view.revision && from >= view.compactedRevision,
       "the revision is neither compacted nor in the future",

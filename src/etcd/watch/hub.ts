@@ -14,6 +14,9 @@
  * - collecting: it waits for a large revision, which is read from history in slices. Then it is live or lagging.
  * - slow ("victim"): its stream is blocked. Once the stream drains, the watcher is lagging.
  *
+ * A watcher that is behind only because the hub sliced a large revision is shielded: no compaction cancels it, just as
+ * none cancels a live one. History stays pinned until it is live again, or has become slow.
+ *
  * So the hub queues no events, a slow client delays no other, and no event is lost. Lagging watchers that need the same
  * revisions read them together. A watcher gets all events of a revision in one response.
  */
@@ -24,7 +27,7 @@ import { KNOBS, type Knobs } from "../knobs.ts";
 import { heldEventsOf, type StoredKeyValue, type StoreEvent } from "../model.ts";
 import { type KeyRange, keyName } from "../mvcc/key.ts";
 import { isLargeRevision, type RevisionChanges, type SpanLimit } from "../mvcc/view.ts";
-import { History, type HistoryView } from "./history.ts";
+import { History, type WatchedStore } from "./history.ts";
 import { LargeRevision } from "./large-revision.ts";
 import { LiveWatchers } from "./live.ts";
 import { RangeIndex } from "./range-index.ts";
@@ -33,7 +36,7 @@ import { type StreamOwner, type StreamWatcher, type WatchSink, WatchStream } fro
 import { isCurrent, type WatcherState, wants } from "./watcher.ts";
 
 export interface WatchHubOptions {
-  readonly view: HistoryView;
+  readonly view: WatchedStore;
   readonly makeHeader: (revision: Revision) => ResponseHeader;
   /** Called when catch-up work appears; the owner must then call `work`. Never called from inside `work`. */
   readonly onWork: () => void;
@@ -48,6 +51,8 @@ function spanOf({ slice, scan }: Knobs): SpanLimit {
 
 /** Every Nth catch-up slice serves the watcher that has waited longest, instead of the one furthest behind. */
 const FAIR_EVERY = 4;
+/** A watcher that falls this many revisions behind loses its shield, so that it cannot hold up compaction for good. */
+const SHIELDED_LAG_MAX = 100_000;
 
 export class WatchHub {
   readonly #options: WatchHubOptions;
@@ -61,6 +66,8 @@ export class WatchHub {
   readonly #queue = new Set<StreamWatcher>();
   /** The large revisions that are being delivered, in the order of their turns. A watcher waits for at most one. */
   readonly #large: LargeRevision[] = [];
+  /** The collecting and lagging watchers that were live until a large revision, and have refused no event since. */
+  readonly #shielded = new Set<StreamWatcher>();
   readonly #counts = { live: 0, lagging: 0, collecting: 0, slow: 0, gone: 0 };
   /** The last published revision. Live watchers have everything up to it, except events that await `flush`. */
   #published: Revision;
@@ -124,6 +131,8 @@ export class WatchHub {
     const watchers = this.#live.overlapping(keys, revision);
     if (watchers.length === 0) return;
     const wasIdle = !this.#hasWork;
+    if (this.#shielded.size === 0) this.#history.pin();
+    for (const watcher of watchers) this.#shielded.add(watcher);
     this.#collect(revision, watchers);
     if (wasIdle) this.#options.onWork();
   }
@@ -137,13 +146,14 @@ export class WatchHub {
     }
     const delivery = new LargeRevision({
       revision,
-      reader: view.readRevision(revision),
+      reader: this.#history.view.readRevision(revision),
       watchers,
       slice: spanOf(this.#knobs),
       fragmentBytes: this.#knobs.fragmentBytes,
       header: () => new EncodedHeader(makeHeader(view.revision)),
       finished: (watcher, isDelivered) => {
         if (isDelivered) watcher.next = (revision + 1) as Revision;
+        else this.#shielded.delete(watcher);
         // The next catch-up slice finds out whether a lagging watcher's stream is blocked.
         this.#move(watcher, watcher.next > view.revision ? "live" : "lagging");
       },
@@ -188,7 +198,23 @@ export class WatchHub {
     if (watcher !== null) this.#catchUp(watcher.next);
     this.#working = false;
     if (this.#queue.size === 0) this.#history.forget();
+    this.#advancePin();
     return this.#hasWork;
+  }
+
+  /** Releases the compacted history that no shielded watcher needs any more. */
+  #advancePin(): void {
+    const { revision, compactedRevision } = this.#options.view;
+    if (this.#shielded.size === 0) this.#history.unpin();
+    if (this.#history.view.compactedRevision === compactedRevision) return;
+    for (const watcher of this.#shielded) {
+      // The previous values of the compacted revision's own events are compacted too.
+      if (watcher.next > compactedRevision) continue;
+      if (revision - watcher.next <= SHIELDED_LAG_MAX) return;
+      this.#shielded.delete(watcher);
+    }
+    if (this.#shielded.size === 0) this.#history.unpin();
+    else this.#history.pin();
   }
 
   /** Sends a progress notification to each watcher that requested them and has been idle since the last call. */
@@ -212,6 +238,8 @@ export class WatchHub {
     this.flush();
     this.#suspended = true;
     for (const delivery of this.#large.splice(0)) delivery.abandon();
+    this.#shielded.clear();
+    this.#history.unpin();
   }
 
   /**
@@ -249,8 +277,11 @@ export class WatchHub {
     let furthest: StreamWatcher | null = null;
     let first: StreamWatcher | null = null;
     for (const watcher of this.#queue) {
-      if (watcher.stream.blocked) this.#move(watcher, "slow");
-      else if (watcher.next < compactedRevision) watcher.stream.cancelCompacted(watcher, compactedRevision);
+      // A shielded watcher becomes slow only when it has events to send, like a live one.
+      const isExposed = !this.#shielded.has(watcher);
+      if (isExposed && watcher.stream.blocked) this.#move(watcher, "slow");
+      else if (isExposed && watcher.next < compactedRevision)
+        watcher.stream.cancelCompacted(watcher, compactedRevision);
       else {
         first ??= watcher;
         if (furthest === null || watcher.next < furthest.next) furthest = watcher;
@@ -316,6 +347,7 @@ export class WatchHub {
   #move(watcher: StreamWatcher, to: WatcherState): void {
     this.#leave(watcher);
     watcher.state = to;
+    if (to !== "collecting" && to !== "lagging") this.#shielded.delete(watcher);
     this.#enter(watcher);
   }
 

@@ -1,8 +1,11 @@
 /**
- * One client's watch stream: its watchers by id, and its backpressure state. Nothing is queued for a blocked stream.
- * Its watchers become slow, and read the missed events from history once it has drained.
+ * One client's watch stream: its watchers by id, and its backpressure state. A blocked stream takes no more events.
+ * Its watchers become slow, and read the missed events from history once it has drained. Only the remaining fragments
+ * of one response, and the responses to requests that follow them, wait here.
  */
+
 import type { Revision } from "../../base/ids.ts";
+import { Queue } from "../../base/queue.ts";
 import type { ResponseHeader, WatchCreateRequest, WatchResponse } from "../../proto/gen/etcdserverpb.ts";
 import { WATCH_CANCEL_REASONS } from "../errors.ts";
 import { isEmptyRange } from "../mvcc/key.ts";
@@ -42,6 +45,8 @@ export class WatchStream {
   readonly #owner: StreamOwner;
   readonly #sink: WatchSink;
   readonly #watchers = new Map<bigint, StreamWatcher>();
+  /** Empty unless the stream is blocked. */
+  #unsent = new Queue<OutgoingResponse>();
   #nextId = 0n;
   #blocked = false;
   #closed = false;
@@ -112,12 +117,15 @@ export class WatchStream {
   send(message: OutgoingResponse): void {
     // A sink may close the stream from inside `send`.
     if (this.#closed) return;
-    if (!this.#sink.send(message)) this.#blocked = true;
+    if (this.#blocked && (message.fragment || this.#unsent.length > 0)) this.#unsent.push(message);
+    else if (!this.#sink.send(message)) this.#blocked = true;
   }
 
   /** Call this when the sink's queue has emptied. */
   drained(): void {
     if (this.#closed) return;
+    for (let next = this.#unsent.shift(); next !== undefined; next = this.#unsent.shift())
+      if (!this.#sink.send(next)) return;
     this.#blocked = false;
     this.#owner.unblocked(this.#watchers.values());
   }
@@ -126,6 +134,7 @@ export class WatchStream {
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
+    this.#unsent = new Queue();
     for (const watcher of [...this.#watchers.values()]) this.#remove(watcher);
     this.#owner.closed(this);
   }

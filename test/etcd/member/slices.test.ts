@@ -211,3 +211,45 @@ test("a large read stops at the first slice after its call is cancelled", async 
   await stepUntil(cluster, () => ended !== null);
   assert.deepEqual([ended, slices], ["cancelled", 3]);
 });
+
+test("no compaction cancels a watcher that was up to date until a large revision", async () => {
+  const { cluster, leader } = await filled(1);
+  const between = { key: bytes("k10x"), rangeEnd: bytes("") };
+  const [untouched, all] = [watch(leader, between), watch(leader, { prevKv: true })];
+  await beginDelete(cluster, leader);
+  for (const key of ["k10x", "z", "z", "z"]) track(leader.requests.put(PutRequest.create({ key: bytes(key) })));
+  for (const revision of [6, 7]) track(leader.requests.compact({ revision, physical: false }));
+  await stepUntil(cluster, () => leader.member.store.compactedRevision === 7);
+  assert.equal(leader.member.watches.behindCount, 2);
+  const late = watch(leader, { startRevision: 4 });
+  await cluster.settle();
+  const changes = (responses: WatchResponse[]): string[] =>
+    responses.flatMap(({ events }) => events.map(({ kv, prevKv }) => `${kv?.modRevision}/${prevKv?.modRevision ?? 0}`));
+  assert.deepEqual(changes(untouched), ["4/0"]);
+  assert.deepEqual(changes(all).slice(KEYS - 1), ["3/2", "4/0", "5/0", "6/5", "7/6"]);
+  assert.deepEqual(
+    late.map(({ compactRevision }) => compactRevision),
+    [7],
+  );
+  assert.deepEqual([leader.member.watches.behindCount, leader.log.buffer.range("key", {}).length], [0, 2]);
+});
+
+test("a client that stops reading during a large revision does not hold up a compaction", async () => {
+  const { cluster, leader } = await filled(1);
+  const compactedAt: number[] = [];
+  const stream = leader.member.watches.openStream({
+    send({ canceled, compactRevision }) {
+      if (canceled) compactedAt.push(compactRevision);
+      return false;
+    },
+  });
+  stream.create(WatchCreateRequest.create(EVERYTHING));
+  await beginDelete(cluster, leader);
+  track(leader.requests.put(PutRequest.create({ key: bytes("z") })));
+  track(leader.requests.compact({ revision: 4, physical: false }));
+  await cluster.settle();
+  assert.equal(leader.log.buffer.range("key", {}).length, 1);
+  stream.drained();
+  await cluster.settle();
+  assert.deepEqual(compactedAt, [4]);
+});

@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import type { Revision } from "../../../src/base/ids.ts";
 import { partitionPoint } from "../../../src/base/partition-point.ts";
 import type { StoredKeyValue, StoreEvent } from "../../../src/etcd/model.ts";
-import type { ChangeSpan, SpanLimit } from "../../../src/etcd/mvcc/view.ts";
-import type { HistoryView } from "../../../src/etcd/watch/history.ts";
+import type { ChangeSpan, PinnedHistory, RevisionReader, SpanLimit } from "../../../src/etcd/mvcc/view.ts";
+import type { WatchedStore } from "../../../src/etcd/watch/history.ts";
 
 const NO_BYTES = new Uint8Array(0);
 
@@ -13,7 +13,7 @@ const NO_BYTES = new Uint8Array(0);
  * A cluster's history as a plain list, of which one member has applied the part up to `revision`. It implements the
  * hub's view of the store, and counts scans.
  */
-export class Past implements HistoryView {
+export class Past implements WatchedStore {
   revision: Revision = 1 as Revision;
   compactedRevision: Revision = -1 as Revision;
   readonly events: StoreEvent[] = [];
@@ -21,6 +21,7 @@ export class Past implements HistoryView {
   isHeld = false;
   scans = 0;
   scanned = 0;
+  pins = 0;
   #open: StoreEvent[] = [];
   #newest = 1;
   #compacted = -1;
@@ -78,8 +79,8 @@ export class Past implements HistoryView {
     this.compactedRevision = this.#compacted as Revision;
   }
 
-  changesFrom(from: Revision, limit: SpanLimit): ChangeSpan {
-    assert.ok(!this.isHeld && from >= this.compactedRevision && from >= 2);
+  changesFrom(from: Revision, limit: SpanLimit, compacted: Revision = this.compactedRevision): ChangeSpan {
+    assert.ok(!this.isHeld && from >= compacted && from >= 2);
     this.scans++;
     const changes: StoredKeyValue[] = [];
     let bytes = 0;
@@ -96,12 +97,34 @@ export class Past implements HistoryView {
     return { changes, next: (changes.length === 0 ? Math.max(from, last + 1) : last + 1) as Revision };
   }
 
-  readRevision(): never {
-    return assert.fail("no revision of this history is too large for one scan");
+  readRevision(revision: Revision, compacted: Revision = this.compactedRevision): RevisionReader {
+    assert.ok(!this.isHeld && revision >= compacted);
+    const unread = this.events.map(({ kv }) => kv).filter(({ modRevision }) => modRevision === revision);
+    return {
+      next: () => (unread.length === 0 ? null : unread.splice(0, 1)),
+      previousOf: (change) => this.previousOf(change, compacted),
+      close() {},
+    };
   }
 
-  previousOf(change: StoredKeyValue): StoredKeyValue | null {
-    if (change.modRevision - 1 < this.compactedRevision) return null;
+  pinHistory(): PinnedHistory {
+    const { compactedRevision } = this;
+    const current = (): Revision => this.revision;
+    this.pins++;
+    return {
+      get revision() {
+        return current();
+      },
+      compactedRevision,
+      changesFrom: (from, limit) => this.changesFrom(from, limit, compactedRevision),
+      readRevision: (revision) => this.readRevision(revision, compactedRevision),
+      previousOf: (change) => this.previousOf(change, compactedRevision),
+      close: () => void this.pins--,
+    };
+  }
+
+  previousOf(change: StoredKeyValue, compacted: Revision = this.compactedRevision): StoredKeyValue | null {
+    if (change.modRevision - 1 < compacted) return null;
     return this.events.find(({ kv }) => kv === change)?.previous ?? null;
   }
 

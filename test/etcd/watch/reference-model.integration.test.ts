@@ -59,7 +59,7 @@ interface ModelWatcher {
   readonly id: bigint;
   readonly request: WatchCreateRequest;
   readonly from: number;
-  /** True if the watcher never had to read history, in which case no compaction may cancel it. */
+  /** True if the watcher was never behind of its own accord, in which case no compaction may cancel it. */
   alwaysLive: boolean;
   state: "open" | "cancelled" | "compacted";
   /** The index of the watcher's first response in `received`. */
@@ -91,14 +91,20 @@ class World {
   readonly watchers: ModelWatcher[] = [];
   working = false;
   isAway = false;
+  readonly #hasLargeRevisions: boolean;
+
+  /** With `hasLargeRevisions`, the events of a revision with several changes are not held. */
+  constructor(hasLargeRevisions: boolean) {
+    this.#hasLargeRevisions = hasLargeRevisions;
+  }
 
   #open(capacity: number): Channel {
     const channel: Channel = { received: [], capacity, stream: null as unknown as WatchStream };
     channel.stream = this.hub.openStream({
       send: (response) => {
         const received = WatchResponse.decode(Buffer.concat(response.pieces));
-        // The remaining fragments of a revision may exceed the stream's capacity.
-        const isRest = channel.received.at(-1)?.fragment === true;
+        // The last fragment of a revision may exceed the stream's capacity.
+        const isRest = channel.received.at(-1)?.fragment === true && !received.fragment;
         assert.ok(channel.capacity > 0 || isRest || received.events.length === 0, "no events for a full stream");
         channel.received.push(received);
         channel.capacity--;
@@ -129,16 +135,20 @@ class World {
     const events = this.past.commit();
     if (events.length === 0 || this.isAway) return;
     this.past.follow();
-    this.hub.publish(events, this.past.revision);
+    const keys = events.map(({ kv }) => keyName(kv.key)).sort();
+    const isLarge = this.#hasLargeRevisions && keys.length > 1;
+    this.hub.publish(isLarge ? { from: keys[0] as string, to: `${keys.at(-1)}\0` } : events, this.past.revision);
     if (flush) this.hub.flush();
   }
 
   #watch(channel: Channel, request: WatchCreateRequest): void {
     const { revision } = this.past;
-    // Flush first, so that the next response is the create confirmation.
-    this.hub.flush();
-    const since = channel.received.length;
+    let since = channel.received.length;
     channel.stream.create(request);
+    // The confirmation follows the flushed events, and may wait behind their fragments.
+    while (channel.received[since]?.created !== true)
+      if (since < channel.received.length) since++;
+      else this.#addCapacity(channel, 1);
     const response = channel.received[since] as WatchResponse;
     assert.ok(response.created && response.header?.revision === revision);
     if (response.canceled) return;
@@ -153,6 +163,7 @@ class World {
   }
 
   #addCapacity(channel: Channel, capacity: number): void {
+    this.#observe();
     channel.capacity = Math.max(channel.capacity, 0) + capacity;
     channel.stream.drained();
   }
@@ -215,8 +226,8 @@ class World {
 test("each watcher gets its events once, in order and in whole revisions, or is cancelled as compacted", () => {
   const seen = { compacted: 0, whole: 0 };
   fc.assert(
-    fc.property(fc.array(step, { maxLength: 100 }), (steps) => {
-      const world = new World();
+    fc.property(fc.array(step, { maxLength: 100 }), fc.boolean(), (steps, hasLargeRevisions) => {
+      const world = new World(hasLargeRevisions);
       for (const each of steps) world.take(each);
       world.settle();
       for (const one of world.watchers) {
@@ -225,14 +236,14 @@ test("each watcher gets its events once, in order and in whole revisions, or is 
         if (one.state === "open") seen.whole++;
       }
       assert.equal(world.hub.watcherCount, world.watchers.filter(({ state }) => state === "open").length);
-      assert.equal(world.hub.behindCount, 0);
+      assert.deepEqual([world.hub.behindCount, world.past.pins], [0, 0]);
     }),
     { numRuns: 600 },
   );
   assert.ok(seen.compacted > 50 && seen.whole > 500, JSON.stringify(seen));
 });
 
-function checkWatcher({ past }: World, { stream, id, request, from, state, since }: ModelWatcher): void {
+function checkWatcher({ past }: World, { stream, id, request, from, state, since, alwaysLive }: ModelWatcher): void {
   const end = stream.received.findIndex((each, i) => i >= since && each.watchId === id && each.canceled);
   const own = stream.received.slice(since, end < 0 ? undefined : end);
   let last = 0;
@@ -262,7 +273,7 @@ function checkWatcher({ past }: World, { stream, id, request, from, state, since
   );
   for (const [i, { prevKv }] of events.entries()) {
     const { previous } = due[i] as StoreEvent;
-    const mayBeGone = past.compactedRevision >= (due[i] as StoreEvent).kv.modRevision;
+    const mayBeGone = !alwaysLive && past.compactedRevision >= (due[i] as StoreEvent).kv.modRevision;
     if (!request.prevKv) assert.equal(prevKv, null);
     else if (prevKv !== null || !mayBeGone) assert.deepEqual(plain(prevKv), plain(previous));
   }

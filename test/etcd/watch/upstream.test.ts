@@ -11,7 +11,7 @@ import { Leases } from "../../../src/etcd/lease/leases.ts";
 import { keyName, keyRange } from "../../../src/etcd/mvcc/key.ts";
 import { MvccStore } from "../../../src/etcd/mvcc/store.ts";
 import { V2Store } from "../../../src/etcd/v2/store.ts";
-import type { HistoryView } from "../../../src/etcd/watch/history.ts";
+import type { WatchedStore } from "../../../src/etcd/watch/history.ts";
 import { WatchHub } from "../../../src/etcd/watch/hub.ts";
 import {
   CompactionRequest,
@@ -41,7 +41,7 @@ function summarize({ events, canceled, compactRevision, created, watchId, header
   });
 }
 
-function open(view: HistoryView, knobs: Partial<Knobs> = {}) {
+function open(view: WatchedStore, knobs: Partial<Knobs> = {}) {
   const hub = new WatchHub({ view, makeHeader, onWork: () => undefined, knobs: { ...KNOBS, ...knobs } });
   const received: WatchResponse[] = [];
   let capacity = Number.POSITIVE_INFINITY;
