@@ -2,6 +2,9 @@
  * Routes lease requests (keep-alive, time-to-live) to the leader's lessor, local or remote. Requests that arrive while
  * a batch is in flight go with the next batch. If there is no leader, or it cannot respond yet, a request is retried
  * every tick until it times out, as in etcd.
+ *
+ * A renewal is in time if it reaches the lessor before the lease expires, so a slow batch must not hold it back. It goes
+ * to the local lessor at once, and to a remote one by the next tick.
  */
 import { assert } from "../../base/assert.ts";
 import { CodecError } from "../../base/codec.ts";
@@ -45,12 +48,12 @@ interface Batch {
   readonly requests: readonly PendingRequest[];
 }
 
-/** A queue of lease requests that go to the leader one batch at a time. */
+/** A queue of lease requests that go to the leader in batches. */
 class Lane {
   /** Requests for the next batch. Those in `retries` rejoin them at the next tick. */
   queued: PendingRequest[] = [];
   retries: PendingRequest[] = [];
-  batch: Batch | null = null;
+  readonly inFlight = new Set<Batch>();
 }
 
 const WAITING_MAX = 50_000;
@@ -66,7 +69,7 @@ export class LeaseForwarder {
   readonly #pending = new Set<PendingRequest>();
   /**
    * Two independent request queues. Requests for a lease's keys use the second: their responses may be large, and must
-   * not delay renewals.
+   * not delay renewals, and it has only one batch in flight.
    */
   readonly #lanes: readonly [Lane, Lane] = [new Lane(), new Lane()];
   #isStopped = false;
@@ -109,17 +112,17 @@ export class LeaseForwarder {
   }
 
   #retry(lane: Lane): void {
-    const { batch } = lane;
-    if (batch !== null && batch.leader !== this.#host.leader()) {
+    for (const batch of lane.inFlight) {
+      if (batch.leader === this.#host.leader()) continue;
       // The leader has changed and the old one may never respond, so stop waiting for its batch and retry. A late
       // response is still valid.
-      lane.batch = null;
+      lane.inFlight.delete(batch);
       lane.retries.push(...batch.requests);
     }
     // Drop requests that timed out: an abandoned renewal would still keep its lease alive.
     lane.queued = [...lane.retries, ...lane.queued].filter(({ settle }) => settle !== null);
     lane.retries = [];
-    this.#startBatch(lane);
+    this.#startBatch(lane, true);
   }
 
   /** Fails all pending and future requests with "server stopped". */
@@ -144,18 +147,19 @@ export class LeaseForwarder {
     });
   }
 
-  #startBatch(lane: Lane): void {
+  #startBatch(lane: Lane, isTick = false): void {
     const leader = this.#host.leader();
-    if (lane.queued.length === 0 || lane.batch !== null || leader === NO_MEMBER) return;
-    lane.batch = { leader, requests: lane.queued.splice(0, this.#limits.batchMax ?? BATCH_MAX) };
-    void this.#sendBatch(lane, lane.batch);
+    const mayOverlap = lane === this.#lanes[0] && (isTick || leader === this.#host.self);
+    if (lane.queued.length === 0 || (lane.inFlight.size > 0 && !mayOverlap) || leader === NO_MEMBER) return;
+    const batch = { leader, requests: lane.queued.splice(0, this.#limits.batchMax ?? BATCH_MAX) };
+    lane.inFlight.add(batch);
+    void this.#sendBatch(lane, batch);
   }
 
   async #sendBatch(lane: Lane, batch: Batch): Promise<void> {
     const { questions, positions } = questionsOf(batch.requests);
     const answers = await this.#sendTo(batch.leader, questions);
-    const isCurrent = lane.batch === batch;
-    if (isCurrent) lane.batch = null;
+    const isCurrent = lane.inFlight.delete(batch);
     for (const [i, pending] of batch.requests.entries()) {
       const answer = answers?.[positions[i] as number];
       if (answer !== undefined && answer.kind !== AnswerKind.AGAIN) this.#end(pending, answer);

@@ -5,8 +5,8 @@ export interface LeaderConfirmerOptions {
   readonly nowMs: () => number;
   /**
    * Runs one quorum round. Resolves with the term in which this member was leader at some time after the call, once it
-   * has applied everything committed by then, including an entry of that term. Resolves with null if it is not the
-   * leader or no quorum responds. Never rejects.
+   * has applied an entry of that term, and everything committed by then is applied or queued for apply. Resolves with
+   * null if it is not the leader or no quorum responds. Never rejects.
    */
   readonly confirm: () => Promise<Term | null>;
   readonly electionMs: number;

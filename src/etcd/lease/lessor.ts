@@ -13,14 +13,20 @@
  *   The proposal is appended to this leader's own log in this term, or dropped. If it commits, it precedes the later
  *   leader's first entry, and that leader renews nothing until it has applied that entry.
  *
+ * A confirmation does not wait for this term's entries to be applied, since large writes would delay keepalives beyond
+ * their TTL. Only a lease that such an entry grants or revokes must wait, and so must a request for a lease's keys.
+ *
  * The member calls `promote` and `demote` on role changes, and `tick` regularly. The lessor sets no timers.
  */
+
 import type { Term } from "../../base/ids.ts";
 import type { InternalRaftRequest } from "../../proto/gen/etcdserverpb.ts";
 import { type Answer, AnswerKind, type Question } from "../../proto/gen/leasepb.ts";
+import type { Entry } from "../model.ts";
 import { CHECKPOINT_SECONDS, LeaseExpiry } from "./expiry.ts";
 import { LeaderConfirmer, type LeadershipProof } from "./leader-confirm.ts";
 import type { Leases } from "./leases.ts";
+import { leasesChangedBy } from "./unapplied.ts";
 
 export type LeaseCommand = Partial<Pick<InternalRaftRequest, "leaseRevoke" | "leaseCheckpoint">>;
 
@@ -35,11 +41,15 @@ export interface LeaseCounts {
   readonly expired: number;
 }
 
-/** What the lessor needs from the member. Neither method rejects. */
+/** What the lessor needs from the member. No method rejects. */
 export interface LessorHost {
   nowMs(): number;
   /** Confirms leadership with a quorum. Resolves with the term, or null (see `LeaderConfirmerOptions.confirm`). */
   confirmLeadership(): Promise<Term | null>;
+  /** The committed entries that wait to be applied. */
+  backlog(): readonly Entry[];
+  /** Resolves with true once the state has every write that was acknowledged before the call, false on failure. */
+  readBarrier(): Promise<boolean>;
   /**
    * Appends to the local log if this member is the leader of `term`; never forwards. Resolves with true once applied.
    */
@@ -62,6 +72,8 @@ export class Lessor {
   readonly #confirmer: LeaderConfirmer;
   /** The deadlines of the current term. Null unless this member is the leader. */
   #expiry: LeaseExpiry | null = null;
+  /** Ends each wait of `#clearCheckpoints`. */
+  readonly #clearing = new Set<(isCleared: boolean) => void>();
   #nextScanMs = Number.NEGATIVE_INFINITY;
   readonly #counts = { granted: 0, revoked: 0, renewed: 0, expired: 0 };
 
@@ -109,6 +121,7 @@ export class Lessor {
   }
 
   tick(nowMs: number): void {
+    if (this.#clearing.size > 0 && this.#host.backlog().length > 0) for (const end of this.#clearing) end(false);
     const expiry = this.#expiry;
     if (expiry === null) return;
     if (!expiry.hasBegun) {
@@ -138,18 +151,24 @@ export class Lessor {
   async handle(questions: readonly Question[]): Promise<readonly Answer[]> {
     const receivedMs = this.#host.nowMs();
     const expiry = this.#expiry;
-    const proof = expiry === null ? null : await this.#prove(expiry);
+    let proof = expiry === null ? null : await this.#prove(expiry);
+    if (expiry !== null && proof !== null && this.#host.backlog().length > 0 && questions.some(({ keys }) => keys))
+      proof = (await this.#host.readBarrier()) ? await this.#prove(expiry) : null;
     if (expiry === null || proof === null) return questions.map(() => AGAIN);
     const nowMs = this.#host.nowMs();
     const checkpointed = new Set<bigint>();
+    const unsettled = leasesChangedBy(this.#host.backlog());
     const answers = questions.map((question) => {
       const lease = this.#leases.get(question.id);
-      if (lease === null) return UNKNOWN;
-      if (!question.renew) return this.#timeToLive(expiry, question, nowMs);
+      const mustWait = unsettled.has(question.id);
+      if (lease === null) return mustWait ? AGAIN : UNKNOWN;
+      if (!question.renew) return mustWait ? AGAIN : this.#timeToLive(expiry, question, nowMs);
       // An expired lease is only certain to be gone once its revocation is applied, so have the caller retry. A renewal
       // that arrived in time succeeds unless the revocation has already been proposed.
       if (expiry.revoking.has(lease.id) || expiry.isExpired(lease.id, receivedMs)) return AGAIN;
       expiry.renew(lease, nowMs);
+      // The entry may yet be refused, so the lease is extended although the caller must ask again.
+      if (mustWait) return AGAIN;
       this.#counts.renewed++;
       if (expiry.isCheckpointed(lease)) checkpointed.add(lease.id);
       return { kind: AnswerKind.ALIVE, ttl: lease.ttlSeconds, grantedTtl: lease.ttlSeconds, keys: [] };
@@ -170,21 +189,29 @@ export class Lessor {
 
   /**
    * Clears checkpoints before a renewal is acknowledged, so that the next leader grants the full TTL. Returns false if
-   * that failed or the proof of leadership has expired meanwhile.
+   * that failed or the proof of leadership has expired meanwhile, or at the first tick that finds a backlog: the other
+   * renewals of the batch must not wait for it.
    */
   async #clearCheckpoints(expiry: LeaseExpiry, ids: ReadonlySet<bigint>, proof: LeadershipProof): Promise<boolean> {
     const { checkpointsProposed } = expiry;
     const checkpoints = [...ids].map((id) => ({ id, remainingTtl: 0 }));
-    if (!(await this.#host.proposeAsLeader({ leaseCheckpoint: { checkpoints } }, expiry.term))) return false;
-    for (const id of ids) expiry.checkpointCleared(id, checkpointsProposed);
-    return this.#host.nowMs() - proof.sinceMs < this.#electionMs;
+    const isCleared = await new Promise<boolean>((resolve) => {
+      this.#clearing.add(resolve);
+      void this.#host.proposeAsLeader({ leaseCheckpoint: { checkpoints } }, expiry.term).then((isApplied) => {
+        if (isApplied) for (const id of ids) expiry.checkpointCleared(id, checkpointsProposed);
+        this.#clearing.delete(resolve);
+        resolve(isApplied);
+      });
+    });
+    return isCleared && this.#host.nowMs() - proof.sinceMs < this.#electionMs;
   }
 
   async #revoke(expiry: LeaseExpiry, expired: readonly bigint[]): Promise<void> {
     if ((await this.#prove(expiry)) === null) return;
     const nowMs = this.#host.nowMs();
+    const unsettled = leasesChangedBy(this.#host.backlog());
     for (const id of expired) {
-      if (!expiry.isExpired(id, nowMs) || expiry.revoking.has(id)) continue;
+      if (!expiry.isExpired(id, nowMs) || expiry.revoking.has(id) || unsettled.has(id)) continue;
       expiry.revoking.add(id);
       void this.#host.proposeAsLeader({ leaseRevoke: { id } }, expiry.term).then((isApplied) => {
         expiry.revoking.delete(id);

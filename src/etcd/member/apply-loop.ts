@@ -80,6 +80,7 @@ export class ApplyLoop {
   readonly #applier: Applier;
   readonly #noReads: ReadBudget;
   #applied: LogIndex = NOTHING_APPLIED;
+  #appliedTerm = 0;
   #configuration: Configuration = EMPTY_CONFIGURATION;
   #queue: Entry[] = [];
   /** The command at the head of the queue, if only some of its slices are applied. */
@@ -128,6 +129,16 @@ export class ApplyLoop {
   /** The request id of the entry that is between slices, or null. */
   get unfinishedRequest(): bigint | null {
     return this.#unfinished?.command.header?.id ?? null;
+  }
+
+  /** The committed entries that wait to be applied, including one that is between slices. */
+  get backlog(): readonly Entry[] {
+    return this.#queue;
+  }
+
+  /** The term of the last entry that was applied from the log; 0 if there is none. */
+  get appliedTerm(): number {
+    return this.#appliedTerm;
   }
 
   /** Whether this is the cluster's only member, as of the applied entry and of all queued ones. */
@@ -272,6 +283,7 @@ export class ApplyLoop {
       return false;
     }
     this.#applied = index;
+    this.#appliedTerm = term;
     if (entry.kind === "config") this.#applyConfigEntry(entry);
     if (index > buffer.appliedIndex) buffer.applied({ index, term, configuration: this.#configuration });
     return true;

@@ -11,11 +11,18 @@ import type { MemberMutationPoints } from "./mutation-points.ts";
 /** Called with null when the read may run, or with the error that failed it. */
 export type ReadCallback = (error: EtcdError | null) => void;
 
+/**
+ * What must be applied before a read runs:
+ * - barrier: every committed entry.
+ * - client: the entries whose effects a client may have seen.
+ * - leadership: the entries of earlier terms. The other committed ones need only be queued for apply.
+ */
+export type ReadKind = "barrier" | "client" | "leadership";
+
 interface Waiting {
   readonly callback: ReadCallback;
   readonly deadlineMs: number;
-  /** False for a barrier that needs every committed entry applied, not only those whose effects a client has seen. */
-  readonly isClientRead: boolean;
+  readonly kind: ReadKind;
 }
 
 interface Round {
@@ -54,13 +61,13 @@ export class LinearizableReads {
     return this.#size;
   }
 
-  add(nowMs: number, callback: ReadCallback, isClientRead = false): void {
+  add(nowMs: number, callback: ReadCallback, kind: ReadKind = "barrier"): void {
     if (this.#size >= WAITING_MAX) {
       callback(ETCD_ERRORS.tooManyRequests);
       return;
     }
     this.#size++;
-    this.#queued.push({ callback, deadlineMs: nowMs + this.#timeoutMs, isClientRead });
+    this.#queued.push({ callback, deadlineMs: nowMs + this.#timeoutMs, kind });
   }
 
   /**
@@ -91,12 +98,13 @@ export class LinearizableReads {
       this.#complete((this.#confirmed.shift() as Confirmed).reads, null);
   }
 
-  /** Runs the confirmed reads of clients early. Only correct if no other member can be ahead of this one. */
-  releaseClientReads(): void {
-    const released = this.#confirmed.flatMap(({ reads }) => reads.filter((read) => read.isClientRead));
+  /** Runs the confirmed reads of one kind whose index is at most `upTo`, before that index is applied. */
+  release(kind: ReadKind, upTo: number = Number.POSITIVE_INFINITY): void {
+    const isDue = (index: LogIndex, read: Waiting): boolean => read.kind === kind && index <= upTo;
+    const released = this.#confirmed.flatMap(({ index, reads }) => reads.filter((read) => isDue(index, read)));
     if (released.length === 0) return;
     this.#confirmed = this.#confirmed
-      .map(({ index, reads }) => ({ index, reads: reads.filter((read) => !read.isClientRead) }))
+      .map(({ index, reads }) => ({ index, reads: reads.filter((read) => !isDue(index, read)) }))
       .filter(({ reads }) => reads.length > 0);
     this.#complete(released, null);
   }

@@ -16,6 +16,7 @@ import {
   type Change,
   type Configuration,
   ENTRY_MAX_BYTES,
+  type Entry,
   type Leadership,
   type MemberStatus,
   type Ready,
@@ -26,7 +27,7 @@ import { WatchHub } from "../watch/hub.ts";
 import { ConfigChanges } from "./config-changes.ts";
 import { LeaderHooks, type LeaderListener, type PeerRequestHandler } from "./leader-hooks.ts";
 import { LeaderTransfers } from "./leader-transfer.ts";
-import { LinearizableReads } from "./linearizable-reads.ts";
+import { LinearizableReads, type ReadKind } from "./linearizable-reads.ts";
 import { Loop } from "./loop.ts";
 import { Maintenance } from "./maintenance.ts";
 import { CORRECT_MEMBER } from "./mutation-points.ts";
@@ -243,6 +244,11 @@ export class Member {
     return this.#loop.applyLoop.isBetweenSlices;
   }
 
+  /** The committed entries that wait to be applied. */
+  get backlog(): readonly Entry[] {
+    return this.#loop.applyLoop.backlog;
+  }
+
   /** Returns a new request id, unique across restarts and across members whose ids differ in the low 16 bits. */
   newId(): bigint {
     return this.#proposals.newId();
@@ -293,7 +299,7 @@ export class Member {
     // checks for the first case, `#deferRead` for the second.
     const ready = (): DeferredRead<Response> | Promise<EtcdError | DeferredRead<Response>> =>
       this.#gate.isOpen ? this.#deferRead(run) : this.read(true, run);
-    return this.#readBarrier(true).then((error) => error ?? ready());
+    return this.#readBarrier("client").then((error) => error ?? ready());
   }
 
   #deferRead<Response>(run: DeferredRead<Response>): DeferredRead<Response> {
@@ -362,11 +368,12 @@ export class Member {
 
   /**
    * Resolves with the term in which a quorum confirmed this member's leadership after the call, or null if none did.
+   * Everything committed before the call is then applied or, if it is of this term, in `backlog`.
    */
   async confirmLeadership(): Promise<Term | null> {
     const { role, term } = this.#leadership;
     if (this.#ended || role !== "leader") return null;
-    const error = await this.#readBarrier();
+    const error = await this.#readBarrier("leadership");
     // A member that loses leadership never regains it in the same term, so it confirmed this round as the leader
     // itself.
     const isLeader = this.#leadership.role === "leader" && this.#leadership.term === term;
@@ -387,10 +394,10 @@ export class Member {
     return this.#options.clock.monotonicMs() + this.#timeoutMs;
   }
 
-  #readBarrier(isClientRead = false): Promise<EtcdError | null> {
+  #readBarrier(kind: ReadKind = "barrier"): Promise<EtcdError | null> {
     if (this.#ended) return Promise.resolve(ETCD_ERRORS.stopped);
     return new Promise((resolve) => {
-      this.#reads.add(this.#options.clock.monotonicMs(), resolve, isClientRead);
+      this.#reads.add(this.#options.clock.monotonicMs(), resolve, kind);
       this.#loop.wake();
     });
   }
@@ -453,7 +460,11 @@ export class Member {
     this.#reads.applied(applyLoop.applied);
     // A linearizable read must normally wait for a large committed entry, which another member may have applied and
     // acknowledged already. If there is no other member, no client has seen the entry, so the read can precede it.
-    if (applyLoop.isBetweenSlices && applyLoop.isSoleMember) this.#reads.releaseClientReads();
+    if (applyLoop.isBetweenSlices && applyLoop.isSoleMember) this.#reads.release("client");
+    // Keepalives must not wait for large writes, which can take longer than a TTL.
+    const queued = applyLoop.backlog.at(-1);
+    if (queued !== undefined && applyLoop.appliedTerm === this.#leadership.term)
+      this.#reads.release("leadership", queued.index);
   }
 
   #turnEnded(ready: Ready): void {

@@ -57,6 +57,8 @@ export class LeaseService {
       {
         nowMs,
         confirmLeadership: () => member.confirmLeadership(),
+        backlog: () => member.backlog,
+        readBarrier: async () => !isEtcdError(await member.read(false, () => ANONYMOUS)),
         proposeAsLeader: async (command, term) =>
           (await member.proposeAsLeader({ ...command, header: SERVER_CALLER }, term)).kind !== "refused",
       },

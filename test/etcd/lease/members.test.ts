@@ -1,16 +1,19 @@
 /** Leases on real members in logical time, including the log, quorum rounds, forwarding and restarts. */
+
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { isEtcdError } from "../../../src/etcd/errors.ts";
+import { KNOBS } from "../../../src/etcd/knobs.ts";
 import { LeaseService } from "../../../src/etcd/service/lease.ts";
 import {
+  DeleteRangeRequest,
   LeaseGrantRequest,
   type LeaseTimeToLiveResponse,
   PutRequest,
   RangeRequest,
   type RangeResponse,
 } from "../../../src/proto/gen/etcdserverpb.ts";
-import { ELECTION_MS, MemberCluster, type TestNode } from "../../support/members.ts";
+import { type ClusterOptions, ELECTION_MS, HEARTBEAT_MS, MemberCluster, type TestNode } from "../../support/members.ts";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
@@ -18,8 +21,8 @@ const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 class LeaseCluster extends MemberCluster {
   readonly leases = new Map<TestNode, LeaseService>();
 
-  constructor(size: number) {
-    super(size);
+  constructor(size: number, options: ClusterOptions = {}) {
+    super(size, options);
     for (const node of this.nodes) this.serve(node);
   }
 
@@ -214,5 +217,114 @@ test("pending lease requests fail with 'server stopped' when the member stops", 
   void node.member.stop();
   for (const waiting of [early, late, cluster.of(node).keepAlive({ id })])
     assert.equal(await cluster.answer(waiting), "etcdserver: server stopped");
+  await cluster.stop();
+});
+
+/** Starts a deletion that the leader applies in slices until `finish` is called, while time passes in `run`. */
+async function beginLongWrite(context: TestContext, cluster: LeaseCluster, leader: TestNode) {
+  const { store } = leader.member;
+  const stuck = context.mock.method(store, "deleteSlice", (...[range]: Parameters<typeof store.deleteSlice>) => {
+    return { deleted: 0, keys: KNOBS.slice.keys, bytes: 0, scannedKeys: 0, next: range.from };
+  });
+  const run = async (ms: number): Promise<void> => {
+    for (const endMs = cluster.clock.nowMs + ms; cluster.clock.nowMs < endMs; await cluster.steps(20))
+      cluster.clock.advance(HEARTBEAT_MS / 2);
+  };
+  void leader.requests.deleteRange(DeleteRangeRequest.create({ key: bytes("x"), rangeEnd: bytes("y") }));
+  await run(HEARTBEAT_MS);
+  assert.ok(leader.member.isBetweenSlices);
+  return { run, finish: () => stuck.mock.restore() };
+}
+
+test("keepalives through any member are acknowledged while the leader applies a write that outlasts the TTL", async (t) => {
+  const cluster = new LeaseCluster(3);
+  const leader = await cluster.serving();
+  const follower = cluster.nodes.find((node) => node !== leader) as TestNode;
+  const [own, forwarded, abandoned] = [1n, 2n, 3n];
+  for (const id of [own, forwarded, abandoned]) await cluster.grant(leader, 2, id);
+  const { run, finish } = await beginLongWrite(t, cluster, leader);
+  for (let round = 0; round < 5; round++) {
+    const ttls: unknown[] = [];
+    for (const pending of [
+      cluster.of(leader).keepAlive({ id: own }),
+      cluster.of(follower).keepAlive({ id: forwarded }),
+    ])
+      void pending.then((result) => ttls.push(isEtcdError(result) ? result.message : result.ttl));
+    await run(700);
+    assert.deepEqual(ttls, [2, 2]);
+  }
+  finish();
+  await cluster.settle();
+  assert.deepEqual(
+    [...leader.member.leases.list()].map(({ id }) => id),
+    [own, forwarded],
+  );
+  await cluster.stop();
+});
+
+test("a lease request waits for a grant, a revocation or a key that only the followers have applied", async (t) => {
+  const cluster = new LeaseCluster(3);
+  const leader = await cluster.serving();
+  const follower = cluster.nodes.find((node) => node !== leader) as TestNode;
+  const [revoked, attached, granted] = [1n, 2n, 3n];
+  for (const id of [revoked, attached]) await cluster.grant(leader, 60, id);
+  const { run, finish } = await beginLongWrite(t, cluster, leader);
+  const leases = cluster.of(follower);
+  void leases.revoke({ id: revoked });
+  void leases.grant({ id: granted, ttl: 30 });
+  void follower.requests.put(PutRequest.create({ key: bytes("k"), lease: attached }));
+  await run(200);
+  assert.deepEqual(follower.member.leases.keysOf(attached), ["k"]);
+  const renewals = [revoked, granted].map((id) => leases.keepAlive({ id }));
+  const left = leases.timeToLive({ id: attached, keys: true });
+  await run(500);
+  finish();
+  const ttls = (await cluster.answer(Promise.all(renewals))) as { ttl: number }[];
+  assert.deepEqual(
+    ttls.map(({ ttl }) => ttl),
+    [0, 30],
+  );
+  assert.deepEqual(((await cluster.answer(left)) as LeaseTimeToLiveResponse).keys.map(text), ["k"]);
+  await cluster.stop();
+});
+
+test("a keepalive that arrived in time behind another renews its lease, however long the leader's disk takes", async () => {
+  const cluster = new LeaseCluster(3);
+  const leader = await cluster.serving();
+  const follower = cluster.nodes.find((node) => node !== leader) as TestNode;
+  for (const node of [leader, follower]) {
+    const [other, id] = [await cluster.grant(leader, 60), await cluster.grant(leader, 2)];
+    await cluster.advance(1400);
+    leader.log.held = true;
+    await cluster.put(follower, "k", 0n);
+    void cluster.of(node).keepAlive({ id: other });
+    await cluster.advance(100);
+    const renewal = cluster.of(node).keepAlive({ id });
+    await cluster.advance(1500);
+    leader.log.release();
+    assert.equal(((await cluster.answer(renewal)) as { ttl: number }).ttl, 2);
+  }
+  await cluster.stop();
+});
+
+test("a renewal that must clear a checkpoint behind a long write does not delay the others of its batch", async (t) => {
+  const cluster = new LeaseCluster(3);
+  const leader = await cluster.serving();
+  const follower = cluster.nodes.find((node) => node !== leader) as TestNode;
+  const [long, short] = [await cluster.grant(leader, 600), await cluster.grant(leader, 5)];
+  await cluster.answer(leader.member.write({ leaseCheckpoint: { checkpoints: [{ id: long, remainingTtl: 300 }] } }));
+  const { run, finish } = await beginLongWrite(t, cluster, leader);
+  const renewed: bigint[] = [];
+  // The first goes alone, and the other two share the next batch.
+  for (const id of [short, long, short])
+    void cluster
+      .of(follower)
+      .keepAlive({ id })
+      .then(() => renewed.push(id));
+  await run(500);
+  assert.deepEqual(renewed, [short, short]);
+  finish();
+  await cluster.until(() => renewed.includes(long), "the long lease is renewed");
+  assert.equal(leader.member.leases.get(long)?.remainingSeconds, null);
   await cluster.stop();
 });

@@ -48,6 +48,8 @@ export class Node {
     const lessorHost: LessorHost = {
       nowMs,
       confirmLeadership: () => this.#confirm(),
+      backlog: () => [],
+      readBarrier: async () => true,
       proposeAsLeader: (command, term) => this.#propose(command, term),
     };
     const forwarderHost: ForwarderHost = {
