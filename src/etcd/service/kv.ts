@@ -310,10 +310,13 @@ export class KvService {
 
   /**
    * Checks the quota before proposing rather than in apply, since store sizes may differ between members
-   * (docs/decisions.md, D1).
+   * (docs/decisions.md, D1). The v2 history does not count: it has a limit of its own, and no deletion, compaction or
+   * defragmentation frees its space, so it could keep a cluster in NOSPACE for good.
    */
   #fits(cost: number): boolean {
-    return cost === 0 || this.#quotaBytes === null || this.#member.store.sizeBytes + cost < this.#quotaBytes;
+    if (cost === 0 || this.#quotaBytes === null) return true;
+    const { store, v2 } = this.#member;
+    return store.sizeBytes - v2.history.storedBytes + cost < this.#quotaBytes;
   }
 
   /** Raises the NOSPACE alarm, so that every member rejects writes, and returns the error. */

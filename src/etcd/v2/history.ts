@@ -7,18 +7,26 @@ import type { V2Event } from "./model.ts";
  * that reads index 0 and then waits after it is taken to wait from now on, and would miss the events in between.
  */
 export const INITIAL_INDEX = 3;
-/** Both limits decide which records every member stores, so they cannot be flags. The count is etcd's. */
+/** Both limits decide which records every member stores, so they cannot be flags or knobs. The count is etcd's. */
 const EVENTS_MAX = 1000;
 const HISTORY_MAX_BYTES = 64 * 1024 ** 2;
+/** A record may leave half of its page unused or, if it is larger than a page, most of its last one. */
+const PAGE_BYTES = 4096;
 
 export class V2History {
   readonly #events = new Map<number, V2Event>();
   #index = INITIAL_INDEX;
   #bytes = 0;
+  #storedBytes = 0;
 
   /** The index of the latest change. */
   get index(): number {
     return this.#index;
+  }
+
+  /** An estimate of the space that the events take in the store's file. */
+  get storedBytes(): number {
+    return this.#storedBytes;
   }
 
   /** The lowest index from which no event is missing. */
@@ -42,10 +50,13 @@ export class V2History {
     this.#index = index;
     this.#events.set(index, event);
     this.#bytes += bytesOf(event);
+    this.#storedBytes += storedBytesOf(event);
     const dropped: number[] = [];
     while (this.#events.size > EVENTS_MAX || (this.#bytes > HISTORY_MAX_BYTES && this.#events.size > 1)) {
       const first = this.#firstIndex;
-      this.#bytes -= bytesOf(this.#events.get(first) as V2Event);
+      const oldest = this.#events.get(first) as V2Event;
+      this.#bytes -= bytesOf(oldest);
+      this.#storedBytes -= storedBytesOf(oldest);
       this.#events.delete(first);
       dropped.push(first);
     }
@@ -55,4 +66,9 @@ export class V2History {
 
 function bytesOf({ node, previous }: V2Event): number {
   return node.key.length + node.value.length + (previous?.value.length ?? 0);
+}
+
+function storedBytesOf(event: V2Event): number {
+  const bytes = bytesOf(event) + (event.previous?.key.length ?? 0);
+  return bytes + Math.min(bytes, PAGE_BYTES);
 }

@@ -44,8 +44,18 @@ test("a full tree refuses growth, including missing directories, and accepts eve
   assert.equal(await statusOf("PUT /c"), 201);
 });
 
-test("v2 data counts towards the quota; under NOSPACE, nodes can still be refreshed, deleted and expired", async () => {
-  const { cluster, leader } = await started(1, { quotaBytes: 30_000 });
+test("the event history, which nothing can free, does not count towards the quota", async () => {
+  const { cluster, leader } = await started(1, { quotaBytes: 100_000 });
+  for (let i = 0; i < 20; i++) {
+    assert.ok((await cluster.send(leader, "PUT /v2/keys/a", `value=${"v".repeat(10_000)}`)).status < 300);
+    await cluster.advance(200);
+  }
+  assert.ok(leader.member.store.sizeBytes > 300_000);
+  assert.deepEqual([leader.member.alarms.raised, leader.member.v2.history.at(4)?.node.key], [[], "/a"]);
+});
+
+test("v2 nodes count towards the quota; under NOSPACE, they can still be refreshed, deleted and expired", async () => {
+  const { cluster, leader } = await started(1, { quotaBytes: 10_000 });
   for (const key of ["a?ttl=1", "b"]) await cluster.send(leader, `PUT /v2/keys/${key}`, `value=${"v".repeat(6000)}`);
   await cluster.advance(200);
   const noSpace = "etcdserver: mvcc: database space exceeded";
