@@ -82,6 +82,11 @@ export function isTransient(error: GrpcError): boolean {
   }
 }
 
+/** Whether a stream was reset because its responses piled up, or ended because one exceeded a size limit. */
+export function isOverflow(error: unknown): boolean {
+  return error instanceof GrpcError && error.code === StatusCode.RESOURCE_EXHAUSTED;
+}
+
 /** `reached` is false if the request had not been sent. */
 export function cancelled(reached = true): GrpcError {
   return new GrpcError(StatusCode.CANCELLED, "cancelled by the caller", reached);

@@ -2,6 +2,9 @@
  * Keeps leases alive over one shared stream: renews each after a third of its TTL, and switches to another member when
  * one stops responding. A TTL counts from when the acknowledged keepalive was sent, so the client never relies on a
  * lease that the server may already have expired.
+ *
+ * If the user may not write one of a lease's keys, the server ends the whole stream, and does not name the lease. The
+ * keeper finds it by bisection: it halves the number of keepalives in flight until a single one is denied.
  */
 import type { Clock, Timer } from "../env/clock.ts";
 import { type GrpcError, StatusCode } from "../grpc/status.ts";
@@ -36,7 +39,7 @@ export class LeaseLost extends Error {
   /**
    * - `gone`: the server does not know the lease; it expired or was revoked.
    * - `late`: no keepalive was acknowledged within the TTL.
-   * - `refused`: the server rejects this client's keepalives, for example as unauthenticated.
+   * - `refused`: the server rejects the keepalives of this client, or of this lease for lack of permission.
    * - `closed`: the client was closed.
    */
   readonly kind: "gone" | "late" | "refused" | "closed";
@@ -89,6 +92,10 @@ export class LeaseKeeper {
   readonly #options: LeaseKeeperOptions;
   readonly #kept = new Map<bigint, KeptLease>();
   #stream: KeepAliveStream | null = null;
+  /** The leases whose keepalive on this stream has had no response, including leases that are no longer kept. */
+  readonly #unanswered = new Set<bigint>();
+  /** Finite from a denial until no keepalive is due or unanswered. */
+  #unansweredMax = Number.POSITIVE_INFINITY;
   #isBlocked = false;
   #reopenAtMs = Number.NEGATIVE_INFINITY;
   #timer: Timer | null = null;
@@ -159,25 +166,31 @@ export class LeaseKeeper {
 
   #send(nowMs: number): void {
     for (const kept of this.#kept.values()) {
-      if (this.#stream === null || this.#isBlocked) return;
+      if (this.#stream === null || this.#isBlocked || this.#unanswered.size >= this.#unansweredMax) return;
       if (kept.sentMs !== null || kept.dueMs > nowMs) continue;
       kept.sentMs = nowMs;
+      this.#unanswered.add(kept.id);
       this.#isBlocked = !this.#stream.send(LeaseKeepAliveRequest.create({ id: kept.id }));
     }
+    if (this.#stream !== null && this.#unanswered.size === 0) this.#unansweredMax = Number.POSITIVE_INFINITY;
   }
 
   #open(): void {
     this.#isBlocked = false;
     const stream = this.#options.open({
       message: (response) => {
-        if (this.#stream === stream) this.#onResponse(response);
+        if (this.#stream !== stream) return;
+        this.#unanswered.delete(response.id);
+        this.#onResponse(response);
+        if (Number.isFinite(this.#unansweredMax)) this.#send(this.#options.clock.monotonicMs());
       },
       drained: () => {
         if (this.#stream === stream) this.#isBlocked = false;
       },
       closed: (error) => {
         if (this.#stream !== stream) return;
-        if (error !== null && PERMANENT_ERRORS.has(error.code)) this.#refused(error);
+        if (error?.code === StatusCode.PERMISSION_DENIED && this.#unanswered.size > 0) this.#denied(error);
+        else if (error !== null && PERMANENT_ERRORS.has(error.code)) this.#refused(error);
         else this.#broken(true);
       },
     });
@@ -210,6 +223,15 @@ export class LeaseKeeper {
     }
   }
 
+  #denied(error: GrpcError): void {
+    const [id, ...others] = this.#unanswered;
+    this.#unansweredMax = Math.ceil(this.#unanswered.size / 2);
+    this.#broken(false);
+    this.#reopenAtMs = Number.NEGATIVE_INFINITY;
+    const kept = others.length === 0 ? this.#kept.get(id as bigint) : undefined;
+    if (kept !== undefined) this.#lose(kept, new LeaseLost("refused", error.message));
+  }
+
   #refused(error: GrpcError): void {
     this.#drop(false);
     for (const kept of [...this.#kept.values()]) this.#lose(kept, new LeaseLost("refused", error.message));
@@ -218,6 +240,7 @@ export class LeaseKeeper {
   #drop(isFault: boolean): void {
     const stream = this.#stream;
     this.#stream = null; // Clear the field first: `close` may call the handler synchronously.
+    this.#unanswered.clear();
     stream?.close(isFault);
   }
 

@@ -8,7 +8,7 @@ import type { Event } from "../proto/gen/mvccpb.ts";
 import { Watch } from "../proto/gen/rpc.ts";
 import type { Balancer } from "./balancer.ts";
 import { isolated, rethrowLater } from "./callbacks.ts";
-import { isTransient, messageOf } from "./errors.ts";
+import { isOverflow, isTransient, messageOf } from "./errors.ts";
 import type { Login } from "./login.ts";
 import { type Input, toMessage } from "./request.ts";
 import type { Route } from "./route.ts";
@@ -74,6 +74,12 @@ const FIRST_ID = 2n ** 40n;
 const IDLE_MS = 5000;
 const RESUME_PAUSE_MS = 25;
 const RESUME_PAUSE_MAX_MS = 1000;
+/**
+ * A stream that overflows is resumed, unless this many in a row did, each within `OVERFLOW_FORGOTTEN_MS` of the last.
+ * Then one response is too large to ever arrive, and resuming would request it again without end.
+ */
+const OVERFLOWS_MAX = 3;
+const OVERFLOW_FORGOTTEN_MS = 60_000;
 
 /**
  * Watches keys. All watches share one stream; when it breaks, each resumes on a new one after the last revision it saw,
@@ -101,6 +107,7 @@ export class WatchClient {
   #resumption: Timer | null = null;
   #idle: Timer | null = null;
   #failures = 0;
+  #overflows = { count: 0, lastMs: Number.NEGATIVE_INFINITY };
   #nextId = FIRST_ID;
   #closed = false;
 
@@ -248,8 +255,20 @@ export class WatchClient {
       this.#resume();
       return;
     }
+    if (isOverflow(error) && this.#countOverflow() < OVERFLOWS_MAX) {
+      this.#resume();
+      return;
+    }
+    this.#overflows.count = 0;
     this.#drop();
     for (const watcher of [...this.#watchers]) this.#cancel(watcher, causedBy(error.message, error));
+  }
+
+  #countOverflow(): number {
+    const { count, lastMs } = this.#overflows;
+    const nowMs = this.#clock.monotonicMs();
+    this.#overflows = { count: nowMs - lastMs < OVERFLOW_FORGOTTEN_MS ? count + 1 : 1, lastMs: nowMs };
+    return this.#overflows.count;
   }
 
   #resume(): void {

@@ -148,8 +148,46 @@ test("a broken stream is reopened and resends pending keepalives; a permanent er
     fixture.streams.map(({ sent }) => sent),
     [[1n, 2n], [1n]],
   );
-  fixture.stream.handler.closed(new GrpcError(StatusCode.PERMISSION_DENIED, "etcdserver: permission denied"));
+  fixture.stream.handler.closed(new GrpcError(StatusCode.UNAUTHENTICATED, "etcdserver: invalid auth token"));
   assert.deepEqual(fixture.log, ["b renewed for 30", "a refused", "b refused"]);
+});
+
+const DENIED = new GrpcError(StatusCode.PERMISSION_DENIED, "etcdserver: permission denied");
+
+for (const denied of [[0n], [999n], [17n, 18n, 500n]])
+  test(`of 1,000 leases, only those are lost whose keepalives are denied: ${denied}`, () => {
+    const fixture = new Fixture();
+    for (let id = 0n; id < 1000n; id++) fixture.keeper.keep(id, fixture.handler(`${id}`), 3);
+    for (let ms = 0; ms < 5000; ms += 50) {
+      fixture.pass(50);
+      // As in etcd-ts, a denial overtakes the responses to earlier keepalives.
+      for (const { sent, handler } of [fixture.stream])
+        while (sent.length > 0) {
+          const ids = sent.splice(0);
+          if (ids.some((id) => denied.includes(id))) handler.closed(DENIED);
+          else for (const id of ids) fixture.answer(id, 3);
+        }
+    }
+    assert.deepEqual(
+      fixture.log.filter((line) => !line.includes("renewed")),
+      denied.map((id) => `${id} refused`),
+    );
+    assert.ok(
+      fixture.streams.every(({ closed }) => closed !== "failed"),
+      "no member is blamed",
+    );
+  });
+
+test("the denial of a lease that is no longer kept is not blamed on another", () => {
+  const fixture = new Fixture();
+  const keeping = fixture.keeper.keep(1n, fixture.handler("a"), 30);
+  fixture.keeper.keep(2n, fixture.handler("b"), 30);
+  fixture.pass(0);
+  keeping.stop();
+  fixture.stream.handler.closed(DENIED);
+  fixture.pass(50);
+  fixture.answer(2n, 30);
+  assert.deepEqual(fixture.log, ["b renewed for 30"]);
 });
 
 test("two handlers of one lease share its keepalives, which end when both have stopped", () => {

@@ -222,3 +222,37 @@ test("closing a session repeats a revocation that a rate limit refused", async (
   await store.run(session.close());
   assert.equal(revocations, 9);
 });
+
+/** Ends the watch streams with the code that a client also gives a reset by ENHANCE_YOUR_CALM. */
+function overflow(store: Store): void {
+  for (const { stream } of [...store.watches]) stream.abort(new GrpcError(StatusCode.RESOURCE_EXHAUSTED, "overflow"));
+}
+
+test("watches and mirrors resume after their stream has overflowed, also again and again over time", async () => {
+  const store = new Store();
+  const etcd = store.connect();
+  const [mirror, watcher] = [await store.run(etcd.mirror("k")), etcd.watch({ key: "k" })];
+  for (const value of ["1", "2", "3", "4"]) {
+    await store.until(() => store.watches.size === 2, "both watches");
+    overflow(store);
+    await store.run(etcd.put("k", value));
+    assert.equal((await store.run(watcher.next())).value?.value, value);
+    await store.until(() => mirror.get("k") === value, "the mirror follows");
+    await store.advance(61_000);
+  }
+});
+
+test("if every stream overflows, a watch ends with the cause, and a mirror lists again", async () => {
+  const store = new Store();
+  const etcd = store.connect();
+  const mirror = await store.run(etcd.mirror("k"));
+  const next = etcd.watch({ key: "k" }).next();
+  const ended = assert.rejects(next, { name: "WatchError", message: "overflow" });
+  for (let round = 0; round < 3; round++) {
+    await store.until(() => store.watches.size === 2, "both watches");
+    overflow(store);
+  }
+  await store.run(ended);
+  await store.run(etcd.put("k", "v"));
+  await store.until(() => mirror.get("k") === "v", "the mirror follows");
+});

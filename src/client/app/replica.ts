@@ -3,7 +3,7 @@ import { GrpcError } from "../../grpc/status.ts";
 import { type Event, EventType, type KeyValue } from "../../proto/gen/mvccpb.ts";
 import { onAbort } from "../callbacks.ts";
 import { Cancellation } from "../cancellation.ts";
-import { clientClosed, isTransient } from "../errors.ts";
+import { clientClosed, isOverflow, isTransient } from "../errors.ts";
 import type { Watching } from "../watch.ts";
 import type { RequestOptions } from "./entries.ts";
 import { readAll } from "./pages.ts";
@@ -109,7 +109,8 @@ export class Replica {
           this.#revision = Math.max(this.#revision, revision);
         },
         closed: (error) => {
-          if (error !== null && error.compactRevision !== 0) relist();
+          // A listing is read in pages, so it also gets past a revision that is too large to be watched.
+          if (error !== null && (error.compactRevision !== 0 || isOverflow(error.cause))) relist();
           else reject(error ?? clientClosed());
         },
       });
