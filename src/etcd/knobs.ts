@@ -83,7 +83,8 @@ export const KNOBS: Knobs = {
 export function tinyKnobs(rng: Prng): Knobs {
   const one = (...values: readonly number[]): number => rng.pick(values);
   const tiny: Knobs = {
-    slice: { keys: one(1, 1, 2, 3), bytes: one(16, KIB, 64 * KIB), scannedKeys: one(1, 3, 100) },
+    // With slices of one byte, even the deletion of a single lock key is a large revision.
+    slice: { keys: one(1, 1, 2, 3), bytes: one(1, 16, KIB, 64 * KIB), scannedKeys: one(1, 3, 100) },
     scan: { limit: one(1, 2, 7), maxBytes: one(16, KIB) },
     applyTurn: { entries: one(1, 2, 5), bytes: one(16, KIB) },
     compactionStep: { keys: one(1, 3), changes: one(1, 3) },

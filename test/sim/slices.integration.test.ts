@@ -13,7 +13,7 @@ import { simulate } from "../../src/sim/simulation.ts";
 /** A short run whose only faults are the crashes between slices. */
 function sliced(): Scenario {
   const scenario = applyEdit(scenarioOf(1), { ...NO_EDIT, faults: [], healMs: 10_000, calm: true, leaseless: true });
-  const knobs = { ...KNOBS, slice: { keys: 1, bytes: 1024, scannedKeys: 2 } };
+  const knobs = { ...KNOBS, slice: { keys: 1, bytes: 1024, scannedKeys: 2 }, fragmentBytes: 1 };
   return {
     ...scenario,
     endMs: 16_000,
@@ -33,6 +33,7 @@ test("the unmodified server passes with crashes between slices", async () => {
   const { failure, coverage } = await simulate(sliced());
   assert.equal(failure, null, failure?.text);
   assert.ok((coverage["crashes between slices"] ?? 0) >= 3, JSON.stringify(coverage));
+  assert.ok((coverage["watch fragments"] ?? 0) > 0, JSON.stringify(coverage));
 });
 
 test("a server that shows readers an unfinished entry is caught", async (t) => {

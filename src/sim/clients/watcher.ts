@@ -6,7 +6,7 @@
 import type { Prng } from "../../base/prng.ts";
 import type { EtcdError } from "../../etcd/errors.ts";
 import type { ObservedKeyValue, WatchEventRecord, WatcherRecord } from "../../harness/model/history.ts";
-import { WatchCreateRequest, type WatchResponse } from "../../proto/gen/etcdserverpb.ts";
+import { WatchCreateRequest, WatchResponse } from "../../proto/gen/etcdserverpb.ts";
 import { type Event, EventType, type KeyValue } from "../../proto/gen/mvccpb.ts";
 import {
   bytesOf,
@@ -78,6 +78,11 @@ export class Watcher {
     return this.#number % 2 === 1;
   }
 
+  /** Such a watcher also decodes each response from its bytes. The others read its fields. */
+  get #allowsFragments(): boolean {
+    return this.#world.scenario.slices !== null && this.#number % 3 !== 0;
+  }
+
   /** Stops restarting the watch at other revisions, so that the watcher can catch up. */
   settle(): void {
     this.#settles = true;
@@ -138,18 +143,27 @@ export class Watcher {
 
   #watch(process: Process, hub: Hub, ended: (reason: string) => void): WatchStream {
     const waiting: WatchResponse[] = [];
+    const fragments: Event[] = [];
     let readsAtUs = 0;
     this.#responses = 0;
     const { scheduler } = this.#world;
     const watch = this.#watches;
     const stream = hub.openStream({
       send: (response) => {
-        waiting.push(response);
+        waiting.push(this.#allowsFragments ? WatchResponse.decode(Buffer.concat(response.pieces)) : response);
         // Responses arrive in order, as on one connection.
         readsAtUs = Math.max(readsAtUs + 1, scheduler.nowUs + 1 + Math.round(this.#rng.exponential(LATENCY_US)));
         scheduler.after(readsAtUs - scheduler.nowUs, () => {
           if (!process.alive || watch !== this.#watches) return;
-          this.#received(waiting.shift() as WatchResponse, ended);
+          const next = waiting.shift() as WatchResponse;
+          if (next.fragment) {
+            fragments.push(...next.events);
+            this.#world.count("watch fragments");
+          } else
+            this.#received(
+              fragments.length === 0 ? next : { ...next, events: [...fragments.splice(0), ...next.events] },
+              ended,
+            );
           if (waiting.length === 0 && stream.blocked) this.#machine.run(process, () => stream.drained());
         });
         return waiting.length < this.#inFlightMax;
@@ -162,6 +176,7 @@ export class Watcher {
         rangeEnd: bytesOf(rangeEnd),
         startRevision: this.#nextRevision,
         prevKv: this.#wantsPrevKv,
+        fragment: this.#allowsFragments,
       }),
     );
     const requestProgress = (): void => {
