@@ -3,8 +3,8 @@
  * a batch is in flight go with the next batch. If there is no leader, or it cannot respond yet, a request is retried
  * every tick until it times out, as in etcd.
  *
- * A renewal is in time if it reaches the lessor before the lease expires, so a slow batch must not hold it back. It goes
- * to the local lessor at once, and to a remote one by the next tick.
+ * A renewal is in time if it reaches the lessor before the lease expires, so a slow batch must not hold it back. It
+ * goes to the local lessor at once, and to a remote one by the next tick.
  */
 import { assert } from "../../base/assert.ts";
 import { CodecError } from "../../base/codec.ts";

@@ -18,7 +18,6 @@
  *
  * The member calls `promote` and `demote` on role changes, and `tick` regularly. The lessor sets no timers.
  */
-
 import type { Term } from "../../base/ids.ts";
 import type { InternalRaftRequest } from "../../proto/gen/etcdserverpb.ts";
 import { type Answer, AnswerKind, type Question } from "../../proto/gen/leasepb.ts";
@@ -26,7 +25,7 @@ import type { Entry } from "../model.ts";
 import { CHECKPOINT_SECONDS, LeaseExpiry } from "./expiry.ts";
 import { LeaderConfirmer, type LeadershipProof } from "./leader-confirm.ts";
 import type { Leases } from "./leases.ts";
-import { leasesChangedBy } from "./unapplied.ts";
+import { UnappliedLeases } from "./unapplied.ts";
 
 export type LeaseCommand = Partial<Pick<InternalRaftRequest, "leaseRevoke" | "leaseCheckpoint">>;
 
@@ -70,6 +69,7 @@ export class Lessor {
   readonly #electionMs: number;
   readonly #checkpointSeconds: number;
   readonly #confirmer: LeaderConfirmer;
+  readonly #unapplied = new UnappliedLeases();
   /** The deadlines of the current term. Null unless this member is the leader. */
   #expiry: LeaseExpiry | null = null;
   /** Ends each wait of `#clearCheckpoints`. */
@@ -157,7 +157,7 @@ export class Lessor {
     if (expiry === null || proof === null) return questions.map(() => AGAIN);
     const nowMs = this.#host.nowMs();
     const checkpointed = new Set<bigint>();
-    const unsettled = leasesChangedBy(this.#host.backlog());
+    const unsettled = this.#unapplied.of(this.#host.backlog());
     const answers = questions.map((question) => {
       const lease = this.#leases.get(question.id);
       const mustWait = unsettled.has(question.id);
@@ -209,7 +209,7 @@ export class Lessor {
   async #revoke(expiry: LeaseExpiry, expired: readonly bigint[]): Promise<void> {
     if ((await this.#prove(expiry)) === null) return;
     const nowMs = this.#host.nowMs();
-    const unsettled = leasesChangedBy(this.#host.backlog());
+    const unsettled = this.#unapplied.of(this.#host.backlog());
     for (const id of expired) {
       if (!expiry.isExpired(id, nowMs) || expiry.revoking.has(id) || unsettled.has(id)) continue;
       expiry.revoking.add(id);

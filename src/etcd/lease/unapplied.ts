@@ -8,20 +8,31 @@ const LEASE_FIELDS = InternalRaftRequest.fields()
   .filter(({ key }) => key === "leaseGrant" || key === "leaseRevoke")
   .map(({ number }) => number);
 
-/** Each entry is examined once, however many keepalives arrive while it waits. */
-const known = new WeakMap<Entry, bigint | null>();
+/** Examines each entry once, however many keepalives arrive while it waits. */
+export class UnappliedLeases {
+  /** For each lease, the index of the last entry that grants or revokes it. In index order. */
+  readonly #changedAt = new Map<bigint, number>();
+  #examined = 0;
 
-/** The ids of the leases that these entries grant or revoke. Other commands, which may be large, are not decoded. */
-export function leasesChangedBy(entries: readonly Entry[]): ReadonlySet<bigint> {
-  const ids = new Set<bigint>();
-  for (const entry of entries) {
-    if (!known.has(entry)) known.set(entry, entry.kind === "normal" ? leaseOf(entry.data) : null);
-    const id = known.get(entry) ?? null;
-    if (id !== null) ids.add(id);
+  /** Returns the leases that `backlog`, the committed entries that are not applied yet, will grant or revoke. */
+  of(backlog: readonly Entry[]): Pick<ReadonlySet<bigint>, "has"> {
+    const first = backlog[0]?.index ?? Number.POSITIVE_INFINITY;
+    for (const [id, index] of this.#changedAt) {
+      if (index >= first) break;
+      this.#changedAt.delete(id);
+    }
+    for (const { kind, data, index } of backlog.slice(Math.max(0, this.#examined + 1 - first))) {
+      this.#examined = index;
+      const id = kind === "normal" ? leaseOf(data) : null;
+      if (id === null) continue;
+      this.#changedAt.delete(id);
+      this.#changedAt.set(id, index);
+    }
+    return this.#changedAt;
   }
-  return ids;
 }
 
+/** Other commands, which may be large, are not decoded. */
 function leaseOf(data: Uint8Array): bigint | null {
   try {
     for (const reader = new Reader(data); reader.more(); ) {

@@ -469,7 +469,7 @@ export class Member {
 
   #turnEnded(ready: Ready): void {
     for (const { id, index } of ready.readStates) this.#reads.confirmed(id, index);
-    this.#reads.applied(this.#loop.applyLoop.applied);
+    this.#progressed();
     this.#logDowngrade();
     // A leader drops proposals when it is full or transferring leadership. In the second case they wait for the next
     // leader.

@@ -3,7 +3,6 @@
  * Its watchers become slow, and read the missed events from history once it has drained. Only the remaining fragments
  * of one response, and the responses to requests that follow them, wait here.
  */
-
 import type { Revision } from "../../base/ids.ts";
 import { Queue } from "../../base/queue.ts";
 import type { ResponseHeader, WatchCreateRequest, WatchResponse } from "../../proto/gen/etcdserverpb.ts";

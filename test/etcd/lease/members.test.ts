@@ -1,5 +1,4 @@
 /** Leases on real members in logical time, including the log, quorum rounds, forwarding and restarts. */
-
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { isEtcdError } from "../../../src/etcd/errors.ts";
