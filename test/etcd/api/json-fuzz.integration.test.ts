@@ -119,6 +119,9 @@ test("a response in any pieces becomes the same JSON in bounded parts, and its p
   fc.assert(
     fc.property(responses, fc.array(fc.nat(), { maxLength: 20 }), ([codec, message], cuts) => {
       const bytes = Buffer.from(codec.encode(message));
+      // With tiny slices, every kind of field takes the incremental path.
+      const whole = { pieces: [bytes], length: bytes.length, done: null };
+      assert.ok([...jsonParts(codec, whole, bytes.length < 5000 ? 3 : 300)].join("") === toJson(codec, message));
       const pieces = split(bytes, cuts);
       let doneCount = 0;
       const done = (piece: Uint8Array): void => {
