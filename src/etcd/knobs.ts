@@ -2,7 +2,8 @@
  * The size thresholds that select a path through the server: one turn or slices, one batch or several, cache or
  * storage. With tiny values, small requests take the paths of large ones, as with FoundationDB's knobs.
  *
- * A knob changes neither the replicated state nor the content of a response, so members may differ in all of them.
+ * A knob changes neither the replicated state nor the content of a response, at most how a stream divides it. So
+ * members may differ in all of them.
  * Limits that refuse a request or shape the replicated state, such as the v2 history's, are not knobs.
  */
 import type { Prng } from "../base/prng.ts";

@@ -16,7 +16,7 @@ import {
 } from "../../../src/proto/gen/etcdserverpb.ts";
 import { Cleanups } from "../../support/owner.ts";
 import { RaisedAlarms } from "./alarms.ts";
-import { DIFFERENCES_TO_3_4 } from "./differences.ts";
+import { DIFFERENCES_TO_3_4, without } from "./differences.ts";
 import { Generator, type Kind, LEASES } from "./generate.ts";
 import { type Reply, replyText, revisionOf } from "./reply.ts";
 import { shrink } from "./shrink.ts";
@@ -206,7 +206,8 @@ class Servers {
       if (release === "3.4" && skipsOld) return null;
       const known = at === 0 ? first : undefined;
       const reply = known ?? (await target.run(step, this.#newest, first ?? null));
-      return { name, reply, isOld: release === "3.4" };
+      const ignoresChunks = [target, this.#targets[0]].some((each) => each?.version.knobSeed !== undefined);
+      return { name, reply, isOld: release === "3.4", ignoresChunks };
     });
     return (await Promise.all(pending)).filter((reply) => reply !== null);
   }
@@ -216,12 +217,14 @@ interface ServerReply {
   readonly name: string;
   readonly reply: Reply;
   readonly isOld: boolean;
+  /** True if this server or the first has tiny knobs, which decide where the chunks of a RangeStream end. */
+  readonly ignoresChunks: boolean;
 }
 
 function isSame(step: Step, ours: Reply, other: ServerReply): boolean {
-  if (!other.isOld) return isDeepStrictEqual(ours, other.reply);
+  const differences = other.isOld ? DIFFERENCES_TO_3_4 : [];
   const mask = (reply: Reply): Reply =>
-    DIFFERENCES_TO_3_4.reduce((seen, { mask }) => mask?.(step, seen) ?? seen, reply);
+    differences.reduce((seen, { mask }) => mask?.(step, seen) ?? seen, without(other.ignoresChunks, reply, ["chunks"]));
   return isDeepStrictEqual(mask(ours), mask(other.reply));
 }
 

@@ -107,7 +107,7 @@ const BRANCH_ERRORS: ReadonlySet<string> = new Set([
   "etcdserver: mvcc: required revision is a future revision",
 ]);
 
-function without(applies: boolean, reply: Reply, fields: readonly string[]): Reply {
+export function without(applies: boolean, reply: Reply, fields: readonly string[]): Reply {
   if (!applies || reply.error !== null) return reply;
   const kept = Object.entries(reply.response).filter(([name]) => !fields.includes(name));
   return { error: null, response: Object.fromEntries(kept) };
