@@ -38,7 +38,10 @@ interface Collected {
 
 function collect(first: string, betweenSteps = "() => {}"): Collected {
   const script = `${first}\nconst betweenSteps = ${betweenSteps};\n${ALLOCATE}`;
-  const args = ["--trace-gc", "--trace-parallel-scavenge", "--input-type=module", "-e", script];
+  // While V8 14 marks the old generation, it adds pages to the young one instead of scavenging. How many depends on how
+  // soon the marking thread gets a core, and not on the flags under test.
+  const flags = ["--no-incremental-marking", "--trace-gc", "--trace-parallel-scavenge"];
+  const args = [...flags, "--input-type=module", "-e", script];
   const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: "utf8", maxBuffer: 64 * MEBIBYTE });
   assert.equal(status, 0, stderr);
   return { youngBytes: Number(stderr), singleThreaded: collectionsIn(stdout) };
