@@ -4,7 +4,8 @@
  * from /proc.
  *
  * `--smoke` verifies in under a minute that everything runs. `--only ranges,keys` selects among the `PARTS`, and
- * `--json` prints machine-readable results. `--cpus 0` confines the servers to these CPUs, with `taskset`. For the
+ * `--json` prints machine-readable results. `--cpus 0` confines the servers to these CPUs, with `taskset`. `--against DIR`
+ * compares with another build of etcd-ts instead of Go etcd. For the
  * shapes part, `--members 3` and `--cell put --cell txn` select cases. For the shapes and ranges parts, `--profile DIR`
  * writes CPU profiles of the etcd-ts members.
  */
@@ -36,6 +37,8 @@ const { values: flags } = parseArgs({
     only: { type: "string", default: PARTS.join() },
     /** The version of Go etcd to compare with, or "none". */
     etcd: { type: "string", default: "3.7.5" },
+    /** Compare with the etcd-ts of the built checkout in this folder instead. */
+    against: { type: "string" },
     keys: { type: "string" },
     rounds: { type: "string" },
     /** For the pauses part: also report the functions in which each pause was spent. */
@@ -50,6 +53,8 @@ const { values: flags } = parseArgs({
 const { smoke } = flags;
 const keys = Number(flags.keys ?? (smoke ? 5_000 : 1_000_000));
 const rounds = Number(flags.rounds ?? (smoke ? 1 : 5));
+/** As many as a minute of the steady part has. */
+const warmUpRequests = smoke ? 1_000 : 60_000;
 const parts = flags.only.split(",");
 const unknown = parts.filter((part) => !PARTS.some((known) => known === part));
 if (unknown.length > 0) throw new Error(`--only: unknown part ${unknown.join()} (expected ${PARTS.join()})`);
@@ -82,7 +87,10 @@ async function measureMicro(): Promise<readonly Measurement[]> {
 
 async function main(): Promise<void> {
   const ours: BenchServer = { kind: "ts", cpus: flags.cpus };
-  const theirs = await findEtcd(flags.etcd);
+  const theirs: BenchServer | null =
+    flags.against === undefined
+      ? await findEtcd(flags.etcd)
+      : { ...ours, main: join(flags.against, "dist/src/etcd/main.js") };
   const common = { ours, theirs, rounds, log };
   const measurements: Measurement[] = [];
   if (parts.includes("micro")) measurements.push(...(await measureMicro()));
@@ -93,7 +101,7 @@ async function main(): Promise<void> {
       measurements.push(...(await measureShapes({ ...common, members, durationMs, only: flags.cell, profileDir })));
   }
   if (parts.includes("steady"))
-    measurements.push(...(await measureSteady({ ...common, durationMs: 3 * durationMs, profileDir })));
+    measurements.push(...(await measureSteady({ ...common, durationMs: 3 * durationMs, warmUpRequests, profileDir })));
   if (parts.includes("startup")) measurements.push(...(await measureStartup(common)));
   if (parts.includes("ranges"))
     measurements.push(...(await measureRanges({ ...common, ranges: smoke ? 2 : 100, durationMs, profileDir })));
@@ -105,7 +113,11 @@ async function main(): Promise<void> {
     measurements.push(...(await measurePauses({ ...common, keys, durationMs: 5 * durationMs, where: flags.where })));
   if (parts.includes("stalls"))
     measurements.push(...(await measureStalls({ ...common, keys: keys / 2, durationMs: 5 * durationMs })));
-  const label = theirs?.kind === "etcd" ? `etcd ${theirs.version} (${theirs.compiler})` : "no Go etcd to compare with";
+  const label =
+    theirs?.kind === "etcd"
+      ? `etcd ${theirs.version} (${theirs.compiler})`
+      : (flags.against ?? "no Go etcd to compare with");
+  const columns = ["etcd-ts", flags.against === undefined ? "Go etcd" : "other build"] as const;
   if (flags.json)
     console.log(
       JSON.stringify(
@@ -114,7 +126,7 @@ async function main(): Promise<void> {
         2,
       ),
     );
-  else console.log(`etcd-ts on Node ${process.version}, ${label}\n\n${measurementsTable(measurements)}`);
+  else console.log(`etcd-ts on Node ${process.version}, ${label}\n\n${measurementsTable(measurements, columns)}`);
   const missed = measurements.filter((measurement) => meetsTarget(measurement) === false).length;
   log(smoke ? "smoke run: too short for meaningful results" : `${missed} target(s) missed`);
 }

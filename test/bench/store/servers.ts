@@ -1,6 +1,7 @@
 /**
  * Launches the clusters that benchmarks measure: etcd-ts or Go etcd processes that connect directly, without proxies.
  */
+import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
@@ -12,6 +13,7 @@ import { ProbedCluster } from "../../../src/harness/cluster/probed-cluster.ts";
 import type { GoEtcd } from "../../../src/harness/cluster/targets/go-etcd.ts";
 import { freePorts, type ServerOptions, ServerProcess } from "../../support/etcd-server.ts";
 import { Cleanups, type Owner } from "../../support/owner.ts";
+import { EVENT_METER } from "./metered-process.ts";
 import type { Pauses } from "./pause-meter.ts";
 
 const PAUSE_METER = new URL("./pause-meter.js", import.meta.url).href;
@@ -22,8 +24,8 @@ const TICK_SECONDS = 0.01;
 /** The backend quota, raised so that no benchmark hits the default of 2 GiB. */
 const QUOTA_BYTES = 8 * 1024 ** 3;
 
-/** This package's etcd-ts, or a Go etcd to compare it with. */
-export type BenchServer = ({ readonly kind: "ts" } | ({ readonly kind: "etcd" } & GoEtcd)) & {
+/** An etcd-ts, by default this package's, or a Go etcd to compare it with. */
+export type BenchServer = ({ readonly kind: "ts"; readonly main?: string } | ({ readonly kind: "etcd" } & GoEtcd)) & {
   /** The CPUs that its members may use, as a list for `taskset`. Default: all. */
   readonly cpus?: string | undefined;
 };
@@ -34,6 +36,8 @@ export interface ClusterOptions {
   readonly flags?: readonly string[];
   /** etcd-ts only: preload the pause meter for `BenchMember.pauses`. "where" also profiles the pauses. */
   readonly pauses?: "no" | "how-long" | "where";
+  /** etcd-ts only: preload the event meter. */
+  readonly countsEvents?: boolean;
   /** etcd-ts only: each member writes a CPU profile into this folder when it stops. */
   readonly profileDir?: string | null;
 }
@@ -42,11 +46,21 @@ export interface ClusterOptions {
 export class BenchMember extends ServerProcess {
   readonly name: string;
   readonly port: number;
+  readonly #main: string | undefined;
 
-  constructor(owner: Owner, options: ServerOptions & { readonly name: string }) {
+  constructor(owner: Owner, options: ServerOptions & { readonly name: string; readonly main?: string | undefined }) {
     super(owner, options);
+    this.#main = options.main;
     this.name = options.name;
     this.port = options.clientPort;
+  }
+
+  override get process(): ChildProcess {
+    return super.process;
+  }
+
+  override start(): void {
+    super.start([], this.#main);
   }
 
   /** Waits until the member serves requests. The default timeout allows for loading a large store. */
@@ -178,11 +192,12 @@ async function makeMembers(options: ClusterOptions, owner: Owner): Promise<reado
   const cluster = names.map((name, i) => `${name}=http://127.0.0.1:${ports[members + i]}`).join(",");
   const nodeArgs = [
     ...(pauses === "no" ? [] : ["--import", pauses === "where" ? `${PAUSE_METER}?where` : PAUSE_METER]),
+    ...(options.countsEvents === true ? ["--import", EVENT_METER] : []),
     ...(profileDir === null ? [] : ["--cpu-prof", "--cpu-prof-dir", profileDir]),
   ];
   return names.map((name, i) => {
     return new BenchMember(owner, {
-      ...(program.kind === "ts" ? { nodeArgs } : { kind: "etcd", binary: program.binary }),
+      ...(program.kind === "ts" ? { nodeArgs, main: program.main } : { kind: "etcd", binary: program.binary }),
       launcher: program.cpus === undefined ? [] : ["taskset", "--cpu-list", program.cpus],
       name,
       cluster,
