@@ -7,7 +7,9 @@ const SHARED_MAX_BYTES = 1024;
 /** Up to this size a byte loop is faster than creating a view of the source. */
 const LOOP_MAX_BYTES = 32;
 
-let block = new Uint8Array(BLOCK_BYTES);
+/** The block's memory is kept beside it, because reading `buffer` is a call into V8's runtime. */
+let memory = new ArrayBuffer(BLOCK_BYTES);
+let block = new Uint8Array(memory);
 let used = 0;
 
 /** Copies source[start, end). Returns a plain Uint8Array, because slicing a Buffer is slow. */
@@ -15,11 +17,13 @@ export function copyOf(source: Uint8Array, start: number, end: number): Uint8Arr
   const size = end - start;
   if (size > SHARED_MAX_BYTES) return new Uint8Array(source.buffer, source.byteOffset + start, size).slice();
   if (used + size > BLOCK_BYTES) {
-    block = new Uint8Array(BLOCK_BYTES);
+    memory = new ArrayBuffer(BLOCK_BYTES);
+    block = new Uint8Array(memory);
     used = 0;
   }
   if (size <= LOOP_MAX_BYTES) for (let i = 0; i < size; i++) block[used + i] = source[start + i] as number;
+  else if (size === source.length) block.set(source, used);
   else block.set(new Uint8Array(source.buffer, source.byteOffset + start, size), used);
   used += size;
-  return new Uint8Array(block.buffer, used - size, size);
+  return new Uint8Array(memory, used - size, size);
 }

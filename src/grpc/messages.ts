@@ -56,10 +56,8 @@ export class MessageReader {
   push(bytes: Buffer, start: number, end: number, sink: MessageSink): void {
     while (start < end) {
       if (this.#prefixLength < MESSAGE_PREFIX_BYTES) {
-        const taken = Math.min(MESSAGE_PREFIX_BYTES - this.#prefixLength, end - start);
-        bytes.copy(this.#prefix, this.#prefixLength, start, start + taken);
-        this.#prefixLength += taken;
-        start += taken;
+        while (this.#prefixLength < MESSAGE_PREFIX_BYTES && start < end)
+          this.#prefix[this.#prefixLength++] = bytes[start++] as number;
         if (this.#prefixLength < MESSAGE_PREFIX_BYTES) return;
         this.#length = this.#readPrefix();
       }

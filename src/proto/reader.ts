@@ -49,6 +49,8 @@ const unsignedCache = new BigIntCache(unsignedWord);
 /** Reads one message's fields in wire order. Every method throws `CodecError` on malformed input. */
 export class Reader {
   readonly #bytes: Uint8Array;
+  /** `#bytes.buffer` once it was needed. Reading that property is a call into V8's runtime. */
+  #memory: ArrayBufferLike | null = null;
   /** End offset of the innermost open message. */
   #end: number;
   #position = 0;
@@ -142,7 +144,8 @@ export class Reader {
     const length = this.#length();
     if (length === 0) return EMPTY_BYTES;
     // `subarray` on a Buffer would create another Buffer, which is slower.
-    const view = new Uint8Array(this.#bytes.buffer, this.#bytes.byteOffset + this.#position, length);
+    this.#memory ??= this.#bytes.buffer;
+    const view = new Uint8Array(this.#memory, this.#bytes.byteOffset + this.#position, length);
     this.#position += length;
     return view;
   }

@@ -22,6 +22,8 @@ const utf8Encoder = new TextEncoder();
  */
 export class Writer {
   #block: Uint8Array = new Uint8Array(BLOCK_BYTES);
+  /** `#block.buffer`. Reading that property is a call into V8's runtime. */
+  #memory: ArrayBufferLike = this.#block.buffer;
   /** Scratch buffer for a message larger than a block. Results are always copied out of it. */
   #large: Uint8Array = NOTHING;
   /** End offset of the current message, which is where the previous message starts. */
@@ -42,7 +44,7 @@ export class Writer {
       this.reset();
       return copy;
     }
-    const view = new Uint8Array(this.#block.buffer as ArrayBuffer, this.#position, length);
+    const view = new Uint8Array(this.#memory, this.#position, length);
     this.#end = this.#position;
     return view;
   }
@@ -159,6 +161,7 @@ export class Writer {
     const position = block.length - this.length;
     block.set(this.#block.subarray(this.#position, this.#end), position);
     this.#block = block;
+    this.#memory = block.buffer;
     this.#position = position;
     this.#end = block.length;
   }

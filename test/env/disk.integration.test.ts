@@ -40,6 +40,16 @@ test("files are written at offsets, truncated, listed in order, renamed and remo
   assert.deepEqual(await disk.list("x/y"), ["0"]);
 });
 
+test("closing a file waits for its writes, and later writes are rejected", async (t) => {
+  const disk = nodeDisk(await temporary(t));
+  const file = await disk.open("f", { create: true, synced: true });
+  let written = 0;
+  for (let n = 0; n < 16; n++) void file.write(Buffer.alloc(65_536, n), n * 65_536).then(() => written++);
+  await file.close();
+  assert.equal(written, 16);
+  await assert.rejects(file.write(Buffer.of(1), 0), { code: "EBADF" });
+});
+
 test("a synced file is opened with O_DSYNC", { skip: process.platform !== "linux" }, async (t) => {
   const root = await temporary(t);
   const file = await nodeDisk(root).open("f", { create: true, synced: true });

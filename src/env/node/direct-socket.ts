@@ -7,7 +7,8 @@ import net from "node:net";
 import { Readable } from "node:stream";
 
 /** All sockets read into this buffer, and copy out of it at once. It is as large as Node's own reads. */
-const READ_BUFFER = Buffer.allocUnsafeSlow(64 * 1024);
+const READ_MEMORY = new ArrayBuffer(64 * 1024);
+const READ_BUFFER = Buffer.from(READ_MEMORY);
 
 /** libuv's handle of a socket. Node does not document it, so everything here also works without it. */
 interface WithHandle {
@@ -54,7 +55,7 @@ export class DirectSocket extends net.Socket {
   /** Returns false to stop reading. */
   #received(length: number): boolean {
     const bytes = Buffer.allocUnsafe(length);
-    bytes.set(new Uint8Array(READ_BUFFER.buffer, 0, length));
+    bytes.set(new Uint8Array(READ_MEMORY, 0, length));
     if (this.readableFlowing !== true || this.readableLength > 0) return this.push(bytes);
     this.emit("data", bytes);
     return true;

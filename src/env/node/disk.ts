@@ -1,6 +1,6 @@
 /** The real `Disk`, and the lock that keeps a second process out of a data directory. */
 import { execFile } from "node:child_process";
-import { constants } from "node:fs";
+import { constants, write } from "node:fs";
 import { type FileHandle, link, open, readdir, readFile, rename, rm, statfs, writeFile } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
 import type { Disk, DiskFile } from "../disk.ts";
@@ -70,6 +70,8 @@ function openFile(path: string, create: boolean, flag: number): Promise<FileHand
 class NodeFile implements DiskFile {
   readonly #handle: FileHandle;
   readonly #syncsWrites: boolean;
+  readonly #writes = new Set<Promise<void>>();
+  #isClosed = false;
 
   /** `syncsWrites`: sync after every write, to emulate O_DSYNC. */
   constructor(handle: FileHandle, syncsWrites: boolean) {
@@ -91,14 +93,26 @@ class NodeFile implements DiskFile {
     return bytes;
   }
 
-  async write(bytes: Uint8Array, offset: number): Promise<void> {
-    // After a partial write, only the next attempt reports the cause (such as ENOSPC).
-    for (let at = 0; at < bytes.length; ) {
-      const { bytesWritten } = await this.#handle.write(bytes, at, bytes.length - at, offset + at);
-      if (bytesWritten === 0) throw new Error(`short write: ${at} of ${bytes.length} bytes`);
-      at += bytesWritten;
-    }
-    if (this.#syncsWrites) await this.sync();
+  /** Uses the descriptor, because `FileHandle.write` adds several promise jobs to each batch of the WAL. */
+  write(bytes: Uint8Array, offset: number): Promise<void> {
+    if (this.#isClosed) return Promise.reject(Object.assign(new Error("file closed"), { code: "EBADF" }));
+    const written = new Promise<void>((resolve, reject) => {
+      const end = (error: Error | null): void => {
+        this.#writes.delete(written);
+        if (error === null) resolve();
+        else reject(error);
+      };
+      // After a partial write, only the next attempt reports the cause (such as ENOSPC).
+      const writeFrom = (at: number): void =>
+        write(this.#handle.fd, bytes, at, bytes.length - at, offset + at, (error, count) => {
+          if (error !== null || at + count === bytes.length) end(error);
+          else if (count === 0) end(new Error(`short write: ${at} of ${bytes.length} bytes`));
+          else writeFrom(at + count);
+        });
+      writeFrom(0);
+    });
+    this.#writes.add(written);
+    return this.#syncsWrites ? written.then(() => this.sync()) : written;
   }
 
   sync(): Promise<void> {
@@ -109,8 +123,11 @@ class NodeFile implements DiskFile {
     return this.#handle.truncate(size);
   }
 
-  close(): Promise<void> {
-    return this.#handle.close();
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    // Otherwise a write could reach another file that has taken over the descriptor's number.
+    await Promise.allSettled(this.#writes);
+    await this.#handle.close();
   }
 }
 

@@ -107,7 +107,8 @@ interface Deletion {
 
 /** The keys that a list of operations may write, over all branches of its nested transactions. */
 interface Footprint {
-  readonly puts: ReadonlySet<string>;
+  /** To be iterated once. */
+  readonly puts: Iterable<string>;
   readonly deletions: readonly Deletion[];
 }
 
@@ -130,24 +131,28 @@ function footprint(operations: readonly RequestOp[]): Footprint | null {
   const deletions: (Deletion & { readonly owner: number })[] = [];
   let nested = 0;
   for (const operation of operations) {
+    if (operation.request?.kind === "requestPut") {
+      // A bulk load has little else, so a put gets no footprint of its own.
+      const { size } = owners;
+      if (owners.set(keyName(operation.request.value.key), OWN_PUT).size === size) return null;
+      continue;
+    }
     const own = footprintOf(operation);
     if (own === null) return null;
     const isNested = operation.request?.kind === "requestTxn";
     for (const key of own.puts) {
       if (owners.has(key)) return null;
-      owners.set(key, isNested ? nested : OWN_PUT);
+      owners.set(key, nested);
     }
     for (const deletion of own.deletions) deletions.push({ ...deletion, owner: isNested ? nested : OWN_DELETION });
     if (isNested) nested++;
   }
   if (deletions.length > 0 && owners.size > 0 && isPutUnderDeletion(owners, deletions)) return null;
-  return { puts: new Set(owners.keys()), deletions };
+  return { puts: owners.keys(), deletions };
 }
 
 function footprintOf({ request }: RequestOp): Footprint | null {
   switch (request?.kind) {
-    case "requestPut":
-      return { puts: new Set([keyName(request.value.key)]), deletions: [] };
     case "requestDeleteRange": {
       const { key, rangeEnd } = request.value;
       const range = keyRange(key, rangeEnd);

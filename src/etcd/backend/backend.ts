@@ -70,6 +70,11 @@ export interface ValueCopier {
    * buffered changes, so it suits only keys whose value never changes.
    */
   copyFrom(locations: Uint32Array, at: number): boolean;
+  /**
+   * Starts to load the values at `count` consecutive locations into the CPU's cache. Scattered values arrive several
+   * times as fast together as one by one.
+   */
+  prefetch(locations: Uint32Array, count: number): void;
 }
 
 export interface BucketReader {

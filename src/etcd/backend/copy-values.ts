@@ -9,7 +9,7 @@ export function copyValues(
   read: (copier: ValueCopier) => void,
 ): void {
   if (reader.copyValues === undefined)
-    read({ copy: (key) => placeValue(target, reader.peek(bucket, key)), copyFrom: () => false });
+    read({ copy: (key) => placeValue(target, reader.peek(bucket, key)), copyFrom: () => false, prefetch() {} });
   else reader.copyValues(bucket, target, read);
 }
 

@@ -18,12 +18,15 @@ export class LayerBucket {
   readonly #keys: string[] = [];
   #isSorted = true;
   #lowest: Uint8Array | null = null;
-
-  get size(): number {
-    return this.#keys.length;
-  }
+  #highest: Uint8Array | null = null;
+  /**
+   * The newest changes, as long as each had the highest key so far. They enter `#changes` only when a read needs them,
+   * which spares a bulk load a string and a map entry per key.
+   */
+  #appended: Change[] = [];
 
   get(key: string): Change | undefined {
+    this.#index();
     return this.#changes.get(key);
   }
 
@@ -32,17 +35,36 @@ export class LayerBucket {
     return this.#lowest !== null && compareBytes(key, this.#lowest) >= 0;
   }
 
-  set(key: string, change: Change): void {
+  set(change: Change): void {
+    const { key } = change;
+    if (this.#highest === null || compareBytes(key, this.#highest) > 0) {
+      this.#lowest ??= key;
+      this.#highest = key;
+      this.#appended.push(change);
+      return;
+    }
+    if (!this.mayHave(key)) this.#lowest = key;
+    this.#index();
+    this.#insert(change);
+  }
+
+  #index(): void {
+    if (this.#appended.length === 0) return;
+    for (const change of this.#appended) this.#insert(change);
+    this.#appended = [];
+  }
+
+  #insert(change: Change): void {
+    const key = textOf(change.key);
     const { size } = this.#changes;
     this.#changes.set(key, change);
     if (this.#changes.size === size) return;
     if (size > 0 && key < (this.#keys[size - 1] as string)) this.#isSorted = false;
-    if (!this.mayHave(change.key)) this.#lowest = change.key;
     this.#keys.push(key);
   }
 
-  all(): Iterable<Change> {
-    return this.#changes.values();
+  all(): readonly Change[] {
+    return this.#changes.size === 0 ? this.#appended : [...this.#changes.values(), ...this.#appended];
   }
 
   /** Removes the `count` changes with the highest keys, and returns them in key order. */
@@ -56,6 +78,7 @@ export class LayerBucket {
   }
 
   #sort(): void {
+    this.#index();
     if (!this.#isSorted) this.#keys.sort((a, b) => (a < b ? -1 : 1));
     this.#isSorted = true;
   }

@@ -12,6 +12,7 @@
 import { rename, rm, stat } from "node:fs/promises";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { assert } from "../../base/assert.ts";
+import { compareBytes } from "../../base/bytes.ts";
 import { KNOBS, type Knobs } from "../knobs.ts";
 import type { LogBase, SliceLimits } from "../model.ts";
 import {
@@ -304,7 +305,7 @@ class LmdbBackend implements Backend {
 
   #write(database: Database, { bucket, key, value }: Change): void {
     const name = recordKeyOf(bucket, key);
-    const isLast = bucket === "key" && Buffer.compare(key, this.#last) > 0;
+    const isLast = bucket === "key" && compareBytes(key, this.#last) > 0;
     if (isLast) this.#last = key;
     if (value === null) void database.remove(name);
     else if (isLast && value.length >= APPENDED_FROM_BYTES)

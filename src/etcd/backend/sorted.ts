@@ -3,7 +3,7 @@
  * array, suitable for thousands of keys, not millions.
  */
 export function textOf(key: Uint8Array): string {
-  return Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString("latin1");
+  return Buffer.prototype.latin1Slice.call(key, 0, key.length);
 }
 
 export function bytesOf(text: string): Uint8Array {

@@ -69,7 +69,7 @@ class Layer {
     this.operations++;
     this.bytes += change.key.length + (change.value?.length ?? 0);
     this.openOperations++;
-    this.of(change.bucket).set(textOf(change.key), change);
+    this.of(change.bucket).set(change);
   }
 
   of(bucket: Bucket): LayerBucket {
@@ -244,6 +244,7 @@ export class WriteBuffer implements BucketReader {
           return change === undefined ? stored.copy(key, locations, at) : placeValue(target, change.value);
         },
         copyFrom: (locations, at) => stored.copyFrom(locations, at),
+        prefetch: (locations, count) => stored.prefetch(locations, count),
       }),
     );
   }

@@ -2,7 +2,7 @@
 import { HashIndex, hashOf } from "./hash-index.ts";
 import { KeyTable, type KeyVersion, type Slot } from "./key-table.ts";
 import { sortSlots } from "./sort-slots.ts";
-import { TreeIndex } from "./tree-index.ts";
+import { type LookAhead, TreeIndex } from "./tree-index.ts";
 
 export class KeyIndex {
   readonly table: KeyTable = new KeyTable();
@@ -66,7 +66,7 @@ export class KeyIndex {
    * Visits the keys in [from, to) in order until `visit` returns false; a null `to` is unbounded. `visit` must not add
    * or remove keys.
    */
-  ascend(from: string, to: string | null, visit: (slot: Slot) => boolean): void {
-    this.#inOrder.ascend(Buffer.from(from, "latin1"), to === null ? null : Buffer.from(to, "latin1"), visit);
+  ascend(from: string, to: string | null, visit: (slot: Slot) => boolean, ahead?: LookAhead): void {
+    this.#inOrder.ascend(Buffer.from(from, "latin1"), to === null ? null : Buffer.from(to, "latin1"), visit, ahead);
   }
 }

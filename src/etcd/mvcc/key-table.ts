@@ -1,9 +1,9 @@
 /**
  * The version history of every key, like etcd's keyIndex: it finds the version at a revision without reading a value. A
- * change is four numbers. Each key's newest change is stored in columns, because most keys have only one; older changes
- * are in a per-key list. A deletion is a change with version 0, after which versions restart at 1.
+ * change is four numbers. Each key's newest change is a row of a typed array, because most keys have only one; older
+ * changes are in a per-key list. A deletion is a change with version 0, after which versions restart at 1.
  *
- * A key is identified by its slot, a row in the columns that is reused after the key is removed. Slots are allocated in
+ * A key is identified by its slot, the number of its row, which is reused after its removal. Slots are allocated in
  * chunks, so growing copies nothing and never stalls the event loop. There is no object per key, because a million of
  * them would slow down garbage collection.
  *
@@ -35,14 +35,23 @@ const POSITION_MASK: number = CHUNK_SLOTS - 1;
 /** Array elements per change in a key's history list (`pasts`): main, sub, created, version. */
 const STRIDE = 4;
 
+/** A row has three doubles and two words. `SIZE` is the size in bytes of the key's largest version so far. */
+const ROW_DOUBLES = 4;
+const ROW_WORDS = 8;
+const MAIN = 0;
+const CREATED = 1;
+const VERSION = 2;
+const SUB = 6;
+const SIZE = 7;
+
+/** Receives the bits that `prefetch` loads, because V8 removes a load whose result is unused. */
+const PREFETCHED = new Int32Array(1);
+
 class Chunk {
   readonly keys: KeyArena = new KeyArena(CHUNK_SLOTS);
-  readonly main: Float64Array = new Float64Array(CHUNK_SLOTS);
-  readonly sub: Uint32Array = new Uint32Array(CHUNK_SLOTS);
-  readonly created: Float64Array = new Float64Array(CHUNK_SLOTS);
-  readonly version: Float64Array = new Float64Array(CHUNK_SLOTS);
-  /** Per key, the size in bytes of its largest version since it entered the index. */
-  readonly sizes: Uint32Array = new Uint32Array(CHUNK_SLOTS);
+  /** Two views of the same rows. A row keeps a key's numbers in one cache line, since a range may visit any slots. */
+  readonly doubles: Float64Array = new Float64Array(CHUNK_SLOTS * ROW_DOUBLES);
+  readonly words: Uint32Array = new Uint32Array(this.doubles.buffer);
   /** Per key, its older changes as (main, sub, created, version), or null if it has none. Allocated on first use. */
   pasts: (number[] | null)[] | null = null;
   /** Per key, where the storage last found its newest value. Allocated when a range first reads one of the keys. */
@@ -82,7 +91,7 @@ export class KeyTable {
     if (this.version(slot) > 0) this.#liveKeys--;
     const chunk = this.#chunkOf(slot);
     chunk.keys.delete(slot & POSITION_MASK);
-    chunk.sizes[slot & POSITION_MASK] = 0;
+    chunk.words[(slot & POSITION_MASK) * ROW_WORDS + SIZE] = 0;
     if (chunk.pasts !== null) chunk.pasts[slot & POSITION_MASK] = null;
     this.#free.push(slot);
   }
@@ -121,12 +130,12 @@ export class KeyTable {
 
   /** The main revision of the key's newest change. */
   main(slot: Slot): number {
-    return this.#chunkOf(slot).main[slot & POSITION_MASK] as number;
+    return this.#chunkOf(slot).doubles[(slot & POSITION_MASK) * ROW_DOUBLES + MAIN] as number;
   }
 
   /** The version of the key's newest change; 0 if the key is deleted. */
   version(slot: Slot): number {
-    return this.#chunkOf(slot).version[slot & POSITION_MASK] as number;
+    return this.#chunkOf(slot).doubles[(slot & POSITION_MASK) * ROW_DOUBLES + VERSION] as number;
   }
 
   newest(slot: Slot): KeyVersion {
@@ -140,18 +149,31 @@ export class KeyTable {
     return chunk.locations;
   }
 
+  /** Loads the rows and locations of slots[start, end) into the CPU's cache, in a loop so short that misses overlap. */
+  prefetch(slots: readonly Slot[], start: number, end: number): void {
+    if (end <= start || (slots[end - 1] as Slot) - (slots[start] as Slot) === end - 1 - start) return;
+    let bits = 0;
+    for (let i = start; i < end; i++) {
+      const slot = slots[i] as Slot;
+      const { words, locations } = this.#chunkOf(slot);
+      bits |= words[(slot & POSITION_MASK) * ROW_WORDS] as number;
+      if (locations !== null) bits |= locations[(slot & POSITION_MASK) * LOCATION_WORDS] as number;
+    }
+    PREFETCHED[0] = bits;
+  }
+
   locationAt(slot: Slot): number {
     return (slot & POSITION_MASK) * LOCATION_WORDS;
   }
 
   /** An estimate of the bytes that reading the key takes, at any revision: the size of its largest version. */
   sizeOf(slot: Slot): number {
-    return this.#chunkOf(slot).sizes[slot & POSITION_MASK] as number;
+    return this.#chunkOf(slot).words[(slot & POSITION_MASK) * ROW_WORDS + SIZE] as number;
   }
 
   /** Records the size of a version of the key, for `sizeOf`. */
   noteSize(slot: Slot, bytes: number): void {
-    if (bytes > this.sizeOf(slot)) this.#chunkOf(slot).sizes[slot & POSITION_MASK] = bytes;
+    if (bytes > this.sizeOf(slot)) this.#chunkOf(slot).words[(slot & POSITION_MASK) * ROW_WORDS + SIZE] = bytes;
   }
 
   /** Number of changes recorded for the key, at least 1. */
@@ -178,8 +200,8 @@ export class KeyTable {
   isAliveAt(slot: Slot, revision: number): boolean {
     const chunk = this.#chunkOf(slot);
     const position = slot & POSITION_MASK;
-    return (chunk.main[position] as number) <= revision
-      ? (chunk.version[position] as number) > 0
+    return (chunk.doubles[position * ROW_DOUBLES + MAIN] as number) <= revision
+      ? (chunk.doubles[position * ROW_DOUBLES + VERSION] as number) > 0
       : this.at(slot, revision) !== null;
   }
 
@@ -242,20 +264,20 @@ export class KeyTable {
 
 function newestOf(chunk: Chunk, position: number): KeyVersion {
   return {
-    main: chunk.main[position] as number,
-    sub: chunk.sub[position] as number,
-    created: chunk.created[position] as number,
-    version: chunk.version[position] as number,
+    main: chunk.doubles[position * ROW_DOUBLES + MAIN] as number,
+    sub: chunk.words[position * ROW_WORDS + SUB] as number,
+    created: chunk.doubles[position * ROW_DOUBLES + CREATED] as number,
+    version: chunk.doubles[position * ROW_DOUBLES + VERSION] as number,
   };
 }
 
 function setNewest(chunk: Chunk, position: number, main: number, sub: number, created: number, version: number): void {
-  chunk.main[position] = main;
-  chunk.sub[position] = sub;
-  chunk.created[position] = created;
-  chunk.version[position] = version;
+  chunk.doubles[position * ROW_DOUBLES + MAIN] = main;
+  chunk.words[position * ROW_WORDS + SUB] = sub;
+  chunk.doubles[position * ROW_DOUBLES + CREATED] = created;
+  chunk.doubles[position * ROW_DOUBLES + VERSION] = version;
   chunk.locations?.fill(0, position * LOCATION_WORDS, (position + 1) * LOCATION_WORDS);
-  assert(chunk.sub[position] === sub, "a revision has less than 2^32 changes", { sub });
+  assert(chunk.words[position * ROW_WORDS + SUB] === sub, "a revision has less than 2^32 changes", { sub });
 }
 
 function pastSize(past: readonly number[] | null): number {

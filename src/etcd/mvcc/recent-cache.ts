@@ -14,6 +14,8 @@ export class RecentCache {
   #older = new Map<Slot, StoredKeyValue>();
   /** Bytes added to the younger generation, including values that were replaced since. */
   #bytes = 0;
+  /** No higher slot was ever cached. New keys usually have such a slot, which spares `forget` the lookups. */
+  #highest = -1;
   readonly #keysMax: number;
 
   constructor(keysMax: number) {
@@ -32,6 +34,7 @@ export class RecentCache {
   keep(slot: Slot, kv: StoredKeyValue): void {
     if (this.#younger.get(slot) === kv) return;
     this.#younger.set(slot, kv);
+    if (slot > this.#highest) this.#highest = slot;
     this.#bytes += kv.key.length + kv.value.length;
     if (this.#younger.size < this.#keysMax && this.#bytes < BYTES_MAX) return;
     this.#older = this.#younger;
@@ -39,8 +42,9 @@ export class RecentCache {
     this.#bytes = 0;
   }
 
-  /** Evicts a key that was deleted. */
+  /** Evicts a key that was deleted, or whose new version is not cached. */
   forget(slot: Slot): void {
+    if (slot > this.#highest) return;
     this.#younger.delete(slot);
     this.#older.delete(slot);
   }

@@ -7,12 +7,13 @@ import type { Revision } from "../../base/ids.ts";
 import { copyOf } from "../../base/shared-bytes.ts";
 import { KeyValue } from "../../proto/gen/mvccpb.ts";
 import { Reader } from "../../proto/reader.ts";
-import type { Bucket, BucketReader, ValueCopier } from "../backend/backend.ts";
+import { type Bucket, type BucketReader, LOCATION_WORDS, type ValueCopier } from "../backend/backend.ts";
 import type { StoredKeyValue } from "../model.ts";
 import type { EncodedKeyValues } from "./encoded.ts";
 import type { KeyTable, Slot } from "./key-table.ts";
 import { isTombstoneKey, mainOf, putKeyForLookup, revisionKey, tombstoneKeyToCopy } from "./revision-key.ts";
 import { KEY_VALUE_TAGS } from "./stored-head.ts";
+import { NODE_KEYS_MAX } from "./tree-index.ts";
 
 /** The storage under the MVCC store, usually a `WriteBuffer`. Writes are immediately visible to reads. */
 export interface StoreStorage extends BucketReader {
@@ -84,6 +85,27 @@ export function copyVersion(copier: ValueCopier, kvs: EncodedKeyValues, table: K
   assert(isStored, "the index and the values agree", { main, sub });
   const stored = new Reader(kvs.bytes, kvs.lastStart, kvs.length);
   assert(modRevisionIn(stored) === main, "a stored value has the revision of its key", { main, sub });
+}
+
+const upcoming = new Uint32Array(NODE_KEYS_MAX * LOCATION_WORDS);
+
+/** Prepares `copyVersion` for slots[start, end). Does not change what it copies. */
+export function prefetchVersions(
+  copier: ValueCopier,
+  table: KeyTable,
+  slots: readonly Slot[],
+  start: number,
+  end: number,
+): void {
+  // The file is in revision order, so keys that were written one after another need no help.
+  if (end <= start || Math.abs(table.main(slots[end - 1] as Slot) - table.main(slots[start] as Slot)) < end - start)
+    return;
+  for (let i = start, to = 0; i < end; i++) {
+    const locations = table.locations(slots[i] as Slot);
+    const at = table.locationAt(slots[i] as Slot);
+    for (let word = 0; word < LOCATION_WORDS; word++) upcoming[to++] = locations[at + word] as number;
+  }
+  copier.prefetch(upcoming, end - start);
 }
 
 /** Reads only the mod revision of an encoded key-value; 0 for a tombstone. */

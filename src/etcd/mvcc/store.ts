@@ -34,12 +34,14 @@ import {
   decodeVersion,
   KEY_BUCKET,
   peekVersion,
+  prefetchVersions,
   readChange,
   readVersion,
   type StoreStorage,
   writeChange,
   writeTombstone,
 } from "./storage.ts";
+import type { LookAhead } from "./tree-index.ts";
 import type {
   ChangeSpan,
   EncodedSlice,
@@ -69,6 +71,8 @@ export interface DeletedSlice extends Extent {
   readonly next: string | null;
 }
 
+/** The share of the cache that one revision may fill. A bulk load would evict the hot keys, and burden the collector. */
+const REVISION_CACHE_SHARE = 1 / 1024;
 const FIRST_REVISION = 1 as Revision;
 const NO_LIMITS: SliceLimits = { keys: Infinity, bytes: Infinity, scannedKeys: Infinity };
 const NO_EVENTS: readonly StoreEvent[] = [];
@@ -199,12 +203,15 @@ export class MvccStore implements StoreView {
     let keys = 0;
     let next: string | null = null;
     copyValues(this.#storage, KEY_BUCKET, kvs, (copier) => {
-      next = this.#slice(range, options, (slot) => {
+      const visit = (slot: Slot): number => {
         if (options.keysOnly === true) kvs.addKey(table, slot, table.at(slot, options.at) as KeyVersion);
         else copyVersion(copier, kvs, table, slot, options.at);
         keys++;
         return kvs.length;
-      });
+      };
+      const ahead: LookAhead = (slots, start, end) =>
+        prefetchVersions(copier, table, slots, start, Math.min(end, start + options.limit - keys));
+      next = this.#slice(range, options, visit, options.keysOnly === true ? undefined : ahead);
     });
     return { kvs: kvs.take(options.memory), keys, next };
   }
@@ -227,19 +234,24 @@ export class MvccStore implements StoreView {
    * Visits the first live keys of a range; `visit` returns the total bytes so far. Returns the key at which to
    * continue, or null at the end.
    */
-  #slice(range: KeyRange, options: SliceOptions, visit: (slot: Slot) => number): string | null {
+  #slice(range: KeyRange, options: SliceOptions, visit: (slot: Slot) => number, ahead?: LookAhead): string | null {
     let left = options.limit;
     let bytes = 0;
     let next: string | null = null;
-    this.#loadedIndex().ascend(range.from, range.to, (slot) => {
-      if (!this.#table.isAliveAt(slot, options.at)) return true;
-      if (left-- === 0 || bytes >= options.maxBytes) {
-        next = this.#table.name(slot);
-        return false;
-      }
-      bytes = visit(slot);
-      return true;
-    });
+    this.#loadedIndex().ascend(
+      range.from,
+      range.to,
+      (slot) => {
+        if (!this.#table.isAliveAt(slot, options.at)) return true;
+        if (left-- === 0 || bytes >= options.maxBytes) {
+          next = this.#table.name(slot);
+          return false;
+        }
+        bytes = visit(slot);
+        return true;
+      },
+      ahead,
+    );
     return next;
   }
 
@@ -271,13 +283,18 @@ export class MvccStore implements StoreView {
     let scannedKeys = 0;
     let bytes = 0;
     let left = limit;
-    this.#loadedIndex().ascend(range.from, range.to, (slot) => {
-      if (left > 0 && table.isAliveAt(slot, at)) {
-        left--;
-        bytes += keysOnly === true ? table.keyLength(slot) : table.sizeOf(slot);
-      }
-      return ++scannedKeys < maxKeys;
-    });
+    this.#loadedIndex().ascend(
+      range.from,
+      range.to,
+      (slot) => {
+        if (left > 0 && table.isAliveAt(slot, at)) {
+          left--;
+          bytes += keysOnly === true ? table.keyLength(slot) : table.sizeOf(slot);
+        }
+        return ++scannedKeys < maxKeys;
+      },
+      (slots, start, end) => table.prefetch(slots, start, Math.min(end, start + left)),
+    );
     return { scannedKeys, bytes };
   }
 
@@ -412,7 +429,8 @@ export class MvccStore implements StoreView {
     const { created, version } = this.#table.newest(slot);
     const change = { key, createRevision: created as Revision, modRevision: main, version, value, lease };
     const kv = writeChange(this.#storage, main, sub, change);
-    this.#recent.keep(slot, kv);
+    if (sub < this.#knobs.cachedKeys * REVISION_CACHE_SHARE) this.#recent.keep(slot, kv);
+    else this.#recent.forget(slot);
     this.#table.noteSize(slot, key.length + value.length);
     this.#open.add("put", kv, previous);
     return previous;

@@ -14,6 +14,9 @@ export interface OrderedKeys {
   key(slot: Slot): Uint8Array;
 }
 
+/** Receives slots[start, end), at most `NODE_KEYS_MAX`. */
+export type LookAhead = (slots: readonly Slot[], start: number, end: number) => void;
+
 interface Leaf {
   readonly slots: Slot[];
   readonly children: null;
@@ -34,7 +37,7 @@ interface Split {
   readonly right: Node;
 }
 
-const NODE_KEYS_MAX = 64;
+export const NODE_KEYS_MAX = 64;
 /** A node that shrinks below this size is merged or rebalanced with a sibling. */
 const NODE_KEYS_MIN = 16;
 /** Nodes that `fill` builds between two yields: a few milliseconds. */
@@ -108,9 +111,9 @@ export class TreeIndex {
 
   /**
    * Visits the keys in [from, to) in order until `visit` returns false; a null `to` is unbounded. `visit` must not
-   * modify the tree.
+   * modify the tree. `ahead` sees each leaf's slots before `visit` does.
    */
-  ascend(from: Uint8Array, to: Uint8Array | null, visit: (slot: Slot) => boolean): void {
+  ascend(from: Uint8Array, to: Uint8Array | null, visit: (slot: Slot) => boolean, ahead?: LookAhead): void {
     let leaf: Leaf | null = this.#leafFor(from);
     let at = this.#lowerBound(leaf.slots, from);
     while (leaf !== null) {
@@ -119,6 +122,7 @@ export class TreeIndex {
       // A leaf that lies entirely inside the range needs only one comparison.
       const inside = to === null || (last !== undefined && this.#ordered.compare(last, to) < 0);
       const end = inside ? slots.length : this.#lowerBound(slots, to);
+      ahead?.(slots, at, end);
       for (; at < end; at++) if (!visit(slots[at] as Slot)) return;
       if (!inside && slots.length > 0) return;
       leaf = leaf.next;

@@ -42,6 +42,16 @@ test("key strings sort like their bytes, and a key range selects what its reques
   );
 });
 
+test("a bulk write replaces cached versions without filling the cache", (context) => {
+  const keys = Array.from({ length: 100 }, (_, n) => `k${n}`);
+  const store = storeOf(...keys);
+  const { mock } = context.mock.method(RecentCache.prototype, "keep");
+  for (const key of keys) store.put(bytes(key), bytes("new"), 0n);
+  store.commit();
+  assert.equal(mock.callCount(), 8);
+  for (const key of keys) assert.deepEqual(store.get(bytes(key), NEWEST)?.value, bytes("new"));
+});
+
 test("a limit truncates the key-values, but not the count", () => {
   const store = storeOf("a", "b", "c");
   const { kvs, count } = store.range(ALL, { at: NEWEST, limit: 2 });

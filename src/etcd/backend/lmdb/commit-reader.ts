@@ -132,6 +132,7 @@ export class CommitReader implements BucketReader {
           return copyCurrent(checksum);
         },
         copyFrom: (locations, at) => known.visit(locations, at, cursor) && copyCurrent(checksumAt(locations, at)),
+        prefetch: (locations, count) => known.prefetch(locations, count, cursor),
       });
     } finally {
       // If `read` failed on a corrupt value, the corruption is the error to report.

@@ -5,6 +5,8 @@
  * A location names a leaf page. LMDB never changes a page of a committed tree: a commit replaces it, and a later one
  * reuses it. Comparing the trees before and after each commit therefore tells exactly which locations are outdated.
  */
+import { LOCATION_WORDS } from "../backend.ts";
+import { Prefetch } from "./prefetch.ts";
 import type { TreeCursor } from "./tree-cursor.ts";
 
 /** Word offsets in a location. */
@@ -23,6 +25,7 @@ export class Locations {
   #leafFloors = new Uint32Array(0);
   /** Whether a location was written since `#floor`. */
   #isUsed = false;
+  readonly #batch = new Prefetch();
 
   /** Writes the location of the cursor's record, whose value has this checksum. */
   write(locations: Uint32Array, at: number, cursor: TreeCursor, checksum: number): void {
@@ -46,6 +49,13 @@ export class Locations {
     if (written < this.#floor || written < (this.#leafFloors[leaf] as number)) return false;
     cursor.returnTo(leaf, locations[at + OFFSET] as number);
     return true;
+  }
+
+  /** See `ValueCopier.prefetch`. Moves the cursor. */
+  prefetch(locations: Uint32Array, count: number, cursor: TreeCursor): void {
+    for (let at = 0; at < count * LOCATION_WORDS; at += LOCATION_WORDS)
+      if (this.visit(locations, at, cursor)) cursor.addTo(this.#batch);
+    this.#batch.load();
   }
 
   /** Outdates the locations in the leaves that a commit has replaced. Both trees must be readable. */

@@ -7,6 +7,7 @@ import { copyOf } from "../../../base/shared-bytes.ts";
 import { KEY_MAX_BYTES } from "../backend.ts";
 import type { FileMap, MappedTree, MapWindow } from "./file-map.ts";
 import { KIND, META_PAGES, NODE, OVERFLOW, PAGE } from "./format.ts";
+import type { Prefetch } from "./prefetch.ts";
 
 const NO_WINDOW: MapWindow = { buffer: new ArrayBuffer(0), view: new DataView(new ArrayBuffer(0)) };
 
@@ -81,6 +82,11 @@ export class TreeCursor {
     this.#enter(leaf);
     this.#count = 0;
     this.#node = this.#page + offsetInLeaf;
+  }
+
+  /** Adds the start of the current record to `batch`. */
+  addTo(batch: Prefetch): void {
+    batch.add(this.#window.view, this.#node, this.#page + this.tree.pageBytes);
   }
 
   /** The page numbers of a branch's children. The cursor has no current record afterwards. */

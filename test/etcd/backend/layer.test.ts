@@ -1,0 +1,33 @@
+/** A layer keeps appended changes unindexed until they are read, which must not show in any read. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Prng } from "../../../src/base/prng.ts";
+import type { Change } from "../../../src/etcd/backend/backend.ts";
+import { LayerBucket } from "../../../src/etcd/backend/layer.ts";
+
+test("appends, overwrites, removals and reads in any order match a map", () => {
+  const prng = new Prng(1);
+  const byKey = (a: Change, b: Change): number => Buffer.compare(a.key, b.key);
+  for (let round = 0; round < 200; round++) {
+    const [layer, model] = [new LayerBucket(), new Map<number, Change>()];
+    for (let step = 0; step < 30; step++) {
+      const number = prng.below(4) === 0 ? prng.below(40) : 10 + step;
+      const change: Change = { bucket: "key", key: Uint8Array.of(number), value: Uint8Array.of(step) };
+      layer.set(change);
+      model.set(number, change);
+      const sorted = [...model.values()].sort(byKey);
+      assert.deepEqual(layer.all().toSorted(byKey), sorted);
+      assert.ok(sorted.every(({ key }) => layer.mayHave(key)));
+      const read = prng.below(12);
+      if (read === 0) assert.equal(layer.get(String.fromCharCode(number)), change);
+      if (read === 1) {
+        const cursor = layer.cursor("", null);
+        assert.deepEqual([sorted.map(() => cursor.take()), cursor.key], [sorted, null]);
+      }
+      if (read === 2) {
+        assert.deepEqual(layer.takeLast(1), sorted.slice(-1));
+        model.delete(Math.max(...model.keys()));
+      }
+    }
+  }
+});
