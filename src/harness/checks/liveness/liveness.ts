@@ -86,9 +86,13 @@ export function checkLiveness(run: Run, options: LivenessOptions): readonly Evid
     ({ errors, overload, requests }) => errors + overload >= Math.max(ERRORS_MIN, requests * ERROR_RATE_MAX),
   );
   const unhealthy = new SpanSet([...disruptions.spans.spans, ...elections, ...overloaded]);
+  const inLoad = checkRates(all, options);
+  // If the load has already shown that the store fails, the probe only repeats that with fewer details.
+  const hasFailed = inLoad.some(({ kind }) => kind === "liveness");
   const found = [
-    ...checkRecovery(run, disruptions, options.starvation),
-    ...checkRates(all, options),
+    ...checkRecovery("converged", run, disruptions, options.starvation),
+    ...inLoad,
+    ...(hasFailed ? [] : checkRecovery("recovery-probed", run, disruptions, options.starvation)),
     ...checkOverdue(overdue(run, { unhealthy, graceNs: GRACE_NS + 2 * electionNs }), starved, options.starvation),
     ...checkGenerator(options),
   ];

@@ -10,8 +10,13 @@ import type { Run } from "./overdue.ts";
 import { SpanSet } from "./span-set.ts";
 import { failure, oneLine, seconds, starvationText } from "./texts.ts";
 
-/** Returns a failure or inconclusive evidence for each of the two steps that went wrong. */
-export function checkRecovery(run: Run, disruptions: Disruptions, starvation: readonly Starvation[]): Evidence[] {
+/** Returns a failure or inconclusive evidence if `step`, the event that ends one of the two, shows a problem. */
+export function checkRecovery(
+  step: "converged" | "recovery-probed",
+  run: Run,
+  disruptions: Disruptions,
+  starvation: readonly Starvation[],
+): Evidence[] {
   const excuse = ({ startNs, endNs }: Span, isProgressing = false): string | null => {
     if (disruptions.unhealed.length > 0) return `Fault ${disruptions.unhealed.join(", ")} was not healed`;
     if (isProgressing) return "The members were still catching up";
@@ -20,6 +25,7 @@ export function checkRecovery(run: Run, disruptions: Disruptions, starvation: re
   };
   const hadFaults = run.events.some(({ kind }) => kind === "fault-injected");
   return run.events.flatMap((event) => {
+    if (event.kind !== step) return [];
     if (event.kind === "converged") {
       const { atNs, waitedNs = 0, progressing } = event;
       const symptom = unservedText(run, event, disruptions);
@@ -27,7 +33,6 @@ export function checkRecovery(run: Run, disruptions: Disruptions, starvation: re
         ? []
         : [failure([symptom], excuse({ startNs: atNs - waitedNs, endNs: atNs }, progressing))];
     }
-    if (event.kind !== "recovery-probed") return [];
     const { startNs, atNs: endNs } = event;
     const failures = event.failures.filter(({ member }) => !disruptions.lostNs.has(member));
     const symptoms = [...groupBy(failures, ({ shape }) => shape)].map(([shape, own]) => {
