@@ -8,10 +8,11 @@ phases:
   - name: warm-up
     closed: { concurrency: 60 }
     duration: 500ms
-    mix: { get-linearizable: 1, get-serializable: 1, put: 2 }
+    mix: { get-linearizable: 9, get-serializable: 9, put: 2 }
     measured: false
-  - { name: serializable capacity, closed: { concurrency: 60 }, duration: 1s, mix: { get-serializable: 1 } }
-  - { name: linearizable capacity, closed: { concurrency: 60 }, duration: 1s, mix: { get-linearizable: 1 } }
+    untilSteady: 3s
+  - { name: serializable capacity, closed: { concurrency: 60 }, duration: 1s, mix: { get-serializable: 1 }, slices: 20 }
+  - { name: linearizable capacity, closed: { concurrency: 60 }, duration: 1s, mix: { get-linearizable: 1 }, slices: 20 }
   - name: steady
     open: { ratePerSecond: 1200 }
     duration: 11s
