@@ -4,9 +4,9 @@
  * from /proc.
  *
  * `--smoke` verifies in under a minute that everything runs. `--only ranges,keys` selects among the `PARTS`, and
- * `--json` prints machine-readable results. `--cpus 0` confines the servers to these CPUs, with `taskset`. `--against DIR`
- * compares with another build of etcd-ts instead of Go etcd. For the
- * shapes part, `--members 3` and `--cell put --cell txn` select cases. For the shapes and ranges parts, `--profile DIR`
+ * `--json` prints machine-readable results. `--cpus 0` confines the servers to these CPUs, with `taskset`.
+ * `--against DIR` compares with another build of etcd-ts instead of Go etcd. For the shapes part, `--members 3` and
+ * `--cell put --cell txn` select cases. For the shapes and ranges parts, `--profile DIR`
  * writes CPU profiles of the etcd-ts members.
  */
 

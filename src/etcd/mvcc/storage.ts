@@ -2,7 +2,7 @@
  * Reads and writes the records of the `key` bucket. As in etcd, the key is the revision and the value a
  * mvccpb.KeyValue.
  */
-import { assert } from "../../base/assert.ts";
+import { AssertionError, assert } from "../../base/assert.ts";
 import type { Revision } from "../../base/ids.ts";
 import { copyOf } from "../../base/shared-bytes.ts";
 import { KeyValue } from "../../proto/gen/mvccpb.ts";
@@ -141,4 +141,19 @@ export function readChange({ key, value }: StoredBytes): StoredKeyValue {
 function decodeChange(main: Revision, bytes: Uint8Array): StoredKeyValue {
   const kv = KeyValue.decode(bytes) as StoredKeyValue;
   return kv.version === 0 ? { ...kv, modRevision: main } : kv;
+}
+
+/** The storage of a detached store, apart from its sizes. */
+export const NO_STORAGE: Omit<StoreStorage, "sizeBytes" | "sizeInUseBytes"> = {
+  get: detached,
+  peek: detached,
+  range: detached,
+  scan: detached,
+  put: detached,
+  delete: detached,
+  endUnloggedBatch: detached,
+} as const;
+
+function detached(): never {
+  throw new AssertionError("a detached store is not read or written", {});
 }

@@ -11,7 +11,7 @@
  * The read operations are documented in `StoreView`. Reads at `writeRevision` see the open revision, which is how a
  * transaction reads its own writes. Keys and values are copied on write.
  */
-import { AssertionError, assert } from "../../base/assert.ts";
+import { assert } from "../../base/assert.ts";
 import { bytesAfter } from "../../base/bytes.ts";
 import type { Revision } from "../../base/ids.ts";
 import type { KeyValue } from "../backend/backend.ts";
@@ -33,6 +33,7 @@ import {
   copyVersion,
   decodeVersion,
   KEY_BUCKET,
+  NO_STORAGE,
   peekVersion,
   prefetchVersions,
   readChange,
@@ -71,21 +72,12 @@ export interface DeletedSlice extends Extent {
   readonly next: string | null;
 }
 
-/** The share of the cache that one revision may fill. A bulk load would evict the hot keys, and burden the collector. */
+/** The share of the cache that one revision may fill. A bulk load would evict the hot keys, and slow down GC. */
 const REVISION_CACHE_SHARE = 1 / 1024;
 const FIRST_REVISION = 1 as Revision;
 const NO_LIMITS: SliceLimits = { keys: Infinity, bytes: Infinity, scannedKeys: Infinity };
 const NO_EVENTS: readonly StoreEvent[] = [];
 const NO_BYTES = new Uint8Array(0);
-const NO_STORAGE = {
-  get: detached,
-  peek: detached,
-  range: detached,
-  scan: detached,
-  put: detached,
-  delete: detached,
-  endUnloggedBatch: detached,
-} as const;
 
 export class MvccStore implements StoreView {
   #storage: StoreStorage;
@@ -580,10 +572,6 @@ export class MvccStore implements StoreView {
       return true;
     });
   }
-}
-
-function detached(): never {
-  throw new AssertionError("a detached store is not read or written", {});
 }
 
 function withoutValue(key: Uint8Array, version: KeyVersion): StoredKeyValue {

@@ -10,7 +10,7 @@ header, main p, main h3 { overflow-wrap: anywhere; } pre { white-space: pre-wrap
 .run-name { font-size: 14px; } .cause { max-width: none; margin: 6px 0; } header .warning { max-width: none; padding: 5px 12px; margin: 6px 0; font-size: 14px; }
 .after { margin: 8px 0; max-width: none; } .soft.after { font-size: 13px; }
 .overview { display: flex; flex-wrap: wrap; gap: 12px; margin-top: 16px; }
-.overview .tiles { flex: 1 1 440px; margin: 0; grid-template-columns: 1fr 1fr; } .overview .tiles:only-child { grid-template-columns: repeat(auto-fit, minmax(160px, 1fr)); }
+.overview .tiles { flex: 1 1 440px; margin: 0; grid-template-columns: 1fr 1fr; } .overview .tiles:not(:only-child) .tile:nth-child(5) { grid-column: 1 / -1; } .overview .tiles:only-child { grid-template-columns: repeat(auto-fit, minmax(160px, 1fr)); }
 .overview .tile { padding: 9px 14px; } .overview .tile span { display: block; } .overview .tile b { font-size: 24px; }
 .modes { flex: 1 1 360px; width: auto; border-collapse: separate; border-spacing: 0; border-radius: 8px; } .modes td:first-child { color: var(--soft); }
 .modes td, .modes th { padding: 4px 12px; }

@@ -7,6 +7,7 @@ import { summaryOf } from "../../../../src/harness/metrics/percentiles.ts";
 import { Tally } from "../../../../src/harness/metrics/tally.ts";
 import { evaluateRunThresholds, readThresholds } from "../../../../src/harness/metrics/thresholds.ts";
 import type { CapacityResult, Resources } from "../../../../src/harness/model/capacity.ts";
+import { DEADLINE_REASON } from "../../../../src/harness/model/history.ts";
 import { STANDARD_PERCENTILES } from "../../../../src/harness/model/metric.ts";
 import { OPERATION_CLASSES } from "../../../../src/harness/model/operations.ts";
 import { decideOutcome, type Evidence, interruptEvidence } from "../../../../src/harness/model/outcome.ts";
@@ -141,7 +142,7 @@ function samplesOf(plan: Plan, rate: number, behaviour: Behaviour): Samples {
   const [tally, delay] = [new Tally(), new Histogram()];
   for (let i = 0, ok = count - timedOut - failed; i < count; i++) {
     const latencyNs = (p99Ms * 1e6 * Math.log(1 - (i + 0.5) / ok)) / Math.log(0.01);
-    tally.add(i < ok ? "ok" : "failed", i >= count - timedOut, latencyNs);
+    tally.add(i < ok ? "ok" : "failed", i >= count - timedOut ? DEADLINE_REASON : "", latencyNs);
     delay.record(delayMs * 1e6);
   }
   const requests = tally.summary((count / rate) * 1e9, STANDARD_PERCENTILES);

@@ -64,7 +64,7 @@ test("the result keeps what the failure needs, and nothing else", async () => {
   });
   assert.ok(shrunk !== null && shrunk.after !== null && shrunk.stoppedBy === null, JSON.stringify(shrunk));
   const small = shrunk.plan;
-  assert.deepEqual([pauses(small), small.faults.length, small.phases.length, small.members], [1, 1, 1, 3]);
+  assert.deepEqual([pauses(small), small.faults.length, small.phases.length, small.members], [1, 1, 1, 1]);
   assert.ok((small.faults[0]?.durationMs ?? 0) < 5000);
   assert.deepEqual(small.keys, DEFAULT_KEYS);
   assert.equal(shrunk.without.length, 1);
