@@ -14,6 +14,7 @@ const SPECIAL_SPACE = /^(?:[^#"'\n]*[:-])?[ \t]*([\u00a0\u2000-\u200b\u202f\u205
 const TAB_INDENT = /^ *(\t)(?=[ \t]*[^\s#])/m;
 /** A comment as JavaScript writes it, outside quotes. YAML reads one as text. */
 const SLASH_COMMENT = /^(?:[^"'#\n]|"(?:[^"\\\n]|\\.)*")*?(?<![^\s,{[])(\/\/|\/\*)/m;
+const SLASH_COMMENT_LINE = /^[ \t]*(\/\/|\/\*)/m;
 const NO_SLASH_COMMENTS = "JSON has no comments, and YAML's start with #; remove this one, or use #";
 /** JSON may be indented with tabs. */
 const JSON_START = /^\s*(\{|\/[/*])/;
@@ -31,7 +32,7 @@ export function syntaxErrors(
   const problems = [...errors, ...warnings];
   if (problems.length === 0) return [];
   const tabs = JSON_START.test(text) ? [] : [TAB_INDENT];
-  const reasons = strayCharacters(text, [...tabs, FENCE, SPECIAL_SPACE, SLASH_COMMENT]);
+  const reasons = strayCharacters(text, [...tabs, FENCE, SPECIAL_SPACE, commentPattern(text)]);
   const first = Math.min(...reasons.map(([offset]) => lineOf(offset)));
   const byLine = new Map<number, LocatedError>();
   for (const { code, pos, message } of problems) {
@@ -43,7 +44,12 @@ export function syntaxErrors(
 
 /** Finds what makes a key or value look right but differ: a special space, such as a no-break space, or a comment. */
 export function hiddenCauses(text: string): readonly LocatedError[] {
-  return strayCharacters(text, [SPECIAL_SPACE, SLASH_COMMENT]);
+  return strayCharacters(text, [SPECIAL_SPACE, commentPattern(text)]);
+}
+
+/** After a YAML value, the same characters may be part of it, as in a shell command. */
+function commentPattern(text: string): RegExp {
+  return JSON_START.test(text) ? SLASH_COMMENT : SLASH_COMMENT_LINE;
 }
 
 function plainMessage(code: string, message: string): string {

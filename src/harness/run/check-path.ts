@@ -82,7 +82,9 @@ async function importFolder(folder: string, format: HistoryFormat | undefined): 
   if (binary !== undefined && format === undefined)
     throw new HistoryError(`${folder} is a Jepsen run without history.edn, and its ${binary} is unsupported`);
   if (format === undefined || format === "faultline")
-    throw new HistoryError(`${folder} has no ${RUN_FILES.history}: expected the folder of a run whose load started`);
+    throw new HistoryError(
+      `${folder} has no ${RUN_FILES.history}: expected the folder of a run whose load started, or of a Jepsen run with history.edn`,
+    );
   throw new HistoryError(`${folder} is a folder: expected a file for the format ${format}`);
 }
 

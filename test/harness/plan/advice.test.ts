@@ -96,3 +96,11 @@ test("an invalid target gets the form that was meant, or its fault", () => {
     assert.ok(message.endsWith(ending), message);
   }
 });
+
+test("slashes in a YAML value are not taken for a comment, which would hide the real error", () => {
+  const plan = "name: a\ndescription: ls /* and a // b\nchecks: [a\n";
+  assert.throws(
+    () => parsePlan(plan, "p.yaml", () => 1, BUILT_IN),
+    ({ message }) => !message.includes("comments") && /^p\.yaml:[34]:/.test(message),
+  );
+});

@@ -133,7 +133,8 @@ export class Design {
   startRate(guess: number | null): number {
     const [{ valueBytes }, { loop }] = [this.#load.plan.keys, this.#load.phase];
     const largest = typeof valueBytes === "number" ? valueBytes : Math.max(...Object.keys(valueBytes).map(Number));
-    return Math.min(guess ?? (loop.kind === "open" ? loop.ratePerSecond : 0), START_BYTES_PER_SECOND_MAX / largest);
+    const ownRate = loop.kind === "open" ? loop.ratePerSecond || (loop.to ?? 0) : 0;
+    return Math.min(guess ?? ownRate, START_BYTES_PER_SECOND_MAX / largest);
   }
 
   /** The measured time of a step. At a low rate it is lengthened until every percentile has enough samples. */
