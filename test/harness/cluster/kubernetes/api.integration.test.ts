@@ -109,9 +109,24 @@ test("a server's certificate is verified, and plain HTTP gets no secret unless i
   );
   await assert.rejects(get(open({}, { "tls-server-name": "other.test" })), /does not match certificate's altnames/);
   await get(open({}, { "certificate-authority": "", "insecure-skip-tls-verify": true }));
+  assert.throws(() => open({}, { "insecure-skip-tls-verify": true }), /both a certificate-authority and insecure/);
   const server = `http://127.0.0.1:${await listen(t, createHttpServer(echo))}`;
   assert.equal(await sent(open({ token: "t" }, { server })), undefined);
   assert.equal(await sent(open({ token: "t" }, { server, "insecure-skip-tls-verify": true })), "Bearer t");
+});
+
+test("no message quotes a secret of the kubeconfig, and a trailing document marker is accepted", async (t) => {
+  const { open, write, configure } = await setUp(t);
+  const from = (kubeconfig: string) =>
+    new KubernetesApi(connectionSettings({ context: "named", kubeconfig }, {}), {}, () => undefined);
+  for (const value of ["*SECRET", ">SECRET"])
+    assert.throws(
+      () => from(write("bad", `password: ${value}`)),
+      /^PlanError: cannot read .*: invalid YAML( at line 1)?$/,
+    );
+  assert.doesNotMatch(open({}, { server: "https://u:SECRET@127.0.0.1:1" }).client.description, /SECRET/);
+  const marked = write("marked", `${readFileSync(configure({ token: "t" }), "utf8")}\n---\n`);
+  assert.equal(await sent(from(marked)), "Bearer t");
 });
 
 test("client certificates, passwords, stored tokens and impersonation are sent", async (t) => {

@@ -38,7 +38,7 @@ export class Client {
     this.#user = user;
     this.#proxy = proxyOf(cluster, environment);
     const through = this.#proxy === null ? "" : ` through the proxy ${this.#proxy.host}`;
-    this.description = `the API server of context ${this.context} at ${this.server}${through}`;
+    this.description = `the API server of context ${this.context} at ${this.server.replace(/\/\/[^/]*@/, "//")}${through}`;
   }
 
   /** The current credentials. Concurrent callers share one login, which may take minutes. Rejects if that fails. */

@@ -39,10 +39,11 @@ export async function runPlugin(
     KUBERNETES_EXEC_INFO: JSON.stringify({ kind: "ExecCredential", apiVersion, spec }),
   };
   const timeout = AbortSignal.timeout(LOGIN_TIMEOUT_MS);
+  const until = AbortSignal.any([signal, timeout]);
   const child = spawn(command, args.map(String), {
     env,
     stdio: interactive ? ["inherit", "pipe", "inherit"] : ["ignore", "pipe", "pipe"],
-    signal: AbortSignal.any([signal, timeout]),
+    signal: until,
   });
   let [output, errors] = ["", ""];
   child.stdout?.on("data", (chunk: Buffer) => {
@@ -54,7 +55,8 @@ export async function runPlugin(
   });
   try {
     // Not "close": a browser that the plugin has opened may keep its standard error.
-    const [[code, killedBy]] = await Promise.all([once(child, "exit"), child.stdout && once(child.stdout, "close")]);
+    const closed = child.stdout && once(child.stdout, "close", { signal: until });
+    const [[code, killedBy]] = await Promise.all([once(child, "exit"), closed]);
     if (code === 0) return parseCredential(command, output);
     await new Promise(setImmediate);
     const cause = shortened(errors.trim().split("\n").at(-1) ?? "");

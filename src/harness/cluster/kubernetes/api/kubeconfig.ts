@@ -5,7 +5,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { delimiter, dirname, join, resolve, sep } from "node:path";
-import { parse } from "yaml";
+import { parseAllDocuments, YAMLError } from "yaml";
 import { PlanError } from "../../../plan/error.ts";
 
 const CONTEXTS_LISTED = 10;
@@ -111,10 +111,14 @@ function readDocument(file: string): Fields {
   const withoutEmpty = (key: unknown, value: unknown): unknown =>
     value === null || (value === "" && key !== "value" && !/^\d+$/.test(String(key))) ? undefined : value;
   try {
-    return Object(parse(readFileSync(file, "utf8"), withoutEmpty, { merge: true, logLevel: "error" })) as Fields;
+    const [first] = parseAllDocuments(readFileSync(file, "utf8"), { merge: true, logLevel: "error" });
+    if (first?.errors[0] !== undefined) throw first.errors[0];
+    return Object(first?.toJS({ reviver: withoutEmpty })) as Fields;
   } catch (error) {
-    // Further lines quote the file, which holds credentials.
-    throw new PlanError(`cannot read the kubeconfig ${file}: ${(error as Error).message.split("\n", 1)[0]}`);
+    // The parser's messages quote the file, which holds credentials.
+    const line = error instanceof YAMLError ? ` at line ${error.linePos?.[0].line}` : "";
+    const cause = error instanceof Error && "syscall" in error ? error.message : `invalid YAML${line}`;
+    throw new PlanError(`cannot read the kubeconfig ${file}: ${cause}`);
   }
 }
 
@@ -126,6 +130,9 @@ function clusterOf({ fields, folder }: Entry): ClusterConfig {
   } catch (error) {
     throw new PlanError(`cannot read the kubeconfig's certificate-authority: ${(error as Error).message}`);
   }
+  const isVerified = cluster["certificate-authority-data"] !== undefined && /^https:/i.test(`${fields["server"]}`);
+  if (isVerified && fields["insecure-skip-tls-verify"] === true)
+    throw new PlanError("the kubeconfig's cluster has both a certificate-authority and insecure-skip-tls-verify");
   return { ...cluster, server: String(fields["server"]).replace(/\/+$/, "") };
 }
 

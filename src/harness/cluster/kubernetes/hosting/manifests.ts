@@ -74,6 +74,13 @@ export function loadPod(command: readonly string[], workDir: string, { settings 
   return podOf({ name: LOAD_POD, group: LOAD_POD, user: IMAGE_USER }, settings, {
     containers: [{ ...main, resources: { requests: LOAD_REQUESTS } }],
     volumes: [{ name: "work", emptyDir: {} }],
+    // By default, Kubernetes evicts the pod with its results after its node has been out of reach for five minutes.
+    tolerations: ["not-ready", "unreachable"].map((condition) => ({
+      key: `node.kubernetes.io/${condition}`,
+      operator: "Exists",
+      effect: "NoExecute",
+      tolerationSeconds: 24 * 3600,
+    })),
   });
 }
 

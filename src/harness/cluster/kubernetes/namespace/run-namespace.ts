@@ -243,7 +243,9 @@ export class RunNamespace {
     const limits = { signal: AbortSignal.timeout(DELETE_TIMEOUT_MS), retryMs: DELETE_TIMEOUT_MS / 2 };
     await this.api.call("DELETE", `${NAMESPACES}/${this.name}`, limits).catch((error: Error) => {
       if (!hasStatus(error, 404, 409))
-        this.log(`cannot delete the namespace ${this.name}; a later run tries again: ${error.message}`);
+        this.log(
+          `cannot delete the namespace ${this.name}; delete it with kubectl, or it may stay for a day: ${error.message}`,
+        );
     });
     this.api.client.close();
   }

@@ -48,7 +48,7 @@ export async function followLog(
   const position = new LogPosition();
   const read = (): Promise<boolean> => readLog(namespace, pod, position, onLine, until);
   const readRest = async (): Promise<void> => {
-    if (!(await read())) throw new KubernetesError(`the log of pod ${pod} was cut off`, { isTransient: true });
+    if (!(await read())) throw cutOff(pod);
   };
   try {
     for (;;) {
@@ -69,7 +69,11 @@ export async function followLog(
   }
 }
 
-/** Reads from one connection, and resolves with whether that ended in order. Rejects if it cannot be opened. */
+function cutOff(pod: string): KubernetesError {
+  return new KubernetesError(`the log of pod ${pod} was cut off`, { isTransient: true });
+}
+
+/** Reads from one connection, and resolves with whether that ended in order. Rejects if it breaks before a line. */
 async function readLog(
   namespace: RunNamespace,
   pod: string,
@@ -85,16 +89,20 @@ async function readLog(
     const idle = new AbortController();
     const timer = setTimeout(() => idle.abort(), IDLE_TIMEOUT_MS);
     const textOf = position.resume();
+    let hasLine = false;
     try {
       const input = await api.send("GET", path, options, AbortSignal.any([signal, idle.signal]));
       await new Promise((resolve) => {
         const lines = createInterface({ input }).on("error", resolve).on("close", resolve);
         lines.on("line", (line) => {
           timer.refresh();
+          hasLine = true;
           const text = textOf(line);
           if (text !== null) onLine(text);
         });
       });
+      // A connection that keeps breaking before its first line must use up the retry timeout, like one that is refused.
+      if (!hasLine && !input.complete && !idle.signal.aborted) throw cutOff(pod);
       return input.complete;
     } finally {
       clearTimeout(timer);
