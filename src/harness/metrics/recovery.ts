@@ -46,9 +46,13 @@ export function recoveryNsOf(
   // If the load ended too early to see the recovery, the wait for the members to converge saw the rest of it.
   const isSeen = mix.length > 0 && mix.every(({ hasSuccess }) => hasSuccess);
   const waitedNs = isSeen ? 0 : (events.find((event) => event.kind === "converged")?.waitedNs ?? 0);
-  return Math.max(loadNs + waitedNs, probe.lastErrorNs ?? 0) - healedNs;
+  // An error of the probe is a new one if the load had shown the recovery already.
+  const isShown = mix.length > 0 && mix.every(({ isComplete }) => isComplete);
+  return Math.max(loadNs + waitedNs, isShown ? 0 : (probe.lastErrorNs ?? 0)) - healedNs;
 }
 
+/** A rare shape has recovered once it has gone this long without an error, however short its streak. */
+const STABLE_NS = 10e9;
 const WAITS: readonly string[] = ["lock", "campaign", "observe"];
 
 /** Follows one shape on one member from the heal until its first streak of successes. */
@@ -56,6 +60,8 @@ class Streak {
   readonly isOfMix: boolean;
   /** The end of the last error, or of the wait of the first success after it. */
   recoveredNs: number;
+  /** Whether the shape has recovered for good, so that later errors are new ones. */
+  isComplete = false;
   #successes = 0;
 
   constructor(healedNs: number, isOfMix: boolean) {
@@ -68,10 +74,12 @@ class Streak {
   }
 
   add(isOk: boolean, count: number, startNs: number, endNs: number): void {
-    if (this.#successes >= RECOVERY_STREAK) return;
+    this.isComplete ||= this.hasSuccess && startNs - this.recoveredNs > STABLE_NS;
+    if (this.isComplete) return;
     if (!isOk) this.recoveredNs = Math.max(this.recoveredNs, endNs);
     // The time in which no request was waiting does not count, or a rare shape would seem slow to recover.
     else if (this.#successes === 0) this.recoveredNs = Math.min(endNs, this.recoveredNs + endNs - startNs);
     this.#successes = isOk ? this.#successes + count : 0;
+    this.isComplete = this.#successes >= RECOVERY_STREAK;
   }
 }

@@ -7,10 +7,12 @@ import { EXPIRIES_PER_SECOND } from "../checks/lease.ts";
 import { RECOVERY_ELECTIONS } from "../checks/liveness/liveness.ts";
 import { ELECTION_TIMEOUT_MS } from "../cluster/targets/command-line.ts";
 import { shapeTotals } from "../history/account.ts";
+import { mayBeSilent } from "../load/account/shapes.ts";
+import { WORKLOAD_KINDS } from "../load/catalogue.ts";
 import type { LoadDriver } from "../load/driver.ts";
 import { lacksSpace } from "../load/outcomes.ts";
 import type { ProbeResult } from "../load/recovery/probe.ts";
-import { MIX, type RecoveryFailure, WATCHERS } from "../model/account.ts";
+import { MIX, type RecoveryFailure, type ShapeTotal, WATCHERS } from "../model/account.ts";
 import { OPERATION_CLASSES } from "../model/operations.ts";
 import { isExternal, type Plan } from "../model/plan.ts";
 import type { Registry } from "../registry.ts";
@@ -69,13 +71,22 @@ export async function verifyRecovery(
   };
   const isDone = await pollUntil(() => outstanding().length === 0, polling);
   const failures = isDone ? [] : outstanding();
+  // The requests of the cleanup are not part of the load.
+  const endedNs = journal.nowNs();
   await endHistory();
   if (signal.aborted) return false;
   driver.endWorkloads();
-  const result = failures.length > 0 ? { shapes: [], failures } : await probe(context, driver, members);
+  const result = failures.length > 0 ? { shapes: [], failures } : await probe(context, driver, members, endedNs);
   if (result !== null && !signal.aborted)
     journal.record({ atNs: journal.nowNs(), kind: "recovery-probed", startNs, members, ...result });
   return result !== null && (result.lastErrorNs !== undefined || result.failures.length > 0);
+}
+
+/** A plugin may send a shape only to see it rejected, and a compaction would take other clients' history. */
+function isProbed({ workload, shape, outcomes: { ok, failed, unknown } }: ShapeTotal, plan: Plan): boolean {
+  if (shape === "compaction" && ok === 0 && isExternal(plan.target)) return false;
+  const isBuiltIn = workload === WATCHERS || WORKLOAD_KINDS.some(({ name }) => name === workload);
+  return isBuiltIn || ok + failed + unknown > 0 || mayBeSilent(shape);
 }
 
 /** Resolves with null for a run of only the mix, without faults or errors: each of its requests has shown enough. */
@@ -83,8 +94,9 @@ async function probe(
   { plan, registry, journal }: RecoveryContext,
   driver: LoadDriver,
   members: readonly string[],
+  endedNs: number,
 ): Promise<ProbeResult | null> {
-  const totals = shapeTotals(driver.recorder.account.entries);
+  const totals = shapeTotals(driver.recorder.account.entries.filter(({ startNs }) => startNs < endedNs));
   const { failed, unknown } = driver.progress();
   const hadErrors = failed + unknown > 0 || totals.some(({ outcomes }) => outcomes.failed + outcomes.unknown > 0);
   const isDoubted = hadErrors || journal.events.some(({ kind }) => kind === "fault-injected");
@@ -98,7 +110,7 @@ async function probe(
   return await driver.probeRecovery(members, {
     shapes: [
       ...OPERATION_CLASSES.filter((name) => plan.phases.some(({ mix }) => (mix[name] ?? 0) > 0)),
-      ...totals.map(({ shape }) => shape),
+      ...totals.filter((total) => isProbed(total, plan)).map(({ shape }) => shape),
     ],
     // A cluster that others use gets no burst that its plan did not ask for.
     isThorough: isDoubted && !isExternal(plan.target),

@@ -116,3 +116,15 @@ test("a shared node waives errors only if they are timeouts or backpressure", ()
   };
   assert.deepEqual([DEADLINE_REASON, "etcdserver: too many requests", "internal: boom"].map(exitCodeWith), [0, 0, 1]);
 });
+
+test("a late error, of a rare shape or of the probe, does not undo a recovery that the load has shown", () => {
+  const entry = { workload: "w", shape: "compaction", member: "n1", count: 1 };
+  const account = [
+    { ...entry, outcome: "ok", startNs: 2 * S, endNs: 2 * S },
+    { ...entry, outcome: "unknown", startNs: 18 * S, endNs: 19 * S },
+  ];
+  assert.equal(
+    secondsToRecover(1, () => 0.001, { account, probe: { lastErrorNs: 27 * S } }),
+    0,
+  );
+});
