@@ -138,7 +138,7 @@ function* proclaimedValues(attempts: Attempts, queue: readonly LockRecord[]): It
       write === undefined
         ? attempt?.release?.action !== "resign"
         : write.lease === head.lease &&
-          write.outcome.kind !== "failed" &&
+          mayHaveWritten(write) &&
           write.startNs <= record.endNs &&
           (revisionOf(write) ?? head.modRevision) === head.modRevision &&
           (revisionOf(attempt?.acquire) ?? head.createRevision) === head.createRevision;
@@ -146,6 +146,11 @@ function* proclaimedValues(attempts: Attempts, queue: readonly LockRecord[]): It
     const text = `${told(record)} with the value "${head.value}" of rev ${head.modRevision}, which it had not proclaimed so`;
     yield anomaly("Proclaimed", "wrong leader value")(text, record, write);
   }
+}
+
+/** A Campaign writes its key before it waits, so it has done so even if its lease expired and it was not elected. */
+function mayHaveWritten({ action, outcome }: LockRecord): boolean {
+  return outcome.kind !== "failed" || (action === "campaign" && outcome.reason.endsWith("election: not leader"));
 }
 
 /**

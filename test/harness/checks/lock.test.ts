@@ -211,3 +211,14 @@ test("leaders and their values are reported in order", () => {
   // A waiter was observed as the leader before the real one proclaimed.
   assert.deepEqual(inElection(observed(2.5, HEADS["b2/0"])), ["stale leader"]);
 });
+
+test("a candidate whose lease expired before its Campaign returned may have been observed as the leader", () => {
+  const head = { lease: "c3", value: "c3/0", createRevision: 6, modRevision: 6 };
+  const refused = (reason: string): LockRecord => ({
+    ...record("campaign", "c3", 13, 16),
+    value: "c3/0",
+    outcome: { kind: "failed", reason },
+  });
+  assert.deepEqual(inElection(refused("unknown: election: not leader"), observed(15, head)), []);
+  assert.deepEqual(inElection(refused("not connected"), observed(15, head)), ["wrong leader value"]);
+});
