@@ -7,8 +7,6 @@ export { z } from "zod";
 export type { CheckKind, CheckReport, RunHistory } from "./harness/checks/kind.ts";
 export type { LaunchedCluster } from "./harness/cluster/cluster.ts";
 export { clientProxy, peerProxy } from "./harness/cluster/proxies.ts";
-export { etcdFlags } from "./harness/cluster/targets/command-line.ts";
-export type { MemberSettings, ServerBuild, TargetKind } from "./harness/cluster/targets/target.ts";
 export type { ActiveFault, FaultContext, FaultKind } from "./harness/faults/fault.ts";
 export { chooseMember } from "./harness/faults/members/choose.ts";
 export type { HistoryFormat } from "./harness/history/import/formats.ts";
@@ -24,6 +22,8 @@ export { PlanError } from "./harness/plan/error.ts";
 export type { Plugin } from "./harness/plugins/plugin.ts";
 export { RunError } from "./harness/run/error.ts";
 export type { LoadedPlan } from "./harness/run/plan-file.ts";
+export { etcdFlags } from "./harness/targets/command-line.ts";
+export type { MemberSettings, ServerBuild, TargetKind } from "./harness/targets/target.ts";
 export {
   type FaultHandle,
   type FaultRequest,

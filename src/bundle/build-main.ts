@@ -45,7 +45,7 @@ const TRIMMED: Readonly<Record<string, string>> = {
 };
 
 /** Where `loadTestcontainers` finds the bundle. It is outside this folder, which the server's image contains. */
-const TESTCONTAINERS_FILE = join(ROOT, "dist/src/harness/cluster/docker/engine/testcontainers.bundle.cjs");
+const TESTCONTAINERS_FILE = join(ROOT, "dist/src/harness/runtimes/docker/engine/testcontainers.bundle.cjs");
 /**
  * What testcontainers loads for features that the harness never uses, some of it native: SSH (the harness relays a
  * remote engine to a local socket), and gRPC for BuildKit (it uses the classic builder).

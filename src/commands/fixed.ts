@@ -1,14 +1,14 @@
 /** `faultline fixed`: its options and its output. */
 
 import { type Command, InvalidArgumentError, Option } from "commander";
-import { TARGET_FORMS } from "../harness/cluster/targets/catalogue.ts";
 import { EXIT } from "../harness/model/exit.ts";
 import { readLaunchedTarget } from "../harness/plan/target.ts";
+import { type FixedResult, verifyFix } from "../harness/reproduce/trials/fixed.ts";
+import { recordedFailures, TrialRunner } from "../harness/reproduce/trials/runner.ts";
 import { loadPlanFile } from "../harness/run/plan-file.ts";
-import { Series } from "../harness/series/series.ts";
-import { type FixedResult, verifyFix } from "../harness/series/trials/fixed.ts";
-import { recordedFailures, TrialRunner } from "../harness/series/trials/runner.ts";
+import { Series } from "../harness/run/series.ts";
 import type { Rate } from "../harness/stats/binomial.ts";
+import { TARGET_FORMS } from "../harness/targets/catalogue.ts";
 import { addPluginOptions, type PluginOptions, pluginArguments, registryOf } from "./shared/plugin-options.ts";
 import { print } from "./shared/print.ts";
 import { withSeriesContext } from "./shared/series-context.ts";

@@ -23,7 +23,7 @@ export function addReport(program: Command): void {
       }
       for (const run of [folder, ...(second === undefined ? [] : [second])]) requireFinishedRun(run);
       if (second === undefined) {
-        const { writeReport } = await import("../harness/report/write.ts");
+        const { writeReport } = await import("../harness/report/run/write.ts");
         await print(await writeReport(folder));
       } else {
         const { writePair } = await import("../harness/report/pair/write.ts");

@@ -1,10 +1,10 @@
 /** `faultline schema plan|suite|target`: prints a JSON Schema, for completion and validation in editors. */
 
 import type { Command } from "commander";
-import { targetJsonSchema } from "../harness/cluster/targets/file/schema.ts";
 import { planJsonSchema } from "../harness/plan/plan.ts";
 import type { Registry } from "../harness/registry.ts";
-import { suiteJsonSchema } from "../harness/series/suite/schema.ts";
+import { suiteJsonSchema } from "../harness/suite/schema.ts";
+import { targetJsonSchema } from "../harness/targets/file/schema.ts";
 import { addPluginOption, type PluginOptions, registryOf } from "./shared/plugin-options.ts";
 import { print } from "./shared/print.ts";
 

@@ -1,13 +1,13 @@
 /** `faultline shrink`: its options and its output. */
 
 import { type Command, Option } from "commander";
-import { TARGET_FORMS } from "../harness/cluster/targets/catalogue.ts";
 import { EXIT } from "../harness/model/exit.ts";
 import { isExternal } from "../harness/model/plan.ts";
+import { shrinkRun } from "../harness/reproduce/shrink/shrink-run.ts";
+import { TrialRunner } from "../harness/reproduce/trials/runner.ts";
 import { loadPlanFile } from "../harness/run/plan-file.ts";
-import { Series } from "../harness/series/series.ts";
-import { shrinkRun } from "../harness/series/shrink/shrink-run.ts";
-import { TrialRunner } from "../harness/series/trials/runner.ts";
+import { Series } from "../harness/run/series.ts";
+import { TARGET_FORMS } from "../harness/targets/catalogue.ts";
 import { CommandError } from "./shared/exit.ts";
 import { stoppedBy } from "./shared/interrupt.ts";
 import { parseCount } from "./shared/option-values.ts";

@@ -2,8 +2,8 @@
 
 import type { Command } from "commander";
 import { displayName } from "../env/node/text-files.ts";
-import { TARGET_FORMS } from "../harness/cluster/targets/catalogue.ts";
-import { parseTargetFile } from "../harness/cluster/targets/file/parse.ts";
+import { comparedMetrics, readLimits, withDefaultLimits } from "../harness/bench/compare/limits.ts";
+import { comparedPhase } from "../harness/bench/compare/load.ts";
 import { planMetrics } from "../harness/metrics/known.ts";
 import { type MetricUnit, splitMetricName } from "../harness/model/metric.ts";
 import type { Plan } from "../harness/model/plan.ts";
@@ -16,10 +16,10 @@ import { accessOf } from "../harness/run/access.ts";
 import { refuseTargets } from "../harness/run/extra-targets.ts";
 import { findPlan, loadPlanFile, readInputFile } from "../harness/run/plan-file.ts";
 import { refuseOutsideProfile } from "../harness/run/requirements.ts";
-import { comparedMetrics, readLimits, withDefaultLimits } from "../harness/series/compare/limits.ts";
-import { comparedPhase } from "../harness/series/compare/load.ts";
-import { loadSuite } from "../harness/series/suite/load.ts";
-import { LISTS } from "../harness/series/suite/schema.ts";
+import { loadSuite } from "../harness/suite/load.ts";
+import { LISTS } from "../harness/suite/schema.ts";
+import { TARGET_FORMS } from "../harness/targets/catalogue.ts";
+import { parseTargetFile } from "../harness/targets/file/parse.ts";
 import { CommandError } from "./shared/exit.ts";
 import { addPluginOptions, type PluginOptions, registryOf } from "./shared/plugin-options.ts";
 import { print } from "./shared/print.ts";

@@ -1,10 +1,10 @@
 /** `faultline worker`: what each pod of a fan-out runs. It is not listed in the help. */
 import { resolve } from "node:path";
 import type { Command } from "commander";
-import { HUNT_TASK } from "../harness/series/parallel/hunt.ts";
-import { PREPARE_TASK } from "../harness/series/parallel/inputs.ts";
-import { PROBE_TASK, RUN_TASK } from "../harness/series/parallel/suite.ts";
-import { Worker } from "../harness/series/parallel/worker.ts";
+import { HUNT_TASK } from "../harness/reproduce/hunt/fan-out.ts";
+import { PROBE_TASK, RUN_TASK } from "../harness/suite/fan-out.ts";
+import { PREPARE_TASK } from "../harness/worker/inputs.ts";
+import { Worker } from "../harness/worker/worker.ts";
 import { Interrupt } from "./shared/interrupt.ts";
 import { SIM_TASK } from "./sim/parallel.ts";
 

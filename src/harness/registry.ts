@@ -4,13 +4,13 @@
 
 import { CHECK_KINDS } from "./checks/catalogue.ts";
 import type { CheckKind } from "./checks/kind.ts";
-import { TARGET_KINDS } from "./cluster/targets/catalogue.ts";
-import type { TargetKind } from "./cluster/targets/target.ts";
 import { FAULT_KINDS } from "./faults/catalogue.ts";
 import type { FaultKind } from "./faults/fault.ts";
 import { WORKLOAD_KINDS } from "./load/catalogue.ts";
 import type { WorkloadKind } from "./load/kind.ts";
 import type { Target } from "./model/plan.ts";
+import { TARGET_KINDS } from "./targets/catalogue.ts";
+import type { TargetKind } from "./targets/target.ts";
 
 export interface Registry {
   readonly targets: readonly TargetKind<Target>[];

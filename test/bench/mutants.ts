@@ -20,11 +20,11 @@ import { Progress } from "../../src/commands/shared/progress.ts";
 import { formatTable } from "../../src/commands/shared/table.ts";
 import type { LaunchedTarget } from "../../src/harness/model/plan.ts";
 import { BUILT_IN } from "../../src/harness/registry.ts";
+import { checkOf } from "../../src/harness/reproduce/trials/failure.ts";
+import { TrialRunner } from "../../src/harness/reproduce/trials/runner.ts";
+import { INCONCLUSIVE_MAX } from "../../src/harness/reproduce/trials/trial.ts";
 import { loadPlanFile } from "../../src/harness/run/plan-file.ts";
-import { Series } from "../../src/harness/series/series.ts";
-import { checkOf } from "../../src/harness/series/trials/failure.ts";
-import { TrialRunner } from "../../src/harness/series/trials/runner.ts";
-import { INCONCLUSIVE_MAX } from "../../src/harness/series/trials/trial.ts";
+import { Series } from "../../src/harness/run/series.ts";
 import { MUTANTS, SIMULATED } from "../../src/mutants/catalogue.ts";
 import { PLANS } from "../../src/mutants/plans.ts";
 

@@ -19,9 +19,9 @@ import { PACKAGE_FOLDER } from "../../src/harness/host/package.ts";
 import type { Plan } from "../../src/harness/model/plan.ts";
 import { parsePlan } from "../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../src/harness/registry.ts";
-import { Series } from "../../src/harness/series/series.ts";
-import { firstFailure, shrinkWith, shrunkText } from "../../src/harness/series/shrink/shrink-run.ts";
-import { TrialRunner } from "../../src/harness/series/trials/runner.ts";
+import { firstFailure, shrinkWith, shrunkText } from "../../src/harness/reproduce/shrink/shrink-run.ts";
+import { TrialRunner } from "../../src/harness/reproduce/trials/runner.ts";
+import { Series } from "../../src/harness/run/series.ts";
 
 const FOLDER = join(PACKAGE_FOLDER, "workloads", "bugs");
 const LINES_MAX = 10;

@@ -12,9 +12,9 @@ import { parseArgs } from "node:util";
 import { Interrupt } from "../../src/commands/shared/interrupt.ts";
 import { Progress } from "../../src/commands/shared/progress.ts";
 import { BUILT_IN } from "../../src/harness/registry.ts";
+import { TrialRunner } from "../../src/harness/reproduce/trials/runner.ts";
 import { loadPlanFile } from "../../src/harness/run/plan-file.ts";
-import { Series } from "../../src/harness/series/series.ts";
-import { TrialRunner } from "../../src/harness/series/trials/runner.ts";
+import { Series } from "../../src/harness/run/series.ts";
 import { median } from "../../src/harness/stats/median.ts";
 
 const { values } = parseArgs({

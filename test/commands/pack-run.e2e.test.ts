@@ -11,7 +11,7 @@ import { readPlan, readSamples, readVerdict, writeVerdict } from "../../src/harn
 import type { OperationRecord } from "../../src/harness/model/history.ts";
 import { parsePlan } from "../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../src/harness/registry.ts";
-import type { PackEvidence } from "../../src/harness/report/evidence.ts";
+import type { PackEvidence } from "../../src/harness/report/run/evidence.ts";
 import { Faultline } from "../support/faultline.ts";
 
 const EXAMPLE = "reports/example";

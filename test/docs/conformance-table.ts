@@ -4,8 +4,8 @@
  */
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
-import type { ConformanceResult } from "../../src/harness/series/conformance/conformance.ts";
-import { matrixMarkdown } from "../../src/harness/series/conformance/matrix.ts";
+import type { ConformanceResult } from "../../src/harness/conformance/conformance.ts";
+import { matrixMarkdown } from "../../src/harness/conformance/matrix.ts";
 import { faultline } from "../support/faultline.ts";
 
 const PAGE = "docs/conformance.md";

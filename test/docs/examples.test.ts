@@ -16,12 +16,12 @@ import { parseConfig } from "../../src/etcd/config/config.ts";
 import { parseConfigFile } from "../../src/etcd/config/file.ts";
 import type { World } from "../../src/etcdctl/context.ts";
 import { run as runEtcdctl } from "../../src/etcdctl/program.ts";
-import { parseTargetFile } from "../../src/harness/cluster/targets/file/parse.ts";
 import { readRecord } from "../../src/harness/history/records.ts";
 import { parsePlan, planText } from "../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../src/harness/registry.ts";
 import { checkHistory } from "../../src/harness/run/evaluate.ts";
-import { loadSuite } from "../../src/harness/series/suite/load.ts";
+import { loadSuite } from "../../src/harness/suite/load.ts";
+import { parseTargetFile } from "../../src/harness/targets/file/parse.ts";
 import { type Block, type Example, readPage, readPages, wordsOf } from "./markdown.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "faultline-docs-"));

@@ -7,8 +7,8 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { MEMBER_NODE_OPTIONS } from "../../src/base/node-options.ts";
 import { nodeClock } from "../../src/env/node/clock.ts";
-import { memberEnvironment } from "../../src/harness/cluster/targets/command-line.ts";
 import { Ports } from "../../src/harness/host/ports.ts";
+import { memberEnvironment } from "../../src/harness/targets/command-line.ts";
 import type { Owner } from "./owner.ts";
 import { killOnExit, removeOnExit } from "./resources.ts";
 

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { cacheFolder } from "../../src/harness/cluster/targets/go-etcd-build.ts";
+import { cacheFolder } from "../../src/harness/targets/go-etcd-build.ts";
 import { isInstalled } from "./etcd-server.ts";
 
 const NEWEST = "3.7.3";

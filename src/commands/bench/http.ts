@@ -1,15 +1,15 @@
 /** `faultline bench http`: its options and its output. */
 import type { Command } from "commander";
+import { benchmarkHttp, type HttpMeasurement } from "../../harness/bench/http/benchmark.ts";
+import type { BenchTarget } from "../../harness/bench/target.ts";
 import { headlineOf } from "../../harness/model/outcome.ts";
 import type { Runtime } from "../../harness/model/plan.ts";
 import { VALUE_MAX_BYTES } from "../../harness/plan/schema.ts";
+import { table } from "../../harness/report/ci/markdown.ts";
 import { formatCount, formatDuration, formatMicros, formatRate } from "../../harness/report/format.ts";
-import { table } from "../../harness/report/markdown.ts";
 import { type AccessOptions, accessArguments, targetOf } from "../../harness/run/access.ts";
 import { clusterPlanText } from "../../harness/run/managed-cluster.ts";
 import { loadPlanText } from "../../harness/run/plan-file.ts";
-import type { BenchTarget } from "../../harness/series/bench-target.ts";
-import { benchmarkHttp, type HttpMeasurement } from "../../harness/series/http/benchmark.ts";
 import { readMembers } from "../run/scale-options.ts";
 import { addAccessOptions } from "../shared/access-options.ts";
 import { CommandError } from "../shared/exit.ts";

@@ -1,10 +1,10 @@
 /** The options that several benchmarks share. */
 import { Option } from "commander";
-import { TARGET_FORMS } from "../../harness/cluster/targets/catalogue.ts";
+import type { BenchTarget } from "../../harness/bench/target.ts";
 import { isExternal } from "../../harness/model/plan.ts";
 import { type AccessOptions, accessOf } from "../../harness/run/access.ts";
 import type { LoadedPlan } from "../../harness/run/plan-file.ts";
-import type { BenchTarget } from "../../harness/series/bench-target.ts";
+import { TARGET_FORMS } from "../../harness/targets/catalogue.ts";
 import { parseTime } from "../shared/option-values.ts";
 
 export const DEFAULT_OUT = "reports";

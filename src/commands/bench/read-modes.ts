@@ -1,15 +1,15 @@
 /** `faultline bench read-modes`: its options and its output. */
 
 import { type Command, InvalidArgumentError, Option } from "commander";
+import { benchmarkReadModes } from "../../harness/bench/read-modes/benchmark.ts";
+import { conclusionsOf } from "../../harness/bench/read-modes/conclusions.ts";
+import type { ReadModesResult } from "../../harness/bench/read-modes/series.ts";
+import { PAIR_LEGEND, tableOf } from "../../harness/bench/read-modes/table.ts";
+import { withinBudget } from "../../harness/bench/read-modes/time.ts";
 import { headlineOf } from "../../harness/model/outcome.ts";
 import { MEMBERS_MAX } from "../../harness/model/plan.ts";
 import { readLaunchedTarget } from "../../harness/plan/target.ts";
-import { plain, table } from "../../harness/report/markdown.ts";
-import { benchmarkReadModes } from "../../harness/series/read-modes/benchmark.ts";
-import { conclusionsOf } from "../../harness/series/read-modes/conclusions.ts";
-import type { ReadModesResult } from "../../harness/series/read-modes/series.ts";
-import { PAIR_LEGEND, tableOf } from "../../harness/series/read-modes/table.ts";
-import { withinBudget } from "../../harness/series/read-modes/time.ts";
+import { plain, table } from "../../harness/report/ci/markdown.ts";
 import { evidenceLines, statusLine } from "../shared/outcome-text.ts";
 import { addOutputOptions, type OutputOptions, publishResult } from "../shared/outputs.ts";
 import { registryOf } from "../shared/plugin-options.ts";

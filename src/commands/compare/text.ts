@@ -1,9 +1,10 @@
 /** What `faultline compare` prints. */
+
+import type { Calibration } from "../../harness/bench/compare/calibration.ts";
+import type { Comparison } from "../../harness/bench/compare/comparison.ts";
+import { buildTexts, changeCells, mainOthers, namesOf, signed, syncText } from "../../harness/bench/compare/text.ts";
 import { evidenceOf } from "../../harness/model/outcome.ts";
 import { formatDuration, formatRate } from "../../harness/report/format.ts";
-import type { Calibration } from "../../harness/series/compare/calibration.ts";
-import type { Comparison } from "../../harness/series/compare/comparison.ts";
-import { buildTexts, changeCells, mainOthers, namesOf, signed, syncText } from "../../harness/series/compare/text.ts";
 import { evidenceLines, statusLine } from "../shared/outcome-text.ts";
 import { formatTable } from "../shared/table.ts";
 

@@ -2,6 +2,13 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Command, InvalidArgumentError, Option } from "commander";
+import type { BenchTarget } from "../../harness/bench/target.ts";
+import { completeRows, type Selection, selectRows, tagsOf } from "../../harness/conformance/catalogue.ts";
+import { type ConformanceResult, testConformance } from "../../harness/conformance/conformance.ts";
+import { matrixMarkdown } from "../../harness/conformance/matrix.ts";
+import { conformanceReport } from "../../harness/conformance/page.ts";
+import type { Row } from "../../harness/conformance/row.ts";
+import { subjectPlanText } from "../../harness/conformance/subject.ts";
 import { EXIT } from "../../harness/model/exit.ts";
 import { headlineOf, withEvidence } from "../../harness/model/outcome.ts";
 import type { Runtime } from "../../harness/model/plan.ts";
@@ -10,13 +17,6 @@ import { type AccessOptions, accessArguments, targetOf } from "../../harness/run
 import { checkReportsDir, makeRunFolder } from "../../harness/run/folder.ts";
 import { clusterPlanText } from "../../harness/run/managed-cluster.ts";
 import { loadPlanText } from "../../harness/run/plan-file.ts";
-import type { BenchTarget } from "../../harness/series/bench-target.ts";
-import { completeRows, type Selection, selectRows, tagsOf } from "../../harness/series/conformance/catalogue.ts";
-import { type ConformanceResult, testConformance } from "../../harness/series/conformance/conformance.ts";
-import { matrixMarkdown } from "../../harness/series/conformance/matrix.ts";
-import { conformanceReport } from "../../harness/series/conformance/page.ts";
-import type { Row } from "../../harness/series/conformance/row.ts";
-import { subjectPlanText } from "../../harness/series/conformance/subject.ts";
 import { argument, DEFAULT_OUT, targetsOption, timeArgument, withAccess } from "../bench/options.ts";
 import { readMembers } from "../run/scale-options.ts";
 import { addAccessOptions } from "../shared/access-options.ts";

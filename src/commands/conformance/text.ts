@@ -1,9 +1,9 @@
 /** The terminal output of `faultline conformance`. */
-import { tagsOf } from "../../harness/series/conformance/catalogue.ts";
-import type { TargetConformance } from "../../harness/series/conformance/conformance.ts";
-import { cellText, countsText, isForKubernetes, linesOf } from "../../harness/series/conformance/matrix.ts";
-import type { Row } from "../../harness/series/conformance/row.ts";
-import { noteOf, type RowResult } from "../../harness/series/conformance/verdict.ts";
+import { tagsOf } from "../../harness/conformance/catalogue.ts";
+import type { TargetConformance } from "../../harness/conformance/conformance.ts";
+import { cellText, countsText, isForKubernetes, linesOf } from "../../harness/conformance/matrix.ts";
+import type { Row } from "../../harness/conformance/row.ts";
+import { noteOf, type RowResult } from "../../harness/conformance/verdict.ts";
 import { paint } from "../shared/table.ts";
 
 const COLOURS = { supported: "green", unsupported: "yellow", wrong: "red", "not-tested": null } as const;

@@ -1,9 +1,9 @@
 /** The checks of `faultline doctor` for optional tools: Docker, Go etcd, etcdctl, Go, Toxiproxy and a browser. */
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import { pingEngine } from "../../harness/cluster/docker/engine/ping.ts";
-import { cacheFolder } from "../../harness/cluster/targets/go-etcd-build.ts";
 import { CommandFailure, runCommand } from "../../harness/host/exec.ts";
+import { pingEngine } from "../../harness/runtimes/docker/engine/ping.ts";
+import { cacheFolder } from "../../harness/targets/go-etcd-build.ts";
 import type { Finding } from "./finding.ts";
 import { onPath } from "./on-path.ts";
 

@@ -1,6 +1,11 @@
 /** Formats the evidence of prematurely expired leases for the terminal. */
 import { formatCount, formatCounts, formatDuration, formatTimestamp } from "../../harness/report/format.ts";
-import { type FaultSpan, type LeaseEvidence, type LossEpisode, whenLost } from "../../harness/report/lease-evidence.ts";
+import {
+  type FaultSpan,
+  type LeaseEvidence,
+  type LossEpisode,
+  whenLost,
+} from "../../harness/report/run/lease-evidence.ts";
 import { formatTable } from "../shared/table.ts";
 
 const LOST_SHOWN = 8;

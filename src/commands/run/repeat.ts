@@ -2,7 +2,7 @@
 import { EXIT } from "../../harness/model/exit.ts";
 import { headlineOf } from "../../harness/model/outcome.ts";
 import { formatCount, formatDuration } from "../../harness/report/format.ts";
-import type { RepeatedRun, RepeatResult } from "../../harness/series/repeat.ts";
+import type { RepeatedRun, RepeatResult } from "../../harness/run/repeat.ts";
 import { statusLine } from "../shared/outcome-text.ts";
 import type { CommandResult } from "../shared/outputs.ts";
 import { paint } from "../shared/table.ts";

@@ -4,7 +4,7 @@ import { metricsOf } from "../../harness/metrics/metrics.ts";
 import type { StopSignal } from "../../harness/model/events.ts";
 import { interruptEvidence } from "../../harness/model/outcome.ts";
 import { RUN_SUBJECT } from "../../harness/model/verdict.ts";
-import { detailedOutcome, metricsMarkdown } from "../../harness/report/run-result.ts";
+import { detailedOutcome, metricsMarkdown } from "../../harness/report/ci/run-result.ts";
 import type { RunResult } from "../../harness/run/run.ts";
 import type { CommandResult } from "../shared/outputs.ts";
 import { summaryText } from "./summary.ts";

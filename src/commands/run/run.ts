@@ -1,13 +1,13 @@
 /** `faultline run <plan>`: parses the options, runs the plan once or repeatedly, and publishes the outcome. */
 import type { Command } from "commander";
 import { STANDARD_INPUT } from "../../env/node/text-files.ts";
-import { TARGET_FORMS } from "../../harness/cluster/targets/catalogue.ts";
 import { isExternal, type ProxyChoice, type Runtime } from "../../harness/model/plan.ts";
 import { scaleOf } from "../../harness/plan/scale.ts";
 import { type AccessOptions, accessArguments, accessOf, targetOf } from "../../harness/run/access.ts";
 import { loadPlanFile } from "../../harness/run/plan-file.ts";
+import { repeatRuns } from "../../harness/run/repeat.ts";
 import { type RunResult, runPlan } from "../../harness/run/run.ts";
-import { repeatRuns } from "../../harness/series/repeat.ts";
+import { TARGET_FORMS } from "../../harness/targets/catalogue.ts";
 import { addAccessOptions } from "../shared/access-options.ts";
 import { Interrupt } from "../shared/interrupt.ts";
 import {

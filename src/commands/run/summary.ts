@@ -7,7 +7,6 @@ import { evidenceOf } from "../../harness/model/outcome.ts";
 import type { ClassSummary, Samples } from "../../harness/model/samples.ts";
 import { traitNotes, traitsOf } from "../../harness/model/store-traits.ts";
 import type { Verdict } from "../../harness/model/verdict.ts";
-import { comparisonTexts } from "../../harness/report/comparison-text.ts";
 import {
   formatCount,
   formatDuration,
@@ -16,10 +15,11 @@ import {
   formatShare,
   NO_VALUE,
 } from "../../harness/report/format.ts";
-import { indicativeText, latencyText, legendFor } from "../../harness/report/indicative-text.ts";
-import { classIn, type IntervalRow, intervalDetails, intervalRows } from "../../harness/report/intervals.ts";
-import type { LeaseEvidence } from "../../harness/report/lease-evidence.ts";
-import { unresponsiveText } from "../../harness/report/unresponsive-text.ts";
+import { classIn, type IntervalRow, intervalDetails, intervalRows } from "../../harness/report/run/intervals.ts";
+import type { LeaseEvidence } from "../../harness/report/run/lease-evidence.ts";
+import { comparisonTexts } from "../../harness/report/text/comparison.ts";
+import { indicativeText, latencyText, legendFor } from "../../harness/report/text/indicative.ts";
+import { unresponsiveText } from "../../harness/report/text/unresponsive.ts";
 import { evidenceLines, statusLine } from "../shared/outcome-text.ts";
 import { formatTable, paint } from "../shared/table.ts";
 import { leaseLines } from "./lease-text.ts";

@@ -1,8 +1,8 @@
 /** The options of the commands that can run on Kubernetes. */
 import { type Command, InvalidArgumentError } from "commander";
-import { limitsText } from "../../harness/cluster/kubernetes/pods/admission.ts";
-import { CONTEXT_VARIABLE, IMAGE_VARIABLE } from "../../harness/cluster/kubernetes/settings.ts";
 import type { ContainerLimits, KubernetesOptions } from "../../harness/model/kubernetes.ts";
+import { limitsText } from "../../harness/runtimes/kubernetes/pods/admission.ts";
+import { CONTEXT_VARIABLE, IMAGE_VARIABLE } from "../../harness/runtimes/kubernetes/settings.ts";
 import { CommandError } from "./exit.ts";
 import { parseTime } from "./option-values.ts";
 

@@ -12,9 +12,9 @@ import {
   type Outcome,
   withEvidence,
 } from "../../harness/model/outcome.ts";
-import { annotationsOf } from "../../harness/report/github.ts";
-import { junitOf } from "../../harness/report/junit.ts";
-import { codeBlock, markdownOf } from "../../harness/report/markdown.ts";
+import { annotationsOf } from "../../harness/report/ci/github.ts";
+import { junitOf } from "../../harness/report/ci/junit.ts";
+import { codeBlock, markdownOf } from "../../harness/report/ci/markdown.ts";
 import { CommandError } from "./exit.ts";
 import { print } from "./print.ts";
 import { printable } from "./printable.ts";

@@ -1,8 +1,8 @@
 /** `--runtime kubernetes --parallel N`, for the series that can fan out to pods. */
 import { type Command, Option } from "commander";
-import { kubernetesSettings } from "../../harness/cluster/kubernetes/settings.ts";
-import type { FanOutRuntime } from "../../harness/series/parallel/fan-out.ts";
-import type { SeriesContext } from "../../harness/series/series.ts";
+import type { SeriesContext } from "../../harness/run/series.ts";
+import { kubernetesSettings } from "../../harness/runtimes/kubernetes/settings.ts";
+import type { FanOutRuntime } from "../../harness/worker/fan-out.ts";
 import { CommandError } from "./exit.ts";
 import { addKubeOptions, type KubeOptions, kubernetesOptionsOf, parseCpus, parseMemory } from "./kubernetes-options.ts";
 import { parseCount } from "./option-values.ts";
@@ -57,6 +57,6 @@ export async function fanOutRuntime(
 ): Promise<FanOutRuntime> {
   const settings = kubernetesSettings(kubernetesOptionsOf(options, true), context.environment);
   const size = { cpus: podCpus(options), memoryMebibytes: options.podMemory ?? null };
-  const { kubernetesRuntime } = await import("../../harness/series/parallel/kubernetes.ts");
+  const { kubernetesRuntime } = await import("../../harness/worker/kubernetes.ts");
   return kubernetesRuntime({ name, parallel: options.parallel ?? 1, size, settings }, context);
 }

@@ -1,11 +1,11 @@
 /** Simulates seeds in the pods of a fan-out, and adds up their results as they arrive. */
 import type { Shard } from "../../harness/model/suite-run.ts";
-import { type FanOutRuntime, fanOut, type ShardResults } from "../../harness/series/parallel/fan-out.ts";
-import { NO_INPUTS } from "../../harness/series/parallel/inputs.ts";
-import type { Task } from "../../harness/series/parallel/protocol.ts";
-import type { RemoteShard } from "../../harness/series/parallel/remote-shard.ts";
-import { type SeedRange, SeedShare, seedsOf, shareSize, subShard } from "../../harness/series/parallel/split.ts";
-import type { SeriesContext } from "../../harness/series/series.ts";
+import type { SeriesContext } from "../../harness/run/series.ts";
+import { type FanOutRuntime, fanOut, type ShardResults } from "../../harness/worker/fan-out.ts";
+import { NO_INPUTS } from "../../harness/worker/inputs.ts";
+import type { Task } from "../../harness/worker/protocol.ts";
+import type { RemoteShard } from "../../harness/worker/remote-shard.ts";
+import { type SeedRange, SeedShare, seedsOf, shareSize, subShard } from "../../harness/worker/split.ts";
 import type { SeedResult } from "../../sim/model.ts";
 import { simulateAll } from "./pool.ts";
 import { SimSummary, type SimTotals } from "./summary.ts";

@@ -9,8 +9,8 @@ import {
   interruptEvidence,
 } from "../../harness/model/outcome.ts";
 import type { Shard } from "../../harness/model/suite-run.ts";
-import { SeedShare, seedsOf, shareSize } from "../../harness/series/parallel/split.ts";
-import type { SeriesContext } from "../../harness/series/series.ts";
+import type { SeriesContext } from "../../harness/run/series.ts";
+import { SeedShare, seedsOf, shareSize } from "../../harness/worker/split.ts";
 import { type Mutant, SIMULATED } from "../../mutants/catalogue.ts";
 import { type Edit, formatEdit, NO_EDIT, parseEdit } from "../../sim/edit.ts";
 import { failureLabel, type SeedResult } from "../../sim/model.ts";

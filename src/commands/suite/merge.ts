@@ -1,7 +1,7 @@
 /** `faultline merge`: its options, and the result that it publishes. */
 
 import type { Command } from "commander";
-import { mergeFolders } from "../../harness/series/suite/merge-folders.ts";
+import { mergeFolders } from "../../harness/suite/merge-folders.ts";
 import { parseTime } from "../shared/option-values.ts";
 import { addOutputOptions, type OutputOptions, publishResult } from "../shared/outputs.ts";
 import { suiteRunResult } from "./text.ts";

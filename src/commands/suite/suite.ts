@@ -1,16 +1,16 @@
 /** `faultline suite`: its options, and the result that it publishes. */
 
 import { type Command, InvalidArgumentError } from "commander";
-import { TARGET_FORMS } from "../../harness/cluster/targets/catalogue.ts";
 import { faultlineVersion } from "../../harness/host/package.ts";
 import type { Shard } from "../../harness/model/suite-run.ts";
 import { randomSeed } from "../../harness/run/plan-file.ts";
-import { runSuiteInPods } from "../../harness/series/parallel/suite.ts";
-import { probeHost } from "../../harness/series/suite/host-probes.ts";
-import { loadSuite } from "../../harness/series/suite/load.ts";
-import { runOnce } from "../../harness/series/suite/run-once.ts";
-import { shareOf, UNSHARDED } from "../../harness/series/suite/shard.ts";
-import { runSuite } from "../../harness/series/suite/suite-run.ts";
+import { runSuiteInPods } from "../../harness/suite/fan-out.ts";
+import { probeHost } from "../../harness/suite/host-probes.ts";
+import { loadSuite } from "../../harness/suite/load.ts";
+import { runOnce } from "../../harness/suite/run-once.ts";
+import { shareOf, UNSHARDED } from "../../harness/suite/shard.ts";
+import { runSuite } from "../../harness/suite/suite-run.ts";
+import { TARGET_FORMS } from "../../harness/targets/catalogue.ts";
 import { CommandError } from "../shared/exit.ts";
 import { addTo, labelOption, parseSeed, parseTime } from "../shared/option-values.ts";
 import { addOutputOptions, type OutputOptions, publishResult } from "../shared/outputs.ts";

@@ -3,11 +3,11 @@
 import { once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
 import type { Command } from "commander";
-import { TARGET_FORMS } from "../../harness/cluster/targets/catalogue.ts";
 import { EXIT } from "../../harness/model/exit.ts";
 import type { ProxyChoice, Runtime } from "../../harness/model/plan.ts";
 import { clusterPlanText, ManagedCluster } from "../../harness/run/managed-cluster.ts";
 import { type LoadedPlan, loadPlanFile, loadPlanText } from "../../harness/run/plan-file.ts";
+import { TARGET_FORMS } from "../../harness/targets/catalogue.ts";
 import { readMembers } from "../run/scale-options.ts";
 import { CommandError } from "../shared/exit.ts";
 import { Interrupt, stoppedBy } from "../shared/interrupt.ts";

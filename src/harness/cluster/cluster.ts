@@ -2,12 +2,12 @@
 import type { TlsOptions } from "../../env/node/streams-tls.ts";
 import type { ProcessExit } from "../host/managed-process.ts";
 import type { ProcessUsage } from "../host/pid.ts";
+import type { ServerBuild } from "../targets/target.ts";
 import type { Logins } from "./credentials.ts";
 import type { DiskFaultType, MemberDisks } from "./disk-faults.ts";
 import type { MemberFailpoints } from "./failpoints.ts";
 import type { HttpResponse } from "./member-http.ts";
 import type { Scrape } from "./scrape.ts";
-import type { ServerBuild } from "./targets/target.ts";
 
 /** The cluster could not be started. The message includes the end of the failed process's log. */
 export class LaunchError extends Error {

@@ -7,13 +7,13 @@ import { pollUntil } from "../../env/poll.ts";
 import { runCommand } from "../host/exec.ts";
 import { type ExternalFileTarget, memberNames } from "../model/plan.ts";
 import { type Action, REVERSALS, roleOf } from "../model/roles.ts";
+import { type FoundCommands, findCommands } from "../targets/file/commands.ts";
+import { TARGET_FILE } from "../targets/file/kind.ts";
+import { describeTarget } from "../targets/resolve.ts";
 import type { ClusterBuilds, Isolator, LaunchedCluster } from "./cluster.ts";
 import type { MemberDisks } from "./disk-faults.ts";
 import { type Connected, connectEndpoints, type EndpointsOptions, ExternalCluster } from "./external-cluster.ts";
 import { memberLogFile } from "./paths.ts";
-import { type FoundCommands, findCommands } from "./targets/file/commands.ts";
-import { TARGET_FILE } from "./targets/file/kind.ts";
-import { describeTarget } from "./targets/resolve.ts";
 
 const COMMAND_TIMEOUT_MS = 60_000;
 /** How long a member may take to respond before a command, and to fall silent after it. */

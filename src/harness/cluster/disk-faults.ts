@@ -1,6 +1,6 @@
 /** The interface through which faults act on the members' disks, in every runtime. */
 import type { Prng } from "../../base/prng.ts";
-import type { ServerBuild } from "./targets/target.ts";
+import type { ServerBuild } from "../targets/target.ts";
 
 /** The ways in which a fault can affect a disk. A "forgetful" disk drops unsynced writes when its member is killed. */
 export type DiskFaultType = "full" | "slow" | "forgetful" | "power-loss" | "corrupt";

@@ -1,10 +1,10 @@
 /** What a runtime implements to host a cluster: members as processes (process/) or as containers (docker/). */
 import type { ProcessExit } from "../host/managed-process.ts";
+import type { MemberSettings } from "../targets/target.ts";
 import type { MemberExit, SpareMember } from "./cluster.ts";
 import type { DiskFaultType, MemberDisks } from "./disk-faults.ts";
 import type { MemberFailpoints } from "./failpoints.ts";
 import type { ProxyControl } from "./proxies.ts";
-import type { MemberSettings } from "./targets/target.ts";
 
 /** The proxy's name in logs and in exit events. */
 export const PROXY_NAME = "toxiproxy";

@@ -13,10 +13,10 @@ import { pollUntil } from "../../env/poll.ts";
 import type { StreamNetwork } from "../../env/streams.ts";
 import type { Member, StatusResponse } from "../../proto/gen/etcdserverpb.ts";
 import { declares, type HasTraits, traitsOf } from "../model/store-traits.ts";
+import { TargetError } from "../targets/target.ts";
 import type { Cluster, ClusterMember, LaunchedCluster } from "./cluster.ts";
 import type { Logins } from "./credentials.ts";
 import { ProbedCluster } from "./probed-cluster.ts";
-import { TargetError } from "./targets/target.ts";
 
 /** Status requests per endpoint, each on a new connection. Different member IDs reveal a load balancer. */
 const STATUS_REQUESTS = 4;

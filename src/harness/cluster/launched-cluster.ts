@@ -3,6 +3,8 @@ import { setTimeout as delay } from "node:timers/promises";
 import { Prng } from "../../base/prng.ts";
 import { type ProcessUsage, processUsage } from "../host/pid.ts";
 import type { LogLevel, Plan } from "../model/plan.ts";
+import { formatFlags } from "../targets/command-line.ts";
+import type { BuildName, MemberFlags, ServerBuild } from "../targets/target.ts";
 import type { ClusterBuilds, ClusterMember, LaunchedCluster, MemberExit, SpareMember } from "./cluster.ts";
 import type { Logins } from "./credentials.ts";
 import type { DiskNeeds } from "./disk-faults.ts";
@@ -11,8 +13,6 @@ import { enableAuth } from "./enable-auth.ts";
 import { memberDataDir, memberLogFile } from "./paths.ts";
 import { ProbedCluster } from "./probed-cluster.ts";
 import { waitUntilReady } from "./ready.ts";
-import { formatFlags } from "./targets/command-line.ts";
-import type { BuildName, MemberFlags, ServerBuild } from "./targets/target.ts";
 
 /** The time between SIGTERM and SIGKILL when members are stopped at the end of the run. */
 const STOP_GRACE_MS = 3000;

@@ -1,9 +1,9 @@
 /** Supervises one member whose process is not a child of the harness: in a container, or in a pod. */
 import type { Clock, Timer } from "../../env/clock.ts";
 import type { ProcessExit } from "../host/managed-process.ts";
+import { CrashReasons, foundNoCluster } from "../targets/crash-signature.ts";
 import type { MemberExit } from "./cluster.ts";
 import { isCrash, type MemberSupervisor, RESTART_DELAY_MS } from "./driver.ts";
-import { CrashReasons, foundNoCluster } from "./targets/crash-signature.ts";
 
 const EXIT_EVENT_TIMEOUT_MS = 10_000;
 const LOG_FLUSH_TIMEOUT_MS = 1000;

@@ -6,9 +6,9 @@
 import { inspect } from "node:util";
 import { z } from "zod";
 import type { CheckKind } from "../checks/kind.ts";
-import { TargetError, type TargetKind } from "../cluster/targets/target.ts";
 import type { ActiveFault, FaultKind } from "../faults/fault.ts";
 import { LoadError, type Workload, type WorkloadKind } from "../load/kind.ts";
+import { TargetError, type TargetKind } from "../targets/target.ts";
 import { messageOf, PluginError } from "./error.ts";
 
 /**

@@ -2,7 +2,6 @@
 
 import { z } from "zod";
 import type { CheckKind } from "../checks/kind.ts";
-import type { TargetKind } from "../cluster/targets/target.ts";
 import { withFaults } from "../faults/catalogue.ts";
 import type { FaultKind } from "../faults/fault.ts";
 import type { WorkloadKind } from "../load/kind.ts";
@@ -10,6 +9,7 @@ import { KIND_IS_RESERVED } from "../plan/faults.ts";
 import { jsonSchemaOf, propertyOf } from "../plan/json-schema.ts";
 import { planJsonSchema } from "../plan/plan.ts";
 import type { Registry } from "../registry.ts";
+import type { TargetKind } from "../targets/target.ts";
 import { PluginError } from "./error.ts";
 import { guardCheck, guardFault, guardTarget, guardWorkload } from "./guard.ts";
 

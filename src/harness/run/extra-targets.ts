@@ -2,8 +2,6 @@
 
 import type { ClusterBuilds } from "../cluster/cluster.ts";
 import type { DiskNeeds } from "../cluster/disk-faults.ts";
-import { describeTarget } from "../cluster/targets/resolve.ts";
-import type { MemberFlags } from "../cluster/targets/target.ts";
 import type { FaultKind } from "../faults/fault.ts";
 import { mergeDiskNeeds, mergeFlags } from "../faults/members/requirements.ts";
 import type { LaunchedTarget, Plan } from "../model/plan.ts";
@@ -11,6 +9,8 @@ import { roleOf } from "../model/roles.ts";
 import { whyNotOnRoles } from "../plan/roles.ts";
 import { formatTarget, readLaunchedTarget } from "../plan/target.ts";
 import type { Registry } from "../registry.ts";
+import { describeTarget } from "../targets/resolve.ts";
+import type { MemberFlags } from "../targets/target.ts";
 import { RunError } from "./error.ts";
 
 /** The targets that the plan's faults switch members to, keyed as the plan writes them. */

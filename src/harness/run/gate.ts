@@ -6,7 +6,7 @@ import type { Evidence } from "../model/outcome.ts";
 import type { Phase } from "../model/plan.ts";
 import type { ThresholdResult } from "../model/threshold.ts";
 import { thresholdSubject, type Verdict } from "../model/verdict.ts";
-import { measuredText } from "../report/threshold-text.ts";
+import { measuredText } from "../report/text/threshold.ts";
 
 const KINDS = { met: "pass", missed: "threshold", inconclusive: "inconclusive" } as const;
 /** Measures that are maxima: a longer run could only have raised them. */

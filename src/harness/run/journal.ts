@@ -1,7 +1,7 @@
 /** A run's clock and event log. */
 import { nodeClock } from "../../env/node/clock.ts";
 import { isSliceEvent, type RunEvent } from "../model/events.ts";
-import { eventText } from "../report/event-text.ts";
+import { eventText } from "../report/text/event.ts";
 import type { Progress } from "./hooks.ts";
 
 /** Records a run's events and prints them as progress lines. */

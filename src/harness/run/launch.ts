@@ -11,7 +11,6 @@ import { allProcessNames, type Cluster } from "../cluster/cluster.ts";
 import { connectDisposable } from "../cluster/commanded-cluster.ts";
 import { connectEndpoints } from "../cluster/external-cluster.ts";
 import { memberLogFile } from "../cluster/paths.ts";
-import { CrashReasons } from "../cluster/targets/crash-signature.ts";
 import { inspectEnvironment } from "../host/environment.ts";
 import { logTail } from "../host/managed-process.ts";
 import type { BuildIdentity } from "../model/build.ts";
@@ -19,6 +18,7 @@ import type { Plan } from "../model/plan.ts";
 import { isExternal } from "../model/plan.ts";
 import { isDeclaredDisposable } from "../model/roles.ts";
 import type { MachineEnvironment } from "../model/samples.ts";
+import { CrashReasons } from "../targets/crash-signature.ts";
 import type { Journal } from "./journal.ts";
 import type { Runtime } from "./runtime.ts";
 

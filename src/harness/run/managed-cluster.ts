@@ -13,7 +13,7 @@ import { RUN_FILES } from "../history/run-files.ts";
 import { groupDurationMs, phaseGroups } from "../model/alternation.ts";
 import type { RunEvent } from "../model/events.ts";
 import { isExternal, type PlannedFault, SNAPSHOT } from "../model/plan.ts";
-import { eventText } from "../report/event-text.ts";
+import { eventText } from "../report/text/event.ts";
 import { RunError } from "./error.ts";
 import { Filler } from "./filler.ts";
 import { checkReportsDir, makeRunFolder } from "./folder.ts";

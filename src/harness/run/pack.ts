@@ -9,7 +9,7 @@ import { isFileTarget } from "../model/roles.ts";
 import { planText } from "../plan/plan.ts";
 import { formatTarget } from "../plan/target.ts";
 import { BUILT_IN } from "../registry.ts";
-import { readEvidence } from "../report/evidence.ts";
+import { readEvidence } from "../report/run/evidence.ts";
 
 /** Returns the run's plan, with its evidence under an `x-` key, which the plan parser ignores. */
 export async function packRun(folder: string): Promise<string> {

@@ -6,8 +6,6 @@ import { dirname, join } from "node:path";
 import { nearest } from "../../base/nearest.ts";
 import { TextError } from "../../base/text.ts";
 import { displayName, readTextFile, STANDARD_INPUT } from "../../env/node/text-files.ts";
-import { locatedTarget, refuseUntrusted } from "../cluster/targets/file/consent.ts";
-import { isTargetPath } from "../cluster/targets/file/kind.ts";
 import { RUN_FILES } from "../history/run-files.ts";
 import type { Plan, Target } from "../model/plan.ts";
 import { isFileTarget } from "../model/roles.ts";
@@ -21,6 +19,8 @@ import { PLAN_MAX_BYTES, readPlanText } from "../plan/text.ts";
 import { messageOf, PluginError } from "../plugins/error.ts";
 import { loadNamedPlugins, type NamedPlugins } from "../plugins/load.ts";
 import { BUILT_IN, type Registry } from "../registry.ts";
+import { locatedTarget, refuseUntrusted } from "../targets/file/consent.ts";
+import { isTargetPath } from "../targets/file/kind.ts";
 
 /** Random seeds have at most six digits, so that they are easy to copy. */
 const SEED_BOUND = 1_000_000;

@@ -5,7 +5,6 @@ import { nodeClock } from "../../env/node/clock.ts";
 import { pollUntil } from "../../env/poll.ts";
 import { EXPIRIES_PER_SECOND } from "../checks/lease.ts";
 import { RECOVERY_ELECTIONS } from "../checks/liveness/liveness.ts";
-import { ELECTION_TIMEOUT_MS } from "../cluster/targets/command-line.ts";
 import { shapeTotals } from "../history/account.ts";
 import { mayBeSilent } from "../load/account/shapes.ts";
 import { WORKLOAD_KINDS } from "../load/catalogue.ts";
@@ -16,6 +15,7 @@ import { MIX, type RecoveryFailure, type ShapeTotal, WATCHERS } from "../model/a
 import { OPERATION_CLASSES } from "../model/operations.ts";
 import { isExternal, type Plan } from "../model/plan.ts";
 import type { Registry } from "../registry.ts";
+import { ELECTION_TIMEOUT_MS } from "../targets/command-line.ts";
 import { memberFlags } from "./extra-targets.ts";
 import type { Journal } from "./journal.ts";
 

@@ -28,7 +28,7 @@ import type { ServerSamples } from "../model/server.ts";
 import type { Verdict } from "../model/verdict.ts";
 import { planText } from "../plan/plan.ts";
 import type { Registry } from "../registry.ts";
-import { type LeaseEvidence, readLeaseEvidence } from "../report/lease-evidence.ts";
+import { type LeaseEvidence, readLeaseEvidence } from "../report/run/lease-evidence.ts";
 import { RunError } from "./error.ts";
 import { checkRecorded } from "./evaluate.ts";
 import { checkReportsDir, makeRunFolder } from "./folder.ts";
@@ -243,7 +243,7 @@ class Run {
   }
 
   async #writeReport(leases: LeaseEvidence | null): Promise<string> {
-    const { writeReport } = await import("../report/write.ts");
+    const { writeReport } = await import("../report/run/write.ts");
     return await writeReport(this.#folder, leases);
   }
 

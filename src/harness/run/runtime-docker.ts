@@ -1,22 +1,22 @@
 /** The container runtime: connects to the Docker engine, and finds or builds the cluster's images. */
 import { join } from "node:path";
 import { ToxiproxyClient } from "../../toxiproxy/client.ts";
-import { sweepEngine } from "../cluster/docker/cleanup.ts";
-import { whyNoDiskFault } from "../cluster/docker/disks.ts";
-import { connectEngine } from "../cluster/docker/engine/engine.ts";
-import { findMemberImage, findProxyImage, requireImage } from "../cluster/docker/images/images.ts";
-import { launchInContainers } from "../cluster/docker/launch.ts";
-import { ContainerRoles, whyNoRoleDiskFault } from "../cluster/docker/roles.ts";
 import { launchRoles } from "../cluster/roles/launch.ts";
-import { findRoles } from "../cluster/targets/file/programs.ts";
-import { describeFound, describeTarget, findServers } from "../cluster/targets/resolve.ts";
-import { TargetError } from "../cluster/targets/target.ts";
 import { proxyProgram } from "../faults/network/proxy-program.ts";
 import { RUN_FILES } from "../history/run-files.ts";
 import { inspectEnvironment, inspectMachine, storageEnvironment } from "../host/environment.ts";
 import type { FileTarget } from "../model/plan.ts";
 import { isFileTarget } from "../model/roles.ts";
 import { formatTarget } from "../plan/target.ts";
+import { sweepEngine } from "../runtimes/docker/cleanup.ts";
+import { whyNoDiskFault } from "../runtimes/docker/disks.ts";
+import { connectEngine } from "../runtimes/docker/engine/engine.ts";
+import { findMemberImage, findProxyImage, requireImage } from "../runtimes/docker/images/images.ts";
+import { launchInContainers } from "../runtimes/docker/launch.ts";
+import { ContainerRoles, whyNoRoleDiskFault } from "../runtimes/docker/roles.ts";
+import { findRoles } from "../targets/file/programs.ts";
+import { describeFound, describeTarget, findServers } from "../targets/resolve.ts";
+import { TargetError } from "../targets/target.ts";
 import type { Runtime, RuntimeOptions } from "./runtime.ts";
 
 /** Prepares a launch in containers, on the engine that the Docker CLI would use. */

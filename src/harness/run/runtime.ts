@@ -5,14 +5,8 @@ import { type ClusterBuilds, LaunchError, type LaunchedCluster } from "../cluste
 import type { Logins } from "../cluster/credentials.ts";
 import type { DiskNeeds } from "../cluster/disk-faults.ts";
 import { whyNoDiskFault } from "../cluster/disks/process-disks.ts";
-import { ImageError } from "../cluster/docker/images/model.ts";
-import { launchCluster } from "../cluster/process/launch.ts";
 import { launchRoles } from "../cluster/roles/launch.ts";
 import { processRuntime } from "../cluster/roles/processes.ts";
-import { findRoles } from "../cluster/targets/file/programs.ts";
-import { describeFound, findProgram, findServers } from "../cluster/targets/resolve.ts";
-import type { MemberFlags } from "../cluster/targets/target.ts";
-import { TargetError } from "../cluster/targets/target.ts";
 import { proxyProgram } from "../faults/network/proxy-program.ts";
 import { RUN_FILES } from "../history/run-files.ts";
 import { inspectEnvironment, storageEnvironment } from "../host/environment.ts";
@@ -24,6 +18,12 @@ import type { LaunchedTarget, Plan } from "../model/plan.ts";
 import { isFileTarget } from "../model/roles.ts";
 import type { MachineEnvironment } from "../model/samples.ts";
 import type { Registry } from "../registry.ts";
+import { ImageError } from "../runtimes/docker/images/model.ts";
+import { launchCluster } from "../runtimes/process/launch.ts";
+import { findRoles } from "../targets/file/programs.ts";
+import { describeFound, findProgram, findServers } from "../targets/resolve.ts";
+import type { MemberFlags } from "../targets/target.ts";
+import { TargetError } from "../targets/target.ts";
 import { RunError } from "./error.ts";
 
 export interface RuntimeOptions

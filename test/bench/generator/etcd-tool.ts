@@ -1,8 +1,8 @@
 /** Builds and runs etcd's own `benchmark` tool, and measures its CPU time per request. */
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { buildGoProgram, cacheFolder } from "../../../src/harness/cluster/targets/go-etcd-build.ts";
 import { runCommand } from "../../../src/harness/host/exec.ts";
+import { buildGoProgram, cacheFolder } from "../../../src/harness/targets/go-etcd-build.ts";
 import { CLIENTS, CONNECTIONS, type Cost, KEY_BYTES, KEYS, type Request, TIMEOUT_MS, VALUE_BYTES } from "./shape.ts";
 
 export const TOOL_VERSION = "3.7.3";

@@ -5,9 +5,9 @@ import { repeatResult, runLines } from "../../../src/commands/run/repeat.ts";
 import { combine } from "../../../src/harness/checks/verdict.ts";
 import type { Verdict } from "../../../src/harness/model/verdict.ts";
 import { RunError } from "../../../src/harness/run/error.ts";
+import { repeatRuns } from "../../../src/harness/run/repeat.ts";
 import type { RunResult } from "../../../src/harness/run/run.ts";
-import { repeatRuns } from "../../../src/harness/series/repeat.ts";
-import { FakeContext } from "../../harness/series/context.ts";
+import { FakeContext } from "../../harness/run/series-context.ts";
 
 const KINDS = { 0: "valid", 1: "valid", 2: "invalid", 3: "unknown", 130: "unknown" } as const;
 

@@ -9,9 +9,9 @@ import { CommandError } from "../../../src/commands/shared/exit.ts";
 import { PlanError } from "../../../src/harness/plan/error.ts";
 import { shippedSuites } from "../../../src/harness/plan/shipped.ts";
 import { BUILT_IN as registry } from "../../../src/harness/registry.ts";
-import { type LoadSuiteOptions, loadSuite } from "../../../src/harness/series/suite/load.ts";
-import { suiteJsonSchema } from "../../../src/harness/series/suite/schema.ts";
-import type { Suite } from "../../../src/harness/series/suite/suite.ts";
+import { type LoadSuiteOptions, loadSuite } from "../../../src/harness/suite/load.ts";
+import { suiteJsonSchema } from "../../../src/harness/suite/schema.ts";
+import type { Suite } from "../../../src/harness/suite/suite.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "faultline-suites-"));
 after(() => rmSync(folder, { recursive: true, force: true }));

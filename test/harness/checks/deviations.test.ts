@@ -7,7 +7,7 @@ import { addToDigest } from "../../../src/harness/model/calls.ts";
 import type { IdentityRecord, ListRecord, OperationRecord } from "../../../src/harness/model/history.ts";
 import { DEVIATIONS, type Deviation, type Profile } from "../../../src/harness/model/store-traits.ts";
 import type { Verdict } from "../../../src/harness/model/verdict.ts";
-import { checksSection } from "../../../src/harness/report/checks-section.ts";
+import { checksSection } from "../../../src/harness/report/run/checks-section.ts";
 import { HistoryBuilder, kv } from "./builder.ts";
 import { checkSome, type PartialHistory } from "./check-one.ts";
 

@@ -5,10 +5,10 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
 import { connectDisposable } from "../../../src/harness/cluster/commanded-cluster.ts";
-import { launchCluster } from "../../../src/harness/cluster/process/launch.ts";
-import { TARGET_FILE } from "../../../src/harness/cluster/targets/file/kind.ts";
 import { proxyProgram } from "../../../src/harness/faults/network/proxy-program.ts";
 import type { ExternalFileTarget } from "../../../src/harness/model/plan.ts";
+import { launchCluster } from "../../../src/harness/runtimes/process/launch.ts";
+import { TARGET_FILE } from "../../../src/harness/targets/file/kind.ts";
 import { ETCD_TS } from "./programs.ts";
 import { temporaryDirectory } from "./support.ts";
 

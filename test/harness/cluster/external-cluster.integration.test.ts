@@ -7,7 +7,7 @@ import { EtcdClient } from "../../../src/client/client.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
 import { connectEndpoints, type ExternalCluster } from "../../../src/harness/cluster/external-cluster.ts";
-import { TargetError } from "../../../src/harness/cluster/targets/target.ts";
+import { TargetError } from "../../../src/harness/targets/target.ts";
 import { eventually, freePorts, type ServerKind, ServerProcess, whyUnavailable } from "../../support/etcd-server.ts";
 import { startThree } from "../../support/three-members.ts";
 

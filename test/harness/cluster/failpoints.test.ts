@@ -2,13 +2,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemberFailpoints } from "../../../src/harness/cluster/failpoints.ts";
-import { TARGET_KINDS } from "../../../src/harness/cluster/targets/catalogue.ts";
-import { crashSignature } from "../../../src/harness/cluster/targets/crash-signature.ts";
 import type { LaunchedTarget } from "../../../src/harness/model/plan.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { formatTarget, readTarget } from "../../../src/harness/plan/target.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { refuseSetup, refuseTargets } from "../../../src/harness/run/extra-targets.ts";
+import { TARGET_KINDS } from "../../../src/harness/targets/catalogue.ts";
+import { crashSignature } from "../../../src/harness/targets/crash-signature.ts";
 
 const failpoints = (): MemberFailpoints => new MemberFailpoints(new Map([["n1", 11_001]]));
 

@@ -1,9 +1,10 @@
 /** Targets as values, for tests that launch a cluster without a plan. */
-import { TARGET_KINDS } from "../../../src/harness/cluster/targets/catalogue.ts";
-import { etcdTsCommand, HEALTHY } from "../../../src/harness/cluster/targets/etcd-ts.ts";
-import { describeFound, describeTarget } from "../../../src/harness/cluster/targets/resolve.ts";
-import type { Program, ServerBuild } from "../../../src/harness/cluster/targets/target.ts";
+
 import { readLaunchedTarget } from "../../../src/harness/plan/target.ts";
+import { TARGET_KINDS } from "../../../src/harness/targets/catalogue.ts";
+import { etcdTsCommand, HEALTHY } from "../../../src/harness/targets/etcd-ts.ts";
+import { describeFound, describeTarget } from "../../../src/harness/targets/resolve.ts";
+import type { Program, ServerBuild } from "../../../src/harness/targets/target.ts";
 
 export const ETCD_TS: Program = {
   ...describeFound({ kind: "ts" }, TARGET_KINDS, { label: "etcd-ts" }),

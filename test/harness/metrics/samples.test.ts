@@ -22,9 +22,9 @@ import {
 import type { Phase } from "../../../src/harness/model/plan.ts";
 import type { Samples } from "../../../src/harness/model/samples.ts";
 import type { Verdict } from "../../../src/harness/model/verdict.ts";
-import { comparisonTexts } from "../../../src/harness/report/comparison-text.ts";
-import { indicativeText } from "../../../src/harness/report/indicative-text.ts";
-import { metricsMarkdown } from "../../../src/harness/report/run-result.ts";
+import { metricsMarkdown } from "../../../src/harness/report/ci/run-result.ts";
+import { comparisonTexts } from "../../../src/harness/report/text/comparison.ts";
+import { indicativeText } from "../../../src/harness/report/text/indicative.ts";
 
 function samplesOf(given: SamplesInput, records: readonly HistoryRecord[]): Samples {
   const operations = Operations.of(records.filter((record) => record.type === "operation"));

@@ -3,11 +3,11 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { parseTargetFile } from "../../../src/harness/cluster/targets/file/parse.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { whyNotTarget } from "../../../src/harness/plan/target.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
-import { loadSuite } from "../../../src/harness/series/suite/load.ts";
+import { loadSuite } from "../../../src/harness/suite/load.ts";
+import { parseTargetFile } from "../../../src/harness/targets/file/parse.ts";
 
 const LOAD = "open: { ratePerSecond: 300 }, mix: { put: 1 }";
 const parse = (text: string) => parsePlan(text, "p.yaml", () => 1, BUILT_IN);

@@ -12,7 +12,7 @@ import type { Plan } from "../../../src/harness/model/plan.ts";
 import { parsePlan, planText } from "../../../src/harness/plan/plan.ts";
 import { shippedPlans } from "../../../src/harness/plan/shipped.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
-import { generatePlan, randomKinds } from "../../../src/harness/series/hunt/random-plan.ts";
+import { generatePlan, randomKinds } from "../../../src/harness/reproduce/hunt/random-plan.ts";
 import fc from "../../support/fast-check.ts";
 
 const readBack = (text: string): Plan => parsePlan(text, "p", () => assert.fail("the seed is kept"), BUILT_IN);

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
-import { writeReport } from "../../../src/harness/report/write.ts";
+import { writeReport } from "../../../src/harness/report/run/write.ts";
 import { HOSTILE } from "./example.ts";
 import { fitsItsWindow, inBrowser, NO_BROWSER } from "./in-browser.ts";
 import { folderOf } from "./pages.ts";

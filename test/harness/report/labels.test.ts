@@ -1,8 +1,8 @@
 /** Short texts of the reports and the terminal that readers could misread. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { eventText } from "../../../src/harness/report/event-text.ts";
 import { formatChange } from "../../../src/harness/report/format.ts";
+import { eventText } from "../../../src/harness/report/text/event.ts";
 
 test("a fault's polled values are labelled as observed", () => {
   const figures = ["new leader after", "longest without a write"].map(

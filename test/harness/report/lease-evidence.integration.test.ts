@@ -10,10 +10,10 @@ import { writeEvents, writePlan, writeSamples, writeVerdict } from "../../../src
 import { writeHistory } from "../../../src/harness/history/writer.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import type { LeaseRecord } from "../../../src/harness/model/history.ts";
-import { readLeaseEvidence } from "../../../src/harness/report/lease-evidence.ts";
-import { leaseSection } from "../../../src/harness/report/lease-section.ts";
-import { readMemberLog } from "../../../src/harness/report/member-log.ts";
-import { writeReport } from "../../../src/harness/report/write.ts";
+import { readLeaseEvidence } from "../../../src/harness/report/run/lease-evidence.ts";
+import { leaseSection } from "../../../src/harness/report/run/lease-section.ts";
+import { readMemberLog } from "../../../src/harness/report/run/member-log.ts";
+import { writeReport } from "../../../src/harness/report/run/write.ts";
 import { exampleRun, HOSTILE } from "./example.ts";
 
 const S = 1e9;

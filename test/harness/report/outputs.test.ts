@@ -6,10 +6,10 @@ import { readSamples, readVerdict } from "../../../src/harness/history/run-files
 import { decideOutcome, EVIDENCE_KINDS, type Evidence } from "../../../src/harness/model/outcome.ts";
 import type { ThresholdResult } from "../../../src/harness/model/threshold.ts";
 import type { CheckResult, VerdictKind } from "../../../src/harness/model/verdict.ts";
-import { annotationsOf } from "../../../src/harness/report/github.ts";
-import { junitOf } from "../../../src/harness/report/junit.ts";
-import { codeBlock, markdownOf, plain } from "../../../src/harness/report/markdown.ts";
-import { detailedOutcome } from "../../../src/harness/report/run-result.ts";
+import { annotationsOf } from "../../../src/harness/report/ci/github.ts";
+import { junitOf } from "../../../src/harness/report/ci/junit.ts";
+import { codeBlock, markdownOf, plain } from "../../../src/harness/report/ci/markdown.ts";
+import { detailedOutcome } from "../../../src/harness/report/ci/run-result.ts";
 import { gate } from "../../../src/harness/run/gate.ts";
 import fc from "../../support/fast-check.ts";
 

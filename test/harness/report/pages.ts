@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { after } from "node:test";
 import { gunzipSync } from "node:zlib";
 import type { Plot, PlotData } from "../../../src/harness/report/plot/model.ts";
-import { writeReport } from "../../../src/harness/report/write.ts";
+import { writeReport } from "../../../src/harness/report/run/write.ts";
 import { writeRun } from "./partitioned-run.ts";
 
 const root = mkdtempSync(join(tmpdir(), "faultline-report-"));

@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { readVerdict } from "../../../src/harness/history/run-files.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
-import { writeReport } from "../../../src/harness/report/write.ts";
+import { writeReport } from "../../../src/harness/report/run/write.ts";
 import { checkRunFolder } from "../../../src/harness/run/evaluate.ts";
 import { legendOf, textOf } from "./pages.ts";
 

@@ -11,7 +11,7 @@ import { pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
 import { readVerdict, writeVerdict } from "../../../src/harness/history/run-files.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
-import { writeReport } from "../../../src/harness/report/write.ts";
+import { writeReport } from "../../../src/harness/report/run/write.ts";
 import { checkRunFolder } from "../../../src/harness/run/evaluate.ts";
 import { chromiumPath, Page } from "../../support/chromium.ts";
 

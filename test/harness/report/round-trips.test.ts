@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
-import { roundTrips } from "../../../src/harness/report/round-trips.ts";
+import { roundTrips } from "../../../src/harness/report/run/round-trips.ts";
 
 test("round-trip times are shown before, during and after a latency fault, and omitted without one", () => {
   const trips = (atNs: number, when: "before" | "during", n1: number, n2: number | null): RunEvent => {

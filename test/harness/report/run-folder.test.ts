@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { EXIT } from "../../../src/harness/model/exit.ts";
 import { writePair } from "../../../src/harness/report/pair/write.ts";
-import { writeReport } from "../../../src/harness/report/write.ts";
+import { writeReport } from "../../../src/harness/report/run/write.ts";
 import { exitCodeOfError } from "../../../src/harness/run/error.ts";
 import { folderOf, pageOf, sectionOf } from "./pages.ts";
 import { partitionedRun } from "./partitioned-run.ts";

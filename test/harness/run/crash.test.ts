@@ -6,11 +6,11 @@ import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
 import type { MemberExit } from "../../../src/harness/cluster/cluster.ts";
 import { memberLogFile } from "../../../src/harness/cluster/paths.ts";
-import { crashSignature } from "../../../src/harness/cluster/targets/crash-signature.ts";
 import type { Plan } from "../../../src/harness/model/plan.ts";
 import { Journal } from "../../../src/harness/run/journal.ts";
 import { launchMembers } from "../../../src/harness/run/launch.ts";
 import type { Runtime } from "../../../src/harness/run/runtime.ts";
+import { crashSignature } from "../../../src/harness/targets/crash-signature.ts";
 import { temporaryDirectory } from "../cluster/support.ts";
 
 test("a crashed member is recorded with its crash signature, and a killed member without one", async (t) => {

@@ -8,7 +8,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
-import { cacheFolder } from "../../../src/harness/cluster/targets/go-etcd-build.ts";
+import { cacheFolder } from "../../../src/harness/targets/go-etcd-build.ts";
 import { compareServers } from "./compare.ts";
 import { Generator, type Kind, WEIGHTS } from "./generate.ts";
 import { shrink } from "./shrink.ts";

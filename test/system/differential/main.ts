@@ -10,7 +10,7 @@
 import { randomInt } from "node:crypto";
 import { parseArgs } from "node:util";
 import { nodeClock } from "../../../src/env/node/clock.ts";
-import { findGoEtcd } from "../../../src/harness/cluster/targets/go-etcd.ts";
+import { findGoEtcd } from "../../../src/harness/targets/go-etcd.ts";
 import { compareServers } from "./compare.ts";
 import { type Kind, WEIGHTS } from "./generate.ts";
 import type { ServerVersion } from "./target.ts";

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { cacheFolder } from "../../../src/harness/cluster/targets/go-etcd-build.ts";
+import { cacheFolder } from "../../../src/harness/targets/go-etcd-build.ts";
 import { compareUsers } from "./users.ts";
 
 const binary = join(cacheFolder(process.env), "3.7.3", "etcd");

@@ -1,8 +1,8 @@
 /** The fallback when the base image cannot be pulled. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { inspectImage } from "../../../src/harness/cluster/docker/images/build.ts";
-import { ensureBase } from "../../../src/harness/cluster/docker/images/images.ts";
+import { inspectImage } from "../../../src/harness/runtimes/docker/images/build.ts";
+import { ensureBase } from "../../../src/harness/runtimes/docker/images/images.ts";
 import { engineFor, timeout } from "./support.ts";
 
 test("if the base image cannot be pulled, a local one is built under its own name", { timeout }, async (t) => {

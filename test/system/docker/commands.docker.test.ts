@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { sweepEngine } from "../../../src/harness/cluster/docker/cleanup.ts";
+import { sweepEngine } from "../../../src/harness/runtimes/docker/cleanup.ts";
 import { temporaryDirectory } from "../../harness/cluster/support.ts";
 import { Faultline, faultline, GROW_PLAN, Workspace } from "../../support/faultline.ts";
 import { clustersOf, engineFor, timeout } from "./support.ts";

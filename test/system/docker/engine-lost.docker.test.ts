@@ -6,8 +6,8 @@ import { existsSync } from "node:fs";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { test } from "node:test";
 import type { MemberExit } from "../../../src/harness/cluster/cluster.ts";
-import { removeCluster } from "../../../src/harness/cluster/docker/cleanup.ts";
-import { LABEL } from "../../../src/harness/cluster/docker/labels.ts";
+import { removeCluster } from "../../../src/harness/runtimes/docker/cleanup.ts";
+import { LABEL } from "../../../src/harness/runtimes/docker/labels.ts";
 import { engineFor, eventually, launch, timeout } from "./support.ts";
 
 const SOCKET = "/var/run/docker.sock";

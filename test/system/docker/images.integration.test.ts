@@ -7,8 +7,8 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, test } from "node:test";
 import { PROGRAMS } from "../../../src/bundle/run.ts";
-import { contextFiles } from "../../../src/harness/cluster/docker/images/images.ts";
-import { packTar } from "../../../src/harness/cluster/docker/images/tar.ts";
+import { contextFiles } from "../../../src/harness/runtimes/docker/images/images.ts";
+import { packTar } from "../../../src/harness/runtimes/docker/images/tar.ts";
 import fc from "../../support/fast-check.ts";
 import { wantedLock } from "./server-lock.ts";
 

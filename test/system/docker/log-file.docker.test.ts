@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { ensureBase } from "../../../src/harness/cluster/docker/images/images.ts";
-import { LogFile } from "../../../src/harness/cluster/docker/log-file.ts";
+import { ensureBase } from "../../../src/harness/runtimes/docker/images/images.ts";
+import { LogFile } from "../../../src/harness/runtimes/docker/log-file.ts";
 import { temporaryDirectory } from "../../harness/cluster/support.ts";
 import { engineFor, timeout } from "./support.ts";
 

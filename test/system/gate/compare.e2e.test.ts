@@ -4,7 +4,7 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { after, describe, test } from "node:test";
 import { pathToFileURL } from "node:url";
-import type { Comparison } from "../../../src/harness/series/compare/comparison.ts";
+import type { Comparison } from "../../../src/harness/bench/compare/comparison.ts";
 import { faultline, Workspace } from "../../support/faultline.ts";
 
 const workspace = new Workspace();

@@ -4,8 +4,8 @@ import { randomBytes } from "node:crypto";
 import { test } from "node:test";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { pollUntil } from "../../../src/env/poll.ts";
-import { basePodSpec, CONTAINER_SECURITY } from "../../../src/harness/cluster/kubernetes/pods/spec.ts";
-import { kubernetesSettings } from "../../../src/harness/cluster/kubernetes/settings.ts";
+import { basePodSpec, CONTAINER_SECURITY } from "../../../src/harness/runtimes/kubernetes/pods/spec.ts";
+import { kubernetesSettings } from "../../../src/harness/runtimes/kubernetes/settings.ts";
 import { createNamespace, image, kubectl } from "./kubectl.ts";
 
 const ACCOUNT = ["--as", "system:serviceaccount:faultline:faultline"];

@@ -55,7 +55,7 @@ test("the installation takes less than 130 MB on a disk with 4 KiB blocks", (t) 
 });
 
 test("testcontainers works from its bundle alone, which comes with the licence of every package in it", async () => {
-  const engine = join(project, "node_modules/faultline/dist/src/harness/cluster/docker/engine");
+  const engine = join(project, "node_modules/faultline/dist/src/harness/runtimes/docker/engine");
   assert.ok(!existsSync(join(project, "node_modules/testcontainers")));
   const { loadTestcontainers } = await import(join(engine, "testcontainers.js"));
   assert.equal(new (loadTestcontainers().GenericContainer)("store:1").createOpts.Image, "store:1");

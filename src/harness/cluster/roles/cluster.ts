@@ -1,14 +1,14 @@
 /** The processes of one role as a cluster of their own, so that every fault works on every role unchanged. */
 import type { Prng } from "../../../base/prng.ts";
 import type { Role } from "../../model/roles.ts";
+import { uses } from "../../targets/file/parse.ts";
+import type { Program } from "../../targets/target.ts";
 import type { LaunchedCluster } from "../cluster.ts";
 import type { Driver } from "../driver.ts";
 import { type ClusterEvents, type ClusterOptions, DrivenCluster } from "../launched-cluster.ts";
 import { MemberHttp } from "../member-http.ts";
 import { authority } from "../proxies.ts";
 import { parseScrape, type Scrape } from "../scrape.ts";
-import { uses } from "../targets/file/parse.ts";
-import type { Program } from "../targets/target.ts";
 import { type Instance, proxiesFor } from "./layout.ts";
 import type { RoleMember } from "./member.ts";
 

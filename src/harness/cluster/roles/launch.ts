@@ -1,9 +1,9 @@
 /** Launches the roles of a target file on 127.0.0.1. */
 import { Ports } from "../../host/ports.ts";
+import { type LaunchOptions, ProcessHost } from "../../runtimes/process/host.ts";
+import type { FoundRole } from "../../targets/file/programs.ts";
 import type { LaunchedCluster } from "../cluster.ts";
 import { ClusterEvents } from "../launched-cluster.ts";
-import { type LaunchOptions, ProcessHost } from "../process/host.ts";
-import type { FoundRole } from "../targets/file/programs.ts";
 import { Deployment, type RoleSite } from "./deployment.ts";
 import { reserveInstances, routesOf } from "./layout.ts";
 import type { RoleContext, RoleMember, RoleRuntime } from "./member.ts";

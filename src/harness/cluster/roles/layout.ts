@@ -1,9 +1,9 @@
 /** The addresses of a target file's processes, the proxies between them, and the placeholders that follow from both. */
 import type { Ports } from "../../host/ports.ts";
 import { memberNames } from "../../model/plan.ts";
+import { peerAuthority } from "../../targets/dialer.ts";
+import type { FoundRole } from "../../targets/file/programs.ts";
 import { authority, clientProxy, type MemberAddresses, peerProxy } from "../proxies.ts";
-import { peerAuthority } from "../targets/dialer.ts";
-import type { FoundRole } from "../targets/file/programs.ts";
 
 const HOST = "127.0.0.1";
 

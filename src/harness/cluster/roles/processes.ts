@@ -4,13 +4,13 @@ import { devNull } from "node:os";
 import { resolve } from "node:path";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { describeLogTail, ManagedProcess, type ProcessExit } from "../../host/managed-process.ts";
+import { Supervisor } from "../../runtimes/process/supervisor.ts";
+import { memberEnvironment } from "../../targets/command-line.ts";
+import type { CommandLine } from "../../targets/file/schema.ts";
+import type { ServerBuild } from "../../targets/target.ts";
 import { LaunchError } from "../cluster.ts";
 import { whyNoDiskFault } from "../disks/process-disks.ts";
 import { memberDataDir, memberLogFile } from "../paths.ts";
-import { Supervisor } from "../process/supervisor.ts";
-import { memberEnvironment } from "../targets/command-line.ts";
-import type { CommandLine } from "../targets/file/schema.ts";
-import type { ServerBuild } from "../targets/target.ts";
 import type { Instance } from "./layout.ts";
 import { type RoleContext, RoleMember, type RoleRuntime } from "./member.ts";
 

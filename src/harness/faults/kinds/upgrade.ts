@@ -3,8 +3,8 @@
 import { z } from "zod";
 import { initialMemberNames } from "../../cluster/cluster.ts";
 import { MemberProbe } from "../../cluster/probe.ts";
-import type { ServerBuild } from "../../cluster/targets/target.ts";
 import { withKeyAliases } from "../../plan/aliases.ts";
+import type { ServerBuild } from "../../targets/target.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
 import { shuffled } from "../members/choose.ts";
 import { enableDowngrade } from "../members/downgrade.ts";

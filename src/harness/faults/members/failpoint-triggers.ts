@@ -1,7 +1,7 @@
 /** Makes a member do the work in which a failpoint lies: compact, defragment, install a snapshot or replay its log. */
 import { allMemberNames, initialMemberNames } from "../../cluster/cluster.ts";
 import type { Failpoint } from "../../cluster/failpoints.ts";
-import { CATCHUP_ENTRIES_FLAG, COMPACTION_BATCH_FLAG } from "../../cluster/targets/command-line.ts";
+import { CATCHUP_ENTRIES_FLAG, COMPACTION_BATCH_FLAG } from "../../targets/command-line.ts";
 import type { FaultContext } from "../fault.ts";
 import { Cut } from "../network/cut.ts";
 import { peerLinks } from "../network/links.ts";

@@ -1,5 +1,5 @@
 /** Which upgrades and downgrades between two builds are possible. */
-import type { ServerBuild } from "../../cluster/targets/target.ts";
+import type { ServerBuild } from "../../targets/target.ts";
 
 /** The first minor version of etcd 3 that supports the Downgrade API. */
 const DOWNGRADES_FROM = 6;

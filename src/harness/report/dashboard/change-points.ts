@@ -1,8 +1,8 @@
 /** The dashboard's table of regressions and improvements. */
 import type { Step, Trend } from "../../metrics/trends/trends.ts";
+import { type Html, html } from "../document/html.ts";
+import { dataTable, type Row } from "../document/table.ts";
 import { formatChange, formatMetric } from "../format.ts";
-import { type Html, html } from "../html.ts";
-import { dataTable, type Row } from "../table.ts";
 import { dayOf } from "./text.ts";
 
 /** Number of changes that are shown expanded; the rest, up to CHANGES_MAX, are collapsed. */

@@ -1,6 +1,6 @@
 /** The dashboard's pass/fail grid of all runs. */
 import type { SuiteEntry, SuiteRun } from "../../model/suite-run.ts";
-import { type Html, html, raw } from "../html.ts";
+import { type Html, html, raw } from "../document/html.ts";
 import type { SuiteTable } from "./table.ts";
 import { MONTHS, noiseOf } from "./text.ts";
 

@@ -1,7 +1,7 @@
 /** The dashboard's header: the open regressions, and the result of the latest suite run. */
 import { type Evidence, evidenceOf, statusOf } from "../../model/outcome.ts";
 import { runSubject, type SuiteEntry, type SuiteRun, testedBuild } from "../../model/suite-run.ts";
-import { type Html, html } from "../html.ts";
+import { type Html, html } from "../document/html.ts";
 import { type ReportLinks, reportLink } from "./links.ts";
 import { type ChartOf, regressionsCard, type SuiteStanding } from "./regressions.ts";
 import { type RunRow, type SuiteTable, streakOf } from "./table.ts";

@@ -1,6 +1,6 @@
 /** The dashboard's list of all suite runs. */
 import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
-import { type Html, html } from "../html.ts";
+import { type Html, html } from "../document/html.ts";
 import { type ReportLinks, reportLink } from "./links.ts";
 import { countsOf, durationOf, noiseOf, startTimeOf, suiteRunBadge } from "./text.ts";
 

@@ -2,9 +2,9 @@
 import { type Trend, trendsOf } from "../../metrics/trends/trends.ts";
 import { standardName } from "../../model/metric.ts";
 import type { SuiteRun } from "../../model/suite-run.ts";
-import { htmlDocument } from "../document.ts";
-import { embeddedJson, type Html, html, raw } from "../html.ts";
-import { packed, policyFor } from "../scripts.ts";
+import { htmlDocument } from "../document/document.ts";
+import { embeddedJson, type Html, html, raw } from "../document/html.ts";
+import { packed, policyFor } from "../run/scripts.ts";
 import { stepsTable } from "./change-points.ts";
 import { chartId, chartsOf } from "./charts.ts";
 import { dashboardData } from "./data.ts";

@@ -3,10 +3,10 @@ import { BASELINE_MIN, CONFIRMING_RUNS } from "../../metrics/trends/baseline.ts"
 import { type Regression, type SeriesStanding, standingsOf } from "../../metrics/trends/standing.ts";
 import { standardName } from "../../model/metric.ts";
 import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
+import { type Html, html } from "../document/html.ts";
+import { dataTable, type Row } from "../document/table.ts";
 import { formatChange, formatCount } from "../format.ts";
-import { type Html, html } from "../html.ts";
-import { acceptanceText, doubtText, levelStartOf, levelText, onsetText, regressionSize } from "../regression-text.ts";
-import { dataTable, type Row } from "../table.ts";
+import { acceptanceText, doubtText, levelStartOf, levelText, onsetText, regressionSize } from "../text/regression.ts";
 import { dayOf } from "./text.ts";
 
 /** Number of regressions that are shown expanded; the rest, up to `LISTED_MAX`, are collapsed. */

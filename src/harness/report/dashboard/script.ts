@@ -1,6 +1,6 @@
 /** The dashboard's browser script, as source text. */
 import { readFileSync } from "node:fs";
-import { UNPACKING } from "../scripts.ts";
+import { UNPACKING } from "../run/scripts.ts";
 
 /**
  * Lets the user select one run in the grid to see its details, and a second one to compare them. Arrow keys move, Enter

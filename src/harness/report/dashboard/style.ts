@@ -1,5 +1,5 @@
 /** The dashboard's style sheet. */
-import { STYLE } from "../style.ts";
+import { STYLE } from "../document/style.ts";
 
 /** The run report's styles, plus line colours, the grid of runs and the comparison panel. */
 export const DASHBOARD_STYLE: string = `${STYLE}

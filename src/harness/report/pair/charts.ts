@@ -1,12 +1,12 @@
 /** The charts of the pair report, each with both runs on shared axes. */
 import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../../model/operations.ts";
 import type { BucketSummary, TimeBucket } from "../../model/samples.ts";
-import { slowerThan } from "../chart-parts.ts";
-import { type Html, html } from "../html.ts";
+import { type Html, html } from "../document/html.ts";
 import { plotGroup } from "../plot/figure.ts";
 import type { Axis, Key, Plot, Series } from "../plot/model.ts";
-import { seriesOf } from "../request-plots.ts";
-import { faultBands } from "../time-axis.ts";
+import { slowerThan } from "../run/chart-parts.ts";
+import { seriesOf } from "../run/request-plots.ts";
+import { faultBands } from "../run/time-axis.ts";
 import type { Pair, PairedRun } from "./runs.ts";
 
 function keyOf({ letter }: PairedRun): Key {

@@ -2,9 +2,9 @@
 import { metricsOf } from "../../metrics/metrics.ts";
 import { type Metric, type MetricName, splitMetricName } from "../../model/metric.ts";
 import { OPERATIONS } from "../../model/operations.ts";
+import { type Html, html } from "../document/html.ts";
+import { dataTable, type Row } from "../document/table.ts";
 import { formatChange, formatMetric, NO_VALUE } from "../format.ts";
-import { type Html, html } from "../html.ts";
-import { dataTable, type Row } from "../table.ts";
 import { type Difference, differenceOf } from "./noise.ts";
 import type { Pair } from "./runs.ts";
 

@@ -1,10 +1,10 @@
 /** Assembles the pair report, which compares two runs. */
 import { busyHost } from "../../metrics/indicative.ts";
+import { reportPage } from "../document/frame.ts";
+import { type Html, html } from "../document/html.ts";
 import { formatDuration } from "../format.ts";
-import { reportPage } from "../frame.ts";
-import { type Html, html } from "../html.ts";
-import { indicativeBadge, statusBadge } from "../sections.ts";
-import { formatTarget } from "../target-text.ts";
+import { indicativeBadge, statusBadge } from "../run/sections.ts";
+import { formatTarget } from "../text/target.ts";
 import { distributionCharts, timeCharts } from "./charts.ts";
 import { changesTable, comparedRows, metricsTable } from "./metrics.ts";
 import { isTooBusyToCompare } from "./noise.ts";

@@ -12,7 +12,7 @@ import type { RunEvent } from "../../model/events.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Samples, Timeline } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
-import { releasedTimeline } from "../request-plots.ts";
+import { releasedTimeline } from "../run/request-plots.ts";
 
 /** One of the two runs being compared. */
 export interface PairedRun extends OptionalServer {

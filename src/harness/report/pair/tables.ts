@@ -2,12 +2,12 @@
 import { CHECK_KINDS } from "../../checks/catalogue.ts";
 import { labelledBuildText } from "../../model/build.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
+import { type Html, html } from "../document/html.ts";
+import { dataTable, type Row } from "../document/table.ts";
 import { formatDuration } from "../format.ts";
-import { type Html, html } from "../html.ts";
-import { badge, thresholdBadge } from "../sections.ts";
-import { dataTable, type Row } from "../table.ts";
-import { formatTarget } from "../target-text.ts";
-import { measuredText } from "../threshold-text.ts";
+import { badge, thresholdBadge } from "../run/sections.ts";
+import { formatTarget } from "../text/target.ts";
+import { measuredText } from "../text/threshold.ts";
 import type { Pair, PairedRun } from "./runs.ts";
 
 /** Every threshold of either run; null if neither has one. */

@@ -1,5 +1,5 @@
 /** Draws an axis's bands and marks, with their labels in rows above the plot so that they never cover the data. */
-import { type Html, html } from "../html.ts";
+import { type Html, html } from "../document/html.ts";
 import { extent, overlaps } from "./layer.ts";
 import type { Axis, Band, Mark } from "./model.ts";
 import { clamp, percent, positionOf, type Scale } from "./scale.ts";

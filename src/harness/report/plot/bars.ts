@@ -1,5 +1,5 @@
 /** Draws a plot of stacked bars. */
-import { html } from "../html.ts";
+import { html } from "../document/html.ts";
 import { box, type Layer, overlaps, verticalAxis, yOf } from "./layer.ts";
 import type { BarPlot, Key } from "./model.ts";
 import { fittedScale, type Scale, valueText } from "./scale.ts";

@@ -1,5 +1,5 @@
 /** Draws a plot of any kind with its axis, bands and marks. It runs both when a report is written and in the page. */
-import { type Html, html } from "../html.ts";
+import { type Html, html } from "../document/html.ts";
 import { annotations } from "./annotations.ts";
 import { barLayer, drawnBars } from "./bars.ts";
 import { drawnShades, heatLayer } from "./heat.ts";

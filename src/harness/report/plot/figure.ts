@@ -1,6 +1,6 @@
 /** Embeds plots in a page as static HTML, with the data from which the page's script redraws them. */
-import { type Html, html } from "../html.ts";
-import { packed } from "../scripts.ts";
+import { type Html, html } from "../document/html.ts";
+import { packed } from "../run/scripts.ts";
 import { drawPlot, keysOf, layerOf, viewOf } from "./draw.ts";
 import type { Axis, Plot, PlotData } from "./model.ts";
 import { rangeText } from "./scale.ts";

@@ -1,6 +1,7 @@
 /** Draws a heat map. */
+
+import { html } from "../document/html.ts";
 import { formatCount } from "../format.ts";
-import { html } from "../html.ts";
 import { type Layer, overlaps, type Stop, verticalAxis, xOf, yOf } from "./layer.ts";
 import type { HeatPlot, Key } from "./model.ts";
 import { fittedScale, rangeText, type Scale } from "./scale.ts";

@@ -1,5 +1,5 @@
 /** Draws labelled bars in lanes. */
-import { type Html, html } from "../html.ts";
+import { type Html, html } from "../document/html.ts";
 import { box, extent, type Layer, overlaps, WIDTH, xOf } from "./layer.ts";
 import type { Key, LanePlot, Span } from "./model.ts";
 import { clamp, percent, positionOf, type Scale } from "./scale.ts";

@@ -2,7 +2,7 @@
  * What each kind of plot provides, and the helpers for drawing it. Shapes are in an SVG that stretches to the page's
  * width, while text is HTML at percentage positions. A plot therefore fits any screen without a script.
  */
-import { type Html, html } from "../html.ts";
+import { type Html, html } from "../document/html.ts";
 import type { Key, Range, Unit } from "./model.ts";
 import { clamp, percent, positionOf, type Scale, ticksOf, tickText } from "./scale.ts";
 

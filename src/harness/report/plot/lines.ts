@@ -1,6 +1,6 @@
 /** Draws a line plot. */
 import { partitionPoint } from "../../../base/partition-point.ts";
-import { html } from "../html.ts";
+import { html } from "../document/html.ts";
 import { extent, type Layer, overlaps, type Stop, verticalAxis, WIDTH, yOf } from "./layer.ts";
 import type { LinePlot, Series } from "./model.ts";
 import { fittedScale, positionOf, type Scale, valueText } from "./scale.ts";

@@ -1,20 +1,20 @@
 /** Creates the pods and Services of a run, and waits until all of them run. */
 import { PROXY_NAME } from "../../cluster/driver.ts";
-import type { Pod } from "../../cluster/kubernetes/api/objects.ts";
-import { KubernetesError } from "../../cluster/kubernetes/error.ts";
-import { LOAD_POD, type MemberPod, type Placement } from "../../cluster/kubernetes/hosting/layout.ts";
+import type { Pod } from "../../runtimes/kubernetes/api/objects.ts";
+import { KubernetesError } from "../../runtimes/kubernetes/error.ts";
+import { LOAD_POD, type MemberPod, type Placement } from "../../runtimes/kubernetes/hosting/layout.ts";
 import {
   loadPod,
   type ManifestOptions,
   memberPod,
   proxyPod,
   routeService,
-} from "../../cluster/kubernetes/hosting/manifests.ts";
-import { PodAdmitter } from "../../cluster/kubernetes/namespace/pod-admitter.ts";
-import type { RunNamespace } from "../../cluster/kubernetes/namespace/run-namespace.ts";
-import { IMAGE_ADVICE, requireSameBuild } from "../../cluster/kubernetes/pods/same-build.ts";
-import { imageCommand, MAIN_CONTAINER } from "../../cluster/kubernetes/pods/spec.ts";
-import { waitUntilRunning } from "../../cluster/kubernetes/pods/wait.ts";
+} from "../../runtimes/kubernetes/hosting/manifests.ts";
+import { PodAdmitter } from "../../runtimes/kubernetes/namespace/pod-admitter.ts";
+import type { RunNamespace } from "../../runtimes/kubernetes/namespace/run-namespace.ts";
+import { IMAGE_ADVICE, requireSameBuild } from "../../runtimes/kubernetes/pods/same-build.ts";
+import { imageCommand, MAIN_CONTAINER } from "../../runtimes/kubernetes/pods/spec.ts";
+import { waitUntilRunning } from "../../runtimes/kubernetes/pods/wait.ts";
 import { WORK_DIR } from "./messages.ts";
 
 const LOAD_PROGRAM = imageCommand(new URL("./load-pod-main.js", import.meta.url));

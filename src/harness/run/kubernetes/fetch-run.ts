@@ -1,8 +1,8 @@
 /** Fetches the results that a run has left in a cluster, after an outage or because its command was killed. */
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import { RunNamespace } from "../../cluster/kubernetes/namespace/run-namespace.ts";
-import { connectionSettings } from "../../cluster/kubernetes/settings.ts";
+import { RunNamespace } from "../../runtimes/kubernetes/namespace/run-namespace.ts";
+import { connectionSettings } from "../../runtimes/kubernetes/settings.ts";
 import { RunError } from "../error.ts";
 import { checkReportsDir, makeFolder } from "../folder.ts";
 import type { RunOptions, RunResult } from "../run.ts";

@@ -1,7 +1,8 @@
 /** What the user's side and the load pod of a run exchange: files in one direction, and log lines in the other. */
-import type { Placement } from "../../cluster/kubernetes/hosting/layout.ts";
-import type { FoundServers } from "../../cluster/kubernetes/hosting/servers.ts";
+
 import type { Plan, Resources } from "../../model/plan.ts";
+import type { Placement } from "../../runtimes/kubernetes/hosting/layout.ts";
+import type { FoundServers } from "../../runtimes/kubernetes/hosting/servers.ts";
 import type { RunError } from "../error.ts";
 import type { RuntimeOptions } from "../runtime.ts";
 

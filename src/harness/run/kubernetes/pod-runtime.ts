@@ -1,9 +1,9 @@
 /** The runtime as the load pod sees it: pods that the user's side has created, and that wait for their servers. */
 import { ToxiproxyClient } from "../../../toxiproxy/client.ts";
 import type { LaunchError } from "../../cluster/cluster.ts";
-import { launchInPods } from "../../cluster/kubernetes/hosting/launch.ts";
-import { layoutOf, type MemberPod } from "../../cluster/kubernetes/hosting/layout.ts";
-import { buildsOf } from "../../cluster/kubernetes/hosting/servers.ts";
+import { launchInPods } from "../../runtimes/kubernetes/hosting/launch.ts";
+import { layoutOf, type MemberPod } from "../../runtimes/kubernetes/hosting/layout.ts";
+import { buildsOf } from "../../runtimes/kubernetes/hosting/servers.ts";
 import type { Runtime, RuntimeOptions } from "../runtime.ts";
 import { podResources, type RunRequest } from "./messages.ts";
 

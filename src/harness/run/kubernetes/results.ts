@@ -5,17 +5,17 @@
 import { readdirSync, rmdirSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import type { Pod } from "../../cluster/kubernetes/api/objects.ts";
-import { KubernetesError, PodGoneError } from "../../cluster/kubernetes/error.ts";
-import { LOAD_POD } from "../../cluster/kubernetes/hosting/layout.ts";
-import type { RunNamespace } from "../../cluster/kubernetes/namespace/run-namespace.ts";
-import { fetchCommand } from "../../cluster/kubernetes/namespace/sweep.ts";
-import { fetchFolder, sendFiles } from "../../cluster/kubernetes/pods/files.ts";
-import { followLog } from "../../cluster/kubernetes/pods/log.ts";
-import { whyLost } from "../../cluster/kubernetes/pods/status.ts";
 import { RUN_FILES, readSamples, readServer, readVerdict } from "../../history/run-files.ts";
 import { EXIT } from "../../model/exit.ts";
-import { readLeaseEvidence } from "../../report/lease-evidence.ts";
+import { readLeaseEvidence } from "../../report/run/lease-evidence.ts";
+import type { Pod } from "../../runtimes/kubernetes/api/objects.ts";
+import { KubernetesError, PodGoneError } from "../../runtimes/kubernetes/error.ts";
+import { LOAD_POD } from "../../runtimes/kubernetes/hosting/layout.ts";
+import type { RunNamespace } from "../../runtimes/kubernetes/namespace/run-namespace.ts";
+import { fetchCommand } from "../../runtimes/kubernetes/namespace/sweep.ts";
+import { fetchFolder, sendFiles } from "../../runtimes/kubernetes/pods/files.ts";
+import { followLog } from "../../runtimes/kubernetes/pods/log.ts";
+import { whyLost } from "../../runtimes/kubernetes/pods/status.ts";
 import { RunError } from "../error.ts";
 import type { RunOptions, RunResult } from "../run.ts";
 import { toWriteError } from "../write-error.ts";
@@ -140,7 +140,7 @@ export class RemoteResults {
     try {
       const leases = await readLeaseEvidence(folder);
       if (!noPage && (verdict.exitCode !== EXIT.pass || !noPageOfPass))
-        await (await import("../../report/write.ts")).writeReport(folder, leases);
+        await (await import("../../report/run/write.ts")).writeReport(folder, leases);
       const server = readServer(folder) as RunResult["server"];
       return { samples: readSamples(folder), server, verdict, leases, reportPath: join(folder, RUN_FILES.report) };
     } catch (error) {

@@ -12,9 +12,9 @@ import { EtcdClient } from "../../../../src/client/client.ts";
 import { nodeClock } from "../../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../../src/env/node/streams.ts";
 import type { LaunchedCluster, MemberExit } from "../../../../src/harness/cluster/cluster.ts";
-import { launchCluster } from "../../../../src/harness/cluster/process/launch.ts";
 import { waitUntilServing } from "../../../../src/harness/faults/members/rolling.ts";
 import { EMBEDDED_TOXIPROXY } from "../../../../src/harness/faults/network/proxy-program.ts";
+import { launchCluster } from "../../../../src/harness/runtimes/process/launch.ts";
 import { ETCD_TS_WITH_DISK_HOOKS } from "../../cluster/programs.ts";
 import { begin } from "../support.ts";
 

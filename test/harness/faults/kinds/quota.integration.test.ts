@@ -2,12 +2,12 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { launchCluster } from "../../../../src/harness/cluster/process/launch.ts";
-import type { MemberFlags } from "../../../../src/harness/cluster/targets/target.ts";
 import { EMBEDDED_TOXIPROXY } from "../../../../src/harness/faults/network/proxy-program.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { memberFlags } from "../../../../src/harness/run/extra-targets.ts";
+import { launchCluster } from "../../../../src/harness/runtimes/process/launch.ts";
+import type { MemberFlags } from "../../../../src/harness/targets/target.ts";
 import { ETCD_TS } from "../../cluster/programs.ts";
 import { clientOf, temporaryDirectory } from "../../cluster/support.ts";
 import { begin } from "../support.ts";

@@ -5,10 +5,10 @@ import { appendFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import type { ClusterMember } from "../../../../src/harness/cluster/cluster.ts";
-import { CATCHUP_ENTRIES_FLAG, formatFlags } from "../../../../src/harness/cluster/targets/command-line.ts";
 import { watchSnapshots } from "../../../../src/harness/faults/members/snapshots.ts";
 import { Triggers } from "../../../../src/harness/faults/triggers.ts";
 import type { RunEvent } from "../../../../src/harness/model/events.ts";
+import { CATCHUP_ENTRIES_FLAG, formatFlags } from "../../../../src/harness/targets/command-line.ts";
 import { buildOf, ETCD_TS } from "../../cluster/programs.ts";
 import { eventually, temporaryDirectory } from "../../cluster/support.ts";
 

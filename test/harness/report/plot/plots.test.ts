@@ -1,14 +1,14 @@
 /** Plots as static HTML: scales, legends, labels and escaping. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { reportPage } from "../../../../src/harness/report/frame.ts";
-import { html } from "../../../../src/harness/report/html.ts";
+import { reportPage } from "../../../../src/harness/report/document/frame.ts";
+import { html } from "../../../../src/harness/report/document/html.ts";
+import { dataTable } from "../../../../src/harness/report/document/table.ts";
 import { layerOf, viewOf } from "../../../../src/harness/report/plot/draw.ts";
 import { plotGroup } from "../../../../src/harness/report/plot/figure.ts";
 import type { Axis, HeatPlot, LinePlot, Plot, Range } from "../../../../src/harness/report/plot/model.ts";
 import { fittedScale, ticksOf, tickText } from "../../../../src/harness/report/plot/scale.ts";
-import { dataTable } from "../../../../src/harness/report/table.ts";
-import { timeAxis } from "../../../../src/harness/report/time-axis.ts";
+import { timeAxis } from "../../../../src/harness/report/run/time-axis.ts";
 import { exampleRun, HOSTILE } from "../example.ts";
 import { onlyOwnScripts } from "../scripts-of-page.ts";
 

@@ -1,5 +1,5 @@
 /** The page's one tooltip. It is a live region, so that screen readers announce the values under the cursor. */
-import { html } from "../../html.ts";
+import { html } from "../../document/html.ts";
 import type { TooltipLine } from "../layer.ts";
 import { clamp } from "../scale.ts";
 

@@ -1,0 +1,139 @@
+/** Runs the capacity search on real clusters, and writes its folder. */
+import { rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { RUN_FILES } from "../../history/run-files.ts";
+import type { CapacityResult } from "../../model/capacity.ts";
+import { statusOf } from "../../model/outcome.ts";
+import { isExternal } from "../../model/plan.ts";
+import { formatDuration } from "../../report/format.ts";
+import { writeReport } from "../../report/run/write.ts";
+import { RunError } from "../../run/error.ts";
+import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
+import { runtimeOfPlan } from "../../run/plan-runtime.ts";
+import { runPlan } from "../../run/run.ts";
+import { isEnvironmentError } from "../../run/runtime.ts";
+import type { SeriesContext } from "../../run/series.ts";
+import { conclude } from "./conclude.ts";
+import type { Prepared, Subject } from "./prepare.ts";
+import { capacityPage } from "./report/page.ts";
+import { isGridded } from "./report/text.ts";
+import { ResourceMeter } from "./resources.ts";
+import { type RunStep, searchAll } from "./series.ts";
+import { checkReasons } from "./step.ts";
+
+export interface BenchmarkOptions {
+  readonly reportsDir: string;
+  /** The command line that repeats the benchmark. */
+  readonly command: string;
+  /** The command line that repeats the run in `folder`. */
+  readonly runCommand: (folder: string, subject: Subject) => string;
+}
+
+export interface Benchmarked {
+  readonly result: CapacityResult;
+  readonly reportPath: string;
+  /** Why the files are incomplete; null if all were written. The result is valid either way. */
+  readonly writeError: string | null;
+}
+
+/**
+ * Writes capacity.html, capacity.json and the folders of the runs that they refer to. Rejects with `RunError` before
+ * the first step if a target is missing or the folder cannot be created.
+ */
+export async function benchmarkCapacity(
+  prepared: Prepared,
+  { reportsDir, command, runCommand }: BenchmarkOptions,
+  context: SeriesContext,
+): Promise<Benchmarked> {
+  const { subjects, varied, phase } = prepared;
+  const [{ target, design }] = subjects as [Subject];
+  checkReportsDir(reportsDir);
+  await findTargets(subjects, reportsDir, context);
+  const startedAt = new Date();
+  const folder = join(reportsDir, makeRunFolder(reportsDir, "capacity", startedAt));
+  announce(prepared, context);
+  const runs: string[] = [];
+  const remove = (...path: readonly string[]): void => rmSync(join(folder, ...path), { recursive: true, force: true });
+  const run: RunStep = async (subject, plan, progress) => {
+    const meter = new ResourceMeter(phase);
+    const { samples, server, verdict } = await runPlan({
+      ...context,
+      ...subject.target,
+      plan,
+      progress,
+      command: (runFolder) => runCommand(runFolder, subject),
+      reportsDir: folder,
+      keep: false,
+      noPage: true,
+      onEvent: meter.onEvent,
+    });
+    runs.push(samples.run);
+    const hasFailed = checkReasons(verdict).some(({ kind }) => statusOf(kind) === "FAIL");
+    if (!hasFailed) remove(samples.run, isGridded(subject) ? "" : RUN_FILES.data);
+    return { samples, verdict, resources: meter.resources(server) };
+  };
+  const searched = await searchAll(prepared, run, context);
+  const result: CapacityResult = {
+    command,
+    plan: target.plan.name,
+    phase,
+    thresholds: [...new Set(subjects.flatMap((one) => one.design.thresholds))],
+    leftOut: design.leftOut,
+    varied,
+    startedAt: startedAt.toISOString(),
+    tookMs: Date.now() - startedAt.getTime(),
+    ...conclude(searched, context.interruption.by),
+  };
+  const kept = result.searches.flatMap(({ steps }) => steps.flatMap((step) => step.run ?? []));
+  const reportPath = join(folder, "capacity.html");
+  try {
+    for (const name of runs) if (!kept.includes(name)) remove(name);
+    writeFileSync(join(folder, "capacity.json"), `${JSON.stringify(result, null, 2)}\n`);
+    writeFileSync(reportPath, capacityPage(result));
+    for (const name of kept) await writeReport(join(folder, name));
+    return { result, reportPath, writeError: null };
+  } catch (error) {
+    const { syscall, message } = error as NodeJS.ErrnoException;
+    if (syscall === undefined) throw error;
+    return { result, reportPath, writeError: `cannot write to ${folder}: ${message}` };
+  }
+}
+
+/** Finds or builds every target before the budget starts, so that a missing one is reported at once. */
+async function findTargets(subjects: readonly Subject[], reportsDir: string, context: SeriesContext): Promise<void> {
+  const { environment, progress, interruption } = context;
+  const log = (text: string): void => progress.log(text);
+  for (const [{ registry }, design] of new Map(subjects.map((one) => [one.target, one.design]))) {
+    const plan = design.planAt(design.range.min, 0);
+    const { target } = plan;
+    if (isExternal(target)) {
+      log("the search overloads the external cluster on purpose, and its writes use space until it is compacted");
+      continue;
+    }
+    try {
+      await runtimeOfPlan({
+        plan,
+        registry,
+        target,
+        reportsDir,
+        keep: false,
+        environment,
+        log,
+        signal: interruption.signal,
+      });
+    } catch (error) {
+      if (interruption.by !== null) throw new RunError("interrupted before the load started", interruption.by);
+      throw isEnvironmentError(error) ? new RunError(error.message, "environment") : error;
+    }
+  }
+}
+
+function announce({ subjects, phase, stepMs, budgetMs }: Prepared, { progress }: SeriesContext): void {
+  const [{ design }] = subjects as [Subject];
+  const searches = subjects.length === 1 ? "1 search" : `${subjects.length} searches`;
+  progress.log(
+    `${searches} of phase "${phase}" in steps of ${formatDuration(stepMs * 1e6)}, within ${Math.round(budgetMs / 1000)} s`,
+  );
+  progress.log(`thresholds: ${design.thresholds.join("; ")}`);
+  if (design.leftOut.length > 0) progress.log(`left out of the plan: ${design.leftOut.join("; ")}`);
+}

@@ -1,0 +1,166 @@
+/** Concludes from the steps of the searches: each one's capacity and bottleneck, and the outcome of them all. */
+import { meetsThreshold } from "../../metrics/thresholds.ts";
+import type { Capacity, CapacityResult, Step } from "../../model/capacity.ts";
+import type { StopSignal } from "../../model/events.ts";
+import { decideOutcome, type Evidence, headlineOf, interruptEvidence } from "../../model/outcome.ts";
+import { isExternal } from "../../model/plan.ts";
+import type { ThresholdResult } from "../../model/threshold.ts";
+import { formatRate } from "../../report/format.ts";
+import { measuredText } from "../../report/text/threshold.ts";
+import { bottleneckOf } from "./bottleneck.ts";
+import { isRequirement } from "./design.ts";
+import { capacityText, isGridded, LIMITS, passText, searchName } from "./report/text.ts";
+import { type RateRange, Search } from "./search.ts";
+import type { Searched } from "./series.ts";
+
+/** Contradictory steps further apart than this factor mean that another search may well find another limit. */
+const OVERLAP_MAX = 1.1;
+/** CPU steal comes as pauses of several milliseconds, so this share of the busy time already raises a p99. */
+const STEAL_SHARE_MAX = 0.02;
+
+export function conclude(
+  all: readonly Searched[],
+  signal: StopSignal | null,
+): Pick<CapacityResult, "outcome" | "headline" | "searches"> {
+  const searches = all.map(capacityOf);
+  const evidence = all.flatMap(({ failures, design }, i) =>
+    failures.length > 0 ? failures : evidenceOfSearch(searches[i] as Capacity, design.range),
+  );
+  const outcome = decideOutcome(searches.map(searchName), [
+    ...interruptEvidence("bench", signal),
+    ...evidence,
+    ...warningsOf(searches.filter((_, i) => all[i]?.failures.length === 0)),
+  ]);
+  return { outcome, headline: headlineOf(outcome, passText(searches)), searches };
+}
+
+function capacityOf({ target, cell, design, steps, environment }: Searched): Capacity {
+  const search = new Search(design.range, steps);
+  const { bracket } = search;
+  const { plan } = target;
+  const byRate = steps.toSorted((a, b) => a.rate - b.rate);
+  const justBeyond = byRate.filter(({ rate }) => search.isJustBeyond(rate));
+  const beyond =
+    justBeyond.find(({ checks }) => checks === "FAIL") ?? justBeyond.findLast(({ checks }) => checks === "PASS");
+  // At the limit a resource may not look saturated yet, so a step beyond it is examined if it had the same cause.
+  const missed = byRate.filter(
+    ({ rate, limiter }) => limiter === bracket.limitedBy && rate >= (bracket.missedAt ?? Infinity),
+  );
+  const examined = missed.findLast((step) => justBeyond.includes(step)) ?? missed[0];
+  const hasFailed = steps.some(({ checks }) => checks === "FAIL");
+  const setting = {
+    cores: environment?.cores ?? Infinity,
+    sharesHost: !isExternal(plan.target),
+    memberCpus: plan.resources.cpus,
+    hasSlowLinks: design.planAt(design.range.min, 0).faults.some(({ fault }) => fault.kind === "latency"),
+  };
+  // A run is worth its disk space if it failed, or shows the store at or just beyond the limit of a single search.
+  const shown = isGridded({ cell }) ? [] : [atLimit({ steps, rate: bracket.rate }), beyond ?? examined];
+  return {
+    target: target.name,
+    cell,
+    members: plan.members,
+    ...bracket,
+    bottleneck: examined === undefined || hasFailed ? null : bottleneckOf(examined, byRate[0] as Step, setting),
+    beyond: beyond === undefined ? null : steps.indexOf(beyond),
+    hasFailed,
+    environment,
+    steps: steps.map((step) => (step.checks === "FAIL" || shown.includes(step) ? step : { ...step, run: null })),
+  };
+}
+
+/** The last step that held at the limit, preferring one whose checks passed. */
+function atLimit({ steps, rate }: Pick<Capacity, "steps" | "rate">): Step | undefined {
+  const held = steps.filter((step) => step.rate === rate && step.verdict === "held");
+  return held.findLast(({ checks }) => checks === "PASS") ?? held.at(-1);
+}
+
+/** A search passes if it has found a rate, and consistency was checked both at that rate and just beyond it. */
+function evidenceOfSearch(capacity: Capacity, range: RateRange): readonly Evidence[] {
+  const { steps, missedAt, limitedBy, beyond } = capacity;
+  const subject = searchName(capacity);
+  const inconclusive = (why: string): Evidence[] => [{ subject, kind: "inconclusive", summary: `${subject}: ${why}` }];
+  const [last, held] = [steps.at(-1), atLimit(capacity)];
+  if (last === undefined) return inconclusive("no step was completed");
+  const stopped =
+    last.verdict === "undecided"
+      ? `a threshold could not be evaluated (${last.reasons[0]})`
+      : "the search stopped early";
+  if (held === undefined) {
+    const lowest = steps.findLast(({ rate, verdict }) => rate === missedAt && verdict === "missed");
+    if (lowest === undefined || limitedBy === null) return inconclusive(stopped);
+    const at = formatRate(lowest.rate);
+    if (limitedBy !== "server") return inconclusive(`${LIMITS[limitedBy]} even at ${at} (${lowest.reasons[0]})`);
+    if (lowest.rate > range.min)
+      return inconclusive(`the thresholds were missed at ${at} (${lowest.reasons[0]}), and ${stopped}`);
+    return [
+      {
+        subject,
+        kind: "threshold",
+        summary: `${subject}: the thresholds hold at no rate down to ${at} (${lowest.reasons[0]})`,
+      },
+    ];
+  }
+  const requirements = held.thresholds.filter(isRequirement).map((one) => evidenceOfRequirement(one, capacity));
+  const text = capacityText(capacity);
+  if (held.checks !== "PASS") return [...requirements, ...inconclusive(`${text}; ${held.checksReason}`)];
+  if (limitedBy !== "max-rate" && beyond === null) {
+    const doubt = steps.find(({ rate }) => rate === missedAt)?.checksReason ?? stopped;
+    return [...requirements, ...inconclusive(`${text}; consistency was not checked just beyond the limit: ${doubt}`)];
+  }
+  return [{ subject, kind: "pass", summary: `${subject}: ${text}` }, ...requirements];
+}
+
+/** A required throughput is missed only if even the upper end of the bracket would not have reached it. */
+function evidenceOfRequirement(result: ThresholdResult, capacity: Capacity): Evidence {
+  const { rate, missedAt, limitedBy } = capacity;
+  const subject = `${searchName(capacity)}: ${result.text}`;
+  const summary = `${subject}, measured at the limit: ${measuredText(result)}`;
+  if (result.verdict === "met") return { subject, kind: "pass", summary };
+  const atMost =
+    limitedBy === "server" && result.value !== null ? (result.value * Number(missedAt)) / Number(rate) : Infinity;
+  if (!meetsThreshold(result, atMost)) return { subject, kind: "threshold", summary };
+  return { subject, kind: "inconclusive", summary: `${summary}, but the true limit may be high enough` };
+}
+
+/** One warning for each kind of doubt, however many searches it concerns. */
+function warningsOf(searches: readonly Capacity[]): readonly Evidence[] {
+  const warning = (subject: string, applies: (one: Capacity) => boolean, text: string): Evidence[] => {
+    const names = searches.filter((one) => one.rate !== null && applies(one)).map(searchName);
+    const which = names.length > 3 ? `${names.length} of ${searches.length} searches` : names.join("; ");
+    return names.length === 0 ? [] : [{ subject, kind: "warning", summary: `${text} (${which})` }];
+  };
+  return [
+    ...warning(
+      "lower bound",
+      ({ limitedBy }) => limitedBy === "generator" || limitedBy === "proxy",
+      "Only a lower bound: faultline's load generator or proxy could not keep up, so the store may sustain more",
+    ),
+    ...warning(
+      "busy host",
+      ({ limitedBy }) => limitedBy === "host",
+      "Only a lower bound: other programs used more CPU than the store, so repeat the search on a quiet host",
+    ),
+    ...warning(
+      "CPU steal",
+      hadSteal,
+      "A hypervisor withheld over 2 % of the CPU time at the limit (CPU steal), so a quiet host may sustain more",
+    ),
+    ...warning(
+      "noisy",
+      ({ overlap }) => overlap !== null && overlap.to / overlap.from > OVERLAP_MAX,
+      "Noisy result: a step missed at a rate more than 10 % below one that held",
+    ),
+    ...warning(
+      "not confirmed",
+      ({ isConfirmed }) => !isConfirmed,
+      "The limit was not confirmed by repeated steps; raise --budget",
+    ),
+  ];
+}
+
+function hadSteal({ steps, missedAt }: Capacity): boolean {
+  const sum = (field: "stolenCores" | "hostCores"): number =>
+    steps.reduce((total, { rate, resources }) => total + (rate === missedAt ? (resources[field] ?? 0) : 0), 0);
+  return sum("stolenCores") > STEAL_SHARE_MAX * sum("hostCores");
+}

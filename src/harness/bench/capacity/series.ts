@@ -1,0 +1,93 @@
+/** Runs the steps of all searches within one budget, always refining the search whose bracket is widest. */
+import { wasSaturated } from "../../load/saturation.ts";
+import type { Step } from "../../model/capacity.ts";
+import { type Evidence, statusOf } from "../../model/outcome.ts";
+import type { Plan } from "../../model/plan.ts";
+import type { Environment } from "../../model/samples.ts";
+import { formatRate } from "../../report/format.ts";
+import type { Progress } from "../../run/hooks.ts";
+import { evidenceOfFailure, Series, type SeriesContext } from "../../run/series.ts";
+import { median } from "../../stats/median.ts";
+import type { Prepared, Subject } from "./prepare.ts";
+import { searchName, stepText } from "./report/text.ts";
+import { Search } from "./search.ts";
+import { checkReasons, type StepRun, stepOf } from "./step.ts";
+
+/** Runs the plan of one step. Rejects as `runPlan` does. */
+export type RunStep = (subject: Subject, plan: Plan, progress: Progress) => Promise<StepRun>;
+
+/** Everything that one search has found. */
+export interface Searched extends Subject {
+  readonly steps: Step[];
+  /** Violations, crashes and runs without a result. The first one ends the search. */
+  readonly failures: Evidence[];
+  environment: Environment | null;
+}
+
+/** Resolves when every search has ended, no further step fits into the budget, or a signal has arrived. */
+export async function searchAll(
+  prepared: Prepared,
+  run: RunStep,
+  context: SeriesContext,
+): Promise<readonly Searched[]> {
+  const { subjects, budgetMs } = prepared;
+  const series = new Series(context, { budgetMs, firstSeed: subjects[0]?.target.plan.seed ?? 0 });
+  const all: readonly Searched[] = subjects.map((one) => ({ ...one, steps: [], failures: [], environment: null }));
+  const overheadsMs = [prepared.overheadMs];
+  for (const _ of series.steps()) {
+    const next = nextStep(all, series.leftMs - median(overheadsMs));
+    if (next === undefined) break;
+    const { searched, rate } = next;
+    const name = searchName({ target: searched.target.name, cell: searched.cell });
+    const label = `${name} at ${formatRate(rate)}`;
+    const plan = searched.design.planAt(rate, series.nextSeed());
+    const { result, error, tookMs } = await series.run(label, (progress) => run(searched, plan, progress));
+    if (error !== null) {
+      const failure = evidenceOfFailure(name, error);
+      if (failure.kind !== context.interruption.by) searched.failures.push(failure);
+      continue;
+    }
+    const step = stepOf(rate, plan, result);
+    // The measurements of an interrupted step are incomplete, but a violation in it is real.
+    if (result.verdict.interrupted && step.checks !== "FAIL") break;
+    overheadsMs.push(tookMs - step.durationMs);
+    searched.steps.push(step);
+    const { environment } = result.samples;
+    // The warning about a saturated load generator concerns this step only, whose limiter records it.
+    const warnings = environment.warnings.filter((warning) => !wasSaturated(prepared.phase, [warning]));
+    searched.environment ??= { ...environment, warnings };
+    for (const { kind, summary, details = [] } of checkReasons(result.verdict))
+      if (statusOf(kind) === "FAIL")
+        searched.failures.push({
+          subject: name,
+          kind,
+          summary: `${label}: ${summary}`,
+          details: [...details, `repeat: ${result.samples.command}`],
+        });
+    context.progress.log(`${label}: ${stepText(step)}`);
+  }
+  return all;
+}
+
+/**
+ * The widest bracket goes first, so that every search has a rough result early. Among equals, the searches take turns,
+ * so that drift of the host affects them alike.
+ */
+function nextStep(
+  all: readonly Searched[],
+  leftMs: number,
+): { readonly searched: Searched; readonly rate: number } | undefined {
+  const searches = all.map(({ design, steps }) => new Search(design.range, steps));
+  const candidates = all.flatMap((searched, index) => {
+    const { design, target, failures } = searched;
+    const search = searches[index] as Search;
+    // The previous cell's limit is a better guess than the plan's rate.
+    const neighbour = searches.findLast((_, i) => i < index && all[i]?.target === target);
+    const rate = failures.length > 0 ? null : search.next(design.startRate(neighbour?.bracket.rate ?? null));
+    return rate === null || design.durationMs(rate) > leftMs ? [] : [{ searched, rate, width: search.width }];
+  });
+  const unbounded = candidates.find(({ width }) => width === Infinity);
+  return (
+    unbounded ?? candidates.sort((a, b) => b.width - a.width || a.searched.steps.length - b.searched.steps.length)[0]
+  );
+}

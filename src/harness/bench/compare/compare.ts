@@ -1,0 +1,234 @@
+/** Executes a comparison: qualifies both builds, measures pairs of runs until it is decided, and writes its folder. */
+
+import { rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { Prng } from "../../../base/prng.ts";
+import { evaluateRunThresholds, percentilesIn } from "../../metrics/thresholds.ts";
+import type { MetricUnit } from "../../model/metric.ts";
+import { type Evidence, interruptEvidence } from "../../model/outcome.ts";
+import type { Plan } from "../../model/plan.ts";
+import type { Samples } from "../../model/samples.ts";
+import type { ThresholdResult } from "../../model/threshold.ts";
+import { RunError } from "../../run/error.ts";
+import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
+import { isEnvironmentError } from "../../run/runtime.ts";
+import { resultOf, Series } from "../../run/series.ts";
+import { Bench, uncheckedMetrics } from "./bench.ts";
+import type { Build, Comparison, Measured, Pair } from "./comparison.ts";
+import { conclude, type Findings, isDecided } from "./conclude.ts";
+import { Duet } from "./duet.ts";
+import { capacityMetric } from "./limits.ts";
+import { fixedRate, measuredMs, metricScopeOf, pairPlan } from "./load.ts";
+import type { CompareOptions } from "./options.ts";
+import { comparisonPage } from "./page.ts";
+import { failuresIn, findBuild, qualifyBuild, type ResolvedBuild, untestedBuild } from "./qualify.ts";
+import { PAIR_MS, plannedLooks } from "./schedule.ts";
+import { namesOf } from "./text.ts";
+
+export const COMPARISON_FILES = { comparison: "comparison.json", page: "report.html" } as const;
+
+/**
+ * The maximum number of inconclusive pairs of runs that may be discarded. More could hide a build that fails whenever
+ * the host is busy.
+ */
+const DISCARDED_MAX = 2;
+
+/**
+ * Compares two builds and leaves a folder with comparison.json and a report. A crash, hang or violation in any run ends
+ * it with that outcome. Rejects with `RunError` when a build cannot be found, launched or connected to, and when it is
+ * interrupted before the first pair.
+ */
+export async function compare(options: CompareOptions): Promise<Comparison> {
+  const runner = new ComparisonRunner(options);
+  const outcome = await Promise.race([runner.run(), options.interruption.again]);
+  if (typeof outcome !== "string") return outcome;
+  runner.kill();
+  throw new RunError("stopped immediately", outcome);
+}
+
+class ComparisonRunner {
+  readonly #options: CompareOptions;
+  readonly #startedAt = new Date();
+  /** Tracks the budget and runs the pairs. */
+  readonly #series: Series;
+  readonly #prng: Prng;
+  readonly #names: readonly [string, string];
+  readonly #evidence: Evidence[] = [];
+  readonly #pairs: Pair[] = [];
+  readonly #thresholdRuns: (readonly ThresholdResult[])[] = [];
+  #discarded = 0;
+  /** The unit of every metric that any run had. */
+  readonly #units = new Map<string, MetricUnit>();
+  #name = "";
+  #benches: readonly { kill(): void }[] = [];
+
+  constructor(options: CompareOptions) {
+    this.#options = options;
+    this.#series = new Series(options, { budgetMs: options.budgetMs });
+    this.#prng = new Prng(options.seed);
+    this.#names = namesOf({ a: { target: options.a.text }, b: { target: options.b.text } });
+  }
+
+  async run(): Promise<Comparison> {
+    const { reportsDir, plan, interruption } = this.#options;
+    checkReportsDir(reportsDir);
+    try {
+      const options = this.#options;
+      const [a, b] = [await findBuild(options.a, options), await findBuild(options.b, options)];
+      this.#name = makeRunFolder(reportsDir, `compare-${plan.name}`, this.#startedAt);
+      const bench = new Bench(this.#folder, options);
+      const duet = new Duet(this.#folder, options);
+      this.#benches = [bench, duet];
+      const qualify = async (found: ResolvedBuild, name: string, label?: string): Promise<Build> => {
+        const { build, evidence } = await qualifyBuild(
+          { ...found, name, label, seed: this.#nextSeed() },
+          bench,
+          options,
+        );
+        this.#evidence.push(...evidence);
+        return build;
+      };
+      const baseline = await qualify(a, this.#names[0]);
+      const isQualified = baseline.promises.verdict === "kept";
+      const builds = {
+        a: baseline,
+        b: isQualified ? await qualify(b, this.#names[1], options.label) : untestedBuild(b),
+      };
+      if (builds.b.promises.verdict !== "kept") return this.#end(builds, 0);
+      const capacities = [builds.a, builds.b].map(({ capacityPerSecond }) => capacityPerSecond as number);
+      const rate = fixedRate(this.#options.phase, capacities);
+      await this.#measure(duet, { a, b }, rate);
+      // After an interrupt, there is something to report only if a pair failed or was measured.
+      if (this.#pairs.length === 0 && this.#series.runs === this.#discarded) bench.throwIfInterrupted();
+      return this.#end(builds, rate);
+    } catch (error) {
+      if (this.#name !== "" && interruption.by !== null) rmSync(this.#folder, { recursive: true, force: true });
+      throw isEnvironmentError(error) ? new RunError(error.message, "environment") : error;
+    }
+  }
+
+  kill(): void {
+    for (const bench of this.#benches) bench.kill();
+  }
+
+  get #folder(): string {
+    return join(this.#options.reportsDir, this.#name);
+  }
+
+  /** Runs pairs until the comparison is decided, a run fails or the budget is spent. */
+  async #measure(duet: Duet, builds: Readonly<Record<"a" | "b", ResolvedBuild>>, rate: number): Promise<void> {
+    const { plan, phase, limits, durationMs, budgetMs, progress } = this.#options;
+    const series = this.#series;
+    const looks = plannedLooks(budgetMs);
+    const pairsMax = looks.at(-1) as number;
+    const required = limits.filter(({ required }) => required).map(({ figure }) => figure);
+    const load = pairPlan(plan, phase, rate, durationMs ?? measuredMs(phase, rate, required));
+    progress.log(`up to ${pairsMax} pairs at ${rate} requests per second`);
+    const pairMs = (): number => (series.runs === 0 ? PAIR_MS : series.runningMs / series.runs);
+    // The first pair always runs. Any other starts if at least half of it fits into the budget.
+    for (const step of series.steps(Infinity, () => (series.runs === 0 ? -Infinity : pairMs() / 2))) {
+      const done = this.#pairs.length;
+      if (done === pairsMax) return;
+      const leftMs = Math.max(pairMs(), Math.min((pairsMax - done) * pairMs(), series.leftMs));
+      const label = `pair ${done + 1} of ${pairsMax}, ${Math.ceil(leftMs / 60_000)} min left`;
+      const end = await series.run(label, ({ status }) => this.#pair(duet, builds, load, `pair ${step + 1}`, status));
+      if (end.error !== null && series.isInterrupted && done > 0) return;
+      const result = resultOf(end);
+      if (result === "failed" || (result === "measured" && isDecided(this.#findings(), looks.includes(done + 1))))
+        return;
+    }
+  }
+
+  /** Runs one pair. An inconclusive pair is discarded with a warning; a failure is never discarded. */
+  async #pair(
+    duet: Duet,
+    builds: Readonly<Record<"a" | "b", ResolvedBuild>>,
+    load: Plan,
+    subject: string,
+    status: (state: string) => void,
+  ): Promise<"measured" | "discarded" | "failed"> {
+    const { limits, thresholds } = this.#options;
+    // Both builds get the same seed, and so the same keys, values and arrival times.
+    const seed = this.#nextSeed();
+    const first = this.#prng.pick(["a", "b"] as const);
+    const { a, b } = await duet.run(
+      builds,
+      { ...load, seed },
+      first,
+      status,
+      percentilesIn([...limits, ...thresholds]),
+    );
+    const failures = [a, b].flatMap((run, i) => failuresIn(run, `${subject}, run of ${this.#names[i]}`));
+    this.#evidence.push(...failures);
+    if (failures.length > 0 || a.samples === null || b.samples === null) return "failed";
+    const [doubt] = [...a.reasons, ...b.reasons];
+    if (doubt !== undefined) {
+      const kind = ++this.#discarded > DISCARDED_MAX ? "inconclusive" : "warning";
+      this.#evidence.push({ subject, kind, summary: `${subject} was discarded: ${doubt.summary}` });
+      return "discarded";
+    }
+    this.#pairs.push({
+      first,
+      seed,
+      a: this.#metrics(a.samples, a.capacityPerSecond),
+      b: this.#metrics(b.samples, b.capacityPerSecond),
+    });
+    this.#thresholdRuns.push(evaluateRunThresholds(thresholds, b.samples, { staleness: [] }));
+    return "measured";
+  }
+
+  #metrics(samples: Samples, capacityPerSecond: number): Measured {
+    const capacity = {
+      name: capacityMetric(this.#options.phase),
+      value: capacityPerSecond,
+      unit: "per-second",
+    } as const;
+    const metrics = [...uncheckedMetrics(samples), capacity];
+    for (const { name, unit } of metrics) this.#units.set(name, unit);
+    return Object.fromEntries(metrics.map(({ name, value }) => [name, value]));
+  }
+
+  #findings(): Findings {
+    const { phase, limits, thresholds, budgetMs, interruption } = this.#options;
+    return {
+      names: this.#names,
+      phase: metricScopeOf(phase),
+      limits,
+      thresholds,
+      looks: plannedLooks(budgetMs).length,
+      evidence: [...this.#evidence, ...interruptEvidence("comparison", interruption.by)],
+      pairs: this.#pairs,
+      thresholdRuns: this.#thresholdRuns,
+      units: this.#units,
+      pairsMs: this.#series.runningMs,
+    };
+  }
+
+  #end(builds: Pick<Comparison, "a" | "b">, ratePerSecond: number): Comparison {
+    const { budgetMs, plan, seed, command, label, interruption } = this.#options;
+    const looks = plannedLooks(budgetMs);
+    const comparison: Comparison = {
+      version: 1,
+      run: this.#name,
+      command,
+      startedAt: this.#startedAt.toISOString(),
+      tookMs: Math.round(this.#series.elapsedMs),
+      plan: plan.name,
+      seed,
+      ...builds,
+      ...(label === undefined ? {} : { label }),
+      ratePerSecond,
+      looks,
+      pairs: this.#pairs,
+      ...conclude(this.#findings()),
+      interrupted: interruption.by !== null,
+    };
+    writeFileSync(join(this.#folder, COMPARISON_FILES.comparison), `${JSON.stringify(comparison, null, 2)}\n`);
+    writeFileSync(join(this.#folder, COMPARISON_FILES.page), comparisonPage(comparison));
+    return comparison;
+  }
+
+  #nextSeed(): number {
+    return this.#prng.below(1_000_000);
+  }
+}

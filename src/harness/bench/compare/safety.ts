@@ -1,0 +1,60 @@
+/** The safety run: a build must pass the consistency and liveness checks under a fault before its speed counts. */
+
+import { type Evidence, evidenceOfPart } from "../../model/outcome.ts";
+import type { Verdict } from "../../model/verdict.ts";
+import { detailedOutcome } from "../../report/ci/run-result.ts";
+import type { Progress } from "../../run/hooks.ts";
+import type { RunResult } from "../../run/run.ts";
+import { resultOf, Series, type SeriesContext } from "../../run/series.ts";
+import type { SafetyResult } from "./comparison.ts";
+
+/**
+ * The maximum number of safety runs per build. An inconclusive one, whose fault had no effect for example, is repeated
+ * once.
+ */
+const ATTEMPTS_MAX = 2;
+
+export function safetySubject(name: string): string {
+  return `safety run of ${name}`;
+}
+
+/**
+ * Runs `attempt` (numbered from 1) and returns the last verdict, with evidence of every attempt. Only an inconclusive
+ * attempt is repeated, and it remains as a warning. Rejects as `attempt` does.
+ */
+export async function runSafety(
+  name: string,
+  attempt: (number: number, progress: Progress) => Promise<RunResult>,
+  context: SeriesContext,
+): Promise<{ readonly verdict: Verdict; readonly evidence: readonly Evidence[] }> {
+  const series = new Series(context);
+  const earlier: Evidence[] = [];
+  for (let number = 1; ; number++) {
+    const end = await series.run(name, (progress) => attempt(number, progress));
+    const { verdict, samples, reportPath } = resultOf(end);
+    const subject = safetySubject(name);
+    const part = {
+      subject,
+      summary: `${subject}: ${verdict.headline}`,
+      details: [`report: ${reportPath}`, `repeat this run: ${samples.command}`],
+      durationMs: end.tookMs,
+    };
+    if (number === ATTEMPTS_MAX || !mayRepeat(verdict))
+      return { verdict, evidence: [...earlier, ...evidenceOfPart(part, detailedOutcome(verdict, samples))] };
+    earlier.push({ ...part, kind: "warning", summary: `${subject} was repeated: ${verdict.headline}` });
+  }
+}
+
+/**
+ * Whether the safety run may be repeated. Not after a phase without responses: that may have been a hang, which a
+ * second attempt must not hide.
+ */
+function mayRepeat({ outcome: { reasons }, silentPhases = [] }: Verdict): boolean {
+  return reasons.length > 0 && reasons.every(({ kind }) => kind === "inconclusive") && silentPhases.length === 0;
+}
+
+/** The safety run's result as comparison.json records it. */
+export function safetyResultOf({ outcome, headline, run }: Verdict, flushed: number | null): SafetyResult {
+  const isBroken = outcome.reasons.some(({ kind }) => kind === "violation");
+  return { run, flushed, headline, verdict: outcome.status === "PASS" ? "kept" : isBroken ? "broken" : "unknown" };
+}

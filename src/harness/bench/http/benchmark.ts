@@ -1,0 +1,165 @@
+/** Measures the JSON gateway of each target in both read modes, in alternating rounds. */
+import { randomBytes } from "node:crypto";
+import type { Cluster } from "../../cluster/cluster.ts";
+import { BUSY_SHARE } from "../../load/saturation.ts";
+import { membersCpuMicros } from "../../metrics/cpu.ts";
+import { STANDARD_PERCENTILES } from "../../model/metric.ts";
+import { decideOutcome, type Evidence, interruptEvidence, type Outcome } from "../../model/outcome.ts";
+import type { RequestSummary } from "../../model/samples.ts";
+import { formatCount, formatRate } from "../../report/format.ts";
+import { RunError } from "../../run/error.ts";
+import { evidenceOfFailure, Series, type SeriesContext } from "../../run/series.ts";
+import { READ_MODES, type ReadMode } from "../read-modes/options.ts";
+import type { BenchTarget } from "../target.ts";
+import { type OpenCluster, openCluster, writeKey } from "./connect.ts";
+import { Reads, runRound } from "./round.ts";
+
+const ROUND_MS = 2000;
+const TIMEOUT_MS = 2000;
+
+export interface HttpOptions {
+  readonly targets: readonly BenchTarget[];
+  readonly connections: number;
+  readonly valueBytes: number;
+  /** The measured time for each read mode on each target. */
+  readonly durationMs: number;
+  /** Where launched clusters keep their data. */
+  readonly reportsDir: string;
+}
+
+/** One read mode on one target, as `bench http --json` prints it. Latencies cover the successful reads. */
+export interface HttpMeasurement extends RequestSummary {
+  readonly target: string;
+  readonly mode: ReadMode;
+  /** The number of errors by reason. */
+  readonly errors: Readonly<Record<string, number>>;
+  /** User and system time of all members per read; null if a member does not report it. */
+  readonly serverCpuMicrosPerOperation: number | null;
+  /** The load generator was saturated, so the gateway may be faster. */
+  readonly generatorWasLimit: boolean;
+}
+
+export interface HttpResult {
+  readonly outcome: Outcome;
+  readonly measurements: readonly HttpMeasurement[];
+}
+
+/** Measures one target after the other. A target that fails does not stop the others. */
+export async function benchmarkHttp(options: HttpOptions, context: SeriesContext): Promise<HttpResult> {
+  const { targets } = options;
+  const series = new Series(context);
+  const measurements: HttpMeasurement[] = [];
+  const evidence: Evidence[] = [];
+  for (const index of series.steps(targets.length)) {
+    const target = targets[index] as BenchTarget;
+    const { result, error } = await series.run(null, () => measureTarget(target, options, context));
+    if (error !== null) evidence.push(evidenceOfFailure(target.name, error));
+    else {
+      measurements.push(...result.measurements);
+      evidence.push(...evidenceOfTarget(target.name, result));
+    }
+  }
+  const expected = targets.map(({ name }) => name);
+  const outcome = decideOutcome(expected, [...interruptEvidence("bench", context.interruption.by), ...evidence]);
+  return { outcome, measurements };
+}
+
+interface TargetResult {
+  readonly measurements: readonly HttpMeasurement[];
+  readonly crashed: readonly string[];
+}
+
+async function measureTarget(target: BenchTarget, options: HttpOptions, context: SeriesContext): Promise<TargetResult> {
+  const open = await openCluster(target, options.reportsDir, context);
+  const measuring = (async (): Promise<TargetResult> => {
+    try {
+      const measurements = await measureModes(open, target, options, context);
+      return {
+        measurements,
+        crashed: open.cluster.members.flatMap(({ name, hasCrashed }) => (hasCrashed ? name : [])),
+      };
+    } finally {
+      await open.close();
+    }
+  })();
+  const ended = await Promise.race([measuring, context.interruption.again]);
+  if (typeof ended !== "string") return ended;
+  open.cluster.killAll();
+  throw new RunError("stopped immediately", ended);
+}
+
+async function measureModes(
+  open: OpenCluster,
+  target: BenchTarget,
+  { connections, valueBytes, durationMs }: HttpOptions,
+  { progress, interruption: { signal } }: SeriesContext,
+): Promise<readonly HttpMeasurement[]> {
+  const { cluster } = open;
+  const value = randomBytes(valueBytes);
+  await writeKey(open, value, target);
+  const rounds = Math.ceil(durationMs / ROUND_MS);
+  const settings = {
+    endpoints: cluster.members.map(({ directClientEndpoint }) => directClientEndpoint),
+    tls: target.access.tls,
+    key: open.key.toString("base64"),
+    value: value.toString("base64"),
+    connections,
+    durationMs: durationMs / rounds,
+    timeoutMs: TIMEOUT_MS,
+    signal,
+  };
+  const totals = READ_MODES.map((mode) => ({ mode, reads: new Reads(), cpuMicros: 0 as number | null }));
+  // Round 0 is a warm-up. The order of the modes alternates, so that drift of the host affects both alike.
+  for (let round = 0; round <= rounds; round++)
+    for (const total of round % 2 === 0 ? totals : totals.toReversed()) {
+      if (signal.aborted) break;
+      progress.status(
+        `${target.name}: ${total.mode} reads, ${round === 0 ? "warm-up" : `round ${round} of ${rounds}`}`,
+      );
+      const token = await currentToken(open);
+      const before = await cpuSeconds(cluster);
+      const serializable = total.mode === "serializable";
+      await runRound({ ...settings, token, serializable }, round === 0 ? new Reads() : total.reads);
+      if (round === 0) continue;
+      const used = membersCpuMicros(before, await cpuSeconds(cluster));
+      total.cpuMicros = used === null || total.cpuMicros === null ? null : total.cpuMicros + used;
+    }
+  return totals.map(({ mode, reads: { tally, reasons, elapsedMs, busyMs, responses }, cpuMicros }) => ({
+    target: target.name,
+    mode,
+    ...tally.summary(elapsedMs * 1e6, STANDARD_PERCENTILES),
+    errors: Object.fromEntries([...reasons].sort(([, a], [, b]) => b - a)),
+    serverCpuMicrosPerOperation: cpuMicros === null || tally.ok === 0 ? null : cpuMicros / responses,
+    generatorWasLimit: elapsedMs > 0 && busyMs / elapsedMs >= BUSY_SHARE,
+  }));
+}
+
+/** The token to send; null if authentication is off. A gRPC read first makes the login renew an expired token. */
+async function currentToken({ cluster }: OpenCluster): Promise<string | null> {
+  const [login, [member]] = [cluster.logins?.operator, cluster.members];
+  if (login === undefined || member === undefined) return null;
+  await cluster.servesLinearizable(member.name, TIMEOUT_MS);
+  return login.token ?? null;
+}
+
+async function cpuSeconds(cluster: Cluster): Promise<Readonly<Record<string, number | null>>> {
+  const read = async (name: string) => [name, (await cluster.scrape(name, TIMEOUT_MS))?.cpuSeconds ?? null] as const;
+  return Object.fromEntries(await Promise.all(cluster.members.map(({ name }) => read(name))));
+}
+
+/** No fault is injected and a closed loop cannot overload the store, so a single error fails the benchmark. */
+export function evidenceOfTarget(subject: string, { measurements, crashed }: TargetResult): readonly Evidence[] {
+  const problems = measurements.flatMap(({ mode, ok, failed, errors }): Evidence[] => {
+    const reasons = Object.entries(errors).map(([reason, times]) => `${formatCount(times)} × ${reason}`);
+    const summary = `${subject}: ${formatCount(failed)} of ${formatCount(ok + failed)} ${mode} reads failed (${reasons[0]})`;
+    if (failed > 0) return [{ subject, kind: "liveness", summary, details: reasons.slice(1) }];
+    return ok > 0 ? [] : [{ subject, kind: "inconclusive", summary: `${subject}: no ${mode} read was measured` }];
+  });
+  if (crashed.length > 0)
+    problems.push({ subject, kind: "crash", summary: `${subject}: ${crashed.join(", ")} crashed` });
+  const rates = measurements.map(
+    ({ mode, perSecond, generatorWasLimit }) =>
+      `${generatorWasLimit ? "at least " : ""}${formatRate(perSecond)} ${mode}`,
+  );
+  return problems.length > 0 ? problems : [{ subject, kind: "pass", summary: `${subject}: ${rates.join(", ")}` }];
+}

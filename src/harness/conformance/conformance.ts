@@ -1,0 +1,119 @@
+/** Tests each target's conformance with etcd, one target after the other, and decides the outcome. */
+
+import type { BenchTarget } from "../bench/target.ts";
+import { decideOutcome, type Evidence, interruptEvidence, type Outcome } from "../model/outcome.ts";
+import { type Deviation, type Profile, traitsOf } from "../model/store-traits.ts";
+import { RunError } from "../run/error.ts";
+import { evidenceOfFailure, Series, type SeriesContext } from "../run/series.ts";
+import type { Row } from "./row.ts";
+import { runRows } from "./runner.ts";
+import { openSubject, type Subject, type SubjectOptions } from "./subject.ts";
+import { evidenceOfRow, type ProfileVerdict, type RowResult, resultOf, verdictOf } from "./verdict.ts";
+
+export interface ConformanceOptions extends SubjectOptions {
+  readonly targets: readonly BenchTarget[];
+  /** The rows to run, and those of a complete run. */
+  readonly rows: readonly Row[];
+  readonly complete: readonly Row[];
+  /** The profile that decides the outcome. Default: each target's own. */
+  readonly profile?: Profile | undefined;
+  /** How long each guarantee is tested under load. */
+  readonly loadMs: number;
+}
+
+export interface TargetConformance {
+  /** The target as the user wrote it. */
+  readonly target: string;
+  readonly description: string;
+  /** The version that Status reports. */
+  readonly version: string | null;
+  readonly disposable: boolean;
+  /** The profile that decided the outcome. */
+  readonly profile: Profile;
+  readonly deviations: readonly Deviation[];
+  /** The members that crashed. */
+  readonly crashed: readonly string[];
+  readonly verdicts: readonly ProfileVerdict[];
+  readonly rows: readonly RowResult[];
+}
+
+export interface ConformanceResult {
+  readonly outcome: Outcome;
+  /** The targets that could be started or reached. */
+  readonly targets: readonly TargetConformance[];
+}
+
+/** Never rejects: a target that cannot be tested becomes evidence, and does not stop the others. */
+export async function testConformance(options: ConformanceOptions, context: SeriesContext): Promise<ConformanceResult> {
+  const series = new Series(context);
+  const targets: TargetConformance[] = [];
+  const evidence: Evidence[] = [];
+  for (const index of series.steps(options.targets.length)) {
+    const target = options.targets[index] as BenchTarget;
+    const { result, error } = await series.run(null, () => testTarget(target, options, context));
+    if (error !== null) evidence.push(evidenceOfFailure(target.name, error));
+    else {
+      targets.push(result);
+      evidence.push(...evidenceOfTarget(result, options.targets.length > 1));
+    }
+  }
+  const expected = options.targets.map(({ name }) => name);
+  const outcome = decideOutcome(expected, [...interruptEvidence("conformance", context.interruption.by), ...evidence]);
+  return { outcome, targets };
+}
+
+/** The evidence of each row, and one piece under the target's own name. `isOneOfMany` adds that name to the rows'. */
+export function evidenceOfTarget(result: TargetConformance, isOneOfMany: boolean): readonly Evidence[] {
+  const { target: subject, profile, rows, crashed } = result;
+  const ofRows = rows.map((row) => evidenceOfRow(isOneOfMany ? `${row.id} on ${subject}` : row.id, row, profile));
+  const own = (kind: Evidence["kind"], text: string): readonly Evidence[] => [
+    ...ofRows,
+    { subject, kind, summary: `${subject}: ${text}` },
+  ];
+  if (crashed.length > 0) return own("crash", `${crashed.join(", ")} crashed`);
+  if (rows.some(({ profiles }) => profiles.includes(profile))) return own("pass", "no member was seen to crash");
+  return own("inconclusive", `no selected row belongs to the profile ${profile}`);
+}
+
+async function testTarget(
+  target: BenchTarget,
+  options: ConformanceOptions,
+  context: SeriesContext,
+): Promise<TargetConformance> {
+  const subject = await openSubject(target, options, context);
+  const testing = testSubject(subject, target, options, context).finally(() => subject.close());
+  const ended = await Promise.race([testing, context.interruption.again]);
+  if (typeof ended !== "string") return ended;
+  subject.killAll();
+  throw new RunError("stopped immediately", ended);
+}
+
+async function testSubject(
+  subject: Subject,
+  { name, plan }: BenchTarget,
+  { rows: selected, complete, loadMs, profile = traitsOf(plan.target).profile }: ConformanceOptions,
+  { progress, interruption: { signal } }: SeriesContext,
+): Promise<TargetConformance> {
+  const { store, outage, withoutQuorum, description, version, deviations } = subject;
+  const crashedIn = new Map<string, Row | undefined>();
+  let current: Row | undefined;
+  const noteCrashes = (): void => {
+    for (const member of subject.crashed()) if (!crashedIn.has(member)) crashedIn.set(member, current);
+  };
+  const observations = await runRows(selected, { store, outage, withoutQuorum, loadMs, signal }, (row) => {
+    noteCrashes();
+    current = row;
+    progress.status(`${name}: row ${selected.indexOf(row) + 1} of ${selected.length}, ${row.id}`);
+  });
+  noteCrashes();
+  const rows = [...observations].map(([row, observation]) => resultOf(row, observation, subject));
+  const crashed = [...crashedIn.keys()];
+  // A crash says nothing about Kubernetes if a request that it never sends provoked it.
+  const underKubernetes = crashed.filter((member) => crashedIn.get(member)?.kubernetes !== undefined);
+  const verdicts = [
+    verdictOf("etcd", rows, complete, crashed),
+    verdictOf("kubernetes", rows, complete, underKubernetes),
+  ];
+  const disposable = store.isDisposable;
+  return { target: name, description, version, disposable, profile, deviations, crashed, verdicts, rows };
+}

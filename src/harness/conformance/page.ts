@@ -1,0 +1,138 @@
+/** The HTML report of a conformance run. */
+import { groupBy } from "../../base/group-by.ts";
+import { reportPage, type Section } from "../report/document/frame.ts";
+import { type Html, html } from "../report/document/html.ts";
+import { dataTable } from "../report/document/table.ts";
+import { statusBadge } from "../report/run/sections.ts";
+import type { ConformanceResult, TargetConformance } from "./conformance.ts";
+import { cellText, countsText, isForKubernetes, linesOf } from "./matrix.ts";
+import { type Exchange, type Json, type RowStatus, statusText } from "./result.ts";
+import { groupOf } from "./row.ts";
+import { noteOf, type ProfileVerdict, type RowResult } from "./verdict.ts";
+
+const ORDER: readonly RowStatus[] = ["wrong", "unsupported", "not-tested", "supported"];
+const ANSWER_CLASSES = { yes: "valid", no: "invalid", unknown: "unknown" } as const;
+/** JSON up to this length stays on one line. */
+const INLINE_MAX_CHARACTERS = 40;
+
+const STYLE = `
+header h1, h2, .store b, .row summary { overflow-wrap: anywhere; }
+.store { margin: 12px 0; } .store p { margin: 6px 0 0; max-width: none; } .store b { font-size: 17px; }
+.store .badge { color: var(--badge-ink); }
+.is-supported { color: var(--valid); } .is-wrong { color: var(--invalid); font-weight: 600; }
+.is-unsupported { color: var(--unknown); } .is-not-tested { color: var(--soft); }
+.matrix a { text-decoration: none; } .matrix a:hover { text-decoration: underline; }
+.matrix td, .matrix th { text-align: left; white-space: normal; } .matrix .name span { font-weight: 400; }
+.tag { white-space: nowrap; font-size: 11px; border: 1px solid var(--line); border-radius: 4px; padding: 0 4px; color: var(--soft); }
+.row { margin: 0; padding: 6px 10px; background: var(--card); border: 1px solid var(--line); }
+.row + .row { border-top: 0; } h3 + .row { margin-top: 6px; } .row > div { scroll-margin-top: 90px; }
+.row .note { display: block; font-size: 13px; margin-left: 1.1em; }
+.exchange { display: grid; grid-template-columns: repeat(auto-fit, minmax(260px, 1fr)); gap: 0 8px; margin-top: 10px; }
+.exchange > div { min-width: 0; } .exchange span { font-size: 12px; color: var(--soft); }
+.exchange pre { margin: 2px 0 4px; background: var(--page); font-size: 12px; white-space: pre-wrap; overflow-wrap: anywhere; }
+.exchange.failed > div:last-child pre { border-color: var(--invalid); }
+pre.command { white-space: pre-wrap; overflow-wrap: anywhere; }
+`;
+
+/** Renders the verdicts, the table of all rows, and each row's exchanges as one self-contained file. */
+export function conformanceReport({ outcome, targets }: ConformanceResult, headline: string, command: string): string {
+  const header = html`${statusBadge(outcome.status)}
+<h1>Conformance with etcd</h1>
+<p>${headline}</p>
+${targets.map(card)}
+${outcome.reasons
+  .filter(({ durationMs }) => durationMs === undefined)
+  .map(({ summary }) => html`<p class="warning">${summary}</p>`)}`;
+  const sections: Section[] = [
+    { id: "rows", title: "All rows", body: targets.length > 1 ? matrix(targets) : null },
+    ...targets.map((one, i) => ({ id: `target-${i}`, title: one.target, body: details(one, i) })),
+    { id: "about", title: "About this report", body: about(command) },
+  ];
+  return reportPage({ title: `${outcome.status}: conformance`, header, sections, style: STYLE });
+}
+
+function card(one: TargetConformance): Html {
+  const verdict = ({ answer, summary, profile }: ProfileVerdict): Html =>
+    html`<p><span class="badge ${ANSWER_CLASSES[answer]}">${answer}</span> ${summary}${
+      profile === one.profile ? html` <span class="tag">decides the outcome</span>` : null
+    }</p>`;
+  return html`<div class="tile store"><b>${one.target}</b><span>${one.description}: ${countsText(one)}</span>
+${one.verdicts.map(verdict)}</div>`;
+}
+
+function tagOf(line: readonly RowResult[]): Html | null {
+  return isForKubernetes(line) ? html` <span class="tag">Kubernetes</span>` : null;
+}
+
+function matrix(targets: readonly TargetConformance[]): Html {
+  const rows = [...groupBy(linesOf(targets), ([first]) => groupOf(first))].flatMap(([heading, lines]) => [
+    { heading },
+    ...lines.map((line) => [
+      html`<code>${line[0].id}</code>${tagOf(line)}<br><span class="soft">${line[0].title}</span>`,
+      ...line.map(
+        (result, i) => html`<a class="is-${result.status}" href="#${i}-${result.id}">${cellText(result)}</a>`,
+      ),
+    ]),
+  ]);
+  const columns = [{ title: "row", kind: "name" } as const, ...targets.map(({ target }) => target)];
+  return html`<div class="matrix">${dataTable(columns, rows)}</div>`;
+}
+
+function details({ rows, profile }: TargetConformance, target: number): Html {
+  const rank = ({ profiles }: RowResult): number => (profiles.includes(profile) ? 0 : 1);
+  const parts = ORDER.flatMap((status) => {
+    const those = rows.filter((row) => row.status === status).sort((a, b) => rank(a) - rank(b));
+    if (those.length === 0) return [];
+    return html`<h3 class="is-${status}">${those.length} ${statusText(status)}</h3>
+${those.map((row) => rowDetails(row, target))}`;
+  });
+  return html`${parts}`;
+}
+
+function rowDetails(result: RowResult, target: number): Html {
+  const { id, title, status, detail, exchanges } = result;
+  const note = html`<span class="note ${status === "supported" ? "soft" : `is-${status}`}">${noteOf(result)}</span>`;
+  // Show the decisive exchange first, and fold those that led up to it.
+  const last = status === "wrong" || status === "unsupported" ? exchanges.at(-1) : undefined;
+  const earlier = (last === undefined ? exchanges : exchanges.slice(0, -1)).map((one) => exchange(one, false));
+  const before = html`<details><summary class="soft">The exchanges before it</summary>${earlier}</details>`;
+  const body =
+    last === undefined ? html`${earlier}` : html`${exchange(last, true)}${earlier.length > 0 ? before : null}`;
+  return html`<details class="row"><summary><code>${id}</code>${tagOf([result])} ${title}${detail === "" ? null : note}</summary>
+<div id="${target}-${id}">${exchanges.length === 0 ? html`<p class="soft">No exchange was recorded.</p>` : body}</div></details>
+`;
+}
+
+function exchange({ method, request, expected, actual }: Exchange, hasFailed: boolean): Html {
+  const part = (label: string, text: string): Html => html`<div><span>${label}</span><pre>${text}</pre></div>`;
+  return html`<div class="exchange${hasFailed ? " failed" : ""}">${[
+    part(`${method} request`, jsonText(request)),
+    part("expected, as etcd responds", expected === null ? "any successful response" : jsonText(expected)),
+    part("actual", jsonText(actual)),
+  ]}</div>`;
+}
+
+/** Indented JSON, in which short parts stay on one line. */
+function jsonText(value: Json, indent = ""): string {
+  if (typeof value !== "object" || value === null) return JSON.stringify(value);
+  const isList = Array.isArray(value);
+  const parts = Object.entries(value).map(
+    ([name, one]) => `${isList ? "" : `${name}: `}${jsonText(one, `${indent} `)}`,
+  );
+  const [open, close] = isList ? "[]" : "{}";
+  const inline = `${open}${parts.join(", ")}${close}`;
+  if (inline.length <= INLINE_MAX_CHARACTERS) return inline;
+  return `${open}\n${parts.map((part) => `${indent} ${part}`).join(",\n")}\n${indent}${close}`;
+}
+
+function about(command: string): Html {
+  return html`<ul>
+<li><b class="is-supported">supported</b>: every compared field was as etcd returns it.</li>
+<li><b class="is-unsupported">unsupported</b>: the store returned an error for a request that etcd accepts.</li>
+<li><b class="is-wrong">wrong</b>: the store accepted a request, and responded differently from etcd or ignored it.</li>
+<li><b class="is-not-tested">not tested</b>: the row did not run, or got no response. That is never a pass.</li>
+</ul>
+<p>An expected response lists only the fields that were compared. An actual one omits fields that have their default value.
+Rows under load can miss a rare race, and no row partitions the network.</p>
+<p>To repeat this run:</p><pre class="command">${command}</pre>`;
+}

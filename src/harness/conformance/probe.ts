@@ -1,0 +1,168 @@
+/** What a row works with: its own keys, requests with expectations, and the record of its exchanges. */
+import { setTimeout as delay } from "node:timers/promises";
+import type { Method } from "../../base/codec.ts";
+import type { Input } from "../../client/request.ts";
+import { GrpcError } from "../../grpc/status.ts";
+import { type EtcdError, type Expectation, endingOf, exchangeOf } from "./exchange.ts";
+import type { Pattern } from "./pattern.ts";
+import { type Exchange, RowEnded } from "./result.ts";
+import { requestOf, type SendOptions, type Store } from "./store.ts";
+
+const EXCHANGES_MAX = 5;
+const POLL_MS = 100;
+
+export type Outage = "kill" | "power-loss";
+/** The outage of all members but the first. */
+export const NO_QUORUM = "no-quorum";
+
+export interface ProbeContext {
+  readonly store: Store;
+  /** How long each guarantee is tested under load. */
+  readonly loadMs: number;
+  /**
+   * Takes all members down and starts them again, one role after the other, and awaits `recovered` after each. Rejects
+   * with `RunError`. Null if faultline does not control the members.
+   */
+  readonly outage: ((kind: Outage, recovered: () => Promise<void>) => Promise<void>) | null;
+  /**
+   * Takes down all of the members that elect a leader but the first, awaits `during`, and starts them again. Rejects
+   * with `RunError`. Absent if the store has no such members, or only one.
+   */
+  readonly withoutQuorum?: ((during: () => Promise<void>) => Promise<void>) | undefined;
+  readonly signal: AbortSignal;
+}
+
+/** One execution of a row. A method that finds a difference rejects with `RowEnded`. */
+export class Probe {
+  readonly context: ProbeContext;
+  readonly store: Store;
+  /** The prefix of this row's keys, and the range that holds them all. */
+  readonly prefix: string;
+  readonly all: { readonly key: string; readonly rangeEnd: string };
+  /** What to say about the row if it is supported. */
+  detail = "";
+  readonly #ended = new AbortController();
+  readonly #deferred: (() => unknown)[] = [];
+  /** Rendered on demand, because a row under load makes thousands. */
+  readonly #exchanges: (() => Exchange)[] = [];
+
+  constructor(context: ProbeContext, id: string) {
+    this.context = context;
+    this.store = context.store;
+    this.prefix = `${context.store.scope.prefix}${id}/`;
+    this.all = { key: this.prefix, rangeEnd: `${this.prefix.slice(0, -1)}0` }; // "0" is the byte after "/".
+  }
+
+  key(name: string): string {
+    return this.prefix + name;
+  }
+
+  /** The last exchanges that went as expected. */
+  get exchanges(): readonly Exchange[] {
+    return this.#exchanges.map((render) => render());
+  }
+
+  /** Sends a request, which must succeed with a response that matches `expected`, if that is given. */
+  async call<Request, Response>(
+    method: Method<Request, Response>,
+    input: Input<Request>,
+    expected: Pattern<Response> | null = null,
+    options: SendOptions = {},
+  ): Promise<Response> {
+    const actual = await this.attempt(method, input, options);
+    this.check(method, input, expected, actual);
+    return actual as Response;
+  }
+
+  /** Sends a request, which must fail with etcd's error. */
+  async rejects<Request, Response>(
+    method: Method<Request, Response>,
+    input: Input<Request>,
+    expected: EtcdError,
+    options: SendOptions = {},
+  ): Promise<void> {
+    this.check(method, input, expected, await this.attempt(method, input, options));
+  }
+
+  /** Sends a request, and resolves with its response or its error, which the caller must pass to `check`. */
+  async attempt<Request, Response>(
+    method: Method<Request, Response>,
+    input: Input<Request>,
+    options: SendOptions = {},
+  ): Promise<Response | GrpcError> {
+    this.throwIfStopped();
+    try {
+      return await this.store.unary(method, input, options);
+    } catch (error) {
+      if (error instanceof GrpcError) return error;
+      throw error;
+    }
+  }
+
+  /** Compares a response or an error with the expected one, and records the exchange. */
+  check<Request, Response>(
+    method: Method<Request, Response>,
+    input: Input<Request>,
+    expected: Pattern<Response> | EtcdError | null,
+    actual: NoInfer<Response> | GrpcError,
+  ): void {
+    const expectation: Expectation<Request, Response> = { method, request: requestOf(method, input), expected };
+    const ending = endingOf(expectation, actual);
+    if (ending !== null && !this.store.isDisposable && isCompacted(actual))
+      throw new RowEnded("prerequisite", "the store was compacted while the row ran", ending.exchange);
+    if (ending !== null) throw ending;
+    if (this.#exchanges.push(() => exchangeOf(expectation, actual)) > EXCHANGES_MAX) this.#exchanges.shift();
+  }
+
+  /** Runs a step that only prepares the row. If it fails, the row is not tested: another row covers that step. */
+  async given<Result>(step: Promise<Result>): Promise<Result> {
+    try {
+      return await step;
+    } catch (error) {
+      if (!(error instanceof RowEnded) || error.status === "not-tested") throw error;
+      throw new RowEnded("prerequisite", `its setup failed: ${error.message}`, error.exchange);
+    }
+  }
+
+  /** Repeats `read` until `isDone` accepts its result or the timeout has passed, and resolves with the last result. */
+  async poll<Result>(read: () => Promise<Result>, isDone: (result: Result) => boolean, extraMs = 0): Promise<Result> {
+    const deadlineMs = performance.now() + this.store.timeoutMs + extraMs;
+    for (;;) {
+      const result = await read();
+      if (isDone(result) || performance.now() >= deadlineMs) return result;
+      await delay(POLL_MS);
+    }
+  }
+
+  /** Runs tasks concurrently. The first failure stops the others at their next request, and is rethrown after them. */
+  async together(tasks: readonly (() => Promise<unknown>)[]): Promise<void> {
+    const failed = (error: unknown): void => this.#ended.abort(error);
+    await Promise.all(tasks.map((task) => task().catch(failed)));
+    this.#ended.signal.throwIfAborted();
+  }
+
+  throwIfStopped(): void {
+    if (this.context.signal.aborted) throw new RowEnded("stopped", "interrupted");
+    this.#ended.signal.throwIfAborted();
+  }
+
+  /** Runs `undo` when the row ends, however it ends. The store's errors are ignored, since the row has its result. */
+  defer(undo: () => unknown): void {
+    this.#deferred.push(undo);
+  }
+
+  async close(): Promise<void> {
+    for (const undo of this.#deferred.toReversed())
+      try {
+        await undo();
+      } catch (error) {
+        if (!(error instanceof GrpcError)) throw error;
+      }
+  }
+}
+
+/** Whether an error or a watch response says that a revision has been compacted. */
+function isCompacted(actual: unknown): boolean {
+  if (actual instanceof GrpcError) return actual.message.endsWith("has been compacted");
+  return ((actual as { readonly compactRevision?: number }).compactRevision ?? 0) > 0;
+}

@@ -1,0 +1,49 @@
+/** The definition of a conformance row: one call, request shape or guarantee. */
+
+import type { Deviation } from "../model/store-traits.ts";
+import type { KnownIssue } from "../targets/target.ts";
+import type { NO_QUORUM, Outage, Probe } from "./probe.ts";
+
+export interface RowTraits {
+  /**
+   * kube-apiserver depends on the row. With "optional" it falls back if the row is unsupported, and is only harmed if
+   * the row is wrong.
+   */
+  readonly kubernetes?: "required" | "optional";
+  /** The row reaches beyond the run's own keys and leases, or needs default limits or an otherwise idle cluster. */
+  readonly clusterWide?: true;
+  /** The row waits for leases, elections or restarts, which takes seconds. */
+  readonly slow?: true;
+  /** The fault that the row injects, which the cluster must be launched for. */
+  readonly outage?: Outage | typeof NO_QUORUM;
+  /** The minor release of etcd 3 that added the call. A store that reports an older version may lack it. */
+  readonly since?: number;
+  /** The bug of Go etcd that fails the row, and its issue number in etcd-io/etcd. */
+  readonly bug?: readonly [KnownIssue, number];
+  /** kube-apiserver knows the releases with that bug, and does not send them the request. */
+  readonly kubernetesAvoidsBug?: true;
+  /** The deviation that a target declares if it fails the row by design. */
+  readonly deviation?: Deviation;
+  /** The difference that the bug or the deviation causes. They excuse no other. */
+  readonly symptom?: RegExp;
+}
+
+export interface Row extends RowTraits {
+  /** The group and a name, such as "range.limit". */
+  readonly id: string;
+  /** What etcd does, as a sentence without a full stop. */
+  readonly title: string;
+  /** Resolves if the row is supported, and rejects with `RowEnded` otherwise. */
+  run(probe: Probe): Promise<unknown>;
+}
+
+export const KUBERNETES: RowTraits = { kubernetes: "required" };
+export const CLUSTER_WIDE: RowTraits = { clusterWide: true };
+
+export function row(id: string, title: string, traits: RowTraits, run: Row["run"]): Row {
+  return { id, title, ...traits, run };
+}
+
+export function groupOf({ id }: Pick<Row, "id">): string {
+  return id.slice(0, id.indexOf("."));
+}

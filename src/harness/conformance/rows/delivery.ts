@@ -1,0 +1,169 @@
+/** The rows for the guarantees of watches under concurrent load. */
+import { setTimeout as delay } from "node:timers/promises";
+import type { WatchResponse } from "../../../proto/gen/etcdserverpb.ts";
+import { Watch } from "../../../proto/gen/rpc.ts";
+import { formatCount } from "../../report/format.ts";
+import { Load, type Write } from "../load.ts";
+import { atLeast, Condition, firstDifference } from "../pattern.ts";
+import type { Probe } from "../probe.ts";
+import { create } from "../requests.ts";
+import { RowEnded } from "../result.ts";
+import { KUBERNETES, type Row, type RowTraits, row } from "../row.ts";
+import {
+  type Change,
+  deleteEvent,
+  isProgress,
+  joined,
+  PROGRESS_REQUEST,
+  putEvent,
+  responsesUntil,
+  revisionOfEvent,
+  type WatchStream,
+  watch,
+} from "../watcher.ts";
+
+const LATE_WATCHERS = 8;
+/** How many writes a late watcher has to catch up on, at most. */
+const BACKLOG_WRITES = 100;
+/** The events shown on each side of a difference. */
+const CONTEXT_EVENTS = 2;
+const PROGRESS_EVERY_MS = 2;
+/** With few writers, watchers are often in sync, and only then does a store answer progress requests. */
+const PROGRESS_WRITERS = 2;
+const IDLE_PROGRESS_REQUESTS = 5;
+const IDLE_PROGRESS_EVERY_MS = 100;
+
+const PROGRESS: RowTraits = {
+  ...KUBERNETES,
+  bug: ["progress-overtakes-events", 15220],
+  kubernetesAvoidsBug: true,
+  symptom: /header.revision is/,
+};
+
+interface Watcher {
+  readonly stream: WatchStream;
+  readonly startRevision: number;
+}
+
+async function open(t: Probe, load: Load, startRevision: number, via: number): Promise<Watcher> {
+  const request = { ...load.range, startRevision, prevKv: true, progressNotify: true };
+  return { stream: (await watch(t, request, { via })).stream, startRevision };
+}
+
+async function openOnEachEndpoint(t: Probe, load: Load): Promise<Watcher[]> {
+  const { modRevision } = await create(t, "start");
+  const watchers: Watcher[] = [];
+  for (const via of t.store.endpoints) watchers.push(await open(t, load, modRevision + 1, via));
+  return watchers;
+}
+
+/** Opens watchers at past revisions while the load runs, and passes each to `opened`. */
+async function openLate(t: Probe, load: Load, opened: (watcher: Watcher) => void): Promise<void> {
+  for (let i = 0; i < LATE_WATCHERS; i++) {
+    while (load.isRunning && load.writes.length < (i + 1) * (BACKLOG_WRITES / 4)) {
+      t.throwIfStopped();
+      await delay(5);
+    }
+    opened(await open(t, load, (load.writes.at(-BACKLOG_WRITES) ?? load.writes[0])?.revision ?? 0, i));
+  }
+}
+
+/** Marks the end of the load for its watchers, twice in case one event is lost. Resolves with the first revision. */
+async function markEnd(t: Probe): Promise<number> {
+  const { modRevision } = await create(t, "load/end-1");
+  await create(t, "load/end-2");
+  return modRevision;
+}
+
+function eventOf({ key, revision, before, after }: Write): Change {
+  return { ...(after === null ? deleteEvent(key, revision) : putEvent(after)), prevKv: before };
+}
+
+/** Each watcher must have received exactly the writes from its start revision on. */
+async function expectAllWrites(t: Probe, load: Load, watchers: readonly Watcher[]): Promise<void> {
+  const end = await markEnd(t);
+  for (const { stream, startRevision } of watchers) {
+    const all = joined(await responsesUntil(stream, end));
+    const actual = all.events.filter((event) => revisionOfEvent(event) < end);
+    const expected = load.writes.filter(({ revision }) => revision >= startRevision).map(eventOf);
+    if (all.compactRevision > 0) throw new RowEnded("prerequisite", "the store compacted a watcher's revisions");
+    const differs = (event: Change, i: number): boolean =>
+      firstDifference(Watch.Watch.response, { events: [event] }, { ...all, events: actual.slice(i, i + 1) }) !== null;
+    const found = expected.findIndex(differs);
+    const at = found < 0 ? expected.length : found;
+    const [from, to] = [Math.max(0, at - CONTEXT_EVENTS), at + CONTEXT_EVENTS + 1];
+    stream.check({ canceled: false, events: expected.slice(from, to) }, { ...all, events: actual.slice(from, to) });
+  }
+  t.detail += `, ${watchers.length} ${watchers.length === 1 ? "watcher" : "watchers"}`;
+}
+
+/** Requests progress notifications during and after a load, and passes each stream's responses to `check`. */
+async function withProgress(
+  t: Probe,
+  check: (stream: WatchStream, responses: readonly WatchResponse[]) => void,
+): Promise<void> {
+  const load = new Load(t);
+  const watchers = await openOnEachEndpoint(t, load);
+  const request = async (waitMs: number): Promise<void> => {
+    t.throwIfStopped();
+    for (const { stream } of watchers) stream.send(PROGRESS_REQUEST);
+    await delay(waitMs);
+  };
+  const requestAll = async (): Promise<void> => {
+    while (load.isRunning) await request(PROGRESS_EVERY_MS);
+  };
+  const opened = (watcher: Watcher): void => {
+    watcher.stream.send(PROGRESS_REQUEST);
+    watchers.push(watcher);
+  };
+  await load.run([requestAll, () => openLate(t, load, opened)], PROGRESS_WRITERS);
+  for (let i = 0; i < IDLE_PROGRESS_REQUESTS; i++) await request(IDLE_PROGRESS_EVERY_MS);
+  const end = await markEnd(t);
+  let notifications = 0;
+  for (const { stream } of watchers) {
+    const responses: WatchResponse[] = [];
+    await stream.next((response) => {
+      responses.push(response);
+      return response.canceled || response.events.some((event) => revisionOfEvent(event) >= end);
+    });
+    notifications += responses.filter(isProgress).length;
+    check(stream, responses);
+  }
+  if (notifications === 0) throw new RowEnded("prerequisite", "the store sent no progress notification");
+  t.detail += `, ${formatCount(notifications)} notifications`;
+}
+
+export const DELIVERY_ROWS: readonly Row[] = [
+  row("delivery.complete", "A watcher gets every write once, in revision order", KUBERNETES, async (t) => {
+    const load = new Load(t);
+    const watchers = await openOnEachEndpoint(t, load);
+    await load.run();
+    await expectAllWrites(t, load, watchers);
+  }),
+  row("delivery.catch-up", "A watcher from a past revision catches up without a gap", KUBERNETES, async (t) => {
+    const [load, watchers] = [new Load(t), [] as Watcher[]];
+    await load.run([() => openLate(t, load, (watcher) => watchers.push(watcher))]);
+    await expectAllWrites(t, load, watchers);
+  }),
+  row("delivery.progress-not-ahead", "No event follows a progress notification that covers it", PROGRESS, (t) =>
+    withProgress(t, (stream, responses) => {
+      let next = Number.POSITIVE_INFINITY;
+      for (const response of responses.toReversed()) {
+        const [event] = response.events;
+        if (event !== undefined) next = revisionOfEvent(event);
+        if (!isProgress(response)) continue;
+        const revision = new Condition(`below ${next}, the next event's`, (found: number) => found < next);
+        stream.check({ header: { revision } }, response);
+      }
+    }),
+  ),
+  row("delivery.progress-not-behind", "A progress notification covers the events before it", PROGRESS, (t) =>
+    withProgress(t, (stream, responses) => {
+      let last = 0;
+      for (const response of responses) {
+        last = Math.max(last, ...response.events.map(revisionOfEvent));
+        if (isProgress(response)) stream.check({ header: { revision: atLeast(last) } }, response);
+      }
+    }),
+  ),
+];

@@ -1,0 +1,82 @@
+/** Runs rows against one store, one after the other, and removes what they left in it. */
+import { prefixEnd } from "../../base/bytes.ts";
+import { GrpcError } from "../../grpc/status.ts";
+import { KV, Lease } from "../../proto/gen/rpc.ts";
+import { Probe, type ProbeContext } from "./probe.ts";
+import { deleteTxn } from "./requests.ts";
+import { type NotTestedCause, type Observation, RowEnded } from "./result.ts";
+import type { Row } from "./row.ts";
+import type { Store } from "./store.ts";
+
+/** After this many rows without a response, the rest are not attempted: each might wait for the whole timeout. */
+const UNANSWERED_ROWS_MAX = 5;
+const REMOVE_PAGE_KEYS = 500;
+const REMOVE_PAGES_MAX = 20;
+
+/** Observes each row. Calls `onRow` before each one that runs. Rejects only for a bug in faultline. */
+export async function runRows(
+  rows: readonly Row[],
+  context: ProbeContext,
+  onRow: (row: Row) => void = () => undefined,
+): Promise<ReadonlyMap<Row, Observation>> {
+  const observations = new Map<Row, Observation>();
+  let unanswered = 0;
+  for (const row of rows) {
+    if (row.clusterWide && !context.store.isDisposable)
+      observations.set(row, notTested("not-disposable", "the cluster is not disposable"));
+    else if (context.signal.aborted) observations.set(row, notTested("stopped", "interrupted"));
+    else if (unanswered >= UNANSWERED_ROWS_MAX)
+      observations.set(row, notTested("stopped", `the store did not respond in ${unanswered} earlier rows`));
+    else {
+      onRow(row);
+      const observation = await observe(row, context);
+      observations.set(row, observation);
+      if (observation.cause === "no-response") unanswered++;
+    }
+  }
+  return observations;
+}
+
+function notTested(cause: NotTestedCause, detail: string): Observation {
+  return { status: "not-tested", cause, detail, exchanges: [], durationMs: 0 };
+}
+
+async function observe(row: Row, context: ProbeContext): Promise<Observation> {
+  const [probe, startMs] = [new Probe(context, row.id), performance.now()];
+  const durationMs = (): number => Math.round(performance.now() - startMs);
+  try {
+    await row.run(probe);
+    return { status: "supported", detail: probe.detail, exchanges: probe.exchanges, durationMs: durationMs() };
+  } catch (error) {
+    if (!(error instanceof RowEnded)) throw error;
+    const { status, cause, message: detail, exchange } = error;
+    const exchanges = [...probe.exchanges, ...(exchange === null ? [] : [exchange])];
+    return { status, ...(cause === undefined ? {} : { cause }), detail, exchanges, durationMs: durationMs() };
+  } finally {
+    await probe.close();
+  }
+}
+
+/** Deletes the run's keys and revokes its leases. Resolves with the reason if keys remain, and otherwise with null. */
+export async function cleanUp(store: Store): Promise<string | null> {
+  const key = Buffer.from(store.scope.prefix);
+  const range = { key, rangeEnd: prefixEnd(key) };
+  const ignoreError = (error: unknown): void => {
+    if (!(error instanceof GrpcError)) throw error;
+  };
+  // A lease that cannot be revoked expires. Some of the IDs were never granted.
+  await Promise.all([...store.scope.leases].map((id) => store.unary(Lease.LeaseRevoke, { id }).catch(ignoreError)));
+  await store.unary(KV.DeleteRange, range).catch(ignoreError);
+  try {
+    // A store of the kubernetes profile has no DeleteRange.
+    for (let page = 0; page < REMOVE_PAGES_MAX; page++) {
+      const { kvs } = await store.unary(KV.Range, { ...range, limit: REMOVE_PAGE_KEYS });
+      if (kvs.length === 0) return null;
+      for (const kv of kvs) await store.unary(KV.Txn, deleteTxn(kv.key, kv.modRevision));
+    }
+    return "they keep reappearing";
+  } catch (error) {
+    ignoreError(error);
+    return (error as Error).message;
+  }
+}

@@ -1,0 +1,194 @@
+/** Launches or connects to the store that a conformance run tests. */
+import { randomBytes } from "node:crypto";
+import { assert } from "../../base/assert.ts";
+import { GrpcError } from "../../grpc/status.ts";
+import { KV, Maintenance } from "../../proto/gen/rpc.ts";
+import type { BenchTarget } from "../bench/target.ts";
+import { NO_DATA } from "../faults/members/data.ts";
+import { isExternal, memberNames, type Plan, type PlannedFault } from "../model/plan.ts";
+import { isFileTarget } from "../model/roles.ts";
+import { traitsOf } from "../model/store-traits.ts";
+import { RunError } from "../run/error.ts";
+import { clusterPlanText, type InjectedFault, ManagedCluster } from "../run/managed-cluster.ts";
+import type { SeriesContext } from "../run/series.ts";
+import { errorText } from "./exchange.ts";
+import { NO_QUORUM, type Outage, type ProbeContext } from "./probe.ts";
+import type { Row } from "./row.ts";
+import { cleanUp } from "./runner.ts";
+import { Scope } from "./scope.ts";
+import { channelTo, Store } from "./store.ts";
+import type { StoreFacts } from "./verdict.ts";
+
+export interface SubjectOptions {
+  /** The run's keys go below this prefix, in a folder with a random name. */
+  readonly keyPrefix: string;
+  /** How long to wait for each response. */
+  readonly timeoutMs: number;
+  /** Where a launched cluster keeps its data. */
+  readonly reportsDir: string;
+}
+
+/** A store that is ready for rows. */
+export interface Subject extends StoreFacts, Pick<ProbeContext, "store" | "outage" | "withoutQuorum"> {
+  /** Describes the store for the report. */
+  readonly description: string;
+  /** The members that have crashed so far. */
+  crashed(): readonly string[];
+  /** Stops a launched cluster, or removes the run's keys from an external one. */
+  close(): Promise<void>;
+  killAll(): void;
+}
+
+/**
+ * The plan of a target's cluster. It names the outages, so that the disks are set up for them at launch. An outage
+ * of all members reaches every role of a target file, because the role that serves the clients may not be the one
+ * that stores the data.
+ */
+export function subjectPlanText({ target, members }: Plan, outages: readonly NonNullable<Row["outage"]>[]): string {
+  const roles = isFileTarget(target) ? target.roles : [{ name: undefined, count: null, hasLeader: true }];
+  const electing = roles.findLast(({ hasLeader }) => hasLeader);
+  const others = memberNames(electing === undefined ? 0 : (electing.count ?? members)).slice(1);
+  const faults = (isExternal(target) ? [] : outages).flatMap((kind): object[] =>
+    kind === NO_QUORUM
+      ? others.map((member) => ({ kill: { member }, role: electing?.name, name: `${NO_QUORUM}-${member}` }))
+      : roles.map(({ name: role }, i) => ({ [kind]: { member: "all" }, role, name: `${kind}-${i + 1}` })),
+  );
+  return clusterPlanText(
+    {},
+    faults.map((fault, i) => ({ ...fault, at: `${i}m` })),
+  );
+}
+
+/** The faults that `subjectPlanText` planned for an outage. */
+function faultsOf({ faults }: Plan, kind: NonNullable<Row["outage"]>): readonly PlannedFault[] {
+  return faults.filter(({ name }) => name.startsWith(`${kind}-`));
+}
+
+/** Rejects with `RunError`, leaving nothing running. */
+export async function openSubject(
+  target: BenchTarget,
+  options: SubjectOptions,
+  { progress, interruption, environment }: SeriesContext,
+): Promise<Subject> {
+  const { plan, registry, access } = target;
+  const { reportsDir, timeoutMs } = options;
+  const log = (text: string): void => progress.log(text);
+  const scope = new Scope(`${options.keyPrefix}conformance-${randomBytes(4).toString("hex")}/`);
+  const storeAt = (endpoints: readonly string[], isDisposable: boolean): Store =>
+    new Store({ channels: endpoints.map((one) => channelTo(one, access.tls)), scope, isDisposable, timeoutMs });
+  const { deviations } = traitsOf(plan.target);
+  if (isExternal(plan.target)) {
+    const { endpoints } = plan.target;
+    const store = storeAt(endpoints, access.disposable === true);
+    const version = await greet(store, endpoints, target, async () => store.close());
+    log(`all keys of this run have the prefix ${scope.prefix}`);
+    const warn = (reason: string): void => log(`keys with the prefix ${scope.prefix} remain (${reason})`);
+    const close = async (): Promise<void> => {
+      const reason = await cleanUp(store).finally(() => store.close());
+      if (reason !== null) warn(reason);
+    };
+    const description = `external cluster, version ${version ?? "unknown"}, ${store.isDisposable ? "" : "not "}disposable`;
+    const killAll = (): void => warn("there was no time to remove them");
+    return {
+      store,
+      description,
+      version,
+      knownIssues: [],
+      deviations,
+      outage: null,
+      crashed: () => [],
+      close,
+      killAll,
+    };
+  }
+  const { signal } = interruption;
+  const launch = { plan, registry, reportsDir, keep: false, environment, log, signal };
+  const managed = await ManagedCluster.launch(launch).catch((error: unknown) => {
+    throw interruption.by === null ? error : new RunError("interrupted before the cluster was up", interruption.by);
+  });
+  const endpoints = managed.cluster.members.map(({ directClientEndpoint }) => directClientEndpoint);
+  const store = storeAt(endpoints, true);
+  const kills = faultsOf(plan, NO_QUORUM);
+  const close = (): Promise<void> => {
+    store.close();
+    return managed.stop();
+  };
+  return {
+    store,
+    description: `${managed.label}, ${endpoints.length} ${endpoints.length === 1 ? "endpoint" : "endpoints"}`,
+    version: await greet(store, endpoints, target, close),
+    knownIssues: managed.cluster.builds.initial.knownIssues,
+    deviations,
+    outage: (kind, recovered) => outage(managed, target, kind, recovered),
+    withoutQuorum: kills.length === 0 ? undefined : (during) => whileInjected(managed, kills, during),
+    crashed: () => managed.crashed,
+    close,
+    killAll: () => managed.cluster.killAll(),
+  };
+}
+
+async function outage(
+  managed: ManagedCluster,
+  { plan }: BenchTarget,
+  kind: Outage,
+  recovered: () => Promise<void>,
+): Promise<void> {
+  const faults = faultsOf(plan, kind);
+  assert(faults.length > 0, "the cluster was launched for the row's outage", { kind });
+  let stateless = 0;
+  for (const planned of faults) {
+    const { unproven, healed } = await (await managed.inject(planned)).heal();
+    // A role may be stateless, as long as another one has the data.
+    const isExcused = unproven?.endsWith(NO_DATA) === true && ++stateless < faults.length;
+    if ((unproven !== null && !isExcused) || !healed)
+      throw new RunError(`fault ${kind}: ${unproven ?? "the members did not come back"}`, "environment");
+    await recovered();
+  }
+}
+
+async function whileInjected(
+  managed: ManagedCluster,
+  faults: readonly PlannedFault[],
+  during: () => Promise<void>,
+): Promise<void> {
+  const injected: InjectedFault[] = [];
+  const heal = async (): Promise<void> => {
+    // A member is not ready until a quorum is back, so they start together.
+    for (const { fault, unproven, healed } of await Promise.all(injected.map((one) => one.heal())))
+      if (unproven !== null || !healed)
+        throw new RunError(`fault ${fault}: ${unproven ?? "the member did not come back"}`, "environment");
+  };
+  try {
+    for (const planned of faults) injected.push(await managed.inject(planned));
+    await during();
+  } finally {
+    await heal();
+  }
+}
+
+/**
+ * Logs in, and makes sure that the endpoints serve reads and belong to one cluster. Resolves with the version that
+ * Status reports, if any. Otherwise calls `close`, and rejects with `RunError`.
+ */
+async function greet(
+  store: Store,
+  endpoints: readonly string[],
+  { access: { user } }: BenchTarget,
+  close: () => Promise<void>,
+): Promise<string | null> {
+  let at = endpoints[0];
+  try {
+    if (user !== undefined && "password" in user) await store.logIn(user.username, user.password);
+    const clusterIds = new Set<bigint | undefined>();
+    for (const [via, endpoint] of endpoints.entries()) {
+      at = endpoint;
+      clusterIds.add((await store.unary(KV.Range, { key: store.scope.prefix }, { via })).header?.clusterId);
+      if (clusterIds.size > 1) throw new RunError(`${at} and ${endpoints[0]} belong to different clusters`, "usage");
+    }
+    return (await store.unary(Maintenance.Status, {}).catch(() => null))?.version || null;
+  } catch (error) {
+    await close();
+    if (!(error instanceof GrpcError)) throw error;
+    throw new RunError(`cannot read ${store.scope.prefix} from ${at}: ${errorText(error)}`, "environment");
+  }
+}

@@ -1,0 +1,146 @@
+/** Turns the observed rows of one store into a verdict for each profile, and into evidence for the outcome. */
+
+import type { Evidence } from "../model/outcome.ts";
+import type { Deviation, Profile } from "../model/store-traits.ts";
+import type { KnownIssue } from "../targets/target.ts";
+import { type Observation, statusText } from "./result.ts";
+import type { Row } from "./row.ts";
+
+/** What is known about a store before any row runs. */
+export interface StoreFacts {
+  /** The version that Status reports. Null if it reports none. */
+  readonly version: string | null;
+  readonly knownIssues: readonly KnownIssue[];
+  readonly deviations: readonly Deviation[];
+}
+
+/** Why a row that is not supported was expected not to be. */
+export interface Exemption {
+  readonly kind: "known-bug" | "newer-call" | "deviation";
+  readonly text: string;
+}
+
+export interface RowResult extends Observation {
+  readonly id: string;
+  readonly title: string;
+  /** The profiles whose verdict depends on this row. */
+  readonly profiles: readonly Profile[];
+  readonly exemption?: Exemption;
+}
+
+export interface ProfileVerdict {
+  readonly profile: Profile;
+  /** "yes" needs every row of the profile, apart from `exceptions`. */
+  readonly answer: "yes" | "no" | "unknown";
+  /** The whole verdict as one line, such as "safe under Kubernetes: no, because ...". */
+  readonly summary: string;
+  /** The IDs of the rows that are wrong or unsupported, of those without a result, and of the exempt ones. */
+  readonly failed: readonly string[];
+  readonly untested: readonly string[];
+  readonly exceptions: readonly string[];
+}
+
+const QUESTIONS: Readonly<Record<Profile, string>> = {
+  etcd: "compatible with etcd",
+  kubernetes: "safe under Kubernetes",
+};
+
+const NAMED_ROWS_MAX = 3;
+
+export function resultOf(row: Row, observation: Observation, facts: StoreFacts): RowResult {
+  const fallsBack = row.kubernetes === "optional" && observation.status === "unsupported";
+  const profiles: readonly Profile[] = row.kubernetes === undefined || fallsBack ? ["etcd"] : ["etcd", "kubernetes"];
+  const exemption = exemptionOf(row, observation, facts);
+  return { id: row.id, title: row.title, profiles, ...observation, ...(exemption === null ? {} : { exemption }) };
+}
+
+function exemptionOf(row: Row, { status, detail }: Observation, facts: StoreFacts): Exemption | null {
+  const { since, bug, deviation, symptom } = row;
+  const minor = Number(/^3\.(\d+)\./.exec(facts.version ?? "")?.[1]);
+  if (status === "unsupported" && since !== undefined && minor < since)
+    return { kind: "newer-call", text: `added in etcd 3.${since}` };
+  if (status !== "wrong" || !symptom?.test(detail)) return null;
+  if (bug !== undefined && facts.knownIssues.includes(bug[0]))
+    return { kind: "known-bug", text: `known bug, etcd issue ${bug[1]}` };
+  const isDeclared = deviation !== undefined && facts.deviations.includes(deviation);
+  return isDeclared ? { kind: "deviation", text: `declared deviation ${deviation}` } : null;
+}
+
+function hasFailed({ status }: RowResult): boolean {
+  return status === "wrong" || status === "unsupported";
+}
+
+/**
+ * The verdict on one profile. `complete` are the rows of a complete run, so that one that was not selected counts as
+ * untested. etcd's own bugs and versions are exceptions, but a declared deviation is still a difference from etcd,
+ * and a known bug is still a danger to a kube-apiserver that does not avoid it.
+ */
+export function verdictOf(
+  profile: Profile,
+  results: readonly RowResult[],
+  complete: readonly Row[],
+  crashed: readonly string[] = [],
+): ProfileVerdict {
+  const relevant = results.filter(({ profiles }) => profiles.includes(profile));
+  const isException = ({ id, exemption }: RowResult): boolean =>
+    exemption?.kind === "known-bug"
+      ? profile === "etcd" || complete.some((row) => row.id === id && row.kubernetesAvoidsBug)
+      : exemption?.kind === "newer-call";
+  const failed = relevant.filter((result) => hasFailed(result) && !isException(result));
+  const exceptions = relevant.filter(isException);
+  const tested = new Set(results.filter(({ status }) => status !== "not-tested").map(({ id }) => id));
+  const untested = complete.filter((row) => (profile === "etcd" || row.kubernetes) && !tested.has(row.id));
+  const answer = failed.length > 0 || crashed.length > 0 ? "no" : untested.length > 0 ? "unknown" : "yes";
+  const those = (status: string): readonly RowResult[] => failed.filter((result) => result.status === status);
+  const failures = [
+    ...(crashed.length === 0 ? [] : [`${crashed.join(", ")} crashed`]),
+    ...clause(those("wrong"), "wrong"),
+    ...clause(those("unsupported"), "unsupported"),
+  ];
+  const reasons = {
+    no: `, because ${failures.join(", and ")}`,
+    unknown: `, because ${clause(untested, "not tested")}`,
+    yes: exceptions.length === 0 ? "" : `, apart from ${exceptionsText(exceptions)}`,
+  };
+  const ids = (rows: readonly { readonly id: string }[]): readonly string[] => rows.map(({ id }) => id);
+  const omitsPowerLoss = answer === "yes" && !complete.some(({ outage }) => outage === "power-loss");
+  const summary = `${QUESTIONS[profile]}: ${answer}${reasons[answer]}${omitsPowerLoss ? " (power loss not tested)" : ""}`;
+  return { profile, answer, summary, failed: ids(failed), untested: ids(untested), exceptions: ids(exceptions) };
+}
+
+/** "a, b, c and 4 more are wrong", or nothing without rows. */
+function clause(rows: readonly { readonly id: string }[], state: string): readonly string[] {
+  if (rows.length === 0) return [];
+  const names = rows.slice(0, NAMED_ROWS_MAX).map(({ id }) => id);
+  const last = rows.length > names.length ? `${rows.length - names.length} more` : names.pop();
+  return [names.length === 0 ? `${last} is ${state}` : `${names.join(", ")} and ${last} are ${state}`];
+}
+
+function exceptionsText(exceptions: readonly RowResult[]): string {
+  const counted = (kind: Exemption["kind"], one: string, many: string): readonly string[] => {
+    const { length } = exceptions.filter(({ exemption }) => exemption?.kind === kind);
+    return length === 0 ? [] : [`${length} ${length === 1 ? one : many}`];
+  };
+  return [
+    ...counted("known-bug", "row with a known bug", "rows with known bugs"),
+    ...counted("newer-call", "call of a later release", "calls of later releases"),
+  ].join(" and ");
+}
+
+/** The detail of a row, with its exemption. */
+export function noteOf({ detail, exemption }: RowResult): string {
+  return exemption === undefined ? detail : `${detail} (${exemption.text})`;
+}
+
+/** What a row contributes to the outcome of a store that is held to `profile`. A row outside it can only warn. */
+export function evidenceOfRow(subject: string, result: RowResult, profile: Profile): Evidence {
+  const { status, exemption, durationMs, title, exchanges } = result;
+  const summary = `${subject} is ${statusText(status)}${result.detail === "" ? "" : `: ${noteOf(result)}`}`;
+  if (status === "supported") return { subject, kind: "pass", summary, durationMs };
+  const last = status === "not-tested" ? undefined : exchanges.at(-1);
+  const fields = last === undefined ? [] : (["request", "expected", "actual"] as const);
+  const details = [`etcd: ${title}`, ...fields.map((field) => `${field}: ${JSON.stringify(last?.[field])}`)];
+  const failure = ({ wrong: "violation", unsupported: "threshold", "not-tested": "inconclusive" } as const)[status];
+  const kind = !result.profiles.includes(profile) ? "warning" : exemption === undefined ? failure : "known";
+  return { subject, kind, summary, details, durationMs };
+}

@@ -1,0 +1,82 @@
+/** An outcome as JUnit XML: one test case per subject. */
+import { type Evidence, evidenceOf, type Outcome, statusOf } from "../../model/outcome.ts";
+import { type Html, html, raw } from "../document/html.ts";
+
+interface JunitCase {
+  readonly className: string;
+  readonly name: string;
+  readonly seconds: number;
+  /**
+   * The element inside the test case; empty for a pass. `error` marks an inconclusive result, so that no CI takes it
+   * for a pass. `skipped` marks a known failure or a warning.
+   */
+  readonly result: "" | "failure" | "error" | "skipped";
+  readonly message: string;
+  readonly details: readonly string[];
+}
+
+/**
+ * Matches the subjects of checks and thresholds, which get their own class name and drop the prefix from their test
+ * name.
+ */
+const GROUPED = /^(check|threshold) (.+)$/s;
+
+/**
+ * Renders an outcome as the test suite `name`. The XML has a failure or an error exactly when the outcome is not a
+ * pass.
+ */
+export function junitOf(name: string, outcome: Outcome): string {
+  const bySubject = new Map<string, Evidence[]>();
+  for (const one of evidenceOf(outcome)) {
+    if (!bySubject.has(one.subject)) bySubject.set(one.subject, []);
+    bySubject.get(one.subject)?.push(one);
+  }
+  const tests = suite(`faultline ${name}`, [...bySubject.values()].map(caseOf));
+  return `<?xml version="1.0" encoding="UTF-8"?>\n<testsuites>\n${tests.markup}</testsuites>\n`;
+}
+
+/** Builds the test case of one subject from its `evidence`, which must be sorted most severe first. */
+function caseOf(evidence: readonly Evidence[]): JunitCase {
+  const [{ subject, summary }] = evidence as [Evidence];
+  const [, group, name = subject] = GROUPED.exec(subject) ?? [];
+  const lines = evidence.flatMap((one, i) => [...(i === 0 ? [] : [one.summary]), ...(one.details ?? [])]);
+  return {
+    className: group === undefined ? "faultline" : `faultline.${group}s`,
+    name,
+    seconds: evidence.reduce((sum, { durationMs = 0 }) => sum + durationMs, 0) / 1000,
+    result: resultOf(evidence),
+    message: summary,
+    details: [...new Set(lines)],
+  };
+}
+
+function resultOf(evidence: readonly Evidence[]): JunitCase["result"] {
+  const [{ kind }] = evidence as [Evidence];
+  if (statusOf(kind) !== "PASS") return statusOf(kind) === "FAIL" ? "failure" : "error";
+  return kind === "known" || evidence.every((one) => one.kind === "warning") ? "skipped" : "";
+}
+
+function suite(name: string, cases: readonly JunitCase[]): Html {
+  const count = (result: JunitCase["result"]): number => cases.filter((one) => one.result === result).length;
+  const seconds = cases.reduce((sum, one) => sum + one.seconds, 0);
+  return html`<testsuite name="${legal(name)}" tests="${cases.length}" failures="${count("failure")}" errors="${count("error")}" skipped="${count("skipped")}" time="${seconds.toFixed(3)}">
+${cases.map(testCase)}</testsuite>
+`;
+}
+
+function testCase({ className, name, seconds, result, message, details }: JunitCase): Html {
+  const body =
+    result === ""
+      ? null
+      : html`<${raw(result)} message="${legal(message)}">${legal(details.join("\n"))}</${raw(result)}>`;
+  return html`<testcase classname="${legal(className)}" name="${legal(name)}" time="${seconds.toFixed(3)}">${body}</testcase>
+`;
+}
+
+/**
+ * Makes text valid in XML 1.0, which cannot represent most control characters or lone surrogates. A store's error text
+ * may hold either.
+ */
+function legal(text: string): string {
+  return text.replaceAll(/(?![\t\n\r])\p{Cc}|\p{Cs}|[\ufffe\uffff]/gu, "\ufffd");
+}

@@ -1,0 +1,42 @@
+/** Adds the details of a single run that JUnit, Markdown and annotations show beyond the outcome in verdict.json. */
+
+import { findingLines } from "../../checks/findings.ts";
+import { labelledBuildText } from "../../model/build.ts";
+import { OPERATIONS } from "../../model/operations.ts";
+import { type Evidence, mapEvidence, type Outcome } from "../../model/outcome.ts";
+import type { Samples } from "../../model/samples.ts";
+import { checkSubject, RUN_SUBJECT, type Verdict } from "../../model/verdict.ts";
+import { formatRate, formatShare } from "../format.ts";
+import { intervalRows } from "../run/intervals.ts";
+import { latencyText, legendFor } from "../text/indicative.ts";
+import { formatTarget } from "../text/target.ts";
+import { plain, table } from "./markdown.ts";
+
+/** The run's outcome with each check's findings and duration, and the duration of the load. */
+export function detailedOutcome({ outcome, checks }: Verdict, { durationNs }: Samples): Outcome {
+  const first = [...outcome.reasons, ...outcome.notes].find(({ subject }) => subject === RUN_SUBJECT);
+  return mapEvidence(outcome, (one): Evidence => {
+    if (one === first) return { ...one, durationMs: durationNs / 1e6 };
+    const check = checks.find(({ check }) => checkSubject(check) === one.subject);
+    if (check === undefined) return one;
+    return { ...one, details: check.findings.flatMap(findingLines), durationMs: check.tookMs };
+  });
+}
+
+/** The target and a collapsed table of metrics, as Markdown. */
+export function metricsMarkdown(samples: Samples): string {
+  const rows = intervalRows(samples).flatMap(({ name, classes }) =>
+    classes.map((one) => [
+      name,
+      OPERATIONS[one.class].label,
+      formatRate(one.perSecond),
+      latencyText(one.latency, "p50"),
+      latencyText(one.latency, "p99"),
+      formatShare(one.failed + one.unknown, one.ok + one.failed + one.unknown),
+    ]),
+  );
+  const build = labelledBuildText(samples.environment);
+  const columns = ["interval", "request", "ok/s", "p50", "p99", "error rate"];
+  const metrics = [table(columns, rows), ...legendFor(rows).map(plain)].join("\n\n");
+  return `${plain(`${formatTarget(samples.environment.target)}${build === null ? "" : `, build ${build}`}, run ${samples.run}`)}\n\n<details><summary>Metrics</summary>\n\n${metrics}\n\n</details>`;
+}

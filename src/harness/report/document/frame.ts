@@ -1,0 +1,42 @@
+/** The frame of a report with plots: a header, a table of contents and sections, in one self-contained page. */
+
+import { plotScript } from "../plot/script.ts";
+import { PLOT_STYLE } from "../plot/style.ts";
+import { policyFor } from "../run/scripts.ts";
+import { htmlDocument } from "./document.ts";
+import { type Html, html, raw } from "./html.ts";
+import { STYLE } from "./style.ts";
+
+export interface Section {
+  /** The id of its heading. */
+  readonly id: string;
+  readonly title: string;
+  /** Null leaves the section out. */
+  readonly body: Html | null;
+}
+
+export interface Report {
+  readonly title: string;
+  /** The first screen, with the page's `<h1>`. */
+  readonly header: Html;
+  readonly sections: readonly Section[];
+  /** Further CSS. */
+  readonly style?: string;
+}
+
+/** The complete HTML document, with the style and the script that `plotGroup` and `dataTable` need. */
+export function reportPage({ title, header, sections, style = "" }: Report): string {
+  const shown = sections.filter(({ body }) => body !== null);
+  const script = plotScript();
+  const body = html`
+<header>${header}</header>
+<nav class="contents" aria-label="Contents">${shown.map(({ id, title }) => html`<a href="#${id}">${title}</a> `)}</nav>
+<main>
+${shown.map(
+  ({ id, title, body }) => html`<section><h2 id="${id}">${title}</h2>
+${body}</section>
+`,
+)}</main>
+<script>${raw(script)}</script>`;
+  return htmlDocument({ title, policy: policyFor([script]), style: STYLE + PLOT_STYLE + style, body });
+}

@@ -1,0 +1,100 @@
+/**
+ * Summarizes a run folder as plain text for `faultline pack`, so that a failure can be understood without the folder.
+ */
+import { join } from "node:path";
+import { stepOf } from "../../checks/steps.ts";
+import { openHistory } from "../../history/reader.ts";
+import { historyOf, RUN_FILES, readEvents, readSamples, readVerdict } from "../../history/run-files.ts";
+import { isSliceEvent } from "../../model/events.ts";
+import type { OperationRecord } from "../../model/history.ts";
+import { formatTimestamp } from "../format.ts";
+import { eventText } from "../text/event.ts";
+import { readMemberLog } from "./member-log.ts";
+
+/** The evidence section of a pack, which also holds the plan. The field names are part of the pack format. */
+export interface PackEvidence {
+  readonly run: string;
+  readonly startedAt: string;
+  /** The target and version that were tested. */
+  readonly system: string;
+  readonly faultline: string;
+  readonly headline: string;
+  /** Each check's first findings, or its summary if it has none. */
+  readonly checks: Readonly<Record<string, readonly string[]>>;
+  readonly events: readonly string[];
+  /** The operations that the findings refer to, in order of start time. */
+  readonly operations: readonly string[];
+  /** Each member's log lines around the first finding or crash. */
+  readonly logs: Readonly<Record<string, readonly string[]>>;
+}
+
+const FINDINGS_MAX = 5;
+const EVENTS_MAX = 60;
+const OPERATIONS_MAX = 60;
+const LINES_MAX = 20;
+/** Log lines are taken from this long before and after the first finding or crash. */
+const AROUND_NS = 3e9;
+
+/** Reads the evidence from a run folder. Throws if a file is missing or invalid. */
+export async function readEvidence(folder: string): Promise<PackEvidence> {
+  const verdict = readVerdict(folder);
+  const samples = readSamples(folder);
+  const findings = verdict.checks.flatMap((check) => check.findings.slice(0, FINDINGS_MAX));
+  const involved = new Set(findings.flatMap(({ operations }) => operations));
+  const { header, records } = await openHistory(historyOf(folder));
+  const operations: string[] = [];
+  for await (const record of records)
+    if (record.type === "operation" && involved.has(record.id) && operations.length < OPERATIONS_MAX)
+      operations.push(operationText(record));
+  const events = readEvents(folder);
+  const crashes = events.filter((event) => event.kind === "member-exited" && event.crashed);
+  const atNs = Math.min(...[...findings, ...crashes].map((one) => one.atNs ?? Number.POSITIVE_INFINITY));
+  const logs: Record<string, readonly string[]> = {};
+  // Members that joined during the run are not in the history's header.
+  const started = events.flatMap((event) => (event.kind === "member-started" ? [event.member] : []));
+  for (const member of new Set([...header.members, ...started])) {
+    const file = join(folder, RUN_FILES.logs, `${member}.log`);
+    const isNear = (lineNs: number): boolean => Math.abs(lineNs - atNs) <= AROUND_NS;
+    const { lines } = await readMemberLog(file, Date.parse(samples.startedAt), /./, isNear);
+    if (lines.length > 0) logs[member] = nearest(lines, atNs, LINES_MAX).map(({ text }) => text);
+  }
+  return {
+    run: verdict.run,
+    startedAt: samples.startedAt,
+    system: samples.environment.target,
+    faultline: samples.environment.faultlineVersion,
+    headline: verdict.headline,
+    checks: Object.fromEntries(
+      verdict.checks.map(({ check, summary, findings }) => [
+        check,
+        findings.length === 0 ? [summary] : findings.slice(0, FINDINGS_MAX).map(({ text }) => text),
+      ]),
+    ),
+    events: nearest(
+      events.filter((event) => !isSliceEvent(event)),
+      atNs,
+      EVENTS_MAX,
+    ).map((event) => `${formatTimestamp(event.atNs)}  ${eventText(event)}`),
+    operations,
+    logs,
+  };
+}
+
+/** The `max` items closest to `atNs`, in their original order; the first ones if `atNs` is infinite. */
+function nearest<Item extends { readonly atNs: number }>(
+  items: readonly Item[],
+  atNs: number,
+  max: number,
+): readonly Item[] {
+  if (atNs === Number.POSITIVE_INFINITY) return items.slice(0, max);
+  const distance = (item: Item): number => Math.abs(item.atNs - atNs);
+  const kept = new Set([...items].sort((a, b) => distance(a) - distance(b)).slice(0, max));
+  return items.filter((item) => kept.has(item));
+}
+
+/** Formats an operation: "14.203 s to 14.209 s  client 7 at n1: put k12 = v9: revision 812". */
+function operationText(record: OperationRecord): string {
+  const { actor, member, startNs, endNs, request, outcome, response } = stepOf(record);
+  const result = outcome === "ok" ? response : `${outcome}, ${response}`;
+  return `${formatTimestamp(startNs)} to ${formatTimestamp(endNs)}  ${actor} at ${member}: ${request}: ${result}`;
+}

@@ -1,0 +1,54 @@
+/** The report's table of faults and their measured effects. */
+import type { FaultMetric, RunEvent } from "../../model/events.ts";
+import type { Outage, Samples } from "../../model/samples.ts";
+import { type Html, html } from "../document/html.ts";
+import { dataTable, folded } from "../document/table.ts";
+import { formatDuration, formatFaultMetric, formatTimestamp } from "../format.ts";
+import { faultMetricLabel } from "../text/fault-metric-labels.ts";
+import { type FaultSpan, faultSpans } from "./chart-parts.ts";
+
+/** The name in events.jsonl of the write outage that is measured during a fault. */
+const OUTAGE_METRIC = "longest without a write";
+
+/** The table of faults and their measured effects, or null if the run had no fault. */
+export function faultEffects(events: readonly RunEvent[], samples: Samples): Html | null {
+  const spans = faultSpans(events, samples.durationNs);
+  if (spans.length === 0) return null;
+  const rows = spans.map((span) => [
+    span.fault,
+    formatTimestamp(span.start * 1e9),
+    formatDuration((span.end - span.start) * 1e9),
+    effect(span.fault, events, outageDuring(span, samples)),
+  ]);
+  return folded(rows, 12, "faults", (some) =>
+    dataTable([{ title: "fault", kind: "name" }, "start", "duration", { title: "effect", kind: "text" }], some),
+  );
+}
+
+/** The fault's write outage according to the history. For earlier releases, only the run's longest is known. */
+function outageDuring({ fault, start, end }: FaultSpan, { overview, outage }: Samples): Outage | null {
+  const own = overview?.faultOutages.find((one) => one.fault === fault);
+  return own ?? (outage !== null && outage.startNs < end * 1e9 && outage.endNs > start * 1e9 ? outage : null);
+}
+
+function effect(fault: string, events: readonly RunEvent[], outage: Outage | null): Html {
+  const own = events.filter((event) => "fault" in event && event.fault === fault);
+  // The outage that was polled during the run is less exact, and would be a second value for the same quantity.
+  const metrics = own
+    .flatMap((event) => (event.kind === "fault-measured" ? event.figures : []))
+    .map((one) =>
+      outage !== null && one.name === OUTAGE_METRIC
+        ? { ...one, name: "longest write outage", value: outage.endNs - outage.startNs }
+        : one,
+    );
+  return html`${own.map((event) => {
+    if (event.kind === "fault-injected") return html`${event.description}`;
+    return event.kind === "fault-unproven"
+      ? html`<br><b class="worse">could not be verified: ${event.reason}</b>`
+      : html``;
+  })}${metrics.length === 0 ? null : html`<br>${metrics.map(metricText)}`}`;
+}
+
+function metricText(metric: FaultMetric, i: number): Html {
+  return html`${i === 0 ? "" : " · "}${faultMetricLabel(metric.name)} <b>${formatFaultMetric(metric)}</b>`;
+}

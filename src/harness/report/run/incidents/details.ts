@@ -1,0 +1,112 @@
+/** Gathers what the report shows beside each incident from the run's history and logs. */
+import { join } from "node:path";
+import { stepOf } from "../../../checks/steps.ts";
+import { HistoryError } from "../../../history/reader.ts";
+import { historyOf, RUN_FILES } from "../../../history/run-files.ts";
+import type { RunEvent } from "../../../model/events.ts";
+import { FINAL_PHASE, type OperationRecord } from "../../../model/history.ts";
+import type { Samples } from "../../../model/samples.ts";
+import type { Counterexample, CounterexampleStep, Finding, Verdict } from "../../../model/verdict.ts";
+import type { Step } from "../step-records.ts";
+import { type Incident, incidentsOf } from "./incidents.ts";
+import { type LogExcerpt, readExcerpts } from "./logs.ts";
+import { readOperations, readSurroundings, type Subject, type Surroundings } from "./surroundings.ts";
+
+/** Later incidents are only listed. */
+const DETAILED_MAX = 8;
+const STEPS_MAX = 12;
+const KEYS_MAX = 8;
+
+/** The steps that a timeline shows. */
+export interface Proof extends Subject {
+  /** Null for a finding without a counterexample, whose operations are drawn instead. */
+  readonly conflict: Counterexample["conflict"] | null;
+  /** The number of steps over the limit. */
+  readonly omitted: number;
+}
+
+export interface IncidentDetails {
+  readonly proof: Proof;
+  /** Null if the history could not be read. */
+  readonly surroundings: Surroundings | null;
+  /** Null if the incident has no time. */
+  readonly logs: LogExcerpt | null;
+}
+
+export interface Incidents {
+  readonly all: readonly Incident[];
+  /** The details of the first few. */
+  readonly details: readonly IncidentDetails[];
+  /** The run folder, as commands name it. */
+  readonly folder: string;
+  /** Why the history or the logs could not be read. */
+  readonly problems: readonly string[];
+}
+
+/** A run without incidents costs no read. A missing or damaged history or log is noted in `problems`, not thrown. */
+export async function readIncidents(
+  folder: string,
+  run: { readonly verdict: Verdict; readonly events: readonly RunEvent[]; readonly samples: Samples },
+): Promise<Incidents> {
+  const all = incidentsOf(run.verdict, run.events);
+  const detailed = all.slice(0, DETAILED_MAX);
+  const problems = new Set<string>();
+  const attempt = <Result>(what: string, reading: Promise<Result>): Promise<Result | null> =>
+    reading.catch((error: NodeJS.ErrnoException) => {
+      if (!(error instanceof HistoryError) && error.syscall === undefined) throw error;
+      problems.add(`Cannot read ${what}: ${error.code === "ENOENT" ? "the file is missing" : error.message}`);
+      return null;
+    });
+  const history = historyOf(folder);
+  const ids = new Set(detailed.flatMap(({ finding }) => idsToRead(finding)));
+  const operations = await attempt("the history", readOperations(history, ids));
+  const proofs = detailed.map(({ finding }) => proofOf(finding, operations ?? new Map()));
+  const surroundings = await attempt("the history", readSurroundings(history, proofs));
+  const members = new Set(run.events.flatMap((event) => (event.kind === "member-started" ? [event.member] : [])));
+  // Incidents without a time come last, so the moments keep their indexes.
+  const moments = detailed.flatMap(({ atNs }) => atNs ?? []);
+  const end = run.events.find((event) => event.kind === "phase-ended" && event.phase === FINAL_PHASE);
+  const times = { startedMs: Date.parse(run.samples.startedAt), shutdownNs: end?.atNs ?? Number.POSITIVE_INFINITY };
+  const logs = await attempt("the logs", readExcerpts(join(folder, RUN_FILES.logs), [...members], times, moments));
+  const details = proofs.map((proof, i) => ({
+    proof,
+    surroundings: surroundings?.[i] ?? null,
+    logs: logs?.[i] ?? null,
+  }));
+  return { all, details, folder, problems: [...problems] };
+}
+
+/** With `sources`, the numbers are lines of another tool's file and not ids. */
+function idsToRead({ counterexample, sources, operations }: Finding): readonly number[] {
+  return counterexample !== undefined || sources !== undefined ? [] : operations.slice(0, STEPS_MAX);
+}
+
+function proofOf(finding: Finding, operations: ReadonlyMap<number, OperationRecord>): Proof {
+  const { counterexample } = finding;
+  if (counterexample === undefined) {
+    const records = [...new Set(idsToRead(finding))].flatMap((id) => operations.get(id) ?? []);
+    return {
+      steps: records.map((record) => stepOf(record)).sort((a, b) => a.startNs - b.startNs),
+      keys: [...new Set(records.map(({ request }) => request.key))].slice(0, KEYS_MAX),
+      conflict: null,
+      omitted: Math.max(0, finding.operations.length - STEPS_MAX),
+    };
+  }
+  const { steps: all, conflict } = counterexample;
+  const [wrong, against] = [all[conflict.wrong], all[conflict.against ?? -1]];
+  const kept = new Set([...new Set([wrong, against, ...all])].filter((step) => step !== undefined).slice(0, STEPS_MAX));
+  const steps: readonly Step[] = all.filter((step) => kept.has(step));
+  return {
+    steps,
+    keys: [...new Set([...kept].flatMap(keysOf))].slice(0, KEYS_MAX),
+    conflict:
+      wrong === undefined
+        ? null
+        : { ...conflict, wrong: steps.indexOf(wrong), against: against === undefined ? null : steps.indexOf(against) },
+    omitted: all.length - steps.length,
+  };
+}
+
+function keysOf({ actor, entries }: CounterexampleStep): readonly string[] {
+  return [...entries.map(({ key }) => key), ...(actor.startsWith("lease ") ? [actor] : [])];
+}

@@ -1,0 +1,23 @@
+/** Mentions findings and incidents in running text. */
+import { RUN_FILES } from "../../../history/run-files.ts";
+import type { Finding } from "../../../model/verdict.ts";
+import { type Html, html } from "../../document/html.ts";
+import { clip } from "../../format.ts";
+import type { Incident } from "./incidents.ts";
+
+const LINKS_MAX = 8;
+
+/** A finding's text, and where its operations are if `withIds` or if they are in another tool's file. */
+export function findingText({ text, operations, sources }: Finding, withIds: boolean, maxCharacters = 400): Html {
+  const ids = withIds && operations.length > 0 ? `operations ${operations.join(", ")} in ${RUN_FILES.history}` : null;
+  const where = sources?.map(({ file, line }) => `${file}:${line}`).join(", ") ?? ids;
+  return html`${clip(text, maxCharacters)}${where === null ? null : html` <span class="soft">${clip(where, 160)}</span>`}`;
+}
+
+/** Links to the first few incidents. */
+export function incidentLinks(incidents: readonly Incident[]): Html {
+  const links = incidents
+    .slice(0, LINKS_MAX)
+    .map(({ id, number, title }) => html`<a href="#${id}">${number}. ${clip(title, 60)}</a> `);
+  return html`<span class="links">${links}</span>`;
+}

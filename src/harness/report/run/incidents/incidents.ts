@@ -1,0 +1,71 @@
+/** Lists what went wrong in a run at some moment: one incident per class of anomaly, and one per crash signature. */
+import { CHECK_KINDS } from "../../../checks/catalogue.ts";
+import type { RunEvent } from "../../../model/events.ts";
+import type { CheckResult, Finding, Verdict } from "../../../model/verdict.ts";
+import { shapeOf } from "../../document/text-shape.ts";
+
+export interface Incident {
+  /** The id of its element in the report. */
+  readonly id: string;
+  /** Counted from 1, in order of time. */
+  readonly number: number;
+  /** A few words: "stale read", "n2 crashed". */
+  readonly title: string;
+  readonly atNs: number | null;
+  /** The check that found it; null for a crash. */
+  readonly check: CheckResult | null;
+  /** The earliest occurrence. */
+  readonly finding: Finding;
+  /** Further findings of the same rule and class, or further crashes with the same signature. */
+  readonly similar: readonly Finding[];
+}
+
+/** The incidents in order of time. Those without a time come last. */
+export function incidentsOf({ checks }: Pick<Verdict, "checks">, events: readonly RunEvent[]): readonly Incident[] {
+  const violations = checks
+    .filter(({ verdict }) => verdict === "invalid")
+    .flatMap((check) => {
+      // Findings of earlier releases have no class, and name their rule at the start of their text.
+      const ruleOf = ({ rule, text }: Finding): string | undefined =>
+        rule ?? check.rules?.find((one) => text.startsWith(one));
+      return groupBy(check.findings, (one) => JSON.stringify([ruleOf(one), one.class])).map(([first, ...similar]) => {
+        const rule = ruleOf(first);
+        const finding = rule === undefined ? first : { ...first, rule };
+        return { title: finding.class ?? `${check.check} violation`, check, finding, similar };
+      });
+    });
+  const exits = events.flatMap((event) => (event.kind === "member-exited" && event.crashed ? [event] : []));
+  const crashes = groupBy(exits, ({ reason }) => shapeOf(reason ?? "")).map(([first, ...rest]) => {
+    const findingOf = ({ member, reason, atNs }: typeof first): Finding => {
+      return { text: `${member} crashed${reason === undefined ? "" : `: ${reason}`}`, operations: [], atNs };
+    };
+    return {
+      title: rest.length === 0 ? `${first.member} crashed` : "crash",
+      check: null,
+      finding: findingOf(first),
+      similar: rest.map(findingOf),
+    };
+  });
+  const time = ({ atNs }: Finding): number => atNs ?? Number.MAX_SAFE_INTEGER;
+  return [...violations, ...crashes]
+    .sort((a, b) => time(a.finding) - time(b.finding))
+    .map((one, i) => ({ ...one, id: `incident-${i + 1}`, number: i + 1, atNs: one.finding.atNs }));
+}
+
+function groupBy<Item>(
+  items: readonly Item[],
+  keyOf: (item: Item) => unknown,
+): readonly (readonly [Item, ...Item[]])[] {
+  const groups = new Map<unknown, [Item, ...Item[]]>();
+  for (const item of items) {
+    const group = groups.get(keyOf(item));
+    if (group === undefined) groups.set(keyOf(item), [item]);
+    else group.push(item);
+  }
+  return [...groups.values()];
+}
+
+/** A check's heading. That of a plugin's check is stored in its result. */
+export function checkLabel({ check, label }: CheckResult): string {
+  return CHECK_KINDS.find(({ name }) => name === check)?.label ?? label ?? check;
+}

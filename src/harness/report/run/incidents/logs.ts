@@ -1,0 +1,65 @@
+/** Reads what the members logged around given moments. */
+import { existsSync, readdirSync } from "node:fs";
+import { join } from "node:path";
+import { shapeOf } from "../../document/text-shape.ts";
+import { type LogLine, readableLine, timedLines } from "../member-log.ts";
+import { Nearest } from "./nearest.ts";
+
+export const LOG_REACH_NS = 5e9;
+const CANDIDATES_MAX = 300;
+const LINES_PER_MEMBER = 6;
+/** Of lines that differ only in numbers, this many are shown, so that a flood does not hide an election. */
+const SIMILAR_MAX = 2;
+const DEBUG = /^\{"level":"debug"|^\S+ \S+ D \| /;
+
+export interface LogExcerpt {
+  /** The members that have a log. */
+  readonly members: readonly string[];
+  /** The lines of all members, in order of time. */
+  readonly lines: readonly (LogLine & { readonly member: string })[];
+}
+
+/**
+ * An excerpt for each moment. `startedMs` is the wall-clock time at the start of the run. Lines from `shutdownNs` on
+ * are left out, except around a moment that late. Rejects on a read error.
+ */
+export async function readExcerpts(
+  folder: string,
+  members: readonly string[],
+  { startedMs, shutdownNs }: { readonly startedMs: number; readonly shutdownNs: number },
+  momentsNs: readonly number[],
+): Promise<readonly LogExcerpt[]> {
+  // Names come from the run's files, so only those that are in the folder become paths.
+  const files = momentsNs.length > 0 && existsSync(folder) ? readdirSync(folder) : [];
+  const logged = members.filter((member) => files.includes(`${member}.log`));
+  const excerpts = momentsNs.map(() => ({ members: logged, lines: [] as LogExcerpt["lines"][number][] }));
+  for (const member of logged) {
+    const nearest = (): Nearest<LogLine> => new Nearest(CANDIDATES_MAX, LOG_REACH_NS);
+    const near = momentsNs.map((atNs) => ({ atNs, plain: nearest(), debug: nearest() }));
+    for await (const line of timedLines(join(folder, `${member}.log`), startedMs))
+      for (const { atNs, plain, debug } of near) {
+        if (line.atNs >= shutdownNs && atNs < shutdownNs) continue;
+        (DEBUG.test(line.text) ? debug : plain).add(Math.abs(line.atNs - atNs), line);
+      }
+    for (const [i, { plain, debug }] of near.entries()) {
+      // A debug log has lines for every request, so they are shown only if there are no others.
+      const [items = []] = [plain.take().items, debug.take().items].filter(({ length }) => length > 0);
+      excerpts[i]?.lines.push(...varied(items).map((line) => ({ ...line, member })));
+    }
+  }
+  for (const { lines } of excerpts) lines.sort((a, b) => a.atNs - b.atNs);
+  return excerpts;
+}
+
+function varied(nearestFirst: readonly LogLine[]): readonly LogLine[] {
+  const seen = new Map<string, number>();
+  const lines = nearestFirst.map(({ atNs, text }) => ({ atNs, text: readableLine(text) }));
+  return lines
+    .filter(({ text }) => {
+      const shape = shapeOf(text);
+      const count = (seen.get(shape) ?? 0) + 1;
+      seen.set(shape, count);
+      return count <= SIMILAR_MAX;
+    })
+    .slice(0, LINES_PER_MEMBER);
+}

@@ -1,0 +1,150 @@
+/** The report's section on violations and crashes: each with its counterexample, the logs and the next commands. */
+import { RUN_FILES } from "../../../history/run-files.ts";
+import type { RunEvent } from "../../../model/events.ts";
+import type { Plan } from "../../../model/plan.ts";
+import type { Samples } from "../../../model/samples.ts";
+import type { Finding } from "../../../model/verdict.ts";
+import type { Section } from "../../document/frame.ts";
+import { type Html, html } from "../../document/html.ts";
+import { clip, formatCount, formatTimestamp } from "../../format.ts";
+import { faultBands, leaderMarks } from "../time-axis.ts";
+import { commandsFor } from "./commands.ts";
+import { counterexampleFigure, REASON_MAX_CHARACTERS } from "./counterexample.ts";
+import type { IncidentDetails, Incidents } from "./details.ts";
+import { findingText } from "./finding-text.ts";
+import { checkLabel, type Incident } from "./incidents.ts";
+import { LOG_REACH_NS, type LogExcerpt } from "./logs.ts";
+import { surroundingsPlot } from "./surroundings-plot.ts";
+
+/** With the script and the style sheet that it needs, the section stays under 200 KB. */
+const SECTION_MAX_BYTES = 150_000;
+/** A smaller share of the surrounding operations is not worth its plot. */
+const SHARE_MIN = 0.01;
+const LISTED_MAX = 40;
+const SIMILAR_MAX = 19;
+const BREAKDOWN_MAX = 8;
+/** Requests that a fault held up return within about this time of its end. */
+const JUST_AFTER_NS = 3e9;
+
+interface Run {
+  readonly plan: Plan;
+  readonly events: readonly RunEvent[];
+  readonly samples: Samples;
+}
+
+/** The section details as many incidents as fit, and fills the remaining room with surrounding operations. */
+export function incidentSection(run: Run, incidents: Incidents): Section {
+  const { all, details, problems } = incidents;
+  const kinds = new Set(all.map(({ check }) => (check === null ? "crashes" : "violations")));
+  const title = kinds.size > 1 ? "Violations and crashes" : kinds.has("crashes") ? "Crashes" : "Violations";
+  if (all.length === 0) return { id: "violations", title, body: null };
+  const render = (detailed: number, share: number): Html =>
+    html`${problems.map((text) => html`<p class="warning">${text}.</p>`)}
+${details.slice(0, detailed).map((one, i) => article(run, incidents.folder, all[i] as Incident, one, share))}
+${listed(all.slice(detailed))}`;
+  const bytesOf = ({ markup }: Html): number => Buffer.byteLength(markup);
+  let detailed = details.length;
+  while (detailed > 0 && bytesOf(render(detailed, 0)) > SECTION_MAX_BYTES) detailed--;
+  const bare = render(detailed, 0);
+  const room = SECTION_MAX_BYTES - bytesOf(bare);
+  for (let share = 1 / Math.max(1, detailed); share >= SHARE_MIN; ) {
+    const body = render(detailed, share);
+    const used = bytesOf(body) - bytesOf(bare);
+    if (used <= room) return { id: "violations", title, body };
+    share *= (0.8 * room) / used;
+  }
+  return { id: "violations", title, body: bare };
+}
+
+function article(run: Run, folder: string, incident: Incident, details: IncidentDetails, share: number): Html {
+  const { id, finding, similar, atNs } = incident;
+  const { proof, surroundings, logs } = details;
+  const around = { bands: faultBands(run.events, run.samples.durationNs), marks: leaderMarks(run.events) };
+  const isInFigure = finding.text === clip(proof.conflict?.reason ?? "", REASON_MAX_CHARACTERS);
+  const operations = proof.steps.flatMap(({ operation }) => operation ?? []);
+  const commands = commandsFor(incident, { plan: run.plan, command: run.samples.command, folder }, operations);
+  return html`<article class="incident" id="${id}">${heading(incident)}
+${isInFigure ? null : html`<p>${findingText(finding, proof.steps.length === 0, 2000)}</p>`}
+${breakdown(finding, run.events)}
+${proof.steps.length === 0 ? null : counterexampleFigure(proof, around)}
+${surroundings === null ? null : surroundingsPlot(`${id}-surroundings`, proof, surroundings, around, share)}
+${similarList(similar)}
+${logs === null || atNs === null ? null : logExcerpt(logs, atNs, incident)}
+<dl class="commands">${commands.map(([purpose, command]) => html`<dt>${purpose}</dt><dd><code>${command}</code></dd>`)}</dl></article>
+`;
+}
+
+function heading({ number, title, check, finding, atNs }: Incident): Html {
+  const facts = [
+    ...(check === null ? [] : [checkLabel(check)]),
+    ...(finding.rule === undefined ? [] : [`rule ${finding.rule}`]),
+    ...(atNs === null ? [] : [`at ${formatTimestamp(atNs)}`]),
+  ];
+  return html`<h3>${number}. ${clip(title, 80)} <span class="soft">${clip(facts.join(" · "), 200)}</span></h3>`;
+}
+
+/** How often the anomaly occurred, and where: "313 in all, of which this is the first. By member: n1 313." */
+function breakdown({ count = 1, byMember, byFault, atNs }: Finding, events: readonly RunEvent[]): Html | null {
+  if (count <= 1) return null;
+  const part = (
+    name: string,
+    counts: Readonly<Record<string, number>> = {},
+    none = (total: string) => `none ${total}`,
+  ): Html | null => {
+    const all = Object.entries(counts).sort((a, b) => b[1] - a[1]);
+    if (all.length === 0) return null;
+    const parts = all
+      .slice(0, BREAKDOWN_MAX)
+      .map(([key, value]) => (key === "none" ? none(formatCount(value)) : `${clip(key, 60)} ${formatCount(value)}`));
+    return html` <span class="soft">By ${name}:</span> ${parts.join(", ")}${all.length > BREAKDOWN_MAX ? ", …" : ""}.`;
+  };
+  const healed = atNs === null ? null : faultJustBefore(atNs, events);
+  const outside = (total: string): string =>
+    `outside faults ${total}${healed === null ? "" : ` (the first just after ${clip(healed, 60)})`}`;
+  return html`<p class="breakdown">This is the first of <b>${formatCount(count)}</b>.${part("member", byMember)}${part("fault", byFault, outside)}</p>`;
+}
+
+/** The fault that healed last, if that was just before `atNs` and no other fault is active. */
+function faultJustBefore(atNs: number, events: readonly RunEvent[]): string | null {
+  const before = events.filter((event) => event.atNs <= atNs);
+  const heals = before.filter((event) => event.kind === "fault-healed");
+  const isActive = before.filter(({ kind }) => kind === "fault-injected").length > heals.length;
+  const last = heals.at(-1);
+  return isActive || last === undefined || atNs - last.atNs > JUST_AFTER_NS ? null : last.fault;
+}
+
+function similarList(similar: readonly Finding[]): Html | null {
+  if (similar.length === 0) return null;
+  const items = similar.slice(0, SIMILAR_MAX).map((finding) => html`<li>${findingText(finding, true)}</li>`);
+  return html`<details><summary>${formatCount(similar.length)} more</summary><ul>${items}</ul></details>`;
+}
+
+/** The members' lines in one list, with a line of its own for the incident. */
+function logExcerpt({ members, lines }: LogExcerpt, atNs: number, { title }: Incident): Html | null {
+  if (members.length === 0) return null;
+  const links = members.map((member) => {
+    return html` <a href="${RUN_FILES.logs}/${encodeURIComponent(member)}.log">${member}.log</a>`;
+  });
+  if (lines.length === 0)
+    return html`<p class="soft">No timestamped line within ${LOG_REACH_NS / 1e9} s of it in${links}</p>`;
+  const rows = lines.map(
+    (line) => html`<li><time>${formatTimestamp(line.atNs)}</time> <b>${line.member}</b> <span>${line.text}</span></li>
+`,
+  );
+  const moment = html`<li class="moment"><time>${formatTimestamp(atNs)}</time> <b></b> <span>${clip(title, 80)}</span></li>
+`;
+  return html`<p class="soft">The nearest lines of${links}</p>
+<ol class="logs">${rows.toSpliced(lines.filter((line) => line.atNs <= atNs).length, 0, moment)}</ol>`;
+}
+
+/** The incidents that get no details. They keep their ids, because the time charts link to them. */
+function listed(rest: readonly Incident[]): Html | null {
+  if (rest.length === 0) return null;
+  const items = rest.slice(0, LISTED_MAX).map(({ id, number, title, finding }) => {
+    const count = (finding.count ?? 1) > 1 ? ` (${formatCount(finding.count ?? 1)})` : "";
+    return html`<li id="${id}" value="${number}"><b>${clip(title, 60)}${count}:</b> ${findingText(finding, true, 200)}</li>
+`;
+  });
+  const more = rest.length - LISTED_MAX;
+  return html`<ol>${items}</ol>${more > 0 ? html`<p class="soft">and ${formatCount(more)} more in verdict.json</p>` : null}`;
+}

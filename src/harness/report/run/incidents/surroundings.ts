@@ -1,0 +1,81 @@
+/** Reads the operations of a finding, and those around them, from the history. Memory does not grow with its size. */
+import { openHistory } from "../../../history/reader.ts";
+import type { OperationRecord } from "../../../model/history.ts";
+import { isStepRecord, type Step, type StepRecord, touches } from "../step-records.ts";
+import { Nearest } from "./nearest.ts";
+
+export const RELATED_MAX = 400;
+export const OTHERS_MAX = 1200;
+/** Operations further than this from every step are not shown. */
+const REACH_NS = 5e9;
+
+/** The steps of one counterexample, and the keys and leases that it is about. */
+export interface Subject {
+  readonly steps: readonly Step[];
+  readonly keys: readonly string[];
+}
+
+/** The records whose call or return is nearest to that of a step: those on the subject's keys, and all others. */
+export interface Surroundings {
+  readonly related: Nearest<StepRecord>;
+  readonly others: Nearest<StepRecord>;
+}
+
+/** The operations with the given ids. Rejects as `openHistory` does. */
+export async function readOperations(
+  file: string,
+  ids: ReadonlySet<number>,
+): Promise<ReadonlyMap<number, OperationRecord>> {
+  const found = new Map<number, OperationRecord>();
+  if (ids.size === 0) return found;
+  const isWanted = (line: string): boolean => {
+    const id = /"id":(\d+),/.exec(line)?.[1];
+    return id === undefined || ids.has(Number(id));
+  };
+  for await (const record of (await openHistory(file, undefined, isWanted)).records) {
+    if (record.type === "operation" && ids.has(record.id)) found.set(record.id, record);
+    if (found.size === ids.size) break;
+  }
+  return found;
+}
+
+/** The surroundings of each subject, without its own steps. Rejects as `openHistory` does. */
+export async function readSurroundings(file: string, subjects: readonly Subject[]): Promise<readonly Surroundings[]> {
+  const all = subjects.map((subject) => ({
+    ...subject,
+    times: subject.steps.flatMap(({ startNs, endNs }) => [startNs, endNs]),
+    related: new Nearest<StepRecord>(RELATED_MAX, REACH_NS),
+    others: new Nearest<StepRecord>(OTHERS_MAX, REACH_NS),
+  }));
+  const times = all.flatMap(({ times }) => times);
+  if (times.length === 0) return all;
+  // Operations are stored in order of their call, but other records in order of their return: hence twice the reach.
+  const untilNs = Math.max(...times) + 2 * REACH_NS;
+  // Parsing is most of the cost of reading, so lines that are far from every step are skipped by their text.
+  const isFar = (ns: number): boolean => ns <= untilNs && times.every((time) => Math.abs(ns - time) >= REACH_NS);
+  const isWanted = (line: string): boolean => {
+    const [, start, end = start] = /"startNs":(\d+),"endNs":(\d+),/.exec(line) ?? /"atNs":(\d+),/.exec(line) ?? [];
+    return start === undefined || !isFar(Number(start)) || !isFar(Number(end));
+  };
+  for await (const record of (await openHistory(file, undefined, isWanted)).records) {
+    if (!isStepRecord(record)) continue;
+    const [startNs, endNs] = record.type === "event" ? [record.atNs, record.atNs] : [record.startNs, record.endNs];
+    if (record.type === "operation" && startNs > untilNs) break;
+    for (const { steps, keys, times, related, others } of all) {
+      let distance = Number.POSITIVE_INFINITY;
+      for (const ns of times) distance = Math.min(distance, Math.abs(startNs - ns), Math.abs(endNs - ns));
+      if (distance >= REACH_NS) continue;
+      if (distance === 0 && steps.some((step) => isSame(step, record, startNs, endNs))) continue;
+      if (keys.some((key) => touches(record, key))) related.add(distance, record);
+      // Every other lease would need a lane of its own.
+      else if (record.type !== "lease" && record.type !== "lock") others.add(distance, record);
+    }
+  }
+  return all;
+}
+
+function isSame(step: Step, record: StepRecord, startNs: number, endNs: number): boolean {
+  if (record.type === "operation" && step.operation !== undefined) return step.operation === record.id;
+  if (record.type === "event" && step.actor !== `watcher ${record.watcher}`) return false;
+  return step.member === record.member && step.startNs === startNs && step.endNs === endNs;
+}

@@ -1,0 +1,108 @@
+/** The report's tables of metrics per interval. */
+import { WHOLE_RUN } from "../../model/metric.ts";
+import { OPERATIONS, type OperationClass } from "../../model/operations.ts";
+import type { ClassSummary, LatencySummary, NamedIntervalSummary, Samples } from "../../model/samples.ts";
+import { type Html, html } from "../document/html.ts";
+import { dataTable, folded, type Row } from "../document/table.ts";
+import { formatCount, formatDuration, formatMicros, formatRate, formatShare } from "../format.ts";
+import { latencyText, MARK_LEGEND } from "../text/indicative.ts";
+
+/** One interval as the report and the terminal display it. */
+export type IntervalRow = Omit<NamedIntervalSummary, "startNs">;
+
+/**
+ * The run's intervals. For runs of earlier versions, which have none: the closed-loop phases, then before, during and
+ * after the faults.
+ */
+export function intervalRows({ stretches, capacity, windows }: Samples): readonly IntervalRow[] {
+  if (stretches !== undefined) return stretches;
+  const unmeasured = { faults: [], outagesNs: {}, clientCpuMicrosPerOperation: null };
+  const noLatency: LatencySummary = { count: 0, p50Ns: null, p99Ns: null, p999Ns: null, maxNs: null };
+  return [
+    ...capacity.map(({ phase, classes, serverCpuMicrosPerOperation }) => {
+      const one = { name: phase, phase, loop: "closed", durationNs: 0, classes, serverCpuMicrosPerOperation } as const;
+      return { ...unmeasured, ...one, watchDelivery: noLatency };
+    }),
+    ...windows.map(({ name, startNs, endNs, classes, watchDelivery }) => {
+      const one = { name, phase: "", loop: "open", durationNs: endNs - startNs, classes, watchDelivery } as const;
+      return { ...unmeasured, ...one, serverCpuMicrosPerOperation: null };
+    }),
+  ];
+}
+
+/** The loop type and duration: "closed loop, 2.00 s". */
+export function intervalDetails({ loop, durationNs }: IntervalRow): string {
+  const duration = durationNs > 0 ? [formatDuration(durationNs)] : [];
+  return [...(loop === "closed" ? ["closed loop"] : []), ...duration].join(", ");
+}
+
+export function classIn({ classes }: IntervalRow, name: OperationClass): ClassSummary | undefined {
+  return classes.find((summary) => summary.class === name);
+}
+
+function heading(row: IntervalRow): Row {
+  const cpu = row.serverCpuMicrosPerOperation;
+  const details = [intervalDetails(row), cpu === null ? "" : `server CPU per request ${formatMicros(cpu)}`];
+  return { heading: html`${row.name} <span class="soft">${details.filter((text) => text !== "").join(", ")}</span>` };
+}
+
+/** The dot that shows a class's colour in the charts. */
+export function classDot(name: OperationClass): Html {
+  return html`<span class="dot" style="background:var(--${name})"></span>`;
+}
+
+/** Every interval, with a row for each operation class and one for watch delivery; null if no phase was measured. */
+export function intervalsTable(samples: Samples): Html | null {
+  const rows = [...sumRow(samples), ...intervalRows(samples)].filter(({ classes }) => classes.length > 0);
+  if (rows.length === 0) return null;
+  const table = (some: readonly IntervalRow[]): Html =>
+    dataTable(
+      [
+        { title: "request", kind: "name" },
+        "ok/s",
+        "ok",
+        "failed",
+        "unknown",
+        "error rate",
+        "p50",
+        "p99",
+        "p99.9",
+        "max",
+        "longest gap",
+      ],
+      some.flatMap((row) => [heading(row), ...row.classes.map((summary) => classRow(row, summary)), ...watchRow(row)]),
+    );
+  return html`<p class="soft after">A new interval starts with each phase, fault injection and heal. Metric names include the interval, as in <code>put.steady.p99</code>.
+The longest gap (the metric <code>outage</code>) is between two successes of that request type, and may extend beyond the interval.
+CPU is summed over all members. A dash (–) means too few samples, and ${MARK_LEGEND}.</p>
+${folded(rows, 6, "intervals", table)}`;
+}
+
+/** The intervals that the first screen covers, together; none if that is a single interval. */
+function sumRow({ overview, stretches = [] }: Samples): readonly IntervalRow[] {
+  const parts = stretches.filter(({ loop }) => loop === overview?.loop);
+  if (overview === undefined || parts.length < 2) return [];
+  const name = parts.length === stretches.length ? WHOLE_RUN : "all open-loop intervals";
+  return [{ ...overview, name, phase: "", faults: [] }];
+}
+
+function classRow(row: IntervalRow, { class: name, perSecond, ok, failed, unknown, latency }: ClassSummary): Row {
+  const gapNs = row.outagesNs[name];
+  return [
+    html`${classDot(name)}${OPERATIONS[name].label}`,
+    formatRate(perSecond),
+    ...[ok, failed, unknown].map(formatCount),
+    formatShare(failed + unknown, ok + failed + unknown),
+    ...times(latency),
+    gapNs === undefined ? null : formatDuration(gapNs),
+  ];
+}
+
+function watchRow({ watchDelivery }: IntervalRow): readonly Row[] {
+  if (watchDelivery.count === 0) return [];
+  return [["watch delivery", null, formatCount(watchDelivery.count), null, null, null, ...times(watchDelivery)]];
+}
+
+function times(latency: LatencySummary): readonly string[] {
+  return (["p50", "p99", "p99.9", "max"] as const).map((measure) => latencyText(latency, measure));
+}

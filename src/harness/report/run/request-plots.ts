@@ -1,0 +1,285 @@
+/** The time charts of the clients' requests: by request type, by error and by member. */
+
+import { reasonText } from "../../checks/steps.ts";
+import { measuredIntervals, timedGroups, timedPhases } from "../../metrics/intervals.ts";
+import type { RunEvent } from "../../model/events.ts";
+import { splitMetricName, standardName, WHOLE_RUN } from "../../model/metric.ts";
+import { OPERATION_CLASSES, OPERATIONS } from "../../model/operations.ts";
+import type { Plan } from "../../model/plan.ts";
+import {
+  type BucketSummary,
+  LATENCY_ROWS_PER_DECADE,
+  type Samples,
+  type TimeBucket,
+  type Timeline,
+} from "../../model/samples.ts";
+import type { Verdict } from "../../model/verdict.ts";
+import { formatDuration } from "../format.ts";
+import { type Key, type Limit, type Plot, type Series, seriesColour } from "../plot/model.ts";
+import { completeBuckets } from "./chart-parts.ts";
+
+interface Run {
+  readonly plan: Plan;
+  readonly events: readonly RunEvent[];
+  readonly samples: Samples;
+  readonly verdict: Verdict;
+}
+
+/** One line of a chart, and where to find its requests in a bucket. */
+export interface Source extends Key {
+  readonly summaryIn: (bucket: TimeBucket) => BucketSummary | undefined;
+}
+
+const CLASS_SOURCES: readonly Source[] = OPERATION_CLASSES.map((name) => ({
+  label: OPERATIONS[name].label,
+  colour: `var(--${name})`,
+  summaryIn: ({ classes }) => classes[name],
+}));
+
+/** The phases, then throughput, errors and latency by request type. */
+export function requestPlots(run: Run): readonly Plot[] {
+  const { samples } = run;
+  const timeline = samples.timeline ?? releasedTimeline(run);
+  const { buckets } = timeline;
+  const throughput = (loop: TimeBucket["loop"]): readonly Series[] =>
+    seriesOf(inLoop(buckets, loop), CLASS_SOURCES, ({ ok }, seconds) => ok / seconds);
+  const [open, closed] = [throughput("open"), throughput("closed")];
+  // Releases that stored no total also included requests of unknown outcome in their latencies.
+  const requests = samples.total === undefined ? "requests, including timeouts," : "successful requests";
+  const latency = (measure: "p50" | "p99", caption: string): Plot => ({
+    id: measure === "p99" ? "latency" : "latency-p50",
+    title: `${measure} latency`,
+    caption,
+    kind: "lines",
+    unit: "ns",
+    log: true,
+    series: seriesOf(buckets, CLASS_SOURCES, (summary) => summary[`${measure}Ns`]),
+    limits: missedLimits(run, measure),
+  });
+  // A closed loop can be a hundred times faster, and would flatten the open loop on a shared scale.
+  const hasOpenLoop = inLoop(buckets, "open").length > 0;
+  const closedLoop: Plot = {
+    id: "throughput-closed",
+    title: "Closed-loop throughput",
+    caption: "Successful requests when each client sends its next request as soon as it has a response.",
+    kind: "lines",
+    unit: "per-second",
+    height: hasOpenLoop ? 75 : 150,
+    series: closed,
+  };
+  const first = buckets.find(({ alternates }) => !alternates) ?? buckets[0];
+  const slice =
+    first === undefined ? "" : ` about ${formatDuration(Number((first.endNs - first.startNs).toPrecision(2)))}`;
+  return [
+    phasesPlot(run),
+    {
+      id: "throughput",
+      title: "Throughput",
+      caption: "Successful requests in the open loop, whose rate does not slow down with the store.",
+      kind: "lines",
+      unit: "per-second",
+      series: open,
+    },
+    ...(hasOpenLoop ? [] : [closedLoop]),
+    errorsPlot(timeline),
+    latency("p99", `Of ${requests} from their scheduled start, in slices of${slice}.`),
+    latency("p50", "A linearizable read needs a quorum; a serializable one does not."),
+    heatMap(buckets),
+    ...(hasOpenLoop ? [closedLoop] : []),
+  ];
+}
+
+/** Throughput, errors and latency with a line for each member. Empty for one member, and for an earlier release. */
+export function memberPlots({ timeline }: Samples): readonly Plot[] {
+  if (timeline === undefined || timeline.members.length < 2) return [];
+  const { members, buckets } = timeline;
+  const sources = members.map((label, i): Source => {
+    // A member that a phase never sends to has no line there, while one that stops responding drops to zero.
+    const phases = new Set(buckets.filter((bucket) => sentOf(bucket.members[i]) > 0).map(({ phase }) => phase));
+    return {
+      label,
+      colour: memberColour(label, i),
+      summaryIn: (one) => (phases.has(one.phase) ? one.members[i] : undefined),
+    };
+  });
+  const loop = buckets.some((bucket) => bucket.loop === "open") ? "open" : "closed";
+  const errors = seriesOf(buckets, sources, (one) => (sentOf(one) === 0 ? null : one.errors / sentOf(one)));
+  return [
+    {
+      id: "member-throughput",
+      title: "Throughput by member",
+      caption: `Successful requests in the ${loop} loop. Clients stay on their member, even while it is cut off.`,
+      kind: "lines",
+      unit: "per-second",
+      series: seriesOf(inLoop(buckets, loop), sources, ({ ok }, seconds) => ok / seconds),
+    },
+    {
+      id: "member-errors",
+      title: "Error rate by member",
+      kind: "lines",
+      unit: "share",
+      height: 100,
+      series: errors.some(({ points }) => points.some(([, share]) => share)) ? errors : [],
+    },
+    {
+      id: "member-latency",
+      title: "p99 latency by member",
+      caption: "Of all successful requests. A member that serves only serializable reads looks fast.",
+      kind: "lines",
+      unit: "ns",
+      log: true,
+      series: seriesOf(buckets, sources, ({ p99Ns }) => p99Ns),
+    },
+  ];
+}
+
+/** n1 has the first colour in every chart, also when another member got no requests. */
+export function memberColour(name: string, index: number): string {
+  return seriesColour(/^n[1-9]\d*$/.test(name) ? Number(name.slice(1)) - 1 : index);
+}
+
+function sentOf(summary: BucketSummary | undefined): number {
+  return summary === undefined ? 0 : summary.ok + summary.errors;
+}
+
+function inLoop(buckets: readonly TimeBucket[], loop: TimeBucket["loop"]): readonly TimeBucket[] {
+  return buckets.filter((bucket) => bucket.loop === loop);
+}
+
+/** A point in the middle of each bucket, and a break between phases unless they alternate. */
+export function seriesOf(
+  buckets: readonly TimeBucket[],
+  sources: readonly Source[],
+  measure: (summary: BucketSummary, seconds: number) => number | null,
+): readonly Series[] {
+  return sources
+    .filter(({ summaryIn }) => buckets.some((bucket) => summaryIn(bucket) !== undefined))
+    .map(({ label, colour, summaryIn }) => ({
+      label,
+      colour,
+      points: buckets.flatMap((bucket, i) => {
+        const { startNs, endNs } = bucket;
+        const summary = summaryIn(bucket);
+        const value = summary === undefined ? null : measure(summary, (endNs - startNs) / 1e9);
+        const point = [Math.round((startNs + endNs) / 2e6) * 1e6, value === null ? null : rounded(value)] as const;
+        const previous = buckets[i - 1];
+        if (bucket.alternates && previous?.alternates) return summary === undefined ? [] : [point];
+        const follows = previous === undefined || (previous.endNs === startNs && previous.phase === bucket.phase);
+        return follows ? [point] : [[startNs, null] as const, point];
+      }),
+    }));
+}
+
+/** Digits that no chart shows would double the size of its data. */
+export function rounded(value: number): number {
+  return Number(value.toPrecision(4));
+}
+
+function phasesPlot({ plan, events, samples }: Run): Plot {
+  const phases = timedGroups(plan.phases, events, samples.durationNs).map(({ phase, label, startNs, endNs }) => ({
+    from: startNs,
+    to: endNs,
+    label,
+    key: !phase.measured ? 0 : phase.loop.kind === "closed" ? 1 : 2,
+  }));
+  const leaders = events
+    .filter((event) => event.kind === "leader")
+    .map(({ atNs, member, term }, i, all) => {
+      return { from: atNs, to: all[i + 1]?.atNs ?? samples.durationNs, label: member, detail: `term ${term}`, key: 3 };
+    });
+  return {
+    id: "phases",
+    title: "Phases and leaders",
+    kind: "lanes",
+    keys: [
+      { label: "not measured", colour: "var(--soft)", dashed: true },
+      { label: "closed loop", colour: "var(--series-0)" },
+      { label: "open loop", colour: "var(--series-1)" },
+      { label: "leader", colour: "var(--soft)" },
+    ],
+    lanes: [
+      { label: "phase", rows: [phases] },
+      { label: "leader", rows: [leaders] },
+    ].filter(({ rows }) => rows.flat().length > 0),
+  };
+}
+
+function errorsPlot({ reasons, buckets }: Timeline): Plot {
+  return {
+    id: "errors",
+    title: "Errors by reason",
+    caption: "Requests that failed or have an unknown outcome, at their scheduled start.",
+    kind: "bars",
+    unit: "per-second",
+    keys: reasons.map((reason, i) => ({ label: reasonText(reason), colour: `var(--error-${i})` })),
+    columns: buckets
+      .filter(({ errors }) => errors.some((count) => count > 0))
+      .map(({ startNs, endNs, errors }) => ({
+        from: startNs,
+        to: endNs,
+        values: errors.map((count) => rounded((count * 1e9) / (endNs - startNs))),
+      })),
+  };
+}
+
+function heatMap(buckets: readonly TimeBucket[]): Plot {
+  const filled = buckets.filter(({ latencies }) => latencies.length > 0);
+  const first = Math.min(...filled.map(({ latencyRow }) => latencyRow));
+  const end = Math.max(...filled.map(({ latencyRow, latencies }) => latencyRow + latencies.length));
+  const rows = Array.from({ length: filled.length === 0 ? 0 : end - first + 1 }, (_, i) => first + i);
+  return {
+    id: "heat-map",
+    title: "Latency heat map",
+    caption: "All request types. A cell's shade is its share of the requests at that time.",
+    kind: "heat",
+    unit: "ns",
+    edges: rows.map((row) => rounded(10 ** (row / LATENCY_ROWS_PER_DECADE))),
+    columns: (filled.length === 0 ? [] : buckets).map(({ startNs, endNs, latencyRow, latencies, errors }) => ({
+      from: startNs,
+      to: endNs,
+      counts: rows.slice(0, -1).map((row) => latencies[row - latencyRow] ?? 0),
+      errors: errors.reduce((a, b) => a + b, 0),
+    })),
+  };
+}
+
+/** The limits of the missed thresholds on this percentile of requests, each over the intervals that it applies to. */
+function missedLimits({ plan, events, samples, verdict }: Run, measure: string): readonly Limit[] {
+  const intervals = measuredIntervals(plan.phases, events, samples.durationNs);
+  return (verdict.thresholds ?? []).flatMap(({ verdict: result, figure, text, limit }) => {
+    const name = splitMetricName(standardName(figure));
+    if (result !== "missed" || name?.measure !== measure) return [];
+    if (name.what !== "request" && !Object.hasOwn(OPERATIONS, name.what)) return [];
+    const whole = intervals.slice(0, 1).map(({ startNs }) => ({ startNs, endNs: intervals.at(-1)?.endNs ?? startNs }));
+    const spans = name.where === WHOLE_RUN ? whole : intervals.filter((interval) => interval.name === name.where);
+    return spans.map(({ startNs, endNs }) => ({ from: startNs, to: endNs, label: text, value: limit }));
+  });
+}
+
+/** The timeline of a run of an earlier release, which stored neither members, nor reasons, nor a heat map. */
+export function releasedTimeline({ plan, events, samples }: Run): Timeline {
+  const loop = samples.windows.length > 0 ? "open" : "closed";
+  const phases = timedPhases(plan.phases, events, samples.durationNs);
+  // A bucket that is partly outside its phase would look like a dip.
+  const isWhole = (atNs: number): boolean =>
+    phases.some(({ startNs, endNs }) => atNs >= startNs && atNs + samples.bucketNs <= endNs);
+  const points = loop === "open" ? completeBuckets(samples) : samples.series.filter(({ atNs }) => isWhole(atNs));
+  const buckets = [...new Set(points.map(({ atNs }) => atNs))].map((startNs): TimeBucket => {
+    const own = points
+      .filter(({ atNs }) => atNs === startNs)
+      .map((one) => ({ ...one, errors: one.failed + one.unknown }));
+    const sum = (field: "failed" | "unknown"): number => own.reduce((total, one) => total + one[field], 0);
+    return {
+      startNs,
+      endNs: startNs + samples.bucketNs,
+      phase: "",
+      loop,
+      classes: Object.fromEntries(own.map((one) => [one.class, one])),
+      members: [],
+      errors: [sum("unknown"), sum("failed")],
+      latencies: [],
+      latencyRow: 0,
+    };
+  });
+  return { members: [], reasons: ["unknown outcome", "failed"], buckets };
+}

@@ -1,0 +1,152 @@
+/** The text and table sections of the run report. */
+import { isIndicativeOnly } from "../../metrics/indicative.ts";
+import { metricsOf } from "../../metrics/metrics.ts";
+import { ACCOUNT_OUTCOMES, shapeLabel } from "../../model/account.ts";
+import { labelledBuildText } from "../../model/build.ts";
+import { isSliceEvent, type RunEvent } from "../../model/events.ts";
+import { standardName } from "../../model/metric.ts";
+import type { Status } from "../../model/outcome.ts";
+import type { Plan } from "../../model/plan.ts";
+import type { Samples } from "../../model/samples.ts";
+import { THRESHOLD_STATUS, type ThresholdResult } from "../../model/threshold.ts";
+import { CHECK_STATUS, type Verdict, type VerdictKind } from "../../model/verdict.ts";
+import { type Html, html } from "../document/html.ts";
+import { dataTable, factTable, folded } from "../document/table.ts";
+import { formatCount, formatDuration, formatMetric, formatShare, formatTimestamp } from "../format.ts";
+import { eventText } from "../text/event.ts";
+import { formatTarget } from "../text/target.ts";
+import { measuredText } from "../text/threshold.ts";
+
+/** A badge for a run with an unreliable headline latency; otherwise null. */
+export function indicativeBadge(samples: Samples): Html | null {
+  return isIndicativeOnly(samples) ? html`<span class="badge unknown">indicative only</span> ` : null;
+}
+
+const BADGE_CLASSES = { PASS: "valid", FAIL: "invalid", INCONCLUSIVE: "unknown" } as const;
+
+export function statusBadge(status: Status): Html {
+  return html`<span class="badge ${BADGE_CLASSES[status]}">${status}</span>`;
+}
+
+/** The badge of one check. */
+export function badge(verdict: VerdictKind): Html {
+  return statusBadge(CHECK_STATUS[verdict]);
+}
+
+export function thresholdBadge({ verdict }: Pick<ThresholdResult, "verdict">): Html {
+  return statusBadge(THRESHOLD_STATUS[verdict]);
+}
+
+/** The table of thresholds, the missed ones first; null if the plan has none. */
+export function thresholds(samples: Samples, verdict: Verdict): Html | null {
+  const { thresholds: results = [] } = verdict;
+  if (results.length === 0) return null;
+  const metrics = metricsOf(samples, verdict);
+  const rank = ({ verdict: result }: ThresholdResult): number => ["missed", "inconclusive", "met"].indexOf(result);
+  const rows = results
+    .toSorted((a, b) => rank(a) - rank(b))
+    .map((one) => {
+      // A threshold ranks timeouts as the slowest requests, so its value can differ from the one in the other tables.
+      const metric = metrics.find(({ name }) => name === standardName(one.figure));
+      const countsTimeouts = metric?.unit === "ns" && one.value !== null && one.samples > metric.samples;
+      const note = countsTimeouts ? ` with timeouts; ${formatMetric(metric)} without` : "";
+      return [
+        html`${thresholdBadge(one)} <code>${one.text}</code>`,
+        html`${measuredText(one)}<span class="soft">${note}</span>`,
+      ];
+    });
+  return dataTable(
+    [
+      { title: "threshold", kind: "name" },
+      { title: "measured", kind: "text" },
+    ],
+    rows,
+  );
+}
+
+/**
+ * Explains the linearizability checker's verdict on the serializable reads, which does not affect the run's outcome.
+ */
+const AS_LINEARIZABLE: Readonly<Record<VerdictKind, string>> = {
+  valid: "In this run they were all linearizable.",
+  invalid: "In this run some of them were not linearizable.",
+  unknown: "Whether they were linearizable in this run is inconclusive.",
+};
+
+/** Null if the run had no serializable reads. */
+export function staleness(verdict: Verdict): Html | null {
+  if (verdict.staleness.length === 0) return null;
+  const table = dataTable(
+    [
+      { title: "window and member", kind: "name" },
+      "reads",
+      "stale",
+      "% stale",
+      "max staleness",
+      "max revisions behind",
+    ],
+    verdict.staleness.map((one) => [
+      `${one.window}, ${one.member}`,
+      formatCount(one.reads),
+      formatCount(one.stale),
+      formatShare(one.stale, one.reads),
+      formatDuration(one.stale === 0 ? null : one.worstNs),
+      formatCount(one.worstRevisions),
+    ]),
+  );
+  return html`<p class="soft after">A serializable read is stale if any client had seen a newer revision before it started. That is not a violation:
+serializable reads trade freshness for not needing a quorum. ${AS_LINEARIZABLE[verdict.serializableAsLinearizable]}</p>
+${table}`;
+}
+
+/** How the requests outside the operation mix ended; null if there were none. */
+export function account({ account: totals = [] }: Samples): Html | null {
+  if (totals.length === 0) return null;
+  const table = dataTable(
+    [
+      { title: "request shape", kind: "name" },
+      "succeeded",
+      "expected error or silence",
+      "failed",
+      "unknown",
+      "not sent",
+    ],
+    totals.map((one) => [shapeLabel(one), ...ACCOUNT_OUTCOMES.map((outcome) => formatCount(one.outcomes[outcome]))]),
+  );
+  return html`<p class="soft after">The requests of workloads and watchers, and the dropped operations of the mix, over the whole run with its faults.</p>
+${table}`;
+}
+
+/** Every event but slices and the measurements of faults, which have tables of their own. */
+export function events(log: readonly RunEvent[]): Html {
+  const listed = log.filter((one) => one.kind !== "fault-measured" && one.kind !== "round-trips" && !isSliceEvent(one));
+  const rows = listed.map((event) => [formatTimestamp(event.atNs), eventText(event)] as const);
+  return html`<div class="events">${folded(rows, 24, "events", factTable)}</div>`;
+}
+
+export function environment(plan: Plan, samples: Samples): Html {
+  const { environment } = samples;
+  const build = labelledBuildText(environment);
+  const rows: readonly (readonly [string, string])[] = [
+    ["target", formatTarget(environment.target)],
+    ...(build === null ? [] : [["build", build] as const]),
+    ["proxy", environment.proxy],
+    ["faultline", environment.faultlineVersion],
+    ["Node", environment.node],
+    ["platform", environment.platform],
+    ["CPU", `${environment.cpu}, ${environment.cores} cores`],
+    ["data directory", `${environment.filesystem}, fsync p99 ${formatDuration(environment.fsyncP99Ns)}`],
+    [
+      "scheduling delay p50 / p99 / max",
+      [samples.startLag.p50Ns, samples.startLag.p99Ns, samples.startLag.maxNs].map(formatDuration).join(" / "),
+    ],
+    ...(samples.realTimeNs
+      ? [["load generator at real-time priority", formatDuration(samples.realTimeNs)] as const]
+      : []),
+    ["dropped requests", formatCount(samples.unsent)],
+    ["seed", String(plan.seed)],
+  ];
+  return html`${factTable(rows)}
+<p class="after">To reproduce this run:</p><pre>${samples.command}</pre>
+<details><summary>Plan</summary><pre>${JSON.stringify(plan, null, 2)}</pre></details>`;
+}

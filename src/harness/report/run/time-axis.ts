@@ -1,0 +1,54 @@
+/** The time axis that all plots of a run share, with its faults, leader changes and failures. */
+import type { RunEvent } from "../../model/events.ts";
+import { FINAL_PHASE } from "../../model/history.ts";
+import type { Samples } from "../../model/samples.ts";
+import type { Verdict } from "../../model/verdict.ts";
+import { clip } from "../format.ts";
+import type { Axis, Band, Mark } from "../plot/model.ts";
+import { faultSpans } from "./chart-parts.ts";
+import { incidentsOf } from "./incidents/incidents.ts";
+
+interface TimedRun {
+  readonly events: readonly RunEvent[];
+  readonly samples: Pick<Samples, "durationNs">;
+  readonly verdict: Pick<Verdict, "checks">;
+}
+
+/** The axis covers the load, and every violation and crash after it. */
+export function timeAxis({ events, samples, verdict }: TimedRun): Axis {
+  const alerts = incidentsOf(verdict, events).flatMap(({ id, number, title, finding, similar }) =>
+    [finding, ...similar].flatMap(({ atNs }): Mark[] =>
+      atNs === null ? [] : [{ at: atNs, kind: "alert", label: `${number}. ${clip(title, 60)}`, target: id }],
+    ),
+  );
+  const load = events.filter((event) => "phase" in event && event.phase !== FINAL_PHASE);
+  const last = load.at(-1);
+  const [startNs, endNs] = [load[0]?.atNs ?? 0, last?.kind === "phase-ended" ? last.atNs : samples.durationNs];
+  const marginNs = (endNs - startNs) / 100;
+  return {
+    id: "time",
+    unit: "time",
+    from: Math.max(0, Math.min(startNs, ...alerts.map(({ at }) => at - marginNs))),
+    to: Math.max(endNs, ...alerts.map(({ at }) => at + marginNs)),
+    bands: faultBands(events, samples.durationNs),
+    marks: [...leaderMarks(events), ...alerts],
+  };
+}
+
+/** Each fault from its injection to its heal, or to `endNs`, named with the members that it hit. */
+export function faultBands(events: readonly RunEvent[], endNs: number): readonly Band[] {
+  const injections = events.filter((event) => event.kind === "fault-injected");
+  return faultSpans(events, endNs).map(({ fault, start, end }, i) => {
+    const members = injections[i]?.members ?? [];
+    const label = members.length === 0 ? fault : `${fault} (${members.join(", ")})`;
+    return { from: Math.round(start * 1e9), to: Math.round(end * 1e9), label };
+  });
+}
+
+export function leaderMarks(events: readonly RunEvent[]): readonly Mark[] {
+  return events.flatMap((event): Mark[] =>
+    event.kind === "leader"
+      ? [{ at: event.atNs, kind: "note", label: `${event.member} leads term ${event.term}` }]
+      : [],
+  );
+}

@@ -1,0 +1,36 @@
+/** Writes the HTML report of a run folder. */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import {
+  RUN_FILES,
+  readEvents,
+  readOptionalServer,
+  readPlan,
+  readSamples,
+  readVerdict,
+} from "../../history/run-files.ts";
+import { readIncidents } from "./incidents/details.ts";
+import { type LeaseEvidence, readLeaseEvidence } from "./lease-evidence.ts";
+import { page } from "./page.ts";
+import { readPhaseProfiles } from "./server/profiles.ts";
+
+/**
+ * Writes report.html from the files in `folder`, and returns its path. Pass `leases` if `readLeaseEvidence` has already
+ * run.
+ */
+export async function writeReport(folder: string, leases?: LeaseEvidence | null): Promise<string> {
+  const run = {
+    plan: readPlan(folder),
+    events: readEvents(folder),
+    samples: readSamples(folder),
+    ...readOptionalServer(folder),
+    verdict: readVerdict(folder),
+    leases: leases === undefined ? await readLeaseEvidence(folder) : leases,
+  };
+  const path = join(folder, RUN_FILES.report);
+  const started = new Set(run.events.flatMap((event) => (event.kind === "member-started" ? [event.member] : [])));
+  const members = run.server?.members ?? [...started].map((member) => ({ member }));
+  const profiles = readPhaseProfiles(folder, run.plan.phases, { members });
+  writeFileSync(path, page({ ...run, profiles, incidents: await readIncidents(folder, run) }));
+  return path;
+}

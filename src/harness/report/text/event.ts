@@ -1,0 +1,70 @@
+/** Describes run events for the report's timeline and the terminal. */
+import type { RunEvent } from "../../model/events.ts";
+import { formatCounts, formatDuration, formatFaultMetric } from "../format.ts";
+import { faultMetricLabel } from "./fault-metric-labels.ts";
+
+/** A one-line description of an event. */
+export function eventText(event: RunEvent): string {
+  switch (event.kind) {
+    case "phase-started":
+      return `phase "${event.phase}" begins`;
+    case "phase-ended":
+      return `phase "${event.phase}" ends`;
+    case "slice-started":
+      return `a slice of phase "${event.phase}" begins`;
+    case "slice-ended":
+      return `a slice of phase "${event.phase}" ends`;
+    case "member-started":
+      return `${event.member} started (pid ${event.pid})`;
+    case "member-exited": {
+      const ended = event.signal === null ? `exited with code ${event.code}` : `was terminated by ${event.signal}`;
+      const crash = `: crashed${event.reason === undefined ? "" : ` (${event.reason})`}`;
+      return `${event.member} ${ended}${event.crashed ? crash : event.planned ? "" : " (not planned)"}`;
+    }
+    case "member-refused":
+      return `${event.member} refused to start${event.reason === undefined ? "" : `: ${event.reason}`}`;
+    case "leader":
+      return `${event.member} leads term ${event.term}`;
+    case "snapshot-sent":
+      return `${event.member} is sending a snapshot to a peer`;
+    case "fault-injected":
+      return `fault ${event.fault}: ${event.description}`;
+    case "fault-unproven":
+      return `fault ${event.fault} could not be verified: ${event.reason}`;
+    case "fault-healed":
+      return `fault ${event.fault} healed`;
+    case "fault-measured":
+      return `fault ${event.fault}: ${event.figures.map((each) => `${faultMetricLabel(each.name)} ${formatFaultMetric(each)}`).join(", ")}`;
+    case "round-trips": {
+      const trips = Object.entries(event.membersNs).map(
+        ([name, ns]) => `${name} ${ns === null ? "no response" : formatDuration(ns)}`,
+      );
+      return `round-trip times ${event.when} ${event.fault}: ${trips.join(", ")}`;
+    }
+    case "interrupted":
+      return `interrupted by ${event.signal}`;
+    case "converged": {
+      const all = Object.entries(event.revisions).map(([member, revision]) => `${member} ${revision}`);
+      const agree = event.converged ? "all members converged" : "the members did not converge";
+      const reached = `${event.converged ? "every member has" : "not every member has"} reached revision ${event.needed}`;
+      return `${event.needed === undefined ? agree : reached}: revision ${all.join(", ")}`;
+    }
+    case "watchers-waited":
+      return event.caughtUp ? "every watcher has caught up" : "a watcher has not caught up";
+    case "recovery-probed": {
+      const [failure] = event.failures;
+      if (failure !== undefined)
+        return `recovery probe: ${failure.shape} failed on ${failure.member}: ${failure.reason}`;
+      if (event.members.length === 0) return "recovery probe: skipped, because the cluster does not serve";
+      return `recovery probe: every request shape (${event.shapes.length}) succeeded on ${event.members.join(", ")}`;
+    }
+    case "leases-revoked":
+      return `expired leases revoked, from the members' counters: ${formatCounts(event.counts)}`;
+    case "observed":
+      return event.text;
+    case "harness-broke":
+      return event.reason;
+    case "note":
+      return event.text;
+  }
+}

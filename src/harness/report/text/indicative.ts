@@ -1,0 +1,29 @@
+/** Marks and explains the latencies that the load generator's scheduling delay may have changed. */
+import { indicativeHeadlines, isIndicativeOnly } from "../../metrics/indicative.ts";
+import { OPERATIONS } from "../../model/operations.ts";
+import type { LatencySummary, Samples } from "../../model/samples.ts";
+import { formatDuration } from "../format.ts";
+
+const FIELDS = { p50: "p50Ns", p99: "p99Ns", "p99.9": "p999Ns", max: "maxNs" } as const;
+const MARK = "~";
+export const MARK_LEGEND: string = `${MARK} marks a latency of which the load generator's scheduling delay may be 10 % or more`;
+
+/** One measure of a latency, such as "p99", with a mark if it is indicative only. */
+export function latencyText(latency: Partial<LatencySummary>, measure: "p50" | "p99" | "p99.9" | "max"): string {
+  return `${latency.indicative?.includes(measure) ? MARK : ""}${formatDuration(latency[FIELDS[measure]] ?? null)}`;
+}
+
+/** The legend, if any of a table's cells has a mark. */
+export function legendFor(rows: readonly (readonly string[])[]): readonly string[] {
+  return rows.some((cells) => cells.slice(1).some((cell) => cell.includes(MARK))) ? [MARK_LEGEND] : [];
+}
+
+/** The warning that headline latencies are unreliable, or null if the scheduling delay was too low to change them. */
+export function indicativeText(samples: Samples): string | null {
+  if (!isIndicativeOnly(samples)) return null;
+  const names = indicativeHeadlines(samples)?.map(
+    ({ of, measures }) => `${of === null ? "overall" : OPERATIONS[of].label} ${measures.join(" and ")}`,
+  );
+  const which = names?.join(", ") ?? "all latencies";
+  return `indicative only (scheduling delay p99 ${formatDuration(samples.startLag.p99Ns)}): ${which}`;
+}

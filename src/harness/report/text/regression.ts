@@ -1,0 +1,59 @@
+/** Describes an open regression, for a suite's outcome and for the trend dashboard. */
+import type { Regression, Series, SeriesPoint, SeriesRun } from "../../metrics/trends/standing.ts";
+import { FLOORS, hostKind } from "../../metrics/trends/trends.ts";
+import { testedBuild } from "../../model/suite-run.ts";
+import { formatChange, formatMetric } from "../format.ts";
+
+/** The logarithmic size, for sorting. */
+export function regressionSize({ before, after }: Regression): number {
+  return Math.abs(Math.log(after / before));
+}
+
+/** The baseline or the current level. */
+export function levelText(regression: Regression, which: "before" | "after"): string {
+  const [value, { unit }] = [regression[which], regression.first.measured];
+  // Tiny values, such as no errors at all, were raised to the unit's floor, so show them as "at most". The margin
+  // covers the logarithm's rounding.
+  return `${value < FLOORS[unit] * 1.001 ? "at most " : ""}${formatMetric({ value, unit })}`;
+}
+
+/** The builds between which the regression began, and the Node versions if they differ too. */
+export function onsetText({ last, first, driftedTo }: Regression): string {
+  const end = driftedTo ?? first;
+  const [from, to] = [buildOf(last), buildOf(end)];
+  const where = from === to ? `on the same build, ${to}` : `between ${from} and ${to}`;
+  const builds = driftedTo === null ? where : `a gradual drift ${where}`;
+  const [nodeBefore, nodeAfter] = [last.suiteRun.machine.node, end.suiteRun.machine.node];
+  return nodeBefore === nodeAfter ? builds : `${builds}; Node changed too, from ${nodeBefore} to ${nodeAfter}`;
+}
+
+/** Why it is uncertain that the build under test has this regression. Returns "" if it is certain. */
+export function doubtText({ first, host, inheritedAcross }: Regression): string {
+  const foundOn = hostKind(first.suiteRun.machine);
+  if (inheritedAcross === "plan")
+    return "; it was open when the plan changed, and the present plan has no baseline from before the regression";
+  if (inheritedAcross === "host")
+    return `; it is open on another kind of host (${foundOn}), and this host has no baseline from before the regression`;
+  return host?.isCause === true ? `; the host's ${host.probe} probe changed too, ${formatChange(host.ratio)}` : "";
+}
+
+/** The suite run from which a regression's level is the new baseline, if it is accepted. A drift has no earlier one. */
+export function levelStartOf({ first, driftedTo }: Regression): SeriesRun {
+  return (driftedTo ?? first).suiteRun;
+}
+
+/** For example "the plan changed (phases, keys)". */
+export function planChangeText(keys: readonly string[]): string {
+  return `the plan changed ${keys.length === 0 ? "with this version of faultline" : `(${keys.join(", ")})`}`;
+}
+
+/** The hint with the `accepted` entry that starts a new baseline at the given suite run. */
+export function acceptanceText({ plan, target, metric }: Series, { startedAt }: SeriesRun): string {
+  const fields = Object.entries({ plan, target, metric, since: startedAt.replace(/\.\d+Z$/, "Z") });
+  const yaml = (text: string): string => (/^\w[\w./@=:-]*\w$/.test(text) ? text : JSON.stringify(text));
+  return `to accept it, add to \`accepted\`: { ${fields.map(([key, value]) => `${key}: ${yaml(value)}`).join(", ")} }`;
+}
+
+function buildOf({ run, suiteRun }: SeriesPoint): string {
+  return testedBuild(run, suiteRun) ?? "an unknown build";
+}

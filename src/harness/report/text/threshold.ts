@@ -1,0 +1,10 @@
+/** Formats the measured value of a threshold. */
+import type { ThresholdResult } from "../../model/threshold.ts";
+import { formatCount, formatMetric } from "../format.ts";
+
+/** The value and its sample count, such as "41.2 ms (n = 12,034)", or the reason why there is no value. */
+export function measuredText({ value, unit, samples, reason }: ThresholdResult): string {
+  if (value === null || unit === null) return reason ?? "not measured";
+  const measured = `${formatMetric({ value, unit })} (n = ${formatCount(samples)})`;
+  return reason === undefined ? measured : `${measured}, but ${reason}`;
+}

@@ -1,0 +1,190 @@
+/** A hunt across pods. Each hunts on its own share of the seeds, and the coordinator groups their failures. */
+import { rmSync, writeFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { makeDirectories } from "../../../env/node/directories.ts";
+import { isFileTarget } from "../../model/roles.ts";
+import { planText } from "../../plan/plan.ts";
+import { readLaunchedTarget } from "../../plan/target.ts";
+import { loadPlugins } from "../../plugins/load.ts";
+import { BUILT_IN } from "../../registry.ts";
+import { RunError } from "../../run/error.ts";
+import { checkReportsDir } from "../../run/folder.ts";
+import type { SeriesContext } from "../../run/series.ts";
+import { type FanOutRuntime, fanOut, type ShardResults } from "../../worker/fan-out.ts";
+import { InputCollector, portablePath, portablePlugins } from "../../worker/inputs.ts";
+import type { Task } from "../../worker/protocol.ts";
+import type { RemoteShard } from "../../worker/remote-shard.ts";
+import { SeedShare } from "../../worker/split.ts";
+import type { ShrunkPlan } from "../shrink/shrink.ts";
+import { SHRUNK_FILE } from "../shrink/shrink-run.ts";
+import type { Failure } from "../trials/failure.ts";
+import type { TrialOptions } from "../trials/runner.ts";
+import type { TrialRecord } from "../trials/trial.ts";
+import { HuntTally } from "./hunt.ts";
+import { type HuntRequest, huntTarget, savedPlanFile, type TargetHuntResult } from "./hunt-target.ts";
+
+/** Stands for "unlimited", which JSON cannot express. No budget is long enough to reach it. */
+const PLANS_MAX = 1e12;
+
+export interface HuntInput extends Omit<HuntRequest, "target" | "upgrade" | "observer"> {
+  readonly upgradeTo: string | undefined;
+  readonly plugins: readonly string[];
+  readonly reportsDir: string;
+}
+
+/** A run, whose `folder` is its absolute path in the pod. `text` is its plan, which is sent only if it failed. */
+interface RanPlan {
+  readonly run: TrialRecord;
+  readonly text: string | null;
+  readonly states: readonly string[];
+}
+
+/** The result of shrinking `run`. `text` is the shrunk plan's file. */
+interface ShrunkRun {
+  readonly run: TrialRecord;
+  readonly failure: Failure;
+  readonly shrunk: ShrunkPlan;
+  readonly text: string;
+}
+
+export type HuntReport = RanPlan | ShrunkRun;
+
+export const HUNT_TASK: Task<HuntInput, HuntReport> = {
+  name: "hunt",
+  async run({ upgradeTo, plugins, reportsDir, ...request }, context) {
+    const registry = await loadPlugins(BUILT_IN, plugins);
+    const read = (text: string) => readLaunchedTarget(text, registry.targets, "in the image");
+    const located = (run: TrialRecord): TrialRecord => ({ ...run, folder: run.folder && resolve(run.folder) });
+    makeDirectories(reportsDir);
+    await huntTarget(
+      {
+        ...request,
+        target: read(request.targetText),
+        upgrade: upgradeTo === undefined ? undefined : { text: upgradeTo, target: read(upgradeTo) },
+        observer: {
+          ran(run, states) {
+            // The replacement pod repeats a run that was cut short before it found anything.
+            if (context.interruption.by !== null && run.broken.length === 0) return;
+            const hasFailed = run.broken.length + run.odd.length > 0;
+            context.report({ run: located(run), text: hasFailed ? planText(run.plan, registry) : null, states });
+          },
+          shrank: (run, failure, shrunk, text) => context.report({ run: located(run), failure, shrunk, text }),
+        },
+      },
+      { registry, reportsDir, pluginArguments: plugins.flatMap((file) => ["--plugin", file]) },
+      context,
+    );
+  },
+};
+
+/**
+ * Runs a hunt in pods, and fetches the folders of failed runs as they appear. Rejects with `RunError` if the hunt
+ * cannot run there, or no pod starts.
+ */
+export async function huntInPods(
+  request: HuntRequest,
+  { registry, reportsDir }: TrialOptions,
+  runtime: FanOutRuntime,
+  context: SeriesContext,
+): Promise<{ readonly result: TargetHuntResult; readonly shards: ShardResults }> {
+  const { target, targetText, seed, budgetMs, plansMax = PLANS_MAX, includeKnownBugs } = request;
+  const upgradeTo = request.upgrade?.text;
+  checkReportsDir(reportsDir);
+  if (isFileTarget(target)) throw new RunError(`${targetText} is a target file, which hunts do not support`, "usage");
+  const collector = new InputCollector();
+  for (const text of [targetText, upgradeTo ?? targetText]) collector.addTarget(text, registry);
+  const common = { targetText, upgradeTo, includeKnownBugs, plugins: portablePlugins(registry) };
+  const merged = new MergedHunt(reportsDir, context);
+  const work = async (shard: RemoteShard, elapsedMs: () => number): Promise<void> => {
+    const share = new SeedShare(seed, plansMax, shard.shard);
+    const all = share.missing;
+    const input = (): HuntInput => ({
+      ...common,
+      reportsDir: portablePath(reportsDir),
+      seed: share.rest.first,
+      seedStep: share.rest.step,
+      plansMax: share.missing,
+      budgetMs: budgetMs - elapsedMs(),
+    });
+    const take = async (report: HuntReport): Promise<void> => {
+      if ("shrunk" in report) return await merged.addShrunk(report, shard);
+      share.add(report.run.plan.seed);
+      await merged.addRun(report, shard);
+    };
+    const isDone = (): boolean => share.missing === 0 || (share.missing < all && elapsedMs() >= budgetMs);
+    while (!(await shard.run(HUNT_TASK, input, take)) && !isDone());
+    if (share.missing === all) shard.lose("the budget was spent before its pod could run a plan");
+  };
+  const needs = { shards: Math.min(runtime.parallel, plansMax), isExclusive: false, budgetMs };
+  const shards = await fanOut({ ...needs, inputs: collector.inputs, work }, runtime, context);
+  return { result: merged.result(), shards };
+}
+
+/** The runs of all shards, and their local folders. */
+class MergedHunt {
+  readonly #reportsDir: string;
+  readonly #context: SeriesContext;
+  readonly #tally: HuntTally;
+  readonly #states = new Set<string>();
+  /** The local folders of failed runs, by seed. */
+  readonly #folders = new Map<number, string>();
+  /** The failed runs whose folders are still being fetched. */
+  readonly #arriving = new Set<TrialRecord>();
+  readonly #shrunk = new Map<Failure, { readonly first: TrialRecord; readonly shrunk: ShrunkPlan }>();
+
+  constructor(reportsDir: string, context: SeriesContext) {
+    this.#reportsDir = reportsDir;
+    this.#context = context;
+    this.#tally = new HuntTally((text) => context.progress.log(text));
+  }
+
+  async addRun({ run, text, states }: RanPlan, shard: RemoteShard): Promise<void> {
+    const { progress } = this.#context;
+    const fresh = states.filter((state) => !this.#states.has(state));
+    for (const state of fresh) this.#states.add(state);
+    if (fresh.length > 0) progress.log(`${run.plan.name}: first to reach ${fresh.join("; ")}`);
+    const saved = savedPlanFile(this.#reportsDir, run.plan);
+    const isWanted = text !== null && this.#tally.keepsFolderOf(run);
+    let folder = "";
+    if (isWanted) {
+      // The plan is saved first, so that the failure can be repeated even if its folder never arrives.
+      this.#arriving.add(run);
+      makeDirectories(this.#reportsDir);
+      writeFileSync(saved, text);
+      folder = await this.#fetch(run, shard);
+      this.#arriving.delete(run);
+    }
+    const isKept = this.#tally.add({ ...run, folder });
+    if (isWanted && (folder !== "" || !isKept)) rmSync(saved, { force: true });
+    if (folder !== "" && isKept) this.#folders.set(run.plan.seed, folder);
+    else if (folder !== "") rmSync(folder, { recursive: true, force: true });
+    progress.status(`${this.#tally.plans} plans in all shards, ${this.#tally.groups.size} kinds of failure`);
+  }
+
+  /** Each shard shrinks its own first run of a failure. The first that succeeds represents the group. */
+  async addShrunk({ run, failure, shrunk, text }: ShrunkRun, shard: RemoteShard): Promise<void> {
+    if (this.#shrunk.has(failure)) return;
+    const folder = this.#folders.get(run.plan.seed) ?? (await this.#fetch(run, shard));
+    if (folder === "") return;
+    writeFileSync(join(folder, SHRUNK_FILE), text);
+    this.#shrunk.set(failure, { first: { ...run, folder }, shrunk });
+  }
+
+  result(): TargetHuntResult {
+    // A second signal does not wait for downloads, but their findings count.
+    for (const run of this.#arriving) this.#tally.add({ ...run, folder: "" });
+    const { plans, passed, idle, groups } = this.#tally;
+    const kinds = [...groups].map(([failure, group]) => ({
+      failure,
+      ...group,
+      shrunk: null,
+      ...this.#shrunk.get(failure),
+    }));
+    return { plans, passed, kinds, idle, states: [...this.#states].sort() };
+  }
+
+  async #fetch({ folder }: TrialRecord, shard: RemoteShard): Promise<string> {
+    const name = folder === "" ? null : await shard.fetchFolder(folder, this.#reportsDir);
+    return name === null ? "" : join(this.#reportsDir, name);
+  }
+}

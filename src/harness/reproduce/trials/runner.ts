@@ -1,0 +1,83 @@
+/** Runs plans in this process for `hunt`, `shrink` and `fixed`, which ask how often a plan fails. */
+import { existsSync, rmSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { shellWord } from "../../../base/shell-word.ts";
+import { RUN_FILES, readEvents, readVerdict } from "../../history/run-files.ts";
+import type { RunEvent } from "../../model/events.ts";
+import { EXIT } from "../../model/exit.ts";
+import type { Plan } from "../../model/plan.ts";
+import type { Registry } from "../../registry.ts";
+import { RunError } from "../../run/error.ts";
+import { runPlan } from "../../run/run.ts";
+import type { Series } from "../../run/series.ts";
+import { anomaliesOf, type Failure, failuresOf, idleChecksOf } from "./failure.ts";
+import type { TrialRecord } from "./trial.ts";
+
+export interface TrialOptions {
+  /** The registry that the plans were parsed with. */
+  readonly registry: Registry;
+  readonly reportsDir: string;
+  /** The flags that the command in a run's report needs in order to load the plugins. Default: none. */
+  readonly pluginArguments?: readonly string[];
+}
+
+/** Gives each run the next seed of the series, and keeps only the folders of runs with a failure or an anomaly. */
+export class TrialRunner {
+  readonly series: Series;
+  readonly options: TrialOptions;
+  /** Set by a second signal, which requests an immediate stop. */
+  #isForced = false;
+
+  constructor(series: Series, options: TrialOptions) {
+    this.series = series;
+    this.options = options;
+    void series.context.interruption.again.then(() => {
+      this.#isForced = true;
+    });
+  }
+
+  /**
+   * `observe` gets the run's events, including snapshot transfers, before its folder is deleted.
+   *
+   * Rejects with `RunError` if the first run of the series cannot start, and after a second signal. Any other run that
+   * cannot start counts as inconclusive.
+   */
+  async run(
+    planned: Plan,
+    label = `run ${this.series.runs + 1}`,
+    observe?: (events: readonly RunEvent[]) => void,
+  ): Promise<TrialRecord> {
+    const { series } = this;
+    const { registry, reportsDir, pluginArguments = [] } = this.options;
+    const plan = { ...planned, seed: series.nextSeed() };
+    const command = (folder: string): string =>
+      ["faultline", "run", folder, ...pluginArguments].map(shellWord).join(" ");
+    const options = { plan, registry, command, reportsDir, recordsSnapshots: observe !== undefined };
+    const { result, error } = await series.run(label, (progress) =>
+      runPlan({ ...series.context, ...options, progress, keep: false, noPageOfPass: true }),
+    );
+    if (error !== null) {
+      if (!(error.cause instanceof RunError) || series.runs === 1 || this.#isForced) throw error.cause;
+      // An interrupted run is not a finding, and the results of the earlier runs must still be reported.
+      const odd = series.isInterrupted ? [] : ["no verdict"];
+      series.context.progress.log(`the run ended without a verdict: ${error.text}`);
+      return { plan, folder: "", broken: [], odd, unproven: [], idle: [], passed: false };
+    }
+    const { verdict, reportPath } = result;
+    const broken = failuresOf(verdict);
+    const folder = dirname(reportPath);
+    const events = readEvents(folder);
+    observe?.(events);
+    const unproven = events.flatMap((event) =>
+      event.kind === "fault-unproven" ? [`fault ${event.fault} could not be verified: ${event.reason}`] : [],
+    );
+    const odd = series.isInterrupted ? [] : anomaliesOf(verdict, unproven);
+    if (broken.length + odd.length === 0) rmSync(folder, { recursive: true, force: true });
+    return { plan, folder, broken, odd, unproven, idle: idleChecksOf(verdict), passed: verdict.exitCode === EXIT.pass };
+  }
+}
+
+/** The failures in a run folder's verdict. Returns null if `path` has no verdict, as a plan file has none. */
+export function recordedFailures(path: string): readonly Failure[] | null {
+  return existsSync(join(path, RUN_FILES.verdict)) ? failuresOf(readVerdict(path)) : null;
+}

@@ -1,0 +1,281 @@
+/** Finds or builds the images for members and for the proxy, and the base image under them. */
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { basename, delimiter, join, resolve } from "node:path";
+import { assert } from "../../../../base/assert.ts";
+import { CommandFailure, runCommand } from "../../../host/exec.ts";
+import type { LaunchedTarget, ProxyChoice, Target } from "../../../model/plan.ts";
+import { OFFICIAL_PROGRAM, officialImage } from "../../../targets/go-etcd-image.ts";
+import { describeFound, describeTarget } from "../../../targets/resolve.ts";
+import type { TargetKind } from "../../../targets/target.ts";
+import { DIST_DIR, packageRoot } from "../package-root.ts";
+import { buildImage, builtImage, inspectImage, pullImage } from "./build.ts";
+import { ImageError, type ImageOptions, type MemberImage, type ProxyImage } from "./model.ts";
+import type { TarFile } from "./tar.ts";
+
+const BASE_IMAGE = "node:24-bookworm-slim";
+/**
+ * The fallback base image, built from this host's Node (docker/local-base). It has its own name so that other projects
+ * do not build on it.
+ */
+const LOCAL_BASE_IMAGE = "faultline-base:local";
+const TOXIPROXY_IMAGE = "ghcr.io/shopify/toxiproxy:2.12.0";
+const LOCAL_BASE_TIMEOUT_MS = 2 * 60_000;
+const LDD_TIMEOUT_MS = 10_000;
+const DOCKERFILE = "docker/Dockerfile";
+/** The folder in the image for the etcd binary and its libraries. */
+const ETCD_ROOT = "/opt/etcd";
+
+type Base = { readonly reference: string; readonly id: string };
+
+/**
+ * Finds, pulls or builds the image of a target that has one. Rejects with `TargetError`, `ImageError` or the signal's
+ * reason.
+ */
+export async function findMemberImage(
+  target: LaunchedTarget,
+  kinds: readonly TargetKind<Target>[],
+  options: ImageOptions,
+): Promise<MemberImage> {
+  const found = await describeTarget(target, kinds).image?.(options, {
+    fromBinary: (binary, version) => binaryImage(binary, version, options),
+    fromRelease: (version) => releaseImage(version, options),
+    fromStage: (stage) => serverImage(stage, options),
+  });
+  assert(found !== undefined, "targets without an image have been refused", { target: target.kind });
+  const { image: reference, args = [] } = found;
+  await requireImage(reference, options);
+  return { ...describeFound(target, kinds, found), reference, args };
+}
+
+/** Pulls the image unless the engine has it. Rejects with `ImageError` if that fails. */
+export async function requireImage(reference: string, options: ImageOptions): Promise<void> {
+  if (!(await ensurePulled(reference, options)))
+    throw new ImageError(`${reference} is not in the Docker engine and cannot be pulled`);
+}
+
+/** Pulls the image unless the engine has it. Resolves with whether the engine has it now. */
+async function ensurePulled(reference: string, options: ImageOptions): Promise<boolean> {
+  if ((await inspectImage(reference, options)) !== null) return true;
+  const failure = await pullImage(reference, options);
+  if (failure !== null) options.log(`${reference} cannot be pulled: ${failure}`);
+  return (await inspectImage(reference, options)) !== null;
+}
+
+/**
+ * Finds the proxy's image; "auto" prefers Shopify's. A plan with faults never gets here with "auto", since faults need
+ * the embedded proxy's `stall` toxic and seeded randomness.
+ */
+export async function findProxyImage(choice: ProxyChoice, options: ImageOptions): Promise<ProxyImage> {
+  const shopify = choice === "embedded" ? null : await shopifyProxyImage(options);
+  if (shopify !== null) return shopify;
+  if (choice === "toxiproxy")
+    throw new ImageError(
+      "Shopify's Toxiproxy image is not in the Docker engine and cannot be pulled: name another with FAULTLINE_TOXIPROXY_IMAGE, or use --proxy embedded",
+    );
+  return await embeddedProxyImage(options);
+}
+
+/**
+ * Finds the base image: the one in the engine, or else the public one, or else one built from this host's Node. Rejects
+ * with `ImageError`.
+ */
+export async function ensureBase(options: ImageOptions): Promise<Base> {
+  const reference = setting(options.environment["FAULTLINE_BASE_IMAGE"], BASE_IMAGE);
+  const found = await inspectImage(reference, options);
+  if (found !== null) return { reference, id: found.id };
+  const local = await inspectImage(LOCAL_BASE_IMAGE, options);
+  if (local !== null) return { reference: LOCAL_BASE_IMAGE, id: local.id };
+  const pullError = await pullImage(reference, options);
+  if (pullError !== null) return await makeLocalBase(reference, pullError, options);
+  const pulled = await inspectImage(reference, options);
+  if (pulled === null) throw new ImageError(`${reference} was pulled, but is not in this Docker engine`);
+  return { reference, id: pulled.id };
+}
+
+async function makeLocalBase(wanted: string, pullError: string, options: ImageOptions): Promise<Base> {
+  const { environment, log, signal } = options;
+  log(`${wanted} cannot be pulled (${pullError}): building ${LOCAL_BASE_IMAGE} from this host's Node`);
+  try {
+    const command = ["sh", join(packageRoot(), "docker", "local-base"), LOCAL_BASE_IMAGE];
+    await runCommand(command, { environment, signal, timeoutMs: LOCAL_BASE_TIMEOUT_MS });
+  } catch (error) {
+    signal.throwIfAborted();
+    if (!(error instanceof CommandFailure)) throw error;
+    throw new ImageError(
+      `${wanted} is not in the Docker engine and cannot be pulled or built: ${error.message}; pull it where you can and load it (docker save, docker load), or name another with FAULTLINE_BASE_IMAGE`,
+    );
+  }
+  const made = await inspectImage(LOCAL_BASE_IMAGE, options);
+  if (made === null) throw new ImageError(`${LOCAL_BASE_IMAGE} was built, but is not in this Docker engine`);
+  return { reference: LOCAL_BASE_IMAGE, id: made.id };
+}
+
+/**
+ * Builds an image whose entry point is `binary`, and whose user 1000 can write to /data. Images are cached by content.
+ * Rejects with `ImageError`, or with the signal's reason.
+ */
+export async function binaryImage(binary: string, version: string, options: ImageOptions): Promise<string> {
+  const files = await etcdFiles(binary, options);
+  const base = await ensureBase(options);
+  return await buildImage({ kind: "etcd", version, files, dockerfile: "Dockerfile", target: null, base }, options);
+}
+
+/**
+ * Like `binaryImage`, but based on etcd's official image. Resolves with null if that cannot be pulled, or if it is not
+ * in the engine and an image of that version was already built from a binary.
+ */
+export async function releaseImage(version: string, options: ImageOptions): Promise<string | null> {
+  const official = officialImage(version, options.environment);
+  let found = await inspectImage(official, options);
+  if (found === null) {
+    if ((await builtImage("etcd", version, options)) !== null) return null;
+    const pullError = await pullImage(official, options);
+    if (pullError !== null) options.log(`${official} cannot be pulled: ${pullError}`);
+    found = await inspectImage(official, options);
+  }
+  if (found === null) return null;
+  const base = { reference: official, id: found.id };
+  const files = [text("Dockerfile", officialDockerfile(official)), text("data/.keep", "")];
+  const kind = "etcd-official";
+  return await buildImage({ kind, version, files, dockerfile: "Dockerfile", target: null, base }, options);
+}
+
+/** The image of this package's embedded Toxiproxy. Rejects as `binaryImage` does. */
+export async function embeddedProxyImage(options: ImageOptions): Promise<ProxyImage> {
+  return {
+    image: await serverImage("toxiproxy", options),
+    name: "embedded toxiproxy",
+    command: (port, seed) => ["-host", "0.0.0.0", "-port", String(port), "-seed", String(seed)],
+  };
+}
+
+/** Shopify's Toxiproxy, or null if the engine does not have it and cannot pull it. It does not use the run's seed. */
+export async function shopifyProxyImage(options: ImageOptions): Promise<ProxyImage | null> {
+  const image = setting(options.environment["FAULTLINE_TOXIPROXY_IMAGE"], TOXIPROXY_IMAGE);
+  if (!(await ensurePulled(image, options))) return null;
+  return { image, name: "toxiproxy", command: (port) => ["-host=0.0.0.0", `-port=${port}`] };
+}
+
+async function serverImage(target: string, options: ImageOptions): Promise<string> {
+  const root = packageRoot();
+  const dockerfile = readFileSync(join(root, DOCKERFILE), "utf8");
+  const files = contextFiles(dockerfile, root, DIST_DIR);
+  const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as { readonly version: string };
+  const base = await ensureBase(options);
+  return await buildImage({ kind: target, version, files, dockerfile: DOCKERFILE, target, base }, options);
+}
+
+/**
+ * The build context: the files that the Dockerfile's COPY lines name. Paths under dist/ come from `built`, others from
+ * `root`.
+ */
+export function contextFiles(dockerfile: string, root: string, built: string): readonly TarFile[] {
+  const copied = [...dockerfile.matchAll(/^COPY (?!--from)(.+)$/gm)].flatMap((line) =>
+    (line[1] as string).split(" ").slice(0, -1),
+  );
+  const files = [text(DOCKERFILE, dockerfile)];
+  for (const name of copied) {
+    const path = name.startsWith("dist/") ? join(built, name.slice("dist/".length)) : join(root, name);
+    if (!existsSync(path)) throw new ImageError(`${path} is missing, which ${DOCKERFILE} needs: run npm run build`);
+    for (const each of filesUnder(path)) {
+      // Type declarations are not needed at run time, and the image makes its own code caches.
+      if (!/\.(d\.ts|cache)$/.test(each))
+        files.push(file(`${name}${each}`, `${path}${each}`, each.endsWith("/main.js")));
+    }
+  }
+  return files;
+}
+
+/** Returns [""] for a file, and a suffix such as "/a/b.js" for each file in a folder. */
+function filesUnder(path: string): readonly string[] {
+  const isFile = (entry: { isFile(): boolean }): boolean => entry.isFile();
+  try {
+    return readdirSync(path, { recursive: true, withFileTypes: true })
+      .filter(isFile)
+      .map((entry) => join(entry.parentPath, entry.name).slice(path.length));
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "ENOTDIR") return [""];
+    throw error;
+  }
+}
+
+/**
+ * The files to put in an etcd image. A dynamically linked binary is packed with its libraries and their loader, because
+ * the base image's may be too old.
+ */
+async function etcdFiles(binary: string, options: ImageOptions): Promise<readonly TarFile[]> {
+  const path = onPath(binary, options.environment);
+  const libraries = await librariesOf(path, options);
+  const loader = libraries.find((library) => basename(library).startsWith("ld-"));
+  const folder = `${ETCD_ROOT}/lib`;
+  const start = loader === undefined ? [] : [`${folder}/${basename(loader)}`, "--library-path", folder];
+  return [
+    text("Dockerfile", etcdDockerfile([...start, `${ETCD_ROOT}/etcd`])),
+    file("files/etcd", path, true),
+    file("files/health.js", join(packageRoot(), "docker", "server", "health.js"), false),
+    text("files/package.json", '{ "type": "module" }\n'),
+    ...libraries.map((library) => file(`files/lib/${basename(library)}`, library, true)),
+  ];
+}
+
+/**
+ * The Dockerfile for an etcd binary. It runs `--version` during the build, to prove that the binary works in the image.
+ */
+function etcdDockerfile(entrypoint: readonly string[]): string {
+  const health = ["node", `${ETCD_ROOT}/health.js`, "http://127.0.0.1:2379/health"];
+  return `ARG BASE
+FROM \${BASE}
+COPY files/ ${ETCD_ROOT}/
+RUN mkdir /data && chown node:node /data
+RUN ${JSON.stringify([...entrypoint, "--version"])}
+USER node
+EXPOSE 2379 2380
+HEALTHCHECK --interval=15s --timeout=5s --start-period=10s CMD ${JSON.stringify(health)}
+ENTRYPOINT ${JSON.stringify(entrypoint)}
+`;
+}
+
+/**
+ * The Dockerfile on top of etcd's official image. That image has no shell, so /data is copied in and not created by
+ * RUN.
+ */
+function officialDockerfile(official: string): string {
+  return `FROM ${official}
+COPY --chown=1000:1000 data/ /data/
+RUN ["${OFFICIAL_PROGRAM}", "--version"]
+USER 1000:1000
+ENTRYPOINT ["${OFFICIAL_PROGRAM}"]
+`;
+}
+
+/** The paths of a binary's shared libraries. Empty if it is statically linked. */
+async function librariesOf(path: string, { environment, signal }: ImageOptions): Promise<readonly string[]> {
+  try {
+    const output = await runCommand(["ldd", path], { environment, signal, timeoutMs: LDD_TIMEOUT_MS });
+    return [...new Set([...(output ?? "").matchAll(/(\/\S+) \(0x/g)].map((match) => match[1] as string))];
+  } catch (error) {
+    signal.throwIfAborted();
+    if (error instanceof CommandFailure) return [];
+    throw error;
+  }
+}
+
+function onPath(program: string, environment: NodeJS.ProcessEnv): string {
+  if (program.includes("/")) return resolve(program);
+  const folders = (environment["PATH"] ?? "").split(delimiter);
+  const found = folders.map((folder) => join(folder, program)).find((path) => existsSync(path));
+  if (found === undefined) throw new ImageError(`${program} is not on the PATH: name it with --target etcd=BINARY`);
+  return found;
+}
+
+function setting(value: string | undefined, fallback: string): string {
+  return value === undefined || value === "" ? fallback : value;
+}
+
+function text(name: string, content: string): TarFile {
+  return { name, bytes: Buffer.from(content), executable: false };
+}
+
+function file(name: string, path: string, executable: boolean): TarFile {
+  return { name, bytes: readFileSync(path), executable };
+}

@@ -1,0 +1,33 @@
+/** The types shared by the code that finds and builds images. */
+import type Dockerode from "dockerode";
+import type { BuildName, ResolveContext, ServerBuild } from "../../../targets/target.ts";
+
+export interface ImageOptions extends ResolveContext {
+  readonly dockerode: Dockerode;
+  /**
+   * The environment for the Docker CLI, whose DOCKER_HOST must select the same engine as `dockerode`.
+   * FAULTLINE_BASE_IMAGE, FAULTLINE_ETCD_IMAGE and FAULTLINE_TOXIPROXY_IMAGE override the default images.
+   */
+  readonly environment: NodeJS.ProcessEnv;
+}
+
+/** The image of a Toxiproxy, Shopify's or the embedded one. */
+export interface ProxyImage {
+  readonly image: string;
+  /** The proxy's name in the report. */
+  readonly name: string;
+  /** The arguments that make the proxy serve its API on `port`, on all interfaces. */
+  readonly command: (port: number, seed: number) => readonly string[];
+}
+
+/** An image cannot be found or built. The message is one line with the cause and the remedy. Exit code 69. */
+export class ImageError extends Error {
+  override readonly name = "ImageError";
+}
+
+/** A target that is ready to start as a container. */
+export interface MemberImage extends ServerBuild, BuildName {
+  readonly reference: string;
+  /** Leading arguments for the entry point, before the member's flags. */
+  readonly args: readonly string[];
+}

@@ -1,0 +1,141 @@
+/** Evidence from a suite's history: confirmed regressions, and thresholds that refer to the baseline. */
+import { BASELINE_MIN } from "../metrics/trends/baseline.ts";
+import {
+  evaluateAgainstBaseline,
+  findMetric,
+  type Regression,
+  type Series,
+  type SeriesRun,
+  type SeriesStanding,
+  standingsOf,
+} from "../metrics/trends/standing.ts";
+import type { Evidence } from "../model/outcome.ts";
+import {
+  type BaselineThreshold,
+  type HistoryGate,
+  runSubject,
+  type SuiteEntry,
+  type SuiteRun,
+} from "../model/suite-run.ts";
+import { formatChange, formatMetric } from "../report/format.ts";
+import {
+  acceptanceText,
+  doubtText,
+  levelStartOf,
+  levelText,
+  onsetText,
+  planChangeText,
+  regressionSize,
+} from "../report/text/regression.ts";
+import type { Attempt } from "./attempt.ts";
+
+/**
+ * Checks the metrics of the `current` suite run against `history`, which holds every suite run of the reports
+ * directory.
+ */
+export function historyEvidence(
+  current: SeriesRun,
+  gate: HistoryGate,
+  history: readonly SuiteRun[],
+): readonly Evidence[] {
+  const tracked = standingsOf(current, history, gate.accepted);
+  const regressions = tracked
+    .flatMap(({ run, series, regression }) => (regression === null ? [] : [{ run, series, regression }]))
+    .sort((a, b) => regressionSize(b.regression) - regressionSize(a.regression))
+    .map(({ run, series, regression }) => regressionEvidence(run, series, regression, gate));
+  const thresholds = tracked.flatMap((standing) =>
+    gate.thresholds
+      .filter(({ plan, metric }) => plan === standing.series.plan && metric === standing.series.metric)
+      .map((threshold) => thresholdEvidence(threshold, standing, current)),
+  );
+  const unchecked = tracked.filter(({ isChecked }) => !isChecked);
+  return [
+    ...regressions,
+    ...thresholds,
+    ...planChangeWarnings(tracked),
+    ...(gate.failsOnRegression ? uncheckedWarning(unchecked, tracked.length) : []),
+  ];
+}
+
+/** The baseline thresholds that one run of `current` missed. It is then repeated, as for any other missed threshold. */
+export function missedAgainstBaseline(
+  { plan, target, figures }: Attempt,
+  current: SeriesRun,
+  gate: HistoryGate,
+  history: readonly SuiteRun[],
+): readonly string[] {
+  const thresholds = gate.thresholds.filter((one) => one.plan === plan);
+  const unmeasured = thresholds.map(({ metric }) => metric);
+  const runs = current.runs
+    .filter((run) => run.plan === plan && run.target === target)
+    .map((run) => ({ ...run, figures: [], unmeasured }));
+  const standings = standingsOf({ ...current, runs }, history, gate.accepted);
+  return thresholds.flatMap((threshold) => {
+    const measured = findMetric(figures, threshold.metric);
+    const baseline = standings.find(({ series }) => series.metric === threshold.metric)?.baseline ?? [];
+    const isMissed = measured !== undefined && evaluateAgainstBaseline(threshold, measured, baseline)?.isMet === false;
+    return isMissed ? [threshold.text] : [];
+  });
+}
+
+/** One warning for each plan that was edited since its metrics were last measured. */
+function planChangeWarnings(tracked: readonly SeriesStanding[]): readonly Evidence[] {
+  const changes = new Map(tracked.flatMap(({ run, planChange }) => (planChange ? [[run.plan, planChange]] : [])));
+  return [...changes].map(([plan, { keys, after, revertsTo }]) => {
+    const effect = revertsTo === null ? "start a new series" : `continue the series that ended on ${dateOf(revertsTo)}`;
+    const summary = `${plan}: ${planChangeText(keys)} after ${dateOf(after)}, so its metrics ${effect}`;
+    return { subject: `series of ${plan}`, kind: "warning", summary };
+  });
+}
+
+function dateOf({ startedAt }: SeriesRun): string {
+  return startedAt.slice(0, 10);
+}
+
+function regressionEvidence(run: SuiteEntry, series: Series, regression: Regression, gate: HistoryGate): Evidence {
+  const { first, before, after } = regression;
+  const size = `${formatChange(after / before)} (${levelText(regression, "before")} to ${levelText(regression, "after")})`;
+  const doubt = doubtText(regression);
+  const day = dateOf(first.suiteRun);
+  const failure = doubt === "" ? "regression" : "inconclusive";
+  return {
+    subject: `${series.metric} of ${runSubject(run)}`,
+    kind: gate.failsOnRegression ? failure : "warning",
+    summary: `Regression in ${series.metric} of ${runSubject(run)}: ${size} since ${day}, ${onsetText(regression)}${doubt}`,
+    details: [acceptanceText(series, levelStartOf(regression)), `repeat: ${run.command}`],
+  };
+}
+
+function thresholdEvidence(
+  threshold: BaselineThreshold,
+  { run, baseline: earlier, planChange }: SeriesStanding,
+  current: SeriesRun,
+): Evidence {
+  const { text, metric } = threshold;
+  const subject = `${runSubject(run)}: ${text}`;
+  const measured = findMetric(run.figures, metric);
+  const repeat = `repeat: ${run.command}`;
+  if (measured === undefined)
+    return { subject, kind: "inconclusive", summary: `${subject}: not measured`, details: [repeat] };
+  const result = evaluateAgainstBaseline(threshold, measured, earlier);
+  if (result === null) {
+    const why = planChange === null ? " on this kind of host" : `, because ${planChangeText(planChange.keys)}`;
+    const summary = `${subject}: no baseline yet${why}; this run starts one`;
+    return { subject, kind: "inconclusive", summary };
+  }
+  const level = (value: number): string => formatMetric({ value, unit: measured.unit });
+  const values = `${level(measured.value)} (baseline ${level(result.baseline)}, limit ${level(result.limit)})`;
+  if (result.isMet) return { subject, kind: "pass", summary: `${subject}: met with ${values}` };
+  const details = [acceptanceText({ plan: run.plan, target: run.target, metric }, current), repeat];
+  return { subject, kind: "threshold", summary: `${subject}: missed with ${values}`, details };
+}
+
+/** Warns of metrics without a baseline. A CI job that loses its history would otherwise pass silently forever. */
+function uncheckedWarning(unchecked: readonly { readonly series: Series }[], all: number): readonly Evidence[] {
+  const [first] = unchecked;
+  if (first === undefined) return [];
+  const summary =
+    `${unchecked.length} of ${all} metrics were not checked for regressions, such as ${first.series.metric} of ` +
+    `${runSubject(first.series)}: not measured, or fewer than ${BASELINE_MIN} earlier values of this plan on this kind of host`;
+  return [{ subject: "regressions", kind: "warning", summary }];
+}

@@ -1,0 +1,49 @@
+/** The result of one run within a suite run. The suite run's outcome and history are derived from these records. */
+import type { BuildIdentity } from "../model/build.ts";
+import type { Evidence } from "../model/outcome.ts";
+import type { SuiteMetric } from "../model/suite-run.ts";
+import { thresholdSubject } from "../model/verdict.ts";
+import type { Part } from "./suite.ts";
+
+/** The result of one run. It is stored in the suite run's journal, so the field names are part of that format. */
+export interface Attempt {
+  readonly part: Part;
+  /** The plan's name in the suite (`SuitePlan.name`). */
+  readonly plan: string;
+  /** The target as written on the command line. */
+  readonly target: string;
+  readonly seed: number;
+  readonly tookMs: number;
+  readonly exitCode: number;
+  readonly headline: string;
+  /** The command line that reproduces the run. */
+  readonly command: string;
+  /** The version that the target reports. Null if the run did not test exactly one build. */
+  readonly version: string | null;
+  readonly build: BuildIdentity | null;
+  /** The run's folder inside the suite run's folder. Null if it left none, or if it was not kept. */
+  readonly folder: string | null;
+  /** The run's evidence other than passes. */
+  readonly evidence: readonly Evidence[];
+  /** Checks that found a violation. */
+  readonly broken: readonly string[];
+  /** The violated rules, for each failed check that has several rules. */
+  readonly rules: Readonly<Record<string, readonly string[]>>;
+  /** The signature of each crash, or null for a crash without one. */
+  readonly crashes: readonly (string | null)[];
+  /** Missed thresholds, as they were written. */
+  readonly missed: readonly string[];
+  /** Those of `missed` that a slow host cannot explain. Absent if there are none. */
+  readonly missedBeyondTiming?: readonly string[];
+  readonly figures: readonly SuiteMetric[];
+  /** The shard of a fan-out that ran it, from 1. Absent in a local run. */
+  readonly pod?: number;
+  /** Set if its measurements must not be compared with any others (noise.ts). */
+  readonly isNoisy?: true;
+}
+
+/** The evidence that another run cannot change: everything except missed thresholds, which are measured again. */
+export function lastingEvidence({ evidence, missed }: Attempt): readonly Evidence[] {
+  const subjects = missed.map(thresholdSubject);
+  return evidence.filter(({ kind, subject }) => kind !== "threshold" || !subjects.includes(subject));
+}

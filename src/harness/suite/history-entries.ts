@@ -1,0 +1,194 @@
+/** Turns a suite run's attempts into the entries that its history records, each with its evidence. */
+import { buildText, isSameBuild } from "../model/build.ts";
+import { EXIT } from "../model/exit.ts";
+import { type Evidence, headlineOf } from "../model/outcome.ts";
+import type { Shard, SuiteEntry } from "../model/suite-run.ts";
+import { checkSubject, RUN_SUBJECT, thresholdSubject } from "../model/verdict.ts";
+import { type Attempt, lastingEvidence } from "./attempt.ts";
+import { knownOf, knownText } from "./known.ts";
+import { medianMetrics } from "./metrics.ts";
+import { isTimed } from "./noise.ts";
+import { outcomeOfEntry } from "./outcome.ts";
+import { argumentsOf, commandLine, seedOf } from "./run-arguments.ts";
+import { detectedBug, type Job, jobsOf, MEASUREMENTS_MAX, trialsOf } from "./schedule.ts";
+import type { Suite } from "./suite.ts";
+import { trackedMetrics } from "./thresholds.ts";
+
+export interface SuiteRunFacts {
+  readonly suite: Suite;
+  readonly seed: number;
+  readonly shard: Shard;
+  /** The command that starts faultline, for printed command lines. */
+  readonly program: string;
+  readonly attempts: readonly Attempt[];
+  /** Why a plan without a run has none, such as "the suite was interrupted". */
+  readonly whyNotRun: string;
+  /** The path of a run's report, or null if it has been deleted. */
+  readonly reportOf: (attempt: Attempt) => string | null;
+}
+
+/** Entry outcomes ordered worst first, because the dashboard shows the first entry of each plan and target. */
+const WORST_OUTCOMES: readonly SuiteEntry["outcome"][] = ["failed", "known", "inconclusive", "passed"];
+const MAJORITY = Math.ceil(MEASUREMENTS_MAX / 2);
+
+/** One entry for each measured plan on each target, and one for each distinct way in which a search's runs ended. */
+export function historyEntries(facts: SuiteRunFacts): readonly SuiteEntry[] {
+  return jobsOf(facts.suite, facts.attempts).flatMap((job) => {
+    // The reference runs measure the host, not a target.
+    if (job.part === "before" || job.part === "after") return [];
+    if (job.ended.length === 0) return [skipped(job, facts)];
+    if (job.part === "mustFail") return [selfCheckEntry(job, facts)];
+    if (job.part !== "search") return [withAbsentKnown(measuredEntry(job, job.ended, facts), facts.suite)];
+    const lines = trialsOf(job).map((trial) => measuredEntry(job, trial, facts));
+    return mergeSimilarEntries(lines).toSorted(
+      (a, b) => WORST_OUTCOMES.indexOf(a.outcome) - WORST_OUTCOMES.indexOf(b.outcome),
+    );
+  });
+}
+
+/** Merges entries that ended in the same way. Entries with different kinds of evidence stay apart, so none is lost. */
+export function mergeSimilarEntries(lines: readonly SuiteEntry[]): readonly SuiteEntry[] {
+  const alike = new Map<string, [SuiteEntry, ...SuiteEntry[]]>();
+  for (const line of lines) {
+    const { plan, target, outcome, exitCode, broken, isTolerable, evidence = [] } = line;
+    // A crash's summary is its signature. Other summaries differ only in their numbers.
+    const kinds = evidence.map(({ subject, kind, summary }) => [subject, kind, kind === "crash" ? summary : ""]);
+    const key = JSON.stringify([plan, target, outcome, exitCode, broken, isTolerable, kinds]);
+    const same = alike.get(key);
+    if (same === undefined) alike.set(key, [line]);
+    else same.push(line);
+  }
+  return [...alike.values()].map((same) => {
+    const shown = same.find(({ report }) => report !== null) ?? same[0];
+    if (same.length === 1 || shown.outcome === "skipped") return shown;
+    const sum = (of: (line: SuiteEntry) => number): number => same.reduce((total, line) => total + of(line), 0);
+    const [times, tookMs] = [sum(({ times = 1 }) => times), sum(({ tookMs = 0 }) => tookMs)];
+    return { ...shown, figures: medianMetrics(same), times, tookMs };
+  });
+}
+
+/** The entry for one run. `ended` holds that run and the reruns that measured its missed thresholds again. */
+function measuredEntry(job: Job, ended: readonly Attempt[], facts: SuiteRunFacts): SuiteEntry {
+  const lasting = ended.flatMap((one) => [...lastingEvidence(one), ...replacedBuild(one, facts.attempts)]);
+  const isNew = (one: Evidence, i: number): boolean =>
+    lasting.findIndex(({ subject, kind }) => subject === one.subject && kind === one.kind) === i;
+  const evidence = [...lasting.filter(isNew), ...thresholdEvidence(ended)];
+  const [reason] = outcomeOfEntry(evidence).reasons;
+  const shown = ended.findLast((one) =>
+    reason === undefined
+      ? one.missed.length === 0
+      : one.evidence.some(({ subject, kind }) => subject === reason.subject && kind === reason.kind),
+  );
+  const line = entryOf(job, shown ?? (ended.at(-1) as Attempt), ended, evidence, facts);
+  return job.part === "search" && isTolerable(ended, evidence) ? { ...line, isTolerable: true } : line;
+}
+
+/** A threshold fails if most measurements miss it. Baseline thresholds are decided later, against the history. */
+function thresholdEvidence(ended: readonly Attempt[]): readonly Evidence[] {
+  return [...new Set(ended.flatMap(({ missed }) => missed))].flatMap((text): readonly Evidence[] => {
+    const subject = thresholdSubject(text);
+    const misses = ended.filter(({ missed }) => missed.includes(text));
+    const details = misses.flatMap(({ evidence }) =>
+      evidence.flatMap((one) => (one.subject === subject ? [one.summary] : [])),
+    );
+    const summary = `${text}: missed in ${misses.length} of ${ended.length} runs`;
+    if (misses.length >= MAJORITY) return details.length > 0 ? [{ subject, kind: "threshold", summary, details }] : [];
+    if (ended.length >= MEASUREMENTS_MAX) return [{ subject, kind: "warning", summary, details }];
+    return [{ subject, kind: "inconclusive", summary: `${summary}, and not measured again`, details }];
+  });
+}
+
+/** Flags a run whose target was rebuilt before the suite run was resumed: it did not test the new build. */
+function replacedBuild({ target, build }: Attempt, attempts: readonly Attempt[]): readonly Evidence[] {
+  if (build === null) return [];
+  const latest = attempts.findLast((one) => one.target === target && one.build !== null)?.build ?? build;
+  const summary = `Ran on ${buildText(build)}, but the target was then replaced by ${buildText(latest)}`;
+  return isSameBuild(build, latest) ? [] : [{ subject: "build", kind: "inconclusive", summary }];
+}
+
+/** Whether a run is inconclusive for a harmless reason: a fault had no effect, or a check or threshold lacked data. */
+function isTolerable(ended: readonly Attempt[], evidence: readonly Evidence[]): boolean {
+  const { reasons } = outcomeOfEntry(evidence);
+  const isHarmless = ({ kind, subject }: Evidence): boolean =>
+    kind === "inconclusive" &&
+    (subject === RUN_SUBJECT || [checkSubject(""), thresholdSubject("")].some((prefix) => subject.startsWith(prefix)));
+  return reasons.length > 0 && reasons.every(isHarmless) && ended.every(({ missed }) => missed.length === 0);
+}
+
+function entryOf(
+  job: Job,
+  shown: Attempt,
+  ended: readonly Attempt[],
+  evidence: readonly Evidence[],
+  { reportOf }: SuiteRunFacts,
+): SuiteEntry {
+  const { part, entry } = job;
+  const { plan, target, version, build, seed, command, broken } = shown;
+  const outcome = outcomeOfEntry(evidence);
+  const known = evidence.filter(({ kind }) => kind === "known").map(({ summary }) => summary);
+  const passed = known.length > 0 ? "known" : "passed";
+  const figures = medianMetrics(ended);
+  const isNoisy = isTimed(entry) && ended.some((one) => one.isNoisy === true);
+  const unmeasured = trackedMetrics(entry).filter((name) => !figures.some((one) => one.name === name));
+  return {
+    plan,
+    target,
+    part,
+    ...fingerprintField(job),
+    version,
+    ...(build === null ? {} : { build }),
+    seed,
+    command,
+    outcome: ({ PASS: passed, FAIL: "failed", INCONCLUSIVE: "inconclusive" } as const)[outcome.status],
+    exitCode: outcome.status === "PASS" && known.length > 0 ? shown.exitCode : outcome.exitCode,
+    headline: headlineOf(outcome, known.join("; ") || shown.headline),
+    evidence,
+    broken,
+    report: reportOf(shown),
+    ...(isNoisy ? { figures: [], noisyFigures: figures } : { figures }),
+    ...(unmeasured.length > 0 && !isNoisy ? { unmeasured } : {}),
+    tookMs: ended.reduce((sum, { tookMs }) => sum + tookMs, 0),
+    ...(ended.length > 1 ? { times: ended.length } : {}),
+  };
+}
+
+function fingerprintField({ part, entry, target }: Job): Pick<SuiteEntry, "fingerprint"> {
+  const fingerprint = entry.fingerprints[target];
+  return fingerprint === undefined || part === "search" || trackedMetrics(entry).length === 0 ? {} : { fingerprint };
+}
+
+function skipped(job: Job, { suite, seed: suiteSeed, shard, program, whyNotRun }: SuiteRunFacts): SuiteEntry {
+  const seed = seedOf(suiteSeed, job, shard);
+  return {
+    plan: job.entry.name,
+    target: job.target,
+    part: job.part,
+    ...fingerprintField(job),
+    version: null,
+    seed,
+    outcome: "skipped",
+    exitCode: EXIT.inconclusive,
+    headline: `Not run: ${whyNotRun}`,
+    command: commandLine(program, argumentsOf(job, suite, seed)),
+    report: null,
+    broken: [],
+    figures: [],
+  };
+}
+
+/** The entry for the self-check with a deliberately buggy server. It passes if a run detects the violation. */
+function selfCheckEntry(job: Job, facts: SuiteRunFacts): SuiteEntry {
+  const { ended } = job;
+  const found = ended.find(detectedBug);
+  const summary = `The deliberate bug was not detected in ${ended.length} runs, so a pass would prove nothing`;
+  const evidence = found === undefined ? [{ subject: RUN_SUBJECT, kind: "inconclusive", summary } as const] : [];
+  const line = entryOf(job, found ?? (ended.at(-1) as Attempt), ended, evidence, facts);
+  return { ...line, broken: [], headline: found ? `The deliberate bug was detected: ${found.headline}` : summary };
+}
+
+/** Notes each known failure that did not occur, because its entry in the suite file may be out of date. */
+function withAbsentKnown(line: SuiteEntry, { known }: Suite): SuiteEntry {
+  const absent = line.outcome === "passed" ? knownOf(known, line) : [];
+  if (absent.length === 0) return line;
+  return { ...line, headline: `${line.headline} (known failure not seen: ${absent.map(knownText).join("; ")})` };
+}

@@ -1,0 +1,106 @@
+/** Matches a run's violations and crashes against the suite's `known` list. No other kind of failure can be listed. */
+
+import type { Evidence } from "../model/outcome.ts";
+import { checkSubject, RUN_SUBJECT } from "../model/verdict.ts";
+import type { Registry } from "../registry.ts";
+import type { Attempt } from "./attempt.ts";
+import type { KnownFailure } from "./suite.ts";
+
+/**
+ * The watch guarantees that known etcd issues violate, by issue number. Used for `known` entries that name an issue but
+ * no rule.
+ */
+const RULES_OF_ISSUE: ReadonlyMap<string, readonly string[]> = new Map([
+  ["15220", ["Bookmarkable"]],
+  ["15271", ["Ordered", "Unique"]],
+  ["17529", ["Reliable"]],
+  ["18089", ["Resumable", "Reliable"]],
+  ["19179", ["Resumable", "Reliable"]],
+  ["20221", ["Resumable"]],
+]);
+
+/**
+ * The watch rules whose violation means lost events. A `known` entry must name them explicitly, because it may have
+ * been written for a lesser bug.
+ */
+const LOSS_RULES: readonly string[] = ["Reliable", "Resumable"];
+
+/** The rules of a check, or an empty list if the check is a single rule. */
+export function rulesOfCheck(check: string, { checks }: Registry): readonly string[] {
+  return checks.find(({ name }) => name === check)?.rules ?? [];
+}
+
+/** The suite's known failures for one plan on one target. */
+export function knownOf(
+  known: readonly KnownFailure[],
+  { plan, target }: Pick<Attempt, "plan" | "target">,
+): readonly KnownFailure[] {
+  return known.filter((one) => one.plan === plan && one.target === target);
+}
+
+/** Describes an entry: "watch, issue 15220" or 'crash "index out of range"'. */
+export function knownText({ check, crash, issue }: KnownFailure): string {
+  return `${check ?? `crash "${crash}"`}${issue === null ? "" : `, issue ${issue}`}`;
+}
+
+/** The run's evidence, with each violation and crash that the entries cover in full turned into a known failure. */
+export function withKnown(attempt: Attempt, known: readonly KnownFailure[], registry: Registry): readonly Evidence[] {
+  const entries = knownOf(known, attempt);
+  const crash = knownCrashes(attempt, entries);
+  return attempt.evidence.flatMap((one): readonly Evidence[] => {
+    if (one.kind === "violation") return matchViolation(one, attempt, entries, registry);
+    if (crash === null) return [one];
+    if (one.kind === "crash") return [asKnown(one, crash)];
+    // After a known crash, the member can be neither faulted nor checked. Unless the resulting inconclusive evidence is
+    // excused, no such run could pass.
+    const followsFromCrash = one.subject === RUN_SUBJECT || one.subject.startsWith(checkSubject(""));
+    return [one.kind === "inconclusive" && followsFromCrash ? { ...one, kind: "warning" } : one];
+  });
+}
+
+/** The entries that match the run's crashes. Returns null unless there was a crash and every crash is listed. */
+function knownCrashes({ crashes }: Attempt, entries: readonly KnownFailure[]): readonly KnownFailure[] | null {
+  const matches = crashes.flatMap(
+    (signature) => entries.find(({ crash }) => crash !== null && signature?.includes(crash)) ?? [],
+  );
+  return crashes.length > 0 && matches.length === crashes.length ? matches : null;
+}
+
+function matchViolation(
+  violation: Evidence,
+  attempt: Attempt,
+  all: readonly KnownFailure[],
+  registry: Registry,
+): readonly Evidence[] {
+  const check = attempt.broken.find((name) => checkSubject(name) === violation.subject);
+  const entries = all.filter((one) => one.check === check);
+  if (check === undefined || entries.length === 0) return [violation];
+  const rules = rulesOfCheck(check, registry);
+  if (rules.length === 0) return [asKnown(violation, entries)];
+  const violated = attempt.rules[check] ?? rules;
+  const unlisted = violated.filter((rule) => !entries.some((one) => rulesCovered(one, rules).includes(rule)));
+  if (unlisted.length > 0) {
+    const summary = `Consistency violation (${check}: ${unlisted.join(", ")}), which is not listed as known`;
+    return [{ ...violation, summary, details: [violation.summary, ...(violation.details ?? [])] }];
+  }
+  const matches = entries.filter((one) => rulesCovered(one, rules).some((rule) => violated.includes(rule)));
+  const advice = `The known failure of ${check} names no rule and may hide other bugs: add \`rule: [${violated.join(", ")}]\``;
+  const isVague = matches.some((one) => rulesNamed(one) === undefined);
+  const warnings = isVague ? [{ subject: violation.subject, kind: "warning", summary: advice } as const] : [];
+  return [asKnown(violation, matches), ...warnings];
+}
+
+/** The rules that an entry names, directly or through its issue ("15220", "#15220" or a URL). */
+function rulesNamed({ rules, issue }: KnownFailure): readonly string[] | undefined {
+  return rules.length > 0 ? rules : RULES_OF_ISSUE.get(/\d+$/.exec(issue ?? "")?.[0] ?? "");
+}
+
+function rulesCovered(entry: KnownFailure, all: readonly string[]): readonly string[] {
+  return rulesNamed(entry) ?? all.filter((rule) => !LOSS_RULES.includes(rule));
+}
+
+function asKnown(failure: Evidence, entries: readonly KnownFailure[]): Evidence {
+  const issues = [...new Set(entries.flatMap(({ issue }) => issue ?? []))];
+  const note = issues.length === 0 ? "known" : `known, issue ${issues.join(", ")}`;
+  return { ...failure, kind: "known", summary: `${failure.summary} (${note})` };
+}

@@ -1,0 +1,119 @@
+/** Finds and reads a suite file, loads its plans, and applies the command line's overrides. */
+
+import { existsSync, statSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { displayName, STANDARD_INPUT } from "../../env/node/text-files.ts";
+import { EXIT } from "../model/exit.ts";
+import { PlanError } from "../plan/error.ts";
+import { scaleOf } from "../plan/scale.ts";
+import { noSuchSuite, shippedFile } from "../plan/shipped.ts";
+import { readTarget } from "../plan/target.ts";
+import type { Registry } from "../registry.ts";
+import { accessOf } from "../run/access.ts";
+import { exitCodeOfError } from "../run/error.ts";
+import {
+  findPlan,
+  type LoadedPlan,
+  type LoadPlanOptions,
+  loadPlanFile,
+  readInputFile,
+  readThresholdFile,
+} from "../run/plan-file.ts";
+import { refuseOutsideProfile } from "../run/requirements.ts";
+import { fingerprintOf, isRevisedSinceRelease } from "./fingerprint.ts";
+import { type PlanFinder, type PlanRequest, parseSuite } from "./parse.ts";
+import type { Suite } from "./suite.ts";
+import { withThresholds } from "./thresholds.ts";
+
+/** The command-line options that affect how a suite is loaded. */
+export interface LoadSuiteOptions extends Pick<LoadPlanOptions, "trust"> {
+  readonly registry: Registry;
+  readonly target?: readonly string[];
+  readonly against?: string;
+  /** The time budget in milliseconds. */
+  readonly budget?: number;
+  /** A file with more thresholds. */
+  readonly thresholds?: string;
+  readonly label?: string;
+  /** The flags that give a child process the same `registry` and `trust`. */
+  readonly pluginArguments?: readonly string[];
+}
+
+/**
+ * Loads a suite from a file, from standard input ("-"), or by the name of a shipped suite. `content` is the file's
+ * text, if the caller has read it already. Rejects with `PlanError`.
+ */
+export async function loadSuite(argument: string, options: LoadSuiteOptions, content?: string): Promise<Suite> {
+  const { target = null, against = null, budget, thresholds, label = null, pluginArguments = [] } = options;
+  const kinds = options.registry.targets;
+  for (const text of target ?? []) readTarget(text, kinds, "faultline: --target");
+  if (against !== null) readTarget(against, kinds, "faultline: --against");
+  const file = findSuite(argument);
+  if (file === null) throw new PlanError(noSuchSuite(argument));
+  const folder = file === STANDARD_INPUT ? "." : dirname(file);
+  const find = finderIn(folder, options);
+  const text = content ?? (await readInputFile(file));
+  const parsed = await parseSuite(text, displayName(file), find, { targets: target, against }, kinds, {
+    folder,
+    trust: options.trust === true,
+  });
+  const suite = { ...parsed, budgetMs: budget ?? parsed.budgetMs, label, pluginArguments };
+  if (thresholds === undefined) return suite;
+  const extended = withThresholds(suite, await readThresholdFile(thresholds));
+  if (extended.errors.length === 0) return extended.suite;
+  throw new PlanError(extended.errors.map(({ message }) => `${displayName(thresholds)}: ${message}`).join("\n"));
+}
+
+function findSuite(argument: string): string | null {
+  if (argument === "") return null;
+  if (argument === STANDARD_INPUT || isFile(argument)) return argument;
+  return shippedFile(argument);
+}
+
+/** Finds plans as `faultline run` does, but looks in the suite's folder first. */
+function finderIn(folder: string, options: LoadSuiteOptions): PlanFinder {
+  return async (request) => {
+    const beside = join(folder, request.argument);
+    const argument = isFile(beside) ? beside : request.argument;
+    try {
+      const all = await Promise.all(request.targets.map((target) => load(argument, target, request, options)));
+      if (all[0] === undefined) return "no target";
+      const shipped = shippedFile(argument);
+      const isRevised = shipped !== null && shipped === findPlan(argument) && isRevisedSinceRelease(shipped);
+      const fingerprints = all.map(({ plan, registry }, i) => [
+        request.targets[i],
+        { ...fingerprintOf(plan, registry), ...(isRevised ? { isRevised } : {}) },
+      ]);
+      return { ...all[0], argument, fingerprints: Object.fromEntries(fingerprints) };
+    } catch (error) {
+      if (exitCodeOfError(error) === EXIT.usage) return (error as Error).message.split("\n", 1)[0] as string;
+      throw error;
+    }
+  };
+}
+
+/** Loads a plan exactly as its run will, so that a plan that cannot run is rejected before the suite starts. */
+async function load(
+  argument: string,
+  target: string,
+  request: PlanRequest,
+  options: LoadSuiteOptions,
+): Promise<LoadedPlan> {
+  const { part, scale, against } = request;
+  const isUpgrade = part === "upgrades";
+  const loaded = await loadPlanFile(argument, {
+    registry: options.registry,
+    trust: options.trust,
+    target: isUpgrade && against !== null ? against : target,
+    upgradeTo: isUpgrade ? target : undefined,
+    seed: 0,
+    scale: scaleOf(scale),
+  });
+  accessOf(loaded, {});
+  refuseOutsideProfile(loaded.plan, loaded.registry);
+  return loaded;
+}
+
+function isFile(path: string): boolean {
+  return existsSync(path) && statSync(path).isFile();
+}

@@ -1,0 +1,66 @@
+/** The file side of `faultline merge`: reads the shards' folders, copies their reports, and updates the history. */
+
+import { cpSync, existsSync, realpathSync } from "node:fs";
+import { join } from "node:path";
+import { appendSuiteRun, readSuiteHistory } from "../history/suite-history.ts";
+import type { SuiteEntry, SuiteRun } from "../model/suite-run.ts";
+import { writeDashboard } from "../report/dashboard/write.ts";
+import { RunError } from "../run/error.ts";
+import { checkReportsDir, makeRunFolder } from "../run/folder.ts";
+import { readJournals } from "./journal.ts";
+import { mergeShards } from "./merge.ts";
+import type { DecidedSuiteRun } from "./outcome.ts";
+
+/**
+ * Merges the last suite run in each of `folders` into a new folder in `out`, and appends it to the history there.
+ * Throws `RunError`, before anything is written, if the folders are not distinct runs of the same suite.
+ */
+export function mergeFolders(folders: readonly string[], out: string, maxAgeMs: number): DecidedSuiteRun {
+  const found = folders.map((folder) => ({ folder, last: lastSuiteRun(folder) }));
+  const [first] = found as [(typeof found)[number]];
+  const realPaths = found.map(({ folder }) => realpathSync(folder));
+  for (const [i, { folder, last }] of found.entries()) {
+    if (realPaths.indexOf(realPaths[i] as string) < i) throw new RunError(`${folder} is listed twice`, "usage");
+    if (last.suite !== first.last.suite || last.faultlineVersion !== first.last.faultlineVersion)
+      throw new RunError(`${folder} has ${nameOf(last)}, but ${first.folder} has ${nameOf(first.last)}`, "usage");
+  }
+  checkReportsDir(out);
+  const name = makeRunFolder(out, first.last.suite, new Date(first.last.startedAt));
+  const shards = found.map(({ folder, last }, i) => {
+    const runs = last.runs.map((one) => withReport(one, folder, last, out, join(name, `machine-${i + 1}`)));
+    return { folder, suiteRun: { ...last, runs }, unfinished: unfinishedAfter(last, folder) };
+  });
+  const merged = mergeShards(shards, { name, now: new Date(), maxAgeMs, history: readSuiteHistory(out).suiteRuns });
+  appendSuiteRun(out, merged);
+  writeDashboard(out);
+  return merged;
+}
+
+/**
+ * The name of a later suite run in `folder` that was killed or interrupted, or null. Such a run is not in the history,
+ * whose last line is then an older result.
+ */
+function unfinishedAfter({ suite, startedAt }: SuiteRun, folder: string): string | null {
+  return readJournals(folder, suite).find(({ header }) => header.startedAt > startedAt)?.name ?? null;
+}
+
+function lastSuiteRun(folder: string): SuiteRun {
+  const last = readSuiteHistory(folder).suiteRuns.at(-1);
+  if (last === undefined)
+    throw new RunError(`${folder}: contains no finished suite run; expected the --out directory of a shard`, "usage");
+  return last;
+}
+
+function nameOf({ suite, faultlineVersion }: SuiteRun): string {
+  return `a run of the suite ${suite} by faultline ${faultlineVersion}`;
+}
+
+/** Copies a run's folder from a shard into the merged folder, and returns the entry with the new report path. */
+function withReport(run: SuiteEntry, from: string, { night }: SuiteRun, out: string, into: string): SuiteEntry {
+  const { report } = run;
+  const folder = report === null ? null : report.split("/").slice(0, -1).join("/");
+  if (report === null || folder === null || !existsSync(join(from, report))) return { ...run, report: null };
+  const destination = join(into, folder.slice(night.length + 1));
+  cpSync(join(from, folder), join(out, destination), { recursive: true });
+  return { ...run, report: join(destination, report.slice(folder.length + 1)) };
+}

@@ -1,0 +1,44 @@
+/** Selects and aggregates the metrics that a suite's history tracks. */
+import { knownMetrics } from "../metrics/known.ts";
+import { valueWithTimeouts } from "../metrics/thresholds.ts";
+import type { SuiteMetric } from "../model/suite-run.ts";
+import type { Attempt } from "./attempt.ts";
+import type { RunReport } from "./child.ts";
+import type { PlanSettings, SuitePlan } from "./suite.ts";
+import { trackedMetrics } from "./thresholds.ts";
+
+/** Adds those of the suite's metrics that the plan has to the plan's own list. */
+export function withSuiteMetrics(entry: SuitePlan, ofSuite: readonly string[]): SuitePlan {
+  const known = knownMetrics(entry.plan);
+  return { ...entry, metrics: [...new Set([...entry.metrics, ...ofSuite.filter((name) => known.has(name))])] };
+}
+
+/**
+ * The tracked metrics that the run measured. Latencies include timeouts: otherwise a build whose slowest requests hang
+ * would look faster than its baseline.
+ */
+export function trackedValues(
+  entry: PlanSettings,
+  { figures, samples }: Pick<RunReport, "figures" | "samples">,
+): readonly SuiteMetric[] {
+  const [names, deadlineNs] = [trackedMetrics(entry), entry.plan.clients.deadlineMs * 1e6];
+  return figures.flatMap(({ name, value, unit, better }) =>
+    names.includes(name)
+      ? [{ name, value: valueWithTimeouts({ name, value }, samples, deadlineNs), unit, better }]
+      : [],
+  );
+}
+
+/**
+ * The median of each metric over several runs of one plan. With an even count, it is the better of the two middle
+ * values.
+ */
+export function medianMetrics(ended: readonly Pick<Attempt, "figures">[]): readonly SuiteMetric[] {
+  const byName = new Map<string, SuiteMetric[]>();
+  for (const metric of ended.flatMap(({ figures }) => figures))
+    byName.set(metric.name, [...(byName.get(metric.name) ?? []), metric]);
+  return [...byName.values()].map((same) => {
+    const sorted = same.sort((a, b) => (a.better === "lower" ? a.value - b.value : b.value - a.value));
+    return sorted[Math.floor((sorted.length - 1) / 2)] as SuiteMetric;
+  });
+}

@@ -1,0 +1,101 @@
+/** Starts a new suite run, or resumes an interrupted one. */
+
+import { createHash } from "node:crypto";
+import { realpathSync } from "node:fs";
+import { join } from "node:path";
+import { readSuiteHistory } from "../history/suite-history.ts";
+import { filesystemOf, inspectMachine } from "../host/environment.ts";
+import { isFileTarget } from "../model/roles.ts";
+import type { Shard } from "../model/suite-run.ts";
+import { RunError } from "../run/error.ts";
+import { checkReportsDir, makeRunFolder } from "../run/folder.ts";
+import type { SeriesContext } from "../run/series.ts";
+import type { Attempt } from "./attempt.ts";
+import type { ProbeTimes } from "./host-probes.ts";
+import { createJournal, type JournalHeader, readJournals, type SuiteJournal, takeOwnership } from "./journal.ts";
+import type { RunRequest } from "./run-once.ts";
+import type { Suite } from "./suite.ts";
+
+/** A suite run can be resumed for this long after its last run. After that, its targets have probably been rebuilt. */
+const RESUMABLE_MS = 12 * 3_600_000;
+
+export interface SuiteRunOptions extends SeriesContext {
+  /** The whole suite, of which `shard` runs its share. */
+  readonly suite: Suite;
+  readonly reportsDir: string;
+  /** The seed of the suite run. If null, a resumed one keeps its seed and a new one gets a random seed. */
+  readonly seed: number | null;
+  readonly shard: Shard;
+  readonly randomSeed: () => number;
+  readonly now: () => Date;
+  /** Starts over even if the last suite run was interrupted. */
+  readonly startOver: boolean;
+  /** The version of faultline. */
+  readonly version: string;
+  /** The command that starts faultline, for printed command lines. */
+  readonly program: string;
+  /** Resolves with null if the run has no result and may be scheduled again. */
+  readonly run: (request: RunRequest) => Promise<Attempt | null>;
+  /** Runs the host probes, using `folder` for the disk probe. Default: the host is not probed. */
+  readonly probe?: (folder: string) => ProbeTimes | Promise<ProbeTimes>;
+  /** Whether the pod of the last run was taken away, which interrupts only that run. Default: never. */
+  readonly wasEvicted?: () => boolean;
+  /** How a fan-out spreads the suite run. It resumes only in the same way. Absent for a local one. */
+  readonly pods?: { readonly shards: number; readonly isExclusive: boolean };
+}
+
+/** A suite run that this process now owns. */
+export type OpenSuiteRun = Pick<SuiteJournal, "name" | "header" | "attempts" | "probes" | "host">;
+
+/** Resumes the suite's last run if it was interrupted, and otherwise starts a new one. Throws `RunError`. */
+export function openSuiteRun(options: Omit<SuiteRunOptions, "run">): OpenSuiteRun {
+  const { suite, reportsDir, seed, shard, randomSeed, now, startOver, version, progress, pods } = options;
+  checkReportsDir(reportsDir);
+  const asks = JSON.stringify([digestOf(suite), suite.label, shard, ...(pods === undefined ? [] : [pods])]);
+  const last = readJournals(reportsDir, suite.name).at(-1);
+  if (last?.isRunning === true)
+    throw new RunError(
+      `${join(reportsDir, last.name)}: this suite is already running; choose another directory with --out`,
+      "usage",
+    );
+  const isOver = last === undefined || readSuiteHistory(reportsDir).suiteRuns.some(({ night }) => night === last.name);
+  if (!isOver) {
+    const { header, modifiedMs } = last;
+    const isSame = header.asks === asks && header.faultlineVersion === version && (seed ?? header.seed) === header.seed;
+    if (!startOver && isSame && Date.now() - modifiedMs < RESUMABLE_MS) {
+      progress.log(`resuming ${last.name} after ${last.attempts.length} runs; use --new to start over`);
+      takeOwnership(join(reportsDir, last.name));
+      return last;
+    }
+    progress.log(`${last.name} was interrupted and is not resumed; its results stay in its folder`);
+  }
+  const startedAt = now();
+  const name = makeRunFolder(reportsDir, suite.name, startedAt);
+  const folder = join(reportsDir, name);
+  const { cpu, cores, node } = inspectMachine();
+  const header: JournalHeader = {
+    format: 1,
+    suite: suite.name,
+    seed: seed ?? randomSeed(),
+    startedAt: startedAt.toISOString(),
+    asks,
+    faultlineVersion: version,
+    machine: { cpu, cores, node, filesystem: filesystemOf(realpathSync(folder)) },
+  };
+  createJournal(folder, header);
+  return { name, header, attempts: [], probes: [], host: null };
+}
+
+/**
+ * A hash of everything that decides what runs and what passes. It leaves out the budget and the paths of plans and
+ * plugins, which may differ between machines; a plugin counts by its content.
+ */
+export function digestOf({ entries, against, known, failsOnRegression, accepted, pluginHashes }: Suite): string {
+  const plans = entries.map(({ part, name, scale, targets, thresholds, limits, metrics, plan }) => {
+    const target = isFileTarget(plan.target) ? { ...plan.target, source: "" } : plan.target;
+    const hashed = { ...plan, target, plugins: plan.plugins?.map((file) => pluginHashes.get(file)) };
+    return { part, name, scale, targets, thresholds, limits, figures: metrics, plan: hashed };
+  });
+  const text = JSON.stringify([plans, against, known, failsOnRegression, accepted]);
+  return createHash("sha256").update(text).digest("hex").slice(0, 16);
+}

@@ -1,0 +1,181 @@
+/** Parses a suite file into a validated `Suite`, with its plans loaded and its self-checks added. */
+
+import { createHash } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { refuseOtherKind } from "../plan/file-kind.ts";
+import { parseTarget, type TargetSpecs, whyNotTarget } from "../plan/target.ts";
+import { readPlanText, type ValidationError } from "../plan/text.ts";
+import { locatedTarget, refuseUntrusted } from "../targets/file/consent.ts";
+import { withSuiteMetrics } from "./metrics.ts";
+import { type EntrySettings, LISTS, listedMetrics, readSettings, type SuiteSettings } from "./schema.ts";
+import type { Part, Suite, SuiteOverrides, SuitePlan } from "./suite.ts";
+import { withThresholds } from "./thresholds.ts";
+import { validateSuite } from "./validate.ts";
+
+/** One plan of a suite, with the options that `faultline run` will get for it. */
+export type PlanRequest = Pick<SuitePlan, "part" | "argument" | "scale" | "targets"> & Pick<Suite, "against">;
+
+/** Loads a plan, and returns it with the argument that `faultline run` needs for it. Returns a string on error. */
+export type PlanFinder = (
+  request: PlanRequest,
+) => Promise<Pick<SuitePlan, "plan" | "fingerprints" | "registry" | "argument"> | string>;
+
+/** The folder that a suite's paths are relative to, and whether the user allows its target files to run. */
+export interface SuiteSource {
+  readonly folder: string;
+  readonly trust: boolean;
+}
+
+/** The reference run tracks CPU per request, which depends on the build and the host but not on time spent waiting. */
+const REFERENCE = { plan: "steady", duration: "4s", metrics: ["request.steady.cpu"] } as const;
+
+/**
+ * Parses a suite's YAML. `file` is used only in messages. Rejects with `PlanError`, with one line for each validation
+ * error: "file:line:column path: message".
+ */
+export async function parseSuite(
+  text: string,
+  file: string,
+  find: PlanFinder,
+  overrides: SuiteOverrides,
+  targetKinds: TargetSpecs,
+  { folder, trust }: SuiteSource = { folder: ".", trust: false },
+): Promise<Suite> {
+  const written = readPlanText(text, file, "suite");
+  refuseOtherKind(written.value, file, "suite");
+  const data = withTargetsIn(folder, readSettings(written));
+  if (!trust) refuseTargetFiles(data, overrides, file);
+  const invalid = targetErrors(data, targetKinds);
+  if (invalid.length > 0) throw written.toError(invalid);
+  const against = overrides.against ?? data.against ?? null;
+  const missing: ValidationError[] = [];
+  const entries: SuitePlan[] = [];
+  for (const { part, path, entry, targets } of entriesOf(data, overrides.targets)) {
+    const found = await planOf(part, entry, targets, against, find);
+    if (typeof found === "string") missing.push({ path, message: found });
+    else entries.push(part === "plans" ? withSuiteMetrics(found, listedMetrics(data).names) : found);
+  }
+  // Further validation would only repeat that a plan is missing.
+  if (missing.length > 0) throw written.toError(missing);
+  const suite: Suite = {
+    name: data.name,
+    description: data.description,
+    budgetMs: data.budget,
+    against,
+    entries,
+    known: data.known.map(({ rule, ...rest }) => ({ ...rest, rules: rule })),
+    failsOnRegression: data.regressions === "fail",
+    accepted: data.accepted.map(({ since, plan, target, metric }) => ({ since, plan, target, metric })),
+    label: null,
+    pluginArguments: [],
+    pluginHashes: hashPlugins(entries),
+    keep: data.keep,
+  };
+  const extended = withThresholds(suite, data.thresholds);
+  const errors = [
+    ...validateSuite(data, suite, overrides),
+    ...extended.errors.map(({ index, message }) => ({ path: ["thresholds", index], message })),
+  ];
+  if (errors.length > 0) throw written.toError(errors);
+  return extended.suite;
+}
+
+/** Rewrites the paths of target files, which are relative to the suite, for the working directory. */
+function withTargetsIn(folder: string, data: SuiteSettings): SuiteSettings {
+  const locate = (text: string): string => locatedTarget(text, folder);
+  const one = <T extends { readonly target?: string | undefined }>(item: T): T =>
+    item.target === undefined ? item : { ...item, target: locate(item.target) };
+  const list = (part: (typeof LISTS)[number]): readonly EntrySettings[] =>
+    data[part].map((entry) => (entry.targets === undefined ? entry : { ...entry, targets: entry.targets.map(locate) }));
+  return {
+    ...data,
+    ...Object.fromEntries(LISTS.map((part) => [part, list(part)])),
+    targets: data.targets.map(locate),
+    against: data.against && locate(data.against),
+    reference: data.reference && locate(data.reference),
+    mustFail: data.mustFail && one(data.mustFail),
+    known: data.known.map(one),
+    accepted: data.accepted.map(one),
+  };
+}
+
+/** Throws `PlanError` if the suite would run a target file that the command line does not name. */
+function refuseTargetFiles(data: SuiteSettings, { targets, against }: SuiteOverrides, file: string): void {
+  const allowed = [...(targets ?? []), against];
+  const used = [...entriesOf(data, targets).flatMap((entry) => entry.targets), against ?? data.against ?? ""];
+  for (const text of used) if (!allowed.includes(text)) refuseUntrusted(text, file, "--trust");
+}
+
+function targetErrors(data: SuiteSettings, kinds: TargetSpecs): readonly ValidationError[] {
+  const check = (text: string | undefined, ...path: ValidationError["path"]): readonly ValidationError[] =>
+    text === undefined || parseTarget(text, kinds) !== null ? [] : [{ path, message: whyNotTarget(text, kinds) }];
+  const checkAll = (texts: readonly string[] | undefined, ...path: ValidationError["path"]) =>
+    (texts ?? []).flatMap((text, i) => check(text, ...path, "targets", i));
+  return [
+    ...checkAll(data.targets),
+    ...check(data.against, "against"),
+    ...check(data.reference, "reference"),
+    ...check(data.mustFail?.target, "mustFail", "target"),
+    ...LISTS.flatMap((part) => data[part].flatMap(({ targets }, i) => checkAll(targets, part, i))),
+    ...data.known.flatMap(({ target }, i) => check(target, "known", i, "target")),
+    ...data.accepted.flatMap(({ target }, i) => check(target, "accepted", i, "target")),
+  ];
+}
+
+function hashPlugins(entries: readonly SuitePlan[]): Suite["pluginHashes"] {
+  const files = new Set(entries.flatMap(({ plan }) => plan.plugins ?? []));
+  return new Map([...files].map((file) => [file, createHash("sha256").update(readFileSync(file)).digest("hex")]));
+}
+
+interface LocatedEntry {
+  readonly part: Part;
+  readonly path: ValidationError["path"];
+  readonly entry: EntrySettings;
+  readonly targets: readonly string[];
+}
+
+/** All entries, including the self-checks, in the order of `PARTS`. */
+function entriesOf(data: SuiteSettings, targets: readonly string[] | null): readonly LocatedEntry[] {
+  const { reference, mustFail } = data;
+  const selfCheck = (part: Part, path: string, entry: EntrySettings, target: string): LocatedEntry => ({
+    part,
+    path: [path],
+    entry,
+    targets: [target],
+  });
+  const check = (part: Part): readonly LocatedEntry[] =>
+    reference === undefined ? [] : [selfCheck(part, "reference", REFERENCE, reference)];
+  return [
+    ...check("before"),
+    ...(mustFail === null ? [] : [selfCheck("mustFail", "mustFail", { plan: mustFail.plan }, mustFail.target)]),
+    ...LISTS.flatMap((part) =>
+      data[part].map((entry, i) => ({
+        part,
+        path: [part, i],
+        entry,
+        targets: targets ?? entry.targets ?? data.targets,
+      })),
+    ),
+    ...check("after"),
+  ];
+}
+
+async function planOf(
+  part: Part,
+  entry: EntrySettings,
+  targets: readonly string[],
+  against: string | null,
+  find: PlanFinder,
+): Promise<SuitePlan | string> {
+  const { plan: argument, rate, duration, members, budget, thresholds = [], limits = [] } = entry;
+  const metrics = listedMetrics(entry).names;
+  const name = entry.name ?? (part === "compare" ? `compare ${argument}` : argument);
+  const scale = {
+    ...(rate === undefined ? {} : { rate }),
+    ...(duration === undefined ? {} : { duration }),
+    ...(members === undefined ? {} : { members }),
+    ...(budget === undefined ? {} : { budget }),
+  };
+  const found = await find({ part, argument, scale, targets, against });
+  return typeof found === "string" ? found : { part, name, scale, targets, thresholds, limits, metrics, ...found };
+}

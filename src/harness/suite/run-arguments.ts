@@ -1,0 +1,57 @@
+/** The seed and the command line of each run of a suite. */
+import { namedPrng } from "../../base/named-prng.ts";
+import { shellWord } from "../../base/shell-word.ts";
+import { refersToBaseline } from "../metrics/thresholds.ts";
+import type { Shard } from "../model/suite-run.ts";
+import type { Attempt } from "./attempt.ts";
+import { type Job, needsMeasuringAgain, trialsOf } from "./schedule.ts";
+import { type PlanSettings, SELF_CHECKS, type Suite } from "./suite.ts";
+
+/** Seeds have at most six digits, so that they are easy to copy. */
+const SEED_BOUND = 1_000_000;
+
+/**
+ * The seed of a plan's next run. It differs from run to run but is the same on every target, so that all targets get
+ * the same load. Shards take turns in one sequence of search seeds.
+ */
+export function seedOf(suiteSeed: number, job: Job, { index, of }: Shard): number {
+  const { part, entry, ended } = job;
+  const trials = trialsOf(job);
+  const last = trials.at(-1) ?? [];
+  // The seed of a `search` run decides its faults, so a missed threshold is measured again with the same seed.
+  if (part === "search" && needsMeasuringAgain(last)) return (last[0] as Attempt).seed;
+  const position = part === "search" ? trials.length * of + index - 1 : ended.length;
+  return namedPrng(suiteSeed, `${part} ${entry.name} ${position}`).below(SEED_BOUND);
+}
+
+/** The command-line arguments of a run, without the program itself. */
+export function argumentsOf(
+  { part, entry, target }: Pick<Job<PlanSettings>, "part" | "entry" | "target">,
+  { against, label, pluginArguments }: Pick<Suite, "against" | "label" | "pluginArguments">,
+  seed: number,
+): readonly string[] {
+  return [
+    ...subcommand(part, entry.argument, target, against ?? ""),
+    ...Object.entries(entry.scale).flatMap(([name, value]) => [`--${name}`, String(value)]),
+    ...entry.thresholds.flatMap((text) => (refersToBaseline(text) ? [] : ["--threshold", text])),
+    ...entry.limits.flatMap((text) => ["--limit", text]),
+    ...(label === null || SELF_CHECKS.includes(part) ? [] : ["--label", label]),
+    ...pluginArguments,
+    "--seed",
+    String(seed),
+  ];
+}
+
+function subcommand(part: Job["part"], plan: string, target: string, against: string): readonly string[] {
+  if (part === "compare") return ["compare", against, target, "--plan", plan];
+  if (part === "upgrades") return ["run", plan, "--target", against, "--upgrade-to", target];
+  return ["run", plan, "--target", target];
+}
+
+/**
+ * Builds a command line for the user to paste. `program` is the command that starts faultline, such as "node
+ * dist/src/main.js".
+ */
+export function commandLine(program: string, args: readonly string[]): string {
+  return [program, ...args.map(shellWord)].join(" ");
+}

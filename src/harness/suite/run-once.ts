@@ -1,0 +1,138 @@
+/** Runs one plan on one target in a child process, and turns the result, whatever it is, into an `Attempt`. */
+import { join } from "node:path";
+import { readEvents } from "../history/run-files.ts";
+import { SIGNAL_EXITS } from "../model/exit.ts";
+import { type Evidence, evidenceOf, kindOfExitCode, type Outcome, statusOf } from "../model/outcome.ts";
+import { RUN_SUBJECT } from "../model/verdict.ts";
+import { detailedOutcome } from "../report/ci/run-result.ts";
+import { formatDuration } from "../report/format.ts";
+import type { Interruption } from "../run/hooks.ts";
+import type { Attempt } from "./attempt.ts";
+import { type ChildEnd, type RunReport, runChild } from "./child.ts";
+import { trackedValues } from "./metrics.ts";
+import { expectedMs, type Job } from "./schedule.ts";
+import type { PlanSettings } from "./suite.ts";
+
+export interface RunRequest {
+  readonly job: Job<PlanSettings>;
+  readonly seed: number;
+  /** faultline's arguments, without `--out`. */
+  readonly args: readonly string[];
+  /** The arguments as a command line that the user can paste. */
+  readonly command: string;
+  /** The suite run's folder. */
+  readonly folder: string;
+  /** Receives the run's progress. */
+  readonly status: (text: string) => void;
+  readonly interruption: Interruption;
+}
+
+export interface Launcher {
+  /** Node, its flags, and faultline's main file. */
+  readonly program: readonly [string, ...string[]];
+  readonly environment: NodeJS.ProcessEnv;
+}
+
+/** The child's timeout is its expected duration plus this margin. Building a Go etcd first takes minutes. */
+const TIMEOUT_MARGIN_MS = 15 * 60_000;
+/** The maximum number of details that the history keeps for each piece of evidence. The run's report has the rest. */
+const DETAILS_MAX = 3;
+
+/** Runs the plan in a child process. Resolves even if the run crashes, hangs or prints no result. */
+export async function runOnce(request: RunRequest, { program, environment }: Launcher): Promise<Attempt> {
+  const { job, seed, args, command, folder, status, interruption } = request;
+  const startedMs = performance.now();
+  const end = await runChild({
+    program,
+    args: [...args, "--out", folder],
+    environment,
+    interruption,
+    timeoutMs: expectedMs(job.entry, job.ended) + TIMEOUT_MARGIN_MS,
+    onLine: status,
+  });
+  const tookMs = Math.round(performance.now() - startedMs);
+  const { exitCode, report, error } = end;
+  const stopped = `The run was stopped after ${formatDuration(tookMs * 1e6)}: it hung, or another process sent it a signal`;
+  const base: Attempt = {
+    part: job.part,
+    plan: job.entry.name,
+    target: job.target,
+    seed,
+    command,
+    tookMs,
+    exitCode,
+    headline: error,
+    version: null,
+    build: null,
+    folder: null,
+    // A signal that only the child received does not interrupt the suite run, and must not leave it resumable.
+    evidence: evidenceOfChild(end).map((one) =>
+      one.kind in SIGNAL_EXITS && interruption.by === null ? { ...one, kind: "environment", summary: stopped } : one,
+    ),
+    broken: [],
+    rules: {},
+    crashes: [],
+    missed: [],
+    figures: [],
+  };
+  if (report === null) return base;
+  if ("samples" in report) return { ...base, ...factsOf(report, request) };
+  if (!("pairs" in report)) return base;
+  return { ...base, headline: report.headline, version: report.b.label, build: report.b.build, folder: report.run };
+}
+
+/** The child's evidence other than passes. Its exit code counts even where its JSON is missing or says less. */
+export function evidenceOfChild({ exitCode, report, error }: ChildEnd): readonly Evidence[] {
+  const outcome = outcomeIn(report);
+  const evidence = (outcome === undefined ? [] : evidenceOf(outcome))
+    .filter(({ kind }) => kind !== "pass")
+    .map(({ subject, kind, summary, details = [] }) => ({
+      subject,
+      kind,
+      summary,
+      details: details.slice(0, DETAILS_MAX),
+    }));
+  if (outcome?.exitCode === exitCode) return evidence;
+  // Without an outcome, exit code 0 proves nothing, and 1 is an uncaught error in Node rather than a missed threshold.
+  const kind = kindOfExitCode(exitCode);
+  const isBug = kind === "pass" || (kind !== "violation" && statusOf(kind) === "FAIL");
+  const summary = error === "" ? `The run ended with exit code ${exitCode} and no result` : error;
+  return [...evidence, { subject: RUN_SUBJECT, kind: isBug ? "bug" : kind, summary }];
+}
+
+function outcomeIn(report: ChildEnd["report"]): Outcome | undefined {
+  if (report === null) return undefined;
+  return "samples" in report ? detailedOutcome(report.verdict, report.samples) : report.outcome;
+}
+
+function factsOf({ samples, verdict, figures }: RunReport, { job, folder }: RunRequest): Partial<Attempt> {
+  const { target, build = null } = samples.environment;
+  const violated = verdict.checks.filter((one) => one.verdict === "invalid");
+  const beyondTiming = (verdict.thresholds ?? []).flatMap((one) => (one.beyondTiming ? [one.text] : []));
+  // An upgrade runs two builds.
+  const isOneBuild = job.part !== "upgrades";
+  return {
+    headline: verdict.headline,
+    version: isOneBuild ? versionOf(target) : null,
+    build: isOneBuild ? build : null,
+    folder: verdict.run,
+    broken: violated.map(({ check }) => check),
+    rules: Object.fromEntries(violated.flatMap(({ check, rules }) => (rules === undefined ? [] : [[check, rules]]))),
+    crashes: (verdict.crashed ?? []).length === 0 ? [] : crashesIn(join(folder, verdict.run)),
+    missed: (verdict.thresholds ?? []).flatMap((one) => (one.verdict === "missed" ? [one.text] : [])),
+    ...(beyondTiming.length === 0 ? {} : { missedBeyondTiming: beyondTiming }),
+    figures: trackedValues(job.entry, { figures, samples }),
+  };
+}
+
+/** Reads the crashes from the events, because the verdict lists each signature once and omits crashes without one. */
+function crashesIn(runFolder: string): Attempt["crashes"] {
+  return readEvents(runFolder).flatMap((event) =>
+    event.kind === "member-exited" && event.crashed ? [event.reason ?? null] : [],
+  );
+}
+
+/** Extracts "etcd 3.7.3 (go1.26.8)" from "etcd 3.7.3 (go1.26.8), 3 members, processes". */
+function versionOf(target: string): string {
+  return target.replace(/, \d+ members.*$/, "");
+}

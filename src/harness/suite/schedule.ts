@@ -1,0 +1,115 @@
+/** Decides which run of a suite comes next, from the runs that have ended and the remaining budget. */
+import { parseDurationMs } from "../../base/duration.ts";
+import { EXIT } from "../model/exit.ts";
+import { statusOf } from "../model/outcome.ts";
+import { type Attempt, lastingEvidence } from "./attempt.ts";
+import type { Part, PlanSettings, Suite, SuitePlan } from "./suite.ts";
+
+/** The estimated time for launching, healing, final reads, checks and the report, until a plan has run once. */
+const OVERHEAD_MS = 15_000;
+/** After a missed threshold a plan runs this many times in total, and fails if two of the runs miss it. */
+export const MEASUREMENTS_MAX = 3;
+/** The maximum number of runs in which the self-check's deliberate bug has to be detected. */
+const SELF_CHECK_RUNS_MAX = 3;
+/** A search on a target is abandoned after this many runs without a verdict. */
+const WITHOUT_VERDICT_MAX = 3;
+
+/** A plan on one target, with its runs so far. */
+export interface Job<Entry extends PlanSettings = SuitePlan> {
+  readonly part: Part;
+  readonly entry: Entry;
+  readonly target: string;
+  readonly ended: readonly Attempt[];
+}
+
+/**
+ * All jobs in execution order. A plan runs on all of its targets in a row, so that they see similar host conditions.
+ */
+export function jobsOf({ entries }: Suite, attempts: readonly Attempt[]): readonly Job[] {
+  return entries.flatMap((entry) =>
+    entry.targets.map((target) => {
+      const { part, name } = entry;
+      const ended = attempts.filter((one) => one.part === part && one.plan === name && one.target === target);
+      return { part, entry, target, ended };
+    }),
+  );
+}
+
+/**
+ * The job to run next, or null if none fits into `leftMs`. The choice depends only on the finished runs, so that a
+ * resumed suite run continues where it stopped.
+ */
+export function nextRun(suite: Suite, attempts: readonly Attempt[], leftMs: number): Job | null {
+  const all = jobsOf(suite, attempts);
+  const last = all.find((job) => job.part === "after" && needsRun(job));
+  const lastMs = last === undefined ? 0 : expectedMs(last.entry, attempts);
+  const possible = all.filter(({ part, entry }) => part !== "after" && expectedMs(entry, attempts) <= leftMs - lastMs);
+  const required = possible.find(needsRun);
+  if (required !== undefined) return required;
+  const searched = possible.filter(
+    ({ part, ended }) => part === "search" && ended.filter(hasNoVerdict).length < WITHOUT_VERDICT_MAX,
+  );
+  const fewest = Math.min(...searched.map(({ ended }) => ended.length));
+  return searched.find(({ ended }) => ended.length === fewest) ?? (lastMs <= leftMs ? last : undefined) ?? null;
+}
+
+/** The suite run's progress, such as "7 of 18, 21 min left". */
+export function progressText(suite: Suite, attempts: readonly Attempt[], leftMs: number): string {
+  const planned = jobsOf(suite, attempts).filter(({ part }) => part !== "search");
+  const open = planned.filter(needsRun);
+  const needsMs = open.reduce((sum, { entry }) => sum + expectedMs(entry, attempts), 0);
+  const fillsTime = suite.entries.some(({ part }) => part === "search");
+  const left = `${Math.max(1, Math.round((fillsTime ? leftMs : Math.min(leftMs, needsMs)) / 60_000))} min left`;
+  if (fillsTime && open.every(({ part }) => part === "after"))
+    return `search, run ${attempts.filter(({ part }) => part === "search").length + 1}, ${left}`;
+  return `${planned.length - open.length + 1} of ${planned.length}, ${left}`;
+}
+
+/** The estimated duration of a run: the longest of its earlier runs, or else derived from its phases. */
+export function expectedMs({ part, name, plan, scale }: PlanSettings, attempts: readonly Attempt[]): number {
+  // A comparison may use its whole budget.
+  if (scale.budget !== undefined) return parseDurationMs(scale.budget) as number;
+  // Match the part too: a self-check may have the name of a longer plan of the suite.
+  const before = attempts.filter((one) => one.part === part && one.plan === name && !hasNoVerdict(one));
+  if (before.length > 0) return Math.max(...before.map(({ tookMs }) => tookMs));
+  return plan.phases.reduce((sum, { durationMs }) => sum + durationMs, OVERHEAD_MS);
+}
+
+/** Whether the job needs another run before time is spent on new search seeds. */
+function needsRun(job: Job): boolean {
+  const { part, ended } = job;
+  if (part === "search") return needsMeasuringAgain(trialsOf(job).at(-1) ?? []);
+  if (part === "before" || part === "after") return ended.length === 0;
+  if (part === "mustFail") return !ended.some(detectedBug) && ended.length < SELF_CHECK_RUNS_MAX;
+  return ended.length === 0 || needsMeasuringAgain(ended);
+}
+
+/**
+ * Whether a run must be repeated to confirm a missed threshold. That is done only while the plan has not failed in
+ * another way.
+ */
+export function needsMeasuringAgain(ended: readonly Attempt[]): boolean {
+  const isFinal = (one: Attempt): boolean =>
+    hasNoVerdict(one) || lastingEvidence(one).some(({ kind }) => statusOf(kind) === "FAIL");
+  return ended.length < MEASUREMENTS_MAX && ended.some(({ missed }) => missed.length > 0) && !ended.some(isFinal);
+}
+
+/** Groups the runs of a search by seed: each run, followed by the reruns that measured it again. */
+export function trialsOf({ ended }: Job): readonly (readonly Attempt[])[] {
+  const trials: Attempt[][] = [];
+  for (const one of ended) {
+    const last = trials.at(-1);
+    if (last?.[0]?.seed === one.seed) last.push(one);
+    else trials.push([one]);
+  }
+  return trials;
+}
+
+/** Whether a run of the self-check detected the deliberate bug. */
+export function detectedBug({ exitCode }: Attempt): boolean {
+  return exitCode === EXIT.safety;
+}
+
+function hasNoVerdict({ exitCode }: Attempt): boolean {
+  return exitCode >= EXIT.usage;
+}

@@ -1,0 +1,274 @@
+/** The schema of suite files, for validation and for editors. */
+import { z } from "zod";
+import { durationError, parseDurationMs } from "../../base/duration.ts";
+import { BUDGET_MAX_MS, BUDGET_MIN_MS, BUDGET_RANGE } from "../bench/compare/schedule.ts";
+import type { Acceptance } from "../model/suite-run.ts";
+import { forEditors } from "../plan/aliases.ts";
+import { parseLeniently } from "../plan/coerce.ts";
+import { duration } from "../plan/duration.ts";
+import { validationErrorsOf } from "../plan/issues.ts";
+import { jsonSchemaOf } from "../plan/json-schema.ts";
+import { withoutExtensions } from "../plan/plan.ts";
+import type { PlanText } from "../plan/text.ts";
+import type { KnownFailure, Part, Retention } from "./suite.ts";
+
+/** The parts that a suite file writes as lists of plans. */
+export type ListPart = Extract<Part, "upgrades" | "plans" | "compare" | "search">;
+export const LISTS: readonly ListPart[] = ["upgrades", "plans", "compare", "search"];
+
+/** One entry in a suite's list of plans. A bare name is short for `{ plan: NAME }`. */
+export interface EntrySettings {
+  readonly plan: string;
+  readonly name?: string | undefined;
+  readonly rate?: number | undefined;
+  readonly duration?: string | undefined;
+  readonly members?: number | undefined;
+  readonly targets?: readonly string[] | undefined;
+  readonly thresholds?: readonly string[];
+  readonly metrics?: readonly string[] | undefined;
+  /** The older spelling of `metrics`. */
+  readonly figures?: readonly string[] | undefined;
+  /** Only comparisons have `budget` and `limits`. */
+  readonly budget?: string;
+  readonly limits?: readonly string[];
+}
+
+/** The settings of a suite file, with defaults applied. */
+export interface SuiteSettings extends Readonly<Record<ListPart, readonly EntrySettings[]>> {
+  readonly name: string;
+  readonly description: string;
+  readonly budget: number;
+  readonly targets: readonly string[];
+  readonly against?: string | undefined;
+  readonly reference?: string | undefined;
+  readonly mustFail: { readonly plan: string; readonly target: string } | null;
+  readonly thresholds: readonly string[];
+  readonly metrics?: readonly string[] | undefined;
+  /** The older spelling of `metrics`. */
+  readonly figures?: readonly string[] | undefined;
+  readonly known: readonly (Omit<KnownFailure, "rules"> & { readonly rule: readonly string[] })[];
+  readonly regressions: "warn" | "fail";
+  readonly accepted: readonly Acceptance[];
+  readonly keep: Retention;
+}
+
+/** The maximum number of tracked metrics over all plans. Each one is a chart on the dashboard. */
+export const METRICS_MAX = 30;
+const PLANS_MAX = 100;
+const TARGETS_MAX = 20;
+const KNOWN_MAX = 500;
+const RULES_MAX = 20;
+const ACCEPTED_MAX = 200;
+const THRESHOLDS_MAX = 200;
+const FOLDERS_MAX = 10_000;
+
+const UNIT_BYTES = { KB: 1e3, MB: 1e6, GB: 1e9, TB: 1e12 } as const;
+const SIZE = /^\s*(\d+(?:\.\d+)?)\s*(KB|MB|GB|TB)\s*$/i;
+
+/** Any string is accepted here, because plugins add kinds of target. `targetErrors` validates it later. */
+const target = z.string();
+const targets = z.array(target).min(1).max(TARGETS_MAX);
+const thresholds = z.array(z.string().max(200)).max(THRESHOLDS_MAX).default([]);
+const metrics = z.array(z.string().max(200)).max(METRICS_MAX, `at most ${METRICS_MAX} metrics`).optional();
+
+/** An older spelling of the key `standard`. It stays valid, and editors show it as deprecated. */
+function aliasOf<Schema extends z.ZodType>(standard: string, schema: Schema): Schema {
+  return schema.meta({ deprecated: true, description: `Older spelling of \`${standard}\`.` });
+}
+
+/** A refinement that rejects a map with both spellings of a key. */
+function oneSpelling(
+  standard: string,
+  alias: string,
+): (map: Record<string, unknown>, context: z.RefinementCtx) => void {
+  return (map, context) => {
+    if (map[standard] === undefined || map[alias] === undefined) return;
+    context.addIssue({
+      code: "custom",
+      path: [alias],
+      message: `an older spelling of ${standard}; use only ${standard}`,
+    });
+  };
+}
+
+/** The metrics that a suite or an entry lists, and the key that they are written under. */
+export function listedMetrics({ metrics, figures }: Pick<EntrySettings, "metrics" | "figures">): {
+  readonly key: string;
+  readonly names: readonly string[];
+} {
+  return figures === undefined ? { key: "metrics", names: metrics ?? [] } : { key: "figures", names: figures };
+}
+
+const size = z.string().transform((text, context) => {
+  const match = SIZE.exec(text);
+  if (match !== null)
+    return Number(match[1]) * UNIT_BYTES[(match[2] as string).toUpperCase() as keyof typeof UNIT_BYTES];
+  context.addIssue({ code: "custom", message: `"${text}" is not a size; expected, for example, 500MB or 10GB` });
+  return z.NEVER;
+});
+
+const entry = z
+  .strictObject({
+    plan: z.string().min(1).describe("A plan file, or the name of a shipped plan."),
+    name: z
+      .string()
+      .min(1)
+      .max(60)
+      .describe("A unique name, needed if a plan is listed twice. Default: the value of `plan`.")
+      .optional(),
+    rate: z.number().positive().describe("Same as `faultline run --rate`.").optional(),
+    duration: z.string().describe("Same as `faultline run --duration`.").optional(),
+    members: z.int().positive().describe("Same as `faultline run --members`.").optional(),
+    targets: targets.describe("Overrides the suite's targets.").optional(),
+    thresholds,
+    metrics: metrics.describe("Metrics of this plan that the history tracks, in addition to the suite's."),
+    figures: aliasOf("metrics", metrics),
+  })
+  .superRefine(oneSpelling("metrics", "figures"));
+const compared = z.strictObject({
+  plan: entry.shape.plan,
+  name: entry.shape.name,
+  targets: entry.shape.targets,
+  budget: z
+    .string()
+    .refine((text) => budgetError(text) === null, { error: ({ input }) => budgetError(String(input)) })
+    .describe("Same as `faultline compare --budget`.")
+    .default("15m"),
+  limits: z.array(z.string().max(200)).max(THRESHOLDS_MAX).describe("Same as `faultline compare --limit`.").default([]),
+});
+
+/** Why `faultline compare` would reject this budget, or null if it is valid. */
+function budgetError(text: string): string | null {
+  const ms = parseDurationMs(text);
+  if (ms === null) return durationError(text);
+  return ms < BUDGET_MIN_MS || ms > BUDGET_MAX_MS ? BUDGET_RANGE : null;
+}
+
+function listOf<Entry extends z.ZodType<EntrySettings>>(one: Entry): z.ZodType<readonly EntrySettings[]> {
+  return z
+    .array(z.union([z.string().transform((plan) => one.parse({ plan })), one]))
+    .max(PLANS_MAX)
+    .default([]);
+}
+
+const known = z.strictObject({
+  target,
+  plan: z.string(),
+  check: z.string().describe("The check that reports the violation.").nullable().default(null),
+  rule: z
+    .union([z.string().transform((rule) => [rule]), z.array(z.string()).max(RULES_MAX)])
+    .describe("The violated rules of the check `watch`: Ordered, Reliable, ...")
+    .default([]),
+  crash: z
+    .string()
+    .trim()
+    .min(1)
+    .describe("A substring of the crash signature. Use either this or `check`.")
+    .nullable()
+    .default(null),
+  issue: z.union([z.string(), z.number()]).transform(String).nullable().default(null),
+});
+
+const accepted = z.strictObject({
+  since: z
+    .string()
+    // Also accept times as YAML and `date` write them: a space instead of the T, or no colon in the offset.
+    .overwrite((text) => text.replace(/^([\d-]+) /, "$1T").replace(/(:\d\d) ?([+-]\d\d):?(\d\d)$/, "$1$2:$3"))
+    .refine(isDateOrTime, {
+      error: ({ input }) => `"${input}" is not a time; expected, for example, 2026-12-18 or 2026-12-18T02:00:00Z`,
+    })
+    .describe("Suite runs from this date (UTC) or time on form the new baseline."),
+  plan: z.string().describe("Default: every plan.").optional(),
+  target: target.describe("Default: every target.").optional(),
+  metric: z.string().describe("Default: every metric.").optional(),
+  reason: z.string().max(500).describe("A note for readers of the suite file.").optional(),
+});
+
+/**
+ * Whether the text is a date, or a time with its zone. Without a zone, a time would mean a different instant on each
+ * machine.
+ */
+function isDateOrTime(text: string): boolean {
+  return z.iso.date().safeParse(text).success || z.iso.datetime({ offset: true }).safeParse(text).success;
+}
+
+const mustFail = z.strictObject({
+  plan: z.string().min(1).default("promises"),
+  target: target.default("mutant:read-locally"),
+});
+
+const folderCount = z.int().min(1).max(FOLDERS_MAX).optional();
+const keep = z
+  .strictObject({
+    suiteRuns: folderCount.describe("How many suite runs keep their folders. Default: 30."),
+    failuresPerKind: folderCount.describe(
+      "How many folders are kept for each plan, target and kind of failure. Default: 3.",
+    ),
+    total: size.describe("The size limit for all folders together. Default: 10GB.").default(10 * UNIT_BYTES.GB),
+    nights: aliasOf("suiteRuns", folderCount),
+    failedOfAKind: aliasOf("failuresPerKind", folderCount),
+  })
+  .superRefine(oneSpelling("suiteRuns", "nights"))
+  .superRefine(oneSpelling("failuresPerKind", "failedOfAKind"))
+  .transform(
+    (written): Retention => ({
+      suiteRuns: written.suiteRuns ?? written.nights ?? 30,
+      failuresPerKind: written.failuresPerKind ?? written.failedOfAKind ?? 3,
+      totalBytes: written.total,
+    }),
+  );
+
+const suiteSchema = z
+  .strictObject({
+    name: z.string().regex(/^[a-z0-9][a-z0-9-]{0,39}$/, "must be at most 40 lower-case letters, digits and dashes"),
+    description: z.string().max(500).default(""),
+    budget: duration.describe("The time limit for the whole suite run, including its self-checks."),
+    targets: targets.default(["ts"]),
+    against: target.describe("The previous build, for `upgrades` and `compare`. --against overrides it.").optional(),
+    reference: target
+      .refine((text) => /^(ts|etcd)[=@]/.test(text), "expected a pinned build: etcd@3.7.3, etcd=BINARY or ts=DIR")
+      .describe("A pinned build that runs first and last. A change in its CPU per request reveals a noisy host.")
+      .optional(),
+    mustFail: mustFail
+      .nullable()
+      .describe("A self-check on a server with a deliberate bug, which must be detected. null disables it.")
+      .default(mustFail.parse({})),
+    upgrades: listOf(entry).describe("Plans with the fault `upgrade`, from the previous build to each target."),
+    plans: listOf(entry).describe(
+      "Plans that run once on each target. Their metrics are compared with earlier suite runs.",
+    ),
+    compare: listOf(compared).describe("Performance comparisons of each target with the previous build."),
+    search: listOf(entry).describe("Plans that are repeated with new seeds until the budget is spent."),
+    thresholds,
+    metrics: metrics.describe("Metrics that the history tracks for every plan that has them; at most 30 in total."),
+    figures: aliasOf("metrics", metrics),
+    known: z.array(known).max(KNOWN_MAX).describe("Violations and crashes that do not fail the suite.").default([]),
+    regressions: z
+      .enum(["warn", "fail"])
+      .describe("`fail`: a confirmed regression fails the suite until it is fixed or listed under `accepted`.")
+      .default("warn"),
+    accepted: z.array(accepted).max(ACCEPTED_MAX).describe("Regressions that become the new baseline.").default([]),
+    keep: keep.describe("Retention limits for run folders. The history itself is never pruned.").prefault({}),
+  })
+  .superRefine(oneSpelling("metrics", "figures"));
+
+/** The JSON schema of a suite file, for editors. */
+export function suiteJsonSchema(): object {
+  return { ...forEditors(jsonSchemaOf(suiteSchema)), patternProperties: { "^x-": {} } };
+}
+
+/** Removes deprecated aliases from a schema, so that "did you mean" suggests only standard spellings. */
+function withoutAliases(schema: object): object {
+  return JSON.parse(JSON.stringify(schema, (_, value) => (value?.deprecated === true ? undefined : value)));
+}
+
+/**
+ * Validates a suite file's settings and applies the defaults. Throws `PlanError` with one line for each invalid
+ * setting.
+ */
+export function readSettings(written: PlanText): SuiteSettings {
+  const parsed = parseLeniently(suiteSchema, withoutExtensions(written.value), written.source);
+  if (!parsed.success)
+    throw written.toError(validationErrorsOf(parsed.error.issues, withoutAliases(suiteJsonSchema())));
+  return parsed.data;
+}

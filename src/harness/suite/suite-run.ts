@@ -1,0 +1,225 @@
+/** Executes a suite run: picks each next run, records how it ended, and adds the result to the history. */
+
+import { existsSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { RUN_FILES } from "../history/run-files.ts";
+import { appendSuiteRun, readSuiteHistory } from "../history/suite-history.ts";
+import { EXIT, SIGNAL_EXITS } from "../model/exit.ts";
+import { type Evidence, interruptEvidence, statusOf } from "../model/outcome.ts";
+import type { HistoryGate, SuiteRun } from "../model/suite-run.ts";
+import { writeDashboard } from "../report/dashboard/write.ts";
+import { resultOf, Series } from "../run/series.ts";
+import { historyEvidence, missedAgainstBaseline } from "./against-history.ts";
+import { type Attempt, lastingEvidence } from "./attempt.ts";
+import { historyEntries } from "./history-entries.ts";
+import { type ProbeTimes, probesOf } from "./host-probes.ts";
+import { addAttempt, addProbe, releaseOwnership } from "./journal.ts";
+import { withKnown } from "./known.ts";
+import { digestOf, type OpenSuiteRun, openSuiteRun, type SuiteRunOptions } from "./open.ts";
+import { type DecidedSuiteRun, decideSuiteRun, outcomeOfEntry, type UndecidedSuiteRun } from "./outcome.ts";
+import { compressData, pruneSuiteRuns } from "./retention.ts";
+import { argumentsOf, commandLine, seedOf } from "./run-arguments.ts";
+import { type Job, nextRun, progressText } from "./schedule.ts";
+import { shareOf } from "./shard.ts";
+import { type Part, SELF_CHECKS, type Suite, type SuitePlan } from "./suite.ts";
+import { attemptText } from "./text.ts";
+import { baselineThresholds } from "./thresholds.ts";
+
+/**
+ * Runs a suite until every plan has run or the budget is spent, and appends the result to the history. An interrupted
+ * suite run is not appended, and the next call resumes it. Rejects with `RunError` if a folder cannot be created or
+ * another process is running the same suite.
+ */
+export async function runSuite(options: SuiteRunOptions): Promise<DecidedSuiteRun> {
+  const opened = openSuiteRun(options);
+  const runner = new SuiteRunner(options, opened);
+  try {
+    await runner.run();
+  } finally {
+    options.progress.end();
+    releaseOwnership(join(options.reportsDir, opened.name));
+  }
+  return concludeSuiteRun(runner.result(), options, [], []);
+}
+
+/**
+ * Decides a suite run's outcome, and appends it to the history unless it was interrupted. `expected` and `evidence`
+ * concern the suite run as a whole.
+ */
+export function concludeSuiteRun(
+  current: ReturnType<SuiteRunner["result"]>,
+  { reportsDir, interruption, suite, shard }: Omit<SuiteRunOptions, "run">,
+  expected: readonly string[],
+  evidence: readonly Evidence[],
+): DecidedSuiteRun {
+  const { by } = interruption;
+  if (by !== null) return decideSuiteRun(current, expected, [...interruptEvidence("suite", by), ...evidence]);
+  // A shard is not compared with the history here; `merge` does that for all shards together.
+  const ofHistory = shard.of > 1 ? [] : historyEvidence(current, current.gate, readSuiteHistory(reportsDir).suiteRuns);
+  const suiteRun = decideSuiteRun(current, expected, [...evidence, ...ofHistory]);
+  appendSuiteRun(reportsDir, suiteRun);
+  pruneSuiteRuns(reportsDir, suite.name, suite.keep);
+  writeDashboard(reportsDir);
+  return suiteRun;
+}
+
+/** The folders of self-checks and of passed search runs are not worth keeping; their seeds are recorded. */
+export function keepsFolder({ part, exitCode }: Attempt): boolean {
+  return part === "search" ? exitCode !== EXIT.pass : !SELF_CHECKS.includes(part);
+}
+
+/**
+ * Keeps only the proven failures of a run that was interrupted. Returns null if there are none: it is rerun on resume.
+ */
+function salvaged(attempt: Attempt): Attempt | null {
+  const evidence = lastingEvidence(attempt).filter(({ kind }) => statusOf(kind) === "FAIL");
+  if (evidence.length === 0) return null;
+  return { ...attempt, evidence, exitCode: outcomeOfEntry(evidence).exitCode, missed: [], figures: [] };
+}
+
+/** A signal to the whole process group can also kill a tool that the run started, which then looks like an error. */
+function wasCutShort({ exitCode, evidence }: Attempt): boolean {
+  return exitCode >= EXIT.usage || evidence.some(({ kind }) => kind in SIGNAL_EXITS);
+}
+
+/** Executes one shard of an open suite run, and writes its runs to the journal. */
+export class SuiteRunner {
+  readonly #options: SuiteRunOptions;
+  /** What this shard runs. */
+  readonly #share: Suite;
+  readonly #gate: HistoryGate;
+  readonly #history: readonly SuiteRun[];
+  readonly #opened: OpenSuiteRun;
+  readonly #attempts: Attempt[];
+  readonly #probes: ProbeTimes[];
+  readonly #folder: string;
+  readonly #series: Series;
+
+  constructor(options: SuiteRunOptions, opened: OpenSuiteRun) {
+    this.#options = options;
+    this.#share = shareOf(options.suite, options.shard);
+    const { failsOnRegression, accepted, entries } = options.suite;
+    this.#gate = { failsOnRegression, accepted, thresholds: entries.flatMap(baselineThresholds) };
+    this.#history = readSuiteHistory(options.reportsDir).suiteRuns;
+    this.#opened = opened;
+    this.#attempts = [...opened.attempts];
+    this.#probes = [...opened.probes];
+    this.#folder = join(options.reportsDir, opened.name);
+    const spentMs = this.#attempts.reduce((sum, { tookMs }) => sum + tookMs, 0);
+    this.#series = new Series(options, { budgetMs: options.suite.budgetMs, spentMs });
+  }
+
+  /** Runs until nothing is left, the budget is spent, or an interrupt. Rejects as `options.run` does. */
+  async run(): Promise<void> {
+    const series = this.#series;
+    if (this.#probes.length === 0) await this.#probe();
+    for (const _ of series.steps()) {
+      const job = nextRun(this.#share, this.#attempts, this.#series.leftMs);
+      if (job === null) break;
+      const ended = await this.#run(job);
+      if (ended === null) continue;
+      const attempt = this.#withSuiteRules(ended);
+      const wasStopped = series.isInterrupted || this.#options.wasEvicted?.() === true;
+      const kept = wasStopped && wasCutShort(attempt) ? salvaged(attempt) : attempt;
+      if (kept === null) this.#removeFolder(attempt);
+      else await this.#add(kept);
+    }
+    if (!series.isInterrupted) await this.#probe();
+  }
+
+  /** Records the proven failures of a run that `run` is still waiting for, when it is abandoned. */
+  salvage(ended: Attempt): void {
+    const kept = salvaged(this.#withSuiteRules(ended));
+    if (kept === null) return;
+    this.#attempts.push(kept);
+    addAttempt(this.#folder, kept);
+  }
+
+  async #probe(): Promise<void> {
+    const times = await this.#options.probe?.(this.#folder);
+    if (times === undefined) return;
+    this.#probes.push(times);
+    addProbe(this.#folder, times);
+  }
+
+  /** Applies what the child process does not know: the suite's known failures and baseline thresholds. */
+  #withSuiteRules(attempt: Attempt): Attempt {
+    if (SELF_CHECKS.includes(attempt.part)) return attempt;
+    const current = this.result();
+    const entry = this.#share.entries.find(({ part, name }) => part === attempt.part && name === attempt.plan);
+    const missed = attempt.isNoisy === true ? [] : missedAgainstBaseline(attempt, current, this.#gate, this.#history);
+    return {
+      ...attempt,
+      evidence: withKnown(attempt, this.#share.known, (entry as SuitePlan).registry),
+      missed: [...attempt.missed, ...missed],
+    };
+  }
+
+  get #machine(): OpenSuiteRun["header"]["machine"] {
+    return this.#opened.host ?? this.#opened.header.machine;
+  }
+
+  /** What has run so far. `isLost` says that the shard ended early, for another reason than an interrupt. */
+  result(isLost = false): UndecidedSuiteRun & { readonly gate: HistoryGate } {
+    const { suite, shard, program, reportsDir, interruption, now } = this.#options;
+    const otherwise = isLost ? "its shard was lost" : "it did not fit into the time budget";
+    const whyNotRun = interruption.by === null ? otherwise : "the suite was interrupted";
+    const machine = this.#machine;
+    const { name, header } = this.#opened;
+    const { startedAt, faultlineVersion, seed } = header;
+    const reportOf = ({ folder }: Attempt): string | null => {
+      const report = folder === null ? null : join(name, folder, RUN_FILES.report);
+      return report !== null && existsSync(join(reportsDir, report)) ? report : null;
+    };
+    const probes = probesOf(this.#timesOf(0, "before"), this.#timesOf(1, "after"), machine, this.#history);
+    const attempts = this.#attempts;
+    return {
+      format: 1,
+      night: name,
+      suite: suite.name,
+      seed,
+      startedAt,
+      endedAt: now().toISOString(),
+      tookMs: Math.round(this.#series.elapsedMs),
+      faultlineVersion,
+      shard,
+      digest: digestOf(suite),
+      ...(suite.label === null ? {} : { label: suite.label }),
+      gate: this.#gate,
+      machine: { ...machine, probes },
+      runs: historyEntries({ suite: this.#share, seed, shard, program, attempts, whyNotRun, reportOf }),
+    };
+  }
+
+  /** The host probes from before (0) or after (1) the runs, plus the CPU per request of that part's reference run. */
+  #timesOf(index: 0 | 1, part: Part): ProbeTimes {
+    const reference = this.#attempts.find((one) => one.part === part && one.isNoisy !== true)?.figures[0]?.value;
+    return { ...this.#probes[index], ...(reference === undefined ? {} : { reference }) };
+  }
+
+  async #run(job: Job): Promise<Attempt | null> {
+    const { suite, shard, program, interruption, run } = this.#options;
+    const seed = seedOf(this.#opened.header.seed, job, shard);
+    const args = argumentsOf(job, suite, seed);
+    const position = progressText(this.#share, this.#attempts, this.#series.leftMs);
+    const request = { job, seed, args, command: commandLine(program, args), folder: this.#folder, interruption };
+    const label = `${position}: ${job.entry.name} on ${job.target}`;
+    return resultOf(await this.#series.run(label, ({ status }) => run({ ...request, status })));
+  }
+
+  async #add(attempt: Attempt): Promise<void> {
+    const { suite, reportsDir, progress } = this.#options;
+    const passed = attempt.exitCode === EXIT.pass;
+    const recorded = keepsFolder(attempt) ? attempt : { ...attempt, folder: null };
+    this.#attempts.push(recorded);
+    addAttempt(this.#folder, recorded);
+    progress.log(attemptText(recorded));
+    if (recorded.folder === null) return this.#removeFolder(attempt);
+    if (!passed) await compressData(join(this.#folder, recorded.folder));
+    pruneSuiteRuns(reportsDir, suite.name, suite.keep);
+  }
+
+  #removeFolder({ folder }: Attempt): void {
+    if (folder !== null) rmSync(join(this.#folder, folder), { recursive: true, force: true });
+  }
+}

@@ -1,0 +1,105 @@
+/** The model of a parsed suite: plans that each run on several targets, within a time budget. */
+import type { Plan } from "../model/plan.ts";
+import type { Acceptance, PlanFingerprint } from "../model/suite-run.ts";
+import type { Registry } from "../registry.ts";
+
+/**
+ * The parts of a suite run, in execution order.
+ * - `before`, `after`: runs of a fixed reference build, which detect a noisy host.
+ * - `mustFail`: a server with a deliberate bug, which the checks must detect.
+ * - `upgrades`: rolling upgrades from the previous build to each target.
+ * - `plans`: measured runs, whose metrics are compared with the history.
+ * - `compare`: performance comparisons of each target with the previous build.
+ * - `search`: runs with new seeds that look for consistency violations until the budget is spent.
+ */
+export const PARTS = ["before", "mustFail", "upgrades", "plans", "compare", "search", "after"] as const;
+export type Part = (typeof PARTS)[number];
+
+/** The parts that check the host and the harness rather than a target. */
+export const SELF_CHECKS: readonly Part[] = ["before", "mustFail", "after"];
+
+export interface Suite {
+  /** The suite's name: lower-case letters, digits and dashes, because it is used in folder names. */
+  readonly name: string;
+  readonly description: string;
+  /** The time limit for the whole suite run, including its self-checks. */
+  readonly budgetMs: number;
+  /** The previous build, written as on the command line. Null if no plan needs one. */
+  readonly against: string | null;
+  /** The plans in the order of `PARTS`. */
+  readonly entries: readonly SuitePlan[];
+  readonly known: readonly KnownFailure[];
+  /** Whether a confirmed regression fails the suite until it is accepted; otherwise it is a warning. */
+  readonly failsOnRegression: boolean;
+  readonly accepted: readonly Acceptance[];
+  /** The user's name for the build under test, from `--label`. */
+  readonly label: string | null;
+  /** `--plugin` and `--trust` as they were given; every run gets them. */
+  readonly pluginArguments: readonly string[];
+  /** A hash of each plugin file that the plans were loaded with, by its path. */
+  readonly pluginHashes: ReadonlyMap<string, string>;
+  readonly keep: Retention;
+}
+
+export interface SuitePlan {
+  readonly part: Part;
+  /** The plan's name. It is unique within the suite, except that a self-check may share a name with another plan. */
+  readonly name: string;
+  /** The plan argument for `faultline run`: a file, or the name of a shipped plan. */
+  readonly argument: string;
+  readonly scale: PlanScale;
+  /** The plan after scaling, as loaded for its first target. */
+  readonly plan: Plan;
+  /** What the plan measures on each target, which may decide the cluster's size. */
+  readonly fingerprints: Readonly<Record<string, PlanFingerprint>>;
+  /** The registry that `plan` was parsed with. */
+  readonly registry: Registry;
+  /** The targets, written as on the command line. */
+  readonly targets: readonly string[];
+  /** The thresholds that the suite adds to the plan's own. */
+  readonly thresholds: readonly string[];
+  /** For a comparison: how much worse a build may be, in the syntax of `faultline compare --limit`. */
+  readonly limits: readonly string[];
+  /** The names of the metrics that the history tracks. */
+  readonly metrics: readonly string[];
+}
+
+/** What a run needs to know of its plan. Unlike a registry, it can be sent to another process. */
+export type PlanSettings = Omit<SuitePlan, "registry">;
+
+/** Options that are passed on as flags: `budget` to `faultline compare`, the others to `faultline run`. */
+export interface PlanScale {
+  readonly rate?: number;
+  readonly duration?: string;
+  readonly members?: number;
+  readonly budget?: string;
+}
+
+/** A violation or a crash that is shown, but does not fail the suite. Exactly one of `check` and `crash` is set. */
+export interface KnownFailure {
+  readonly target: string;
+  /** The plan's name in the suite (`SuitePlan.name`). */
+  readonly plan: string;
+  readonly check: string | null;
+  /** The violated rules, for a check that has several. If empty, `issue` may imply them. */
+  readonly rules: readonly string[];
+  /** A substring of the crash signature. */
+  readonly crash: string | null;
+  /** A reference to the bug report: an issue number, or any text. */
+  readonly issue: string | null;
+}
+
+export interface Retention {
+  /** The number of suite runs whose folders are kept. Older ones remain in the history. */
+  readonly suiteRuns: number;
+  /** The number of folders kept for failed runs with the same plan, target, exit code and failed checks. */
+  readonly failuresPerKind: number;
+  /** The size limit for the run folders of all suite runs together. */
+  readonly totalBytes: number;
+}
+
+/** Command-line options that override the suite file. Null leaves the file's value. */
+export interface SuiteOverrides {
+  readonly targets: readonly string[] | null;
+  readonly against: string | null;
+}

@@ -1,0 +1,23 @@
+/** The progress line that is printed when a run of a suite ends. */
+import { EXIT } from "../model/exit.ts";
+import { formatDuration } from "../report/format.ts";
+import { type Attempt, lastingEvidence } from "./attempt.ts";
+import { outcomeOfEntry } from "./outcome.ts";
+import { detectedBug } from "./schedule.ts";
+
+export function attemptText(attempt: Attempt): string {
+  const { plan, target, tookMs, headline, command } = attempt;
+  const word = wordOf(attempt);
+  // A run does not know the baseline thresholds, so its own headline may report a pass.
+  const unnamed = word === "MISSED" && attempt.exitCode === EXIT.pass;
+  const repeat = ["PASS", "FOUND", "KNOWN"].includes(word) ? "" : `\n         repeat: ${command}`;
+  return `${word} ${plan} on ${target}, ${formatDuration(tookMs * 1e6)}: ${unnamed ? attempt.missed.join(", ") : headline}${repeat}`;
+}
+
+function wordOf(attempt: Attempt): string {
+  if (attempt.part === "mustFail") return detectedBug(attempt) ? "FOUND" : "NOT FOUND";
+  const { status, notes } = outcomeOfEntry(lastingEvidence(attempt));
+  if (status !== "PASS") return status;
+  if (attempt.missed.length > 0) return "MISSED";
+  return notes.some(({ kind }) => kind === "known") ? "KNOWN" : "PASS";
+}

@@ -1,0 +1,149 @@
+/** Validates a suite against its loaded plans: names, metrics, thresholds, known failures and accepted regressions. */
+import { nearest as nearestWord } from "../../base/nearest.ts";
+import { readLimits } from "../bench/compare/limits.ts";
+import { comparedPhase, NO_COMPARED_PHASE } from "../bench/compare/load.ts";
+import { knownMetrics } from "../metrics/known.ts";
+import type { ValidationError } from "../plan/text.ts";
+import { rulesOfCheck } from "./known.ts";
+import { LISTS, listedMetrics, METRICS_MAX, type SuiteSettings } from "./schema.ts";
+import type { Suite, SuiteOverrides, SuitePlan } from "./suite.ts";
+import { thresholdError, trackedMetrics } from "./thresholds.ts";
+
+/** The errors that the schema cannot find, because they depend on the plans. */
+export function validateSuite(
+  data: SuiteSettings,
+  suite: Suite,
+  overrides: SuiteOverrides,
+): readonly ValidationError[] {
+  const listed = LISTS.map((part) => ({ part, entries: suite.entries.filter((entry) => entry.part === part) }));
+  const all = listed.flatMap(({ entries }) => entries);
+  if (all.length === 0) return [{ path: [], message: "nothing to run: list plans under `plans` or `search`" }];
+  const names = new Set<string>();
+  return [
+    ...listed.flatMap(({ part, entries }) =>
+      entries.flatMap((entry, i): readonly ValidationError[] => {
+        const { name, thresholds } = entry;
+        const twice = names.has(name);
+        names.add(name);
+        return [
+          ...(twice ? [{ path: [part, i], message: `${name} is listed twice: give one of them a \`name\`` }] : []),
+          ...thresholds.flatMap((text, index) => {
+            const message = thresholdError(text, [entry]);
+            return message === null ? [] : [{ path: [part, i, "thresholds", index], message }];
+          }),
+        ];
+      }),
+    ),
+    ...all.filter(({ part }) => part === "compare").flatMap(comparisonErrors),
+    ...againstErrors(all, suite.against, overrides.against !== null),
+    ...metricErrors(
+      data,
+      all.filter(({ part }) => part === "plans"),
+    ),
+    ...knownErrors(all, suite, overrides.targets !== null),
+    ...acceptedErrors(all, suite, overrides.targets !== null),
+  ];
+}
+
+function comparisonErrors({ plan, limits }: SuitePlan, i: number): readonly ValidationError[] {
+  const phase = comparedPhase(plan);
+  if (phase === null) return [{ path: ["compare", i], message: NO_COMPARED_PHASE }];
+  return readLimits(limits, plan, phase).errors.map(({ index, message }) => ({
+    path: ["compare", i, "limits", index],
+    message,
+  }));
+}
+
+function againstErrors(
+  all: readonly SuitePlan[],
+  against: string | null,
+  isFromFlag: boolean,
+): readonly ValidationError[] {
+  const first = all.find(({ part }) => part === "upgrades" || part === "compare");
+  if (first !== undefined && against === null)
+    return [{ path: [first.part], message: "requires the previous build: pass --against, or set `against`" }];
+  if (first !== undefined || !isFromFlag) return [];
+  return [{ path: [], message: "has neither `upgrades` nor `compare`, so --against would have no effect" }];
+}
+
+function metricErrors(data: SuiteSettings, plans: readonly SuitePlan[]): readonly ValidationError[] {
+  const known = plans.map(({ plan }) => [...knownMetrics(plan).keys()]);
+  const count = plans.reduce((sum, { metrics }) => sum + metrics.length, 0);
+  const isIdleGate = data.regressions === "fail" && plans.every((entry) => trackedMetrics(entry).length === 0);
+  const { key, names } = listedMetrics(data);
+  const tooMany = `${count} metrics over all plans, but at most ${METRICS_MAX} can be tracked: list some under individual plans instead`;
+  return [
+    ...names.flatMap((name, i) => notOneOf([key, i], "metric of these plans", name, known.flat())),
+    ...data.plans
+      .map(listedMetrics)
+      .flatMap((own, i) =>
+        own.names.flatMap((name, index) =>
+          notOneOf(["plans", i, own.key, index], "metric of this plan", name, known[i] as readonly string[]),
+        ),
+      ),
+    ...(count > METRICS_MAX ? [{ path: [key], message: tooMany }] : []),
+    ...(isIdleGate
+      ? [{ path: ["regressions"], message: "no metric is tracked, so nothing could fail: list some under `metrics`" }]
+      : []),
+  ];
+}
+
+/**
+ * Finds entries of `known` that can never match. Such an entry is probably a typo, and would not cover the failure that
+ * it is meant to.
+ */
+function knownErrors(all: readonly SuitePlan[], { known }: Suite, otherTargets: boolean): readonly ValidationError[] {
+  const names = all.map(({ name }) => name);
+  return known.flatMap(({ target, plan, check, rules, crash }, i) => {
+    const entry = all.find(({ name }) => name === plan);
+    if (entry === undefined) return notOneOf(["known", i, "plan"], "plan", plan, names);
+    if ((check === null) === (crash === null))
+      return [{ path: ["known", i], message: "specify either the `check` that fails or a `crash` signature" }];
+    const what = check === null ? "rule of a crash" : `rule of the check ${check}`;
+    return [
+      ...(otherTargets ? [] : notOneOf(["known", i, "target"], "target of that plan", target, entry.targets)),
+      ...(check === null ? [] : notOneOf(["known", i, "check"], "check of that plan", check, entry.plan.checks)),
+      ...rules.flatMap((rule) => notOneOf(["known", i, "rule"], what, rule, rulesOfCheck(check ?? "", entry.registry))),
+    ];
+  });
+}
+
+/** Finds entries of `accepted` that match no metric, and so would silently accept nothing. */
+function acceptedErrors(
+  all: readonly SuitePlan[],
+  { accepted }: Suite,
+  otherTargets: boolean,
+): readonly ValidationError[] {
+  return accepted.flatMap(({ plan, target, metric }, i) => {
+    const entries = all.filter(({ name }) => name === (plan ?? name));
+    const oneOf = (key: string, what: string, word: string | undefined, words: readonly string[]) =>
+      word === undefined ? [] : notOneOf(["accepted", i, key], what, word, words);
+    if (entries.length === 0)
+      return oneOf(
+        "plan",
+        "plan",
+        plan,
+        all.map(({ name }) => name),
+      );
+    const of = plan === undefined ? "of these plans" : "of that plan";
+    const [targets, metrics] = [
+      entries.flatMap((one) => one.targets),
+      entries.flatMap((one) => [...knownMetrics(one.plan).keys()]),
+    ];
+    return [
+      ...(otherTargets ? [] : oneOf("target", `target ${of}`, target, targets)),
+      ...oneOf("metric", `metric ${of}`, metric, metrics),
+    ];
+  });
+}
+
+function notOneOf(
+  path: ValidationError["path"],
+  what: string,
+  word: string,
+  words: readonly string[],
+): readonly ValidationError[] {
+  if (words.includes(word)) return [];
+  const close = nearestWord(word, words);
+  return [{ path, message: `"${word}" is not a ${what}${close === null ? "" : `; did you mean ${close}?`}` }];
+}

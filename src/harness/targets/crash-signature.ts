@@ -1,0 +1,107 @@
+/** Extracts a member's crash signature from its log: the fatal message, in one line. */
+import { statSync } from "node:fs";
+import { readLogEnd } from "../host/managed-process.ts";
+
+/**
+ * The maximum number of ordinary log entries between the fatal messages of one crash. A fatal message followed by more
+ * entries than this belongs to something earlier.
+ */
+const LINES_BETWEEN_MAX = 20;
+const REASON_MAX_CHARACTERS = 200;
+/** A joining member's errors when no peer responds, or when the peer has not yet applied the MemberAdd. */
+const NO_CLUSTER = /cannot fetch cluster info from peer urls|error validating peerURLs/;
+/** etcd's scheduler recovers a panic of the apply loop or of a compaction, and panics again with this message. */
+const JOB_PANICKED = "execute job failed";
+/** A function in a Go stack trace, as the runtime prints it (with arguments) or zap (without). */
+const GO_FRAME = /^(?:[\w.-]+\/)*([\w-]+\.\S+?)(?:\([^()]*\))?$/;
+
+/**
+ * Finds the signature of each crash. A log continues across restarts, so this tracks where the latest process's lines
+ * begin.
+ */
+export class CrashReasons {
+  readonly #fromByte = new Map<string, number>();
+  readonly #signatureOf: (log: string) => string | null;
+
+  constructor(signatureOf: (log: string) => string | null = crashSignature) {
+    this.#signatureOf = signatureOf;
+  }
+
+  /**
+   * Call after every exit of a member. Returns null if it did not crash, or if its log is missing or names no cause.
+   */
+  ended(logFile: string, crashed: boolean): string | null {
+    const reason = crashed ? this.#signatureOf(readLogEnd(logFile, this.#fromByte.get(logFile))) : null;
+    this.#fromByte.set(logFile, statSync(logFile, { throwIfNoEntry: false })?.size ?? 0);
+    return reason;
+  }
+}
+
+/**
+ * Whether a joining member exited because it reached no peer that knew of it. etcd does so by design and expects its
+ * supervisor to retry, so this is not a crash.
+ */
+export function foundNoCluster(reason: string | null): boolean {
+  return reason !== null && NO_CLUSTER.test(reason);
+}
+
+/**
+ * Returns the first of the fatal messages at the end of `log`, from Go's runtime, etcd's loggers, Node or etcd-ts; null
+ * if there is none. A Go runtime error is followed by the function that raised it, because all nil dereferences have
+ * the same message.
+ */
+export function crashSignature(log: string): string | null {
+  const lines = log.split("\n");
+  let found: (Fatal & { readonly index: number }) | null = null;
+  let between = 0;
+  for (let index = lines.length - 1; index >= 0; index--) {
+    const line = lines[index] as string;
+    const fatal = fatalIn(line);
+    if (fatal !== null) found = { ...fatal, index };
+    else if (found !== null && isEntry(line) && ++between > LINES_BETWEEN_MAX) break;
+  }
+  if (found === null) return null;
+  const { message, stack = lines.slice(found.index + 1) } = found;
+  const origin = message.startsWith("runtime error: ") ? panickingFunction(stack) : null;
+  const plain = (origin === null ? message : `${message} in ${origin}`).replace(/[\p{Cc}\s]+/gu, " ").trim();
+  return plain.length > REASON_MAX_CHARACTERS ? `${plain.slice(0, REASON_MAX_CHARACTERS)}...` : plain;
+}
+
+interface Fatal {
+  readonly message: string;
+  /** The lines of a stack trace that is part of the log entry. */
+  readonly stack?: readonly string[];
+}
+
+/** Parses a log line as a fatal message. Returns null for any other line. */
+function fatalIn(line: string): Fatal | null {
+  const plain = /^(?:panic|fatal error|FATAL ERROR|etcd-ts): (.+)|^[-\d]+ [\d:.]+ C \| (.+)/.exec(line);
+  if (plain !== null) return { message: (plain[1] ?? plain[2] ?? "").replace(/ \[recovered(?:, repanicked)?\]$/, "") };
+  if (!/^\{"level":"(?:d?panic|fatal)"/.test(line)) return null;
+  try {
+    const { msg, error, panic, stacktrace } = JSON.parse(line) as Readonly<Record<string, unknown>>;
+    const parts = msg === JOB_PANICKED && typeof panic === "string" ? [panic] : [msg, error, panic];
+    const message = parts.filter((part) => typeof part === "string" && part !== "").join(": ");
+    return message === "" ? null : { message, stack: String(stacktrace).split("\n") };
+  } catch {
+    // The line is not valid JSON, because it was truncated.
+    return null;
+  }
+}
+
+/**
+ * The first frame outside Go's runtime below the earliest panic of the first goroutine, such as
+ * "mvcc.(*store).compact".
+ */
+function panickingFunction(stack: readonly string[]): string | null {
+  const start = stack.findIndex((line) => line.startsWith("goroutine ")) + 1;
+  const end = stack.indexOf("", start);
+  const frames = stack.slice(start, end < 0 ? undefined : end);
+  const below = frames.slice(frames.findLastIndex((line) => /^(?:panic\(|runtime\.gopanic\b)/.test(line)) + 1);
+  return below.flatMap((line) => GO_FRAME.exec(line)?.[1] ?? []).find((name) => !name.startsWith("runtime.")) ?? null;
+}
+
+/** Whether the line is a log entry, as opposed to part of a stack trace. */
+function isEntry(line: string): boolean {
+  return /^\{"level":|^(?:raft)?\d{4}[-/]\d\d[-/]\d\d /.test(line);
+}

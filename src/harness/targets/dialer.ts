@@ -1,0 +1,88 @@
+/**
+ * The peer dialer, which routes a server's peer connections through the proxies when the server cannot be given other
+ * addresses to dial (Go etcd; etcd-ts has --peer-dial-override).
+ *
+ * Member IDs are hashes of the peer URLs, so all members must use the same URLs. Each member therefore gets its own
+ * SOCKS5 server through HTTP_PROXY, which identifies the caller: n1's server sends a connection for n2 to the proxy
+ * `peer-n1-n2`.
+ */
+import { connect } from "node:net";
+import { fileURLToPath } from "node:url";
+import type { MemberAddresses } from "../cluster/proxies.ts";
+import { localUrl } from "../cluster/proxies.ts";
+import { ManagedProcess } from "../host/managed-process.ts";
+import type { ProcessRegistry } from "../host/pid-registry.ts";
+import type { ServerBuild } from "./target.ts";
+
+/** The configuration of one member's SOCKS5 server. */
+export interface DialerRoute {
+  readonly socksPort: number;
+  /** Maps the "host:port" of each peer URL to the port of the proxy for that link. */
+  readonly ports: Readonly<Record<string, number>>;
+}
+
+const DIALER_NAME = "peer-dialer";
+
+/**
+ * The "host:port" in a member's peer URL. The host is an IP address because etcd 3.5 resolves names at startup, and not
+ * 127.0.0.1 because Go never proxies loopback. A member that bypassed its SOCKS5 server would reach its peer's, which
+ * does not speak HTTP, so no traffic can avoid the proxies.
+ */
+export function peerAuthority({ socksPort }: MemberAddresses): string {
+  return `0.0.0.0:${socksPort}`;
+}
+
+/** The peer URL that a process advertises. It is not a proxy's address, so member IDs do not depend on the proxies. */
+export function peerUrlOf({ peerDialing }: ServerBuild, member: MemberAddresses): string {
+  return peerDialing === "socks5" ? `http://${peerAuthority(member)}` : localUrl(member.peerPort);
+}
+
+export function dialerRoutes(members: readonly MemberAddresses[]): readonly DialerRoute[] {
+  return members.map(({ socksPort, dialPorts }) => ({
+    socksPort,
+    ports: Object.fromEntries(
+      members.flatMap((peer) => {
+        const dialPort = dialPorts.get(peer.name);
+        return dialPort === undefined ? [] : [[peerAuthority(peer), dialPort]];
+      }),
+    ),
+  }));
+}
+
+/** Starts the SOCKS5 servers of all members in one process. Their ports must be free. */
+export function startDialer(
+  members: readonly MemberAddresses[],
+  logFileOf: (name: string) => string,
+  registry: ProcessRegistry,
+): ManagedProcess {
+  const program = fileURLToPath(new URL("./dialer-main.js", import.meta.url));
+  return ManagedProcess.start({
+    name: DIALER_NAME,
+    command: [process.execPath, "--enable-source-maps", program, JSON.stringify(dialerRoutes(members))],
+    logFile: logFileOf(DIALER_NAME),
+    registry,
+  });
+}
+
+/** Rejects unless every member's SOCKS5 server accepts connections. */
+export async function pingDialer(members: readonly MemberAddresses[]): Promise<void> {
+  await Promise.all(members.map(({ socksPort }) => accepts(socksPort)));
+}
+
+function accepts(port: number): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const socket = connect({ host: "127.0.0.1", port });
+    socket.once("error", reject);
+    socket.once("connect", () => {
+      socket.destroy();
+      resolve();
+    });
+  });
+}
+
+/** Returns `environment` with the member's SOCKS5 server as the only proxy, for https peer URLs if `tls`. */
+export function dialerEnvironment(environment: NodeJS.ProcessEnv, socksPort: number, tls = false): NodeJS.ProcessEnv {
+  const proxies = /^((HTTPS?|ALL|NO)_PROXY|REQUEST_METHOD)$/i;
+  const kept = Object.entries(environment).filter(([name]) => !proxies.test(name));
+  return { ...Object.fromEntries(kept), [tls ? "HTTPS_PROXY" : "HTTP_PROXY"]: `socks5://127.0.0.1:${socksPort}` };
+}

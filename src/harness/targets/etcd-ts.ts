@@ -1,0 +1,165 @@
+/**
+ * The targets `ts`, `ts=DIR` and `mutant:NAME`: this package's etcd-ts, another package's, and one with a seeded bug.
+ */
+
+import { existsSync, readFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { nearest } from "../../base/nearest.ts";
+import { MEMBER_NODE_OPTIONS } from "../../base/node-options.ts";
+import { MUTANT_NAMES } from "../../mutants/names.ts";
+import { CommandFailure, runCommand } from "../host/exec.ts";
+import { buildText } from "../model/build.ts";
+import type { EtcdTsTarget, MutantTarget } from "../model/plan.ts";
+import { etcdFlags } from "./command-line.ts";
+import { OWN_ROOT, packageIdentity } from "./package-identity.ts";
+import type { ServerBuild } from "./target.ts";
+import {
+  type BuildName,
+  type Executable,
+  type MemberSettings,
+  type ResolveContext,
+  TargetError,
+  type TargetKind,
+} from "./target.ts";
+import { variedFlags } from "./variations.ts";
+
+const VERSION_TIMEOUT_MS = 20_000;
+const MUTANT_PREFIX = "mutant:";
+/**
+ * The mutant without a bug. Only the mutants' program has disk hooks and failpoints, so `ts` runs as this one when it
+ * needs them.
+ */
+export const HEALTHY = "healthy";
+
+/**
+ * The folder in which the servers' programs are found by path, because the harness must not import the server's code.
+ */
+const SOURCE_ROOT = join(import.meta.dirname, "..", "..");
+const NODE = [process.execPath, ...MEMBER_NODE_OPTIONS];
+
+const ANY_PACKAGE = {
+  dataFormat: "etcd-ts",
+  capabilities: ["membership", "disk-faults", "cpu-profiles"],
+  peerDialing: "routes",
+  flags: etcdTsFlags,
+} as const satisfies Partial<ServerBuild>;
+
+export const ETCD_TS: TargetKind<EtcdTsTarget> = {
+  name: "ts",
+  description: "etcd-ts: this package's, or that of the built checkout or installed package in DIR.",
+  forms: ["ts", "ts=DIR"],
+  parse(text) {
+    if (text === "ts") return { kind: "ts" };
+    return text.startsWith("ts=") && text !== "ts=" ? { kind: "ts", directory: text.slice("ts=".length) } : null;
+  },
+  guess(text) {
+    if (text === "etcd-ts") return "ts";
+    return text !== "" && existsSync(join(text, "package.json")) ? `ts=${text}` : null;
+  },
+  format: ({ directory }) => (directory === undefined ? "ts" : `ts=${directory}`),
+  resolve: ({ directory }, context) =>
+    directory === undefined ? ownExecutable(null, context) : findInPackage(directory, context),
+  describe: ({ directory }) => (directory === undefined ? ownBuild(null) : ANY_PACKAGE),
+};
+
+export const MUTANT: TargetKind<MutantTarget> = {
+  name: "mutant",
+  description: "etcd-ts with one seeded bug, to show that a plan detects it.",
+  forms: [`${MUTANT_PREFIX}NAME`],
+  parse(text) {
+    const name = MUTANT_NAMES.find((each) => text === `${MUTANT_PREFIX}${each}`);
+    return name === undefined ? null : { kind: "mutant", name };
+  },
+  whyInvalid(text) {
+    if (!text.startsWith(MUTANT_PREFIX)) return null;
+    const name = text.slice(MUTANT_PREFIX.length);
+    const meant = nearest(name, MUTANT_NAMES);
+    const advice = meant === null ? `there are ${MUTANT_NAMES.join(", ")}` : `the nearest name is ${meant}`;
+    return `there is no mutant "${name}"; ${advice}`;
+  },
+  format: ({ name }) => `${MUTANT_PREFIX}${name}`,
+  resolve: ({ name }, context) => ownExecutable(name, context),
+  describe: ({ name }) => ownBuild(name),
+};
+
+/** The command that starts this package's server: the regular one if `mutant` is null. */
+export function etcdTsCommand(mutant: string | null): readonly string[] {
+  if (mutant === null) return [...NODE, join(SOURCE_ROOT, "etcd", "main.js")];
+  return [...NODE, join(SOURCE_ROOT, "mutants", "main.js"), mutant];
+}
+
+function etcdTsFlags(member: MemberSettings): readonly string[] {
+  // The server does not know the name of a peer that joins later, so that peer's route is keyed by its URL.
+  const routes = member.peerRoutes.map(
+    ({ name, peerUrl, proxyUrl }) => `${member.initialCluster.has(name) ? name : peerUrl}=${proxyUrl}`,
+  );
+  return [...etcdFlags(member), ...(routes.length === 0 ? [] : ["--peer-dial-override", routes.join(",")])];
+}
+
+function ownBuild(mutant: string | null): Partial<ServerBuild> {
+  return {
+    ...ANY_PACKAGE,
+    capabilities: [...ANY_PACKAGE.capabilities, "disk-hooks", "catch-up-entries", "failpoints", "peer-tls"],
+    variations: { flags: variedFlags(7) },
+    async image(context, builder) {
+      const variant = variantOf(mutant, context);
+      const image = await builder.fromStage(variant === null ? "etcd-ts" : "etcd-ts-mutant");
+      return { image, args: variant === null ? [] : [variant], ...(await ownName(mutant, context)) };
+    },
+  };
+}
+
+async function ownExecutable(mutant: string | null, context: ResolveContext): Promise<Executable> {
+  return { command: etcdTsCommand(variantOf(mutant, context)), ...(await ownName(mutant, context)) };
+}
+
+function variantOf(mutant: string | null, { diskHooks = false }: ResolveContext): string | null {
+  return mutant ?? (diskHooks ? HEALTHY : null);
+}
+
+async function ownName(mutant: string | null, context: ResolveContext): Promise<BuildName> {
+  const label = mutant === null ? "etcd-ts" : `etcd-ts mutant (${mutant})`;
+  return { label, identity: await packageIdentity(OWN_ROOT, context) };
+}
+
+/**
+ * Finds the server in a built checkout or in `node_modules/faultline`. Runs it once with `--version`, so that a missing
+ * dependency is reported before the run. Rejects with `TargetError`.
+ */
+async function findInPackage(directory: string, context: ResolveContext): Promise<Executable> {
+  const root = resolve(directory);
+  checkPackage(root);
+  const main = join(root, "dist", "src", "etcd", "main.js");
+  const advice = "run npm ci && npm run build there";
+  if (!existsSync(main)) throw new TargetError(`${root} is not built: ${advice}`);
+  try {
+    await runCommand([process.execPath, main, "--version"], { ...context, timeoutMs: VERSION_TIMEOUT_MS });
+  } catch (error) {
+    if (!(error instanceof CommandFailure)) throw error;
+    throw new TargetError(`the etcd-ts in ${root} does not start: ${errorLine(error)}; ${advice}`);
+  }
+  const identity = await packageIdentity(root, context);
+  return { command: [...NODE, main], label: `etcd-ts ${buildText(identity)}`, identity };
+}
+
+function checkPackage(root: string): void {
+  const installed = join(root, "node_modules", "faultline");
+  const hint = existsSync(installed)
+    ? `write ts=${installed}`
+    : "expected a checkout or an installed package of faultline";
+  let manifest: { readonly name?: unknown } | null;
+  try {
+    manifest = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException;
+    const why = code === "ENOENT" ? (existsSync(root) ? "has no package.json" : "does not exist") : message;
+    throw new TargetError(`${root} ${why}: ${hint}`);
+  }
+  if (manifest?.name === "faultline") return;
+  throw new TargetError(`${root} holds ${String(manifest?.name ?? "no package")}, not faultline: ${hint}`);
+}
+
+/** Picks the error message from Node's stderr, which has the source location before it and Node's version after it. */
+function errorLine({ stderr, message }: CommandFailure): string {
+  return /^\w*Error\b.*$/m.exec(stderr)?.[0] ?? message;
+}

@@ -1,0 +1,21 @@
+/** A target file runs commands, so one that only a plan or a suite names needs the user's consent, as a plugin does. */
+import { isAbsolute, join } from "node:path";
+import { shellWord } from "../../../base/shell-word.ts";
+import { PlanError } from "../../plan/error.ts";
+import { isTargetPath } from "./kind.ts";
+
+/** A target that a plan or a suite in `folder` names, as it must be written in the working directory. */
+export function locatedTarget(text: string, folder: string): string {
+  if (!isTargetPath(text) || isAbsolute(text)) return text;
+  const path = join(folder, text);
+  // Without a leading folder, a path such as "etcd=1.yaml" would be read as another kind of target.
+  return isTargetPath(path) ? path : `./${path}`;
+}
+
+/** Throws `PlanError` if `text` is the path of a target file. `source` names it, and `flags` would allow it. */
+export function refuseUntrusted(text: string, source: string, flags = `--target ${shellWord(text)} or --trust`): void {
+  if (!isTargetPath(text)) return;
+  throw new PlanError(
+    `${source} names the target file ${text}, whose commands run with your permissions; to allow it, add ${flags}`,
+  );
+}

@@ -1,0 +1,161 @@
+/** Parses and validates the text of a target file. */
+
+import type { z } from "zod";
+import { ACTIONS, REVERSALS, type Role } from "../../model/roles.ts";
+import { suggestion } from "../../plan/advice.ts";
+import { parseLeniently } from "../../plan/coerce.ts";
+import { refuseOtherKind } from "../../plan/file-kind.ts";
+import { validationErrorsOf } from "../../plan/issues.ts";
+import { isFields } from "../../plan/json-schema.ts";
+import { withoutExtensions } from "../../plan/plan.ts";
+import { readPlanText, type ValidationError } from "../../plan/text.ts";
+import { normalizedEndpoint, whyNotEndpoint } from "../endpoints.ts";
+import { placeholdersIn } from "./placeholders.ts";
+import {
+  type CommandLine,
+  type RoleDescription,
+  type TargetDescription,
+  targetFileSchema,
+  targetJsonSchema,
+} from "./schema.ts";
+
+type Path = ValidationError["path"];
+
+const ADDRESSES = ["client", "peer", "metrics"].flatMap((address) => [address, `${address}.port`]);
+const ROLE_PLACEHOLDERS = ["name", "index", "data", "dir", "host", "peerUrl", "peers", ...ADDRESSES];
+const MEMBER_PLACEHOLDERS = ["name", "index", "host", "others", "dir"];
+
+/** Parses a target file. `file` is only named in errors. Throws `PlanError`, with one located line per error. */
+export function parseTargetFile(text: string, file: string): TargetDescription {
+  const written = readPlanText(text, file, "target file");
+  refuseOtherKind(written.value, file, "target file");
+  const parsed = parseLeniently(targetFileSchema, withoutExtensions(written.value), written.source);
+  if (!parsed.success)
+    throw written.toError(validationErrorsOf(parsed.error.issues.map(explained), targetJsonSchema()));
+  const errors = parsed.data.members === undefined ? launchErrors(parsed.data) : memberErrors(parsed.data);
+  if (errors.length > 0) throw written.toError(errors);
+  return parsed.data;
+}
+
+/** What plans and faults need to know of each role. */
+export function rolesOf({ name, roles, members, leader = true, commands = {} }: TargetDescription): readonly Role[] {
+  const actions = ACTIONS.filter((action) => commands[action] !== undefined);
+  if (members !== undefined)
+    return [{ name, count: members.length, hasApi: true, hasLeader: leader, hasPeers: leader, links: [], actions }];
+  return roles.map((role, index) => {
+    const isServing = index === roles.length - 1;
+    const used = placeholdersOf(role);
+    return {
+      name: role.name,
+      count: role.count ?? (isServing ? null : 1),
+      hasApi: isServing || role.ready === "range" || role.ready === "leader",
+      hasLeader: role.ready === "leader",
+      hasPeers: used.includes("peers"),
+      links: roles.map(({ name }) => name).filter((name) => uses(role, `link.${name}`)),
+    };
+  });
+}
+
+/** Whether the role's commands or environment use this address, whole or as a port. */
+export function uses(role: RoleDescription, address: string): boolean {
+  return placeholdersOf(role).some((name) => name === address || name === `${address}.port`);
+}
+
+/** The role's commands, each with its key. */
+export function commandsOf({ prepare, command, ready }: RoleDescription): readonly (readonly [string, CommandLine])[] {
+  return Object.entries({ prepare, command, ready }).flatMap(([key, line]) =>
+    typeof line === "object" ? [[key, line] as const] : [],
+  );
+}
+
+function placeholdersOf(role: RoleDescription): readonly string[] {
+  return placeholdersIn([...commandsOf(role).flatMap(([, line]) => line), ...Object.values(role.environment)]);
+}
+
+/** YAML reads a placeholder without quotes as a map with one empty key. */
+function explained(issue: z.core.$ZodIssue): z.core.$ZodIssue {
+  const [entry, ...more] = isFields(issue.input) ? Object.entries(issue.input) : [];
+  if (issue.code !== "invalid_type" || issue.expected !== "string" || entry?.[1] !== null || more.length > 0)
+    return issue;
+  return { code: "custom", path: issue.path, message: `put the placeholder in quotes: "{${entry[0]}}"` };
+}
+
+function launchErrors(description: TargetDescription): readonly ValidationError[] {
+  if (description.roles.length === 0)
+    return [{ path: ["roles"], message: "required (a list of roles), or `members` for a cluster that is running" }];
+  return [
+    ...(["leader", "disposable", "commands"] as const)
+      .filter((key) => description[key] !== undefined)
+      .map((key) => ({ path: [key], message: "applies only to a running cluster's `members`, not to `roles`" })),
+    ...description.roles.flatMap((_, index) => roleErrors(description, index)),
+  ];
+}
+
+function memberErrors({ roles, members = [], commands = {} }: TargetDescription): readonly ValidationError[] {
+  if (roles.length > 0) return [{ path: ["members"], message: "a target file has `roles` or `members`, not both" }];
+  const endpoints = members.map(({ endpoint }) => normalizedEndpoint(endpoint, "http"));
+  return [
+    ...endpoints.flatMap((_, index) => {
+      const message = whyNotEndpoint(endpoints, index);
+      return message === null ? [] : [{ path: ["members", index, "endpoint"], message }];
+    }),
+    ...ACTIONS.flatMap((action) => {
+      const [line, reverse] = [commands[action], REVERSALS[action]];
+      if (line === undefined) return [];
+      if (reverse !== undefined && commands[reverse] === undefined)
+        return [{ path: ["commands", action], message: `requires a \`${reverse}\` command, which reverses it` }];
+      return commandErrors(line, MEMBER_PLACEHOLDERS, ["commands", action]);
+    }),
+  ];
+}
+
+function roleErrors({ roles, version }: TargetDescription, index: number): readonly ValidationError[] {
+  const role = roles[index] as RoleDescription;
+  const earlier = roles.slice(0, index);
+  const known = [
+    ...ROLE_PLACEHOLDERS,
+    ...(version === undefined ? [] : ["version"]),
+    ...earlier.flatMap(({ name, count = 1 }) => [`link.${name}`, ...(count === 1 ? [`link.${name}.port`] : [])]),
+  ];
+  const errors = [
+    ...commandsOf(role).flatMap(([key, line]) => commandErrors(line, known, [key])),
+    ...Object.entries(role.environment).flatMap(([key, value]) => unknownIn(value, known, ["environment", key])),
+    ...unknownIn(role.image ?? "", version === undefined ? [] : ["version"], ["image"]),
+  ];
+  const reject = (key: string, message: string): void => void errors.push({ path: [key], message });
+  if (earlier.some(({ name }) => name === role.name)) reject("name", `duplicate role name "${role.name}"`);
+  if (errors.length === 0 && !uses(role, "client"))
+    reject("command", "must tell the program where to listen, with {client} or {client.port}");
+  const hasPeers = placeholdersOf(role).includes("peers");
+  if (errors.length === 0 && hasPeers && !uses(role, "peer"))
+    reject("command", "uses {peers}, so it must listen for them on {peer} or {peer.port}");
+  if (errors.length === 0 && role.peerDialing === "socks5" && !hasPeers)
+    reject("peerDialing", "requires {peers} in the command");
+  return errors.map(({ path, message }) => ({ path: ["roles", index, ...path], message }));
+}
+
+function commandErrors(line: CommandLine, known: readonly string[], path: Path): readonly ValidationError[] {
+  const [program = ""] = line;
+  if (program === "") return [{ path: [...path, 0], message: "the program's name is empty" }];
+  if (/^[^/]*\s|\s-/.test(program))
+    return [{ path, message: "no shell splits this text; write a list, such as [program, --flag, value]" }];
+  const ofProcess = placeholdersIn([program]).find((name) => known.includes(name) && !/^(dir|version)$/.test(name));
+  if (ofProcess !== undefined)
+    return [{ path: [...path, 0], message: `a program's name may use {dir} and {version}, but not {${ofProcess}}` }];
+  return line.flatMap((argument, i) => unknownIn(argument, known, [...path, i]));
+}
+
+function unknownIn(text: string, known: readonly string[], path: Path): readonly ValidationError[] {
+  return placeholdersIn([text])
+    .filter((name) => !known.includes(name))
+    .map((name) => ({ path, message: whyUnknown(name, known) }));
+}
+
+function whyUnknown(name: string, known: readonly string[]): string {
+  if (name === "version" && !known.includes("others")) return "{version} requires the key `version`";
+  if (name.endsWith(".port") && known.includes(name.slice(0, -".port".length)))
+    return `{${name}} needs a role with one process; use {${name.slice(0, -".port".length)}}`;
+  const advice = suggestion(name, known);
+  if (advice === "" && name.startsWith("link.")) return `{${name}} names no role that is listed before this one`;
+  return `unknown placeholder {${name}}${advice || `; for the text itself, write {{${name}}}`}`;
+}

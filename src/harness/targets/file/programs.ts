@@ -1,0 +1,151 @@
+/** Finds the programs and the users that a target file names, before anything is launched. */
+import { accessSync, constants, readdirSync, statSync } from "node:fs";
+import { delimiter, dirname, resolve } from "node:path";
+import { runCommand } from "../../host/exec.ts";
+import type { FileTarget, Runtime } from "../../model/plan.ts";
+import type { Role } from "../../model/roles.ts";
+import { findGoEtcd } from "../go-etcd.ts";
+import { findKine } from "../kine.ts";
+import { type BuildName, type ResolveContext, TargetError } from "../target.ts";
+import { descriptionOf } from "./kind.ts";
+import { commandsOf } from "./parse.ts";
+import { expand } from "./placeholders.ts";
+import type { RoleDescription } from "./schema.ts";
+
+/** The programs that are built from their Go module. */
+const RELEASE = /^(etcd|kine)@(.*)$/;
+/** The pattern is strict, because the version becomes a folder name and a Go module version. */
+const MODULE_VERSION = /^\d{1,3}\.\d{1,3}\.\d{1,3}(-(alpha|beta|rc)\.?\d{1,3})?$/;
+const ID_TIMEOUT_MS = 10_000;
+
+export interface Account {
+  readonly uid: number;
+  readonly gid: number;
+}
+
+/** A role whose programs have been found. */
+export interface FoundRole extends RoleDescription {
+  readonly role: Role;
+  /** The path of each program, keyed as the file writes it. */
+  readonly programs: ReadonlyMap<string, string>;
+  /** The user to switch to. Null if the processes run as faultline's own. */
+  readonly account: Account | null;
+  /** The placeholders that are the same for all processes. */
+  readonly values: ReadonlyMap<string, string>;
+}
+
+/**
+ * Finds or builds every program of the target. In containers the images have the programs, and every role needs one.
+ * Rejects with `TargetError`, or with the signal's reason.
+ */
+export async function findRoles(
+  target: FileTarget,
+  context: ResolveContext,
+  runtime: Runtime,
+): Promise<BuildName & { readonly roles: readonly FoundRole[] }> {
+  const { name, version, file, roles: described } = descriptionOf(target);
+  const folder = dirname(file);
+  const values = new Map(Object.entries({ dir: folder, ...(version === undefined ? {} : { version }) }));
+  const roles: FoundRole[] = [];
+  for (const [index, role] of described.entries()) {
+    const programs = new Map<string, string>();
+    if (runtime !== "process" && role.image === undefined)
+      throw new TargetError(
+        `${target.source}: role ${role.name} has no \`image\`: add one, or run it without --runtime ${runtime}`,
+      );
+    for (const [, [written = ""]] of commandsOf(role)) {
+      const program = expand(written, values);
+      const inImage = RELEASE.exec(program)?.[1] ?? program;
+      programs.set(written, runtime !== "process" ? inImage : await findProgram(program, role, folder, context));
+    }
+    const image = role.image && expand(role.image, values);
+    roles.push({
+      ...role,
+      image,
+      role: target.roles[index] as Role,
+      programs,
+      account: await accountOf(role, context, runtime),
+      values,
+    });
+  }
+  const identity = { version: version ?? "unknown", commit: null, dirty: false };
+  return { label: version === undefined ? name : `${name} ${version}`, identity, roles };
+}
+
+async function findProgram(
+  program: string,
+  role: RoleDescription,
+  folder: string,
+  context: ResolveContext,
+): Promise<string> {
+  const [, store, version = ""] = RELEASE.exec(program) ?? [];
+  if (store !== undefined && !MODULE_VERSION.test(version))
+    throw new TargetError(`role ${role.name}: "${version}" is not a release; write ${store}@1.2.3`);
+  if (store === "kine") return await findKine(version, context);
+  if (store === "etcd") return (await findGoEtcd({ kind: "version", version }, context)).binary;
+  return findExecutable(program, {
+    owner: `role ${role.name}`,
+    folder,
+    path: role.path,
+    environment: context.environment,
+  });
+}
+
+export interface Search {
+  /** Names what needs the program, in errors. */
+  readonly owner: string;
+  /** The target file's folder. */
+  readonly folder: string;
+  /** Patterns of folders to search after the PATH. */
+  readonly path: readonly string[];
+  readonly environment: NodeJS.ProcessEnv;
+}
+
+/** The absolute path of a program that is given by name, or relative to the target file. Throws `TargetError`. */
+export function findExecutable(program: string, { owner, folder, path, environment }: Search): string {
+  const onPath = (environment["PATH"] ?? "").split(delimiter).filter((each) => each !== "");
+  const folders = program.includes("/") ? [folder] : [...onPath, ...path.flatMap((each) => matching(each, folder))];
+  const found = folders.map((each) => resolve(each, program)).find(isExecutable);
+  if (found !== undefined) return found;
+  const where = ["on the PATH", ...path.map((each) => `in ${each}`)].join(" or ");
+  const problem = program.includes("/") ? `${resolve(folder, program)} is not` : `${program} is not ${where} as`;
+  throw new TargetError(`${owner}: ${problem} an executable program`);
+}
+
+/** The folders that a pattern with at most one `*` component names, highest version first. */
+function matching(pattern: string, folder: string): readonly string[] {
+  const [, parent, rest = ""] = /^(.*?\/)\*(\/.*)?$/.exec(pattern) ?? [];
+  if (parent === undefined) return [resolve(folder, pattern)];
+  try {
+    return readdirSync(resolve(folder, parent))
+      .sort((a, b) => b.localeCompare(a, "en", { numeric: true }))
+      .map((name) => resolve(folder, `${parent}${name}${rest}`));
+  } catch {
+    return [];
+  }
+}
+
+function isExecutable(path: string): boolean {
+  try {
+    accessSync(path, constants.X_OK);
+    return statSync(path).isFile();
+  } catch {
+    return false;
+  }
+}
+
+async function accountOf(
+  { name, user }: RoleDescription,
+  context: ResolveContext,
+  runtime: Runtime,
+): Promise<Account | null> {
+  // Only root can switch users here, but a pod may run as any.
+  if (user === undefined || (process.getuid?.() !== 0 && runtime !== "kubernetes")) return null;
+  const id = async (flag: string): Promise<number> => {
+    const output = await runCommand(["id", flag, user], { ...context, timeoutMs: ID_TIMEOUT_MS }).catch(() => null);
+    context.signal.throwIfAborted();
+    if (output === null) throw new TargetError(`role ${name}: this machine has no user ${user}`);
+    return Number(output);
+  };
+  return { uid: await id("-u"), gid: await id("-g") };
+}

@@ -1,0 +1,164 @@
+/** The schema of a target file: every key with its limits, default and description. */
+
+import { z } from "zod";
+import { MEMBERS_MAX } from "../../model/plan.ts";
+import type { Action } from "../../model/roles.ts";
+import { DEVIATIONS, PROFILES, type StoreTraits } from "../../model/store-traits.ts";
+import { duration } from "../../plan/duration.ts";
+import { jsonSchemaOf } from "../../plan/json-schema.ts";
+
+/** A version may become part of a path, so it has no slash and does not start with a dot. */
+export const VERSION: RegExp = /^\w[\w.+-]{0,39}$/;
+const ROLES_MAX = 5;
+const ARGUMENTS_MAX = 200;
+const ARGUMENT_MAX_LENGTH = 4096;
+const STOP_SIGNALS = ["SIGTERM", "SIGINT", "SIGQUIT", "SIGHUP"] as const;
+const READY_PROBES = ["range", "leader", "tcp"] as const;
+
+/** A program and its arguments, with placeholders. */
+export type CommandLine = readonly string[];
+
+export interface RoleDescription {
+  readonly name: string;
+  readonly count?: number | undefined;
+  readonly prepare?: CommandLine | undefined;
+  readonly command: CommandLine;
+  readonly environment: Readonly<Record<string, string>>;
+  readonly path: readonly string[];
+  readonly user?: string | undefined;
+  readonly image?: string | undefined;
+  readonly ready: (typeof READY_PROBES)[number] | CommandLine;
+  /** In milliseconds, as is `startTimeout`. */
+  readonly readyTimeout: number;
+  readonly startTimeout: number;
+  readonly stopSignal: (typeof STOP_SIGNALS)[number];
+  readonly peerDialing: "direct" | "socks5";
+  readonly metrics: string;
+}
+
+/** A target file as parsed. */
+export interface TargetDescription extends StoreTraits {
+  readonly name: string;
+  readonly description: string;
+  readonly version?: string | undefined;
+  /** Empty if the file lists `members`. */
+  readonly roles: readonly RoleDescription[];
+  /** The members of a cluster that is already running. The remaining keys apply only to such a cluster. */
+  readonly members?: readonly { readonly endpoint: string; readonly host?: string | undefined }[] | undefined;
+  readonly leader?: boolean | undefined;
+  readonly disposable?: boolean | undefined;
+  readonly commands?: Readonly<Partial<Record<Action, CommandLine | undefined>>> | undefined;
+}
+
+const name = z
+  .string()
+  .regex(/^[a-z][a-z0-9-]{0,29}$/, "must be at most 30 lower-case letters, digits and dashes, and start with a letter");
+const text = z
+  .string()
+  .max(ARGUMENT_MAX_LENGTH)
+  .refine((written) => !written.includes("\0"), "must not contain a NUL character");
+const commandLine = z.array(text).min(1).max(ARGUMENTS_MAX);
+
+const role = z.strictObject({
+  name: name.describe("Names the role in `{link.NAME}`, in a fault's `role`, and in logs."),
+  count: z
+    .int()
+    .min(1)
+    .max(MEMBERS_MAX)
+    .describe("Number of processes. Default: the plan's `members` for the last role, and 1 for the others.")
+    .optional(),
+  prepare: commandLine.describe("A command that runs once for each process, before its first start.").optional(),
+  command: commandLine.describe("The program and its arguments. It must stay in the foreground. No shell is involved."),
+  environment: z
+    .record(z.string().regex(/^[A-Za-z_]\w{0,99}$/, "must be the name of an environment variable"), text)
+    .default({})
+    .describe("Variables for the role's commands, in addition to faultline's own."),
+  path: z
+    .array(text.min(1))
+    .max(20)
+    .default([])
+    .describe("Folders to search for programs after the PATH. One `*` stands for the highest version."),
+  user: z
+    .string()
+    .regex(/^[a-z_][\w.-]{0,31}$/, "must be the name of a user")
+    .describe("The user that runs the role's commands if faultline runs as root.")
+    .optional(),
+  image: text.min(1).describe("The container image for containers and pods, which has the role's programs.").optional(),
+  ready: z
+    .union([commandLine, z.enum(READY_PROBES)])
+    .default("range")
+    .describe(
+      "When a process is up. `range`: it serves a read. `leader`: all name the same leader. `tcp`: it accepts connections. A command: that exits with 0.",
+    ),
+  readyTimeout: duration.prefault("15s").describe("How long one run of a `ready` command may take."),
+  startTimeout: duration
+    .prefault("2m")
+    .describe("How long a process may take to become ready at the launch. `prepare` may take as long again."),
+  stopSignal: z.enum(STOP_SIGNALS).default("SIGTERM").describe("The signal for a graceful shutdown."),
+  peerDialing: z
+    .enum(["direct", "socks5"])
+    .default("direct")
+    .describe(
+      "`direct`: each process has its own `{peers}`. `socks5`: all have the same, and HTTP_PROXY routes them, as Go etcd needs.",
+    ),
+  metrics: z
+    .string()
+    .regex(/^\/[\w./-]{0,200}$/, "must be a path such as /metrics")
+    .default("/metrics")
+    .describe("The path of Prometheus metrics: at `{metrics}` if the role uses it, or else at `{client}`."),
+});
+
+const member = z.strictObject({
+  endpoint: text.describe("The member's client address: HOST:PORT, or a URL."),
+  host: z
+    .string()
+    .regex(/^\w[\w.:@-]{0,252}$/, "must be a host's name or address")
+    .describe("The value of `{host}` in the commands. Default: the endpoint's host.")
+    .optional(),
+});
+
+const commands = z
+  .strictObject({
+    kill: commandLine.describe("Kills the member, and keeps it from being restarted."),
+    stop: commandLine.describe("Stops the member gracefully."),
+    start: commandLine.describe("Starts the member in the background."),
+    pause: commandLine.describe("Freezes the member's process."),
+    resume: commandLine.describe("Reverses `pause`."),
+    isolate: commandLine.describe("Cuts the member off from its peers, but not from its clients."),
+    rejoin: commandLine.describe("Reverses `isolate`."),
+  })
+  .partial();
+
+export const targetFileSchema: z.ZodType<TargetDescription> = z.strictObject({
+  name: name.describe("Names the store in reports."),
+  description: z.string().max(500).default("").describe("One sentence on the store and its set-up."),
+  version: z
+    .string()
+    .regex(VERSION, "must be a version such as 1.2.3")
+    .describe("The store's release, for reports and `{version}`. `--target FILE@VERSION` overrides it.")
+    .optional(),
+  profile: z.enum(PROFILES).default("etcd").describe("The API that the store offers."),
+  deviations: z.array(z.enum(DEVIATIONS)).default([]).describe("Where the store differs from etcd by design."),
+  roles: z
+    .array(role)
+    .max(ROLES_MAX)
+    .default([])
+    .describe("The groups of processes, in the order in which they start. The last one serves the clients."),
+  members: z
+    .array(member)
+    .min(1)
+    .max(MEMBERS_MAX)
+    .describe("In place of `roles`: the members n1, n2 and so on of a cluster that is already running.")
+    .optional(),
+  leader: z.boolean().describe("Whether the `members` elect a leader. Default: true.").optional(),
+  disposable: z
+    .boolean()
+    .describe("Permits faults and compaction on the `members`, if `--disposable NAME` confirms it. Default: false.")
+    .optional(),
+  commands: commands.describe("How faults act on one of the `members`.").optional(),
+});
+
+/** The JSON schema of a target file, for editors. */
+export function targetJsonSchema(): object {
+  return { ...jsonSchemaOf(targetFileSchema), patternProperties: { "^x-": {} } };
+}

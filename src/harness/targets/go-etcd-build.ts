@@ -1,0 +1,132 @@
+/** Builds releases of Go etcd from source into the user's cache. */
+import { existsSync, mkdtempSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { homedir } from "node:os";
+import { isAbsolute, join } from "node:path";
+import { makeDirectories } from "../../env/node/directories.ts";
+import { runCommand } from "../host/exec.ts";
+import { enableFailpoints, type Go } from "./go-etcd-failpoints.ts";
+import { TargetError } from "./target.ts";
+
+const MODULE = "go.etcd.io/etcd/server/v3";
+/** Matches the versions that can be built from source. Before 3.5 the server was not a separate Go module. */
+const BUILDABLE = /^3\.([5-9]|\d\d+)\./;
+const BUILD_TIMEOUT_MS = 20 * 60_000;
+const BUILD_PREFIX = ".building-";
+/** A build folder older than this was left by a killed process. */
+const ABANDONED_MS = 60 * 60_000;
+
+const MAIN = `package main
+
+import (
+	"os"
+
+	"${MODULE}/etcdmain"
+)
+
+func main() { etcdmain.Main(os.Args) }
+`;
+
+export interface BuildOptions {
+  readonly environment: NodeJS.ProcessEnv;
+  readonly log: (text: string) => void;
+  readonly signal: AbortSignal;
+}
+
+/**
+ * The cache of Go etcd releases, with a folder for each version. As the XDG specification says, a relative
+ * XDG_CACHE_HOME is ignored.
+ */
+export function cacheFolder(environment: NodeJS.ProcessEnv): string {
+  const configured = environment["XDG_CACHE_HOME"] ?? "";
+  const base = isAbsolute(configured) ? configured : join(environment["HOME"] ?? homedir(), ".cache");
+  return join(base, "faultline", "etcd");
+}
+
+/** A program in one of etcd's Go modules. */
+export interface GoProgram {
+  /** The executable's file name. */
+  readonly name: string;
+  readonly module: string;
+  readonly version: string;
+  /** The import path of its main package, or the source of one. */
+  readonly main: { readonly path: string } | { readonly source: string };
+  /** Whether to switch on the module's failpoints. Default: false. */
+  readonly failpoints?: boolean;
+  /** Builds with cgo and these build tags. Default: without cgo. */
+  readonly cgoTags?: readonly string[];
+  /** The error message if there is no Go toolchain. */
+  readonly withoutGo: string;
+}
+
+/** Builds etcd `version` as `folder`/etcd. Rejects as `buildGoProgram` does. */
+export async function buildEtcd(
+  version: string,
+  folder: string,
+  options: BuildOptions,
+  failpoints = false,
+): Promise<void> {
+  const advice = "install that release and name it with --target etcd=BINARY";
+  if (!BUILDABLE.test(version)) throw new TargetError(`etcd ${version} is too old to be built here: ${advice}`);
+  const withoutGo = `etcd ${version} is not on this machine and there is no Go toolchain to build it: install Go, or ${advice}`;
+  await buildGoProgram(
+    { name: "etcd", module: MODULE, version, main: { source: MAIN }, failpoints, withoutGo },
+    folder,
+    options,
+  );
+}
+
+/**
+ * Builds a program into `folder`. It builds in a temporary folder and renames that, so concurrent builds do not
+ * interfere and the first to finish wins. Rejects with `TargetError`, or with `CommandFailure` if Go fails.
+ */
+export async function buildGoProgram(program: GoProgram, folder: string, options: BuildOptions): Promise<void> {
+  const { name, module, version, main } = program;
+  const cache = join(folder, "..");
+  makeDirectories(cache);
+  removeAbandoned(cache);
+  const work = mkdtempSync(join(cache, `${BUILD_PREFIX}${version}-`));
+  const environment = {
+    ...options.environment,
+    CGO_ENABLED: program.cgoTags === undefined ? "0" : "1",
+    GO111MODULE: "on",
+    GOWORK: "off",
+  };
+  const go: Go = async (...args) => {
+    const command = { environment, folder: work, signal: options.signal, timeoutMs: BUILD_TIMEOUT_MS };
+    const output = await runCommand(["go", ...args], command);
+    if (output === null) throw new TargetError(program.withoutGo);
+    return output;
+  };
+  try {
+    if ("source" in main) writeFileSync(join(work, "main.go"), main.source);
+    await go("mod", "init", `faultline/${name}`);
+    options.log(`building ${name} ${version} from its Go module: this takes a minute or more, and is cached`);
+    await go("get", `${module}@v${version}`);
+    const copy = program.failpoints === true ? await enableFailpoints(module, work, go) : null;
+    const tags = program.cgoTags === undefined ? [] : [`-tags=${program.cgoTags.join(",")}`];
+    await go("build", "-mod=mod", "-trimpath", ...tags, "-ldflags=-s -w", "-o", name, "path" in main ? main.path : ".");
+    if (copy !== null) rmSync(copy, { recursive: true });
+    moveInto(work, folder, name);
+  } finally {
+    rmSync(work, { recursive: true, force: true });
+  }
+}
+
+function moveInto(work: string, folder: string, name: string): void {
+  try {
+    renameSync(work, folder);
+  } catch (error) {
+    // A concurrent build finished first, and its result will do.
+    if (!existsSync(join(folder, name))) throw error;
+  }
+}
+
+/** Removes the temporary folders of builds that were killed. */
+function removeAbandoned(cache: string): void {
+  for (const name of readdirSync(cache)) {
+    if (!name.startsWith(BUILD_PREFIX)) continue;
+    const path = join(cache, name);
+    const age = Date.now() - (statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? Number.POSITIVE_INFINITY);
+    if (age > ABANDONED_MS) rmSync(path, { recursive: true, force: true });
+  }
+}

@@ -1,0 +1,68 @@
+/** Turns a plan's target into the value that the harness works with, and fills in the defaults. */
+
+import { assert } from "../../base/assert.ts";
+import type { MemberStatus } from "../cluster/probe.ts";
+import type { BuildIdentity } from "../model/build.ts";
+import type { LaunchedTarget, Target } from "../model/plan.ts";
+import { formatTarget } from "../plan/target.ts";
+import { goEtcdFlags } from "./command-line.ts";
+import { crashSignature } from "./crash-signature.ts";
+import type { BuildName, Program, ResolveContext, ServerBuild, TargetKind } from "./target.ts";
+
+type Kinds = readonly TargetKind<Target>[];
+
+const UNKNOWN_BUILD: BuildIdentity = { version: "unknown", commit: null, dirty: false };
+
+/** Describes the target without finding or building anything. Without `identity`, its version may be unknown. */
+export function describeTarget(target: LaunchedTarget, kinds: Kinds, identity?: BuildIdentity): ServerBuild {
+  return {
+    dataFormat: target.kind,
+    capabilities: [],
+    knownIssues: [],
+    peerDialing: "socks5",
+    flags: goEtcdFlags,
+    isReady: agreeOnLeader,
+    crashSignature,
+    ...kindOf(target, kinds).describe?.(target, identity),
+    traits: target.traits,
+  };
+}
+
+/** Describes the target once its executable or image has been found. */
+export function describeFound(
+  target: LaunchedTarget,
+  kinds: Kinds,
+  found: Partial<BuildName>,
+): ServerBuild & BuildName {
+  const { label = formatTarget(target, kinds), identity = UNKNOWN_BUILD } = found;
+  return { ...describeTarget(target, kinds, found.identity), label, identity };
+}
+
+/** Finds or builds the target's executable. Rejects with `TargetError`, or with the signal's reason. */
+export async function findProgram(target: LaunchedTarget, kinds: Kinds, context: ResolveContext): Promise<Program> {
+  const found = await kindOf(target, kinds).resolve(target, context);
+  return { ...describeFound(target, kinds, found), command: found.command };
+}
+
+/** Finds a cluster's initial target and the others, one at a time, because each may start a long build. */
+export async function findServers<Server>(
+  wanted: { readonly target: LaunchedTarget; readonly others?: ReadonlyMap<string, LaunchedTarget> },
+  find: (target: LaunchedTarget) => Promise<Server>,
+): Promise<{ readonly target: Server; readonly others: ReadonlyMap<string, Server> }> {
+  const target = await find(wanted.target);
+  const others = new Map<string, Server>();
+  for (const [name, other] of wanted.others ?? []) others.set(name, await find(other));
+  return { target, others };
+}
+
+function kindOf(target: LaunchedTarget, kinds: Kinds): TargetKind<Target> {
+  const kind = kinds.find(({ name }) => name === target.kind);
+  assert(kind !== undefined, "a plan is run with the registry that it was parsed with", { target: target.kind });
+  return kind;
+}
+
+function agreeOnLeader(statuses: readonly (MemberStatus | null)[]): boolean {
+  const first = statuses[0];
+  if (first === undefined || first === null || first.leaderId === 0n) return false;
+  return statuses.every((status) => status?.leaderId === first.leaderId && status.term === first.term);
+}

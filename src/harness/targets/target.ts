@@ -1,0 +1,176 @@
+/**
+ * The interface that every kind of target implements, built in or from a plugin. A target is the store under test. The
+ * rest of the harness never asks which target it has: it reads the `ServerBuild`, whose defaults describe a server that
+ * takes etcd's flags.
+ */
+
+import type { MemberStatus } from "../cluster/probe.ts";
+import type { BuildIdentity } from "../model/build.ts";
+import type { LogLevel, PlanFlags, PluginTarget, Target } from "../model/plan.ts";
+import type { Role } from "../model/roles.ts";
+import type { HasTraits } from "../model/store-traits.ts";
+import type { TargetSpec } from "../plan/target.ts";
+
+/** A kind of target that plans and `--target` can name. `Stored` is the target as plan.json records it. */
+export interface TargetKind<Stored extends Target = PluginTarget> extends TargetSpec<Stored> {
+  /** Finds or builds the server, to run it as a process. Rejects with `TargetError` if it is not available. */
+  resolve(target: Stored, context: ResolveContext): Executable | Promise<Executable>;
+  /**
+   * Returns what differs from the defaults. Must be quick and have no effects: it is called while a plan is validated,
+   * and again with the `identity` of the server that was found.
+   */
+  describe?(target: Stored, identity?: BuildIdentity): Partial<ServerBuild>;
+}
+
+export interface ResolveContext {
+  /** The environment of faultline itself, for PATH, HOME and XDG_CACHE_HOME. */
+  readonly environment: NodeJS.ProcessEnv;
+  /** Shows a line of progress. Call it before a slow step. */
+  readonly log: (text: string) => void;
+  readonly signal: AbortSignal;
+  /** The plan's faults will use the "disk-hooks" or "failpoints" capability. Default: false. */
+  readonly diskHooks?: boolean;
+}
+
+/** Names the build in reports. */
+export interface BuildName {
+  /** The build's display name, such as "etcd 3.7.3 (go1.26.8)". Default: the target as the plan writes it. */
+  readonly label: string;
+  /** The build's version and commit. Default: version "unknown". */
+  readonly identity: BuildIdentity;
+}
+
+export interface Executable extends Partial<BuildName> {
+  /** The program and its leading arguments. `ServerBuild.flags` follow. */
+  readonly command: readonly string[];
+}
+
+export interface ContainerImage extends Partial<BuildName> {
+  /**
+   * The image reference, which is pulled if the engine does not have it. The image's user must be able to write to
+   * /data.
+   */
+  readonly image: string;
+  /** The image's entry point. Required for `--runtime kubernetes`, unless the image is from the `ImageBuilder`. */
+  readonly entrypoint?: readonly string[];
+  /** Leading arguments for the image's entry point. `ServerBuild.flags` follow. */
+  readonly args?: readonly string[];
+}
+
+/** Builds container images. Each method resolves with an image reference, or rejects with `ImageError`. */
+export interface ImageBuilder {
+  /** Packs a binary that takes etcd's flags and `--version`, together with its shared libraries. */
+  fromBinary(binary: string, version: string): Promise<string>;
+  /** Uses the official image of an etcd release. Resolves with null if that is not available. */
+  fromRelease(version: string): Promise<string | null>;
+  /** Builds a stage of this package's docker/Dockerfile. */
+  fromStage(stage: string): Promise<string>;
+}
+
+/** What a server supports beyond partitions, kills and pauses. A fault that needs more is refused before the run. */
+export type ServerCapability =
+  /** Members can be added and removed through etcd's Cluster API. */
+  | "membership"
+  /** The data directory has etcd's layout, and may be filled, corrupted or lose power. */
+  | "disk-faults"
+  /** A cgroup I/O limit slows the server's syncs down. */
+  | "disk-throttling"
+  /** The server delays its syncs and drops unsynced writes on request (disks/disk-hooks.ts). */
+  | "disk-hooks"
+  /** The server accepts `--snapshot-catchup-entries`. */
+  | "catch-up-entries"
+  /** The server has etcd's failpoints, and serves gofail's endpoint at GOFAIL_HTTP (../failpoints.ts). */
+  | "failpoints"
+  /** The server accepts `--peer-auto-tls`. */
+  | "peer-tls"
+  /** With `--enable-pprof`, the server serves CPU profiles on its client port, for `--profile`. */
+  | "cpu-profiles";
+
+/** Known bugs, which `faultline hunt` avoids so that it does not keep finding them. Numbers are etcd-io/etcd issues. */
+export type KnownIssue =
+  /** A watch progress notification can overtake events (15220). */
+  | "progress-overtakes-events"
+  /**
+   * A watch from a compacted revision misses its delete (18089), or one from a future revision gets old events (20221).
+   */
+  | "watch-start-revision"
+  /** A waiter acquires a lock although its lease has expired (11456). */
+  | "lock-without-lease"
+  /** A transaction that reads a compacted revision fails on one member and is applied on the others (18667). */
+  | "compacted-read-in-txn"
+  /** A key that one transaction deleted and put is lost when that revision is compacted (22376). */
+  | "compaction-loses-rewrite"
+  /** A removed member panics on a Status request (21966). */
+  | "removed-member-panics"
+  /** The database has no checksums, so corrupted data is served. */
+  | "no-checksums";
+
+/** Settings with which a server is correct too, and runs code that its defaults rarely reach. */
+export interface ServerVariations {
+  /** The variables that switch on its internal assertions. */
+  readonly assertions?: Readonly<Record<string, string>>;
+  /** Groups of alternatives, each written like a plan's `flags`. A random plan takes at most one of each group. */
+  readonly flags: readonly (readonly PlanFlags[])[];
+}
+
+/** How a server is started and observed, and what it supports. */
+export interface ServerBuild extends HasTraits {
+  /** Builds with the same format can take over each other's data in an upgrade. Default: the kind's name. */
+  readonly dataFormat: string;
+  /** The etcd release, as the Status RPC reports it. If set, upgrades follow etcd's version skew rules. */
+  readonly version?: string;
+  /** The optional features that the server supports. Default: none. */
+  readonly capabilities: readonly ServerCapability[];
+  /** The server's known bugs, which `faultline hunt` avoids. Default: none. */
+  readonly knownIssues: readonly KnownIssue[];
+  /** What `faultline hunt` varies in how members are started. Default: nothing. */
+  readonly variations?: ServerVariations;
+  /**
+   * How a process is made to dial its peers through the proxies. "socks5", the default, sets HTTP_PROXY, which Go etcd
+   * honours. With "routes", `flags` must pass `MemberSettings.peerRoutes` to the server.
+   */
+  readonly peerDialing: "socks5" | "routes";
+  /** The arguments that configure one member. Default: Go etcd's flags. */
+  flags(member: MemberSettings): readonly string[];
+  /** Whether a new cluster is up, given each member's status (null: no response). Default: all name the same leader. */
+  isReady(statuses: readonly (MemberStatus | null)[]): boolean;
+  /**
+   * The cause of a crash in one line, from the end of the log; null if there is none. Default: Go's and Node's formats.
+   */
+  crashSignature(log: string): string | null;
+  /** The role that these members have in a target file. Absent for any other target. */
+  readonly role?: Role;
+  /** Finds or builds the image for containers and pods. Default: none, so the target runs only as processes. */
+  image?(context: ResolveContext, builder: ImageBuilder): ContainerImage | Promise<ContainerImage>;
+}
+
+/** A target that is ready to start as a process. */
+export type Program = ServerBuild & Required<Executable>;
+
+/** Extra flags by name, with the dashes: "--quota-backend-bytes". */
+export type MemberFlags = Readonly<Record<string, string | number | boolean>>;
+
+/** The configuration of one member for one start. */
+export interface MemberSettings {
+  readonly name: string;
+  /** The initial cluster token, which distinguishes clusters that have the same URLs. */
+  readonly token: string;
+  readonly dataDir: string;
+  readonly listenPeerUrl: string;
+  readonly listenClientUrl: string;
+  readonly advertiseClientUrl: string;
+  /** The advertised peer URL of every current member, including this one, by name. */
+  readonly initialCluster: ReadonlyMap<string, string>;
+  /** "existing" if the member joins a running cluster. */
+  readonly initialClusterState: "new" | "existing";
+  /** The proxy to dial for each peer, including spares. Empty if the network itself routes through the proxies. */
+  readonly peerRoutes: readonly { readonly name: string; readonly peerUrl: string; readonly proxyUrl: string }[];
+  readonly logLevel: LogLevel;
+  /** The plan's `flags` and those that its faults need, as `--name=value`. */
+  readonly extraFlags: readonly string[];
+}
+
+/** The target is not available on this machine. The message is one line with the cause and the remedy. Exit code 69. */
+export class TargetError extends Error {
+  override readonly name = "TargetError";
+}

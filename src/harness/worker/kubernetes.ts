@@ -1,0 +1,115 @@
+/** Gives a fan-out its Job on a Kubernetes cluster, in a namespace of its own. */
+import { nodeClock } from "../../env/node/clock.ts";
+import { RunError } from "../run/error.ts";
+import type { SeriesContext } from "../run/series.ts";
+import type { Pod } from "../runtimes/kubernetes/api/objects.ts";
+import type { Permission } from "../runtimes/kubernetes/api/permissions.ts";
+import { PodAdmitter } from "../runtimes/kubernetes/namespace/pod-admitter.ts";
+import { RunNamespace } from "../runtimes/kubernetes/namespace/run-namespace.ts";
+import { fetchFolder, sendFiles } from "../runtimes/kubernetes/pods/files.ts";
+import { followLog } from "../runtimes/kubernetes/pods/log.ts";
+import { requireSameBuild } from "../runtimes/kubernetes/pods/same-build.ts";
+import type { KubernetesSettings } from "../runtimes/kubernetes/settings.ts";
+import type { FanOutRuntime } from "./fan-out.ts";
+import type { JobState, ShardJob } from "./job.ts";
+import {
+  failedShardsOf,
+  JOB_NAME,
+  type Job,
+  jobManifest,
+  type PodSize,
+  podStateOf,
+  shardPod,
+  whyJobFailed,
+} from "./manifest.ts";
+import { INBOX, WORK_FOLDER } from "./protocol.ts";
+
+export const JOB_PERMISSIONS: readonly Permission[] = [
+  { group: "batch", resource: "jobs", verbs: ["create", "list", "delete"] },
+];
+
+const DELETE_TIMEOUT_MS = 10_000;
+
+export interface KubernetesFanOut {
+  /** The command, for messages. */
+  readonly name: string;
+  readonly parallel: number;
+  readonly size: PodSize;
+  readonly settings: KubernetesSettings;
+}
+
+/** Contacts the cluster only once a Job is asked for. */
+export function kubernetesRuntime(
+  { name, parallel, size, settings }: KubernetesFanOut,
+  { environment, progress, interruption }: SeriesContext,
+): FanOutRuntime {
+  const { signal } = interruption;
+  const log = (text: string): void => progress.log(text);
+  const asInterrupt = (error: unknown): never => {
+    throw interruption.by === null
+      ? error
+      : new RunError("interrupted before the first pod was ready", interruption.by);
+  };
+  return {
+    parallel,
+    clock: nodeClock,
+    startTimeoutMs: settings.startTimeoutMs,
+    async withJob(needs, body) {
+      const opening = RunNamespace.open({
+        settings,
+        run: name,
+        permissions: JOB_PERMISSIONS,
+        environment,
+        log,
+        signal,
+      });
+      const namespace = await opening.catch(asInterrupt);
+      try {
+        const template = await new PodAdmitter(namespace)
+          .adapt(shardPod(needs, size, settings), signal)
+          .catch(asInterrupt);
+        await namespace.create("jobs", jobManifest(needs, template), signal).catch(asInterrupt);
+        const placement = needs.isExclusive ? ", each on a node of its own (--shared-nodes waives that)" : "";
+        log(`${needs.shards} ${needs.shards === 1 ? "pod" : "pods"} in the namespace ${namespace.name}${placement}`);
+        return await body(jobIn(namespace, needs.shards));
+      } finally {
+        await deleteJob(namespace);
+        await namespace.close();
+      }
+    },
+  };
+}
+
+/**
+ * A namespace deletes its pods before its Job. An evicted pod that awaits its replacement would then keep its finalizer
+ * for ever, because the Job can create no pod in a terminating namespace. Never rejects.
+ */
+async function deleteJob(namespace: RunNamespace): Promise<void> {
+  const call = { body: { propagationPolicy: "Background" }, signal: AbortSignal.timeout(DELETE_TIMEOUT_MS) };
+  // If the API server is away, the deletion of the namespace reports that.
+  await namespace.api.call("DELETE", `${namespace.path("jobs")}/${JOB_NAME}`, call).catch(() => undefined);
+}
+
+function jobIn(namespace: RunNamespace, shards: number): ShardJob {
+  return {
+    read: () => readState(namespace, shards),
+    followLog: (pod, onLine, signal) => followLog(namespace, pod, onLine, signal),
+    checkImage: (pod, signal) => requireSameBuild(namespace, pod, signal),
+    deliver: (pod, file, text, signal) =>
+      sendFiles(namespace, pod, `${WORK_FOLDER}/${INBOX}`, new Map([[file, text]]), signal),
+    download: (pod, from, to) => fetchFolder(namespace, pod, from, to),
+  };
+}
+
+async function readState(namespace: RunNamespace, shards: number): Promise<JobState> {
+  // The Job is read first, so that the pods that explain a failed shard are at least as recent.
+  const [job] = await namespace.list<Job>("jobs");
+  const pods = (await namespace.list<Pod>("pods")).map(podStateOf);
+  const lacksPods = new Set(pods.map(({ shard }) => shard)).size < shards;
+  return {
+    pods,
+    failedShards: failedShardsOf(job, shards),
+    failure: whyJobFailed(job),
+    warning: lacksPods ? await namespace.lastWarning(JOB_NAME) : null,
+  };
+}

@@ -1,0 +1,118 @@
+/** The process in each pod of a fan-out: does the coordinator's tasks one at a time, and reports through its log. */
+import { mkdirSync, readFileSync, realpathSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { filesystemOf, inspectMachine } from "../host/environment.ts";
+import { EXIT, SIGNAL_EXITS } from "../model/exit.ts";
+import type { Interruption } from "../run/hooks.ts";
+import { Series, type SeriesContext } from "../run/series.ts";
+import {
+  HEARTBEAT_MS,
+  INBOX,
+  type Message,
+  messageFile,
+  recordLine,
+  type Task,
+  type WorkerRecord,
+} from "./protocol.ts";
+
+const INBOX_POLL_MS = 100;
+/** Without a task for this long, the coordinator is presumed dead. It must leave time to fetch a large run folder. */
+const IDLE_TIMEOUT_MS = 30 * 60_000;
+
+export interface WorkerOptions {
+  /** The worker's volume. */
+  readonly folder: string;
+  readonly tasks: readonly Task<never, unknown>[];
+  /** Aborted when the pod is told to terminate. */
+  readonly terminated: AbortSignal;
+  readonly environment: NodeJS.ProcessEnv;
+  /** Writes a line to the pod's log. */
+  readonly write: (line: string) => void;
+}
+
+export class Worker {
+  readonly #options: WorkerOptions;
+  readonly #stop = new AbortController();
+  readonly #context: SeriesContext;
+  #records = 0;
+  #messages = 0;
+  #isIdle = true;
+  #idleSinceMs = performance.now();
+
+  constructor(options: WorkerOptions) {
+    this.#options = options;
+    const signal = AbortSignal.any([this.#stop.signal, options.terminated]);
+    const interruption: Interruption = {
+      signal,
+      get by() {
+        return signal.aborted ? "SIGTERM" : null;
+      },
+      again: new Promise(() => undefined),
+    };
+    const log = (text: string): void => this.#send({ type: "log", text });
+    const progress = { log, status: () => undefined, end: () => undefined };
+    this.#context = { progress, interruption, environment: options.environment };
+  }
+
+  /**
+   * Works until the coordinator sends `exit`, and resolves with the exit code. A pod that is told to terminate waits
+   * for that too, because its files vanish with it; its exit code is not 0, so that the Job may replace it.
+   */
+  async run(): Promise<number> {
+    const { folder, terminated } = this.#options;
+    mkdirSync(join(folder, INBOX), { recursive: true });
+    const { cpu, cores, node } = inspectMachine();
+    this.#send({ type: "hello", machine: { cpu, cores, node, filesystem: filesystemOf(realpathSync(folder)) } });
+    const heartbeat = setInterval(() => this.#send({ type: "alive", isIdle: this.#isIdle }), HEARTBEAT_MS);
+    try {
+      for (;;) {
+        const message = this.#receive();
+        if (message?.type === "exit") return terminated.aborted ? SIGNAL_EXITS.SIGTERM : EXIT.pass;
+        if (message?.type === "stop") this.#stop.abort();
+        else if (message?.type === "task") void this.#work(message.name, message.input);
+        else if (terminated.aborted && this.#messages === 0) return SIGNAL_EXITS.SIGTERM;
+        else if (this.#isIdle && performance.now() - this.#idleSinceMs > IDLE_TIMEOUT_MS) return EXIT.inconclusive;
+        else await sleep(INBOX_POLL_MS);
+      }
+    } finally {
+      clearInterval(heartbeat);
+    }
+  }
+
+  /** The next message, or null if it has not arrived in full. */
+  #receive(): Message | null {
+    const file = join(this.#options.folder, INBOX, messageFile(this.#messages));
+    try {
+      const message = JSON.parse(readFileSync(file, "utf8")) as Message;
+      rmSync(file);
+      this.#messages++;
+      return message;
+    } catch (error) {
+      if (error instanceof SyntaxError || (error as NodeJS.ErrnoException).code === "ENOENT") return null;
+      throw error;
+    }
+  }
+
+  async #work(name: string, input: unknown): Promise<void> {
+    const { tasks, folder } = this.#options;
+    const series = new Series(this.#context);
+    const report = (result: unknown): void => this.#send({ type: "result", result });
+    this.#isIdle = false;
+    const { error } = await series.run(null, async () => {
+      const task = tasks.find((one) => one.name === name);
+      if (task === undefined) throw new Error(`this image has no task ${name}`);
+      if (!series.isInterrupted) await task.run(input as never, { ...this.#context, folder, report });
+    });
+    // An interrupt ends some steps with an error. A violation is never that kind of error.
+    if (error === null || (series.isInterrupted && error.exitCode !== EXIT.safety))
+      this.#send({ type: "end", isStopped: series.isInterrupted });
+    else this.#send({ type: "error", exitCode: error.exitCode, text: error.text });
+    this.#isIdle = true;
+    this.#idleSinceMs = performance.now();
+  }
+
+  #send(record: WorkerRecord): void {
+    this.#options.write(recordLine(this.#records++, record));
+  }
+}

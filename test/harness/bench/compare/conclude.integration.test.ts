@@ -1,0 +1,173 @@
+/** The outcome and headline that follow from measured pairs, and how the report and Markdown show them. */
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import { comparisonText } from "../../../../src/commands/compare/text.ts";
+import type { Build, Comparison, Pair } from "../../../../src/harness/bench/compare/comparison.ts";
+import { conclude, type Findings, isDecided } from "../../../../src/harness/bench/compare/conclude.ts";
+import { markdownOfComparison } from "../../../../src/harness/bench/compare/markdown.ts";
+import { comparisonPage } from "../../../../src/harness/bench/compare/page.ts";
+import type { Threshold, ThresholdResult } from "../../../../src/harness/model/threshold.ts";
+import { HOSTILE } from "../../report/example.ts";
+import { fitsItsWindow, inBrowser, NO_BROWSER } from "../../report/in-browser.ts";
+import { type ByMetric, CAPACITY, CPU, findingsOf, MEMORY, P50, P99, PUT_P50, pairOf } from "./simulated.ts";
+
+/** Pairs with these ratios of B to A, plus or minus 1 %. */
+function pairsWith(ratios: ByMetric, count = 10): readonly Pair[] {
+  return Array.from({ length: count }, (_, i) => pairOf((name) => (ratios[name] ?? 1) * (0.991 + i / 500)));
+}
+
+/** Pairs in which one metric is far too noisy to decide. */
+function noisy(metric: string): readonly Pair[] {
+  return Array.from({ length: 10 }, (_, i) => pairOf((name) => (name !== metric ? 1 : i % 2 === 0 ? 2 : 0.5)));
+}
+
+function comparisonOf(findings: Findings, targetOfB = "ts"): Comparison {
+  const build = (target: string): Build => ({
+    target,
+    label: "etcd-ts",
+    build: { version: "0.1.0", commit: "f09421d0123", dirty: true },
+    promises: { verdict: "kept", headline: "passed", run: "run-1", flushed: null },
+    capacityPerSecond: 5000,
+  });
+  return {
+    version: 1,
+    run: "compare-1",
+    command: "faultline compare 'ts=<old>' ts",
+    startedAt: "2026-01-01T00:00:00.000Z",
+    plan: "steady",
+    seed: 1,
+    ratePerSecond: 1000,
+    looks: [10],
+    tookMs: 480_000,
+    interrupted: false,
+    a: build("ts=<old>"),
+    b: build(targetOfB),
+    label: "<rc1>",
+    pairs: findings.pairs,
+    ...conclude(findings),
+  };
+}
+
+test("a significant regression in any default metric fails, and leads the headline", () => {
+  const regressions = { [CPU]: 1.1, [P50]: 1.3, [PUT_P50]: 1.3, [P99]: 2, [CAPACITY]: 0.7, [MEMORY]: 1.3 };
+  for (const [metric, ratio] of Object.entries(regressions)) {
+    const { exitCode, headline, outcome } = conclude(findingsOf(pairsWith({ [metric]: ratio })));
+    assert.deepEqual([exitCode, outcome.reasons.length], [1, 1], metric);
+    assert.ok(headline.startsWith(`Regression in ts against ts=<old>: ${metric} ${ratio > 1 ? "+" : "-"}`), headline);
+  }
+});
+
+test("an equal or a much better build passes", () => {
+  for (const ratios of [{}, { [CPU]: 0.1, [P50]: 0.1, [CAPACITY]: 10, [MEMORY]: 0.1 }]) {
+    const findings = findingsOf(pairsWith(ratios));
+    const { exitCode, headline } = conclude(findings);
+    assert.equal(exitCode, 0);
+    assert.match(headline, /^No regression in ts against ts=<old>: request\.steady\.cpu /);
+    assert.deepEqual([isDecided(findings, false), isDecided(findings, true)], [false, true]);
+  }
+});
+
+test("an undecided CPU limit or --limit is inconclusive; any other undecided default is a warning", () => {
+  const open = conclude(findingsOf(noisy(CPU)));
+  assert.equal(open.exitCode, 3);
+  assert.match(open.headline, /^Inconclusive: request\.steady\.cpu .*: (about \d+|more than 1,000) more pairs would/);
+  for (const metric of [P50, PUT_P50, P99, CAPACITY, MEMORY]) {
+    const { exitCode, headline, outcome } = conclude(findingsOf(noisy(metric)));
+    assert.equal(exitCode, 0);
+    assert.ok(headline.endsWith(`; inconclusive: ${metric}`), headline);
+    assert.equal(outcome.notes.filter(({ kind }) => kind === "warning").length, 1);
+    assert.equal(isDecided(findingsOf(noisy(metric)), true), false, "more pairs may still prove a regression");
+    assert.equal(conclude(findingsOf(noisy(metric), [`${metric} ${metric === CAPACITY ? "-" : "+"}20%`])).exitCode, 3);
+  }
+});
+
+test("a large regression ends a comparison after three pairs, unless it is a tail latency or within its limit", () => {
+  for (const ratios of [{ [P50]: 100 }, { [CAPACITY]: 0.1 }]) {
+    assert.equal(isDecided(findingsOf(pairsWith(ratios, 2)), false), false);
+    assert.equal(isDecided(findingsOf(pairsWith(ratios, 3)), false), true);
+    const { exitCode, headline } = conclude(findingsOf(pairsWith(ratios, 3)));
+    assert.equal(exitCode, 1);
+    assert.match(headline, /^Regression .*\(over 3 times worse in all 3 pairs, limit [+-]20 %\)$/);
+  }
+  assert.equal(isDecided(findingsOf([...pairsWith({ [P50]: 100 }, 3), pairOf(() => 1)]), false), false);
+  assert.equal(isDecided(findingsOf(pairsWith({ [P99]: 100 }, 3)), false), false);
+  assert.equal(isDecided(findingsOf(pairsWith({ [P50]: 4 }, 3), [`${P50} +500%`]), false), false);
+});
+
+test("a build that saves CPU by rejecting requests fails; a baseline that rejects them proves nothing", () => {
+  const withErrors = (side: "a" | "b", count = 10): Findings =>
+    findingsOf(
+      pairsWith({ [CPU]: 0.8 }).map((pair, i) => ({
+        ...pair,
+        [side]: { ...pair[side], "put.steady.errors": i < count ? 0.03 : 0 },
+      })),
+    );
+  const { exitCode, headline } = conclude(withErrors("b"));
+  assert.deepEqual(
+    [exitCode, headline],
+    [1, "The builds did not do the same work: put error rate 0 % in ts=<old>, 3 % in ts"],
+  );
+  assert.equal(conclude(withErrors("a")).exitCode, 3);
+  assert.equal(conclude(withErrors("b", 6)).exitCode, 3);
+  assert.equal(conclude(withErrors("b", 2)).exitCode, 0);
+});
+
+test("good pairs do not make up for a failed run or missing evidence", () => {
+  const good = findingsOf(pairsWith({}));
+  const crash = { subject: "pair 11, run of ts", kind: "crash", summary: "n1 crashed" } as const;
+  const crashed = conclude({ ...good, evidence: [...good.evidence, crash] });
+  assert.deepEqual([crashed.exitCode, crashed.headline], [1, "n1 crashed"]);
+  assert.equal(conclude({ ...good, evidence: good.evidence.slice(1) }).exitCode, 3);
+  assert.equal(conclude({ ...good, pairs: [] }).exitCode, 3);
+});
+
+test("a threshold applies to B's median run, or its worst for an outage, and a timeout misses any limit", () => {
+  const verdictOf = (figure: string, values: readonly (number | null)[]): string => {
+    const threshold: Threshold = { text: figure, figure, comparison: "<", limit: 10 };
+    const thresholdRuns = values.map((value): ThresholdResult[] => [
+      { ...threshold, verdict: value !== null && value < 10 ? "met" : "missed", value, unit: "ns", samples: 100 },
+    ]);
+    return conclude({ ...findingsOf(pairsWith({})), thresholds: [threshold], thresholdRuns }).outcome.status;
+  };
+  assert.equal(verdictOf("put.steady.p99", [1, 1, 20]), "PASS");
+  assert.equal(verdictOf("put.steady.outage", [1, 1, 20]), "FAIL");
+  assert.equal(verdictOf("put.steady.p99", [1, 1, null]), "PASS");
+  assert.equal(verdictOf("put.steady.p99", [1, null, null]), "FAIL");
+  assert.equal(verdictOf("put.steady.p99", []), "INCONCLUSIVE");
+});
+
+test("every output shows the outcome and the builds, and escapes user text", () => {
+  const withoutP99 = pairsWith({ [CPU]: 1.1 }).map((pair) => ({ ...pair, b: { ...pair.b, [P99]: 0 } }));
+  const slower = comparisonOf(findingsOf(withoutP99));
+  const text = comparisonText(slower, "report.html");
+  assert.match(text, /^FAIL {2}Regression in ts against ts=<old>: request\.steady\.cpu \+10\.0 % \(/);
+  assert.match(text, /^ts: etcd-ts, build 0\.1\.0 \(f09421d-dirty\), label <rc1>$/m);
+  assert.match(markdownOfComparison(slower), /label \\<rc1\\>/);
+  const page = comparisonPage(slower);
+  assert.match(page, /<header><span class="badge invalid">FAIL<\/span>/);
+  assert.match(page, /aria-label="10 pairs, median \+10\.0 %"/);
+  assert.ok(!/<old>|<rc1>|<script/.test(page), "user text is escaped");
+  assert.ok(!page.includes("NaN") && !page.includes("undefined"));
+  assert.match(comparisonPage(comparisonOf(findingsOf([]))), /Performance was not compared/);
+});
+
+test("Chromium renders the report without errors at a width of 400 pixels", { skip: NO_BROWSER }, async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "faultline-comparison-"));
+  t.after(() => rmSync(folder, { recursive: true, force: true }));
+  const page = join(folder, "report.html");
+  const findings = findingsOf(pairsWith({ [CPU]: 1.1 }));
+  const thresholds = [
+    { text: "put.steady.outage < 1s", figure: "put.steady.outage", comparison: "<", limit: 1e9 } as const,
+  ];
+  writeFileSync(page, comparisonPage(comparisonOf({ ...findings, thresholds }, HOSTILE)));
+  await inBrowser(page, { width: 400, dark: true }, async (opened) => {
+    assert.equal(
+      await opened.evaluate("document.querySelectorAll('.chart circle').length"),
+      10 * findings.limits.length,
+    );
+    await fitsItsWindow(opened);
+  });
+});

@@ -1,0 +1,217 @@
+/** The read-modes benchmark with fake runs: its plans, budget, outcome, table and report. */
+
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import { conclusionsOf } from "../../../../src/harness/bench/read-modes/conclusions.ts";
+import { metricsOfRun } from "../../../../src/harness/bench/read-modes/metrics.ts";
+import { type BenchmarkConfig, type ClusterSetup, setupsOf } from "../../../../src/harness/bench/read-modes/options.ts";
+import { readModesReport } from "../../../../src/harness/bench/read-modes/page.ts";
+import { planOf, type WrittenPlan } from "../../../../src/harness/bench/read-modes/plan.ts";
+import { measureReadModes, type ReadModesResult } from "../../../../src/harness/bench/read-modes/series.ts";
+import { tableOf } from "../../../../src/harness/bench/read-modes/table.ts";
+import { paceWithin, totalMs } from "../../../../src/harness/bench/read-modes/time.ts";
+import { saturationWarnings } from "../../../../src/harness/load/saturation.ts";
+import { comparisonsOf } from "../../../../src/harness/metrics/comparisons.ts";
+import { EXIT } from "../../../../src/harness/model/exit.ts";
+import { decideOutcome, kindOfExitCode } from "../../../../src/harness/model/outcome.ts";
+import type { ClassSummary, NamedIntervalSummary, Samples } from "../../../../src/harness/model/samples.ts";
+import type { Verdict } from "../../../../src/harness/model/verdict.ts";
+import { parsePlan } from "../../../../src/harness/plan/plan.ts";
+import { BUILT_IN } from "../../../../src/harness/registry.ts";
+import { RunError } from "../../../../src/harness/run/error.ts";
+import type { RunResult } from "../../../../src/harness/run/run.ts";
+import { fitsItsWindow, inBrowser, NO_BROWSER } from "../../report/in-browser.ts";
+import { onlyOwnScripts } from "../../report/scripts-of-page.ts";
+import { FakeContext } from "../../run/series-context.ts";
+
+const CONFIG: BenchmarkConfig = { targets: ["ts", "etcd@3.7.3"], members: [1, 3], delaysMs: [0, 5], pace: 1 };
+
+test("the generated plan is valid for every cluster size and the maximum number of delays", () => {
+  const widest: BenchmarkConfig = {
+    targets: ["ts"],
+    members: [1, 2, 3, 7],
+    delaysMs: [0, 1, 5, 20, 50, 100],
+    pace: 3.3,
+  };
+  for (const setup of setupsOf(widest)) {
+    const plan = parsePlan(JSON.stringify(planOf(setup)), "p", () => 1, BUILT_IN);
+    const cuts = plan.faults.filter(({ fault }) => fault.kind === "partition");
+    assert.equal(cuts.length, setup.members < 3 ? 0 : 2 * setup.delaysMs.length);
+    const asksFollowers = JSON.stringify(plan.phases).includes("follower");
+    assert.equal(asksFollowers, setup.members > 1);
+  }
+});
+
+test("the pace fills the budget, and is below 1 if the budget is too small", () => {
+  for (const minutes of [10, 60]) {
+    const pace = paceWithin(minutes * 60_000, CONFIG);
+    const spentMs = totalMs(setupsOf({ ...CONFIG, pace }));
+    assert.ok(Math.abs(spentMs / 60_000 - minutes) < 0.01, `${spentMs} ms of ${minutes} minutes`);
+  }
+  assert.ok(paceWithin(60_000, CONFIG) < 1);
+});
+
+const BUCKET_NS = 500e6;
+
+/** A fake run in which every request succeeds, except linearizable reads through the leader while it is partitioned. */
+function runOf(written: WrittenPlan, exitCode: number): RunResult {
+  const plan = parsePlan(JSON.stringify(written), "p", () => 1, BUILT_IN);
+  const stretches: NamedIntervalSummary[] = [];
+  const series: Samples["series"][number][] = [];
+  const stretchStaleness: NonNullable<Verdict["stretchStaleness"]>[number][] = [];
+  let startNs = 0;
+  for (const phase of plan.phases) {
+    const cut = plan.faults.find((fault) => fault.phase === phase.name && fault.fault.kind === "partition");
+    const durationNs = (cut?.durationMs ?? phase.durationMs) * 1e6;
+    const classes = Object.keys(phase.mix).map((name): ClassSummary => {
+      const ns = name === "get-serializable" ? 1e6 : 4e6;
+      const latency = { count: 1000, p50Ns: ns, p99Ns: 2 * ns, p999Ns: null, maxNs: 3 * ns };
+      return { class: name as ClassSummary["class"], ok: 900, failed: 0, unknown: 100, perSecond: 1e9 / ns, latency };
+    });
+    const name = cut?.name ?? phase.name;
+    stretches.push({
+      name,
+      phase: phase.name,
+      loop: phase.loop.kind,
+      faults: cut === undefined ? [] : [cut.name],
+      startNs,
+      durationNs,
+      classes,
+      watchDelivery: { count: 0, p50Ns: null, p99Ns: null, p999Ns: null, maxNs: null },
+      serverCpuMicrosPerOperation: 50,
+      clientCpuMicrosPerOperation: 10,
+      outagesNs: {},
+    });
+    const refuses = cut !== undefined && phase.name.includes("leader, leader partitioned");
+    for (let atNs = startNs; atNs < startNs + durationNs; atNs += BUCKET_NS)
+      for (const one of ["get-serializable", "get-linearizable"] as const) {
+        const isLost = refuses && one === "get-linearizable" && atNs < startNs + durationNs - 1e9;
+        series.push({ atNs, class: one, ok: isLost ? 0 : 50, failed: 0, unknown: isLost ? 50 : 0, p50Ns: 1, p99Ns: 1 });
+      }
+    const worst = { reads: 10, stale: 1, worstRevisions: 1 };
+    stretchStaleness.push({ window: name, member: "n1", ...worst, worstNs: cut === undefined ? 0 : 2e9 });
+    startNs += durationNs;
+  }
+  const machine = { cpu: "c", cores: 2, filesystem: "ext4", fsyncP99Ns: 1e6, node: "20", faultlineVersion: "1" };
+  const environment = { ...machine, warnings: [] };
+  const startLag = { p99Ns: 1e6 };
+  const capacity = stretches.filter(({ loop }) => loop === "closed");
+  // The rounds through a follower vary too much to tell the modes apart.
+  const comparisons = comparisonsOf(plan.phases, ({ mix, ask, slices = 0 }) =>
+    Array.from({ length: slices }, (_, i) =>
+      "get-serializable" in mix ? 1000 : ask === "follower" && i % 2 ? 4000 : 250,
+    ),
+  );
+  const samples = {
+    command: "faultline run x",
+    capacity,
+    comparisons,
+    stretches,
+    series,
+    bucketNs: BUCKET_NS,
+    environment,
+    startLag,
+  };
+  const outcome = decideOutcome(["run"], [{ subject: "run", kind: kindOfExitCode(exitCode), summary: "ended" }]);
+  const verdict = { outcome, exitCode, headline: `ended with ${exitCode}`, stretchStaleness };
+  return { samples, verdict, leases: null, reportPath: "out/run/report.html" } as unknown as RunResult;
+}
+
+/** Runs the benchmark with these exit codes or errors, in order. It is interrupted if there are too few of them. */
+async function measured(ends: readonly (number | Error)[], config = CONFIG): Promise<ReadModesResult> {
+  let index = 0;
+  const context = new FakeContext();
+  const run = async (plan: WrittenPlan): Promise<RunResult> => {
+    const end = ends[index++] as number | Error;
+    if (index >= ends.length && index < setupsOf(config).length) context.interruption.by = "SIGINT";
+    if (end instanceof Error) throw end;
+    return runOf(plan, end);
+  };
+  return measureReadModes(config, run, context);
+}
+
+test("targets alternate, and a failed run does not stop the others", async () => {
+  const result = await measured([0, new RunError("no Go here", "environment"), 0, 2]);
+  assert.deepEqual(
+    result.runs.map(({ target, members, said }) => [target, members, said]),
+    [
+      ["ts", 1, "ended with 0"],
+      ["etcd@3.7.3", 1, "no Go here"],
+      ["ts", 3, "ended with 0"],
+      ["etcd@3.7.3", 3, "ended with 2"],
+    ],
+  );
+  // A run with a consistency violation contributes no metrics.
+  assert.deepEqual([...new Set(result.figures.map(({ target }) => target))], ["ts"]);
+});
+
+test("the exit code is the most severe one, and a run without a result is never a pass", async () => {
+  const codeOf = async (...ends: readonly (number | Error)[]): Promise<number> =>
+    (await measured([...ends])).outcome.exitCode;
+  const environment = new RunError("no Go here", "environment");
+  assert.equal(await codeOf(0, 0, 0, 0), EXIT.pass);
+  assert.equal(await codeOf(0, environment, 0, 3), EXIT.environment);
+  assert.equal(await codeOf(0, 0, 0, 3), EXIT.inconclusive);
+  assert.equal(await codeOf(0, 1, 0, 3), EXIT.gate);
+  assert.equal(await codeOf(0, new Error("a bug"), 0, 0), EXIT.bug);
+  assert.equal(await codeOf(0, new Error("a bug"), 2, 0), EXIT.safety);
+  assert.equal(await codeOf(environment, environment, environment, environment), EXIT.environment);
+});
+
+test("the table pairs both modes of each scenario, and success rates count only reads during the partition", async () => {
+  const { figures } = await measured([0, 0, 0, 0]);
+  const [healthy, cut] = tableOf(figures);
+  assert.equal(healthy?.rows.length, 2 * (1 + 2 * 2));
+  assert.equal(cut?.rows.length, 2 * 2 * 2);
+  const row = ["3", "0 ms", "leader", "ts", "1,000 / 250", "4.00 (4.00 to 4.00)", "50.0 µs / 50.0 µs"];
+  assert.equal(healthy?.rows[4]?.[5], "cannot tell (0.25 to 4.00)");
+  assert.deepEqual(healthy?.rows[2], [...row, "1.00 ms / 4.00 ms", "2.00 ms / 8.00 ms", "never"]);
+  assert.deepEqual(cut?.rows[0]?.slice(2, 5), ["isolated leader", "ts", "100 % / 0 %"]);
+  assert.equal(cut?.rows[0]?.at(-1), "2.00 s");
+  assert.deepEqual(
+    healthy?.rows.slice(2, 4).map((cells) => cells[3]),
+    ["ts", "etcd@3.7.3"],
+  );
+  assert.match(
+    conclusionsOf(figures)[0] ?? "",
+    /^ts, 3 members 5 ms apart, through a follower: .* 1\.00 ms instead of 4\.00 ms/,
+  );
+});
+
+test("a throughput that the load generator limited is shown as a lower bound", () => {
+  const [setup] = setupsOf(CONFIG) as [ClusterSetup];
+  const { samples, verdict } = runOf(planOf(setup), 0);
+  const { phases } = parsePlan(JSON.stringify(planOf(setup)), "p", () => 1, BUILT_IN);
+  const warnings = saturationWarnings(phases, [{ phase: "0 ms, leader, serializable", busy: 1 }]);
+  const metrics = metricsOfRun(setup, { ...samples, environment: { ...samples.environment, warnings } }, verdict);
+  assert.equal(tableOf(metrics)[0]?.rows[0]?.[4], "≥ 1,000 / 250");
+});
+
+test("the report escapes user text, and renders even if nothing was measured", async () => {
+  const nothing = await measured([new RunError("<b>no</b> Go", "environment")], { ...CONFIG, targets: ["ts"] });
+  const empty = await readModesReport(nothing, "faultline bench", (path) => path);
+  assert.match(empty, /&lt;b&gt;no&lt;\/b&gt; Go/);
+  assert.doesNotMatch(empty, /<figure/);
+  const full = await readModesReport(await measured([0, 0, 0, 0]), "faultline bench", (path) => `to/${path}`);
+  assert.match(full, /<a href="to\/out\/run\/report\.html">/);
+  assert.match(full, /<svg/);
+});
+
+test("Chromium renders the report without errors at a width of 400 pixels, and its chart becomes interactive", {
+  skip: NO_BROWSER,
+}, async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "faultline-read-modes-"));
+  t.after(() => rmSync(folder, { recursive: true, force: true }));
+  const text = await readModesReport(await measured([0, 0, 0, 0]), "faultline bench", (path) => path);
+  onlyOwnScripts(text);
+  const page = join(folder, "read-modes.html");
+  writeFileSync(page, text);
+  await inBrowser(page, { width: 400, dark: false }, async (opened) => {
+    await fitsItsWindow(opened);
+    await opened.evaluate("document.querySelector('.chart').dispatchEvent(new PointerEvent('pointerenter'))");
+    await opened.until("document.querySelector('[data-live=true] svg') !== null");
+  });
+});

@@ -1,0 +1,234 @@
+/** Tests conformance without a server: the scope, missing responses, the verdicts and the report. */
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import type { Method } from "../../../src/base/codec.ts";
+import type { Input } from "../../../src/client/request.ts";
+import { compare, op } from "../../../src/client/txn.ts";
+import { GrpcError, StatusCode } from "../../../src/grpc/status.ts";
+import { completeRows, ROWS, selectRows } from "../../../src/harness/conformance/catalogue.ts";
+import { evidenceOfTarget, type TargetConformance } from "../../../src/harness/conformance/conformance.ts";
+import { conformanceReport } from "../../../src/harness/conformance/page.ts";
+import type { Observation, RowStatus } from "../../../src/harness/conformance/result.ts";
+import type { Row } from "../../../src/harness/conformance/row.ts";
+import { COMPACTED, FUTURE_REVISION } from "../../../src/harness/conformance/rows/errors.ts";
+import { runRows } from "../../../src/harness/conformance/runner.ts";
+import { Scope } from "../../../src/harness/conformance/scope.ts";
+import { type Channel, requestOf, Store } from "../../../src/harness/conformance/store.ts";
+import { resultOf, type StoreFacts, verdictOf } from "../../../src/harness/conformance/verdict.ts";
+import { createRequest } from "../../../src/harness/conformance/watcher.ts";
+import { decideOutcome } from "../../../src/harness/model/outcome.ts";
+import { DEVIATIONS, type Profile } from "../../../src/harness/model/store-traits.ts";
+import { Auth, Cluster, Election, KV, Lease, Lock, Maintenance, Watch } from "../../../src/proto/gen/rpc.ts";
+
+/** A store whose every call ends with `error`. */
+function failing(error: GrpcError, isDisposable = true) {
+  const sent: string[] = [];
+  const channel = {
+    callUnary({ path }: Method<unknown, unknown>) {
+      sent.push(path);
+      return Promise.reject(error);
+    },
+    stream(_method: unknown, _options: unknown, handler: { closed(error: GrpcError): void }) {
+      queueMicrotask(() => handler.closed(error));
+      return { send() {}, end() {}, cancel() {} };
+    },
+    close() {},
+  } as unknown as Channel;
+  const store = new Store({ channels: [channel], scope: new Scope("/own/"), isDisposable, timeoutMs: 1000 });
+  return { sent, context: { store, loadMs: 0, outage: async () => {}, signal: new AbortController().signal } };
+}
+
+/** The rows of the group "member" reserve a port, which the unit tier forbids. */
+const WITHOUT_SOCKETS = selectRows({ skip: ["member"], powerLoss: true });
+
+test("a timeout or a lost connection leaves every row not tested, even one that expects an error", async () => {
+  for (const error of [
+    new GrpcError(StatusCode.DEADLINE_EXCEEDED, "deadline exceeded"),
+    new GrpcError(StatusCode.UNAVAILABLE, "connection closed"),
+    new GrpcError(StatusCode.UNKNOWN, "context deadline exceeded"),
+  ])
+    for (const row of WITHOUT_SOCKETS) {
+      const { status, cause } = (await runRows([row], failing(error).context)).get(row) as Observation;
+      assert.deepEqual([row.id, status, cause], [row.id, "not-tested", "no-response"]);
+    }
+});
+
+test("after five rows without a response, the others are not attempted", async () => {
+  const { context, sent } = failing(new GrpcError(StatusCode.UNAVAILABLE, "connection closed"));
+  const causes = [...(await runRows(WITHOUT_SOCKETS, context)).values()].map(({ cause }) => cause);
+  assert.deepEqual(causes.slice(4, 6), ["no-response", "stopped"]);
+  assert.equal(sent.length, 5);
+});
+
+test("an error makes a row unsupported, wrong or not tested, according to what the row sent", async () => {
+  for (const [id, code, message, expected] of [
+    ["put.create", StatusCode.UNIMPLEMENTED, "no", "unsupported"],
+    ["put.create", StatusCode.PERMISSION_DENIED, "etcdserver: permission denied", "not-tested"],
+    ["range.key", StatusCode.UNIMPLEMENTED, "its setup fails", "not-tested"],
+    ["lease.revoke-unknown", StatusCode.UNKNOWN, "lease revoke is not supported", "unsupported"],
+    ["range.future-revision", StatusCode.UNKNOWN, FUTURE_REVISION.message, "supported"],
+    ["range.error-code", StatusCode.UNKNOWN, FUTURE_REVISION.message, "wrong"],
+    ["lease.revoke-unknown", StatusCode.NOT_FOUND, "no such lease", "wrong"],
+    ["lease.revoke-unknown", StatusCode.NOT_FOUND, "etcdserver: requested lease not found", "supported"],
+  ] as const) {
+    const [observation] = (
+      await runRows(selectRows({ only: [id] }), failing(new GrpcError(code, message)).context)
+    ).values();
+    assert.equal(observation?.status, expected, `${id}: ${message}`);
+  }
+});
+
+test("a compaction that the row did not ask for is wrong, unless other clients share the cluster", async () => {
+  const row: Row = { id: "range.past", title: "", run: (t) => t.call(KV.Range, { ...t.all, revision: 2 }) };
+  const error = new GrpcError(StatusCode.OUT_OF_RANGE, COMPACTED.message);
+  assert.equal((await runRows([row], failing(error, true).context)).get(row)?.status, "wrong");
+  assert.equal((await runRows([row], failing(error, false).context)).get(row)?.status, "not-tested");
+});
+
+test("the scope allows only the run's own keys and leases", () => {
+  const scope = new Scope("/own/");
+  scope.leases.add(5n);
+  const allows = <Request>(method: Method<Request, unknown>, input: Input<Request>): boolean =>
+    scope.allows(method.path, requestOf(method, input));
+  const key = "/own/a";
+  const inside = [
+    allows(KV.DeleteRange, { key: "/own/", rangeEnd: "/own0" }),
+    allows(KV.Txn, { compare: [compare(key, { version: 0 })], success: [op.put({ key, lease: 5n })] }),
+    allows(Lease.LeaseRevoke, { id: 5n }),
+  ];
+  assert.deepEqual(inside, [true, true, true]);
+  const outside = [
+    allows(KV.Put, { key: "/own0" }),
+    allows(KV.Put, { key: "/own" }),
+    allows(KV.Put, {}),
+    allows(KV.Put, { key, lease: 6n }),
+    allows(KV.DeleteRange, { key, rangeEnd: "\0" }),
+    allows(KV.DeleteRange, { key, rangeEnd: "/own0\0" }),
+    allows(KV.Txn, { compare: [compare("/other", { version: 0 })] }),
+    allows(KV.Txn, { failure: [op.txn({ success: [op.deleteRange({ key: "/other" })] })] }),
+    allows(Watch.Watch, createRequest({ key: "/", rangeEnd: "0" })),
+    allows(Lock.Lock, { name: "/other", lease: 5n }),
+    allows(Election.Resign, { leader: { name: key, key: "/other" } }),
+    allows(Lease.LeaseRevoke, { id: 6n }),
+    allows(Lease.LeaseLeases, {}),
+    allows(KV.Compact, {}),
+    ...[Auth, Cluster, { ...Maintenance, Status: KV.Compact }]
+      .flatMap((service) => Object.values(service))
+      .map(({ path }) => scope.allows(path, {})),
+  ];
+  assert.equal(outside.indexOf(true), -1);
+});
+
+test("a row that leaves the scope without saying so is stopped before its request is sent", async () => {
+  const { context, sent } = failing(new GrpcError(StatusCode.UNKNOWN, "sent"), false);
+  const row: Row = { id: "compact.unmarked", title: "", run: (t) => t.call(KV.Compact, { revision: 1 }) };
+  await assert.rejects(runRows([row], context), /not disposable/);
+  assert.deepEqual(sent, []);
+});
+
+const PLAIN: StoreFacts = { version: "3.7.0", knownIssues: [], deviations: [] };
+
+/** A target whose rows are all supported, apart from `statuses`. */
+function targetWith(
+  statuses: Readonly<Record<string, RowStatus>>,
+  {
+    profile = "etcd" as Profile,
+    facts = PLAIN,
+    selected = completeRows({}),
+    crashed = [] as string[],
+    text = "why",
+  } = {},
+) {
+  const exchanges = [{ method: text, request: { [text]: text }, expected: text, actual: text }];
+  const rows = selected.map((row) =>
+    resultOf(row, { status: statuses[row.id] ?? "supported", detail: text, exchanges, durationMs: 1 }, facts),
+  );
+  const verdicts = (["etcd", "kubernetes"] as const).map((one) => verdictOf(one, rows, completeRows({}), crashed));
+  const about = { target: text, description: text, version: text, disposable: true, deviations: facts.deviations };
+  const target: TargetConformance = { ...about, profile, crashed, verdicts, rows };
+  const outcome = decideOutcome([text], evidenceOfTarget(target, false));
+  return { target, outcome, summary: [outcome.exitCode, ...verdicts.map(({ answer }) => answer)] };
+}
+
+test("the exit code follows the chosen profile, and each verdict follows its own rows", () => {
+  const profile = "kubernetes";
+  const old: StoreFacts = { version: "3.4.23", knownIssues: ["lock-without-lease"], deviations: ["no-key-version"] };
+  const granted = { facts: old, text: "Lock.Lock: succeeded, expected an error" };
+  for (const [i, [{ summary }, ...expected]] of (
+    [
+      [targetWith({}), 0, "yes", "yes"],
+      [targetWith({ "txn.update": "wrong" }), 2, "no", "no"],
+      [targetWith({ "delete.key": "unsupported" }), 1, "no", "yes"],
+      [targetWith({ "delete.key": "wrong" }, { profile }), 0, "no", "yes"],
+      [targetWith({ "txn.update": "not-tested" }, { profile }), 3, "unknown", "unknown"],
+      [targetWith({ "txn.update": "not-tested", "put.create": "wrong" }), 2, "no", "unknown"],
+      [targetWith({}, { crashed: ["n1"] }), 1, "no", "no"],
+      [targetWith({}, { selected: selectRows({ only: ["range"] }) }), 0, "unknown", "unknown"],
+      [targetWith({}, { selected: selectRows({ only: ["lock"] }), profile }), 3, "unknown", "unknown"],
+      [targetWith({ "range.stream": "unsupported" }), 1, "no", "yes"],
+      [targetWith({ "range.stream": "wrong" }, { facts: old }), 2, "no", "no"],
+      [targetWith({ "range.stream": "unsupported", "lock.lost-lease": "wrong" }, granted), 0, "yes", "yes"],
+      [targetWith({ "lock.lost-lease": "wrong" }, { facts: old, text: "Lock.Unlock: another error" }), 2, "no", "yes"],
+      [targetWith({ "lock.lost-lease": "not-tested" }, { facts: old }), 3, "unknown", "yes"],
+      [targetWith({ "lock.lost-lease": "wrong" }), 2, "no", "yes"],
+      [targetWith({ "key.version": "wrong" }, { facts: old, text: "version is 0, expected 2" }), 0, "no", "yes"],
+      [targetWith({ "key.version": "wrong" }, { facts: old, text: "version is 3, expected 2" }), 2, "no", "yes"],
+    ] as const
+  ).entries())
+    assert.deepEqual(summary, expected, `case ${i}`);
+  assert.equal(targetWith({}).target.verdicts[1]?.summary, "safe under Kubernetes: yes (power loss not tested)");
+  assert.equal(
+    targetWith({ "range.key": "unsupported", "txn.update": "wrong", "txn.delete": "wrong" }).target.verdicts[1]
+      ?.summary,
+    "safe under Kubernetes: no, because txn.update and txn.delete are wrong, and range.key is unsupported",
+  );
+});
+
+test("a known bug is unsafe under Kubernetes, unless kube-apiserver avoids it", () => {
+  const facts: StoreFacts = { ...PLAIN, knownIssues: ["watch-start-revision", "progress-overtakes-events"] };
+  const summaryOf = (id: string, text: string) => targetWith({ [id]: "wrong" }, { facts, text }).summary;
+  assert.deepEqual(summaryOf("compact.watch-delete", "events has length 1, expected 2"), [0, "yes", "no"]);
+  assert.deepEqual(summaryOf("delivery.progress-not-ahead", "header.revision is 9,"), [0, "yes", "yes"]);
+});
+
+test("a deviation or a known bug excuses only its own difference in a row", () => {
+  const facts: StoreFacts = { ...PLAIN, deviations: DEVIATIONS };
+  const compacted = `'${COMPACTED.message}'`;
+  for (const [id, named, other] of [
+    ["compact.range", `succeeded, expected ${compacted}`, `UNKNOWN 'oops', expected ${compacted}`],
+    ["compact.watch", "canceled is false, expected true", "compact_revision is 99, expected 4"],
+    ["compact.invalid", `succeeded, expected ${compacted}`, `succeeded, expected '${FUTURE_REVISION.message}'`],
+    ["key.consecutive-revisions", "header.revision is 9, expected 8", "header.revision is 7, expected at least 8"],
+    ["consistency.serializable", "header.revision is 7, expected at least 8", "kvs has length 2, expected 1"],
+    ["maintenance.header", 'header.member_id is "1", expected "2"', "header is absent, expected {}"],
+  ] as const) {
+    const codes = [named, other].map((text) => targetWith({ [id]: "wrong" }, { facts, text }).outcome.exitCode);
+    assert.deepEqual(codes, [0, 2], id);
+  }
+  assert.deepEqual(
+    ROWS.filter(({ bug, deviation, symptom }) => (bug ?? deviation) && !symptom),
+    [],
+  );
+});
+
+test("a store's text stays text in the report", () => {
+  const { target, outcome } = targetWith({ "txn.update": "wrong" }, { text: '"><img src=x>' });
+  const page = conformanceReport({ outcome, targets: [target, target] }, target.target, target.target);
+  assert.ok(page.includes("&lt;img src=x&gt;") && !page.includes("<img"));
+});
+
+test("a misspelt or empty selection is an error", () => {
+  assert.throws(() => selectRows({ only: ["wach"] }), /no row or group "wach"; did you mean watch\?/);
+  assert.throws(() => selectRows({ only: ["lock"], skip: ["lock"] }), /leave no row/);
+  assert.throws(() => selectRows({ only: ["durability.power-loss"] }), /requires --power-loss/);
+});
+
+test("the table in the docs has exactly the rows of the catalogue", () => {
+  const documented = [...readFileSync("docs/conformance.md", "utf8").matchAll(/^\| ([a-z]+\.[a-z-]+) \|/gm)];
+  assert.deepEqual(
+    documented.map(([, id]) => id),
+    ROWS.map(({ id }) => id),
+    "run npm run generate:conformance",
+  );
+});

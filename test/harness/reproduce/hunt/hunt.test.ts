@@ -1,0 +1,132 @@
+/** How a hunt groups failures, splits its budget and decides its outcome, with fake runs. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { decideOutcome } from "../../../../src/harness/model/outcome.ts";
+import { parsePlan } from "../../../../src/harness/plan/plan.ts";
+import { BUILT_IN } from "../../../../src/harness/registry.ts";
+import { type HuntResult, hunt } from "../../../../src/harness/reproduce/hunt/hunt.ts";
+import { outcomeOfHunt } from "../../../../src/harness/reproduce/hunt/outcome.ts";
+import { anomaliesOf } from "../../../../src/harness/reproduce/trials/failure.ts";
+import type { TrialRecord } from "../../../../src/harness/reproduce/trials/trial.ts";
+import { Series } from "../../../../src/harness/run/series.ts";
+import { FakeContext } from "../../run/series-context.ts";
+
+const plan = parsePlan(
+  "{ name: p, phases: [{ name: p, closed: { concurrency: 1 }, duration: 1s, mix: { put: 1 } }], checks: [watch] }",
+  "p",
+  () => 1,
+  BUILT_IN,
+);
+
+type Ends = Readonly<Record<number, Partial<TrialRecord>>>;
+
+/** Plans 3, 5 and 6 have a violation, and plan 4 has an inconclusive check. */
+const SOME: Ends = {
+  3: { broken: ["watch (Ordered)", "lease"] },
+  4: { odd: ["watch undecided"] },
+  5: { broken: ["watch (Ordered)"] },
+  6: { broken: ["lease"] },
+};
+
+/** Runs a hunt in which each run takes one second on the fake clock. */
+async function runHunt(
+  budgetMs: number,
+  ends: Ends = SOME,
+  shrunk: string[] = [],
+  log: string[] = [],
+): Promise<HuntResult> {
+  const context = new FakeContext();
+  context.progress.log = (text) => void log.push(text);
+  return await hunt(new Series(context, { budgetMs }), {
+    plansMax: 100,
+    run: async (number) => {
+      context.clockMs += 1000;
+      return {
+        plan,
+        broken: [],
+        odd: [],
+        unproven: [],
+        idle: [],
+        passed: !(number in ends),
+        folder: `run ${number}`,
+        ...ends[number],
+      };
+    },
+    shrink: async ({ folder }, failure, stopped) => {
+      while (!stopped()) context.clockMs += 1000;
+      shrunk.push(`${failure} of ${folder} until ${context.clockMs / 1000} s`);
+      return null;
+    },
+    discard: ({ folder }) => log.push(`${folder} is removed`),
+  });
+}
+
+test("equal failures form one group, and the remaining budget goes to shrinking the first run of each violation", async () => {
+  const shrunk: string[] = [];
+  const { plans, kinds } = await runHunt(20_000, SOME, shrunk);
+  assert.equal(plans, 12);
+  assert.deepEqual(
+    kinds.map(({ failure, count, first }) => [failure, count, first.folder]),
+    [
+      ["watch (Ordered)", 2, "run 3"],
+      ["watch undecided", 1, "run 4"],
+      ["lease", 1, "run 6"],
+    ],
+  );
+  assert.deepEqual(shrunk, ["watch (Ordered) of run 3 until 16 s", "lease of run 6 until 20 s"]);
+});
+
+test("a hunt with nothing to shrink spends its whole budget on plans", async () => {
+  assert.equal((await runHunt(20_000, { 4: { odd: ["too little was answered"] } })).plans, 20);
+  assert.deepEqual(await runHunt(3000), { plans: 3, passed: 3, kinds: [], idle: [] });
+});
+
+test("a run whose fault had no effect is reported, and does not count as passed", async () => {
+  const log: string[] = [];
+  const ends = { 1: { unproven: ["fault kill could not be verified: n1 runs"] } };
+  assert.deepEqual(await runHunt(3000, ends, [], log), { plans: 3, passed: 2, kinds: [], idle: [] });
+  assert.deepEqual(log, ["p: fault kill could not be verified: n1 runs"]);
+});
+
+test("a check with nothing to check is reported, and counts as idle if that happens in most of its runs", async () => {
+  const log: string[] = [];
+  const idle = { idle: ["watch"] };
+  assert.deepEqual(await runHunt(3000, { 1: idle }, [], log), { plans: 3, passed: 2, kinds: [], idle: [] });
+  assert.deepEqual(log, ["p: nothing to check for watch"]);
+  assert.deepEqual((await runHunt(3000, { 0: idle, 2: idle })).idle, ["watch"]);
+});
+
+test("only ten runs of a group keep their folders, but all are counted", async () => {
+  const log: string[] = [];
+  const ends = Array.from({ length: 12 }, () => ({ odd: ["watch undecided"] }));
+  assert.equal((await runHunt(12_000, ends, [], log)).kinds[0]?.count, 12);
+  assert.deepEqual(
+    log.filter((text) => text.endsWith("removed")),
+    ["run 10 is removed", "run 11 is removed"],
+  );
+});
+
+test("a new violation gets a group of its own, even behind a frequent one", async () => {
+  const ends = Array.from({ length: 12 }, (_, i) => ({ broken: ["watch (Ordered)", i < 11 ? "lease" : "crash (x)"] }));
+  const { kinds } = await runHunt(20_000, ends);
+  assert.deepEqual(
+    kinds.map(({ failure, count }) => `${failure}: ${count}`),
+    ["watch (Ordered): 11", "crash (x): 1"],
+  );
+});
+
+test("a hunt passes only if no run failed and at least half were conclusive", async () => {
+  const exitCodeOf = async (ends: Ends, interruptedBy: "SIGINT" | null = null) =>
+    outcomeOfHunt(await runHunt(10_000, ends), { interruptedBy, durationMs: 0, detailsOf: () => [] }).exitCode;
+  const undecided = (count: number): Ends => Object.fromEntries(Array.from({ length: count }, (_, i) => [i, {}]));
+  const outcome = decideOutcome(["run"], [{ subject: "liveness", kind: "liveness", summary: "every put failed" }]);
+  const stuck = { odd: anomaliesOf({ checks: [], outcome }) };
+  assert.equal(await exitCodeOf({}), 0);
+  assert.equal(await exitCodeOf(undecided(5)), 0);
+  assert.equal(await exitCodeOf(undecided(6)), 3);
+  assert.equal(await exitCodeOf({ 1: { odd: ["watch undecided"] } }), 3);
+  assert.equal(await exitCodeOf({ 1: stuck }), 1);
+  assert.equal(await exitCodeOf({ 1: { broken: ["crash (no room)"] } }), 1);
+  assert.equal(await exitCodeOf({}, "SIGINT"), 130);
+  assert.equal(await exitCodeOf({ 1: stuck, 2: { broken: ["lease", "crash"] } }, "SIGINT"), 2);
+});

@@ -1,0 +1,151 @@
+/** How the supervisor classifies a member's exits, and when it restarts the member. */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import type { MemberExit } from "../../../../src/harness/cluster/cluster.ts";
+import { isCrash, RESTART_DELAY_MS } from "../../../../src/harness/cluster/driver.ts";
+import { logTail, ManagedProcess } from "../../../../src/harness/host/managed-process.ts";
+import { ProcessRegistry } from "../../../../src/harness/host/pid-registry.ts";
+import { Supervisor } from "../../../../src/harness/runtimes/process/supervisor.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
+import { eventually, IDLE, temporaryDirectory } from "../../cluster/support.ts";
+
+const timeout = 30_000;
+
+interface Supervised {
+  readonly supervisor: Supervisor;
+  readonly exits: MemberExit[];
+  readonly pids: number[];
+  readonly clock: ManualClock;
+}
+
+function supervise(t: TestContext, command: readonly string[]): Supervised {
+  const runDir = temporaryDirectory(t, () => supervisor.stop(0));
+  const registry = new ProcessRegistry(runDir, { keepData: false });
+  const exits: MemberExit[] = [];
+  const pids: number[] = [];
+  const clock = new ManualClock();
+  const supervisor = new Supervisor({
+    member: "n1",
+    start: () => ManagedProcess.start({ name: "n1", command, logFile: join(runDir, "logs", "n1.log"), registry }),
+    clock,
+    started: (pid) => pids.push(pid),
+    exited: (exit) => exits.push(exit),
+  });
+  return { supervisor, exits, pids, clock };
+}
+
+test("a member killed from outside is reported as unplanned and restarted after a second", { timeout }, async (t) => {
+  for (const signal of ["SIGKILL", "SIGTERM"] as const) {
+    const { supervisor, exits, pids, clock } = supervise(t, IDLE);
+    supervisor.start();
+    process.kill(pids[0] as number, signal);
+    await eventually(() => exits.length === 1);
+    assert.deepEqual(exits, [{ member: "n1", code: null, signal, planned: false, crashed: false }]);
+    assert.equal(supervisor.process, null);
+    clock.advance(RESTART_DELAY_MS - 1);
+    assert.equal(pids.length, 1);
+    clock.advance(1);
+    assert.equal(pids.length, 2);
+    assert.notEqual(supervisor.process, null);
+    await supervisor.stop(20_000);
+  }
+});
+
+test("a member that fails on its own has crashed and stays down", { timeout }, async (t) => {
+  for (const code of ["process.exit(4)", "process.abort()"]) {
+    const { supervisor, exits, clock } = supervise(t, [process.execPath, "-e", code]);
+    supervisor.start();
+    await eventually(() => exits.length === 1);
+    assert.equal(exits[0]?.crashed, true, code);
+    assert.equal(clock.started, 0, "no restart is scheduled");
+  }
+});
+
+test("a joining member that found no cluster is restarted, and a later crash still counts", { timeout }, async (t) => {
+  const words = ["cannot fetch cluster info from peer urls", "out of range"];
+  const code = `console.error("panic: " + ${JSON.stringify(words)}[Math.sign(fs.fstatSync(2).size)]); process.exit(1)`;
+  const { supervisor, exits, clock } = supervise(t, [process.execPath, "-e", code]);
+  supervisor.start();
+  await eventually(() => exits.length === 1);
+  clock.advance(RESTART_DELAY_MS);
+  await eventually(() => exits.length === 2);
+  assert.deepEqual(
+    exits.map(({ crashed }) => crashed),
+    [false, true],
+  );
+});
+
+test("a member being removed may exit cleanly and stays down, but its crash still counts", { timeout }, async (t) => {
+  for (const code of [0, 4]) {
+    const { supervisor, exits, clock } = supervise(t, [process.execPath, "-e", `process.exit(${code})`]);
+    supervisor.removalExpected = true;
+    supervisor.start();
+    await eventually(() => exits.length === 1);
+    assert.deepEqual(exits, [{ member: "n1", code, signal: null, planned: code === 0, crashed: code !== 0 }]);
+    assert.equal(clock.started, 0, "no restart is scheduled");
+  }
+});
+
+test("an allowed crash counts as planned, and the member stays down", { timeout }, async (t) => {
+  const { supervisor, exits, clock } = supervise(t, [process.execPath, "-e", "process.exit(4)"]);
+  supervisor.crashAllowed = true;
+  supervisor.start();
+  await eventually(() => exits.length === 1);
+  assert.deepEqual(exits, [{ member: "n1", code: 4, signal: null, planned: true, crashed: false }]);
+  assert.equal(clock.started, 0, "no restart is scheduled");
+});
+
+test("a crash during a requested shutdown counts as a crash", { timeout }, async (t) => {
+  const code = "process.on('SIGTERM', () => process.exit(4)); setTimeout(() => {}, 60_000); console.log('up')";
+  const { supervisor, exits } = supervise(t, [process.execPath, "-e", code]);
+  supervisor.start();
+  const { logFile } = supervisor.process as ManagedProcess;
+  await eventually(() => logTail(logFile) === "up");
+  await supervisor.terminate(20_000);
+  await eventually(() => exits.length === 1);
+  assert.deepEqual(exits, [{ member: "n1", code: 4, signal: null, planned: false, crashed: true }]);
+});
+
+test("requested exits are planned: after kill a member can be started again, after stop it cannot", {
+  timeout,
+}, async (t) => {
+  const { supervisor, exits, pids, clock } = supervise(t, IDLE);
+  supervisor.start();
+  supervisor.start();
+  assert.equal(pids.length, 1, "one process at a time");
+  await supervisor.kill();
+  assert.equal(supervisor.process, null);
+  supervisor.start();
+  assert.equal(pids.length, 2);
+  await supervisor.stop(20_000);
+  supervisor.start();
+  assert.equal(pids.length, 2);
+  assert.deepEqual(
+    exits.map((exit) => [exit.signal, exit.planned, exit.crashed]),
+    [
+      ["SIGKILL", true, false],
+      ["SIGTERM", true, false],
+    ],
+  );
+  assert.equal(clock.started, 0, "no restart is scheduled");
+});
+
+test("stop during the wait for a restart cancels it", { timeout }, async (t) => {
+  const { supervisor, exits, pids, clock } = supervise(t, IDLE);
+  supervisor.start();
+  process.kill(pids[0] as number, "SIGKILL");
+  await eventually(() => exits.length === 1);
+  await supervisor.stop(0);
+  clock.advance(RESTART_DELAY_MS);
+  assert.equal(pids.length, 1);
+});
+
+test("error codes and self-raised signals are crashes, and graceful exits and outside signals are not", () => {
+  const of = (code: number | null, signal: NodeJS.Signals | null): boolean => isCrash({ code, signal });
+  assert.deepEqual([of(1, null), of(70, null), of(null, "SIGABRT"), of(null, "SIGSEGV")], [true, true, true, true]);
+  assert.deepEqual(
+    [of(0, null), of(143, null), of(null, "SIGKILL"), of(null, "SIGTERM"), of(null, "SIGHUP")],
+    [false, false, false, false, false],
+  );
+});

@@ -1,0 +1,239 @@
+/** Regressions and baseline thresholds, over many suite runs in one reports directory. */
+import assert from "node:assert/strict";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { suiteRunResult } from "../../../src/commands/suite/text.ts";
+import { readSuiteHistory, SUITE_HISTORY_FILE } from "../../../src/harness/history/suite-history.ts";
+import { parseThreshold } from "../../../src/harness/metrics/thresholds.ts";
+import type { SuiteHost } from "../../../src/harness/model/suite-run.ts";
+import { BUILT_IN } from "../../../src/harness/registry.ts";
+import { annotationsOf } from "../../../src/harness/report/ci/github.ts";
+import { loadSuite } from "../../../src/harness/suite/load.ts";
+import type { DecidedSuiteRun } from "../../../src/harness/suite/outcome.ts";
+import type { Suite, SuitePlan } from "../../../src/harness/suite/suite.ts";
+import { type FakeSuiteRunner, fakeSuiteRunner, suiteOf } from "./fake-runner.ts";
+
+const HEAD = "name: own\nbudget: 10m\nmustFail: null\nplans: [steady]\n";
+const TRACKED = `${HEAD}metrics: [put.steady.p99]\n`;
+const FAILING = `${TRACKED}regressions: fail\n`;
+const GOOD = [5, 5.1, 4.9, 5, 5.2, 4.8];
+
+/**
+ * Runs the suite once for each p99 in milliseconds, or null for "not measured". Values above 10 come from another
+ * commit.
+ */
+async function runEach(
+  fake: FakeSuiteRunner,
+  text: string | Suite,
+  values: readonly (number | null)[],
+): Promise<DecidedSuiteRun[]> {
+  const suite = typeof text === "string" ? await suiteOf(text) : text;
+  const results: DecidedSuiteRun[] = [];
+  for (const ms of values)
+    results.push(
+      await fake.run(suite, () => ({
+        build: { version: "1.0", commit: (ms ?? 0) > 10 ? "bbbbbbb" : "aaaaaaa", dirty: false },
+        figures: ms === null ? [] : [{ name: "put.steady.p99", value: ms * 1e6, unit: "ns", better: "lower" }],
+      })),
+    );
+  return results;
+}
+
+function exitCodes(results: readonly DecidedSuiteRun[]): readonly number[] {
+  return results.map(({ exitCode }) => exitCode);
+}
+
+/** The `accepted` entry that the report suggests. */
+function accepting({ outcome }: DecidedSuiteRun): string {
+  return `accepted: [${/\{.*\}/.exec(outcome.reasons[0]?.details?.[0] ?? "")?.[0]}]\n`;
+}
+
+test("a fivefold regression fails once it is confirmed, names its size and builds, and passes once accepted", async (t) => {
+  const fake = fakeSuiteRunner(t);
+  assert.deepEqual(exitCodes(await runEach(fake, FAILING, GOOD)), [0, 0, 0, 0, 0, 0]);
+  const slow = await runEach(fake, FAILING, [25, 25, 25, 25, null]);
+  assert.deepEqual(exitCodes(slow), [0, 0, 1, 1, 1]);
+  const confirmed = slow[2] as DecidedSuiteRun;
+  const sentence =
+    "Regression in put.steady.p99 of steady on ts: 5.00 times (5.00 ms to 25.0 ms) since 2026-01-07, between 1.0 (aaaaaaa) and 1.0 (bbbbbbb)";
+  assert.ok(suiteRunResult(confirmed, "").text.split("\n")[0]?.includes(sentence), confirmed.headline);
+  assert.ok(annotationsOf(confirmed.outcome)[0]?.includes(sentence));
+  assert.match(
+    readFileSync(join(fake.reports, "index.html"), "utf8"),
+    /1 open regression<.*>put\.steady\.p99<.* steady on ts.*5\.00 times/s,
+  );
+  const accepted = `${FAILING}${accepting(confirmed)}`;
+  assert.deepEqual(exitCodes(await runEach(fake, accepted, [25, 25, 125, 125, 125])), [0, 0, 0, 0, 1]);
+});
+
+test("by default a regression is a warning, and an entry for another metric accepts nothing", async (t) => {
+  const fake = fakeSuiteRunner(t);
+  const [warned] = (await runEach(fake, TRACKED, [...GOOD, 25, 25, 25])).slice(-1) as [DecidedSuiteRun];
+  assert.equal(warned.exitCode, 0);
+  assert.match(annotationsOf(warned.outcome)[0] ?? "", /^::warning .*Regression in put\.steady\.p99/);
+  const other = `${FAILING}accepted: [{ since: 2026-01-07, metric: put.steady.p50 }]\n`;
+  assert.deepEqual(exitCodes(await runEach(fake, other, [25, 5])), [1, 0], "and a fix passes at once");
+});
+
+test("a regression that coincides with a slower host is inconclusive, and says so", async (t) => {
+  const fake = fakeSuiteRunner(t);
+  await runEach(fake, FAILING, GOOD);
+  fake.machine = { cpu: 4_000_000 };
+  const [, , last] = await runEach(fake, FAILING, [25, 25, 25]);
+  assert.equal(last?.exitCode, 3);
+  assert.match(last?.headline ?? "", /the host's cpu probe changed too, 4\.00 times/);
+});
+
+/** Rewrites the history as if the selected suite runs had been on another host. */
+function moveHost(
+  { reports }: FakeSuiteRunner,
+  host: Partial<SuiteHost>,
+  isSelected: (i: number) => boolean = () => true,
+): void {
+  const moved = readSuiteHistory(reports).suiteRuns.map((one, i) =>
+    isSelected(i) ? { ...one, machine: { ...one.machine, ...host } } : one,
+  );
+  writeFileSync(join(reports, SUITE_HISTORY_FILE), moved.map((one) => `${JSON.stringify(one)}\n`).join(""));
+}
+
+test("an update of Node within its major version keeps the baseline, and is named where it coincides", async (t) => {
+  const [fake, node] = [fakeSuiteRunner(t), `${process.version.split(".")[0]}.0.99`];
+  await runEach(fake, FAILING, GOOD);
+  moveHost(fake, { node });
+  const results = await runEach(fake, FAILING, [25, 25, 25]);
+  assert.deepEqual(exitCodes(results), [0, 0, 1]);
+  assert.ok(results[2]?.headline.includes(`; Node changed too, from ${node} to ${process.version}`));
+});
+
+test("an open regression persists across a change of host until it is accepted", async (t) => {
+  const fake = fakeSuiteRunner(t);
+  await runEach(fake, FAILING, [...GOOD, 25, 25, 25]);
+  moveHost(fake, { cpu: "a retired CPU" });
+  const results = await runEach(fake, FAILING, [25, 25, 25, 25]);
+  assert.deepEqual(exitCodes(results), [3, 3, 3, 3], "also once the new host has a baseline");
+  const last = results.at(-1) as DecidedSuiteRun;
+  assert.match(last.headline, /^Regression .* since 2026-01-07, .* open on another kind of host \(a retired CPU, /);
+  assert.deepEqual(exitCodes(await runEach(fake, `${FAILING}${accepting(last)}`, [25])), [0]);
+});
+
+test("a host with a baseline from before another host's regression uses its own baseline", async (t) => {
+  const fake = fakeSuiteRunner(t);
+  await runEach(fake, FAILING, [5, 5, 5, ...GOOD, 25, 25, 25]);
+  moveHost(fake, { cpu: "another CPU" }, (i) => i >= 3);
+  assert.deepEqual(exitCodes(await runEach(fake, FAILING, [5])), [0]);
+});
+
+test("a drift names its first and latest build, and is accepted at its present level", async (t) => {
+  const fake = fakeSuiteRunner(t);
+  const drifting = Array.from({ length: 21 }, (_, i) => 8 * 1.02 ** i);
+  const results = await runEach(fake, FAILING, drifting);
+  assert.equal(exitCodes(results).indexOf(1), 19);
+  const last = results.at(-1) as DecidedSuiteRun;
+  assert.match(last.headline, /since 2026-01-02, a gradual drift between 1\.0 \(aaaaaaa\) and 1\.0 \(bbbbbbb\)/);
+  assert.deepEqual(exitCodes(await runEach(fake, `${FAILING}${accepting(last)}`, [12, 12])), [0, 0]);
+});
+
+/** The suite `text`, with its plan at another rate. */
+function atRate(rate: number, text: string): Promise<Suite> {
+  return loadSuite("-", { registry: BUILT_IN }, text.replace("[steady]", `[{ plan: steady, rate: ${rate} }]`));
+}
+
+function seriesNotes(results: readonly DecidedSuiteRun[]): readonly (string | undefined)[] {
+  return results.map(({ outcome }) => outcome.notes.find(({ subject }) => subject === "series of steady")?.summary);
+}
+
+test("an edited plan starts a new series and says so once, and a revert continues the old one", async (t) => {
+  const fake = fakeSuiteRunner(t);
+  await runEach(fake, await atRate(100, FAILING), GOOD);
+  const edited = await runEach(fake, await atRate(900, FAILING), [25]);
+  const note = "steady: the plan changed (phases) after 2026-01-06, so its metrics start a new series";
+  assert.ok(suiteRunResult(edited[0] as DecidedSuiteRun, "").text.includes(note));
+  assert.ok(readFileSync(join(fake.reports, "index.html"), "utf8").includes(note));
+  edited.push(...(await runEach(fake, await atRate(900, FAILING), [25, 25, 25])));
+  assert.deepEqual(exitCodes(edited), [0, 0, 0, 0]);
+  assert.deepEqual(seriesNotes(edited), [note, undefined, undefined, undefined]);
+  const page = readFileSync(join(fake.reports, "index.html"), "utf8");
+  assert.match(page, /<g class="edit"><title>Wed 7 Jan: the plan changed \(phases\)/);
+  assert.match(page, /No change points/);
+  const reverted = await runEach(fake, await atRate(100, FAILING), [25, 25, 25]);
+  assert.match(seriesNotes(reverted)[0] ?? "", /continue the series that ended on 2026-01-06$/);
+  assert.deepEqual(exitCodes(reverted), [0, 0, 1]);
+});
+
+test("an edit does not hide an open regression, which ends when it is accepted or shown to be fixed", async (t) => {
+  const fake = fakeSuiteRunner(t);
+  await runEach(fake, await atRate(100, FAILING), [...GOOD, 25, 25, 25]);
+  const [edited] = (await runEach(fake, await atRate(900, FAILING), [5])) as [DecidedSuiteRun];
+  assert.equal(edited.exitCode, 3);
+  assert.match(edited.headline, /^Regression .* since 2026-01-07, .*; it was open when the plan changed/);
+  assert.deepEqual(exitCodes(await runEach(fake, await atRate(900, `${FAILING}${accepting(edited)}`), [5])), [0]);
+  assert.deepEqual(exitCodes(await runEach(fake, await atRate(100, FAILING), [25, 5])), [1, 0]);
+  assert.deepEqual(exitCodes(await runEach(fake, await atRate(900, FAILING), [5])), [0]);
+});
+
+test("a baseline threshold is neither missed nor measured again because of an edit", async (t) => {
+  const [fake, suite] = [fakeSuiteRunner(t), `${HEAD}thresholds: [put.steady.p99 < baseline + 10%]\n`];
+  await runEach(fake, await atRate(100, suite), [5, 5]);
+  const results = await runEach(fake, await atRate(900, suite), [25, 25]);
+  assert.deepEqual([exitCodes(results), fake.ran.length], [[3, 0], 4]);
+  assert.match(results[0]?.headline ?? "", /no baseline yet, because the plan changed \(phases\)/);
+});
+
+test("a history without fingerprints keeps its series, unless the upgrade revised the shipped plan", async (t) => {
+  for (const isRevised of [false, true]) {
+    const [fake, suite] = [fakeSuiteRunner(t), await suiteOf(FAILING)];
+    const withFingerprints = (fingerprints: SuitePlan["fingerprints"]): Suite => ({
+      ...suite,
+      entries: suite.entries.map((entry) => ({ ...entry, fingerprints })),
+    });
+    await runEach(fake, withFingerprints({}), GOOD);
+    const upgraded = withFingerprints({ ts: { id: "a", keys: {}, ...(isRevised ? { isRevised } : {}) } });
+    const results = await runEach(fake, upgraded, [25, 25, 25]);
+    assert.deepEqual(exitCodes(results), [0, 0, isRevised ? 0 : 1]);
+    assert.equal(/changed with this version of faultline/.test(seriesNotes(results)[0] ?? ""), isRevised);
+  }
+});
+
+test("a metric keeps its baseline and chart when its alias is replaced, and a level of zero is shown as at most the floor", async (t) => {
+  const fake = fakeSuiteRunner(t);
+  const runWith = async (name: string, value: number): Promise<DecidedSuiteRun> =>
+    await fake.run(await suiteOf(`${HEAD}metrics: [${name}]\nregressions: fail\n`), () => ({
+      figures: [{ name, value, unit: "share", better: "lower" }],
+    }));
+  for (let i = 0; i < 6; i++) await runWith("put.steady.unanswered", 0);
+  for (let i = 0; i < 2; i++) await runWith("put.steady.errors", 0.04);
+  assert.match((await runWith("put.steady.errors", 0.04)).headline, /^Regression .* \(at most 0\.1 % to 4 %\)/);
+  const page = readFileSync(join(fake.reports, "index.html"), "utf8");
+  assert.deepEqual(page.match(/(?<=<figure id="chart-\d+"><h3><code>)[^<]+/g), ["put.steady.errors"]);
+});
+
+test("a suite that fails on regressions warns while it has no baseline", async (t) => {
+  const results = await runEach(fakeSuiteRunner(t), FAILING, [5, 5, 5, 5]);
+  assert.deepEqual(
+    results.map(({ outcome }) => outcome.notes.some(({ subject }) => subject === "regressions")),
+    [true, true, true, false],
+  );
+});
+
+test("a baseline threshold is inconclusive without a baseline, and a miss never becomes the baseline", async (t) => {
+  const [fake, suite] = [fakeSuiteRunner(t), `${HEAD}thresholds: [put.steady.p99 < baseline + 10%]\n`];
+  const results = await runEach(fake, suite, [5, 5.2, null, 5.8, 5.8, 5.8, 5.8, 5.8]);
+  assert.deepEqual(exitCodes(results), [3, 0, 3, 1, 1, 1, 1, 1]);
+  assert.match(results[0]?.headline ?? "", /no baseline yet/);
+  const last = results.at(-1) as DecidedSuiteRun;
+  assert.match(last.headline, /baseline \+ 10%: missed with 5\.80 ms \(baseline 5\.10 ms, limit 5\.61 ms\)/);
+  assert.equal(last.runs[0]?.times, 3, "a miss is measured again");
+  assert.match(fake.logged.at(-1) ?? "", /^MISSED .*: put\.steady\.p99 < baseline \+ 10%\n/);
+  assert.doesNotMatch(last.runs[0]?.command ?? "", /baseline/);
+  assert.deepEqual(exitCodes(await runEach(fake, `${suite}${accepting(last)}`, [5.8, 6.5])), [0, 1]);
+});
+
+test("a single run rejects a baseline threshold", () => {
+  const read = parseThreshold("put.steady.p99 < baseline + 10%", new Map([["put.steady.p50", "ns"]]));
+  assert.match(String(read), /a single run has no history and so no baseline/);
+});
+
+test("a suite cannot gate on regressions without tracking a metric", async () => {
+  await assert.rejects(suiteOf(`${HEAD}regressions: fail\n`), /regressions: no metric is tracked/);
+});

@@ -1,0 +1,144 @@
+/** Runs suites with scripted results instead of real clusters. */
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { TestContext } from "node:test";
+import type { StopSignal } from "../../../src/harness/model/events.ts";
+import { type Evidence, kindOfExitCode } from "../../../src/harness/model/outcome.ts";
+import type { Shard } from "../../../src/harness/model/suite-run.ts";
+import { checkSubject, RUN_SUBJECT, thresholdSubject } from "../../../src/harness/model/verdict.ts";
+import { BUILT_IN } from "../../../src/harness/registry.ts";
+import type { Attempt } from "../../../src/harness/suite/attempt.ts";
+import type { ProbeTimes } from "../../../src/harness/suite/host-probes.ts";
+import type { DecidedSuiteRun } from "../../../src/harness/suite/outcome.ts";
+import { parseSuite } from "../../../src/harness/suite/parse.ts";
+import type { RunRequest } from "../../../src/harness/suite/run-once.ts";
+import { UNSHARDED } from "../../../src/harness/suite/shard.ts";
+import type { Suite } from "../../../src/harness/suite/suite.ts";
+import { runSuite } from "../../../src/harness/suite/suite-run.ts";
+import { findShipped } from "./find.ts";
+
+/** The fields in which a scripted run differs from one that passed. */
+export type ScriptedResult = Partial<Attempt>;
+
+/** Called with "PLAN on TARGET" and the run's number, from 1. `stop` interrupts the suite run. */
+export type Script = (run: string, count: number, stop: (by: StopSignal) => void) => ScriptedResult;
+
+interface RunOptions {
+  readonly startOver?: boolean;
+  readonly version?: string;
+  readonly seed?: number | null;
+  readonly shard?: Shard;
+}
+
+const DAY_MS = 86_400_000;
+
+/**
+ * Derives the evidence that a real run would report from a scripted run's violations, crashes, thresholds and exit
+ * code.
+ */
+function evidenceImplied({ broken, crashes, missed, exitCode, headline: summary }: Attempt): readonly Evidence[] {
+  const evidence: Evidence[] = [
+    ...broken.map((check) => ({ subject: checkSubject(check), kind: "violation", summary }) as const),
+    ...(crashes.length > 0 ? [{ subject: RUN_SUBJECT, kind: "crash", summary: "n1 crashed" } as const] : []),
+    ...missed.map((text) => ({ subject: thresholdSubject(text), kind: "threshold", summary }) as const),
+  ];
+  return exitCode > 2 ? [...evidence, { subject: RUN_SUBJECT, kind: kindOfExitCode(exitCode), summary }] : evidence;
+}
+
+/** Runs suites in a temporary reports directory of its own. */
+export class FakeSuiteRunner {
+  readonly reports: string = mkdtempSync(join(tmpdir(), "faultline-suite-runs-"));
+  /** "PLAN on TARGET SEED" for each run so far. */
+  readonly ran: string[] = [];
+  readonly logged: string[] = [];
+  /** When the next suite run starts. Each starts a day after the previous one. */
+  startMs: number = Date.UTC(2026, 0, 1, 2);
+  /** The times that the host probes report. */
+  machine: ProbeTimes = { cpu: 1_000_000 };
+
+  async run(
+    suite: Suite,
+    script: Script,
+    { startOver = false, version = "1", seed = null, shard = UNSHARDED }: RunOptions = {},
+  ): Promise<DecidedSuiteRun> {
+    const now = new Date(this.startMs);
+    this.startMs += DAY_MS;
+    const controller = new AbortController();
+    let by: StopSignal | null = null;
+    const stop = (signal: StopSignal): void => {
+      by = signal;
+      controller.abort();
+    };
+    return await runSuite({
+      suite,
+      reportsDir: this.reports,
+      seed,
+      shard,
+      randomSeed: () => 5,
+      now: () => now,
+      startOver,
+      version,
+      program: "faultline",
+      environment: {},
+      progress: { log: (text) => void this.logged.push(text), status: () => undefined, end: () => undefined },
+      interruption: {
+        signal: controller.signal,
+        get by() {
+          return by;
+        },
+        again: new Promise(() => undefined),
+      },
+      run: async (request) => {
+        const { job } = request;
+        const run = `${job.entry.name} on ${job.target}`;
+        this.ran.push(`${run} ${request.seed}`);
+        const result = script(run, this.ran.length, stop);
+        const attempt = { ...this.#passed(request), ...result };
+        return { ...attempt, evidence: result.evidence ?? evidenceImplied(attempt) };
+      },
+      probe: () => this.machine,
+    });
+  }
+
+  remove(): void {
+    rmSync(this.reports, { recursive: true, force: true });
+  }
+
+  #passed({ job, seed, command, folder }: RunRequest): Attempt {
+    const name = `run-${this.ran.length}`;
+    mkdirSync(join(folder, name, "data"), { recursive: true });
+    writeFileSync(join(folder, name, "report.html"), "a page");
+    writeFileSync(join(folder, name, "data", "wal"), Buffer.alloc(50_000));
+    return {
+      part: job.part,
+      plan: job.entry.name,
+      target: job.target,
+      seed,
+      command,
+      tookMs: 1,
+      exitCode: 0,
+      headline: "All checks passed",
+      version: `${job.target} 1.0`,
+      folder: name,
+      build: null,
+      evidence: [],
+      broken: [],
+      rules: {},
+      crashes: [],
+      missed: [],
+      figures: [],
+    };
+  }
+}
+
+/** A `FakeSuiteRunner` whose directory is removed after the test. */
+export function fakeSuiteRunner(t: TestContext): FakeSuiteRunner {
+  const made = new FakeSuiteRunner();
+  t.after(() => made.remove());
+  return made;
+}
+
+export function suiteOf(text: string): Promise<Suite> {
+  return parseSuite(text, "suite.yaml", findShipped, { targets: null, against: null }, BUILT_IN.targets);
+}

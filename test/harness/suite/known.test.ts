@@ -1,0 +1,67 @@
+/** A known failure excuses the rule or the crash that it names, and nothing else. */
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import type { DecidedSuiteRun } from "../../../src/harness/suite/outcome.ts";
+import { fakeSuiteRunner, type ScriptedResult, suiteOf } from "./fake-runner.ts";
+
+async function runWithKnown(t: TestContext, entry: string, fate: ScriptedResult): Promise<DecidedSuiteRun> {
+  const suite = `name: own\nbudget: 10m\nmustFail: null\nplans: [steady]\nknown: [{ target: ts, plan: steady, ${entry} }]`;
+  return await fakeSuiteRunner(t).run(await suiteOf(suite), () => fate);
+}
+
+function violating(...rules: readonly string[]): ScriptedResult {
+  return { exitCode: 2, broken: ["watch"], rules: { watch: rules } };
+}
+
+test("an entry for a watch bug covers its own rules, and lost events only if it names those rules", async (t) => {
+  for (const [entry, rules, exitCode, warnings] of [
+    ["rule: Bookmarkable", ["Bookmarkable"], 0, 0],
+    ["rule: Bookmarkable", ["Bookmarkable", "Reliable"], 2, 0],
+    ["rule: [Ordered, Reliable]", ["Reliable"], 0, 0],
+    ["rule: Ordered, issue: 15220", ["Bookmarkable"], 2, 0],
+    // Entries without `rule`, as earlier releases wrote them.
+    ["issue: 15220", ["Bookmarkable"], 0, 0],
+    ["issue: 15220", ["Reliable"], 2, 0],
+    ["issue: 'https://github.com/etcd-io/etcd/issues/15220'", ["Ordered"], 2, 0],
+    ["issue: 17529", ["Reliable"], 0, 0],
+    ["issue: OURS-12", ["Ordered", "Unique"], 0, 1],
+    ["issue: OURS-12", ["Ordered", "Reliable"], 2, 0],
+  ] as const) {
+    const { outcome } = await runWithKnown(t, `check: watch, ${entry}`, violating(...rules));
+    const warned = outcome.notes.filter(({ kind }) => kind === "warning").length;
+    assert.deepEqual([outcome.exitCode, warned], [exitCode, warnings], `${entry}: ${rules}`);
+  }
+  const { headline } = await runWithKnown(t, "check: watch, issue: 15220", violating("Bookmarkable", "Reliable"));
+  assert.match(headline, /^steady on ts: Consistency violation \(watch: Reliable\), which is not listed as known/);
+});
+
+test("a crash is known when every crash of the run has a listed signature", async (t) => {
+  const panic = "runtime error: index out of range [3] in mvcc.(*store).compact";
+  const exitCodeOf = async (...crashes: readonly (string | null)[]): Promise<number> =>
+    (await runWithKnown(t, "crash: index out of range", { exitCode: 1, crashes })).exitCode;
+  assert.equal(await exitCodeOf(panic, panic), 0);
+  assert.equal(await exitCodeOf(panic, "tocommit(9) is out of range"), 1);
+  assert.equal(await exitCodeOf(panic, null), 1);
+  assert.equal(
+    (await runWithKnown(t, "crash: out of range", { ...violating("Ordered"), crashes: [panic] })).exitCode,
+    2,
+  );
+});
+
+test("a known failure does not hide a missed threshold, a liveness failure or an inconclusive check", async (t) => {
+  const entry = "check: watch, rule: Ordered";
+  const slow = await runWithKnown(t, entry, { ...violating("Ordered"), missed: ["put.steady.p99 < 1ms"] });
+  assert.equal(slow.exitCode, 1);
+  assert.match(slow.headline, /^steady on ts: put\.steady\.p99 < 1ms: missed in 3 of 3 runs/);
+  const violation = { subject: "check watch", kind: "violation", summary: "" } as const;
+  const crash = { subject: "run", kind: "crash", summary: "" } as const;
+  const liveness = { subject: "liveness", kind: "liveness", summary: "" } as const;
+  const undecided = { subject: "check converged", kind: "inconclusive", summary: "" } as const;
+  const exitCodeOf = async (known: string, fate: ScriptedResult): Promise<number> =>
+    (await runWithKnown(t, known, fate)).exitCode;
+  assert.equal(await exitCodeOf(entry, { ...violating("Ordered"), evidence: [violation, liveness] }), 1);
+  assert.equal(await exitCodeOf(entry, { ...violating("Ordered"), evidence: [violation, undecided] }), 3);
+  assert.equal(await exitCodeOf("crash: panic", { crashes: ["panic"], evidence: [crash, liveness] }), 1);
+  // The check is inconclusive because of the dead member.
+  assert.equal(await exitCodeOf("crash: panic", { crashes: ["panic"], evidence: [crash, undecided] }), 0);
+});

@@ -1,0 +1,48 @@
+/** A suite run's JUnit, GitHub and Markdown outputs, with text from a store that would be markup in each of them. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { suiteRunResult } from "../../../src/commands/suite/text.ts";
+import { annotationsOf } from "../../../src/harness/report/ci/github.ts";
+import { junitOf } from "../../../src/harness/report/ci/junit.ts";
+import { markdownOf } from "../../../src/harness/report/ci/markdown.ts";
+import { fakeSuiteRunner, type ScriptedResult, suiteOf } from "./fake-runner.ts";
+
+const SUITE = `name: own
+budget: 10m
+mustFail: null
+targets: [ts, etcd]
+plans: [steady, short]
+known: [{ target: etcd, plan: steady, check: linearizable }]
+`;
+const HOSTILE = "gone: </failure> 50% | <b>\n::error::x";
+const RESULTS: Readonly<Record<string, ScriptedResult>> = {
+  "steady on etcd": { exitCode: 2, headline: "known harm", broken: ["linearizable"], tookMs: 1500 },
+  "short on ts": { exitCode: 2, headline: HOSTILE, broken: ["watch"] },
+  "short on etcd": { exitCode: 3, headline: "undecided" },
+};
+
+test("in JUnit, FAIL is a failure, INCONCLUSIVE an error and a known failure skipped; all outputs escape text", async (t) => {
+  const fake = fakeSuiteRunner(t);
+  const suiteRun = await fake.run(await suiteOf(SUITE), (run) => RESULTS[run] ?? {});
+  const { name, outcome, headline, text } = suiteRunResult(suiteRun, fake.reports);
+  assert.match(text, /^FAIL {2}own, [^:]+: short on ts: gone: /);
+
+  const xml = junitOf(name, outcome);
+  assert.match(xml, /tests="4" failures="1" errors="1" skipped="1"/);
+  assert.match(xml, /name="steady on ts" time="0\.001"><\/testcase>/);
+  assert.match(xml, /name="steady on etcd" time="1\.500"><skipped message="steady on etcd: known harm \(known\)">/);
+  assert.ok(xml.includes('<failure message="short on ts: gone: &lt;/failure&gt; 50% | &lt;b&gt;'), xml);
+
+  assert.deepEqual(
+    annotationsOf(outcome).map((line) => line.replace(/ --seed \d+$/, "")),
+    [
+      "::error title=faultline short on ts::short on ts: gone: </failure> 50%25 | <b>%0A::error::x%0Arepeat: faultline run short --target ts",
+      "::error title=faultline short on etcd::short on etcd: undecided%0Arepeat: faultline run short --target etcd",
+      "::warning title=faultline steady on etcd::steady on etcd: known harm (known)%0Arepeat: faultline run steady --target etcd",
+    ],
+  );
+
+  const markdown = markdownOf(headline, outcome);
+  assert.match(markdown, /^### ❌ FAIL: short on ts: gone: /);
+  assert.ok(!markdown.split("\n").some((line) => line.startsWith("::")), markdown);
+});
