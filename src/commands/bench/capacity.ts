@@ -4,7 +4,7 @@ import { type Command, InvalidArgumentError } from "commander";
 import { displayName } from "../../env/node/text-files.ts";
 import { type Benchmarked, benchmarkCapacity } from "../../harness/bench/capacity/benchmark.ts";
 import { addVaried, PARAMETER_NAMES, type Varied } from "../../harness/bench/capacity/grid.ts";
-import { prepareCapacity, type Subject } from "../../harness/bench/capacity/prepare.ts";
+import { prepareCapacity, type SearchSubject } from "../../harness/bench/capacity/prepare.ts";
 import { isGridded, SUMMARY_COLUMNS, summaryRow } from "../../harness/bench/capacity/report/text.ts";
 import type { BenchTarget } from "../../harness/bench/target.ts";
 import type { Capacity } from "../../harness/model/capacity.ts";
@@ -83,7 +83,7 @@ async function capacity(planArgument: string, options: CapacityOptions): Promise
   const thresholds = await givenThresholds(targets[0] as BenchTarget, options);
   const prepared = prepareCapacity({ targets, varied, thresholds, phase, budgetMs, stepMs, maxRate });
   const command = commandLine(planArgument, options);
-  const runCommand = (folder: string, { target }: Subject): string =>
+  const runCommand = (folder: string, { target }: SearchSubject): string =>
     commandText([
       "run",
       folder,

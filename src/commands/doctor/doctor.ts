@@ -3,7 +3,7 @@ import type { Command } from "commander";
 import { faultlineVersion } from "../../harness/host/package.ts";
 import { EXIT } from "../../harness/model/exit.ts";
 import { paint } from "../shared/table.ts";
-import type { Finding } from "./finding.ts";
+import type { Prerequisite } from "./finding.ts";
 import { checkMachine } from "./machine.ts";
 import { checkTools } from "./tools.ts";
 
@@ -12,7 +12,7 @@ interface Diagnosis {
   readonly platform: string;
   /** Whether everything that the quickstart requires is present. */
   readonly ready: boolean;
-  readonly findings: readonly Finding[];
+  readonly findings: readonly Prerequisite[];
 }
 
 const COLOURS = { ok: "green", poor: "yellow", missing: "yellow", needed: "red" } as const;

@@ -1,5 +1,5 @@
 /** The result of one check of `faultline doctor`. `--json` prints it unchanged, so the field names are fixed. */
-export interface Finding {
+export interface Prerequisite {
   readonly name: string;
   /** "poor" means that the requirement is present, but measurements or features suffer. */
   readonly state: "ok" | "poor" | "missing";

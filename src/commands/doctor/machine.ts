@@ -6,7 +6,7 @@ import { reserveAddresses } from "../../harness/cluster/proxies.ts";
 import { filesystemOf, measureSyncs } from "../../harness/host/environment.ts";
 import { Ports } from "../../harness/host/ports.ts";
 import { formatDuration } from "../../harness/report/format.ts";
-import type { Finding } from "./finding.ts";
+import type { Prerequisite } from "./finding.ts";
 
 const QUICKSTART_MEMBERS = 3;
 const CORES_WANTED = 2;
@@ -16,12 +16,12 @@ const MEMORY_WANTED_BYTES: number = GIBIBYTE;
 const SYNC_P99_WANTED_NS = 10e6;
 
 /** Runs the host checks. Measures fsync latency under `reportsDir` for at most a second, and leaves no files behind. */
-export async function checkMachine(reportsDir: string): Promise<readonly Finding[]> {
+export async function checkMachine(reportsDir: string): Promise<readonly Prerequisite[]> {
   return [checkNode(), checkCores(), checkMemory(), checkDisk(reportsDir), await checkPorts()];
 }
 
 /** Reports Node's version. The result is always "ok", because main.ts exits earlier on an unsupported version. */
-function checkNode(): Finding {
+function checkNode(): Prerequisite {
   const version = process.versions.node;
   return {
     name: "node",
@@ -34,7 +34,7 @@ function checkNode(): Finding {
   };
 }
 
-function checkCores(): Finding {
+function checkCores(): Prerequisite {
   const cores = availableParallelism();
   const model = cpus()[0]?.model.trim() ?? "unknown";
   const enough = cores >= CORES_WANTED;
@@ -49,7 +49,7 @@ function checkCores(): Finding {
   };
 }
 
-function checkMemory(): Finding {
+function checkMemory(): Prerequisite {
   // The container's memory limit. Without one, this is 0 or more than the machine has.
   const limit = process.constrainedMemory();
   const totalBytes = limit > 0 ? Math.min(limit, totalmem()) : totalmem();
@@ -70,7 +70,7 @@ function gibibytes(bytes: number): string {
   return `${(bytes / GIBIBYTE).toFixed(1)} GiB`;
 }
 
-function checkDisk(reportsDir: string): Finding {
+function checkDisk(reportsDir: string): Prerequisite {
   const about = { name: "disk", needed: true, enables: `data directories and reports in ${reportsDir}` };
   let probe: DiskProbe;
   try {
@@ -122,7 +122,7 @@ function probeDisk(reportsDir: string): DiskProbe {
   }
 }
 
-async function checkPorts(): Promise<Finding> {
+async function checkPorts(): Promise<Prerequisite> {
   const ports = new Ports();
   const about = { name: "ports", needed: true, enables: "members and proxies on 127.0.0.1" };
   try {

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { CommandFailure, runCommand } from "../../harness/host/exec.ts";
 import { pingEngine } from "../../harness/runtimes/docker/engine/ping.ts";
 import { cacheFolder } from "../../harness/targets/go-etcd-build.ts";
-import type { Finding } from "./finding.ts";
+import type { Prerequisite } from "./finding.ts";
 import { onPath } from "./on-path.ts";
 
 /** Timeout for a tool to print its version. It is generous, because a browser's first start is slow. */
@@ -82,7 +82,7 @@ const TOOLS: readonly Tool[] = [
 /**
  * Looks for the tools on the PATH of `environment`, and queries the Docker engine. The quickstart needs none of them.
  */
-export async function checkTools(environment: NodeJS.ProcessEnv): Promise<readonly Finding[]> {
+export async function checkTools(environment: NodeJS.ProcessEnv): Promise<readonly Prerequisite[]> {
   return await Promise.all([
     checkDocker(environment),
     checkEtcd(environment),
@@ -90,7 +90,7 @@ export async function checkTools(environment: NodeJS.ProcessEnv): Promise<readon
   ]);
 }
 
-async function checkTool(tool: Tool, environment: NodeJS.ProcessEnv): Promise<Finding> {
+async function checkTool(tool: Tool, environment: NodeJS.ProcessEnv): Promise<Prerequisite> {
   const { name, enables, remedy } = tool;
   const path = programPath(tool, environment);
   const about = { name, needed: false, enables };
@@ -134,7 +134,7 @@ async function readVersion(tool: Tool, path: string, environment: NodeJS.Process
 }
 
 /** Looks for Go etcd on the PATH, and lists the releases that faultline has built and cached. */
-async function checkEtcd(environment: NodeJS.ProcessEnv): Promise<Finding> {
+async function checkEtcd(environment: NodeJS.ProcessEnv): Promise<Prerequisite> {
   const finding = await checkTool(ETCD, environment);
   const built = builtReleases(environment);
   if (built.length === 0) return finding;
@@ -154,7 +154,7 @@ function builtReleases(environment: NodeJS.ProcessEnv): readonly string[] {
 }
 
 /** Checks the Docker engine, not the Docker CLI: faultline calls the engine's API directly. */
-async function checkDocker(environment: NodeJS.ProcessEnv): Promise<Finding> {
+async function checkDocker(environment: NodeJS.ProcessEnv): Promise<Prerequisite> {
   const { name, enables, remedy } = DOCKER_CLIENT;
   const [engine, client] = await Promise.all([pingEngine(environment), checkTool(DOCKER_CLIENT, environment)]);
   const about = { name, needed: false, enables };

@@ -1,8 +1,8 @@
 /** Formats the evidence of prematurely expired leases for the terminal. */
 import { formatCount, formatCounts, formatDuration, formatTimestamp } from "../../harness/report/format.ts";
 import {
-  type FaultSpan,
   type LeaseEvidence,
+  type LeaseFault,
   type LossEpisode,
   whenLost,
 } from "../../harness/report/run/lease-evidence.ts";
@@ -36,7 +36,7 @@ export function leaseLines(evidence: LeaseEvidence): string[] {
   ];
 }
 
-function faultText({ name, members, fromNs, toNs }: FaultSpan): string {
+function faultText({ name, members, fromNs, toNs }: LeaseFault): string {
   return `${name} (${members.join(", ")}) ${formatTimestamp(fromNs)} to ${toNs === null ? "the end" : formatTimestamp(toNs)}`;
 }
 

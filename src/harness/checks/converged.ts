@@ -6,7 +6,7 @@ import type { Finding } from "../model/verdict.ts";
 import { lacksWrites } from "../plan/checks.ts";
 import { count, Findings, NO_QUORUM } from "./findings.ts";
 import type { ModelCheckKind } from "./kind.ts";
-import type { Evidence } from "./log/evidence.ts";
+import type { HistoryIndex } from "./log/evidence.ts";
 
 /**
  * After the faults have healed, every member must reach the same revision (in a shared store: at least that of the last
@@ -47,7 +47,7 @@ export const CONVERGED: ModelCheckKind = {
 /**
  * The revision of the load's last write, and the number of keys that the operation mix wrote but no final read shows.
  */
-function finalState(evidence: Evidence): { readonly last: number; readonly unread: number } {
+function finalState(evidence: HistoryIndex): { readonly last: number; readonly unread: number } {
   const { operations, writes } = evidence;
   const final = operations.texts.phases.code(FINAL_PHASE);
   const isFinal = (i: number): boolean => i < operations.length && operations.phase.get(i) === final;

@@ -11,7 +11,7 @@ export const FINDINGS_SHOWN_MAX = 20;
 export class Findings {
   #kept: Finding[] = [];
   #total = 0;
-  readonly #byClass = new Map<string, { first: Finding; readonly tally: Tally }>();
+  readonly #byClass = new Map<string, { first: Finding; readonly tally: AnomalyCounts }>();
   readonly #faultAt: (ns: number) => string;
 
   /** `events` tell which faults were active. */
@@ -31,7 +31,7 @@ export class Findings {
   addFinding(finding: Finding): void {
     this.#total++;
     if (finding.class !== undefined && finding.count === undefined) {
-      const group = this.#byClass.get(finding.class) ?? { first: finding, tally: new Tally() };
+      const group = this.#byClass.get(finding.class) ?? { first: finding, tally: new AnomalyCounts() };
       this.#byClass.set(finding.class, group);
       if (timeOf(finding) < timeOf(group.first)) group.first = finding;
       const { steps, conflict } = finding.counterexample ?? {};
@@ -80,7 +80,7 @@ function earliestOf(findings: readonly Finding[]): Finding[] {
 }
 
 /** Counts anomalies by member and by fault. */
-export class Tally {
+export class AnomalyCounts {
   count = 0;
   readonly #byMember = new Map<string, number>();
   readonly #byFault = new Map<string, number>();
@@ -91,7 +91,7 @@ export class Tally {
     increase(this.#byFault, fault, 1);
   }
 
-  merge(other: Tally): void {
+  merge(other: AnomalyCounts): void {
     this.count += other.count;
     for (const [member, times] of other.#byMember) increase(this.#byMember, member, times);
     for (const [fault, times] of other.#byFault) increase(this.#byFault, fault, times);

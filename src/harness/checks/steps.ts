@@ -11,7 +11,7 @@ import {
 } from "../model/history.ts";
 import type { CounterexampleStep } from "../model/verdict.ts";
 import { count } from "./findings.ts";
-import { callOfRecord, executedSteps, steps } from "./log/calls.ts";
+import { callOfRecord, executedCalls, simpleCalls } from "./log/calls.ts";
 import { inRange, type KeyState, stateOf, UNKNOWN } from "./model/store.ts";
 
 export type StepRecord = Exclude<HistoryRecord, CustomRecord>;
@@ -148,7 +148,7 @@ function callText(call: Call): string {
 
 /** Describes a response. Of a range of keys, it shows only `key`. */
 function resultText(call: Call, result: CallResult, key: string | undefined): string {
-  const parts = executedSteps(call, result).flatMap(([step, own]): string[] => {
+  const parts = executedCalls(call, result).flatMap(([step, own]): string[] => {
     const kvs =
       own?.kind === "range"
         ? own.kvs
@@ -175,7 +175,7 @@ function resultText(call: Call, result: CallResult, key: string | undefined): st
 
 function entriesOf(call: Call, result: CallResult | null, key: string | undefined): CounterexampleStep["entries"] {
   const executed =
-    result === null ? steps(call).map((step) => [step, undefined] as const) : executedSteps(call, result);
+    result === null ? simpleCalls(call).map((step) => [step, undefined] as const) : executedCalls(call, result);
   const entries = executed.flatMap(([step, own]): CounterexampleStep["entries"] => {
     if (step.kind === "put") return [{ key: step.key, value: short(step.value) }];
     const name = step.rangeEnd ? key : step.key;

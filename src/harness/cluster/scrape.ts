@@ -1,5 +1,5 @@
 /** Extracts the few series that a run records from a member's /metrics. */
-import type { Durations, Role } from "../model/server.ts";
+import type { Durations, RaftState } from "../model/server.ts";
 
 /** The recorded metrics, under the names that Go etcd has used since 3.4. */
 const NAMES = {
@@ -28,7 +28,7 @@ export interface Scrape {
   readonly startedSeconds: number | undefined;
   readonly cpuSeconds: number | undefined;
   readonly residentBytes: number | undefined;
-  readonly role: Role | undefined;
+  readonly role: RaftState | undefined;
   readonly dbBytes: number | undefined;
   readonly dbInUseBytes: number | undefined;
   readonly pendingProposals: number | undefined;
@@ -69,7 +69,7 @@ export function parseScrape(text: string): Scrape {
   };
 }
 
-function roleOf(values: ReadonlyMap<string, number>): Role | undefined {
+function roleOf(values: ReadonlyMap<string, number>): RaftState | undefined {
   const hasLeader = values.get(NAMES.hasLeader);
   if (hasLeader === undefined) return undefined;
   if (hasLeader === 0) return "leaderless";

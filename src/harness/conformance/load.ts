@@ -28,7 +28,7 @@ export interface Write {
 }
 
 /** Counts a load's steps, and ends it. */
-export class Budget {
+export class LoadBudget {
   steps = 0;
   readonly #endMs: number;
 
@@ -54,11 +54,11 @@ export function tasks(count: number, task: (index: number) => Promise<unknown>):
 }
 
 /** Writers that create, update and delete the keys under `load/` through all endpoints. */
-export class Load {
+export class BackgroundLoad {
   readonly range: { readonly key: string; readonly rangeEnd: string };
   readonly #probe: Probe;
   readonly #style: "txn" | "plain";
-  readonly #budget: Budget;
+  readonly #budget: LoadBudget;
   readonly #writes: Write[] = [];
   #byKey: readonly (readonly Write[])[] = [];
 
@@ -66,7 +66,7 @@ export class Load {
   constructor(probe: Probe, style: "txn" | "plain" = "txn") {
     this.#probe = probe;
     this.#style = style;
-    this.#budget = new Budget(probe);
+    this.#budget = new LoadBudget(probe);
     this.range = { key: probe.key("load/"), rangeEnd: probe.key("load0") };
   }
 

@@ -8,7 +8,7 @@ const TEXT_MAX_CHARACTERS = 160;
 const LIST_MAX_ITEMS = 24;
 
 /** An expectation that more than one value meets. */
-export class Condition {
+export class Matcher {
   readonly text: string;
   readonly holds: (value: never) => boolean;
 
@@ -20,7 +20,7 @@ export class Condition {
 
 /** Part of a message. An absent field matches anything, and a list must have exactly the given length. */
 export type Pattern<Value> =
-  | Condition
+  | Matcher
   | (Value extends Uint8Array
       ? string | Uint8Array
       : Value extends readonly (infer Item)[]
@@ -29,15 +29,15 @@ export type Pattern<Value> =
           ? { readonly [Key in keyof Value]?: Pattern<Value[Key]> }
           : Value);
 
-export function atLeast(min: number): Condition {
-  return new Condition(`at least ${min}`, (value: number) => value >= min);
+export function atLeast(min: number): Matcher {
+  return new Matcher(`at least ${min}`, (value: number) => value >= min);
 }
 
-export function between(min: number, max: number): Condition {
-  return new Condition(`${min} to ${max}`, (value: number) => value >= min && value <= max);
+export function between(min: number, max: number): Matcher {
+  return new Matcher(`${min} to ${max}`, (value: number) => value >= min && value <= max);
 }
 
-export const NOT_ZERO: Condition = new Condition("not 0", (value: number | bigint) => Number(value) !== 0);
+export const NOT_ZERO: Matcher = new Matcher("not 0", (value: number | bigint) => Number(value) !== 0);
 
 export function textOf(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString();
@@ -62,13 +62,13 @@ function messageDifference(codec: Codec<unknown>, pattern: unknown, actual: unkn
 
 function fieldDifference(field: FieldInfo, expected: unknown, actual: unknown, path: string): string | null {
   const shown = (value: unknown, isPattern: boolean): string =>
-    value instanceof Condition
+    value instanceof Matcher
       ? value.text
       : value === null
         ? "absent"
         : clip(JSON.stringify(viewOfField(field, value, isPattern)), TEXT_MAX_CHARACTERS);
   const differs = (): string => `${path} is ${shown(actual, false)}, expected ${shown(expected, true)}`;
-  if (expected instanceof Condition) return expected.holds(actual as never) ? null : differs();
+  if (expected instanceof Matcher) return expected.holds(actual as never) ? null : differs();
   if (expected === null || actual === null) return expected === actual ? null : differs();
   if (Array.isArray(expected)) {
     const items = actual as readonly unknown[];
@@ -96,7 +96,7 @@ export function viewOf<Message>(codec: Codec<Message>, message: unknown, isPatte
 
 function viewOfField(field: FieldInfo, value: unknown, isPattern: boolean): Json {
   if (value === null) return null;
-  if (value instanceof Condition) return `(${value.text})`;
+  if (value instanceof Matcher) return `(${value.text})`;
   if (Array.isArray(value)) {
     const shown = value.slice(0, LIST_MAX_ITEMS).map((item) => viewOfField(field, item, isPattern));
     return value.length > shown.length ? [...shown, `(${value.length - shown.length} more)`] : shown;

@@ -11,7 +11,7 @@ import { requestOf, type SendOptions, type Store } from "./store.ts";
 const EXCHANGES_MAX = 5;
 const POLL_MS = 100;
 
-export type Outage = "kill" | "power-loss";
+export type OutageKind = "kill" | "power-loss";
 /** The outage of all members but the first. */
 export const NO_QUORUM = "no-quorum";
 
@@ -23,7 +23,7 @@ export interface ProbeContext {
    * Takes all members down and starts them again, one role after the other, and awaits `recovered` after each. Rejects
    * with `RunError`. Null if faultline does not control the members.
    */
-  readonly outage: ((kind: Outage, recovered: () => Promise<void>) => Promise<void>) | null;
+  readonly outage: ((kind: OutageKind, recovered: () => Promise<void>) => Promise<void>) | null;
   /**
    * Takes down all of the members that elect a leader but the first, awaits `during`, and starts them again. Rejects
    * with `RunError`. Absent if the store has no such members, or only one.

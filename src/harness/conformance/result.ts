@@ -24,7 +24,7 @@ export const ROW_STATUSES: readonly RowStatus[] = ["supported", "unsupported", "
 /** Why a row was not tested. `no-response` covers timeouts, lost connections and errors that ask for a retry. */
 export type NotTestedCause = "not-disposable" | "no-response" | "prerequisite" | "stopped";
 
-export interface Observation {
+export interface RowObservation {
   readonly status: RowStatus;
   /** Present exactly if the row was not tested. */
   readonly cause?: NotTestedCause;

@@ -2,7 +2,7 @@
 
 import type { Deviation } from "../model/store-traits.ts";
 import type { KnownIssue } from "../targets/target.ts";
-import type { NO_QUORUM, Outage, Probe } from "./probe.ts";
+import type { NO_QUORUM, OutageKind, Probe } from "./probe.ts";
 
 export interface RowTraits {
   /**
@@ -15,7 +15,7 @@ export interface RowTraits {
   /** The row waits for leases, elections or restarts, which takes seconds. */
   readonly slow?: true;
   /** The fault that the row injects, which the cluster must be launched for. */
-  readonly outage?: Outage | typeof NO_QUORUM;
+  readonly outage?: OutageKind | typeof NO_QUORUM;
   /** The minor release of etcd 3 that added the call. A store that reports an older version may lack it. */
   readonly since?: number;
   /** The bug of Go etcd that fails the row, and its issue number in etcd-io/etcd. */

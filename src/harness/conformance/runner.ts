@@ -4,7 +4,7 @@ import { GrpcError } from "../../grpc/status.ts";
 import { KV, Lease } from "../../proto/gen/rpc.ts";
 import { Probe, type ProbeContext } from "./probe.ts";
 import { deleteTxn } from "./requests.ts";
-import { type NotTestedCause, type Observation, RowEnded } from "./result.ts";
+import { type NotTestedCause, RowEnded, type RowObservation } from "./result.ts";
 import type { Row } from "./row.ts";
 import type { Store } from "./store.ts";
 
@@ -18,8 +18,8 @@ export async function runRows(
   rows: readonly Row[],
   context: ProbeContext,
   onRow: (row: Row) => void = () => undefined,
-): Promise<ReadonlyMap<Row, Observation>> {
-  const observations = new Map<Row, Observation>();
+): Promise<ReadonlyMap<Row, RowObservation>> {
+  const observations = new Map<Row, RowObservation>();
   let unanswered = 0;
   for (const row of rows) {
     if (row.clusterWide && !context.store.isDisposable)
@@ -37,11 +37,11 @@ export async function runRows(
   return observations;
 }
 
-function notTested(cause: NotTestedCause, detail: string): Observation {
+function notTested(cause: NotTestedCause, detail: string): RowObservation {
   return { status: "not-tested", cause, detail, exchanges: [], durationMs: 0 };
 }
 
-async function observe(row: Row, context: ProbeContext): Promise<Observation> {
+async function observe(row: Row, context: ProbeContext): Promise<RowObservation> {
   const [probe, startMs] = [new Probe(context, row.id), performance.now()];
   const durationMs = (): number => Math.round(performance.now() - startMs);
   try {

@@ -12,7 +12,7 @@ import { RunError } from "../run/error.ts";
 import { clusterPlanText, type InjectedFault, ManagedCluster } from "../run/managed-cluster.ts";
 import type { SeriesContext } from "../run/series.ts";
 import { errorText } from "./exchange.ts";
-import { NO_QUORUM, type Outage, type ProbeContext } from "./probe.ts";
+import { NO_QUORUM, type OutageKind, type ProbeContext } from "./probe.ts";
 import type { Row } from "./row.ts";
 import { cleanUp } from "./runner.ts";
 import { Scope } from "./scope.ts";
@@ -130,7 +130,7 @@ export async function openSubject(
 async function outage(
   managed: ManagedCluster,
   { plan }: BenchTarget,
-  kind: Outage,
+  kind: OutageKind,
   recovered: () => Promise<void>,
 ): Promise<void> {
   const faults = faultsOf(plan, kind);

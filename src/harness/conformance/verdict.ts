@@ -3,7 +3,7 @@
 import type { Evidence } from "../model/outcome.ts";
 import type { Deviation, Profile } from "../model/store-traits.ts";
 import type { KnownIssue } from "../targets/target.ts";
-import { type Observation, statusText } from "./result.ts";
+import { type RowObservation, statusText } from "./result.ts";
 import type { Row } from "./row.ts";
 
 /** What is known about a store before any row runs. */
@@ -20,7 +20,7 @@ export interface Exemption {
   readonly text: string;
 }
 
-export interface RowResult extends Observation {
+export interface RowResult extends RowObservation {
   readonly id: string;
   readonly title: string;
   /** The profiles whose verdict depends on this row. */
@@ -47,14 +47,14 @@ const QUESTIONS: Readonly<Record<Profile, string>> = {
 
 const NAMED_ROWS_MAX = 3;
 
-export function resultOf(row: Row, observation: Observation, facts: StoreFacts): RowResult {
+export function resultOf(row: Row, observation: RowObservation, facts: StoreFacts): RowResult {
   const fallsBack = row.kubernetes === "optional" && observation.status === "unsupported";
   const profiles: readonly Profile[] = row.kubernetes === undefined || fallsBack ? ["etcd"] : ["etcd", "kubernetes"];
   const exemption = exemptionOf(row, observation, facts);
   return { id: row.id, title: row.title, profiles, ...observation, ...(exemption === null ? {} : { exemption }) };
 }
 
-function exemptionOf(row: Row, { status, detail }: Observation, facts: StoreFacts): Exemption | null {
+function exemptionOf(row: Row, { status, detail }: RowObservation, facts: StoreFacts): Exemption | null {
   const { since, bug, deviation, symptom } = row;
   const minor = Number(/^3\.(\d+)\./.exec(facts.version ?? "")?.[1]);
   if (status === "unsupported" && since !== undefined && minor < since)

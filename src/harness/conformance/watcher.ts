@@ -11,10 +11,10 @@ import type { Stored } from "./requests.ts";
 import type { SendOptions } from "./store.ts";
 import { Stream } from "./stream.ts";
 
-export type WatchStream = Stream<WatchRequest, WatchResponse>;
+export type RawWatchStream = Stream<WatchRequest, WatchResponse>;
 
 /** An event as a row expects it. */
-export interface Change {
+export interface ExpectedEvent {
   readonly type: EventType;
   readonly kv: Pick<Stored, "key" | "modRevision"> & Partial<Stored>;
   readonly prevKv?: Stored | null;
@@ -26,11 +26,11 @@ export function createRequest(value: Input<WatchCreateRequest>): Input<WatchRequ
   return { requestUnion: { kind: "createRequest", value } };
 }
 
-export function putEvent(kv: Stored): Change {
+export function putEvent(kv: Stored): ExpectedEvent {
   return { type: EventType.PUT, kv };
 }
 
-export function deleteEvent(key: string, modRevision: number): Change {
+export function deleteEvent(key: string, modRevision: number): ExpectedEvent {
   return { type: EventType.DELETE, kv: { key, modRevision } };
 }
 
@@ -47,7 +47,7 @@ export async function watch(
   probe: Probe,
   request: Input<WatchCreateRequest>,
   options: SendOptions = {},
-): Promise<{ readonly stream: WatchStream; readonly id: bigint }> {
+): Promise<{ readonly stream: RawWatchStream; readonly id: bigint }> {
   const stream = new Stream(probe, Watch.Watch, createRequest(request), options);
   const response = await stream.next();
   // A watcher is rejected in a response, not with a status.
@@ -58,7 +58,7 @@ export async function watch(
 }
 
 /** The responses with events, up to the first event at or after `revision`, or up to a cancellation. */
-export async function responsesUntil(stream: WatchStream, revision: number): Promise<readonly WatchResponse[]> {
+export async function responsesUntil(stream: RawWatchStream, revision: number): Promise<readonly WatchResponse[]> {
   const responses: WatchResponse[] = [];
   for (;;) {
     const response = await stream.next((one) => !isProgress(one));
@@ -74,7 +74,7 @@ export function joined(responses: readonly WatchResponse[]): WatchResponse {
 }
 
 /** The stream must deliver exactly these events. The last one marks the end, so a missing one needs no timeout. */
-export async function expectEvents(stream: WatchStream, events: readonly Change[]): Promise<void> {
+export async function expectEvents(stream: RawWatchStream, events: readonly ExpectedEvent[]): Promise<void> {
   const responses = await responsesUntil(stream, events.at(-1)?.kv.modRevision ?? 0);
   stream.check({ canceled: false, events: events as readonly Pattern<Event>[] }, joined(responses));
 }

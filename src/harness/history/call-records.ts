@@ -1,5 +1,5 @@
 /** Validates the `call` records of a history: KV requests and responses in full. */
-import type { Call, CallResult, Comparison, KeyRange, RangeCall } from "../model/calls.ts";
+import type { Call, CallResult, KeyRange, RangeCall, TxnCompare } from "../model/calls.ts";
 import type { CallRecord } from "../model/history.ts";
 import {
   boolean,
@@ -92,7 +92,7 @@ function readKeyRange(fields: Fields): KeyRange {
   return { key: text(fields, "key"), ...optional(fields, "rangeEnd", text) };
 }
 
-function readComparison(fields: Fields): Comparison {
+function readComparison(fields: Fields): TxnCompare {
   const common = { ...readKeyRange(fields), result: oneOf(fields, "result", ["=", "!=", "<", ">"]) };
   const target = oneOf(fields, "target", ["version", "create", "mod", "value", "lease"]);
   return target === "value" || target === "lease"

@@ -27,7 +27,7 @@ export type CallEnded = (lane: number, endNs: number, sent: boolean) => void;
 export const NO_LANE = -1;
 
 /** The number of operations so far, by outcome. */
-export interface Tally {
+export interface OutcomeCounts {
   ok: number;
   failed: number;
   unknown: number;
@@ -70,7 +70,7 @@ export interface CallsOptions {
  * first. They form a linked list in start order: all have the same timeout, so the oldest expires first.
  */
 export class Calls {
-  readonly tally: Tally = { ok: 0, failed: 0, unknown: 0 };
+  readonly tally: OutcomeCounts = { ok: 0, failed: 0, unknown: 0 };
   /** Called when an operation has finished. The loop of the running phase sets it. */
   ended: CallEnded = () => {};
   /** Called instead of `ended` for an operation that has no lane. */

@@ -8,7 +8,7 @@ import {
   type ProclaimResponse,
   ResignRequest,
 } from "../../proto/gen/v3electionpb.ts";
-import { type Attempt, Contenders, type LockPlan, type LocksContext, RETRY_MS, showHead } from "./contenders.ts";
+import { Contenders, type LockAttempt, type LockPlan, type LocksContext, RETRY_MS, showHead } from "./contenders.ts";
 import { leaseName } from "./leases.ts";
 import { Pauses } from "./pause.ts";
 
@@ -36,7 +36,7 @@ export class Campaigns extends Contenders {
     await Promise.all([super.run(ended), ...observers]);
   }
 
-  protected async takeTurn(attempt: Attempt, held: () => Promise<void>): Promise<boolean> {
+  protected async takeTurn(attempt: LockAttempt, held: () => Promise<void>): Promise<boolean> {
     const { lease, name } = attempt;
     const value = `${leaseName(lease)}/0`;
     const request = CampaignRequest.create({ name: encoder.encode(name), lease, value: encoder.encode(value) });
@@ -55,14 +55,14 @@ export class Campaigns extends Contenders {
     return true;
   }
 
-  #proclaim(attempt: Attempt, leader: LeaderKey | null, number: number): Promise<ProclaimResponse | null> {
+  #proclaim(attempt: LockAttempt, leader: LeaderKey | null, number: number): Promise<ProclaimResponse | null> {
     const value = `${leaseName(attempt.lease)}/${number}`;
     const request = ProclaimRequest.create({ leader, value: encoder.encode(value) });
     return this.send(attempt, Election.Proclaim, request, { action: "proclaim", value });
   }
 
   /** Asks a member other than the candidate's own, which is more likely to be stale. */
-  async #askLeader({ member, lease, name }: Attempt): Promise<void> {
+  async #askLeader({ member, lease, name }: LockAttempt): Promise<void> {
     const other = { member: (member + 1) % this.#context.members.length, lease, name };
     await this.send(other, Election.Leader, LeaderRequest.create({ name: encoder.encode(name) }), {
       action: "leader",

@@ -4,7 +4,7 @@ import type { Phase } from "../model/plan.ts";
 import type { Link } from "./link.ts";
 import type { ClientPicker } from "./loops.ts";
 
-export interface Client {
+export interface LoadClient {
   readonly member: string;
   /** The client's member is a spare, which belongs to the cluster for at most a part of the run. */
   readonly isSpare: boolean;
@@ -22,7 +22,7 @@ export function routesByRole({ ask = "any" }: Pick<Phase, "ask">): boolean {
  * clients of other threads are null.
  */
 export function clientPicker(
-  clients: readonly (Client | null)[],
+  clients: readonly (LoadClient | null)[],
   { ask = "any" }: Pick<Phase, "ask">,
   leader: string | null,
 ): ClientPicker {
@@ -34,7 +34,7 @@ export function clientPicker(
   return (kind, index) => {
     const candidates = fitting[kind] as readonly number[];
     const client = candidates[index % candidates.length] as number;
-    const { isSpare, link } = clients[client] as Client;
+    const { isSpare, link } = clients[client] as LoadClient;
     if (!isSpare || link.connection !== null) return client;
     const instead = initial[kind] as readonly number[];
     return instead[index % instead.length] ?? client;

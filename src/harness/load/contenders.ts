@@ -51,7 +51,7 @@ interface Timing {
 }
 
 /** One attempt to take a lock or to lead. Each has its own lease, so a delayed request cannot affect a later one. */
-export interface Attempt {
+export interface LockAttempt {
   readonly member: number;
   readonly lease: bigint;
   readonly name: string;
@@ -60,7 +60,7 @@ export interface Attempt {
 /** What the history keeps of a successful response. */
 type Shown = Omit<Extract<LockRecord["outcome"], { kind: "ok" }>, "kind">;
 
-interface Step<Response> extends Pick<LockRecord, "action" | "value"> {
+interface LockRequest<Response> extends Pick<LockRecord, "action" | "value"> {
   /** Default: the header revision. */
   readonly show?: (response: Response) => Shown;
   /** The message of an error that only means that the wait queue is empty. */
@@ -147,14 +147,14 @@ export abstract class Contenders {
   }
 
   /** Waits for its turn, holds until `held` resolves, and releases. Returns false if the turn did not come. */
-  protected abstract takeTurn(attempt: Attempt, held: () => Promise<void>): Promise<boolean>;
+  protected abstract takeTurn(attempt: LockAttempt, held: () => Promise<void>): Promise<boolean>;
 
   /** Sends and records one request of an attempt. Returns null unless it succeeded. */
   protected async send<Request, Response extends WithHeader>(
-    attempt: Attempt,
+    attempt: LockAttempt,
     method: Method<Request, Response>,
     request: Request,
-    { show, whenEmpty, ...step }: Step<Response>,
+    { show, whenEmpty, ...step }: LockRequest<Response>,
   ): Promise<Response | null> {
     const blocks = step.action === "lock" || step.action === "campaign";
     const { result, ...timing } = await this.#call(attempt.member, method, request, blocks ? this.waiting : null);
@@ -168,7 +168,7 @@ export abstract class Contenders {
   }
 
   /** Records the wait queue at the revision of a response, up to the attempt's own key. */
-  protected async readWaitQueue(attempt: Attempt, response: WithHeader | null): Promise<void> {
+  protected async readWaitQueue(attempt: LockAttempt, response: WithHeader | null): Promise<void> {
     const revision = response?.header?.revision ?? 0;
     // Revision 0 would read the current state, in which the lease may already have expired.
     if (revision <= 0) return;

@@ -20,7 +20,7 @@ import type { Phase, Plan } from "../model/plan.ts";
 import type { Starvation } from "../model/samples.ts";
 import type { Profile } from "../model/store-traits.ts";
 import { settingsOf } from "../plan/workloads.ts";
-import { type Calls, NO_LANE, type Tally } from "./calls.ts";
+import { type Calls, NO_LANE, type OutcomeCounts } from "./calls.ts";
 import { type CatchUpOptions, waitForWatchers } from "./catch-up.ts";
 import { finalReadSource } from "./final-reads.ts";
 import { Keys } from "./keys.ts";
@@ -79,7 +79,7 @@ export interface LoadOptions {
   readonly openMs?: number;
 }
 
-export interface LoadProgress extends Readonly<Tally> {
+export interface LoadProgress extends Readonly<OutcomeCounts> {
   /** The running phase, or null between phases. */
   readonly phase: string | null;
   readonly elapsedMs: number;
@@ -400,7 +400,7 @@ export class LoadDriver {
 
   #nowNs = (): number => Math.round((this.#options.clock.monotonicMs() - this.#options.originMs) * 1e6);
 
-  #total(outcome: keyof Tally): number {
+  #total(outcome: keyof OutcomeCounts): number {
     return this.#calls.tally[outcome] + (this.#pool?.tally[outcome] ?? 0);
   }
 

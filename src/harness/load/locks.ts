@@ -1,7 +1,7 @@
 /** Clients that compete for locks through etcd's Lock service, and record every request. */
 import { KV, Lock } from "../../proto/gen/rpc.ts";
 import { LockRequest, UnlockRequest } from "../../proto/gen/v3lockpb.ts";
-import { type Attempt, Contenders, type LockPlan, type LocksContext, queueRange, showHead } from "./contenders.ts";
+import { Contenders, type LockAttempt, type LockPlan, type LocksContext, queueRange, showHead } from "./contenders.ts";
 
 const encoder = new TextEncoder();
 
@@ -10,7 +10,7 @@ export class Locks extends Contenders {
     super(plan, context, "");
   }
 
-  protected async takeTurn(attempt: Attempt, held: () => Promise<void>): Promise<boolean> {
+  protected async takeTurn(attempt: LockAttempt, held: () => Promise<void>): Promise<boolean> {
     const { lease, name } = attempt;
     const request = LockRequest.create({ name: encoder.encode(name), lease });
     const lock = await this.send(attempt, Lock.Lock, request, { action: "lock" });

@@ -10,7 +10,7 @@ import type { OperationLog } from "../history/recorder.ts";
 import type { Phase, Plan } from "../model/plan.ts";
 import type { Profile } from "../model/store-traits.ts";
 import { Calls, IN_FLIGHT_MAX, NO_LANE } from "./calls.ts";
-import { type Client, clientPicker } from "./clients.ts";
+import { clientPicker, type LoadClient } from "./clients.ts";
 import { type KeyPicker, keyPicker } from "./keys.ts";
 import type { LoadMember } from "./kind.ts";
 import { type KvWorkload, PUT_KIND } from "./kv.ts";
@@ -70,7 +70,7 @@ export interface PhaseOrder extends Pick<LoopOptions, "phase" | "signal" | "stop
 export class Mix {
   readonly calls: Calls;
   /** This thread's clients of the initial members. The first are one for each member, in order. */
-  readonly initial: readonly (Client & {
+  readonly initial: readonly (LoadClient & {
     readonly number: number;
     readonly link: Link;
     readonly login: Login | undefined;

@@ -1,5 +1,5 @@
 /** Summarizes the members' samples over a part of a run. */
-import type { Durations, MemberSamples, Role, SampleSpan, ServerSamples } from "../model/server.ts";
+import type { Durations, MemberSamples, RaftState, SampleSpan, ServerSamples } from "../model/server.ts";
 import type { Span } from "./intervals.ts";
 
 /** Disk latencies. A histogram only bounds its percentiles: a bound is Infinity if it lies beyond the last bucket. */
@@ -23,7 +23,7 @@ export interface MemberUsage {
   readonly walFsync: DiskLatency | null;
   readonly backendCommit: DiskLatency | null;
   /** The member's role at its last sample. */
-  readonly role: Role | null;
+  readonly role: RaftState | null;
 }
 
 /** Each member's usage in all the spans together. A sample counts if its middle lies in one of them. */

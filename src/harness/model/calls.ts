@@ -44,14 +44,14 @@ export interface DeleteCall extends KeyRange {
 }
 
 /** A transaction's comparison. To compare with "no lease", the operand is empty. */
-export type Comparison = KeyRange & { readonly result: "=" | "!=" | "<" | ">" } & (
+export type TxnCompare = KeyRange & { readonly result: "=" | "!=" | "<" | ">" } & (
     | { readonly target: "version" | "create" | "mod"; readonly operand: number }
     | { readonly target: "value" | "lease"; readonly operand: string }
   );
 
 export interface TxnCall {
   readonly kind: "txn";
-  readonly compare: readonly Comparison[];
+  readonly compare: readonly TxnCompare[];
   readonly success: readonly Call[];
   readonly failure: readonly Call[];
 }

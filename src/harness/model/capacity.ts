@@ -19,7 +19,7 @@ export interface DiskUse {
 }
 
 /** What a step used. CPU is in busy cores; null where it was not measured. */
-export interface Resources {
+export interface ResourceUse {
   /** Only the members that reported their CPU time. */
   readonly memberCores: Readonly<Record<string, number>>;
   readonly generatorCores: number | null;
@@ -40,7 +40,7 @@ export interface StepLatency {
 }
 
 /** One run at a constant rate. */
-export interface Step {
+export interface RateStep {
   /** The offered rate, in requests per second. */
   readonly rate: number;
   readonly durationMs: number;
@@ -57,7 +57,7 @@ export interface Step {
   readonly classes: readonly (StepLatency & { readonly class: OperationClass })[];
   readonly schedulingDelayP99Ns: number | null;
   readonly thresholds: readonly ThresholdResult[];
-  readonly resources: Resources;
+  readonly resources: ResourceUse;
   /** The result of the run apart from its thresholds: consistency checks, crashes and recovery from the load. */
   readonly checks: Status;
   /** Why `checks` is not PASS. */
@@ -107,7 +107,7 @@ export interface Capacity extends Bracket {
   /** Whether a step found a violation or a crash, or a member did not recover. That ends the search. */
   readonly hasFailed: boolean;
   /** In the order in which they ran. */
-  readonly steps: readonly Step[];
+  readonly steps: readonly RateStep[];
 }
 
 export interface CapacityResult {

@@ -22,7 +22,7 @@ export interface ProcessSample extends SampleSpan {
 }
 
 /** "leaderless" is a member that knows no leader, such as a candidate or one cut off from its peers. */
-export type Role = "leader" | "follower" | "learner" | "leaderless";
+export type RaftState = "leader" | "follower" | "learner" | "leaderless";
 
 /** The durations of the operations that finished during a sample, from a Prometheus histogram. */
 export interface Durations {
@@ -38,7 +38,7 @@ export interface Durations {
  */
 export interface MetricsSample extends SampleSpan {
   /** The role at `endNs`. */
-  readonly role?: Role;
+  readonly role?: RaftState;
   /** The size of the database file, and the part of it that is not free pages. */
   readonly dbBytes?: number;
   readonly dbInUseBytes?: number;

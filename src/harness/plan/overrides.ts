@@ -9,7 +9,7 @@ import { traitsOf } from "../model/store-traits.ts";
 import { defaultChecks } from "./checks.ts";
 import { PlanError } from "./error.ts";
 import { validatePlan } from "./plan.ts";
-import { type Scale, scaled } from "./scale.ts";
+import { type PlanScale, scaled } from "./scale.ts";
 import type { PlanKinds } from "./schema.ts";
 import { readLaunchedTarget, readTarget } from "./target.ts";
 
@@ -22,7 +22,7 @@ export interface PlanOverrides {
   readonly seed?: number | null | undefined;
   /** The target that the plan's `upgrade` fault leads to, as written on the command line. */
   readonly upgradeTo?: string | undefined;
-  readonly scale?: Scale | undefined;
+  readonly scale?: PlanScale | undefined;
   /** Thresholds to add to the plan's own. */
   readonly thresholds?: readonly string[] | undefined;
 }
@@ -75,7 +75,7 @@ function upgradingTo(to: string, { faults }: Plan, file: string): Plan["faults"]
   return faults.map((one) => (isUpgrade(one) ? { ...one, fault: { ...one.fault, to } } : one));
 }
 
-function withScale(plan: Plan, scale: Scale, kinds: PlanKinds, file: string): Plan {
+function withScale(plan: Plan, scale: PlanScale, kinds: PlanKinds, file: string): Plan {
   if (scale.members !== undefined && isExternal(plan.target))
     throw new PlanError("--members applies only to clusters that faultline launches, not to endpoints");
   const { name, count = null } = roleOf(plan.target) ?? {};

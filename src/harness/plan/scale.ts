@@ -3,7 +3,7 @@ import { parseDurationMs } from "../../base/duration.ts";
 import type { Phase, Plan } from "../model/plan.ts";
 
 /** Overrides of a plan's size. An absent field keeps the plan's value. */
-export interface Scale {
+export interface PlanScale {
   /** The peak rate of the busiest open-loop phase. The other open-loop phases scale in proportion. */
   readonly ratePerSecond?: number | undefined;
   /** The total duration of the open-loop phases. Each of them, and the times of its faults, scale in proportion. */
@@ -17,7 +17,10 @@ export interface Scale {
  * Returns the plan with its rates, durations and cluster size scaled. Closed-loop phases measure maximum throughput and
  * are not scaled. Returns null if a rate or duration is given and the plan has no open-loop phase.
  */
-export function scaled(plan: Plan, { ratePerSecond, durationMs, members = plan.members, workers }: Scale): Plan | null {
+export function scaled(
+  plan: Plan,
+  { ratePerSecond, durationMs, members = plan.members, workers }: PlanScale,
+): Plan | null {
   const open = plan.phases.filter(({ loop }) => loop.kind === "open");
   if (open.length === 0 && (ratePerSecond !== undefined || durationMs !== undefined)) return null;
   const busiest = Math.max(...open.map(({ loop }) => highestRate(loop)));
@@ -67,7 +70,7 @@ export function scaleOf({
   readonly duration?: string;
   readonly members?: number;
   readonly workers?: number;
-}): Scale | undefined {
+}): PlanScale | undefined {
   if ((rate ?? duration ?? members ?? workers) === undefined) return undefined;
   const durationMs = duration === undefined ? undefined : (parseDurationMs(duration) ?? undefined);
   return { ratePerSecond: rate, durationMs, members, workers };

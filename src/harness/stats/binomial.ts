@@ -38,7 +38,7 @@ export function failureRateBound(clean: number): number {
 }
 
 /** The state of the sequential test. "open" needs more runs. */
-export type Decision = "fails" | "passes" | "open";
+export type SequentialDecision = "fails" | "passes" | "open";
 
 /**
  * Wald's sequential test between two rates that are symmetric around 50 % ends when either result leads by this much.
@@ -48,7 +48,7 @@ const DECIDING_LEAD = 3;
 export const DECIDING_RUNS_MAX = 15;
 
 /** Decides from the runs so far whether a plan fails in most runs. It is never "open" after `runsMax` runs. */
-export function decide({ failed, runs }: Rate, runsMax: number = DECIDING_RUNS_MAX): Decision {
+export function decide({ failed, runs }: Rate, runsMax: number = DECIDING_RUNS_MAX): SequentialDecision {
   const ahead = failed - (runs - failed);
   if (ahead >= DECIDING_LEAD) return "fails";
   return ahead <= -DECIDING_LEAD || runs >= runsMax ? "passes" : "open";

@@ -3,8 +3,8 @@ import { BASELINE_MIN } from "../metrics/trends/baseline.ts";
 import {
   evaluateAgainstBaseline,
   findMetric,
+  type MetricSeries,
   type Regression,
-  type Series,
   type SeriesRun,
   type SeriesStanding,
   standingsOf,
@@ -92,7 +92,12 @@ function dateOf({ startedAt }: SeriesRun): string {
   return startedAt.slice(0, 10);
 }
 
-function regressionEvidence(run: SuiteEntry, series: Series, regression: Regression, gate: HistoryGate): Evidence {
+function regressionEvidence(
+  run: SuiteEntry,
+  series: MetricSeries,
+  regression: Regression,
+  gate: HistoryGate,
+): Evidence {
   const { first, before, after } = regression;
   const size = `${formatChange(after / before)} (${levelText(regression, "before")} to ${levelText(regression, "after")})`;
   const doubt = doubtText(regression);
@@ -131,7 +136,7 @@ function thresholdEvidence(
 }
 
 /** Warns of metrics without a baseline. A CI job that loses its history would otherwise pass silently forever. */
-function uncheckedWarning(unchecked: readonly { readonly series: Series }[], all: number): readonly Evidence[] {
+function uncheckedWarning(unchecked: readonly { readonly series: MetricSeries }[], all: number): readonly Evidence[] {
   const [first] = unchecked;
   if (first === undefined) return [];
   const summary =

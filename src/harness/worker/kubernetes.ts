@@ -15,8 +15,8 @@ import type { JobState, ShardJob } from "./job.ts";
 import {
   failedShardsOf,
   JOB_NAME,
-  type Job,
   jobManifest,
+  type KubernetesJob,
   type PodSize,
   podStateOf,
   shardPod,
@@ -103,7 +103,7 @@ function jobIn(namespace: RunNamespace, shards: number): ShardJob {
 
 async function readState(namespace: RunNamespace, shards: number): Promise<JobState> {
   // The Job is read first, so that the pods that explain a failed shard are at least as recent.
-  const [job] = await namespace.list<Job>("jobs");
+  const [job] = await namespace.list<KubernetesJob>("jobs");
   const pods = (await namespace.list<Pod>("pods")).map(podStateOf);
   const lacksPods = new Set(pods.map(({ shard }) => shard)).size < shards;
   return {

@@ -67,7 +67,7 @@ export interface PodSize {
   readonly memoryMebibytes: number | null;
 }
 
-export interface Job extends ApiObject {
+export interface KubernetesJob extends ApiObject {
   readonly status?: {
     /** Such as "1,3-5", counted from 0. */
     readonly failedIndexes?: string;
@@ -147,7 +147,7 @@ export function podStateOf(pod: Pod): PodState {
 }
 
 /** Why the whole Job has failed, such as at its deadline. Null if it has not, or only through its shards. */
-export function whyJobFailed(job: Job | undefined): string | null {
+export function whyJobFailed(job: KubernetesJob | undefined): string | null {
   if (job === undefined) return "the Job was deleted";
   const failed = job.status?.conditions?.find(({ type, status }) => type === "Failed" && status === "True");
   if (failed === undefined || failed.reason === "FailedIndexes") return null;
@@ -155,7 +155,7 @@ export function whyJobFailed(job: Job | undefined): string | null {
 }
 
 /** The shards, of `count`, that the Job has given up. */
-export function failedShardsOf(job: Job | undefined, count: number): readonly number[] {
+export function failedShardsOf(job: KubernetesJob | undefined, count: number): readonly number[] {
   const indexes = whyJobFailed(job) === null ? (job?.status?.failedIndexes ?? "") : `0-${count - 1}`;
   return [...indexes.matchAll(/(\d+)(?:-(\d+))?/g)].flatMap(([, first, last = first]) =>
     Array.from({ length: Number(last) - Number(first) + 1 }, (_, i) => Number(first) + i + 1),

@@ -7,7 +7,7 @@ import { createServer, type RequestListener } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
-import type { Finding } from "../../../src/commands/doctor/finding.ts";
+import type { Prerequisite } from "../../../src/commands/doctor/finding.ts";
 import { FAULTLINE } from "../../support/faultline.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "faultline-doctor-"));
@@ -49,8 +49,8 @@ async function doctor(
   return { code, stdout, stderr };
 }
 
-function findings({ stdout }: DoctorRun): ReadonlyMap<string, Finding> {
-  const { findings: all } = JSON.parse(stdout) as { findings: Finding[] };
+function findings({ stdout }: DoctorRun): ReadonlyMap<string, Prerequisite> {
+  const { findings: all } = JSON.parse(stdout) as { findings: Prerequisite[] };
   return new Map(all.map((finding) => [finding.name, finding]));
 }
 
@@ -188,10 +188,10 @@ const HEALTHY: RequestListener = (request, response) => {
   response.end(JSON.stringify({ Version: "20.10.24+dfsg1", ApiVersion: "1.41", Os: "linux", Arch: "amd64" }));
 };
 
-async function dockerFinding(host: string): Promise<Finding> {
+async function dockerFinding(host: string): Promise<Prerequisite> {
   const run = await doctor({ environment: { DOCKER_HOST: host } }, "--json");
   assert.equal(run.code, 0, run.stderr);
-  return findings(run).get("docker") as Finding;
+  return findings(run).get("docker") as Prerequisite;
 }
 
 test("the engine at DOCKER_HOST is queried over a Unix socket or TCP, without the CLI", async (t) => {

@@ -9,7 +9,7 @@ import { GrpcError, StatusCode } from "../../../src/grpc/status.ts";
 import { completeRows, ROWS, selectRows } from "../../../src/harness/conformance/catalogue.ts";
 import { evidenceOfTarget, type TargetConformance } from "../../../src/harness/conformance/conformance.ts";
 import { conformanceReport } from "../../../src/harness/conformance/page.ts";
-import type { Observation, RowStatus } from "../../../src/harness/conformance/result.ts";
+import type { RowObservation, RowStatus } from "../../../src/harness/conformance/result.ts";
 import type { Row } from "../../../src/harness/conformance/row.ts";
 import { COMPACTED, FUTURE_REVISION } from "../../../src/harness/conformance/rows/errors.ts";
 import { runRows } from "../../../src/harness/conformance/runner.ts";
@@ -49,7 +49,7 @@ test("a timeout or a lost connection leaves every row not tested, even one that 
     new GrpcError(StatusCode.UNKNOWN, "context deadline exceeded"),
   ])
     for (const row of WITHOUT_SOCKETS) {
-      const { status, cause } = (await runRows([row], failing(error).context)).get(row) as Observation;
+      const { status, cause } = (await runRows([row], failing(error).context)).get(row) as RowObservation;
       assert.deepEqual([row.id, status, cause], [row.id, "not-tested", "no-response"]);
     }
 });

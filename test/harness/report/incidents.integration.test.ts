@@ -8,7 +8,7 @@ import { anomaly } from "../../../src/harness/checks/record-finding.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import type { HistoryRecord, LeaseRecord } from "../../../src/harness/model/history.ts";
 import type { Finding } from "../../../src/harness/model/verdict.ts";
-import type { Span } from "../../../src/harness/report/plot/model.ts";
+import type { PlotSpan } from "../../../src/harness/report/plot/model.ts";
 import { plotScript } from "../../../src/harness/report/plot/script.ts";
 import { PLOT_STYLE } from "../../../src/harness/report/plot/style.ts";
 import { INCIDENT_STYLE } from "../../../src/harness/report/run/incidents/style.ts";
@@ -50,7 +50,7 @@ function rowsOf(page: string): readonly { kind: string; from: number; to: number
   });
 }
 
-function surroundingsOf(page: string): readonly (Span & { lane: string })[] {
+function surroundingsOf(page: string): readonly (PlotSpan & { lane: string })[] {
   const [plot] = plotsOf(sectionOf(page, "violations"));
   assert.equal(plot?.kind, "lanes");
   return plot.lanes

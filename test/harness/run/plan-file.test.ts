@@ -8,7 +8,7 @@ import { after, test } from "node:test";
 import { gzipSync } from "node:zlib";
 import type { Plan } from "../../../src/harness/model/plan.ts";
 import { PlanError } from "../../../src/harness/plan/error.ts";
-import type { Scale } from "../../../src/harness/plan/scale.ts";
+import type { PlanScale } from "../../../src/harness/plan/scale.ts";
 import { loadPlanFile } from "../../../src/harness/run/plan-file.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "faultline-plans-"));
@@ -28,7 +28,7 @@ test("built-in plans, including those for known bugs, are found by name, and opt
 });
 
 test("rate and duration scale the open-loop phases and their faults, and an invalid result is an error", async () => {
-  const scaled = (scale: Scale, plan = "quickstart"): Promise<Plan> => load(plan, { ...NO_OVERRIDES, scale });
+  const scaled = (scale: PlanScale, plan = "quickstart"): Promise<Plan> => load(plan, { ...NO_OVERRIDES, scale });
   const { phases, faults } = await scaled({ ratePerSecond: 1000, durationMs: 13_000 });
   const loop = { kind: "open", ratePerSecond: 1000, arrivals: "poisson" };
   assert.deepEqual([phases[3]?.loop, phases[3]?.durationMs, phases[1]?.durationMs], [loop, 13_000, 2000]);

@@ -10,7 +10,7 @@ import { EtcdClient } from "../../../src/client/node.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
 import { Link } from "../../../src/harness/load/link.ts";
-import { type ProbeOptions, probeRecovery } from "../../../src/harness/load/recovery/probe.ts";
+import { probeRecovery, type RecoveryProbeOptions } from "../../../src/harness/load/recovery/probe.ts";
 import { PROBES } from "../../../src/harness/load/recovery/probes.ts";
 import { eventually, freePorts, ServerProcess } from "../../support/etcd-server.ts";
 import { Cleanups } from "../../support/owner.ts";
@@ -19,7 +19,7 @@ import { writeBrokenPackage } from "./broken-store.ts";
 
 const owner = new Cleanups();
 let client: EtcdClient;
-let member: ProbeOptions["members"][number];
+let member: RecoveryProbeOptions["members"][number];
 let probes = 0;
 
 before(async () => {
@@ -42,7 +42,7 @@ before(async () => {
 });
 after(() => owner.run());
 
-async function probe(breakage: Breakage | null, options: Partial<ProbeOptions>) {
+async function probe(breakage: Breakage | null, options: Partial<RecoveryProbeOptions>) {
   await client.kv.put({ key: CONTROL_KEY, value: JSON.stringify(breakage) });
   return await probeRecovery({
     members: [member],

@@ -14,7 +14,7 @@ import { runPlan } from "../../run/run.ts";
 import { isEnvironmentError } from "../../run/runtime.ts";
 import type { SeriesContext } from "../../run/series.ts";
 import { conclude } from "./conclude.ts";
-import type { Prepared, Subject } from "./prepare.ts";
+import type { Prepared, SearchSubject } from "./prepare.ts";
 import { capacityPage } from "./report/page.ts";
 import { isGridded } from "./report/text.ts";
 import { ResourceMeter } from "./resources.ts";
@@ -26,7 +26,7 @@ export interface BenchmarkOptions {
   /** The command line that repeats the benchmark. */
   readonly command: string;
   /** The command line that repeats the run in `folder`. */
-  readonly runCommand: (folder: string, subject: Subject) => string;
+  readonly runCommand: (folder: string, subject: SearchSubject) => string;
 }
 
 export interface Benchmarked {
@@ -46,7 +46,7 @@ export async function benchmarkCapacity(
   context: SeriesContext,
 ): Promise<Benchmarked> {
   const { subjects, varied, phase } = prepared;
-  const [{ target, design }] = subjects as [Subject];
+  const [{ target, design }] = subjects as [SearchSubject];
   checkReportsDir(reportsDir);
   await findTargets(subjects, reportsDir, context);
   const startedAt = new Date();
@@ -100,7 +100,11 @@ export async function benchmarkCapacity(
 }
 
 /** Finds or builds every target before the budget starts, so that a missing one is reported at once. */
-async function findTargets(subjects: readonly Subject[], reportsDir: string, context: SeriesContext): Promise<void> {
+async function findTargets(
+  subjects: readonly SearchSubject[],
+  reportsDir: string,
+  context: SeriesContext,
+): Promise<void> {
   const { environment, progress, interruption } = context;
   const log = (text: string): void => progress.log(text);
   for (const [{ registry }, design] of new Map(subjects.map((one) => [one.target, one.design]))) {
@@ -129,7 +133,7 @@ async function findTargets(subjects: readonly Subject[], reportsDir: string, con
 }
 
 function announce({ subjects, phase, stepMs, budgetMs }: Prepared, { progress }: SeriesContext): void {
-  const [{ design }] = subjects as [Subject];
+  const [{ design }] = subjects as [SearchSubject];
   const searches = subjects.length === 1 ? "1 search" : `${subjects.length} searches`;
   progress.log(
     `${searches} of phase "${phase}" in steps of ${formatDuration(stepMs * 1e6)}, within ${Math.round(budgetMs / 1000)} s`,

@@ -1,5 +1,5 @@
 /** Names the likely bottleneck from the resources that a step beyond the limit used. */
-import type { Bottleneck, DiskUse, Resource, Step } from "../../model/capacity.ts";
+import type { Bottleneck, DiskUse, RateStep, Resource } from "../../model/capacity.ts";
 import { OPERATIONS } from "../../model/operations.ts";
 import { formatDuration, formatRate } from "../../report/format.ts";
 import { BUSY_SHARE, type Host, largestUser, otherCores, SATURATED_CORES } from "./limiter.ts";
@@ -17,7 +17,7 @@ export interface Setting extends Host {
 }
 
 /** `step` missed the thresholds, and `lightest` is the search's step with the lowest rate. */
-export function bottleneckOf(step: Step, lightest: Step, setting: Setting): Bottleneck {
+export function bottleneckOf(step: RateStep, lightest: RateStep, setting: Setting): Bottleneck {
   const evidence = [
     { resource: "server CPU", text: serverText(step, setting) },
     { resource: "fsync", text: diskText(step) },
@@ -29,7 +29,7 @@ export function bottleneckOf(step: Step, lightest: Step, setting: Setting): Bott
 }
 
 /** The rules, from the most direct evidence to the least. */
-function likelyResource(step: Step, lightest: Step, setting: Setting): Resource | null {
+function likelyResource(step: RateStep, lightest: RateStep, setting: Setting): Resource | null {
   const { memberCores, generatorCores, walFsync, backendCommit } = step.resources;
   const busiest = Math.max(0, ...Object.values(memberCores));
   if (step.limiter === "proxy") return "network";
@@ -51,24 +51,24 @@ function likelyResource(step: Step, lightest: Step, setting: Setting): Resource 
 }
 
 /** The limit of the tightest latency threshold that the step missed, or else its p99. */
-function allowedNs({ thresholds, latency }: Step): number {
+function allowedNs({ thresholds, latency }: RateStep): number {
   const limits = thresholds.flatMap(({ verdict, unit, limit, figure }) =>
     verdict === "missed" && unit === "ns" && !figure.endsWith(".cpu") ? limit : [],
   );
   return limits.length > 0 ? Math.min(...limits) : (latency.p99Ns ?? Infinity);
 }
 
-function hasWrites({ classes }: Step): boolean {
+function hasWrites({ classes }: RateStep): boolean {
   return classes.some((one) => OPERATIONS[one.class].request !== "get");
 }
 
-function slowestRead({ classes }: Step): Step["classes"][number] | undefined {
+function slowestRead({ classes }: RateStep): RateStep["classes"][number] | undefined {
   return classes
     .filter((one) => one.class.startsWith("get-") && one.p50Ns !== null)
     .sort((a, b) => (b.p50Ns ?? 0) - (a.p50Ns ?? 0))[0];
 }
 
-function serverText({ resources: { memberCores } }: Step, { memberCpus }: Setting): string {
+function serverText({ resources: { memberCores } }: RateStep, { memberCpus }: Setting): string {
   const members = Object.entries(memberCores).sort(([, a], [, b]) => b - a);
   if (members.length === 0) return "not measured";
   const each =
@@ -77,7 +77,7 @@ function serverText({ resources: { memberCores } }: Step, { memberCpus }: Settin
   return `the members used ${cores(sum(Object.values(memberCores)))}${each}${limit}`;
 }
 
-function diskText(step: Step): string {
+function diskText(step: RateStep): string {
   if (!hasWrites(step)) return "the load has no writes";
   const text = (name: string, disk: DiskUse | null): string => {
     if (disk === null) return `${name} not measured`;
@@ -87,7 +87,7 @@ function diskText(step: Step): string {
   return `${text("WAL fsync", step.resources.walFsync)}; ${text("backend commit", step.resources.backendCommit)}`;
 }
 
-function networkText({ resources: { proxyCores } }: Step, lightest: Step, { hasSlowLinks }: Setting): string {
+function networkText({ resources: { proxyCores } }: RateStep, lightest: RateStep, { hasSlowLinks }: Setting): string {
   const read = slowestRead(lightest);
   const parts = [
     ...(hasSlowLinks ? ["the plan slows the links down"] : []),
@@ -101,7 +101,7 @@ function networkText({ resources: { proxyCores } }: Step, lightest: Step, { hasS
   return parts.join("; ") || "not measured";
 }
 
-function generatorText({ resources: { generatorCores }, schedulingDelayP99Ns }: Step): string {
+function generatorText({ resources: { generatorCores }, schedulingDelayP99Ns }: RateStep): string {
   const parts = [
     ...(generatorCores === null ? [] : [`the load generator used ${cores(generatorCores)}`]),
     ...(schedulingDelayP99Ns === null ? [] : [`its p99 scheduling delay was ${formatDuration(schedulingDelayP99Ns)}`]),
@@ -109,7 +109,7 @@ function generatorText({ resources: { generatorCores }, schedulingDelayP99Ns }: 
   return parts.join("; ") || "not measured";
 }
 
-function hostText(step: Step, setting: Setting): string {
+function hostText(step: RateStep, setting: Setting): string {
   const { hostCores, stolenCores } = step.resources;
   if (hostCores === null) return "not measured";
   const others = otherCores(step.resources, setting);

@@ -1,6 +1,6 @@
 /** Concludes from the steps of the searches: each one's capacity and bottleneck, and the outcome of them all. */
 import { meetsThreshold } from "../../metrics/thresholds.ts";
-import type { Capacity, CapacityResult, Step } from "../../model/capacity.ts";
+import type { Capacity, CapacityResult, RateStep } from "../../model/capacity.ts";
 import type { StopSignal } from "../../model/events.ts";
 import { decideOutcome, type Evidence, headlineOf, interruptEvidence } from "../../model/outcome.ts";
 import { isExternal } from "../../model/plan.ts";
@@ -61,7 +61,7 @@ function capacityOf({ target, cell, design, steps, environment }: Searched): Cap
     cell,
     members: plan.members,
     ...bracket,
-    bottleneck: examined === undefined || hasFailed ? null : bottleneckOf(examined, byRate[0] as Step, setting),
+    bottleneck: examined === undefined || hasFailed ? null : bottleneckOf(examined, byRate[0] as RateStep, setting),
     beyond: beyond === undefined ? null : steps.indexOf(beyond),
     hasFailed,
     environment,
@@ -70,7 +70,7 @@ function capacityOf({ target, cell, design, steps, environment }: Searched): Cap
 }
 
 /** The last step that held at the limit, preferring one whose checks passed. */
-function atLimit({ steps, rate }: Pick<Capacity, "steps" | "rate">): Step | undefined {
+function atLimit({ steps, rate }: Pick<Capacity, "steps" | "rate">): RateStep | undefined {
   const held = steps.filter((step) => step.rate === rate && step.verdict === "held");
   return held.findLast(({ checks }) => checks === "PASS") ?? held.at(-1);
 }

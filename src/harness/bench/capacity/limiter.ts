@@ -1,7 +1,7 @@
 /** Decides whether the store caused a step's miss, or the harness or the host that it runs on. */
 import { wasSaturated } from "../../load/saturation.ts";
 import { latenciesOf } from "../../metrics/percentiles.ts";
-import type { Limiter, Resources } from "../../model/capacity.ts";
+import type { Limiter, ResourceUse } from "../../model/capacity.ts";
 import { splitMetricName, standardName } from "../../model/metric.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
@@ -28,7 +28,7 @@ export interface Miss {
   /** The request timeout. */
   readonly timeoutNs: number;
   readonly samples: Samples;
-  readonly resources: Resources;
+  readonly resources: ResourceUse;
   readonly missed: readonly ThresholdResult[];
   /** Requests were dropped, and nothing else was wrong. */
   readonly onlyDropped: boolean;
@@ -43,14 +43,14 @@ export function limiterOf(miss: Miss, host: Host): Limiter {
 }
 
 /** The cores that neither the members nor the harness used. */
-export function otherCores(resources: Resources, { sharesHost }: Host): number {
+export function otherCores(resources: ResourceUse, { sharesHost }: Host): number {
   const { hostCores, generatorCores, proxyCores } = resources;
   const known = (sharesHost ? serverCores(resources) : 0) + (generatorCores ?? 0) + (proxyCores ?? 0);
   return Math.max(0, (hostCores ?? 0) - known);
 }
 
 /** What used the most CPU on a saturated host that the members share. Null for any other host. */
-export function largestUser(resources: Resources, host: Host): Limiter | null {
+export function largestUser(resources: ResourceUse, host: Host): Limiter | null {
   if (!host.sharesHost || (resources.hostCores ?? 0) < BUSY_SHARE * host.cores) return null;
   const [generator, proxy] = [resources.generatorCores ?? 0, resources.proxyCores ?? 0];
   const [server, others] = [serverCores(resources), otherCores(resources, host)];
@@ -59,7 +59,7 @@ export function largestUser(resources: Resources, host: Host): Limiter | null {
   return generator >= proxy ? "generator" : "proxy";
 }
 
-function serverCores({ memberCores }: Resources): number {
+function serverCores({ memberCores }: ResourceUse): number {
   return Object.values(memberCores).reduce((sum, used) => sum + used, 0);
 }
 

@@ -30,14 +30,14 @@ export interface CapacityOptions {
 }
 
 /** What one search measures. */
-export interface Subject {
+export interface SearchSubject {
   readonly target: BenchTarget;
   readonly cell: Cell;
   readonly design: Design;
 }
 
 export interface Prepared {
-  readonly subjects: readonly Subject[];
+  readonly subjects: readonly SearchSubject[];
   readonly varied: Varied;
   readonly phase: string;
   readonly budgetMs: number;

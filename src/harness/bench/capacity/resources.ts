@@ -4,7 +4,7 @@ import type { Cluster } from "../../cluster/cluster.ts";
 import { stolenSeconds } from "../../host/cpu-times.ts";
 import { processUsage } from "../../host/pid.ts";
 import { serverUsageIn } from "../../metrics/server.ts";
-import type { DiskUse, Resources } from "../../model/capacity.ts";
+import type { DiskUse, ResourceUse } from "../../model/capacity.ts";
 import type { RunEvent } from "../../model/events.ts";
 import type { ServerSamples } from "../../model/server.ts";
 
@@ -41,7 +41,7 @@ export class ResourceMeter {
   };
 
   /** The phase's resources. All are unmeasured if it did not run. */
-  resources(server: ServerSamples): Resources {
+  resources(server: ServerSamples): ResourceUse {
     const [start, end] = this.#readings;
     const spans = start === undefined || end === undefined ? [] : [{ startNs: start.atNs, endNs: end.atNs }];
     const seconds = ((end?.atNs ?? 0) - (start?.atNs ?? 0)) / 1e9;

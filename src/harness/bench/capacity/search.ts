@@ -3,7 +3,7 @@
  * both ends of the bracket are confirmed. It has no state: every decision follows from all steps so far, so one that
  * noise has falsified is outvoted instead of misleading the rest of the search.
  */
-import type { Bracket, Step } from "../../model/capacity.ts";
+import type { Bracket, RateStep } from "../../model/capacity.ts";
 
 /** Rates come from a fixed ladder with rungs 4.4% apart, so that repeated steps and searches test the same rates. */
 const RUNGS_PER_DOUBLING = 16;
@@ -24,7 +24,7 @@ export interface RateRange {
   readonly max: number;
 }
 
-export type Trial = Pick<Step, "rate" | "verdict" | "limiter">;
+export type RateTrial = Pick<RateStep, "rate" | "verdict" | "limiter">;
 
 /** The steps at one rate. `lead` is the number that held minus the number that missed. */
 interface Tested {
@@ -36,13 +36,13 @@ interface Tested {
 /** A search as it stands after `trials`. */
 export class Search {
   readonly #ladder: readonly number[];
-  readonly #trials: readonly Trial[];
+  readonly #trials: readonly RateTrial[];
   readonly #tested: readonly Tested[];
   readonly #lower: Tested | null;
   readonly #upper: Tested | null;
 
   /** `trials` are in the order in which they ran, and their rates came from `next`. */
-  constructor(range: RateRange, trials: readonly Trial[]) {
+  constructor(range: RateRange, trials: readonly RateTrial[]) {
     this.#ladder = ladderOf(range);
     this.#trials = trials;
     const tested = this.#ladder.flatMap((rate, rung) => {
@@ -70,7 +70,7 @@ export class Search {
 
   get bracket(): Bracket {
     const [lower, upper] = [this.#lower, this.#upper];
-    const ratesThat = (verdict: Trial["verdict"]): number[] =>
+    const ratesThat = (verdict: RateTrial["verdict"]): number[] =>
       this.#trials.flatMap((trial) => (trial.verdict === verdict ? trial.rate : []));
     const isSupported = (end: Tested | null, outwards: 1 | -1): boolean => {
       const outside = this.#tested.find(({ rung }) => rung === (end?.rung ?? 0) + outwards)?.lead ?? 0;

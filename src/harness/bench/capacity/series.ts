@@ -1,6 +1,6 @@
 /** Runs the steps of all searches within one budget, always refining the search whose bracket is widest. */
 import { wasSaturated } from "../../load/saturation.ts";
-import type { Step } from "../../model/capacity.ts";
+import type { RateStep } from "../../model/capacity.ts";
 import { type Evidence, statusOf } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Environment } from "../../model/samples.ts";
@@ -8,17 +8,17 @@ import { formatRate } from "../../report/format.ts";
 import type { Progress } from "../../run/hooks.ts";
 import { evidenceOfFailure, Series, type SeriesContext } from "../../run/series.ts";
 import { median } from "../../stats/median.ts";
-import type { Prepared, Subject } from "./prepare.ts";
+import type { Prepared, SearchSubject } from "./prepare.ts";
 import { searchName, stepText } from "./report/text.ts";
 import { Search } from "./search.ts";
 import { checkReasons, type StepRun, stepOf } from "./step.ts";
 
 /** Runs the plan of one step. Rejects as `runPlan` does. */
-export type RunStep = (subject: Subject, plan: Plan, progress: Progress) => Promise<StepRun>;
+export type RunStep = (subject: SearchSubject, plan: Plan, progress: Progress) => Promise<StepRun>;
 
 /** Everything that one search has found. */
-export interface Searched extends Subject {
-  readonly steps: Step[];
+export interface Searched extends SearchSubject {
+  readonly steps: RateStep[];
   /** Violations, crashes and runs without a result. The first one ends the search. */
   readonly failures: Evidence[];
   environment: Environment | null;

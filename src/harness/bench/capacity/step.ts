@@ -1,5 +1,5 @@
 /** Turns one run into a step of the search: whether its rate was sustained, and if not, why. */
-import type { Resources, Step, StepLatency } from "../../model/capacity.ts";
+import type { RateStep, ResourceUse, StepLatency } from "../../model/capacity.ts";
 import { type Evidence, statusOf } from "../../model/outcome.ts";
 import { isExternal, type Phase, type Plan } from "../../model/plan.ts";
 import type { LatencySummary, Samples } from "../../model/samples.ts";
@@ -19,7 +19,7 @@ const CLASS_SHARE_MIN = 0.05;
 export interface StepRun {
   readonly samples: Samples;
   readonly verdict: Pick<Verdict, "outcome" | "thresholds" | "interrupted">;
-  readonly resources: Resources;
+  readonly resources: ResourceUse;
 }
 
 /** The reasons of a run's outcome other than its thresholds. */
@@ -29,7 +29,7 @@ export function checkReasons({ outcome, thresholds = [] }: StepRun["verdict"]): 
 }
 
 /** `plan` is that of the run, whose last phase had the given rate. */
-export function stepOf(rate: number, plan: Plan, { samples, verdict, resources }: StepRun): Step {
+export function stepOf(rate: number, plan: Plan, { samples, verdict, resources }: StepRun): RateStep {
   const phase = plan.phases.at(-1) as Phase;
   const thresholds = (verdict.thresholds ?? []).filter(({ text }) => text !== OVERLOAD_THRESHOLD);
   const having = (wanted: ThresholdResult["verdict"]): readonly ThresholdResult[] =>

@@ -15,7 +15,7 @@ import { isEnvironmentError } from "../../run/runtime.ts";
 import { resultOf, Series } from "../../run/series.ts";
 import { Bench, uncheckedMetrics } from "./bench.ts";
 import type { Build, Comparison, Measured, Pair } from "./comparison.ts";
-import { conclude, type Findings, isDecided } from "./conclude.ts";
+import { type ComparisonFindings, conclude, isDecided } from "./conclude.ts";
 import { Duet } from "./duet.ts";
 import { capacityMetric } from "./limits.ts";
 import { fixedRate, measuredMs, metricScopeOf, pairPlan } from "./load.ts";
@@ -188,7 +188,7 @@ class ComparisonRunner {
     return Object.fromEntries(metrics.map(({ name, value }) => [name, value]));
   }
 
-  #findings(): Findings {
+  #findings(): ComparisonFindings {
     const { phase, limits, thresholds, budgetMs, interruption } = this.#options;
     return {
       names: this.#names,

@@ -13,7 +13,7 @@ import { safetySubject } from "./safety.ts";
 import { changeText, neededText, signed } from "./text.ts";
 import { compareErrorRates, WORK_SUBJECT } from "./work.ts";
 
-export interface Findings {
+export interface ComparisonFindings {
   /** The display names of A and B, from `namesOf`. */
   readonly names: readonly [string, string];
   /** The compared phase, as metrics name it. */
@@ -40,7 +40,7 @@ const OTHERS_TAILS = { low: 0.01, high: 0.01 } as const;
 /** The subject that is reported as missing if no pair was measured. */
 const PERFORMANCE_SUBJECT = "performance";
 
-export function conclude(findings: Findings): Conclusion {
+export function conclude(findings: ComparisonFindings): Conclusion {
   const { names, phase, pairs, units, limits } = findings;
   const safety = names.map(safetySubject);
   if (pairs.length === 0) {
@@ -75,7 +75,7 @@ export function conclude(findings: Findings): Conclusion {
 }
 
 /** Whether to stop after the latest pair. Between interim analyses (`isLook`), only a large regression stops it. */
-export function isDecided(findings: Findings, isLook: boolean): boolean {
+export function isDecided(findings: ComparisonFindings, isLook: boolean): boolean {
   const { pairs, limits, units, looks, phase, names } = findings;
   if (!isLook) return limits.some((limit) => isLarge(pairs, limit));
   const judged = evaluateLimits(pairs, limits, units, looks);
@@ -90,7 +90,7 @@ function limitSubject({ text }: Limit): string {
   return `limit ${text}`;
 }
 
-function changeEvidence(change: LimitResult, [a, b]: Findings["names"]): Evidence {
+function changeEvidence(change: LimitResult, [a, b]: ComparisonFindings["names"]): Evidence {
   const [subject, text] = [limitSubject(change.limit), changeText(change)];
   if (change.decision === "pass") return { subject, kind: "pass", summary: text };
   if (change.decision === "fail") return { subject, kind: "regression", summary: `${regressionText(a, b)}: ${text}` };
@@ -105,7 +105,7 @@ function regressionText(a: string, b: string): string {
 function withHeadline(
   outcome: Outcome,
   judged: readonly LimitResult[],
-  [a, b]: Findings["names"],
+  [a, b]: ComparisonFindings["names"],
 ): Pick<Conclusion, "outcome" | "headline" | "exitCode"> {
   const having = (decision: LimitResult["decision"]): readonly LimitResult[] =>
     judged.filter((one) => one.decision === decision);
@@ -120,7 +120,7 @@ function withHeadline(
   return { outcome, headline, exitCode: outcome.exitCode };
 }
 
-function othersOf({ pairs, units, limits }: Findings): readonly Change[] {
+function othersOf({ pairs, units, limits }: ComparisonFindings): readonly Change[] {
   return [...units].flatMap(([figure, unit]): Change[] => {
     // Skip throughput, which is the fixed rate for both builds, and whole-run metrics, which repeat the only phase.
     const { where, measure } = splitMetricName(figure) ?? {};

@@ -21,7 +21,7 @@ export interface ResolvedBuild extends NamedTarget {
 }
 
 /** A resolved build in its role as A or B. */
-export interface Candidate extends ResolvedBuild {
+export interface ComparedBuild extends ResolvedBuild {
   /** The display name, from `namesOf`. */
   readonly name: string;
   /** The user's label, which is recorded with the safety run. */
@@ -47,7 +47,7 @@ export async function findBuild(
  * `build.promises.verdict` is "kept". Rejects as `Bench` does.
  */
 export async function qualifyBuild(
-  candidate: Candidate,
+  candidate: ComparedBuild,
   bench: Bench,
   options: CompareOptions,
 ): Promise<{ readonly build: Build; readonly evidence: readonly Evidence[] }> {
@@ -132,7 +132,7 @@ export function failuresIn(
  * which may be far heavier, so it only decides whether to measure.
  */
 async function withinCapacity(
-  { name, target, seed }: Candidate,
+  { name, target, seed }: ComparedBuild,
   capacityPerSecond: number,
   bench: Bench,
   { safety, durationMs = MEASURED_MS, progress, ...options }: CompareOptions,

@@ -2,7 +2,7 @@
 import type { ReportEntry, StoreRecord } from "../../history/import/imported.ts";
 import type { CallRecord, LeaseRecord } from "../../model/history.ts";
 import type { CheckResult, Finding, SourceLine } from "../../model/verdict.ts";
-import { steps, writes } from "../log/calls.ts";
+import { simpleCalls, writes } from "../log/calls.ts";
 import { runChecks } from "../run-checks.ts";
 import type { Budget } from "../search/partitions.ts";
 
@@ -72,7 +72,7 @@ function whyNoProof(
 /** The model takes a lease without any grant to be older than the history, so each gets a grant that failed. */
 function ungranted(calls: readonly CallRecord[], leases: readonly LeaseRecord[]): LeaseRecord[] {
   const ids = new Set(
-    calls.flatMap(({ request }) => steps(request).flatMap((step) => (step.kind === "put" && step.lease) || [])),
+    calls.flatMap(({ request }) => simpleCalls(request).flatMap((step) => (step.kind === "put" && step.lease) || [])),
   );
   for (const { action, lease } of leases) if (action === "grant") ids.delete(lease);
   const outcome = { kind: "failed", reason: "it was never requested" } as const;

@@ -16,7 +16,7 @@ import { count } from "../findings.ts";
 import { Terms } from "../terms.ts";
 import { type Disruptions, disruptionsOf } from "./disruptions.ts";
 import { type ClassTotal, classTotals, type ErrorRate, errorRates, seeksCapacity } from "./error-rates.ts";
-import { type Overdue, overdue, type Run } from "./overdue.ts";
+import { type LivenessHistory, type Overdue, overdue } from "./overdue.ts";
 import { checkRecovery } from "./recovery.ts";
 import { SpanSet } from "./span-set.ts";
 import { evidence, failure, oneLine, percent, seconds, starvationText } from "./texts.ts";
@@ -51,7 +51,7 @@ export interface LivenessOptions {
 }
 
 /** Returns failures and inconclusive evidence, or else one pass and its warnings. An interrupted run gets no pass. */
-export function checkLiveness(run: Run, options: LivenessOptions): readonly Evidence[] {
+export function checkLiveness(run: LivenessHistory, options: LivenessOptions): readonly Evidence[] {
   const { header, operations, events } = run;
   const has = (wanted: RunEvent["kind"]): boolean => events.some(({ kind }) => kind === wanted);
   if (has("harness-broke"))

@@ -11,7 +11,7 @@ import type { SpanSet } from "./span-set.ts";
 /** Go etcd drops a progress request that finds a watcher unsynced, so only repeated ones must be answered. */
 const PROGRESS_REQUESTS_MIN = 3;
 
-export type Run = Pick<RunHistory, "header" | "operations" | "events"> &
+export type LivenessHistory = Pick<RunHistory, "header" | "operations" | "events"> &
   Partial<Pick<RunHistory, "leases" | "locks" | "watchers" | "lists" | "calls" | "identities">>;
 
 /** A healthy period, longer than `limitNs`, in which something should have happened. */
@@ -28,7 +28,7 @@ interface Health {
 }
 
 /** Everything that was overdue, earliest first. */
-export function overdue(run: Run, health: Health): Overdue[] {
+export function overdue(run: LivenessHistory, health: Health): Overdue[] {
   const found = [...lateExpiries(run, health), ...unansweredProgress(run, health), ...lateHandovers(run, health)];
   return found.sort((a, b) => a.startNs + a.limitNs - b.startNs - b.limitNs);
 }
@@ -48,7 +48,7 @@ function late(span: Span, limitNs: number, what: string): Overdue {
 }
 
 /** Leases that were seen alive long after the last keepalive that may have reached the store. */
-function* lateExpiries(run: Run, health: Health): Iterable<Overdue> {
+function* lateExpiries(run: LivenessHistory, health: Health): Iterable<Overdue> {
   const leases = groupBy(run.leases ?? [], ({ lease }) => lease);
   if (leases.size === 0) return;
   const keysSeenNs = lastSeenOnKeys(run);
@@ -75,7 +75,7 @@ function* lateExpiries(run: Run, health: Health): Iterable<Overdue> {
 }
 
 /** For each lease, the start of the last put or linearizable read of the current revision that found it alive. */
-function lastSeenOnKeys({ operations, lists = [], calls = [] }: Run): ReadonlyMap<string, number> {
+function lastSeenOnKeys({ operations, lists = [], calls = [] }: LivenessHistory): ReadonlyMap<string, number> {
   const seenNs = new Map<string, number>();
   const see = (lease: string | undefined, atNs: number): void => {
     if (lease) seenNs.set(lease, Math.max(seenNs.get(lease) ?? 0, atNs));
@@ -109,7 +109,10 @@ interface Watch {
  * Streams that left repeated progress requests unanswered. Go etcd 3.7 answers only if the stream has a watch, and each
  * of its watches is synced and has reached its start revision. A watch that was cancelled as compacted stays unsynced.
  */
-function* unansweredProgress({ header, operations, watchers = [] }: Run, health: Health): Iterable<Overdue> {
+function* unansweredProgress(
+  { header, operations, watchers = [] }: LivenessHistory,
+  health: Health,
+): Iterable<Overdue> {
   const streams = new Map<number, { readonly name: string; readonly watches: Map<number, Watch> }>();
   const shared: typeof streams = new Map();
   let [row, known] = [0, header.initialRevision];
@@ -159,7 +162,7 @@ function* unanswered(name: string, watches: readonly Watch[], health: Health): I
 }
 
 /** Waiters whose Lock or Campaign call stayed blocked after a read had shown them first in the wait queue. */
-function* lateHandovers({ locks = [] }: Run, health: Health): Iterable<Overdue> {
+function* lateHandovers({ locks = [] }: LivenessHistory, health: Health): Iterable<Overdue> {
   const waits = new Map(locks.filter(isAcquire).map((record) => [record.lease, record]));
   for (const read of locks) {
     const wait = waits.get(headOf(read)?.lease ?? "");

@@ -6,14 +6,14 @@ import { exemptMembers } from "../../model/exempt.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import type { Starvation } from "../../model/samples.ts";
 import type { Disruptions } from "./disruptions.ts";
-import type { Run } from "./overdue.ts";
+import type { LivenessHistory } from "./overdue.ts";
 import { SpanSet } from "./span-set.ts";
 import { failure, oneLine, seconds, starvationText } from "./texts.ts";
 
 /** Returns a failure or inconclusive evidence if `step`, the event that ends one of the two, shows a problem. */
 export function checkRecovery(
   step: "converged" | "recovery-probed",
-  run: Run,
+  run: LivenessHistory,
   disruptions: Disruptions,
   starvation: readonly Starvation[],
 ): Evidence[] {
@@ -47,7 +47,7 @@ export function checkRecovery(
 type Converged = Extract<RunEvent, { kind: "converged" }>;
 
 /** Names the members that served no read or no write after the load; null if there are none. */
-function unservedText({ header, events }: Run, final: Converged, { lostNs }: Disruptions): string | null {
+function unservedText({ header, events }: LivenessHistory, final: Converged, { lostNs }: Disruptions): string | null {
   const exempt = exemptMembers(events, header.members);
   const unserved = Object.entries(final.unserved ?? unservedOfRelease(final, events)).filter(
     ([member]) => header.members.includes(member) && !exempt.includes(member) && !lostNs.has(member),

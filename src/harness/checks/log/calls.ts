@@ -1,9 +1,9 @@
 /** Translates the history's compact records into general KV requests, and inspects such requests. */
-import type { Call, CallResult, Comparison, KeyRange, TxnCall } from "../../model/calls.ts";
+import type { Call, CallResult, KeyRange, TxnCall, TxnCompare } from "../../model/calls.ts";
 import type { CallRecord, ListRecord, OperationRecord } from "../../model/history.ts";
 
 /** A range, put or delete. */
-export type Step = Exclude<Call, TxnCall>;
+export type SimpleCall = Exclude<Call, TxnCall>;
 
 interface Exchange {
   readonly call: Call;
@@ -11,32 +11,32 @@ interface Exchange {
 }
 
 /** Every step of a request, in both branches of its transactions. */
-export function steps(call: Call): Step[] {
-  return call.kind === "txn" ? [...call.success, ...call.failure].flatMap(steps) : [call];
+export function simpleCalls(call: Call): SimpleCall[] {
+  return call.kind === "txn" ? [...call.success, ...call.failure].flatMap(simpleCalls) : [call];
 }
 
 /** Every comparison of a request. */
-export function comparisons(call: Call): Comparison[] {
+export function comparisons(call: Call): TxnCompare[] {
   return call.kind === "txn" ? [...call.compare, ...[...call.success, ...call.failure].flatMap(comparisons)] : [];
 }
 
 /** Every key range that a request may read, write or compare. */
 export function rangesOf(call: Call): KeyRange[] {
-  return [...comparisons(call), ...steps(call)];
+  return [...comparisons(call), ...simpleCalls(call)];
 }
 
 /** The steps that were executed according to the response, each with its result if the response has one. */
-export function executedSteps(call: Call, result: CallResult | undefined): [Step, CallResult | undefined][] {
+export function executedCalls(call: Call, result: CallResult | undefined): [SimpleCall, CallResult | undefined][] {
   if (call.kind !== "txn") return [[call, result]];
   if (result?.kind !== "txn") return [];
   return (result.succeeded ? call.success : call.failure).flatMap((part, i) =>
-    executedSteps(part, result.responses[i]),
+    executedCalls(part, result.responses[i]),
   );
 }
 
 /** Whether the request created a revision, according to its response. */
 export function writes(call: Call, result: CallResult): boolean {
-  return executedSteps(call, result).some(
+  return executedCalls(call, result).some(
     ([{ kind }, own]) => kind === "put" || (own?.kind === "delete" && own.deleted > 0),
   );
 }

@@ -1,15 +1,15 @@
 /** The writes that may fill a gap: requests of unknown outcome, and the ends of leases. */
 import type { Call, PutCall } from "../../model/calls.ts";
 import { Execution } from "../model/execute.ts";
-import { type Change, inRange, type Key, precedes, toValue, UNKNOWN, type Value } from "../model/store.ts";
-import { comparisons, steps } from "./calls.ts";
-import type { Evidence } from "./evidence.ts";
+import { inRange, type Key, type KeyChange, precedes, toValue, UNKNOWN, type Value } from "../model/store.ts";
+import { comparisons, simpleCalls } from "./calls.ts";
+import type { HistoryIndex } from "./evidence.ts";
 import type { Gaps } from "./gaps.ts";
 import type { Lease } from "./leases.ts";
 
 /** Writes that no response can tell apart. They are used in order of their start, which loses no solution. */
-export class Candidate {
-  /** The writes as indexes of `Evidence`, and the time from which each can take effect. */
+export class CandidateWrite {
+  /** The writes as indexes of `HistoryIndex`, and the time from which each can take effect. */
   readonly writers: number[] = [];
   readonly startsNs: number[] = [];
   /** The revisions of those that the log contains. */
@@ -42,7 +42,7 @@ export class Candidate {
   }
 
   /** What it would change as the write of `revision`, with the log ending just before. Empty if nothing. */
-  changesAt(evidence: Evidence, revision: number): readonly Change[] {
+  changesAt(evidence: HistoryIndex, revision: number): readonly KeyChange[] {
     const { action } = this;
     const writer = this.writers[Math.min(this.used, this.writers.length - 1)] as number;
     if (typeof action === "string")
@@ -65,23 +65,23 @@ export class Candidates {
   /** The start of each write, ascending. */
   readonly startsNs: readonly number[];
   /** The candidates that may change each key, without those in `reserved`. Conditional ones come first. */
-  readonly byKey: Map<Key, Candidate[]> = new Map();
+  readonly byKey: Map<Key, CandidateWrite[]> = new Map();
   /** For a gap that is pinned to a value: the only write of unknown outcome that has this value. */
-  readonly reserved: Map<number, Candidate> = new Map();
-  readonly leaseEnds: Map<string, Candidate> = new Map();
+  readonly reserved: Map<number, CandidateWrite> = new Map();
+  readonly leaseEnds: Map<string, CandidateWrite> = new Map();
   /** The keys that one request may delete and put again. */
   readonly recreated: Set<Key> = new Set();
   /** The keys that a candidate may change together with another key. */
   readonly coupled: Set<Key> = new Set();
-  readonly #evidence: Evidence;
+  readonly #evidence: HistoryIndex;
   /** The keys whose value matters even if no response returns it at its own revision. */
   readonly #valueSensitive = new Set<Key>();
   /** The candidate that puts each key and value; null if there are several. */
-  readonly #authors = new Map<string, Candidate | null>();
+  readonly #authors = new Map<string, CandidateWrite | null>();
   /** The keys whose value a candidate may copy into its own revision. */
   readonly #copied = new Set<string>();
 
-  constructor(evidence: Evidence, gaps: Gaps, leases: ReadonlyMap<string, Lease>) {
+  constructor(evidence: HistoryIndex, gaps: Gaps, leases: ReadonlyMap<string, Lease>) {
     this.#evidence = evidence;
     this.#inspectRequests();
     const requests = this.#requests(gaps);
@@ -112,7 +112,7 @@ export class Candidates {
       if (operations.recreatesKey(row)) this.recreated.add(this.#evidence.keyOf(operations.key.get(row)));
     for (const { call } of entries) {
       if (call === null) continue;
-      const own = steps(call);
+      const own = simpleCalls(call);
       const byValue = own.filter((step) =>
         step.kind === "put" ? step.ignoreValue : step.kind === "range" && step.sortTarget === "value",
       );
@@ -124,7 +124,7 @@ export class Candidates {
     }
   }
 
-  #requests(gaps: Gaps): Candidate[] {
+  #requests(gaps: Gaps): CandidateWrite[] {
     const evidence = this.#evidence;
     const { store, operations } = evidence;
     const seen = new Set([...gaps.pins.values()].flat().map(({ key, value }) => valueName(key, value)));
@@ -132,24 +132,24 @@ export class Candidates {
     for (let i = 0; i < evidence.length; i++)
       if (i < operations.length ? operations.isUnknown(i) && !operations.isGet(i) : evidence.outcome(i) === "unknown")
         unknown.push(i);
-    const classes = new Map<string, Candidate>();
+    const classes = new Map<string, CandidateWrite>();
     for (const writer of unknown.sort((a, b) => evidence.startNs(a) - evidence.startNs(b))) {
       const { call } = evidence.call(writer);
-      if (call === null || steps(call).every(({ kind }) => kind === "range")) continue;
+      if (call === null || simpleCalls(call).every(({ kind }) => kind === "range")) continue;
       const name = JSON.stringify(call, (_, part: Partial<PutCall> | null) => {
         const key = part?.kind === "put" ? store.key(part.key as string) : null;
         const isHidden =
           key !== null && !this.#valueSensitive.has(key) && !seen.has(valueName(key, toValue(part?.value ?? "")));
         return isHidden ? { ...part, value: null } : part;
       });
-      const compacted = steps(call).some((step) => step.kind === "range" && step.revision)
+      const compacted = simpleCalls(call).some((step) => step.kind === "range" && step.revision)
         ? compactedBefore(evidence, writer)
         : 0;
       let candidate = classes.get(name + compacted);
       if (candidate === undefined) {
         const keysOf = (kind: Call["kind"]): Key[] =>
-          steps(call).flatMap((step) => (step.kind === kind ? store.keysIn(step) : []));
-        candidate = new Candidate(call, keysOf("put"), keysOf("delete"));
+          simpleCalls(call).flatMap((step) => (step.kind === kind ? store.keysIn(step) : []));
+        candidate = new CandidateWrite(call, keysOf("put"), keysOf("delete"));
         const condition = writer < evidence.operations.length ? evidence.operations.condition(writer) : undefined;
         if (condition?.target === "mod-revision") candidate.requires = condition.equals;
         candidate.compacted = compacted;
@@ -162,9 +162,9 @@ export class Candidates {
   }
 
   /** The expiry or revocation of a lease, which deletes its keys in key order. */
-  #leaseEnd(id: string, { keys, origin, revocation, endsFromNs, grants }: Lease): Candidate {
+  #leaseEnd(id: string, { keys, origin, revocation, endsFromNs, grants }: Lease): CandidateWrite {
     const evidence = this.#evidence;
-    const candidate = new Candidate(
+    const candidate = new CandidateWrite(
       id,
       [],
       [...keys].sort((a, b) => (precedes(a.name, b.name) ? -1 : 1)),
@@ -179,10 +179,10 @@ export class Candidates {
     return candidate;
   }
 
-  #reserve(all: readonly Candidate[], gaps: Gaps): void {
+  #reserve(all: readonly CandidateWrite[], gaps: Gaps): void {
     const [authors, copied] = [this.#authors, this.#copied];
     for (const candidate of all)
-      for (const step of typeof candidate.action === "string" ? [] : steps(candidate.action)) {
+      for (const step of typeof candidate.action === "string" ? [] : simpleCalls(candidate.action)) {
         if (step.kind !== "put") continue;
         const name = valueName(this.#evidence.store.key(step.key), toValue(step.value));
         if (step.ignoreValue) copied.add(step.key);
@@ -203,11 +203,11 @@ export class Candidates {
 }
 
 /** Whether the candidate is a request without a comparison. */
-export function isUnconditional({ action }: Candidate): boolean {
+export function isUnconditional({ action }: CandidateWrite): boolean {
   return typeof action !== "string" && (action.kind !== "txn" || action.compare.length === 0);
 }
 
-function compactedBefore(evidence: Evidence, request: number): number {
+function compactedBefore(evidence: HistoryIndex, request: number): number {
   const startNs = evidence.startNs(request);
   const { compactions = [] } = evidence.history;
   return compactions.reduce(

@@ -7,14 +7,14 @@ import type { Call } from "../../model/calls.ts";
 import type { Difference } from "../model/difference.ts";
 import { type Key, UNKNOWN } from "../model/store.ts";
 import { comparisons, rangesOf } from "./calls.ts";
-import type { Candidate } from "./candidates.ts";
-import type { Clues } from "./clues.ts";
+import type { CandidateWrite } from "./candidates.ts";
+import type { GapConstraints } from "./clues.ts";
 import type { Unexplained } from "./unexplained.ts";
 
-export class Certainty {
-  readonly #clues: Clues;
+export class Prover {
+  readonly #clues: GapConstraints;
 
-  constructor(clues: Clues) {
+  constructor(clues: GapConstraints) {
     this.#clues = clues;
   }
 
@@ -87,7 +87,7 @@ export class Certainty {
     return possible.every((candidate) => this.#behavesCertainly(candidate, revision));
   }
 
-  #behavesCertainly(candidate: Candidate, revision: number): boolean {
+  #behavesCertainly(candidate: CandidateWrite, revision: number): boolean {
     const { evidence, leases } = this.#clues;
     const { action, puts, deletes, used, onlyAt } = candidate;
     if (onlyAt !== 0 && onlyAt !== revision) return true;

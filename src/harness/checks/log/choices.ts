@@ -1,15 +1,15 @@
 /** The writes that can fill one gap, best first. The order only saves backtracking. */
 import { partitionPoint } from "../../../base/partition-point.ts";
-import { type Change, type Key, live, UNKNOWN } from "../model/store.ts";
-import { type Candidate, isUnconditional } from "./candidates.ts";
-import type { Clues } from "./clues.ts";
+import { type Key, type KeyChange, live, UNKNOWN } from "../model/store.ts";
+import { type CandidateWrite, isUnconditional } from "./candidates.ts";
+import type { GapConstraints } from "./clues.ts";
 import { fulfils } from "./gaps.ts";
-import type { Need, Timeline } from "./timeline.ts";
+import type { KeyTimeline, Need } from "./timeline.ts";
 
 /** One way to fill a gap. Without a candidate, another client wrote a key that the history does not have. */
 export interface Choice {
-  readonly candidate: Candidate | null;
-  readonly changes: readonly Change[];
+  readonly candidate: CandidateWrite | null;
+  readonly changes: readonly KeyChange[];
   /** True if it makes later responses harder to explain. */
   readonly isLastResort?: boolean;
 }
@@ -20,7 +20,7 @@ export const OTHER_CLIENT: Choice = { candidate: null, changes: [] };
 const LOOKAHEAD = 256;
 
 interface KeyNeed {
-  readonly timeline: Timeline;
+  readonly timeline: KeyTimeline;
   readonly need: Need;
 }
 
@@ -34,13 +34,13 @@ interface Due {
 
 interface Start {
   readonly ns: number;
-  readonly candidate: Candidate;
+  readonly candidate: CandidateWrite;
 }
 
 export class Choices {
   /** How many candidates have been tried for a gap. */
   tries = 0;
-  readonly #clues: Clues;
+  readonly #clues: GapConstraints;
   /** The needs of all keys by deadline, and the lowest `from` of each suffix of this list. */
   readonly #needs: readonly KeyNeed[];
   readonly #earliestFrom: number[] = [];
@@ -52,7 +52,7 @@ export class Choices {
   /** The keys that a choice may have given a need that their facts alone do not imply. */
   readonly #raised = new Set<Key>();
 
-  constructor(clues: Clues) {
+  constructor(clues: GapConstraints) {
     this.#clues = clues;
     const candidates = [...new Set([...clues.candidates.byKey.values()].flat())];
     this.#byStart = candidates
@@ -98,7 +98,7 @@ export class Choices {
    */
   *#open(revision: number, trustsWatches: boolean): Generator<Choice> {
     const { candidates, hasOtherWriters } = this.#clues;
-    const tried = new Set<Candidate>();
+    const tried = new Set<CandidateWrite>();
     const due = this.#dueAt(revision);
     const isPostponed = this.#postponed.first <= revision && revision <= this.#postponed.last;
     const urgentUntil = isPostponed ? this.#tightUntil(revision, due) : Number.POSITIVE_INFINITY;
@@ -111,13 +111,13 @@ export class Choices {
       }
     if (hasOtherWriters) yield OTHER_CLIENT;
     // In this order: harmless, with a write to undo it, without one, and needed later by its own key.
-    const later: (Choice & { readonly candidate: Candidate })[][] = [[], [], [], []];
+    const later: (Choice & { readonly candidate: CandidateWrite })[][] = [[], [], [], []];
     for (const candidate of isPostponed ? this.#byDeadline(revision) : this.#byRecency(revision)) {
       const changes = tried.has(candidate) ? null : this.#fit(candidate, revision, trustsWatches);
       tried.add(candidate);
       if (changes === null) continue;
       const effect = this.#effect(changes);
-      const { key, version } = changes[0] as Change;
+      const { key, version } = changes[0] as KeyChange;
       const isSpare = (effect >= 0 || isPostponed) && this.#isSpare(candidate, key, revision);
       // The key's last delete would end its chance to take puts.
       const isEarly = isPostponed && version === 0 && effect < 0 && !isSpare;
@@ -141,7 +141,7 @@ export class Choices {
   }
 
   /** The available candidates, the most recent first: a write that takes effect usually does so soon. */
-  *#byRecency(revision: number): Generator<Candidate> {
+  *#byRecency(revision: number): Generator<CandidateWrite> {
     const deadlineNs = this.#clues.clock.deadlineNs(revision);
     for (let at = partitionPoint(this.#byStart, ({ ns }) => ns <= deadlineNs) - 1; at >= 0; at--)
       yield (this.#byStart[at] as Start).candidate;
@@ -151,10 +151,10 @@ export class Choices {
    * The available candidates, by the revision at which their key stops tolerating writes. Deletes come first, because
    * only one that follows a put makes a revision.
    */
-  #byDeadline(revision: number): Candidate[] {
+  #byDeadline(revision: number): CandidateWrite[] {
     const { timelines, candidates, clock } = this.#clues;
     const deadlineNs = clock.deadlineNs(revision);
-    const keys: { readonly own: Candidate[]; readonly to: number }[] = [];
+    const keys: { readonly own: CandidateWrite[]; readonly to: number }[] = [];
     for (const [key, timeline] of timelines) {
       const own = candidates.byKey.get(key)?.filter((candidate) => candidate.isAvailable(deadlineNs)) ?? [];
       if (own.length > 0)
@@ -167,7 +167,7 @@ export class Choices {
   /** Whether a spare write can take back a put (or a delete) of `key` in time. */
   #canUndo(key: Key, isPut: boolean, revision: number): boolean {
     const deadlineNs = this.#clues.clock.deadlineNs(revision);
-    const undoes = (one: Candidate): boolean =>
+    const undoes = (one: CandidateWrite): boolean =>
       isUnconditional(one) && (one.puts.length === 0) === isPut && one.isAvailable(deadlineNs);
     return (
       this.#clues.candidates.byKey.get(key)?.some((one) => undoes(one) && this.#isSpare(one, key, revision)) === true
@@ -185,7 +185,7 @@ export class Choices {
     }
     const due: Due[] = [];
     for (const key of keys) {
-      const timeline = timelines.get(key) as Timeline;
+      const timeline = timelines.get(key) as KeyTimeline;
       const { count, from, to } = timeline.needAfter(key.current, revision - 1);
       if (count === 0 || from >= revision || !Number.isFinite(count)) continue;
       const promotion = this.#promoted.get(key);
@@ -225,7 +225,7 @@ export class Choices {
   }
 
   /** By how much the changes raise the number of writes that their keys need. */
-  #effect(changes: readonly Change[]): number {
+  #effect(changes: readonly KeyChange[]): number {
     let effect = 0;
     for (const change of changes) {
       const { key, modRevision, version } = change;
@@ -238,7 +238,7 @@ export class Choices {
   }
 
   /** Whether the candidate has a write left over after the later needs of its key. */
-  #isSpare(candidate: Candidate, key: Key, revision: number): boolean {
+  #isSpare(candidate: CandidateWrite, key: Key, revision: number): boolean {
     if (!isUnconditional(candidate)) return true;
     const own = this.#clues.candidates.byKey.get(key)?.filter(isUnconditional) ?? [];
     const isDelete = candidate.puts.length === 0;
@@ -257,10 +257,10 @@ export class Choices {
 
   /** Whether `pool` has more unused writes than the key's later needs take, of those that it `serves`. */
   #hasSurplus(
-    pool: readonly Candidate[],
+    pool: readonly CandidateWrite[],
     key: Key,
     revision: number,
-    serves: (need: Timeline["needs"][number]) => boolean,
+    serves: (need: KeyTimeline["needs"][number]) => boolean,
   ): boolean {
     const { timelines, clock } = this.#clues;
     const needs = timelines.get(key)?.needs ?? [];
@@ -284,7 +284,7 @@ export class Choices {
    * Whether `change`, one of the candidate's `changes`, leaves its key with fewer unused writes than it needs. Unlike
    * `#isSpare`, this is certain, and saves backtracking from a need that may be thousands of revisions later.
    */
-  #starves(candidate: Candidate, change: Change, changes: readonly Change[]): boolean {
+  #starves(candidate: CandidateWrite, change: KeyChange, changes: readonly KeyChange[]): boolean {
     const { timelines, candidates, clock } = this.#clues;
     const { key, modRevision } = change;
     const timeline = timelines.get(key);
@@ -309,7 +309,7 @@ export class Choices {
   }
 
   /** The candidate's changes as the write of `revision`, or null if it cannot be that write. */
-  #fit(candidate: Candidate, revision: number, trustsWatches: boolean): readonly Change[] | null {
+  #fit(candidate: CandidateWrite, revision: number, trustsWatches: boolean): readonly KeyChange[] | null {
     const { clock, gaps, timelines, evidence, leases } = this.#clues;
     if ((candidate.onlyAt || revision) !== revision || !candidate.isAvailable(clock.deadlineNs(revision))) return null;
     this.tries++;
@@ -318,7 +318,7 @@ export class Choices {
     if (!(gaps.pins.get(revision) ?? []).every((pin) => changes.some((change) => fulfils(change, pin)))) return null;
     const ended = typeof candidate.action === "string" ? leases.get(candidate.action) : undefined;
     if (ended !== undefined && ended.grants <= 1 && ended.lastPut > revision) return null;
-    const last = new Map<Key, Change>(changes.map((change) => [change.key, change]));
+    const last = new Map<Key, KeyChange>(changes.map((change) => [change.key, change]));
     for (const change of last.values())
       if (this.#clues.isOnDeadLease(change) || timelines.get(change.key)?.allows(change) === false) return null;
     return trustsWatches && changes.some((change) => gaps.isUndelivered(change)) ? null : changes;
@@ -326,6 +326,6 @@ export class Choices {
 }
 
 /** Whether a compare-and-swap can succeed, and change its key, once that key has changed at `revision`. */
-function mayStillApply({ requires, puts }: Candidate, revision: number): boolean {
+function mayStillApply({ requires, puts }: CandidateWrite, revision: number): boolean {
   return requires === UNKNOWN || requires >= revision || (requires === 0 && puts.length > 0);
 }

@@ -1,7 +1,7 @@
 /** Relates revisions to real time: when each revision was first known to exist. */
 import { partitionPoint } from "../../../base/partition-point.ts";
 import { numbersOf, type Rows, rowsFrom, rowsWhere, sortedBy } from "../rows.ts";
-import type { Evidence } from "./evidence.ts";
+import type { HistoryIndex } from "./evidence.ts";
 
 /** The linearizable requests by start, and the lowest revision from each on. */
 interface LaterRequests {
@@ -15,7 +15,7 @@ export class RevisionClock {
   readonly premature: Map<number, number> = new Map();
   /** The highest revision of any response or event. */
   readonly lastRevision: number;
-  readonly #evidence: Evidence;
+  readonly #evidence: HistoryIndex;
   readonly #witnesses: Rows;
   readonly #timesNs: Float64Array;
   readonly #revisions: Float64Array;
@@ -23,7 +23,7 @@ export class RevisionClock {
   #later: LaterRequests | null = null;
   #hint = 0;
 
-  constructor(evidence: Evidence) {
+  constructor(evidence: HistoryIndex) {
     this.#evidence = evidence;
     const { operations, length, events } = evidence;
     // Each table is nearly in order, so it is cheaper to reduce them separately than to sort them together.

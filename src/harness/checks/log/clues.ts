@@ -2,24 +2,24 @@
 
 import { partitionPoint } from "../../../base/partition-point.ts";
 import { declares } from "../../model/store-traits.ts";
-import { type Change, type Key, UNKNOWN } from "../model/store.ts";
+import { type Key, type KeyChange, UNKNOWN } from "../model/store.ts";
 import { Candidates } from "./candidates.ts";
 import { RevisionClock } from "./clock.ts";
-import type { Evidence } from "./evidence.ts";
+import type { HistoryIndex } from "./evidence.ts";
 import { comparedFact, creationOf, type Fact, forEachFact } from "./facts.ts";
 import { Gaps } from "./gaps.ts";
 import { type Lease, leasesOf } from "./leases.ts";
 import { addOldKeys } from "./outside.ts";
-import { Timeline, unionOf } from "./timeline.ts";
+import { KeyTimeline, unionOf } from "./timeline.ts";
 
-export class Clues {
-  readonly evidence: Evidence;
+export class GapConstraints {
+  readonly evidence: HistoryIndex;
   readonly clock: RevisionClock;
   readonly gaps: Gaps;
   readonly leases: ReadonlyMap<string, Lease>;
   readonly candidates: Candidates;
   /** A timeline for each key that a gap may change unobserved. Empty if responses reveal every gap. */
-  readonly timelines: Map<Key, Timeline> = new Map();
+  readonly timelines: Map<Key, KeyTimeline> = new Map();
   /** The keys that the log changes by a guess that does not fit the responses, each with the first such revision. */
   readonly guessedFrom: Map<Key, number> = new Map();
   /** The number of keys that existed before the history, and whether there may be others. */
@@ -28,7 +28,7 @@ export class Clues {
   /** Whether a gap may change none of the keys that the history shows. */
   readonly hasOtherWriters: boolean;
 
-  constructor(evidence: Evidence) {
+  constructor(evidence: HistoryIndex) {
     this.evidence = evidence;
     this.oldKeys = evidence.initialRevision > 1 ? addOldKeys(evidence) : 0;
     // faultline does not start a run if its keys exist.
@@ -57,7 +57,7 @@ export class Clues {
   }
 
   /** Whether a put attaches its key to a lease that, according to the log, does not exist at its revision. */
-  isOnDeadLease({ lease: id, modRevision }: Change): boolean {
+  isOnDeadLease({ lease: id, modRevision }: KeyChange): boolean {
     const lease = id ? this.leases.get(id) : undefined;
     if (lease === undefined || lease.grants > 1) return false;
     if (lease.grantedNs > Math.min(this.clock.deadlineNs(modRevision), Number.MAX_VALUE)) return true;
@@ -108,7 +108,7 @@ export class Clues {
           .flatMap((one) => (one[kind].includes(key) ? one.startsNs : []))
           .sort((a, b) => a - b),
       ) as [number[], number[]];
-      const timeline = new Timeline(key, own, evidence, {
+      const timeline = new KeyTimeline(key, own, evidence, {
         mayRecreate: candidates.recreated.has(key),
         room: (from, to) => this.room(key, from, to),
         supply: (isDelete, revision) =>

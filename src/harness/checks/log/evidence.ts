@@ -13,9 +13,9 @@ import type {
   WatcherRecord,
 } from "../../model/history.ts";
 import type { RunHistory } from "../kind.ts";
-import { type Key, type KeyState, leaseOf, Store, toValue, UNKNOWN, type Value } from "../model/store.ts";
+import { type Key, type KeyState, leaseOf, ModelStore, toValue, UNKNOWN, type Value } from "../model/store.ts";
 import { numbersOf, type Rows, rowsWhere, sortedBy } from "../rows.ts";
-import { callOfRecord, isSerializable, steps, writes } from "./calls.ts";
+import { callOfRecord, isSerializable, simpleCalls, writes } from "./calls.ts";
 import { type Session, sessionsOf } from "./sessions.ts";
 
 /** A request or watch response that is not stored in columns. */
@@ -27,26 +27,26 @@ export interface Entry {
   /** A revision that the response proves to exist, or 0. */
   readonly revision: number;
   /** What `revision` means for real-time order: it is the request's own, or at least the newest, or any older one. */
-  readonly role: Role;
+  readonly role: RevisionClaim;
 }
 
-export type Role = "witness" | "read" | "write";
+export type RevisionClaim = "witness" | "read" | "write";
 
-const ROLES: readonly Role[] = ["witness", "read", "write"];
+const ROLES: readonly RevisionClaim[] = ["witness", "read", "write"];
 const [READ, WRITE] = [1, 2];
 
 /**
  * The requests of a history, each with an index: first the rows of `operations`, then `entries`. Watch event `row` has
  * the index `eventIndex(row)`.
  */
-export class Evidence {
+export class HistoryIndex {
   readonly history: RunHistory;
   readonly operations: Operations;
   readonly events: WatchEvents;
   readonly entries: readonly Entry[];
   readonly sessions: readonly Session[];
   /** The reference model's store. It knows every key that the history names, and starts without changes. */
-  readonly store: Store = new Store();
+  readonly store: ModelStore = new ModelStore();
   readonly initialRevision: number;
   /** Whether the history records every write to the store. */
   readonly isExclusive: boolean;
@@ -87,7 +87,7 @@ export class Evidence {
     }
     for (let row = 0; row < watchEvents.length; row++) this.keyOf(watchEvents.key.get(row));
     for (const { call } of this.entries)
-      for (const step of call === null ? [] : steps(call)) if (step.kind === "put") this.store.key(step.key);
+      for (const step of call === null ? [] : simpleCalls(call)) if (step.kind === "put") this.store.key(step.key);
     const all = rowsWhere(this.length, (i) => this.role(i) === "write" && this.revision(i) > header.initialRevision);
     const sorted = sortedBy(
       sortedBy(all, (i) => this.startNs(i)),
@@ -143,8 +143,8 @@ export class Evidence {
     return i < this.length ? (this.#revisions[i] as number) : this.events.revision.get(i - this.length);
   }
 
-  role(i: number): Role {
-    return i < this.length ? (ROLES[this.#roles[i] as number] as Role) : "witness";
+  role(i: number): RevisionClaim {
+    return i < this.length ? (ROLES[this.#roles[i] as number] as RevisionClaim) : "witness";
   }
 
   outcome(i: number): "ok" | "failed" | "unknown" {
@@ -238,7 +238,7 @@ function entriesOf({ calls = [], lists = [], leases, compactions = [], watchers 
     const role = isLocal ? "witness" : writes(call, result) ? "write" : "read";
     return { record, call, result, revision: result?.revision ?? 0, role };
   };
-  const other = (record: Entry["record"], revision: number, role: Role = "witness"): Entry => {
+  const other = (record: Entry["record"], revision: number, role: RevisionClaim = "witness"): Entry => {
     return { record, call: null, result: null, revision, role };
   };
   return [

@@ -2,8 +2,8 @@
 import type { Call, CallResult, RangeCall, RecordedKeyValue } from "../../model/calls.ts";
 import { shownState } from "../model/difference.ts";
 import { type Key, type KeyState, stateOf, toValue, UNKNOWN } from "../model/store.ts";
-import { executedSteps } from "./calls.ts";
-import type { Evidence } from "./evidence.ts";
+import { executedCalls } from "./calls.ts";
+import type { HistoryIndex } from "./evidence.ts";
 
 /**
  * The key was put or deleted at `modRevision`, or absent then, and did not change through `until`. `clear` means that
@@ -14,7 +14,7 @@ export interface Fact extends KeyState {
   readonly key: Key;
   readonly kind: "put" | "delete" | "clear" | "absent";
   readonly until: number;
-  /** The index of the response or event in `Evidence`. */
+  /** The index of the response or event in `HistoryIndex`. */
   readonly source: number;
 }
 
@@ -25,7 +25,7 @@ const NOTHING: KeyState = { value: UNKNOWN, createRevision: UNKNOWN, modRevision
  * `revisions`, it may leave out the facts that mention no such revision.
  */
 export function forEachFact(
-  evidence: Evidence,
+  evidence: HistoryIndex,
   visit: (fact: Fact) => void,
   revisions?: (revision: number) => boolean,
 ): void {
@@ -47,11 +47,11 @@ export function forEachFact(
 }
 
 class FactReader {
-  readonly #evidence: Evidence;
+  readonly #evidence: HistoryIndex;
   readonly #visit: (fact: Fact) => void;
   #source = 0;
 
-  constructor(evidence: Evidence, visit: (fact: Fact) => void) {
+  constructor(evidence: HistoryIndex, visit: (fact: Fact) => void) {
     this.#evidence = evidence;
     this.#visit = visit;
   }
@@ -115,7 +115,7 @@ class FactReader {
           this.#unchangedSince(store.key(key), operand as number, before);
     // The state in which the request leaves each key that it writes. Later steps do not see the earlier state of these.
     const written = new Map<Key, KeyState | null>();
-    for (const [step, own] of executedSteps(call, result)) {
+    for (const [step, own] of executedCalls(call, result)) {
       if (step.kind === "range") {
         if (own?.kind === "range") this.#range(step, step.revision || before, own.kvs, own.more, written);
         continue;

@@ -1,8 +1,8 @@
 /** What responses and watches reveal about the gaps: the revisions that no acknowledged write claims. */
 import { partitionPoint } from "../../../base/partition-point.ts";
 import type { WatchSelection } from "../../model/history.ts";
-import { type Change, type Key, UNKNOWN } from "../model/store.ts";
-import type { Evidence } from "./evidence.ts";
+import { type Key, type KeyChange, UNKNOWN } from "../model/store.ts";
+import type { HistoryIndex } from "./evidence.ts";
 import { creationOf, type Fact, forEachFact } from "./facts.ts";
 import { isSelected } from "./sessions.ts";
 
@@ -24,7 +24,7 @@ export class Gaps {
   readonly #watched = new Map<string, { readonly selects: WatchSelection; spans: Span[] }>();
   readonly #watchedByKey = new Map<Key, readonly [puts: Span[], deletes: Span[]]>();
 
-  constructor(evidence: Evidence, lastRevision: number) {
+  constructor(evidence: HistoryIndex, lastRevision: number) {
     this.#isGap = (revision) => revision <= lastRevision && evidence.isGap(revision);
     if (evidence.gapsBetween(evidence.initialRevision, lastRevision) > 0)
       forEachFact(
@@ -83,7 +83,7 @@ export class Gaps {
   }
 
   /** Whether a watch covered this change in a gap, but none delivered it. */
-  isUndelivered({ key, version, modRevision }: Change): boolean {
+  isUndelivered({ key, version, modRevision }: KeyChange): boolean {
     if (!this.isWatched(key, version === 0, modRevision, modRevision)) return false;
     // A watcher may record the delete and the put of one key as a single event.
     const delivered = (isDelete: boolean): boolean => this.#delivered.has(changeName(modRevision, key, isDelete));
@@ -92,7 +92,7 @@ export class Gaps {
 }
 
 /** Whether `change` is the one that `pin` describes. Its version depends on other gaps, and is not compared. */
-export function fulfils(change: Change, pin: Fact): boolean {
+export function fulfils(change: KeyChange, pin: Fact): boolean {
   if (change.key !== pin.key || (change.version === 0) !== (pin.kind === "delete")) return false;
   const isSameValue = pin.value === change.value || pin.value === UNKNOWN || change.value === UNKNOWN;
   return isSameValue && (pin.lease === null || change.lease === null || pin.lease === change.lease);

@@ -2,28 +2,28 @@
 import { groupBy } from "../../../base/group-by.ts";
 import type { LeaseRecord } from "../../model/history.ts";
 import type { Key } from "../model/store.ts";
-import { steps } from "./calls.ts";
-import type { Evidence } from "./evidence.ts";
+import { simpleCalls } from "./calls.ts";
+import type { HistoryIndex } from "./evidence.ts";
 
 export interface Lease {
   /** The keys that any request may attach to it. */
   readonly keys: Set<Key>;
   /** The highest revision of an acknowledged put that attaches a key. */
   lastPut: number;
-  /** Its grant as an index of `Evidence`, or else the first put that names it. */
+  /** Its grant as an index of `HistoryIndex`, or else the first put that names it. */
   origin: number;
   /** The earliest time at which it can exist: 0 without a recorded grant, infinite if all grants failed. */
   grantedNs: number;
   /** The earliest time at which it can end, by expiry or by a revocation of unknown outcome. */
   endsFromNs: number;
-  /** Its acknowledged revocation as an index of `Evidence`, or -1. */
+  /** Its acknowledged revocation as an index of `HistoryIndex`, or -1. */
   revocation: number;
   /** How many times it may have been granted. Ids can be reused, and the model follows only a single lifetime. */
   grants: number;
 }
 
 /** The leases that puts name, by id. */
-export function leasesOf(evidence: Evidence): ReadonlyMap<string, Lease> {
+export function leasesOf(evidence: HistoryIndex): ReadonlyMap<string, Lease> {
   const { operations } = evidence;
   const leases = new Map<string, Lease>();
   const attach = (id: string, key: Key, put: number, isAcknowledged: boolean): void => {
@@ -37,7 +37,7 @@ export function leasesOf(evidence: Evidence): ReadonlyMap<string, Lease> {
     if (!operations.isGet(row) && operations.lease(row) !== "")
       attach(operations.lease(row), evidence.keyOf(operations.key.get(row)), row, true);
   for (const [at, { call }] of evidence.entries.entries())
-    for (const step of call === null ? [] : steps(call))
+    for (const step of call === null ? [] : simpleCalls(call))
       if (step.kind === "put" && step.lease)
         attach(step.lease, evidence.store.key(step.key), operations.length + at, step === call);
   for (const key of evidence.store.keys) {

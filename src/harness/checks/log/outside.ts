@@ -1,12 +1,12 @@
 /** What happened outside the history: keys that existed before it, and keys that other clients wrote. */
 import { BEFORE_HISTORY, type Key, toValue, UNKNOWN, type Value } from "../model/store.ts";
-import { steps } from "./calls.ts";
-import type { Evidence } from "./evidence.ts";
+import { simpleCalls } from "./calls.ts";
+import type { HistoryIndex } from "./evidence.ts";
 import { type Fact, forEachFact } from "./facts.ts";
 import type { Gaps } from "./gaps.ts";
 
 /** Starts the log with the keys that existed before the history, as far as responses reveal them. Returns how many. */
-export function addOldKeys(evidence: Evidence): number {
+export function addOldKeys(evidence: HistoryIndex): number {
   const { initialRevision, store, history } = evidence;
   const earliest = new Map<Key, Fact>();
   const oldest = new Map<Key, Fact>();
@@ -39,7 +39,7 @@ export function addOldKeys(evidence: Evidence): number {
  * In a shared store, the keys that got a value in a gap although no request has that value. Each is mapped to whether
  * the history puts it too.
  */
-export function keysOfOthers(evidence: Evidence, gaps: Gaps): Map<Key, boolean> {
+export function keysOfOthers(evidence: HistoryIndex, gaps: Gaps): Map<Key, boolean> {
   const { operations, entries, store } = evidence;
   const foreign = new Map<Key, Set<Value>>();
   for (const { key, value } of evidence.isExclusive ? [] : [...gaps.pins.values()].flat())
@@ -53,7 +53,7 @@ export function keysOfOthers(evidence: Evidence, gaps: Gaps): Map<Key, boolean> 
   for (let row = 0; row < operations.length && foreign.size > 0; row++)
     if (!operations.isGet(row) && !operations.isDelete(row))
       put(evidence.keyOf(operations.key.get(row)), evidence.valueOf(operations.value.get(row)));
-  for (const step of entries.flatMap(({ call }) => (call === null || foreign.size === 0 ? [] : steps(call))))
+  for (const step of entries.flatMap(({ call }) => (call === null || foreign.size === 0 ? [] : simpleCalls(call))))
     if (step.kind === "put") put(store.key(step.key), toValue(step.value));
   return new Map([...foreign].flatMap(([key, values]) => (values.size > 0 ? [[key, ours.has(key)] as const] : [])));
 }

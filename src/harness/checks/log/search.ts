@@ -6,9 +6,9 @@ import { partitionPoint } from "../../../base/partition-point.ts";
 import { Execution } from "../model/execute.ts";
 import type { Key } from "../model/store.ts";
 import type { Budget } from "../search/partitions.ts";
-import type { Candidate } from "./candidates.ts";
+import type { CandidateWrite } from "./candidates.ts";
 import { type Choice, Choices } from "./choices.ts";
-import type { Clues } from "./clues.ts";
+import type { GapConstraints } from "./clues.ts";
 import { bestGuess, type Unexplained } from "./unexplained.ts";
 
 /** A response that depends on the choices, and that the log must explain once it has reached `revision`. */
@@ -37,7 +37,7 @@ const RETRIES_MAX = 8;
 /** The candidates in the log, as a list that later choices extend without copying it. */
 interface Path {
   readonly revision: number;
-  readonly candidate: Candidate | null;
+  readonly candidate: CandidateWrite | null;
   readonly before: Path | null;
 }
 
@@ -58,7 +58,7 @@ export class LogSearch {
   /** True if the search tried every choice in vain, which proves a violation. */
   isRefuted = false;
   readonly #choices: Choices;
-  readonly #clues: Clues;
+  readonly #clues: GapConstraints;
   readonly #options: SearchOptions;
   #stack: { readonly revision: number; readonly choices: Iterator<Choice>; isSwapped?: boolean }[] = [];
   /** Whether the stack holds every choice so far. */
@@ -66,14 +66,14 @@ export class LogSearch {
   #path: Path | null = null;
   #conflict: Conflict | null = null;
   /** After the search has given up on a conflict: the choices that lead back to it, and its position. */
-  #script = new Map<number, Candidate | null>();
+  #script = new Map<number, CandidateWrite | null>();
   #acceptedUntil = 0;
   readonly #retries = new Map<number, number>();
   #revision: number;
   #nextConstraint = 0;
   #steps = 0;
 
-  constructor(clues: Clues, options: SearchOptions) {
+  constructor(clues: GapConstraints, options: SearchOptions) {
     this.#clues = clues;
     this.#options = options;
     this.#choices = new Choices(clues);

@@ -4,8 +4,8 @@
  */
 import { partitionPoint } from "../../../base/partition-point.ts";
 import { isSameState } from "../model/difference.ts";
-import { type Change, type Key, type KeyState, UNKNOWN } from "../model/store.ts";
-import type { Evidence } from "./evidence.ts";
+import { type Key, type KeyChange, type KeyState, UNKNOWN } from "../model/store.ts";
+import type { HistoryIndex } from "./evidence.ts";
 import type { Fact } from "./facts.ts";
 import { fulfils } from "./gaps.ts";
 
@@ -31,7 +31,7 @@ export interface TimelineLimits {
   supply(isDelete: boolean, revision: number): number;
 }
 
-export class Timeline {
+export class KeyTimeline {
   readonly key: Key;
   /** The facts that do not contradict earlier ones, at most one per revision. */
   readonly facts: Fact[] = [];
@@ -52,7 +52,7 @@ export class Timeline {
   readonly #needed = [0, 0];
 
   /** `facts` lists those of requests before those of events, and is reordered. */
-  constructor(key: Key, facts: Fact[], evidence: Evidence, limits: TimelineLimits) {
+  constructor(key: Key, facts: Fact[], evidence: HistoryIndex, limits: TimelineLimits) {
     this.key = key;
     this.#limits = limits;
     this.#state = key.current;
@@ -119,7 +119,7 @@ export class Timeline {
   }
 
   /** Whether the facts can still come true if a gap leaves the key as `change` does. */
-  allows(change: Change): boolean {
+  allows(change: KeyChange): boolean {
     const { modRevision } = change;
     const state = change.version === 0 ? null : change;
     const own = this.facts[this.#countThrough(modRevision) - 1];
@@ -148,7 +148,7 @@ export class Timeline {
     return partitionPoint(this.facts, ({ modRevision }) => modRevision <= revision);
   }
 
-  #push(fact: Fact, evidence: Evidence): void {
+  #push(fact: Fact, evidence: HistoryIndex): void {
     this.facts.push(fact);
     this.#putsBefore.push(this.#puts);
     const { kind, modRevision: at } = fact;
@@ -177,7 +177,7 @@ export class Timeline {
   }
 
   /** Combines the facts of one revision. That of the acknowledged write, or else the first, overrides the others. */
-  #merge(facts: readonly Fact[], evidence: Evidence): Fact | null {
+  #merge(facts: readonly Fact[], evidence: HistoryIndex): Fact | null {
     const { modRevision } = facts[0] as Fact;
     if (modRevision <= evidence.initialRevision) return null;
     const writer = evidence.writerOf(modRevision);
@@ -211,7 +211,7 @@ export class Timeline {
 }
 
 /** Whether a fact needs no merging: it is an absence, or comes from the acknowledged write of its revision. */
-function isPlain({ kind, modRevision, source }: Fact, evidence: Evidence): boolean {
+function isPlain({ kind, modRevision, source }: Fact, evidence: HistoryIndex): boolean {
   return modRevision > evidence.initialRevision && (kind === "absent" || evidence.writerOf(modRevision) === source);
 }
 

@@ -1,7 +1,7 @@
 /** The best guess for a gap that no write can fill, so that the rest of the history can still be checked. */
 import { NO_WRITER } from "../model/store.ts";
 import type { Choice, Choices } from "./choices.ts";
-import type { Clues } from "./clues.ts";
+import type { GapConstraints } from "./clues.ts";
 import { fulfils } from "./gaps.ts";
 
 export interface Unexplained extends Choice {
@@ -20,7 +20,7 @@ export interface Unexplained extends Choice {
 }
 
 /** The log must end just before `revision`. */
-export function bestGuess(clues: Clues, choices: Choices, revision: number, count: number): Unexplained {
+export function bestGuess(clues: GapConstraints, choices: Choices, revision: number, count: number): Unexplained {
   const { gaps, candidates, evidence, clock } = clues;
   const gap = { revision, count, candidate: null, changes: [] };
   const [undelivered] = count > 1 || evidence.sessions.length === 0 ? [] : choices.at(revision, false);

@@ -1,7 +1,16 @@
 /** Compares every field of a recorded response with the response of the reference model. */
 import type { Call, CallResult, RangeCall, RecordedKeyValue, TxnCall } from "../../model/calls.ts";
 import { type Expected, sortField } from "./execute.ts";
-import { type Change, inRange, type Key, type KeyState, leaseOf, type Store, stateOf, UNKNOWN } from "./store.ts";
+import {
+  inRange,
+  type Key,
+  type KeyChange,
+  type KeyState,
+  leaseOf,
+  type ModelStore,
+  stateOf,
+  UNKNOWN,
+} from "./store.ts";
 
 export type Difference =
   /** The response shows `key` as `got` (null: absent), which is not its state at `revision`. */
@@ -42,12 +51,12 @@ export function wrongField(field: string, got: unknown, expected: unknown, isMal
 
 /** Finds the first difference between a response and the model's, for a request executed at `revision`. */
 export class ResponseComparison {
-  readonly #store: Store;
+  readonly #store: ModelStore;
   readonly #revision: number;
-  readonly #matched: (change: Change) => void;
+  readonly #matched: (change: KeyChange) => void;
 
   /** `matched` is called for each state that the response shows correctly. */
-  constructor(store: Store, revision: number, matched: (change: Change) => void) {
+  constructor(store: ModelStore, revision: number, matched: (change: KeyChange) => void) {
     this.#store = store;
     this.#revision = revision;
     this.#matched = matched;
@@ -87,7 +96,7 @@ export class ResponseComparison {
 
   #previous(
     call: Extract<Call, { kind: "put" | "delete" }>,
-    expected: readonly Change[],
+    expected: readonly KeyChange[],
     got: readonly RecordedKeyValue[],
   ): Difference | null {
     if (!call.prevKv)
@@ -114,12 +123,12 @@ export class ResponseComparison {
   #kvs(
     call: RangeCall,
     revision: number,
-    expected: readonly Change[],
+    expected: readonly KeyChange[],
     length: number,
     got: readonly RecordedKeyValue[],
   ): Difference | null {
-    const returned: Change[] = [];
-    let byName: Map<string, Change> | null = null;
+    const returned: KeyChange[] = [];
+    let byName: Map<string, KeyChange> | null = null;
     for (const [i, kv] of got.entries()) {
       if (!inRange(kv.key, call)) return wrongField("key", kv.key, "a key in the requested range");
       if (call.keysOnly && kv.value !== "") return wrongField("value", kv.value, "none with keys_only");

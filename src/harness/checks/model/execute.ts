@@ -1,6 +1,6 @@
 /** The reference model's behaviour: what etcd changes and returns for a request to its KV service. */
-import type { Call, CallResult, Comparison, PutCall, RangeCall, TxnCall } from "../../model/calls.ts";
-import { type Change, type Key, type KeyState, live, precedes, type Store, toValue, UNKNOWN } from "./store.ts";
+import type { Call, CallResult, PutCall, RangeCall, TxnCall, TxnCompare } from "../../model/calls.ts";
+import { type Key, type KeyChange, type KeyState, live, type ModelStore, precedes, toValue, UNKNOWN } from "./store.ts";
 
 /** The response that etcd would send. `revision` is that of its header. */
 export type Expected = { readonly revision: number } & (
@@ -9,11 +9,11 @@ export type Expected = { readonly revision: number } & (
       /** The revision that was read. */
       readonly at: number;
       /** The keys that pass the filters, sorted, before the limit is applied. */
-      readonly kvs: readonly Change[];
+      readonly kvs: readonly KeyChange[];
       readonly count: number;
     }
-  | { readonly kind: "put"; readonly previous: Change | null }
-  | { readonly kind: "delete"; readonly previous: readonly Change[] }
+  | { readonly kind: "put"; readonly previous: KeyChange | null }
+  | { readonly kind: "delete"; readonly previous: readonly KeyChange[] }
   /** `succeeded` is null if it depends on an unknown field. */
   | { readonly kind: "txn"; readonly succeeded: boolean | null; readonly responses: readonly Expected[] }
 );
@@ -24,18 +24,18 @@ export type ModelError = "key not found" | "future revision" | "duplicate key";
 /** One request, executed on the store at a revision. The store is not modified. */
 export class Execution {
   readonly expected: Expected;
-  readonly changes: Change[] = [];
+  readonly changes: KeyChange[] = [];
   /** The ranges, puts and deletes of the branches that were taken. */
   readonly steps: Exclude<Call, TxnCall>[] = [];
   /** With any of these, etcd rejects the whole request. Which one it reports depends on its release. */
   readonly errors: ModelError[] = [];
-  readonly #store: Store;
+  readonly #store: ModelStore;
   readonly #revision: number;
   readonly #writer: number;
-  #written: Map<Key, Change> | null = null;
+  #written: Map<Key, KeyChange> | null = null;
 
   /** With a `recorded` response, transactions take the branches that it reports, whatever their comparisons say. */
-  constructor(store: Store, revision: number, writer: number, call: Call, recorded?: CallResult) {
+  constructor(store: ModelStore, revision: number, writer: number, call: Call, recorded?: CallResult) {
     this.#store = store;
     this.#revision = revision;
     this.#writer = writer;
@@ -80,7 +80,7 @@ export class Execution {
   #range(call: RangeCall): Expected {
     const { revision = 0, limit = 0, sortOrder, sortTarget = "key" } = call;
     if (revision > this.#revision) this.errors.push("future revision");
-    const all: Change[] = [];
+    const all: KeyChange[] = [];
     for (const key of this.#store.keysIn(call)) {
       const kv = revision > 0 ? key.at(revision) : this.#current(key);
       if (kv !== null) all.push(kv);
@@ -100,11 +100,11 @@ export class Execution {
     return { kind: "range", revision: this.#header, at: revision || this.#header, kvs, count: all.length };
   }
 
-  #current(key: Key): Change | null {
+  #current(key: Key): KeyChange | null {
     return live(this.#written?.get(key) ?? key.lastChange(this.#revision));
   }
 
-  #change(change: Change): void {
+  #change(change: KeyChange): void {
     this.changes.push(change);
     this.#written ??= new Map();
     this.#written.set(change.key, change);
@@ -112,7 +112,7 @@ export class Execution {
 }
 
 /** The field by which `call` sorts. Keys with equal fields may come in any order. */
-export function sortField(kv: Change, { sortTarget = "key" }: RangeCall): number | string {
+export function sortField(kv: KeyChange, { sortTarget = "key" }: RangeCall): number | string {
   if (sortTarget === "key") return kv.key.name;
   return sortTarget === "value" ? String(kv.value) : numberField(kv, sortTarget);
 }
@@ -133,7 +133,7 @@ function order<Field extends number | string | bigint>(a: Field, b: Field): numb
 const ABSENT: KeyState = { value: "", createRevision: 0, modRevision: 0, version: 0, lease: "" };
 
 /** Whether a comparison holds for every key in its range; null if that depends on an unknown field. */
-export function compares(store: Store, revision: number, comparison: Comparison): boolean | null {
+export function compares(store: ModelStore, revision: number, comparison: TxnCompare): boolean | null {
   const kvs: KeyState[] = store.keysIn(comparison).flatMap((key) => key.at(revision) ?? []);
   // Without a key, a comparison of values fails, and all others see zeros.
   if (kvs.length === 0 && comparison.target === "value") return false;
@@ -144,7 +144,7 @@ export function compares(store: Store, revision: number, comparison: Comparison)
   return signs.some((sign) => sign !== null && !holds(sign)) ? false : signs.includes(null) ? null : true;
 }
 
-function signOf(kv: KeyState, comparison: Comparison): number | null {
+function signOf(kv: KeyState, comparison: TxnCompare): number | null {
   switch (comparison.target) {
     case "value":
       return kv.value === UNKNOWN ? null : order(String(kv.value), comparison.operand);

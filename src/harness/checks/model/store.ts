@@ -40,18 +40,18 @@ export const BEFORE_HISTORY = -1;
 export const NO_WRITER = -2;
 
 /** One put or deletion of one key. */
-export interface Change extends KeyState {
+export interface KeyChange extends KeyState {
   readonly key: Key;
   /** The request that made it, as an index of `Evidence`. A lease's expiry has that of its grant. */
   readonly writer: number;
-  /** Its position in `Store.log`. */
+  /** Its position in `ModelStore.log`. */
   index: number;
 }
 
 /** One key with its changes, oldest first. */
 export class Key {
   readonly name: string;
-  readonly changes: Change[] = [];
+  readonly changes: KeyChange[] = [];
   /** For a key that existed before the history: the first state that reveals its version. */
   firstSeen: KeyState | null = null;
   /** The position of the last lookup. Histories are nearly in order, so the next one is usually just after it. */
@@ -62,33 +62,33 @@ export class Key {
   }
 
   /** The last change at or below `revision`, deletions included. */
-  lastChange(revision: number): Change | null {
+  lastChange(revision: number): KeyChange | null {
     const { changes } = this;
     for (let at = this.#hint; at < changes.length && at < this.#hint + 3; at++) {
-      const change = changes[at] as Change;
+      const change = changes[at] as KeyChange;
       if (change.modRevision > revision) break;
-      if (at + 1 < changes.length && (changes[at + 1] as Change).modRevision <= revision) continue;
+      if (at + 1 < changes.length && (changes[at + 1] as KeyChange).modRevision <= revision) continue;
       this.#hint = at;
       return change;
     }
     const end = partitionPoint(changes, (change) => change.modRevision <= revision);
     if (end === 0) return null;
     this.#hint = end - 1;
-    return changes[end - 1] as Change;
+    return changes[end - 1] as KeyChange;
   }
 
   /** The key's state at `revision`, or null if it did not exist. */
-  at(revision: number): Change | null {
+  at(revision: number): KeyChange | null {
     return live(this.lastChange(revision));
   }
 
   /** The state at the end of the log. */
-  get current(): Change | null {
-    return this.changes.length === 0 ? null : live(this.changes[this.changes.length - 1] as Change);
+  get current(): KeyChange | null {
+    return this.changes.length === 0 ? null : live(this.changes[this.changes.length - 1] as KeyChange);
   }
 
   /** The change that a put makes to the state `old`. */
-  put(old: KeyState | null, modRevision: number, value: Value, lease: string | null, writer: number): Change {
+  put(old: KeyState | null, modRevision: number, value: Value, lease: string | null, writer: number): KeyChange {
     const createRevision = old === null ? modRevision : old.createRevision;
     let version = old === null ? 1 : old.version + 1;
     if (old?.version === UNKNOWN)
@@ -96,12 +96,12 @@ export class Key {
     return { key: this, value, createRevision, modRevision, version, lease, writer, index: -1 };
   }
 
-  deletion(modRevision: number, writer: number): Change {
+  deletion(modRevision: number, writer: number): KeyChange {
     return { key: this, value: "", createRevision: 0, modRevision, version: 0, lease: "", writer, index: -1 };
   }
 }
 
-export function live(change: Change | null): Change | null {
+export function live(change: KeyChange | null): KeyChange | null {
   return change === null || change.version === 0 ? null : change;
 }
 
@@ -120,9 +120,9 @@ export function inRange(name: string, { key, rangeEnd = "" }: KeyRange): boolean
 }
 
 /** The keys that a history names, and the log of their changes. */
-export class Store {
+export class ModelStore {
   /** Every change, in revision order. */
-  readonly log: Change[] = [];
+  readonly log: KeyChange[] = [];
   readonly #byName = new Map<string, Key>();
   #sorted: Key[] = [];
 
@@ -150,7 +150,7 @@ export class Store {
     return keys.slice(before(key), rangeEnd === "\0" ? keys.length : before(rangeEnd));
   }
 
-  append(change: Change): void {
+  append(change: KeyChange): void {
     change.index = this.log.push(change) - 1;
     change.key.changes.push(change);
   }
@@ -160,7 +160,7 @@ export class Store {
     while ((this.log.at(-1)?.modRevision ?? -1) >= revision) this.log.pop()?.key.changes.pop();
   }
 
-  changesAt(revision: number): readonly Change[] {
+  changesAt(revision: number): readonly KeyChange[] {
     const before = (bound: number): number => partitionPoint(this.log, ({ modRevision }) => modRevision < bound);
     return this.log.slice(before(revision), before(revision + 1));
   }

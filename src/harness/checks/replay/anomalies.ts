@@ -2,22 +2,22 @@
 
 import type { WatcherRecord } from "../../model/history.ts";
 import type { Finding } from "../../model/verdict.ts";
-import { faultsOver, increase, Tally } from "../findings.ts";
-import type { Evidence } from "../log/evidence.ts";
+import { AnomalyCounts, faultsOver, increase } from "../findings.ts";
+import type { HistoryIndex } from "../log/evidence.ts";
 import type { Key } from "../model/store.ts";
 import { findingOf } from "./counterexample.ts";
 
 /** The checks that the reference model decides. */
 export type ModelCheck = "linearizable" | "serializable" | "lists" | "watch" | "converged";
 
-/** A request or event as an index of `Evidence`, or a record that has none. */
-export type Source = number | WatcherRecord;
+/** A request or event as an index of `HistoryIndex`, or a record that has none. */
+export type AnomalySource = number | WatcherRecord;
 
 export interface Anomaly {
   readonly check: ModelCheck;
   readonly rule: string;
   /** The response that cannot be right, and the revision at which it is wrong. */
-  readonly source: Source;
+  readonly source: AnomalySource;
   readonly revision: number;
   /** The key whose state is wrong. */
   readonly key?: Key | undefined;
@@ -36,8 +36,8 @@ export interface Explanation {
   /** Why the response is wrong. It follows "but". */
   readonly reason: string;
   /** The request that it contradicts, and others that the proof needs. Negative indexes are ignored. */
-  readonly against?: Source | undefined;
-  readonly context?: readonly Source[];
+  readonly against?: AnomalySource | undefined;
+  readonly context?: readonly AnomalySource[];
   /**
    * Set if the store itself went wrong at this revision, which also makes later responses differ from the model: those
    * about the anomaly's key and `keys`, or all of them.
@@ -55,7 +55,7 @@ interface Group {
   atNs: number;
   /** All anomalies, and those with distinct signatures. */
   total: number;
-  readonly tally: Tally;
+  readonly tally: AnomalyCounts;
   readonly signatures: Set<string>;
 }
 
@@ -75,11 +75,11 @@ export interface CheckAnomalies {
 }
 
 export class Anomalies {
-  readonly #evidence: Evidence;
+  readonly #evidence: HistoryIndex;
   readonly #groups = new Map<string, Group>();
   readonly #faultAt: (ns: number) => string;
 
-  constructor(evidence: Evidence) {
+  constructor(evidence: HistoryIndex) {
     this.#evidence = evidence;
     this.#faultAt = faultsOver(evidence.history.events);
   }
@@ -99,7 +99,7 @@ export class Anomalies {
       first: anomaly,
       atNs,
       total: 0,
-      tally: new Tally(),
+      tally: new AnomalyCounts(),
       signatures: new Set(),
     };
     this.#groups.set(name, group);
@@ -140,7 +140,7 @@ export class Anomalies {
       proven.has(group) ? { ...group, explanation: explanationOf(group.first) } : [],
     );
     for (const [root, { merged, followers }] of rootCauses(explained)) {
-      const tally = new Tally();
+      const tally = new AnomalyCounts();
       for (const group of merged) tally.merge(group.tally);
       resultOf(root).findings.push({ ...findingOf(this.#evidence, root.first, root.explanation), ...tally.counts() });
       for (const group of [...merged, ...followers]) {
@@ -169,7 +169,7 @@ function rootCauses(groups: readonly Explained[]): Map<Explained, { merged: Expl
   const roots = new Map<Explained, { merged: Explained[]; followers: Explained[] }>();
   const byClass = new Map<string, Explained>();
   /** One wrong response can violate several rules. */
-  const bySource = new Map<Source, { readonly root: Explained }>();
+  const bySource = new Map<AnomalySource, { readonly root: Explained }>();
   /** The root behind each key that went wrong, or behind the whole store (undefined), and from which revision. */
   const causes = new Map<Key | undefined, { readonly root: Explained; readonly revision: number }>();
   const rank = ({ explanation: { cause } }: Explained): number =>

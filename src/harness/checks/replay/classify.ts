@@ -1,10 +1,10 @@
 /** Names the class of anomaly behind a wrong state or an unexplained revision, and finds the requests that prove it. */
 import { duration } from "../findings.ts";
-import { steps } from "../log/calls.ts";
-import type { Clues } from "../log/clues.ts";
+import { simpleCalls } from "../log/calls.ts";
+import type { GapConstraints } from "../log/clues.ts";
 import type { Unexplained } from "../log/unexplained.ts";
 import { isSameState } from "../model/difference.ts";
-import { type Change, type Key, type KeyState, toValue, UNKNOWN, type Value } from "../model/store.ts";
+import { type Key, type KeyChange, type KeyState, toValue, UNKNOWN, type Value } from "../model/store.ts";
 import { mismatchText, stateText } from "../steps.ts";
 import type { Explanation } from "./anomalies.ts";
 
@@ -12,17 +12,17 @@ import type { Explanation } from "./anomalies.ts";
 const LATER_CHANGES_MAX = 100;
 
 export class Classifier {
-  readonly #clues: Clues;
+  readonly #clues: GapConstraints;
   /** For each change of the log, the highest revision at which a read showed it correctly. */
   readonly #readAt: Float64Array;
   #puts: Map<Value, number[]> | null = null;
 
-  constructor(clues: Clues) {
+  constructor(clues: GapConstraints) {
     this.#clues = clues;
     this.#readAt = new Float64Array(clues.evidence.store.log.length);
   }
 
-  noteRead({ index }: Change, revision: number): void {
+  noteRead({ index }: KeyChange, revision: number): void {
     if ((this.#readAt[index] as number) < revision) this.#readAt[index] = revision;
   }
 
@@ -43,7 +43,7 @@ export class Classifier {
   }
 
   /** The response shows an older state than `expected`. */
-  #missed(expected: Change, revision: number, got: KeyState | null, original: Change | null): Explanation {
+  #missed(expected: KeyChange, revision: number, got: KeyState | null, original: KeyChange | null): Explanation {
     const { key, modRevision, writer, lease } = expected;
     const what = expected.version === 0 ? `deleted ${key.name}` : `wrote ${stateText(key.name, expected)}`;
     const proof = { reason: `revision ${modRevision} ${what}`, against: writer, context: [original?.writer ?? -1] };
@@ -58,7 +58,7 @@ export class Classifier {
   }
 
   /** The response shows the right write with a wrong version, create revision or lease. */
-  #metadata(original: Change, got: KeyState): Explanation {
+  #metadata(original: KeyChange, got: KeyState): Explanation {
     const { key, modRevision, version, writer } = original;
     const reason = `its ${mismatchText(original, got)}`;
     const proof = { reason, against: writer, context: [key.lastChange(modRevision - 1)?.writer ?? -1] };
@@ -152,7 +152,7 @@ export class Classifier {
   }
 
   /** Whether a read at `revision` or later shows the change, or a later version that counts it. */
-  #survives(change: Change, revision: number): boolean {
+  #survives(change: KeyChange, revision: number): boolean {
     const { changes } = change.key;
     const first = changes.lastIndexOf(change);
     for (const later of changes.slice(first, first + LATER_CHANGES_MAX)) {
@@ -167,7 +167,7 @@ export class Classifier {
     const { evidence } = this.#clues;
     const putsOf = (i: number): { readonly key: string; readonly value: string }[] => {
       const { call } = evidence.call(i);
-      return call === null ? [] : steps(call).filter((step) => step.kind === "put");
+      return call === null ? [] : simpleCalls(call).filter((step) => step.kind === "put");
     };
     if (this.#puts === null) {
       const { operations } = evidence;

@@ -3,7 +3,7 @@ import { partitionPoint } from "../../../base/partition-point.ts";
 import type { CompactionRecord } from "../../model/history.ts";
 import { declares } from "../../model/store-traits.ts";
 import type { RevisionClock } from "../log/clock.ts";
-import type { Clues } from "../log/clues.ts";
+import type { GapConstraints } from "../log/clues.ts";
 
 /** The causes of compactions without a record, apart from the deviation `own-compaction`. */
 export interface UnrecordedCompactions {
@@ -36,7 +36,7 @@ export class Compactions {
   readonly isIncomplete: boolean;
   readonly isShared: boolean;
 
-  constructor({ evidence, clock, candidates, hasOtherWriters }: Clues, unrecorded: UnrecordedCompactions) {
+  constructor({ evidence, clock, candidates, hasOtherWriters }: GapConstraints, unrecorded: UnrecordedCompactions) {
     const writesMax = hasOtherWriters ? Number.POSITIVE_INFINITY : evidence.writes.length + candidates.startsNs.length;
     const revisionMax = Math.max(clock.lastRevision, evidence.initialRevision + writesMax);
     const all = (outcomes: readonly string[], time: "startNs" | "endNs"): Compaction[] =>

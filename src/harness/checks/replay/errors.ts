@@ -1,6 +1,6 @@
 /** Checks the errors that depend on the store's state, and that compactions take effect. */
-import { comparisons, executedSteps, isSerializable, rangesOf, type Step, steps } from "../log/calls.ts";
-import type { Entry, Evidence } from "../log/evidence.ts";
+import { comparisons, executedCalls, isSerializable, rangesOf, type SimpleCall, simpleCalls } from "../log/calls.ts";
+import type { Entry, HistoryIndex } from "../log/evidence.ts";
 import type { Lease } from "../log/leases.ts";
 import { Execution } from "../model/execute.ts";
 import type { Explanation, ModelCheck } from "./anomalies.ts";
@@ -52,13 +52,13 @@ function noteLoss({ evidence, clues, losses }: Replay, check: ModelCheck, i: num
   const { call } = evidence.call(i);
   if (call === null) return;
   // Only a stream fails at the current revision, if that is compacted while it is sent.
-  const named = steps(call).flatMap((step) => (step.kind === "range" && step.revision) || []);
+  const named = simpleCalls(call).flatMap((step) => (step.kind === "range" && step.revision) || []);
   const read = named.length > 0 ? Math.min(...named) : clues.clock.revisionBefore(evidence.startNs(i));
   losses.push({ check, source: i, revision: read + 1, atNs: evidence.endNs(i) });
 }
 
 /** The error of a request that definitely failed, or null. */
-export function failureOf({ operations, entries }: Evidence, i: number): string | null {
+export function failureOf({ operations, entries }: HistoryIndex, i: number): string | null {
   if (i < operations.length) return operations.isOk(i) || operations.isUnknown(i) ? null : operations.reason(i);
   const { record } = entries[i - operations.length] as Entry;
   return record.type !== "watcher" && record.outcome.kind === "failed" ? record.outcome.reason : null;
@@ -66,13 +66,13 @@ export function failureOf({ operations, entries }: Evidence, i: number): string 
 
 type Wrong = Explanation & { readonly isProven?: boolean };
 
-function servedCompacted(evidence: Evidence, compactions: Compactions, i: number): Wrong | null {
+function servedCompacted(evidence: HistoryIndex, compactions: Compactions, i: number): Wrong | null {
   const { call, result, record } = evidence.entry(i) as Entry;
   // A member that serves a request locally may lag behind a compaction.
   if (call !== null && isSerializable(call)) return null;
   const done = record.type === "compaction" ? compactions.rival(i, record) : compactions.before(evidence.startNs(i));
   if (done === undefined) return null;
-  const read = call === null || result === null ? [] : executedSteps(call, result).map(([step]) => step);
+  const read = call === null || result === null ? [] : executedCalls(call, result).map(([step]) => step);
   const isWrong = read.some((step) => step.kind === "range" && (step.revision || done.revision) < done.revision);
   if (!isWrong && record.type !== "compaction") return null;
   return {
@@ -104,7 +104,7 @@ function wrongError(replay: Replay, compactions: Compactions, i: number, error: 
     return lease === undefined || mayBeDead(evidence, lease, i, Number.POSITIVE_INFINITY) ? null : wrong;
   }
   if (call === null) return null;
-  const isCause = (step: Step, revision: number): boolean => {
+  const isCause = (step: SimpleCall, revision: number): boolean => {
     if (step.kind === "put")
       return error === LEASE_NOT_FOUND && mayBeDead(evidence, clues.leases.get(step.lease ?? ""), i, revision);
     // A stream reads at the revision that was current when it began, and fails if that is compacted meanwhile.
@@ -168,7 +168,7 @@ function failsLater(
 }
 
 /** Whether a lease may not have existed at `revision`, during request `i`. */
-function mayBeDead(evidence: Evidence, lease: Lease | undefined, i: number, revision: number): boolean {
+function mayBeDead(evidence: HistoryIndex, lease: Lease | undefined, i: number, revision: number): boolean {
   if (lease === undefined) return false;
   const { grants, origin, endsFromNs, revocation } = lease;
   if (grants !== 1 || evidence.outcome(origin) !== "ok" || evidence.endNs(origin) >= evidence.startNs(i)) return true;

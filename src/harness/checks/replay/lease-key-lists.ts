@@ -2,7 +2,7 @@
 import { groupBy } from "../../../base/group-by.ts";
 import { partitionPoint } from "../../../base/partition-point.ts";
 import { declares } from "../../model/store-traits.ts";
-import type { Evidence } from "../log/evidence.ts";
+import type { HistoryIndex } from "../log/evidence.ts";
 import type { Key } from "../model/store.ts";
 import { rowsWhere } from "../rows.ts";
 import { stateText } from "../steps.ts";
@@ -60,7 +60,7 @@ function isCertainThrough({ evidence, certainty }: Replay, key: Key, first: numb
  * Returns a function that gives a revision which every member, and so the leader, had applied throughout a request: the
  * lowest of those in their last responses before it. That is the initial one if the leader may be another process.
  */
-function lowestApplied(evidence: Evidence): (request: number) => number {
+function lowestApplied(evidence: HistoryIndex): (request: number) => number {
   const { header, events } = evidence.history;
   const starts = events.filter((event) => event.kind === "member-started");
   // The endpoints of an external cluster need not be all of its members.

@@ -1,7 +1,7 @@
 /** Checks that a key can be put only on a live lease, and goes when its lease ends. */
 import { groupBy } from "../../../base/group-by.ts";
-import { steps } from "../log/calls.ts";
-import type { Change } from "../model/store.ts";
+import { simpleCalls } from "../log/calls.ts";
+import type { KeyChange } from "../model/store.ts";
 import { stateText } from "../steps.ts";
 import type { Explanation } from "./anomalies.ts";
 import { failureOf, LEASE_NOT_FOUND } from "./errors.ts";
@@ -19,7 +19,7 @@ export function checkLeasedKeys(replay: Replay): void {
   if (clues.leases.size === 0) return;
   const add = (
     source: number,
-    { key, modRevision: revision }: Change,
+    { key, modRevision: revision }: KeyChange,
     isProven: boolean,
     explanation: Explanation,
   ): void =>
@@ -91,7 +91,7 @@ function endsOf({ evidence, clues }: Replay): Map<string, End> {
   for (let request = 0; request < evidence.length; request++) {
     if (!failureOf(evidence, request)?.endsWith(LEASE_NOT_FOUND)) continue;
     const [record, { call }] = [evidence.entry(request)?.record, evidence.call(request)];
-    const named = call === null ? [] : steps(call).flatMap((step) => (step.kind === "put" && step.lease) || []);
+    const named = call === null ? [] : simpleCalls(call).flatMap((step) => (step.kind === "put" && step.lease) || []);
     const [id = "", ...others] = new Set(record?.type === "lease" ? [record.lease] : named);
     const lease = clues.leases.get(id);
     if (others.length > 0 || lease?.grants !== 1 || evidence.outcome(lease.origin) !== "ok") continue;

@@ -2,27 +2,27 @@
 import type { Call, CallResult } from "../../model/calls.ts";
 import type { RunHistory } from "../kind.ts";
 import { rangesOf } from "../log/calls.ts";
-import { Certainty } from "../log/certainty.ts";
-import { Clues } from "../log/clues.ts";
-import { Evidence } from "../log/evidence.ts";
+import { Prover } from "../log/certainty.ts";
+import { GapConstraints } from "../log/clues.ts";
+import { HistoryIndex } from "../log/evidence.ts";
 import { keysOfOthers } from "../log/outside.ts";
 import type { Constraint } from "../log/search.ts";
 import { holds } from "../log/timeline.ts";
 import { type Difference, ResponseComparison, wrongField } from "../model/difference.ts";
 import { Execution } from "../model/execute.ts";
-import type { Change, Key } from "../model/store.ts";
+import type { Key, KeyChange } from "../model/store.ts";
 
 export class Oracle {
-  readonly evidence: Evidence;
-  readonly clues: Clues;
-  readonly certainty: Certainty;
+  readonly evidence: HistoryIndex;
+  readonly clues: GapConstraints;
+  readonly certainty: Prover;
   /** The keys that other clients changed, which the model cannot follow, and whether the history puts them too. */
   readonly sharedKeys: ReadonlyMap<Key, boolean>;
 
   constructor(history: RunHistory) {
-    this.evidence = new Evidence(history);
-    this.clues = new Clues(this.evidence);
-    this.certainty = new Certainty(this.clues);
+    this.evidence = new HistoryIndex(history);
+    this.clues = new GapConstraints(this.evidence);
+    this.certainty = new Prover(this.clues);
     this.sharedKeys = keysOfOthers(this.evidence, this.clues.gaps);
   }
 
@@ -36,7 +36,7 @@ export class Oracle {
     i: number,
     call: Call,
     result: CallResult,
-    matched: (change: Change) => void = () => {},
+    matched: (change: KeyChange) => void = () => {},
   ): Difference | null {
     const { store } = this.evidence;
     const revision = this.executedAt(i);

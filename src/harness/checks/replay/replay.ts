@@ -1,27 +1,27 @@
 /** One comparison of a history with its log: the anomalies that it finds, and what it could check. */
 import { increase } from "../findings.ts";
-import type { Certainty } from "../log/certainty.ts";
-import type { Clues } from "../log/clues.ts";
-import type { Evidence } from "../log/evidence.ts";
+import type { Prover } from "../log/certainty.ts";
+import type { GapConstraints } from "../log/clues.ts";
+import type { HistoryIndex } from "../log/evidence.ts";
 import type { Unexplained } from "../log/unexplained.ts";
-import { type Change, type Key, type KeyState, NO_WRITER } from "../model/store.ts";
-import { Anomalies, type ModelCheck, type Source } from "./anomalies.ts";
+import { type Key, type KeyChange, type KeyState, NO_WRITER } from "../model/store.ts";
+import { Anomalies, type AnomalySource, type ModelCheck } from "./anomalies.ts";
 import { Classifier } from "./classify.ts";
 import type { Oracle } from "./oracle.ts";
 
 /** A response that is right only if the store had been compacted to `revision` or beyond by `atNs`. */
 export interface Loss {
   readonly check: ModelCheck;
-  readonly source: Source;
+  readonly source: AnomalySource;
   readonly revision: number;
   readonly atNs: number;
 }
 
 export class Replay {
   readonly oracle: Oracle;
-  readonly evidence: Evidence;
-  readonly clues: Clues;
-  readonly certainty: Certainty;
+  readonly evidence: HistoryIndex;
+  readonly clues: GapConstraints;
+  readonly certainty: Prover;
   readonly sharedKeys: Oracle["sharedKeys"];
   /** The gaps for which the search found no write, by revision. */
   readonly unexplained: ReadonlyMap<number, Unexplained>;
@@ -78,7 +78,7 @@ export class Replay {
   }
 
   /** Notes a response that shows `change`. It is still wrong if no request explains that change. */
-  matched(check: ModelCheck, source: number, change: Change, revision: number): void {
+  matched(check: ModelCheck, source: number, change: KeyChange, revision: number): void {
     if (check !== "watch") this.classifier.noteRead(change, revision);
     if (change.writer !== NO_WRITER) return;
     const { key, modRevision } = change;

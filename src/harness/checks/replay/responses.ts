@@ -3,16 +3,16 @@
 import { addToDigest, type Call } from "../../model/calls.ts";
 import { FINAL_PHASE, type ResponseDetails } from "../../model/history.ts";
 import { declares } from "../../model/store-traits.ts";
-import { executedSteps, isSerializable, steps } from "../log/calls.ts";
-import type { Evidence } from "../log/evidence.ts";
+import { executedCalls, isSerializable, simpleCalls } from "../log/calls.ts";
+import type { HistoryIndex } from "../log/evidence.ts";
 import { type Difference, isSameState, wrongField } from "../model/difference.ts";
-import { type Change, type Key, live } from "../model/store.ts";
+import { type Key, type KeyChange, live } from "../model/store.ts";
 import { stateText } from "../steps.ts";
 import type { Explanation, ModelCheck } from "./anomalies.ts";
 import { type Replay, SHARED } from "./replay.ts";
 
 /** The check that a request belongs to. */
-export function checkOf(evidence: Evidence, i: number): ModelCheck {
+export function checkOf(evidence: HistoryIndex, i: number): ModelCheck {
   const entry = evidence.entry(i);
   if (entry === undefined) {
     if (i >= evidence.length) return "watch";
@@ -92,7 +92,7 @@ function checkCall(replay: Replay, check: ModelCheck, i: number): void {
     return;
   }
   const [range] =
-    difference.kind === "branch" ? difference.txn.compare : executedSteps(call, result).map(([step]) => step);
+    difference.kind === "branch" ? difference.txn.compare : executedCalls(call, result).map(([step]) => step);
   const isSingle = range !== undefined && !("rangeEnd" in range && range.rangeEnd);
   const key =
     isSingle && (difference.kind === "branch" || !difference.isMalformed)
@@ -102,7 +102,7 @@ function checkCall(replay: Replay, check: ModelCheck, i: number): void {
   const explain = (): Explanation => {
     const explanation = explainField(difference, key?.lastChange(revision) ?? null, key, call);
     // The log follows the response's branch, which may not be the one that the store took.
-    const keys = steps(call).flatMap((step) => (step.kind === "range" ? [] : replay.evidence.store.keysIn(step)));
+    const keys = simpleCalls(call).flatMap((step) => (step.kind === "range" ? [] : replay.evidence.store.keysIn(step)));
     return difference.kind === "branch" && keys.length > 0
       ? { ...explanation, cause: { revision, scope: "key", keys } }
       : explanation;
@@ -112,7 +112,7 @@ function checkCall(replay: Replay, check: ModelCheck, i: number): void {
 
 function explainField(
   difference: Exclude<Difference, { kind: "state" }>,
-  last: Change | null,
+  last: KeyChange | null,
   key?: Key,
   call?: Call,
 ): Explanation {
@@ -190,9 +190,9 @@ function checkFinalRead(replay: Replay, row: number, key: Key): void {
 }
 
 /** The parts of the API that a successful call used. */
-function featuresOf(evidence: Evidence, i: number): string[] {
+function featuresOf(evidence: HistoryIndex, i: number): string[] {
   const { call, result } = evidence.call(i);
-  const used = call === null || result === null ? [] : executedSteps(call, result).map(([step]) => step);
+  const used = call === null || result === null ? [] : executedCalls(call, result).map(([step]) => step);
   const ranges = used.filter((step) => step.kind === "range");
   const features = {
     responses: true,

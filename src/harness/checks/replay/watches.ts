@@ -5,9 +5,9 @@ import type { WatcherRecord, WatchSelection } from "../../model/history.ts";
 import type { RunHistory } from "../kind.ts";
 import { isSelected, type Session } from "../log/sessions.ts";
 import { isSameState } from "../model/difference.ts";
-import { type Change, type Key, type Store, UNKNOWN } from "../model/store.ts";
+import { type Key, type KeyChange, type ModelStore, UNKNOWN } from "../model/store.ts";
 import { mismatchText, stateText } from "../steps.ts";
-import type { Explanation, Source } from "./anomalies.ts";
+import type { AnomalySource, Explanation } from "./anomalies.ts";
 import type { Compactions } from "./compactions.ts";
 import { type Replay, SHARED } from "./replay.ts";
 
@@ -15,7 +15,7 @@ import { type Replay, SHARED } from "./replay.ts";
 export function checkWatches(replay: Replay, compactions: Compactions): string | null {
   const { sessions, store, history } = replay.evidence;
   if (history.header.watchEventsLost > 0) return null;
-  const selected = new Map<string, readonly Change[]>();
+  const selected = new Map<string, readonly KeyChange[]>();
   const latest = new Map<number, SessionCheck>();
   for (const session of sessions) {
     const { from, to, kinds } = session.selects;
@@ -49,10 +49,10 @@ function checkCatchUp({ header, events }: RunHistory, latest: ReadonlyMap<number
   return doubt;
 }
 
-function changesIn(store: Store, selects: WatchSelection): readonly Change[] {
+function changesIn(store: ModelStore, selects: WatchSelection): readonly KeyChange[] {
   const keys = store.keysIn({ key: selects.from, rangeEnd: selects.to ?? "\0" });
   const names = new Set(keys);
-  const isIncluded = ({ key, version, index }: Change): boolean =>
+  const isIncluded = ({ key, version, index }: KeyChange): boolean =>
     index >= 0 && names.has(key) && selects.kinds !== (version === 0 ? "puts" : "deletes");
   if (2 * keys.length > store.keys.length) return store.log.filter(isIncluded);
   return keys.flatMap(({ changes }) => changes.filter(isIncluded)).sort((a, b) => a.index - b.index);
@@ -63,7 +63,7 @@ class SessionCheck {
   readonly #compactions: Compactions;
   readonly session: Session;
   /** The changes that the session selects, and the range of those that it covers. */
-  readonly #expected: readonly Change[];
+  readonly #expected: readonly KeyChange[];
   readonly #begin: number;
   readonly #end: number;
   /** For each change from `#begin` on: the event that delivered it plus one, or 0. */
@@ -76,7 +76,7 @@ class SessionCheck {
   #progress: WatcherRecord | null = null;
   readonly #uses = { Atomic: 0, Bookmarkable: 0, PrevKV: 0 };
 
-  constructor(replay: Replay, compactions: Compactions, session: Session, expected: readonly Change[]) {
+  constructor(replay: Replay, compactions: Compactions, session: Session, expected: readonly KeyChange[]) {
     this.#replay = replay;
     this.#compactions = compactions;
     this.session = session;
@@ -111,12 +111,12 @@ class SessionCheck {
   }
 
   /** The last acknowledged change after the revisions that the session covers. */
-  lastMissing(): Change | undefined {
+  lastMissing(): KeyChange | undefined {
     const later = this.#expected.slice(Math.max(this.#begin, this.#end));
     return later.findLast(({ modRevision }) => !this.#replay.evidence.isGap(modRevision));
   }
 
-  reportStall(missing: Change): void {
+  reportStall(missing: KeyChange): void {
     const { events, notices, opened } = this.session;
     const last =
       events.length > 0 ? this.#replay.evidence.eventIndex(events.at(-1) as number) : (opened as WatcherRecord);
@@ -159,7 +159,7 @@ class SessionCheck {
       return;
     }
     this.#deliveredBy[at - this.#begin] = row + 1;
-    const change = this.#expected[at] as Change;
+    const change = this.#expected[at] as KeyChange;
     // A watcher may record the delete and the put of one key as a single event.
     const deletion = this.#expected[at - 1];
     const isRewrite = deletion?.key === key && deletion.modRevision === revision && at > this.#begin;
@@ -218,7 +218,7 @@ class SessionCheck {
     this.#row = row;
   }
 
-  #contents(row: number, change: Change): void {
+  #contents(row: number, change: KeyChange): void {
     const { evidence } = this.#replay;
     const { key, modRevision, writer } = change;
     const got = evidence.stateDelivered(row);
@@ -300,7 +300,7 @@ class SessionCheck {
     const firstDelivered = this.#begin + this.#deliveredBy.findIndex((row) => row > 0);
     for (let at = this.#end - 1; at >= this.#begin; at--) {
       const row = (this.#deliveredBy[at - this.#begin] as number) - 1;
-      const change = this.#expected[at] as Change;
+      const change = this.#expected[at] as KeyChange;
       if (row >= 0) passedBy = row;
       if (row >= 0 || this.#altered.has(change.modRevision)) continue;
       const isOverwritten = change.key.lastChange(change.modRevision) !== change;
@@ -339,7 +339,7 @@ class SessionCheck {
     return this.#compactions.mayHaveReached(revision, Math.min(eventNs, progress?.record.atNs ?? eventNs), revision);
   }
 
-  #miss(rule: string, source: Source, change: Change, name: string): void {
+  #miss(rule: string, source: AnomalySource, change: KeyChange, name: string): void {
     const { evidence, certainty, clues, unexplained, sharedKeys, anomalies } = this.#replay;
     const { key, modRevision: revision, version, writer } = change;
     if (sharedKeys.has(key)) return;
@@ -375,7 +375,7 @@ class SessionCheck {
     anomalies.add({ check: "watch", rule, source: evidence.eventIndex(row), key, revision, isProven, explain });
   }
 
-  #add(rule: string, source: Source, revision: number, explanation: Explanation, isProven = true): void {
+  #add(rule: string, source: AnomalySource, revision: number, explanation: Explanation, isProven = true): void {
     this.#replay.anomalies.add({ check: "watch", rule, source, revision, isProven, explain: () => explanation });
   }
 }

@@ -39,7 +39,7 @@ export interface SearchHistory<Input> {
 }
 
 /** A counterexample: everything that returned before `operation` can be linearized, but not together with it. */
-export interface Counterexample<State> {
+export interface Unlinearizable<State> {
   readonly operation: number;
   /** Other operations that were in flight when it returned. */
   readonly concurrent: readonly number[];
@@ -173,7 +173,7 @@ export class LinearizationSearch<State, Input> {
   }
 
   /** The counterexample. Call only after `run` returned `invalid`. */
-  counterexample(): Counterexample<State> {
+  counterexample(): Unlinearizable<State> {
     assert(this.#verdict === "invalid", "only an invalid history has a counterexample");
     const blocked = this.#operations[this.#furthest] as KnownOperation<Input>;
     const concurrent = this.#operations

@@ -2,7 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { PermissionType } from "../../../proto/gen/authpb.ts";
 import { Auth, KV } from "../../../proto/gen/rpc.ts";
-import { Condition } from "../pattern.ts";
+import { Matcher } from "../pattern.ts";
 import type { Probe } from "../probe.ts";
 import { create, updateTxn } from "../requests.ts";
 import { RowEnded } from "../result.ts";
@@ -14,8 +14,8 @@ const PASSWORD = "conformance";
 const DENIED = etcdError("permission denied");
 const BAD_PASSWORD = etcdError("authentication failed, invalid user ID or password");
 
-function including(name: string): Condition {
-  return new Condition(`a list with ${name}`, (names: string[]) => names.includes(name));
+function including(name: string): Matcher {
+  return new Matcher(`a list with ${name}`, (names: string[]) => names.includes(name));
 }
 
 /** A name that an earlier, killed run cannot have left behind. */
@@ -37,7 +37,7 @@ async function addUser(t: Probe, name: string): Promise<void> {
 }
 
 async function logIn(t: Probe, name: string, password = PASSWORD): Promise<{ readonly token: string }> {
-  const token = new Condition("a token", (text: string) => text !== "");
+  const token = new Matcher("a token", (text: string) => text !== "");
   return { token: (await t.call(Auth.Authenticate, { name, password }, { token })).token };
 }
 

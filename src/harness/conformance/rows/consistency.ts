@@ -3,8 +3,8 @@ import { op } from "../../../client/txn.ts";
 import type { RangeResponse, TxnResponse } from "../../../proto/gen/etcdserverpb.ts";
 import { KV } from "../../../proto/gen/rpc.ts";
 import { formatCount } from "../../report/format.ts";
-import { Budget, Load, tasks, WRITERS } from "../load.ts";
-import { atLeast, Condition, textOf } from "../pattern.ts";
+import { BackgroundLoad, LoadBudget, tasks, WRITERS } from "../load.ts";
+import { atLeast, Matcher, textOf } from "../pattern.ts";
 import type { Probe } from "../probe.ts";
 import { afterPut, create, revisionOf, type Stored, updateTxn } from "../requests.ts";
 import { RowEnded } from "../result.ts";
@@ -16,7 +16,7 @@ const LISTS_MAX = 10_000;
 const PUTS_PER_WRITER = 40;
 
 /** Lists the keys during the load and after it. Each list must be the state at the revision in its header. */
-async function listsAreSnapshots(t: Probe, load: Load): Promise<void> {
+async function listsAreSnapshots(t: Probe, load: BackgroundLoad): Promise<void> {
   const lists: RangeResponse[] = [];
   const list = async (via: number): Promise<void> => {
     lists.push(await t.call(KV.Range, load.range, null, { via }));
@@ -53,7 +53,7 @@ async function advance(t: Probe, kv: Stored, via: number): Promise<Stored> {
 
 /** Increments a counter from all writers. Each value must be reached exactly once. */
 async function compareAndSwap(t: Probe): Promise<void> {
-  const [start, budget] = [await create(t, "counter", "0"), new Budget(t)];
+  const [start, budget] = [await create(t, "counter", "0"), new LoadBudget(t)];
   const replaced = new Set<number>();
   const increment = async (via: number): Promise<void> => {
     let { modRevision, value } = start;
@@ -61,7 +61,7 @@ async function compareAndSwap(t: Probe): Promise<void> {
       const request = updateTxn(start.key, modRevision, `${Number(value) + 1}`);
       const response: TxnResponse = await t.call(KV.Txn, request, null, { via });
       if (response.succeeded) {
-        const succeeded = new Condition(`false: another update replaced revision ${modRevision}`, () => false);
+        const succeeded = new Matcher(`false: another update replaced revision ${modRevision}`, () => false);
         if (replaced.has(modRevision)) t.check(KV.Txn, request, { succeeded }, response);
         replaced.add(modRevision);
         [modRevision, value] = [revisionOf(response), `${Number(value) + 1}`];
@@ -80,7 +80,7 @@ async function compareAndSwap(t: Probe): Promise<void> {
 
 export const CONSISTENCY_ROWS: readonly Row[] = [
   row("consistency.reads", "A read through any endpoint sees every acknowledged write", KUBERNETES, async (t) => {
-    const budget = new Budget(t);
+    const budget = new LoadBudget(t);
     const client = async (index: number): Promise<void> => {
       for (let kv = await create(t, `${index}`); budget.take(); ) {
         kv = await advance(t, kv, index);
@@ -92,7 +92,7 @@ export const CONSISTENCY_ROWS: readonly Row[] = [
     t.detail = `${formatCount(budget.steps)} reads`;
   }),
   row("consistency.lists", "A list is the state at the revision in its header", KUBERNETES, (t) =>
-    listsAreSnapshots(t, new Load(t)),
+    listsAreSnapshots(t, new BackgroundLoad(t)),
   ),
   row(
     "consistency.compare-and-swap",
@@ -101,7 +101,7 @@ export const CONSISTENCY_ROWS: readonly Row[] = [
     compareAndSwap,
   ),
   row("consistency.put-delete", "Every acknowledged Put and DeleteRange takes effect", {}, (t) =>
-    listsAreSnapshots(t, new Load(t, "plain")),
+    listsAreSnapshots(t, new BackgroundLoad(t, "plain")),
   ),
   row("consistency.concurrent-puts", "Concurrent Puts of one key each get their own revision", {}, async (t) => {
     const { key } = await create(t, "a");
@@ -118,7 +118,7 @@ export const CONSISTENCY_ROWS: readonly Row[] = [
     t.detail = `${puts.length} puts`;
   }),
   row("consistency.transactions", "A read sees all writes of a transaction or none", {}, async (t) => {
-    const [keys, budget] = [["a", "b", "c"].map((name) => t.key(name)), new Budget(t)];
+    const [keys, budget] = [["a", "b", "c"].map((name) => t.key(name)), new LoadBudget(t)];
     const write = (via: number): Promise<unknown> =>
       t.call(KV.Txn, { success: keys.map((key) => op.put({ key, value: `${budget.steps}` })) }, null, { via });
     await write(0);
@@ -138,7 +138,7 @@ export const CONSISTENCY_ROWS: readonly Row[] = [
     "A serializable read is not older than an earlier response on its connection",
     { deviation: "cached-serializable-reads", symptom: /revision is \d+, expected at least|kvs has length 0,/ },
     async (t) => {
-      const [constant, budget] = [await create(t, "constant"), new Budget(t)];
+      const [constant, budget] = [await create(t, "constant"), new LoadBudget(t)];
       const client = async (via: number): Promise<void> => {
         for (let kv = await create(t, `${via}`); budget.take(); ) {
           kv = await advance(t, kv, via + 1);

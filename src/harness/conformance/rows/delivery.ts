@@ -3,22 +3,22 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { WatchResponse } from "../../../proto/gen/etcdserverpb.ts";
 import { Watch } from "../../../proto/gen/rpc.ts";
 import { formatCount } from "../../report/format.ts";
-import { Load, type Write } from "../load.ts";
-import { atLeast, Condition, firstDifference } from "../pattern.ts";
+import { BackgroundLoad, type Write } from "../load.ts";
+import { atLeast, firstDifference, Matcher } from "../pattern.ts";
 import type { Probe } from "../probe.ts";
 import { create } from "../requests.ts";
 import { RowEnded } from "../result.ts";
 import { KUBERNETES, type Row, type RowTraits, row } from "../row.ts";
 import {
-  type Change,
   deleteEvent,
+  type ExpectedEvent,
   isProgress,
   joined,
   PROGRESS_REQUEST,
   putEvent,
+  type RawWatchStream,
   responsesUntil,
   revisionOfEvent,
-  type WatchStream,
   watch,
 } from "../watcher.ts";
 
@@ -41,16 +41,16 @@ const PROGRESS: RowTraits = {
 };
 
 interface Watcher {
-  readonly stream: WatchStream;
+  readonly stream: RawWatchStream;
   readonly startRevision: number;
 }
 
-async function open(t: Probe, load: Load, startRevision: number, via: number): Promise<Watcher> {
+async function open(t: Probe, load: BackgroundLoad, startRevision: number, via: number): Promise<Watcher> {
   const request = { ...load.range, startRevision, prevKv: true, progressNotify: true };
   return { stream: (await watch(t, request, { via })).stream, startRevision };
 }
 
-async function openOnEachEndpoint(t: Probe, load: Load): Promise<Watcher[]> {
+async function openOnEachEndpoint(t: Probe, load: BackgroundLoad): Promise<Watcher[]> {
   const { modRevision } = await create(t, "start");
   const watchers: Watcher[] = [];
   for (const via of t.store.endpoints) watchers.push(await open(t, load, modRevision + 1, via));
@@ -58,7 +58,7 @@ async function openOnEachEndpoint(t: Probe, load: Load): Promise<Watcher[]> {
 }
 
 /** Opens watchers at past revisions while the load runs, and passes each to `opened`. */
-async function openLate(t: Probe, load: Load, opened: (watcher: Watcher) => void): Promise<void> {
+async function openLate(t: Probe, load: BackgroundLoad, opened: (watcher: Watcher) => void): Promise<void> {
   for (let i = 0; i < LATE_WATCHERS; i++) {
     while (load.isRunning && load.writes.length < (i + 1) * (BACKLOG_WRITES / 4)) {
       t.throwIfStopped();
@@ -75,19 +75,19 @@ async function markEnd(t: Probe): Promise<number> {
   return modRevision;
 }
 
-function eventOf({ key, revision, before, after }: Write): Change {
+function eventOf({ key, revision, before, after }: Write): ExpectedEvent {
   return { ...(after === null ? deleteEvent(key, revision) : putEvent(after)), prevKv: before };
 }
 
 /** Each watcher must have received exactly the writes from its start revision on. */
-async function expectAllWrites(t: Probe, load: Load, watchers: readonly Watcher[]): Promise<void> {
+async function expectAllWrites(t: Probe, load: BackgroundLoad, watchers: readonly Watcher[]): Promise<void> {
   const end = await markEnd(t);
   for (const { stream, startRevision } of watchers) {
     const all = joined(await responsesUntil(stream, end));
     const actual = all.events.filter((event) => revisionOfEvent(event) < end);
     const expected = load.writes.filter(({ revision }) => revision >= startRevision).map(eventOf);
     if (all.compactRevision > 0) throw new RowEnded("prerequisite", "the store compacted a watcher's revisions");
-    const differs = (event: Change, i: number): boolean =>
+    const differs = (event: ExpectedEvent, i: number): boolean =>
       firstDifference(Watch.Watch.response, { events: [event] }, { ...all, events: actual.slice(i, i + 1) }) !== null;
     const found = expected.findIndex(differs);
     const at = found < 0 ? expected.length : found;
@@ -100,9 +100,9 @@ async function expectAllWrites(t: Probe, load: Load, watchers: readonly Watcher[
 /** Requests progress notifications during and after a load, and passes each stream's responses to `check`. */
 async function withProgress(
   t: Probe,
-  check: (stream: WatchStream, responses: readonly WatchResponse[]) => void,
+  check: (stream: RawWatchStream, responses: readonly WatchResponse[]) => void,
 ): Promise<void> {
-  const load = new Load(t);
+  const load = new BackgroundLoad(t);
   const watchers = await openOnEachEndpoint(t, load);
   const request = async (waitMs: number): Promise<void> => {
     t.throwIfStopped();
@@ -135,13 +135,13 @@ async function withProgress(
 
 export const DELIVERY_ROWS: readonly Row[] = [
   row("delivery.complete", "A watcher gets every write once, in revision order", KUBERNETES, async (t) => {
-    const load = new Load(t);
+    const load = new BackgroundLoad(t);
     const watchers = await openOnEachEndpoint(t, load);
     await load.run();
     await expectAllWrites(t, load, watchers);
   }),
   row("delivery.catch-up", "A watcher from a past revision catches up without a gap", KUBERNETES, async (t) => {
-    const [load, watchers] = [new Load(t), [] as Watcher[]];
+    const [load, watchers] = [new BackgroundLoad(t), [] as Watcher[]];
     await load.run([() => openLate(t, load, (watcher) => watchers.push(watcher))]);
     await expectAllWrites(t, load, watchers);
   }),
@@ -152,7 +152,7 @@ export const DELIVERY_ROWS: readonly Row[] = [
         const [event] = response.events;
         if (event !== undefined) next = revisionOfEvent(event);
         if (!isProgress(response)) continue;
-        const revision = new Condition(`below ${next}, the next event's`, (found: number) => found < next);
+        const revision = new Matcher(`below ${next}, the next event's`, (found: number) => found < next);
         stream.check({ header: { revision } }, response);
       }
     }),

@@ -5,9 +5,9 @@ import type { TxnResponse } from "../../../proto/gen/etcdserverpb.ts";
 import { KV } from "../../../proto/gen/rpc.ts";
 import { formatCount } from "../../report/format.ts";
 import { RunError } from "../../run/error.ts";
-import { Budget, tasks, WRITERS } from "../load.ts";
+import { LoadBudget, tasks, WRITERS } from "../load.ts";
 import { textOf } from "../pattern.ts";
-import type { Outage, Probe, ProbeContext } from "../probe.ts";
+import type { OutageKind, Probe, ProbeContext } from "../probe.ts";
 import { afterPut, create, createTxn, revisionOf, type Stored } from "../requests.ts";
 import { RowEnded } from "../result.ts";
 import { type Row, type RowTraits, row } from "../row.ts";
@@ -17,7 +17,7 @@ const WRITES_PER_WRITER_MAX = 1250;
 const RESTARTS: RowTraits = { clusterWide: true, slow: true, outage: "kill" };
 
 /** Returns a function that takes the members down, and waits until each endpoint serves reads again. */
-function restarter(t: Probe, kind: Outage): () => Promise<void> {
+function restarter(t: Probe, kind: OutageKind): () => Promise<void> {
   const outage = outageOf(t);
   return () => outage(kind, () => recovered(t)).catch(notInjected);
 }
@@ -43,8 +43,8 @@ export function notInjected(error: unknown): never {
 }
 
 /** Creates keys until the members go down in the middle of it. Every acknowledged key must exist afterwards. */
-async function survives(t: Probe, kind: Outage): Promise<void> {
-  const [restart, budget] = [restarter(t, kind), new Budget(t)];
+async function survives(t: Probe, kind: OutageKind): Promise<void> {
+  const [restart, budget] = [restarter(t, kind), new LoadBudget(t)];
   const acknowledged: Stored[] = [];
   let restarting: Promise<void> | undefined;
   let isOver = false;

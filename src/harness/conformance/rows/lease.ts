@@ -4,13 +4,13 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { LeaseStatus } from "../../../proto/gen/etcdserverpb.ts";
 import { EventType } from "../../../proto/gen/mvccpb.ts";
 import { KV, Lease } from "../../../proto/gen/rpc.ts";
-import { atLeast, between, Condition, NOT_ZERO } from "../pattern.ts";
+import { atLeast, between, Matcher, NOT_ZERO } from "../pattern.ts";
 import type { Probe } from "../probe.ts";
 import { create, expectKeys, type Stored, update } from "../requests.ts";
 import { RowEnded } from "../result.ts";
 import { CLUSTER_WIDE, KUBERNETES, type Row, row } from "../row.ts";
 import { Stream } from "../stream.ts";
-import { deleteEvent, type WatchStream, watch } from "../watcher.ts";
+import { deleteEvent, type RawWatchStream, watch } from "../watcher.ts";
 import { etcdError, LEASE_NOT_FOUND } from "./errors.ts";
 
 /** Outlasts a run, so that no expiry takes a revision while a later row counts them. */
@@ -43,7 +43,7 @@ async function shortLived(t: Probe): Promise<{ kv: Stored; id: bigint; ttlMs: nu
 async function exists(t: Probe, kv: Stored, aliveUntilMs: number): Promise<boolean> {
   const response = await t.call(KV.Range, { key: kv.key });
   const leftMs = Math.round(aliveUntilMs - performance.now());
-  const present = new Condition(`the key, whose lease has ${leftMs} ms left`, (kvs: unknown[]) => kvs.length === 1);
+  const present = new Matcher(`the key, whose lease has ${leftMs} ms left`, (kvs: unknown[]) => kvs.length === 1);
   if (leftMs > EARLY_MS) t.check(KV.Range, { key: kv.key }, { kvs: present }, response);
   return response.kvs.length > 0;
 }
@@ -54,7 +54,7 @@ export const LEASE_ROWS: readonly Row[] = [
   ),
   row("lease.distinct-ids", "Each grant is a new lease", {}, async (t) => {
     const first = await grant(t);
-    const id = new Condition(`not ${first}`, (other: bigint) => other !== first);
+    const id = new Matcher(`not ${first}`, (other: bigint) => other !== first);
     await t.call(Lease.LeaseGrant, { ttl: LONG_TTL }, { id });
   }),
   row("lease.chosen-id", "The client may choose an ID that is not in use", {}, async (t) => {
@@ -99,7 +99,7 @@ export const LEASE_ROWS: readonly Row[] = [
   ),
   row("lease.list", "LeaseLeases lists the leases", CLUSTER_WIDE, async (t) => {
     const id = await grant(t);
-    const leases = new Condition(`a list with ${id}`, (all: LeaseStatus[]) => all.some((one) => one.id === id));
+    const leases = new Matcher(`a list with ${id}`, (all: LeaseStatus[]) => all.some((one) => one.id === id));
     await t.call(Lease.LeaseLeases, {}, { leases });
   }),
   row(
@@ -112,7 +112,7 @@ export const LEASE_ROWS: readonly Row[] = [
       // kube-apiserver shares a lease among objects, and renews an object by putting it on a new one.
       const expiring = [kv, await update(t, unleased, "2", id)];
       const renewed = await update(t, await create(t, "c", "1", id), "2", longer);
-      const streams: WatchStream[] = [];
+      const streams: RawWatchStream[] = [];
       for (const { key, modRevision } of expiring)
         streams.push((await t.given(watch(t, { key, startRevision: modRevision + 1, prevKv: true }))).stream);
       for (const one of expiring) {

@@ -13,7 +13,7 @@ import {
 import { ServingStatus } from "../../../proto/gen/healthpb.ts";
 import { Cluster, Health, KV, Maintenance } from "../../../proto/gen/rpc.ts";
 import { Ports } from "../../host/ports.ts";
-import { atLeast, Condition, NOT_ZERO } from "../pattern.ts";
+import { atLeast, Matcher, NOT_ZERO } from "../pattern.ts";
 import type { Probe } from "../probe.ts";
 import { create, createThree, createTxn, expectKeys, update } from "../requests.ts";
 import { RowEnded } from "../result.ts";
@@ -21,7 +21,7 @@ import { CLUSTER_WIDE, KUBERNETES, type Row, row } from "../row.ts";
 import { Stream } from "../stream.ts";
 import { etcdError } from "./errors.ts";
 
-const VERSION = new Condition("a version such as 3.7.0", (text: string) => /^\d+\.\d+\.\d+/.test(text));
+const VERSION = new Matcher("a version such as 3.7.0", (text: string) => /^\d+\.\d+\.\d+/.test(text));
 const UNHEALTHY = etcdError("unhealthy cluster");
 const MEMBER_NOT_FOUND = etcdError("member not found");
 
@@ -29,8 +29,8 @@ function statuses(t: Probe): Promise<readonly StatusResponse[]> {
   return Promise.all(t.store.endpoints.map((via) => t.call(Maintenance.Status, {}, null, { via })));
 }
 
-function having(id: bigint, text: string, holds: (member: Member | undefined) => boolean): Condition {
-  return new Condition(`member ${id} ${text}`, (members: Member[]) => holds(members.find((one) => one.id === id)));
+function having(id: bigint, text: string, holds: (member: Member | undefined) => boolean): Matcher {
+  return new Matcher(`member ${id} ${text}`, (members: Member[]) => holds(members.find((one) => one.id === id)));
 }
 
 /** Changes the membership. etcd refuses that until the members have been connected for 5 s. */
@@ -68,7 +68,7 @@ export const MAINTENANCE_ROWS: readonly Row[] = [
     { deviation: "backend-member-ids", symptom: /header\.(cluster_id|member_id|raft_term) is/ },
     async (t) => {
       const seen: bigint[] = [];
-      const memberId = new Condition("not 0 or another endpoint's", (id: bigint) => id !== 0n && !seen.includes(id));
+      const memberId = new Matcher("not 0 or another endpoint's", (id: bigint) => id !== 0n && !seen.includes(id));
       for (const via of t.store.endpoints) {
         const expected = { header: { clusterId: NOT_ZERO, memberId, raftTerm: NOT_ZERO } };
         const id = (await t.call(KV.Range, t.all, expected, { via })).header?.memberId ?? 0n;
@@ -110,7 +110,7 @@ export const MAINTENANCE_ROWS: readonly Row[] = [
     for (const via of t.store.endpoints) await t.given(expectKeys(t, [newer], via));
     for (const via of t.store.endpoints)
       await t.call(Maintenance.HashKV, { revision: a.modRevision }, { hash }, { via });
-    const other = new Condition(`not ${hash}`, (found: number) => found !== hash);
+    const other = new Matcher(`not ${hash}`, (found: number) => found !== hash);
     await t.call(Maintenance.HashKV, { revision: newer.modRevision }, { hash: other });
   }),
   row("maintenance.snapshot", "Snapshot streams the database, and then its SHA-256", CLUSTER_WIDE, async (t) => {

@@ -5,7 +5,7 @@ import { NO_QUORUM, type Probe } from "../probe.ts";
 import { create } from "../requests.ts";
 import { KUBERNETES, type Row, row } from "../row.ts";
 import { Stream } from "../stream.ts";
-import { createRequest, expectEvents, putEvent, type WatchStream, watch } from "../watcher.ts";
+import { createRequest, expectEvents, putEvent, type RawWatchStream, watch } from "../watcher.ts";
 import { notInjected, outageOf, recovered } from "./durability.ts";
 import { etcdError } from "./errors.ts";
 
@@ -14,7 +14,7 @@ const NO_LEADER = etcdError("no leader");
 const DETECTION_MS = 10_000;
 
 /** The store must end `stream`, which goes to the first endpoint, with "no leader". */
-async function expectNoLeader(t: Probe, stream: WatchStream, state: string): Promise<void> {
+async function expectNoLeader(t: Probe, stream: RawWatchStream, state: string): Promise<void> {
   const waitMs = DETECTION_MS + t.store.timeoutMs;
   const ending = await stream.ending(waitMs);
   if (ending instanceof GrpcError) return t.check(Watch.Watch, createRequest(t.all), NO_LEADER, ending);

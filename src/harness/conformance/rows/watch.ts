@@ -2,7 +2,7 @@
 import { op } from "../../../client/txn.ts";
 import { FilterType, type WatchResponse } from "../../../proto/gen/etcdserverpb.ts";
 import { KV, Watch } from "../../../proto/gen/rpc.ts";
-import { atLeast, Condition } from "../pattern.ts";
+import { atLeast, Matcher } from "../pattern.ts";
 import type { Probe } from "../probe.ts";
 import { afterPut, create, createThree, remove, revisionOf, type Stored, update } from "../requests.ts";
 import { CLUSTER_WIDE, KUBERNETES, type Row, row } from "../row.ts";
@@ -15,8 +15,8 @@ import {
   joined,
   PROGRESS_REQUEST,
   putEvent,
+  type RawWatchStream,
   responsesUntil,
-  type WatchStream,
   watch,
 } from "../watcher.ts";
 
@@ -32,7 +32,7 @@ const FRAGMENT_VALUE_BYTES = 1_000_000;
  * request, because etcd ignores one while a watcher catches up. A store that then still delivers an event has
  * ignored the requests; one that does not has merely stopped responding.
  */
-async function expectProgress(t: Probe, stream: WatchStream, revision: number): Promise<void> {
+async function expectProgress(t: Probe, stream: RawWatchStream, revision: number): Promise<void> {
   const expected = { header: { revision: atLeast(revision) }, watchId: NO_WATCHER, events: [] };
   let last: WatchResponse | null = null;
   for (let i = 0; i < PROGRESS_ATTEMPTS; i++) {
@@ -125,7 +125,7 @@ export const WATCH_ROWS: readonly Row[] = [
     const next = (): Promise<WatchResponse> => stream.next((response) => !isProgress(response));
     stream.send(createRequest({ key: b.key, startRevision }));
     const second = await next();
-    stream.check({ created: true, watchId: new Condition(`not ${id}`, (other: bigint) => other !== id) }, second);
+    stream.check({ created: true, watchId: new Matcher(`not ${id}`, (other: bigint) => other !== id) }, second);
     stream.send({ requestUnion: { kind: "cancelRequest", value: { watchId: id } } });
     stream.check({ watchId: id, canceled: true }, await next());
     await update(t, a, "2");

@@ -11,7 +11,7 @@ import type { FaultContext, FaultKind } from "../fault.ts";
 import { chooseMember, memberText, unknownMember, wordOrMember } from "../members/choose.ts";
 import { every, flap, flapText } from "../network/flap.ts";
 import { clientLinks, type DirectedLink, linksIn, peerLinks, reachableNames } from "../network/links.ts";
-import { measureRoundTrips, type Probe, type RoundTrips } from "../network/round-trips.ts";
+import { measureRoundTrips, type RoundTripProbe, type RoundTrips } from "../network/round-trips.ts";
 import { addToxics, type PlacedToxic, putToxics, removeToxics } from "../network/toxics.ts";
 
 const DELAY_MAX_MS = 10_000;
@@ -187,7 +187,7 @@ async function roundTripMeter(
   const timeoutMs = PROBE_TIMEOUT_MS + 10 * delayMs;
   const user = cluster.logins?.operator;
   const { profile } = traitsOf(cluster.builds.initial);
-  const probe: Probe = { confirmedBy: isClients ? "member" : "quorum", bytes, timeoutMs, user, profile };
+  const probe: RoundTripProbe = { confirmedBy: isClients ? "member" : "quorum", bytes, timeoutMs, user, profile };
   const probePrng = prng.fork();
   return (ended) => measureRoundTrips(new Map(urls), probe, probePrng, ended);
 }

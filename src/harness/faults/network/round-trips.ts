@@ -14,7 +14,7 @@ const SAMPLING_MS = 500;
 const PROBE_KEY = new TextEncoder().encode("faultline/probe");
 
 /** A request whose latency is dominated by the network. It never changes the store. */
-export interface Probe {
+export interface RoundTripProbe {
   /** Whether the member responds on its own or needs a quorum. */
   readonly confirmedBy: "member" | "quorum";
   /** The payload size. 0 sends a minimal request. */
@@ -32,7 +32,7 @@ export type RoundTrips = Readonly<Record<string, number | null>>;
 /** Measures all endpoints (member name to URL) concurrently. An abort ends the measurement early, with null results. */
 export async function measureRoundTrips(
   endpoints: ReadonlyMap<string, string>,
-  probe: Probe,
+  probe: RoundTripProbe,
   prng: Prng,
   signal: AbortSignal,
 ): Promise<RoundTrips> {
@@ -66,13 +66,13 @@ export function roundTripMs(samplesMs: readonly number[], bytes: number): number
   return bytes === 0 ? Math.min(...samplesMs) : samplesMs.reduce((sum, ms) => sum + ms, 0) / samplesMs.length;
 }
 
-async function timed(client: EtcdClient, probe: Probe): Promise<number> {
+async function timed(client: EtcdClient, probe: RoundTripProbe): Promise<number> {
   const startMs = nodeClock.monotonicMs();
   await send(client, probe);
   return nodeClock.monotonicMs() - startMs;
 }
 
-async function send({ kv }: EtcdClient, { confirmedBy, bytes, timeoutMs, profile }: Probe): Promise<void> {
+async function send({ kv }: EtcdClient, { confirmedBy, bytes, timeoutMs, profile }: RoundTripProbe): Promise<void> {
   const options = { timeoutMs };
   const serializable = profile !== "kubernetes";
   if (confirmedBy === "member")

@@ -1,10 +1,10 @@
 /** Parses the notations of a Jepsen history, EDN, JSON and log lines, into invocations and completions. */
 import { type Edn, EdnReader, firstForm, type Notation, showEdn } from "./edn.ts";
 import { ImportError, type LineParser } from "./input.ts";
-import { type Call, workloadHint } from "./jepsen-values.ts";
+import { type JepsenCall, workloadHint } from "./jepsen-values.ts";
 
 /** One entry of a client process. */
-export interface JepsenEvent extends Call {
+export interface JepsenEvent extends JepsenCall {
   readonly process: string;
 }
 

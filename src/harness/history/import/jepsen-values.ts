@@ -3,10 +3,10 @@ import { type Edn, showEdn } from "./edn.ts";
 import { type RegisterAction, SINGLE_REGISTER, type StringAction, type VersionedAction } from "./imported.ts";
 import { ImportError } from "./input.ts";
 
-export type Model = "register" | "versioned-register" | "key-value";
+export type JepsenModel = "register" | "versioned-register" | "key-value";
 
 /** The part of an entry that says what its operation does. All fields but `line` are canonical EDN. */
-export interface Call {
+export interface JepsenCall {
   readonly type: string;
   readonly f: string;
   readonly key: Edn | undefined;
@@ -34,14 +34,14 @@ const WORKLOADS: readonly (readonly [name: string, functions: readonly string[]]
 ];
 
 /** The model that a history's first invocation implies. */
-export function modelOf(call: Call): Model {
+export function modelOf(call: JepsenCall): JepsenModel {
   if (STRING_FUNCTIONS.includes(call.f) && call.key !== undefined) return "key-value";
   // An invocation cannot know its version yet, and no test uses nil as a key.
   return versionedParts(call)?.version === "nil" ? "versioned-register" : "register";
 }
 
 /** Throws `ImportError` for an operation that `model` does not have. */
-export function decode(model: Model, call: Call): Decoded {
+export function decode(model: JepsenModel, call: JepsenCall): Decoded {
   const functions = model === "key-value" ? STRING_FUNCTIONS : REGISTER_FUNCTIONS;
   if (!functions.includes(call.f))
     throw unsupported(`operation ${showEdn(call.f)}: the ${model} model has ${functions.join(", ")}`, call);
@@ -62,12 +62,12 @@ function workloadOfValue(f: Edn | undefined, value: Edn | undefined): string | n
   return f === ":read" ? `reads of a whole ${value.kind === "map" ? "map, as in a bank" : "set or list"}` : null;
 }
 
-function unsupported(what: string, { f, value, line }: Call): ImportError {
+function unsupported(what: string, { f, value, line }: JepsenCall): ImportError {
   return new ImportError(`unsupported ${what}${workloadHint(f, value)}`, line);
 }
 
 /** Only scalars are accepted as register values, so a `[key value]` tuple is never mistaken for one. */
-function decodeRegister(call: Call): Decoded {
+function decodeRegister(call: JepsenCall): Decoded {
   const { f, key: named, value } = call;
   const pair = pairOf(value);
   const isTuple = named === undefined && pair !== null && isArgument(f, pair[1]);
@@ -77,7 +77,7 @@ function decodeRegister(call: Call): Decoded {
   return { key: scalarKey(key, call), action: registerAction(f, argument) };
 }
 
-function decodeVersioned(call: Call): Decoded {
+function decodeVersioned(call: JepsenCall): Decoded {
   const { f, value } = call;
   const parts = versionedParts(call);
   if (parts === null || !/^(nil|\d{1,15})$/.test(parts.version)) {
@@ -89,7 +89,7 @@ function decodeVersioned(call: Call): Decoded {
 }
 
 /** Splits `[key [version argument]]`, or `[version argument]` as in the history of one key. Null for other shapes. */
-function versionedParts({ f, key, value }: Call): { key: Edn; version: string; argument: Edn } | null {
+function versionedParts({ f, key, value }: JepsenCall): { key: Edn; version: string; argument: Edn } | null {
   const split = (ownKey: Edn, form: Edn): ReturnType<typeof versionedParts> => {
     const [version, argument] = pairOf(form) ?? [];
     const isVersioned = typeof version === "string" && argument !== undefined && isArgument(f, argument);
@@ -111,12 +111,12 @@ function registerAction(f: string, argument: Edn): RegisterAction {
   return { kind: "cas", expected, value };
 }
 
-function scalarKey(key: Edn, call: Call): string {
+function scalarKey(key: Edn, call: JepsenCall): string {
   if (typeof key !== "string") throw unsupported(`key ${showEdn(key)}: expected a scalar`, call);
   return key;
 }
 
-function decodeString(call: Call): Decoded {
+function decodeString(call: JepsenCall): Decoded {
   const { type, f, key, value, line } = call;
   if (typeof key !== "string") throw new ImportError(":key: required (a string)", line);
   const kind = f.slice(1) as StringAction["kind"];

@@ -6,11 +6,11 @@ import { showEdn } from "./edn.ts";
 import { type ImportedHistory, type ImportedOperation, SINGLE_REGISTER } from "./imported.ts";
 import { ImportError } from "./input.ts";
 import type { EventSink, JepsenEvent } from "./jepsen-events.ts";
-import { type Decoded, decode, type Model, modelOf, workloadHint } from "./jepsen-values.ts";
+import { type Decoded, decode, type JepsenModel, modelOf, workloadHint } from "./jepsen-values.ts";
 
 export class JepsenHistory implements EventSink {
   readonly #file: string;
-  #model: Model | null;
+  #model: JepsenModel | null;
   /** The first invocation, which decides whether the history has independent keys. */
   #first: { readonly isKeyed: boolean; readonly line: number } | null = null;
   readonly #pending = new Map<string, Decoded & { readonly event: JepsenEvent; readonly start: number }>();
@@ -21,7 +21,7 @@ export class JepsenHistory implements EventSink {
   #isComplete = false;
 
   /** `file` is the name for messages. If `model` is null, the first invocation decides. */
-  constructor(file: string, model: Model | null) {
+  constructor(file: string, model: JepsenModel | null) {
     this.#file = file;
     this.#model = model;
   }

@@ -1,6 +1,6 @@
 /** Decodes one operation of a report of etcd's robustness tests into a history record. */
 import { z } from "zod";
-import type { Call, CallResult, Comparison, RangeCall } from "../../model/calls.ts";
+import type { Call, CallResult, RangeCall, TxnCompare } from "../../model/calls.ts";
 import { excerpt, type StoreRecord } from "./imported.ts";
 import { ImportError } from "./input.ts";
 import { ANY_MEMBER, flag, key, list, natural, observed, parse, state, value } from "./robustness-fields.ts";
@@ -106,7 +106,7 @@ function requestOf(request: Input): Call {
   return {
     kind: "txn",
     compare: txn.Conditions.map(
-      ({ Key, ExpectedRevision, ExpectedVersion }): Comparison => ({
+      ({ Key, ExpectedRevision, ExpectedVersion }): TxnCompare => ({
         key: Key,
         target: ExpectedVersion > 0 ? "version" : "mod",
         result: "=",

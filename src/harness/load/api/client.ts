@@ -12,7 +12,7 @@ import {
 import { KV, Lease } from "../../../proto/gen/rpc.ts";
 import type { Call, CallResult } from "../../model/calls.ts";
 import type { CallRecord, LeaseRecord } from "../../model/history.ts";
-import type { Tally } from "../calls.ts";
+import type { OutcomeCounts } from "../calls.ts";
 import type { LoadMember, WorkloadContext } from "../kind.ts";
 import { type Connection, Link } from "../link.ts";
 import { outcomeOf, reasonOf } from "../outcomes.ts";
@@ -46,7 +46,7 @@ const HISTORY_FULL: Unsuccessful = { kind: "failed", reason: "the history is ful
 export class ApiClient {
   readonly member: string;
   /** The number of recorded requests, by outcome. */
-  readonly tally: Tally = { ok: 0, failed: 0, unknown: 0 };
+  readonly tally: OutcomeCounts = { ok: 0, failed: 0, unknown: 0 };
   readonly #number: number;
   readonly #context: ApiContext;
   readonly #link: Link;

@@ -1,6 +1,6 @@
 /** Generates the random requests of the `api` workload. */
 import type { Prng } from "../../../base/prng.ts";
-import type { Call, Comparison, DeleteCall, KeyRange, PutCall, RangeCall, TxnCall } from "../../model/calls.ts";
+import type { Call, DeleteCall, KeyRange, PutCall, RangeCall, TxnCall, TxnCompare } from "../../model/calls.ts";
 import { type ApiMix, hasStep, STEP_KINDS, type StepKind } from "./plan.ts";
 import type { ApiSpace } from "./space.ts";
 import type { WatchSpec } from "./watch-stream.ts";
@@ -190,12 +190,12 @@ export class Generator {
     return this.#put(index);
   }
 
-  #comparisons(): Comparison[] {
+  #comparisons(): TxnCompare[] {
     return Array.from({ length: this.#prng.pick([0, 1, 1, 1, 2]) }, () => this.#comparison());
   }
 
   /** Compares with what was last seen or with a neighbouring number, so that both outcomes are frequent. */
-  #comparison(): Comparison {
+  #comparison(): TxnCompare {
     const range = this.#chance(0.25) ? this.#span() : { key: this.#key() };
     const common = { ...range, result: this.#prng.pick(["=", "!=", "<", ">"] as const) };
     const target = this.#prng.pick(["version", "create", "mod", "value", "lease"] as const);

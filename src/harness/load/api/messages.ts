@@ -20,13 +20,13 @@ import { TXN_DEPTH_MAX } from "../../history/call-records.ts";
 import type {
   Call,
   CallResult,
-  Comparison,
   DeleteCall,
   KeyRange,
   PutCall,
   RangeCall,
   RecordedKeyValue,
   TxnCall,
+  TxnCompare,
 } from "../../model/calls.ts";
 import { withLeaseOf } from "../kv.ts";
 import { foreignText } from "../values.ts";
@@ -83,11 +83,11 @@ function requestOp(call: Call): RequestOp {
   }
 }
 
-function compareOf(comparison: Comparison): Compare {
+function compareOf(comparison: TxnCompare): Compare {
   return compare(comparison.key, comparedOf(comparison), comparison.result, comparison.rangeEnd);
 }
 
-function comparedOf({ target, operand }: Comparison): Compared {
+function comparedOf({ target, operand }: TxnCompare): Compared {
   if (target === "value") return { value: operand };
   if (target === "lease") return { lease: leaseId(operand) };
   return target === "version"

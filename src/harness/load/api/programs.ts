@@ -1,6 +1,6 @@
 /** The steps of the `api` workload that read and then write: Jepsen's list-append and bank workloads. */
 import type { Prng } from "../../../base/prng.ts";
-import type { Call, CallResult, Comparison, RecordedKeyValue } from "../../model/calls.ts";
+import type { Call, CallResult, RecordedKeyValue, TxnCompare } from "../../model/calls.ts";
 import type { ApiSpace } from "./space.ts";
 
 /** Sends one request. Resolves with null if it did not succeed. */
@@ -61,7 +61,7 @@ export async function transfer(send: Send, space: ApiSpace, prng: Prng): Promise
   });
 }
 
-function unchanged(key: string, kv: RecordedKeyValue | undefined): Comparison {
+function unchanged(key: string, kv: RecordedKeyValue | undefined): TxnCompare {
   return { key, result: "=", target: "mod", operand: kv?.modRevision ?? 0 };
 }
 

@@ -2,7 +2,7 @@
 import type { CallResult, RecordedKeyValue } from "../../model/calls.ts";
 
 /** The keys from `key` up to, but not including, `rangeEnd`. */
-export interface Span {
+export interface KeySpan {
   readonly key: string;
   readonly rangeEnd: string;
 }
@@ -18,8 +18,8 @@ const DEAD_LEASES = 4;
  */
 export class ApiSpace {
   /** All keys of the workload. */
-  readonly whole: Span;
-  readonly bank: Span;
+  readonly whole: KeySpan;
+  readonly bank: KeySpan;
   /** In key order. The numbers are not padded, so that with over 10 keys some are prefixes of others. */
   readonly keys: readonly string[];
   readonly lists: readonly string[];
@@ -51,7 +51,7 @@ export class ApiSpace {
   }
 
   /** The range of `keys` from index `first` up to `end`. */
-  span(first: number, end: number): Span {
+  span(first: number, end: number): KeySpan {
     return { key: this.keys[first] as string, rangeEnd: this.keys[end] ?? this.#keysEnd };
   }
 
@@ -91,6 +91,6 @@ export class ApiSpace {
 }
 
 /** The keys under a prefix that ends in a slash. */
-function spanOf(prefix: string): Span {
+function spanOf(prefix: string): KeySpan {
   return { key: prefix, rangeEnd: `${prefix.slice(0, -1)}0` };
 }

@@ -60,7 +60,7 @@ export interface AttemptOptions {
 }
 
 /** Every method rejects with `ProbeError`. */
-export class Attempt {
+export class ProbeAttempt {
   readonly options: AttemptOptions;
   /** A prefix that no other attempt in progress uses, as a range, and the attempt's key in it. */
   readonly range: { readonly key: Uint8Array; readonly rangeEnd: Uint8Array };

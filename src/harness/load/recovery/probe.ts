@@ -9,8 +9,8 @@ import { RECOVERY_STREAK, type RecoveryFailure } from "../../model/account.ts";
 import type { Workload } from "../kind.ts";
 import { Link, type LinkOptions } from "../link.ts";
 import { Pauses } from "../pause.ts";
-import { Attempt, type AttemptOptions, type ProbedMember, ProbeError } from "./attempt.ts";
-import { PROBES, type Probe, probeExpiry } from "./probes.ts";
+import { type AttemptOptions, ProbeAttempt, type ProbedMember, ProbeError } from "./attempt.ts";
+import { PROBES, probeExpiry, type RecoveryProbe } from "./probes.ts";
 
 /** The attempts of one probe that run at the same time. `ProbeWatches.create` has this many variants. */
 const BATCH = 8;
@@ -34,7 +34,7 @@ export interface ProbeSettings extends Pick<AttemptOptions, "deadlineMs"> {
   readonly tolerates: (error: GrpcError) => boolean;
 }
 
-export interface ProbeOptions
+export interface RecoveryProbeOptions
   extends ProbeSettings,
     Pick<AttemptOptions, "profile" | "clock" | "prefix">,
     Pick<LinkOptions, "network" | "prng"> {
@@ -56,9 +56,9 @@ export interface ProbeResult {
 }
 
 /** Never rejects because of the store. After an abort, the result says nothing. */
-export async function probeRecovery(options: ProbeOptions): Promise<ProbeResult> {
+export async function probeRecovery(options: RecoveryProbeOptions): Promise<ProbeResult> {
   const { members, isThorough, timeoutMs, expiryBacklogMs, signal } = options;
-  const known: Record<string, Probe> = { ...PROBES };
+  const known: Record<string, RecoveryProbe> = { ...PROBES };
   for (const [shape, send] of Object.entries(options.otherProbes))
     known[shape] = async ({ options: { member, name, deadlineMs } }) => {
       const reason = await send(member, `recovery-${name}`, deadlineMs);
@@ -69,11 +69,11 @@ export async function probeRecovery(options: ProbeOptions): Promise<ProbeResult>
     options,
     shapes.some((shape) => WRITES.test(shape)),
   );
-  const probes = [...new Set(shapes.map((shape) => known[shape] as Probe))];
+  const probes = [...new Set(shapes.map((shape) => known[shape] as RecoveryProbe))];
   const streak = isThorough ? { batches: RECOVERY_STREAK / BATCH, width: BATCH } : { batches: 2, width: 1 };
-  const onEachMember = (probe: Probe, length = streak, through = members): Promise<void>[] =>
+  const onEachMember = (probe: RecoveryProbe, length = streak, through = members): Promise<void>[] =>
     through.map((member) => prober.untilStreak(probe, member, length));
-  const expiry: Probe = (attempt) => probeExpiry(attempt, timeoutMs + expiryBacklogMs, signal);
+  const expiry: RecoveryProbe = (attempt) => probeExpiry(attempt, timeoutMs + expiryBacklogMs, signal);
   await Promise.all([
     ...probes.filter((probe) => probe !== PROBES.compaction).flatMap((probe) => onEachMember(probe)),
     ...(isThorough && shapes.includes("lease-grant") ? onEachMember(expiry, { batches: 1, width: 1 }) : []),
@@ -87,7 +87,7 @@ export async function probeRecovery(options: ProbeOptions): Promise<ProbeResult>
 
 /** Runs `use` with connections that have the root role, which compactions need. */
 async function asOperator(
-  { members, operator: login, network, clock, prng, deadlineMs }: ProbeOptions,
+  { members, operator: login, network, clock, prng, deadlineMs }: RecoveryProbeOptions,
   use: (members: readonly ProbedMember[]) => Promise<unknown>,
 ): Promise<unknown> {
   if (login === undefined) return await use(members);
@@ -105,12 +105,12 @@ class Prober {
   /** At most one for each shape and member. */
   readonly failures: RecoveryFailure[] = [];
   lastErrorNs: number | null = null;
-  readonly #options: ProbeOptions;
+  readonly #options: RecoveryProbeOptions;
   readonly #mayWrite: boolean;
   readonly #pauses: Pauses;
   #lanes = 0;
 
-  constructor(options: ProbeOptions, mayWrite: boolean) {
+  constructor(options: RecoveryProbeOptions, mayWrite: boolean) {
     this.#options = options;
     this.#mayWrite = mayWrite;
     this.#pauses = new Pauses(options.clock, options.signal);
@@ -118,7 +118,7 @@ class Prober {
 
   /** Repeats the probe until `batches` batches of `width` attempts have succeeded in a row, or the time is up. */
   async untilStreak(
-    probe: Probe,
+    probe: RecoveryProbe,
     member: ProbedMember,
     { batches, width }: { readonly batches: number; readonly width: number },
   ): Promise<void> {
@@ -128,7 +128,7 @@ class Prober {
     for (let left = batches; left > 0 && !this.#pauses.over; left--) {
       const attempts = Array.from({ length: width }, (_, variant) => {
         const options = { ...this.#options, member, mayWrite: this.#mayWrite, name: `${lane}-${variant}`, variant };
-        return this.#errorOf(probe, new Attempt(options));
+        return this.#errorOf(probe, new ProbeAttempt(options));
       });
       const error = (await Promise.all(attempts)).find((one) => one !== null);
       if (error === undefined) continue;
@@ -142,7 +142,7 @@ class Prober {
     }
   }
 
-  async #errorOf(probe: Probe, attempt: Attempt): Promise<ProbeError | null> {
+  async #errorOf(probe: RecoveryProbe, attempt: ProbeAttempt): Promise<ProbeError | null> {
     try {
       await probe(attempt);
       return null;

@@ -16,32 +16,33 @@ import { CampaignRequest, LeaderRequest, ProclaimRequest, ResignRequest } from "
 import { LockRequest, UnlockRequest } from "../../../proto/gen/v3lockpb.ts";
 import type { KnownShape } from "../../model/account.ts";
 import { isExpectedError } from "../account/shapes.ts";
-import { type Attempt, ProbeError, VALUE } from "./attempt.ts";
+import { type ProbeAttempt, ProbeError, VALUE } from "./attempt.ts";
 import { withWatchStream } from "./watch.ts";
 
 /** Resolves if every request of the attempt succeeded. Otherwise rejects with `ProbeError`. */
-export type Probe = (attempt: Attempt) => Promise<unknown>;
+export type RecoveryProbe = (attempt: ProbeAttempt) => Promise<unknown>;
 
 const EXPIRY_POLL_MS = 100;
 
-const txn = (a: Attempt, ...success: RequestOp[]): Promise<unknown> => a.send(KV.Txn, TxnRequest.create({ success }));
+const txn = (a: ProbeAttempt, ...success: RequestOp[]): Promise<unknown> =>
+  a.send(KV.Txn, TxnRequest.create({ success }));
 const put = (key: Uint8Array): RequestOp => op.put({ key, value: VALUE });
-const multiWrite: Probe = (a) => txn(a, op.deleteRange({ key: a.range.key }), put(a.key));
+const multiWrite: RecoveryProbe = (a) => txn(a, op.deleteRange({ key: a.range.key }), put(a.key));
 
-const lease: Probe = (a) =>
+const lease: RecoveryProbe = (a) =>
   a.withLease(async (id) => {
     if (a.options.profile === "kubernetes") return;
     await a.stream(Lease.LeaseKeepAlive, LeaseKeepAliveRequest.create({ id }));
     await a.send(Lease.LeaseTimeToLive, LeaseTimeToLiveRequest.create({ id }));
   });
 
-const lock: Probe = (a) =>
+const lock: RecoveryProbe = (a) =>
   a.withLease(async (id) => {
     const { key } = await a.send(Lock.Lock, LockRequest.create({ name: a.key, lease: id }));
     await a.send(Lock.Unlock, UnlockRequest.create({ key }));
   });
 
-const election: Probe = (a) =>
+const election: RecoveryProbe = (a) =>
   a.withLease(async (id) => {
     const name = a.key;
     const { leader } = await a.send(Election.Campaign, CampaignRequest.create({ name, lease: id, value: VALUE }));
@@ -52,7 +53,7 @@ const election: Probe = (a) =>
   });
 
 /** Two watches share a stream, since a store may serve only the first. */
-const watchFromNow: Probe = (a) =>
+const watchFromNow: RecoveryProbe = (a) =>
   withWatchStream(a, "watch-from-now", async (stream) => {
     const ids = [await stream.create(0), await stream.create(0)];
     const revision = a.options.mayWrite ? await a.write() : null;
@@ -60,7 +61,7 @@ const watchFromNow: Probe = (a) =>
   });
 
 /** The first event comes from the store's history, and the second as it happens. */
-const watchFromRevision: Probe = (a) =>
+const watchFromRevision: RecoveryProbe = (a) =>
   withWatchStream(a, "watch-from-revision", async (stream) => {
     if (!a.options.mayWrite) return void (await stream.create(await a.revision()));
     const first = await a.write();
@@ -69,7 +70,7 @@ const watchFromRevision: Probe = (a) =>
     await stream.event(id, await a.write());
   });
 
-export const PROBES: Readonly<Record<KnownShape, Probe>> = {
+export const PROBES: Readonly<Record<KnownShape, RecoveryProbe>> = {
   "get-linearizable": (a) => a.read(),
   "get-serializable": (a) => a.read({ key: a.key, serializable: true }),
   put: (a) => a.write(),
@@ -131,7 +132,7 @@ export const PROBES: Readonly<Record<KnownShape, Probe>> = {
 };
 
 /** Puts a key on a lease of the shortest TTL, and waits until it is gone: for the TTL, and then for `graceMs`. */
-export async function probeExpiry(a: Attempt, graceMs: number, signal: AbortSignal): Promise<void> {
+export async function probeExpiry(a: ProbeAttempt, graceMs: number, signal: AbortSignal): Promise<void> {
   const { id, ttl } = await a.send(Lease.LeaseGrant, LeaseGrantRequest.create({ ttl: 1 }));
   await a.write(id);
   const polling = { clock: a.options.clock, intervalMs: EXPIRY_POLL_MS, timeoutMs: ttl * 1000 + graceMs, signal };

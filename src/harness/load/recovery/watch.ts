@@ -3,14 +3,14 @@ import type { ClientStream } from "../../../grpc/connection.ts";
 import { FilterType, WatchCreateRequest, WatchRequest, type WatchResponse } from "../../../proto/gen/etcdserverpb.ts";
 import { Watch } from "../../../proto/gen/rpc.ts";
 import { DEADLINE_REASON } from "../../model/history.ts";
-import { type Attempt, ProbeError } from "./attempt.ts";
+import { type ProbeAttempt, ProbeError } from "./attempt.ts";
 
 /** The interval at which Kubernetes repeats a progress request, which etcd drops while the stream lags. */
 const PROGRESS_EVERY_MS = 100;
 
 /** Runs `use` with a new stream, and then cancels it. Failures count as those of `shape`, unless they name another. */
 export async function withWatchStream(
-  attempt: Attempt,
+  attempt: ProbeAttempt,
   shape: string,
   use: (stream: ProbeWatches) => Promise<void>,
 ): Promise<void> {
@@ -20,7 +20,7 @@ export async function withWatchStream(
 
 /** Every method rejects with `ProbeError`. Only one may be in progress. */
 export class ProbeWatches {
-  readonly #attempt: Attempt;
+  readonly #attempt: ProbeAttempt;
   readonly #shape: string;
   readonly #stream: ClientStream<WatchRequest>;
   /** The responses that no method has taken. The probe writes a key at most twice per stream. */
@@ -28,7 +28,7 @@ export class ProbeWatches {
   #end: ProbeError | null = null;
   #wake: () => void = () => {};
 
-  constructor(attempt: Attempt, shape: string) {
+  constructor(attempt: ProbeAttempt, shape: string) {
     this.#attempt = attempt;
     this.#shape = shape;
     this.#stream = attempt.connection(shape).stream(

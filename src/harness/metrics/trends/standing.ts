@@ -20,13 +20,13 @@ import { comparableGroups, conditionsOf, FLOORS, hostKind } from "./trends.ts";
 export type SeriesRun = Pick<SuiteRun, "suite" | "startedAt" | "machine" | "runs" | "label" | "shard">;
 
 /** One metric of one plan on one target. */
-export interface Series {
+export interface MetricSeries {
   readonly plan: string;
   readonly target: string;
   readonly metric: string;
 }
 
-export interface SeriesPoint {
+export interface MetricPoint {
   readonly suiteRun: SeriesRun;
   readonly run: SuiteEntry;
   readonly measured: SuiteMetric;
@@ -35,10 +35,10 @@ export interface SeriesPoint {
 
 export interface Regression {
   /** `last` is the last value before the regression, `first` the first regressed one. */
-  readonly last: SeriesPoint;
-  readonly first: SeriesPoint;
+  readonly last: MetricPoint;
+  readonly first: MetricPoint;
   /** For a drift, the series' latest value; null for a step. */
-  readonly driftedTo: SeriesPoint | null;
+  readonly driftedTo: MetricPoint | null;
   /** `before` is the baseline and `after` the current level, in the metric's unit. */
   readonly before: number;
   readonly after: number;
@@ -71,7 +71,7 @@ const PROBED_RUNS = 10 * CONFIRMING_RUNS;
 /** One metric of one entry of a suite run, against its history. */
 export interface SeriesStanding extends Standing {
   readonly run: SuiteEntry;
-  readonly series: Series;
+  readonly series: MetricSeries;
   /** False if there is no regression only for lack of a value or of a baseline. */
   readonly isChecked: boolean;
   /** Null unless the plan was edited since the metric's last value. */
@@ -86,7 +86,7 @@ export function standingsOf(
 ): readonly SeriesStanding[] {
   const earlier = earlierSuiteRuns(current, history);
   const versionOf = planVersionsOf([...earlier, current]);
-  const pointsOf = ({ plan, target, metric }: Series, suiteRuns: readonly SeriesRun[]): SeriesPoint[] =>
+  const pointsOf = ({ plan, target, metric }: MetricSeries, suiteRuns: readonly SeriesRun[]): MetricPoint[] =>
     suiteRuns.flatMap((suiteRun) => {
       const run = suiteRun.runs.find((one) => one.plan === plan && one.target === target);
       const measured = findMetric(run?.figures ?? [], metric);
@@ -117,7 +117,7 @@ function earlierSuiteRuns(current: SeriesRun, history: readonly SuiteRun[]): rea
     .sort((a, b) => Date.parse(a.startedAt) - Date.parse(b.startedAt));
 }
 
-function planChangeOf(earlier: readonly SeriesPoint[], version: PlanFingerprint): PlanChange | null {
+function planChangeOf(earlier: readonly MetricPoint[], version: PlanFingerprint): PlanChange | null {
   const last = earlier.at(-1);
   if (last === undefined || last.version.id === version.id) return null;
   const revertsTo = earlier.findLast((one) => one.version.id === version.id)?.suiteRun ?? null;
@@ -129,8 +129,8 @@ function planChangeOf(earlier: readonly SeriesPoint[], version: PlanFingerprint)
  * series cannot detect because it has no baseline from before it. Returns null if there is none.
  */
 function inheritedRegression(
-  others: readonly (readonly SeriesPoint[])[],
-  own: readonly SeriesPoint[],
+  others: readonly (readonly MetricPoint[])[],
+  own: readonly MetricPoint[],
   current: SeriesRun,
   restartsMs: readonly number[],
 ): Regression | null {
@@ -146,8 +146,8 @@ function inheritedRegression(
 
 /** Replays the `earlier` values and then `own`, that of `suiteRun`. The baseline restarts at each of `restartsMs`. */
 function replay(
-  earlier: readonly SeriesPoint[],
-  own: SeriesPoint | undefined,
+  earlier: readonly MetricPoint[],
+  own: MetricPoint | undefined,
   suiteRun: SeriesRun,
   restartsMs: readonly number[],
 ): Standing {
@@ -180,8 +180,8 @@ function replay(
   // The two halves of a drift differ by half of its size.
   const [at, step] = driftRuns === null ? [since, slower] : [since + Math.floor(driftRuns / 2), Math.sqrt(slower)];
   const host = hostChange(hosts(at - PROBED_RUNS, at), hosts(at, at + PROBED_RUNS), step);
-  const [last, first] = points.slice(since - 1) as [SeriesPoint, SeriesPoint];
-  const driftedTo = driftRuns === null ? null : (points.at(-1) as SeriesPoint);
+  const [last, first] = points.slice(since - 1) as [MetricPoint, MetricPoint];
+  const driftedTo = driftRuns === null ? null : (points.at(-1) as MetricPoint);
   return { baseline, regression: { last, first, driftedTo, before, after, host, inheritedAcross: null } };
 }
 
@@ -218,7 +218,7 @@ export function findMetric(metrics: readonly SuiteMetric[], wanted: string): Sui
   );
 }
 
-function covers({ plan, target, metric }: Acceptance, series: Series): boolean {
+function covers({ plan, target, metric }: Acceptance, series: MetricSeries): boolean {
   const isMetric = standardName(metric ?? series.metric) === standardName(series.metric);
   return isMetric && (plan ?? series.plan) === series.plan && (target ?? series.target) === series.target;
 }

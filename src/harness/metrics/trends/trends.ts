@@ -24,7 +24,7 @@ export interface TrendLine {
   readonly target: string;
   /** The metric's values on this target, oldest first. */
   readonly points: readonly TrendPoint[];
-  readonly steps: readonly Step[];
+  readonly steps: readonly TrendChange[];
 }
 
 export interface TrendPoint {
@@ -35,7 +35,7 @@ export interface TrendPoint {
 }
 
 /** A change point of a metric, at or near the two suite runs `last` and `first`. */
-export interface Step extends Omit<ChangePoint, "index"> {
+export interface TrendChange extends Omit<ChangePoint, "index"> {
   readonly last: TrendPoint;
   readonly first: TrendPoint;
   readonly versions: VersionChange | null;
@@ -82,7 +82,7 @@ export function trendsOf(suiteRuns: readonly SuiteRun[]): readonly Trend[] {
   }));
 }
 
-function stepsOf(points: readonly TrendPoint[], metric: Trend["metric"]): readonly Step[] {
+function stepsOf(points: readonly TrendPoint[], metric: Trend["metric"]): readonly TrendChange[] {
   return [...comparableGroups(points).values()].flatMap((same) => stepsAmong(same, metric));
 }
 
@@ -118,7 +118,7 @@ export function hostKind({ cpu, cores, node, filesystem }: SuiteHost): string {
   return `${cpu}, ${cores} cores, Node ${node.split(".")[0]}, ${filesystem}`;
 }
 
-function stepsAmong(points: readonly TrendPoint[], { unit, better }: Trend["metric"]): readonly Step[] {
+function stepsAmong(points: readonly TrendPoint[], { unit, better }: Trend["metric"]): readonly TrendChange[] {
   const found = changePoints(points.map(({ value }) => Math.max(value, FLOORS[unit])));
   return found.map(({ index, before, after, pValue }, i) => {
     const from = found[i - 1]?.index ?? 0;

@@ -1,5 +1,5 @@
 /** The dashboard's table of regressions and improvements. */
-import type { Step, Trend } from "../../metrics/trends/trends.ts";
+import type { Trend, TrendChange } from "../../metrics/trends/trends.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable, type Row } from "../document/table.ts";
 import { formatChange, formatMetric } from "../format.ts";
@@ -16,7 +16,7 @@ const NEAR_MS = 3 * 86_400_000;
 interface Located {
   readonly trend: Trend;
   readonly target: string;
-  readonly step: Step;
+  readonly step: TrendChange;
 }
 
 /**
@@ -61,7 +61,7 @@ function titleOf({ target, step }: Located): string {
   return step.host?.isCause === true ? causeOf(step) : `${target}, ${causeOf(step)}`;
 }
 
-export function causeOf({ versions, host }: Step): string {
+export function causeOf({ versions, host }: TrendChange): string {
   if (host?.isCause === true) return `noisy host: its ${host.probe} probe changed too`;
   return versions === null ? "no version change" : `between ${versions.before} and ${versions.after}`;
 }
@@ -96,13 +96,13 @@ function row({ trend, target, step }: Located): Row {
 }
 
 /** Classifies a change point as caused by the host, or else as a regression or an improvement. */
-export function stepKind({ metric }: Trend, { before, after, host }: Step): "host" | "worse" | "better" {
+export function stepKind({ metric }: Trend, { before, after, host }: TrendChange): "host" | "worse" | "better" {
   if (host?.isCause === true) return "host";
   return after > before === (metric.better === "lower") ? "worse" : "better";
 }
 
 /** A note for a host change that is under half the metric's, and so explains only part of it. */
-function hostNote({ host }: Step): Html | null {
+function hostNote({ host }: TrendChange): Html | null {
   if (host === null || host.isCause) return null;
   return html` <span class="soft">(host ${host.probe} probe ${formatChange(host.ratio)})</span>`;
 }

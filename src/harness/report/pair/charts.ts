@@ -3,13 +3,13 @@ import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../../model/
 import type { BucketSummary, TimeBucket } from "../../model/samples.ts";
 import { type Html, html } from "../document/html.ts";
 import { plotGroup } from "../plot/figure.ts";
-import type { Axis, Key, Plot, Series } from "../plot/model.ts";
+import type { Axis, LegendKey, Plot, PlotSeries } from "../plot/model.ts";
 import { slowerThan } from "../run/chart-parts.ts";
 import { seriesOf } from "../run/request-plots.ts";
 import { faultBands } from "../run/time-axis.ts";
-import type { Pair, PairedRun } from "./runs.ts";
+import type { PairedRun, RunPair } from "./runs.ts";
 
-function keyOf({ letter }: PairedRun): Key {
+function keyOf({ letter }: PairedRun): LegendKey {
   return { label: letter, colour: `var(--run-${letter.toLowerCase()})` };
 }
 
@@ -17,7 +17,7 @@ function keyOf({ letter }: PairedRun): Key {
  * Each operation class's latency and throughput in the open loop, or in the closed loop if neither run has an open one.
  * Null if neither run measured anything.
  */
-export function timeCharts(pair: Pair): Html | null {
+export function timeCharts(pair: RunPair): Html | null {
   const loop = pair.some(({ timeline }) => timeline.buckets.some((one) => one.loop === "open")) ? "open" : "closed";
   // Times are relative to the start of each run's load, so that the phases of both line up.
   const runs = pair.map((run) => {
@@ -34,7 +34,7 @@ export function timeCharts(pair: Pair): Html | null {
   const to = Math.max(...runs.map(({ buckets }) => buckets.at(-1)?.endNs ?? 0));
   const axis: Axis = { id: "time", unit: "time", from: 0, to, bands: runs.flatMap(({ bands }) => bands) };
   const groups = OPERATION_CLASSES.flatMap((name) => {
-    const lines = (measure: (summary: BucketSummary, seconds: number) => number | null): readonly Series[] =>
+    const lines = (measure: (summary: BucketSummary, seconds: number) => number | null): readonly PlotSeries[] =>
       runs.flatMap(({ key, buckets }) =>
         seriesOf(buckets, [{ ...key, summaryIn: ({ classes }: TimeBucket) => classes[name] }], measure),
       );
@@ -47,9 +47,9 @@ ${groups}`;
 
 function classPlots(
   name: OperationClass,
-  lines: (measure: (summary: BucketSummary, seconds: number) => number | null) => readonly Series[],
+  lines: (measure: (summary: BucketSummary, seconds: number) => number | null) => readonly PlotSeries[],
 ): readonly Plot[] {
-  const percentile = (measure: "p50" | "p99"): readonly Series[] =>
+  const percentile = (measure: "p50" | "p99"): readonly PlotSeries[] =>
     lines((summary) => summary[`${measure}Ns`]).map((line) => ({
       ...line,
       label: `${line.label} ${measure}`,
@@ -76,7 +76,7 @@ function classPlots(
 }
 
 /** Each class's latency distribution. It covers only the time before the faults, which hit each run differently. */
-export function distributionCharts(pair: Pair): Html | null {
+export function distributionCharts(pair: RunPair): Html | null {
   const lines = pair.flatMap((run) =>
     run.samples.distributions
       .filter(({ window }) => window === "before")

@@ -5,8 +5,8 @@ import { OPERATIONS } from "../../model/operations.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable, type Row } from "../document/table.ts";
 import { formatChange, formatMetric, NO_VALUE } from "../format.ts";
-import { type Difference, differenceOf } from "./noise.ts";
-import type { Pair } from "./runs.ts";
+import { differenceOf, type RunDifference } from "./noise.ts";
+import type { RunPair } from "./runs.ts";
 
 /** The column heading of each measure, in display order. */
 const MEASURES: Readonly<Record<string, string>> = {
@@ -28,7 +28,7 @@ const CHANGES_MAX = 10;
 /** One metric in runs A and B; null if a run lacks it. */
 interface Cell {
   readonly both: readonly [Metric | null, Metric | null];
-  readonly difference: Difference | null;
+  readonly difference: RunDifference | null;
 }
 
 /** One request type in one interval, with a cell for each measure. */
@@ -39,7 +39,7 @@ export interface ComparedRow {
 }
 
 /** Every displayed metric of either run, grouped by interval. */
-export function comparedRows(pair: Pair): readonly ComparedRow[] {
+export function comparedRows(pair: RunPair): readonly ComparedRow[] {
   const [a, b] = pair.map(({ samples, verdict }) => new Map(metricsOf(samples, verdict).map((one) => [one.name, one])));
   const rows = new Map<string, ComparedRow>();
   for (const name of new Set([...(a?.keys() ?? []), ...(b?.keys() ?? [])])) {
@@ -56,7 +56,7 @@ export function comparedRows(pair: Pair): readonly ComparedRow[] {
   return intervals.flatMap((interval) => [...rows.values()].filter(({ where }) => where === interval));
 }
 
-type Change = Difference & Pick<Cell, "both">;
+type Change = RunDifference & Pick<Cell, "both">;
 
 /**
  * The changes that exceed the noise, and then the large ones that cannot be told from it. Null if nothing was measured.
@@ -69,7 +69,7 @@ export function changesTable(rows: readonly ComparedRow[], isTooBusy: boolean): 
     .flatMap(({ both, difference }): Change[] => (difference === null ? [] : [{ both, ...difference }]));
   const tested = all.filter(({ noise, kind }) => noise !== null || kind !== "").length;
   const [changes, unproven] = [ranked(all, "kind"), ranked(all, "unproven")];
-  const count = (kind: Difference["kind"]): number => changes.filter((one) => one.kind === kind).length;
+  const count = (kind: RunDifference["kind"]): number => changes.filter((one) => one.kind === kind).length;
   const summary = (): string => {
     const busy = "The runs are not comparable: the host was much busier during one of them.";
     const counts = `B is worse in ${count("worse")} and better in ${count("better")} of ${tested} metrics.`;
@@ -84,7 +84,7 @@ export function changesTable(rows: readonly ComparedRow[], isTooBusy: boolean): 
 
 /** The changes that have a direction in `field`: those for the worse first, and then by size. */
 function ranked(all: readonly Change[], field: "kind" | "unproven"): readonly Change[] {
-  const size = ({ ratio }: Difference): number => Math.min(Number.MAX_VALUE, Math.abs(Math.log(ratio)));
+  const size = ({ ratio }: RunDifference): number => Math.min(Number.MAX_VALUE, Math.abs(Math.log(ratio)));
   return all.filter((one) => one[field] !== "").sort((x, y) => y[field].localeCompare(x[field]) || size(y) - size(x));
 }
 
@@ -141,12 +141,12 @@ function valueText(metric: Metric | null): string {
 }
 
 /** A change from or to zero has no ratio, so it is named instead. */
-function changeText({ ratio, kind }: Difference): Html {
+function changeText({ ratio, kind }: RunDifference): Html {
   const text = ratio === 0 ? "to 0" : Number.isFinite(ratio) ? formatChange(ratio) : "from 0";
   return kind === "" ? html`${text}` : html`<b class="${kind}">${text}</b>`;
 }
 
-function noiseText({ noise }: Difference): string {
+function noiseText({ noise }: RunDifference): string {
   return noise === null ? "unknown" : formatChange(noise).replace("+", "±");
 }
 

@@ -12,7 +12,7 @@ import { OPERATION_CLASSES } from "../../model/operations.ts";
 import type { BucketSummary, TimeBucket } from "../../model/samples.ts";
 import type { ProcessSample } from "../../model/server.ts";
 import { BATCHES_MAX, batchMeansMargin } from "../../stats/batch-means.ts";
-import type { Pair, PairedRun } from "./runs.ts";
+import type { PairedRun, RunPair } from "./runs.ts";
 
 /** Runs of one build differ by up to this factor for reasons that are constant within a run, such as memory layout. */
 const NOISE_MIN = 1.1;
@@ -28,7 +28,7 @@ const LARGE_FACTOR = 2;
  */
 const ERROR_JUMP = { factor: 10, share: 0.01, shareAlone: 0.3, requests: 10 } as const;
 
-export interface Difference {
+export interface RunDifference {
   /** B's value divided by A's. */
   readonly ratio: number;
   /** The factor by which the runs may differ by chance. Null if there is no estimate, as for a single event. */
@@ -40,7 +40,7 @@ export interface Difference {
 }
 
 /** Compares one metric of run A with the same metric of run B. */
-export function differenceOf(pair: Pair, a: Metric, b: Metric): Difference {
+export function differenceOf(pair: RunPair, a: Metric, b: Metric): RunDifference {
   const name = splitMetricName(a.name) as MetricName;
   const [ratio, noise] = [b.value / a.value, noiseOf(pair, name)];
   const floored = Math.max(b.value, FLOORS[b.unit]) / Math.max(a.value, FLOORS[a.unit]);
@@ -53,16 +53,16 @@ export function differenceOf(pair: Pair, a: Metric, b: Metric): Difference {
 }
 
 /** Whether the host was so much busier during one run that it could hide even a large difference. */
-export function isTooBusyToCompare(pair: Pair): boolean {
+export function isTooBusyToCompare(pair: RunPair): boolean {
   return hostFactor(pair) >= LARGE_FACTOR;
 }
 
 /** A host that is busy throughout one run leaves no trace in that run's variation. */
-function hostFactor([a, b]: Pair): number {
+function hostFactor([a, b]: RunPair): number {
   return busyHost(a.samples, b.samples)?.ratio ?? 1;
 }
 
-function noiseOf(pair: Pair, name: MetricName): number | null {
+function noiseOf(pair: RunPair, name: MetricName): number | null {
   const margin = Math.exp(logMarginOf(pair, name) ?? Number.POSITIVE_INFINITY);
   if (margin > NOISE_MAX) return null;
   if (name.measure === "memory") return Math.max(MEMORY_NOISE_MIN, margin);
@@ -76,7 +76,7 @@ function isErrorJump(a: Metric, b: Metric, factor: number): boolean {
 }
 
 /** How far the logarithm of the ratio may be off by chance. */
-function logMarginOf([a, b]: Pair, { what, where, measure }: MetricName): number | null {
+function logMarginOf([a, b]: RunPair, { what, where, measure }: MetricName): number | null {
   const [inA, inB] = [bucketsOf(a, where, what), bucketsOf(b, where, what)];
   const count = Math.min(BATCHES_MAX, inA.length, inB.length);
   const batch = (buckets: Batch, i: number): Batch =>

@@ -8,12 +8,12 @@ import { formatTarget } from "../text/target.ts";
 import { distributionCharts, timeCharts } from "./charts.ts";
 import { changesTable, comparedRows, metricsTable } from "./metrics.ts";
 import { isTooBusyToCompare } from "./noise.ts";
-import type { Pair, PairedRun } from "./runs.ts";
+import type { PairedRun, RunPair } from "./runs.ts";
 import { PAIR_STYLE } from "./style.ts";
 import { checksTable, environmentTable, hostOf, thresholdsTable } from "./tables.ts";
 
 /** The pair report as one self-contained page. */
-export function pairPage(pair: Pair): string {
+export function pairPage(pair: RunPair): string {
   const [a, b] = pair;
   const rows = comparedRows(pair);
   return reportPage({
@@ -41,7 +41,7 @@ function runCard({ letter, verdict, samples }: PairedRun): Html {
 }
 
 /** Warnings about differences in host or plan, which can change the metrics regardless of the target. */
-function differences([a, b]: Pair): readonly string[] {
+function differences([a, b]: RunPair): readonly string[] {
   const setting = (plan: PairedRun["plan"], name: string): string => JSON.stringify(plan[name] ?? null);
   const parts = [...new Set([...Object.keys(a.plan), ...Object.keys(b.plan)])].filter(
     (name) => !IGNORED_KEYS.has(name) && setting(a.plan, name) !== setting(b.plan, name),
@@ -54,7 +54,7 @@ function differences([a, b]: Pair): readonly string[] {
   ];
 }
 
-function busyHostWarning(pair: Pair): readonly string[] {
+function busyHostWarning(pair: RunPair): readonly string[] {
   const busy = busyHost(pair[0].samples, pair[1].samples);
   if (busy === null || busy.ratio < 1.1) return [];
   const { ratio, percentile, lagsNs } = busy;

@@ -26,7 +26,7 @@ export interface PairedRun extends OptionalServer {
   readonly verdict: Verdict;
 }
 
-export type Pair = readonly [PairedRun, PairedRun];
+export type RunPair = readonly [PairedRun, PairedRun];
 
 export function readPaired(letter: PairedRun["letter"], folder: string): PairedRun {
   const [plan, events, samples, verdict] = [

@@ -8,10 +8,10 @@ import { formatDuration } from "../format.ts";
 import { badge, thresholdBadge } from "../run/sections.ts";
 import { formatTarget } from "../text/target.ts";
 import { measuredText } from "../text/threshold.ts";
-import type { Pair, PairedRun } from "./runs.ts";
+import type { PairedRun, RunPair } from "./runs.ts";
 
 /** Every threshold of either run; null if neither has one. */
-export function thresholdsTable(pair: Pair): Html | null {
+export function thresholdsTable(pair: RunPair): Html | null {
   const results = pair.map(({ verdict }) => verdict.thresholds ?? []);
   const texts = new Set(results.flatMap((some) => some.map(({ text }) => text)));
   if (texts.size === 0) return null;
@@ -35,7 +35,7 @@ function dimmed(text: string): Html {
   return html`<span class="soft">${text}</span>`;
 }
 
-export function checksTable(pair: Pair): Html {
+export function checksTable(pair: RunPair): Html {
   const names = new Set(pair.flatMap(({ verdict }) => verdict.checks.map(({ check }) => check)));
   const storedLabel = (name: string): string | undefined =>
     pair.flatMap(({ verdict }) => verdict.checks).find(({ check }) => check === name)?.label;
@@ -53,7 +53,7 @@ export function checksTable(pair: Pair): Html {
 }
 
 /** Versions, host and command of both runs. Equal values are dimmed. */
-export function environmentTable(pair: Pair): Html {
+export function environmentTable(pair: RunPair): Html {
   const rows: readonly (readonly [string, (run: PairedRun) => string])[] = [
     ["target", ({ samples }) => formatTarget(samples.environment.target)],
     ["build", ({ samples }) => labelledBuildText(samples.environment) ?? "not recorded"],

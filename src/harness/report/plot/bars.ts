@@ -1,13 +1,13 @@
 /** Draws a plot of stacked bars. */
 import { html } from "../document/html.ts";
 import { box, type Layer, overlaps, verticalAxis, yOf } from "./layer.ts";
-import type { BarPlot, Key } from "./model.ts";
+import type { BarPlot, LegendKey } from "./model.ts";
 import { fittedScale, type Scale, valueText } from "./scale.ts";
 
 const HEIGHT = 110;
 
 /** The keys that have a bar. */
-export function drawnBars({ keys, columns }: BarPlot): readonly Key[] {
+export function drawnBars({ keys, columns }: BarPlot): readonly LegendKey[] {
   return keys.filter((_, i) => columns.some(({ values }) => (values[i] ?? 0) > 0));
 }
 

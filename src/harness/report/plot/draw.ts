@@ -6,7 +6,7 @@ import { drawnShades, heatLayer } from "./heat.ts";
 import { drawnSpans, laneLayer } from "./lanes.ts";
 import { type Layer, WIDTH } from "./layer.ts";
 import { drawnSeries, lineLayer } from "./lines.ts";
-import type { Axis, Key, Plot, Range } from "./model.ts";
+import type { Axis, LegendKey, Plot, Range } from "./model.ts";
 import { percent, positionOf, type Scale, ticksOf, tickText } from "./scale.ts";
 
 const TICKS_MAX = 10;
@@ -14,7 +14,7 @@ const TICKS_MAX = 10;
 const LOG_TICKS_MAX = 5;
 
 /** The colours that a plot draws, for its legend. A plot without any is empty. */
-export function keysOf(plot: Plot): readonly Key[] {
+export function keysOf(plot: Plot): readonly LegendKey[] {
   switch (plot.kind) {
     case "lines":
       return drawnSeries(plot);

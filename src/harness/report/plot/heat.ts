@@ -3,7 +3,7 @@
 import { html } from "../document/html.ts";
 import { formatCount } from "../format.ts";
 import { type Layer, overlaps, type Stop, verticalAxis, xOf, yOf } from "./layer.ts";
-import type { HeatPlot, Key } from "./model.ts";
+import type { HeatPlot, LegendKey } from "./model.ts";
 import { fittedScale, rangeText, type Scale } from "./scale.ts";
 
 const HEIGHT = 180;
@@ -31,7 +31,7 @@ function shadeOf(count: number, total: number): number {
 }
 
 /** The shades that occur, and the colour of errors if there are any. */
-export function drawnShades({ columns }: HeatPlot): readonly Key[] {
+export function drawnShades({ columns }: HeatPlot): readonly LegendKey[] {
   const used = new Set(columns.flatMap((column) => column.counts.map((count) => shadeOf(count, totalOf(column)))));
   const shades = SHADES.filter((_, i) => used.has(i)).map(({ label, opacity }) => ({
     label,

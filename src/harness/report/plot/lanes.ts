@@ -1,7 +1,7 @@
 /** Draws labelled bars in lanes. */
 import { type Html, html } from "../document/html.ts";
 import { box, extent, type Layer, overlaps, WIDTH, xOf } from "./layer.ts";
-import type { Key, LanePlot, Span } from "./model.ts";
+import type { LanePlot, LegendKey, PlotSpan } from "./model.ts";
 import { clamp, percent, positionOf, type Scale } from "./scale.ts";
 
 /** The heights in pixels of a line and of its bars. */
@@ -16,13 +16,13 @@ const LANE_PADDING = 3;
 const LABELLED_MIN = 0.03;
 
 /** The keys that have a bar. */
-export function drawnSpans({ keys, lanes }: LanePlot): readonly Key[] {
+export function drawnSpans({ keys, lanes }: LanePlot): readonly LegendKey[] {
   const used = new Set(lanes.flatMap(({ rows }) => rows.flat().map(({ key }) => key)));
   return keys.filter((_, i) => used.has(i));
 }
 
 interface Bar {
-  readonly span: Span;
+  readonly span: PlotSpan;
   readonly lane: string;
   readonly top: number;
   readonly height: number;
@@ -65,7 +65,7 @@ export function laneLayer({ keys, lanes }: LanePlot, view: Scale, hidden: Readon
         to,
         y: top + height / 2,
         lines: [
-          { key: keys[key] as Key, text: `${lane}: ${label}` },
+          { key: keys[key] as LegendKey, text: `${lane}: ${label}` },
           ...(detail === undefined ? [] : [{ text: detail }]),
         ],
       })),
@@ -73,10 +73,10 @@ export function laneLayer({ keys, lanes }: LanePlot, view: Scale, hidden: Readon
 }
 
 /** Puts each span in the first line that has room for it. */
-function stacked(spans: readonly Span[]): readonly (readonly Span[])[] {
-  const lines: Span[][] = [];
+function stacked(spans: readonly PlotSpan[]): readonly (readonly PlotSpan[])[] {
+  const lines: PlotSpan[][] = [];
   for (const span of spans) {
-    const line = lines.find((each) => (each.at(-1) as Span).to <= span.from) ?? lines[LINES_MAX - 1];
+    const line = lines.find((each) => (each.at(-1) as PlotSpan).to <= span.from) ?? lines[LINES_MAX - 1];
     if (line === undefined) lines.push([span]);
     else line.push(span);
   }
@@ -84,7 +84,13 @@ function stacked(spans: readonly Span[]): readonly (readonly Span[])[] {
 }
 
 /** A span's label if its bar has room for it, and its badge. */
-function labelsOf(span: Span, isThick: boolean, keys: readonly Key[], view: Scale, top: number): readonly Html[] {
+function labelsOf(
+  span: PlotSpan,
+  isThick: boolean,
+  keys: readonly LegendKey[],
+  view: Scale,
+  top: number,
+): readonly Html[] {
   const labels: Html[] = [];
   if (isThick && xOf(view, span.to) - xOf(view, span.from) >= LABELLED_MIN * WIDTH) {
     const kind = span.badge === undefined ? "span" : "span badged";

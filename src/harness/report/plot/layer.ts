@@ -3,7 +3,7 @@
  * width, while text is HTML at percentage positions. A plot therefore fits any screen without a script.
  */
 import { type Html, html } from "../document/html.ts";
-import type { Key, Range, Unit } from "./model.ts";
+import type { LegendKey, Range, Unit } from "./model.ts";
 import { clamp, percent, positionOf, type Scale, ticksOf, tickText } from "./scale.ts";
 
 /** The width of the SVG's coordinate system. Its height is in pixels. */
@@ -28,7 +28,7 @@ export interface Stop extends Range {
 export interface TooltipLine {
   readonly text: string;
   readonly value?: string;
-  readonly key?: Key;
+  readonly key?: LegendKey;
 }
 
 /** A value's horizontal SVG coordinate, limited to the plot's area. */

@@ -2,15 +2,15 @@
 import { partitionPoint } from "../../../base/partition-point.ts";
 import { html } from "../document/html.ts";
 import { extent, type Layer, overlaps, type Stop, verticalAxis, WIDTH, yOf } from "./layer.ts";
-import type { LinePlot, Series } from "./model.ts";
+import type { LinePlot, PlotSeries } from "./model.ts";
 import { fittedScale, positionOf, type Scale, valueText } from "./scale.ts";
 
 const HEIGHT = 150;
 
-type Points = Series["points"];
+type Points = PlotSeries["points"];
 
 /** The series that have a value to draw. */
-export function drawnSeries(plot: LinePlot): readonly Series[] {
+export function drawnSeries(plot: LinePlot): readonly PlotSeries[] {
   return plot.series.filter(({ points }) => points.some(([, y]) => isDrawn(plot, y)));
 }
 
@@ -61,7 +61,7 @@ function visible(points: Points, { from, to }: Scale): Points {
 }
 
 /** A stop at every point. Series need not share their x values, so each contributes its nearest point. */
-function stopsOf(plot: LinePlot, series: readonly Series[], view: Scale): readonly Stop[] {
+function stopsOf(plot: LinePlot, series: readonly PlotSeries[], view: Scale): readonly Stop[] {
   const xs = new Set(series.flatMap(({ points }) => points.flatMap(([x, y]) => (isDrawn(plot, y) ? [x] : []))));
   return [...xs]
     .filter((x) => x >= view.from && x <= view.to)

@@ -55,7 +55,7 @@ interface Titled {
 }
 
 /** A colour and its name, for a legend. */
-export interface Key {
+export interface LegendKey {
   readonly label: string;
   readonly colour: string;
   readonly dashed?: boolean;
@@ -73,17 +73,17 @@ export interface LinePlot extends Titled {
   readonly height?: number;
   /** Whether to draw a dot at each point, for a few separate measurements. */
   readonly dots?: boolean;
-  readonly series: readonly Series[];
-  readonly limits?: readonly Limit[];
+  readonly series: readonly PlotSeries[];
+  readonly limits?: readonly LimitLine[];
 }
 
-export interface Series extends Key {
+export interface PlotSeries extends LegendKey {
   /** In ascending order of x. A null breaks the line. */
   readonly points: readonly (readonly [x: number, y: number | null])[];
 }
 
 /** A horizontal line over a range of the axis: a threshold. */
-export interface Limit extends Range {
+export interface LimitLine extends Range {
   readonly label: string;
   readonly value: number;
 }
@@ -92,7 +92,7 @@ export interface Limit extends Range {
 export interface BarPlot extends Titled {
   readonly kind: "bars";
   readonly unit: Unit;
-  readonly keys: readonly Key[];
+  readonly keys: readonly LegendKey[];
   /** Each column has one value per key. */
   readonly columns: readonly (Range & { readonly values: readonly number[] })[];
 }
@@ -110,17 +110,17 @@ export interface HeatPlot extends Titled {
 /** Labelled bars in lanes: phases, roles, a client's operations. */
 export interface LanePlot extends Titled {
   readonly kind: "lanes";
-  readonly keys: readonly Key[];
+  readonly keys: readonly LegendKey[];
   readonly lanes: readonly Lane[];
 }
 
 export interface Lane {
   readonly label: string;
   /** Each row's spans in ascending order of `from`. Those that overlap in the view are stacked. */
-  readonly rows: readonly (readonly Span[])[];
+  readonly rows: readonly (readonly PlotSpan[])[];
 }
 
-export interface Span extends Range {
+export interface PlotSpan extends Range {
   /** An index into the plot's `keys`. */
   readonly key: number;
   /** Shown in the bar if it fits, and in the tooltip. */

@@ -55,7 +55,7 @@ export interface Excerpt {
 
 /** The leases lost from the start of one fault to the start of the next. `fault` is null for those before any fault. */
 export interface LossEpisode {
-  readonly fault: FaultSpan | null;
+  readonly fault: LeaseFault | null;
   readonly lost: number;
   readonly firstNs: number;
   readonly lastNs: number;
@@ -71,7 +71,7 @@ export interface LossEpisode {
   readonly excerpts: readonly Excerpt[];
 }
 
-export interface FaultSpan {
+export interface LeaseFault {
   readonly name: string;
   readonly members: readonly string[];
   readonly fromNs: number;
@@ -92,7 +92,7 @@ export interface LeaseEvidence {
   readonly lostTotal: number;
   /** The earliest losses, in order. */
   readonly lost: readonly LostLease[];
-  readonly faults: readonly FaultSpan[];
+  readonly faults: readonly LeaseFault[];
   readonly leaders: readonly Leadership[];
   /**
    * Each member's counter of expired leases that it revoked, or -1 if it reported none. Null if the counters were not
@@ -183,7 +183,7 @@ function lostLease({ lease, acknowledged, gone }: EarlyExpiry): LostLease {
   };
 }
 
-function faultSpans(events: readonly RunEvent[]): readonly FaultSpan[] {
+function faultSpans(events: readonly RunEvent[]): readonly LeaseFault[] {
   return events.flatMap((event) => {
     if (event.kind !== "fault-injected") return [];
     const healed = events.find((each) => each.kind === "fault-healed" && each.fault === event.fault);
@@ -193,11 +193,11 @@ function faultSpans(events: readonly RunEvent[]): readonly FaultSpan[] {
 
 function episodesOf(
   expiries: readonly EarlyExpiry[],
-  faults: readonly FaultSpan[],
+  faults: readonly LeaseFault[],
   logs: ReadonlyMap<string, MemberLog>,
   counted: Readonly<Record<string, number>>,
 ): readonly LossEpisode[] {
-  const byFault = new Map<FaultSpan | null, EarlyExpiry[]>();
+  const byFault = new Map<LeaseFault | null, EarlyExpiry[]>();
   for (const each of expiries) {
     const fault = faults.findLast(({ fromNs }) => fromNs <= each.gone.endNs) ?? null;
     byFault.set(fault, [...(byFault.get(fault) ?? []), each]);
@@ -206,7 +206,7 @@ function episodesOf(
 }
 
 function episode(
-  fault: FaultSpan | null,
+  fault: LeaseFault | null,
   losses: readonly EarlyExpiry[],
   logs: ReadonlyMap<string, MemberLog>,
   counted: Readonly<Record<string, number>>,

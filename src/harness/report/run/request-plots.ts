@@ -15,10 +15,10 @@ import {
 } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { formatDuration } from "../format.ts";
-import { type Key, type Limit, type Plot, type Series, seriesColour } from "../plot/model.ts";
+import { type LegendKey, type LimitLine, type Plot, type PlotSeries, seriesColour } from "../plot/model.ts";
 import { completeBuckets } from "./chart-parts.ts";
 
-interface Run {
+interface PlottedRun {
   readonly plan: Plan;
   readonly events: readonly RunEvent[];
   readonly samples: Samples;
@@ -26,22 +26,22 @@ interface Run {
 }
 
 /** One line of a chart, and where to find its requests in a bucket. */
-export interface Source extends Key {
+export interface ChartLine extends LegendKey {
   readonly summaryIn: (bucket: TimeBucket) => BucketSummary | undefined;
 }
 
-const CLASS_SOURCES: readonly Source[] = OPERATION_CLASSES.map((name) => ({
+const CLASS_SOURCES: readonly ChartLine[] = OPERATION_CLASSES.map((name) => ({
   label: OPERATIONS[name].label,
   colour: `var(--${name})`,
   summaryIn: ({ classes }) => classes[name],
 }));
 
 /** The phases, then throughput, errors and latency by request type. */
-export function requestPlots(run: Run): readonly Plot[] {
+export function requestPlots(run: PlottedRun): readonly Plot[] {
   const { samples } = run;
   const timeline = samples.timeline ?? releasedTimeline(run);
   const { buckets } = timeline;
-  const throughput = (loop: TimeBucket["loop"]): readonly Series[] =>
+  const throughput = (loop: TimeBucket["loop"]): readonly PlotSeries[] =>
     seriesOf(inLoop(buckets, loop), CLASS_SOURCES, ({ ok }, seconds) => ok / seconds);
   const [open, closed] = [throughput("open"), throughput("closed")];
   // Releases that stored no total also included requests of unknown outcome in their latencies.
@@ -93,7 +93,7 @@ export function requestPlots(run: Run): readonly Plot[] {
 export function memberPlots({ timeline }: Samples): readonly Plot[] {
   if (timeline === undefined || timeline.members.length < 2) return [];
   const { members, buckets } = timeline;
-  const sources = members.map((label, i): Source => {
+  const sources = members.map((label, i): ChartLine => {
     // A member that a phase never sends to has no line there, while one that stops responding drops to zero.
     const phases = new Set(buckets.filter((bucket) => sentOf(bucket.members[i]) > 0).map(({ phase }) => phase));
     return {
@@ -149,9 +149,9 @@ function inLoop(buckets: readonly TimeBucket[], loop: TimeBucket["loop"]): reado
 /** A point in the middle of each bucket, and a break between phases unless they alternate. */
 export function seriesOf(
   buckets: readonly TimeBucket[],
-  sources: readonly Source[],
+  sources: readonly ChartLine[],
   measure: (summary: BucketSummary, seconds: number) => number | null,
-): readonly Series[] {
+): readonly PlotSeries[] {
   return sources
     .filter(({ summaryIn }) => buckets.some((bucket) => summaryIn(bucket) !== undefined))
     .map(({ label, colour, summaryIn }) => ({
@@ -175,7 +175,7 @@ export function rounded(value: number): number {
   return Number(value.toPrecision(4));
 }
 
-function phasesPlot({ plan, events, samples }: Run): Plot {
+function phasesPlot({ plan, events, samples }: PlottedRun): Plot {
   const phases = timedGroups(plan.phases, events, samples.durationNs).map(({ phase, label, startNs, endNs }) => ({
     from: startNs,
     to: endNs,
@@ -244,7 +244,7 @@ function heatMap(buckets: readonly TimeBucket[]): Plot {
 }
 
 /** The limits of the missed thresholds on this percentile of requests, each over the intervals that it applies to. */
-function missedLimits({ plan, events, samples, verdict }: Run, measure: string): readonly Limit[] {
+function missedLimits({ plan, events, samples, verdict }: PlottedRun, measure: string): readonly LimitLine[] {
   const intervals = measuredIntervals(plan.phases, events, samples.durationNs);
   return (verdict.thresholds ?? []).flatMap(({ verdict: result, figure, text, limit }) => {
     const name = splitMetricName(standardName(figure));
@@ -257,7 +257,7 @@ function missedLimits({ plan, events, samples, verdict }: Run, measure: string):
 }
 
 /** The timeline of a run of an earlier release, which stored neither members, nor reasons, nor a heat map. */
-export function releasedTimeline({ plan, events, samples }: Run): Timeline {
+export function releasedTimeline({ plan, events, samples }: PlottedRun): Timeline {
   const loop = samples.windows.length > 0 ? "open" : "closed";
   const phases = timedPhases(plan.phases, events, samples.durationNs);
   // A bucket that is partly outside its phase would look like a dip.

@@ -7,17 +7,17 @@ import type { CounterexampleStep } from "../../model/verdict.ts";
 
 const STEP_TYPES = ["operation", "call", "list", "event", "lease", "lock"] as const;
 
-export type StepRecord = Extract<HistoryRecord, { type: (typeof STEP_TYPES)[number] }>;
+export type DrawnRecord = Extract<HistoryRecord, { type: (typeof STEP_TYPES)[number] }>;
 
 /** The part of a step that a timeline draws. */
-export type Step = Omit<CounterexampleStep, "revision" | "entries">;
+export type DrawnStep = Omit<CounterexampleStep, "revision" | "entries">;
 
-export function isStepRecord(record: HistoryRecord): record is StepRecord {
+export function isDrawnRecord(record: HistoryRecord): record is DrawnRecord {
   return (STEP_TYPES as readonly string[]).includes(record.type);
 }
 
 /** Whether the record names `key`, or a range that holds it. The key of a lease or a lock is its lane. */
-export function touches(record: StepRecord, key: string): boolean {
+export function touches(record: DrawnRecord, key: string): boolean {
   if (record.type === "lease" || record.type === "lock") return stepOf(record).actor === key;
   if (record.type === "event") return record.key === key;
   if (record.type === "operation") return record.request.key === key;

@@ -1,5 +1,5 @@
 /** Describes an open regression, for a suite's outcome and for the trend dashboard. */
-import type { Regression, Series, SeriesPoint, SeriesRun } from "../../metrics/trends/standing.ts";
+import type { MetricPoint, MetricSeries, Regression, SeriesRun } from "../../metrics/trends/standing.ts";
 import { FLOORS, hostKind } from "../../metrics/trends/trends.ts";
 import { testedBuild } from "../../model/suite-run.ts";
 import { formatChange, formatMetric } from "../format.ts";
@@ -48,12 +48,12 @@ export function planChangeText(keys: readonly string[]): string {
 }
 
 /** The hint with the `accepted` entry that starts a new baseline at the given suite run. */
-export function acceptanceText({ plan, target, metric }: Series, { startedAt }: SeriesRun): string {
+export function acceptanceText({ plan, target, metric }: MetricSeries, { startedAt }: SeriesRun): string {
   const fields = Object.entries({ plan, target, metric, since: startedAt.replace(/\.\d+Z$/, "Z") });
   const yaml = (text: string): string => (/^\w[\w./@=:-]*\w$/.test(text) ? text : JSON.stringify(text));
   return `to accept it, add to \`accepted\`: { ${fields.map(([key, value]) => `${key}: ${yaml(value)}`).join(", ")} }`;
 }
 
-function buildOf({ run, suiteRun }: SeriesPoint): string {
+function buildOf({ run, suiteRun }: MetricPoint): string {
   return testedBuild(run, suiteRun) ?? "an unknown build";
 }

@@ -20,7 +20,7 @@ import type { Failure } from "../trials/failure.ts";
 import { type TrialOptions, TrialRunner } from "../trials/runner.ts";
 import type { TrialRecord } from "../trials/trial.ts";
 import { type HuntResult, hunt } from "./hunt.ts";
-import { PlanSource, VARIANT_NAME_PREFIX } from "./plan-source.ts";
+import { PlanGenerator, VARIANT_NAME_PREFIX } from "./plan-source.ts";
 import { type Avoided, randomKinds } from "./random-plan.ts";
 import { reachedBy } from "./states.ts";
 
@@ -82,7 +82,7 @@ export async function huntTarget(
   const trials = new TrialRunner(series, options);
   const run = (plan: Plan, what: string, observe?: (events: readonly RunEvent[]) => void): Promise<TrialRecord> =>
     trials.run(plan, `${what}, ${Math.max(0, Math.ceil(series.leftMs / 60_000))} min left`, observe);
-  const source = new PlanSource(avoided, kinds, registry);
+  const source = new PlanGenerator(avoided, kinds, registry);
   const result = await hunt(series, {
     plansMax,
     isQuiet: observer !== undefined,

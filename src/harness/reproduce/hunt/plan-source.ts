@@ -32,7 +32,7 @@ interface Parent {
   variantsLeft: number;
 }
 
-export class PlanSource {
+export class PlanGenerator {
   readonly #known: Avoided;
   readonly #kinds: RandomKinds;
   readonly #registry: Registry;

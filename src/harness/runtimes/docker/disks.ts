@@ -26,14 +26,14 @@ console.log(String(bytes));`,
   read: "if (fs.existsSync(path)) process.stdout.write(fs.readFileSync(path));",
 } as const;
 
-type Run = (step: keyof typeof STEPS, path: string, text?: string) => Promise<string>;
+type DiskCommand = (step: keyof typeof STEPS, path: string, text?: string) => Promise<string>;
 
 /**
  * The disks of members that run as containers. A disk that can be filled is a tmpfs volume, which the proxy's container
  * also mounts.
  */
 export class DockerDisks extends DiskHooks implements MemberDisks {
-  readonly #run: Run;
+  readonly #run: DiskCommand;
 
   constructor(engine: Engine, proxyContainer: string) {
     const run = runIn(engine, proxyContainer);
@@ -66,7 +66,7 @@ export class DockerDisks extends DiskHooks implements MemberDisks {
   }
 }
 
-function runIn({ client, dockerode }: Engine, proxyContainer: string): Run {
+function runIn({ client, dockerode }: Engine, proxyContainer: string): DiskCommand {
   return async (step, path, text = "") => {
     const program = `const fs = require("node:fs"), [path, text] = ${JSON.stringify([path, text])};\n${STEPS[step]}`;
     const container = dockerode.getContainer(proxyContainer);

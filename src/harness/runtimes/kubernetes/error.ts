@@ -1,7 +1,7 @@
 /** The error of everything that talks to Kubernetes. */
 import { EnvironmentError } from "../../model/exit.ts";
 
-export interface Failure {
+export interface FailureDetails {
   /** The API server's HTTP status, if a request was refused. */
   readonly status?: number | null;
   /** The `reason` of the API server's Status object, such as "AlreadyExists". */
@@ -13,14 +13,14 @@ export interface Failure {
 }
 
 /** The cluster is unreachable, refuses something, or cannot run a pod. The message is one line. Exit code 69. */
-export class KubernetesError extends EnvironmentError implements Failure {
+export class KubernetesError extends EnvironmentError implements FailureDetails {
   override readonly name = "KubernetesError";
   readonly status: number | null;
   readonly reason: string | undefined;
   readonly isTransient: boolean;
   readonly retryAfterMs: number;
 
-  constructor(message: string, { status = null, reason, isTransient = false, retryAfterMs = 0 }: Failure = {}) {
+  constructor(message: string, { status = null, reason, isTransient = false, retryAfterMs = 0 }: FailureDetails = {}) {
     super(message.replace(/\s*\n\s*/g, " ").trim());
     this.status = status;
     this.reason = reason;

@@ -18,7 +18,7 @@ const RELEASE = /^(etcd|kine)@(.*)$/;
 const MODULE_VERSION = /^\d{1,3}\.\d{1,3}\.\d{1,3}(-(alpha|beta|rc)\.?\d{1,3})?$/;
 const ID_TIMEOUT_MS = 10_000;
 
-export interface Account {
+export interface UnixUser {
   readonly uid: number;
   readonly gid: number;
 }
@@ -29,7 +29,7 @@ export interface FoundRole extends RoleDescription {
   /** The path of each program, keyed as the file writes it. */
   readonly programs: ReadonlyMap<string, string>;
   /** The user to switch to. Null if the processes run as faultline's own. */
-  readonly account: Account | null;
+  readonly account: UnixUser | null;
   /** The placeholders that are the same for all processes. */
   readonly values: ReadonlyMap<string, string>;
 }
@@ -91,7 +91,7 @@ async function findProgram(
   });
 }
 
-export interface Search {
+export interface ProgramSearch {
   /** Names what needs the program, in errors. */
   readonly owner: string;
   /** The target file's folder. */
@@ -102,7 +102,7 @@ export interface Search {
 }
 
 /** The absolute path of a program that is given by name, or relative to the target file. Throws `TargetError`. */
-export function findExecutable(program: string, { owner, folder, path, environment }: Search): string {
+export function findExecutable(program: string, { owner, folder, path, environment }: ProgramSearch): string {
   const onPath = (environment["PATH"] ?? "").split(delimiter).filter((each) => each !== "");
   const folders = program.includes("/") ? [folder] : [...onPath, ...path.flatMap((each) => matching(each, folder))];
   const found = folders.map((each) => resolve(each, program)).find(isExecutable);
@@ -138,7 +138,7 @@ async function accountOf(
   { name, user }: RoleDescription,
   context: ResolveContext,
   runtime: Runtime,
-): Promise<Account | null> {
+): Promise<UnixUser | null> {
   // Only root can switch users here, but a pod may run as any.
   if (user === undefined || (process.getuid?.() !== 0 && runtime !== "kubernetes")) return null;
   const id = async (flag: string): Promise<number> => {

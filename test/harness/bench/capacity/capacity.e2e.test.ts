@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import type { CapacityResult, Step } from "../../../../src/harness/model/capacity.ts";
+import type { CapacityResult, RateStep } from "../../../../src/harness/model/capacity.ts";
 import { Faultline, Workspace } from "../../../support/faultline.ts";
 
 const PLAN = `
@@ -33,7 +33,7 @@ test("an interrupt keeps the completed step with its resources, and leaves no da
   const { searches }: CapacityResult = JSON.parse(stdout);
   assert.deepEqual(JSON.parse(readFileSync(join(folder, "capacity.json"), "utf8")).searches, searches);
   const steps = searches[0]?.steps ?? [];
-  const [{ rate, checks, resources }] = steps as [Step];
+  const [{ rate, checks, resources }] = steps as [RateStep];
   const run = steps.find((step) => step.run !== null)?.run;
   assert.deepEqual([rate, checks, Object.keys(resources.memberCores)], [125, "PASS", ["n1"]]);
   assert.ok(resources.walFsync !== null && Number(resources.generatorCores) > 0 && resources.hostCores !== null);

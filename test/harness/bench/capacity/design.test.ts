@@ -3,7 +3,11 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { addVaried } from "../../../../src/harness/bench/capacity/grid.ts";
-import { type CapacityOptions, prepareCapacity, type Subject } from "../../../../src/harness/bench/capacity/prepare.ts";
+import {
+  type CapacityOptions,
+  prepareCapacity,
+  type SearchSubject,
+} from "../../../../src/harness/bench/capacity/prepare.ts";
 import { parsePlan, planText } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { optionsOf, PLAN } from "./simulated.ts";
@@ -22,9 +26,9 @@ faults:
 thresholds: [put.near.p99 < 80ms, put.cut.outage < 3s]
 `;
 
-const subjects = (plan: string, more: Partial<CapacityOptions> = {}): readonly Subject[] =>
+const subjects = (plan: string, more: Partial<CapacityOptions> = {}): readonly SearchSubject[] =>
   prepareCapacity(optionsOf(plan, ["ts"], more)).subjects;
-const design = (plan: string, more: Partial<CapacityOptions> = {}) => (subjects(plan, more)[0] as Subject).design;
+const design = (plan: string, more: Partial<CapacityOptions> = {}) => (subjects(plan, more)[0] as SearchSubject).design;
 
 test("a step has the warm-ups, a ramp and one phase at a constant rate, without passing faults", () => {
   const near = design(MANY_PHASES, { stepMs: 4000 });

@@ -2,12 +2,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../../src/base/prng.ts";
-import { type RateRange, Search, type Trial } from "../../../../src/harness/bench/capacity/search.ts";
+import { type RateRange, type RateTrial, Search } from "../../../../src/harness/bench/capacity/search.ts";
 
 const RANGE = { min: 20, max: 200_000 };
 
 function search(holds: (rate: number, step: number) => boolean, steps = 60, range: RateRange = RANGE) {
-  const trials: Trial[] = [];
+  const trials: RateTrial[] = [];
   for (let rate = new Search(range, []).next(1000); rate !== null && trials.length < steps; ) {
     assert.ok(rate >= range.min && rate <= range.max);
     const held = holds(rate, trials.length);

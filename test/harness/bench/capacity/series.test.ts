@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { bottleneckOf } from "../../../../src/harness/bench/capacity/bottleneck.ts";
-import type { Capacity, CapacityResult, Step } from "../../../../src/harness/model/capacity.ts";
+import type { Capacity, CapacityResult, RateStep } from "../../../../src/harness/model/capacity.ts";
 import type { Evidence } from "../../../../src/harness/model/outcome.ts";
 import { RunError } from "../../../../src/harness/run/error.ts";
 import { type Behaviour, queue, type Store, simulate } from "./simulated.ts";
@@ -207,7 +207,7 @@ test("the bottleneck follows the evidence", async () => {
 });
 
 test("slow links, a distant cluster and a container's CPU limit are bottlenecks too", async () => {
-  const [step] = first(await simulate(() => ({ p99Ms: 200 }), { budgetMs: 40_000 })).steps as [Step];
+  const [step] = first(await simulate(() => ({ p99Ms: 200 }), { budgetMs: 40_000 })).steps as [RateStep];
   const local = { cores: 8, sharesHost: true, memberCpus: null, hasSlowLinks: false };
   const settings = [{}, { hasSlowLinks: true }, { sharesHost: false }, { memberCpus: 0.2 }];
   assert.deepEqual(

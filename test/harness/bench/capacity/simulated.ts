@@ -10,7 +10,7 @@ import { saturationWarnings } from "../../../../src/harness/load/saturation.ts";
 import { summaryOf } from "../../../../src/harness/metrics/percentiles.ts";
 import { Tally } from "../../../../src/harness/metrics/tally.ts";
 import { evaluateRunThresholds, readThresholds } from "../../../../src/harness/metrics/thresholds.ts";
-import type { CapacityResult, Resources } from "../../../../src/harness/model/capacity.ts";
+import type { CapacityResult, ResourceUse } from "../../../../src/harness/model/capacity.ts";
 import { DEADLINE_REASON } from "../../../../src/harness/model/history.ts";
 import { STANDARD_PERCENTILES } from "../../../../src/harness/model/metric.ts";
 import { OPERATION_CLASSES } from "../../../../src/harness/model/operations.ts";
@@ -35,7 +35,7 @@ export interface Behaviour {
   /** The load generator's scheduling delay and event loop utilization. */
   readonly delayMs?: number;
   readonly busy?: number;
-  readonly resources?: Partial<Resources>;
+  readonly resources?: Partial<ResourceUse>;
   /** The results of the checks, other than passes. */
   readonly evidence?: readonly Evidence[];
 }
@@ -56,7 +56,7 @@ phases:
   - { name: steady, open: { ratePerSecond: 1000 }, duration: 15s, mix: { get-linearizable: 45, get-serializable: 45, put: 10 } }
 `;
 
-export const IDLE: Resources = {
+export const IDLE: ResourceUse = {
   memberCores: { n1: 0.2, n2: 0.1, n3: 0.1 },
   generatorCores: 0.2,
   proxyCores: 0.1,

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { comparisonText } from "../../../../src/commands/compare/text.ts";
 import type { Build, Comparison, Pair } from "../../../../src/harness/bench/compare/comparison.ts";
-import { conclude, type Findings, isDecided } from "../../../../src/harness/bench/compare/conclude.ts";
+import { type ComparisonFindings, conclude, isDecided } from "../../../../src/harness/bench/compare/conclude.ts";
 import { markdownOfComparison } from "../../../../src/harness/bench/compare/markdown.ts";
 import { comparisonPage } from "../../../../src/harness/bench/compare/page.ts";
 import type { Threshold, ThresholdResult } from "../../../../src/harness/model/threshold.ts";
@@ -24,7 +24,7 @@ function noisy(metric: string): readonly Pair[] {
   return Array.from({ length: 10 }, (_, i) => pairOf((name) => (name !== metric ? 1 : i % 2 === 0 ? 2 : 0.5)));
 }
 
-function comparisonOf(findings: Findings, targetOfB = "ts"): Comparison {
+function comparisonOf(findings: ComparisonFindings, targetOfB = "ts"): Comparison {
   const build = (target: string): Build => ({
     target,
     label: "etcd-ts",
@@ -98,7 +98,7 @@ test("a large regression ends a comparison after three pairs, unless it is a tai
 });
 
 test("a build that saves CPU by rejecting requests fails; a baseline that rejects them proves nothing", () => {
-  const withErrors = (side: "a" | "b", count = 10): Findings =>
+  const withErrors = (side: "a" | "b", count = 10): ComparisonFindings =>
     findingsOf(
       pairsWith({ [CPU]: 0.8 }).map((pair, i) => ({
         ...pair,

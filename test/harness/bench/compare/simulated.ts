@@ -1,7 +1,7 @@
 /** Simulated pairs of runs of the shipped plan `steady`, for tests of a comparison's decisions. */
 import type { Prng } from "../../../../src/base/prng.ts";
 import type { Pair } from "../../../../src/harness/bench/compare/comparison.ts";
-import type { Findings } from "../../../../src/harness/bench/compare/conclude.ts";
+import type { ComparisonFindings } from "../../../../src/harness/bench/compare/conclude.ts";
 import { readLimits, withDefaultLimits } from "../../../../src/harness/bench/compare/limits.ts";
 import { comparedPhase } from "../../../../src/harness/bench/compare/load.ts";
 import { safetySubject } from "../../../../src/harness/bench/compare/safety.ts";
@@ -47,7 +47,7 @@ export function pairOf(ratio: (metric: string) => number): Pair {
 }
 
 /** The findings for two builds that passed their safety runs. `limits` has the syntax of `--limit`. */
-export function findingsOf(pairs: readonly Pair[], limits: readonly string[] = []): Findings {
+export function findingsOf(pairs: readonly Pair[], limits: readonly string[] = []): ComparisonFindings {
   const names = ["ts=<old>", "ts"] as const;
   return {
     names,

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checkLiveness } from "../../../../src/harness/checks/liveness/liveness.ts";
-import type { Run } from "../../../../src/harness/checks/liveness/overdue.ts";
+import type { LivenessHistory } from "../../../../src/harness/checks/liveness/overdue.ts";
 import { Operations } from "../../../../src/harness/history/operations.ts";
 import type { Call, CallResult } from "../../../../src/harness/model/calls.ts";
 import type { RunEvent } from "../../../../src/harness/model/events.ts";
@@ -22,7 +22,7 @@ const HEADER = {
 } as const;
 
 /** The evidence for a run with the default election timeout, so that what is due may take 7 s. */
-function evidenceOf({ events = [], ...records }: Partial<Run>, starvation: readonly Starvation[] = []) {
+function evidenceOf({ events = [], ...records }: Partial<LivenessHistory>, starvation: readonly Starvation[] = []) {
   const end = { atNs: 99 * S, kind: "converged", converged: true, revisions: {}, unserved: {} } as const;
   const [evidence] = checkLiveness(
     { header: HEADER, operations: new Operations(), ...records, events: [...events, end] },
@@ -38,7 +38,7 @@ function evidenceOf({ events = [], ...records }: Partial<Run>, starvation: reado
   );
   return evidence;
 }
-const kindOf = (run: Partial<Run>, starvation?: readonly Starvation[]) => evidenceOf(run, starvation)?.kind;
+const kindOf = (run: Partial<LivenessHistory>, starvation?: readonly Starvation[]) => evidenceOf(run, starvation)?.kind;
 const at = (second: number) => ({ member: "n1", startNs: second * S, endNs: second * S });
 const fault = (from: number, to: number): RunEvent[] => [
   { atNs: from * S, kind: "fault-injected", fault: "cut", members: ["n1"], description: "" },
@@ -90,7 +90,7 @@ function get(second: number, revision: number, serializable = false): OperationR
 }
 
 test("a lease's keys show it alive in puts and current linearizable reads, but not in stale or historical ones", () => {
-  const kind = (run: Partial<Run>) => kindOf({ leases: [GRANT], ...run });
+  const kind = (run: Partial<LivenessHistory>) => kindOf({ leases: [GRANT], ...run });
   assert.equal(kind({ operations: Operations.of([get(10, 2)]) }), "liveness");
   assert.equal(kind({ operations: Operations.of([get(10, 2, true)]) }), "pass");
   const found = { kvs: [KV], count: 1, more: false };

@@ -1,6 +1,6 @@
 /** Random valid requests over three keys. They are aimed at the store's state, so that both branches are common. */
 import type { Prng } from "../../../../src/base/prng.ts";
-import type { Call, Comparison, KeyRange, PutCall, RangeCall } from "../../../../src/harness/model/calls.ts";
+import type { Call, KeyRange, PutCall, RangeCall, TxnCompare } from "../../../../src/harness/model/calls.ts";
 import type { ListRecord, OperationRequest } from "../../../../src/harness/model/history.ts";
 import { covers, fieldOf, kvsOf, revisionOf, type Store } from "./store.ts";
 
@@ -85,17 +85,17 @@ export class RandomCalls {
     return { kind: "txn", compare: this.#comparisons(store), success: branch(), failure: branch() };
   }
 
-  #comparisons(store: Store): Comparison[] {
+  #comparisons(store: Store): TxnCompare[] {
     return this.#some(2, () => {
       const keys = this.#keys(25);
       const target = this.#prng.pick(["version", "create", "mod", "value", "lease"] as const);
       const result = this.#prng.pick(["=", "=", "!=", "<", ">"] as const);
-      return { ...keys, target, result, operand: this.#operand(store, keys.key, target) } as Comparison;
+      return { ...keys, target, result, operand: this.#operand(store, keys.key, target) } as TxnCompare;
     });
   }
 
   /** The key's field now, or at an earlier revision. */
-  #operand(store: Store, key: string, target: Comparison["target"]): number | string {
+  #operand(store: Store, key: string, target: TxnCompare["target"]): number | string {
     const revision = this.#chance(60) ? revisionOf(store) : 1 + this.#prng.below(revisionOf(store));
     const kv = kvsOf(store, revision).find((one) => one.key === key);
     if (kv !== undefined) return fieldOf(kv, target);

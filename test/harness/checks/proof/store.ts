@@ -4,12 +4,12 @@
  */
 import type {
   Call,
-  Comparison,
   KeyRange,
   PutCall,
   RangeCall,
   RecordedKeyValue,
   TxnCall,
+  TxnCompare,
 } from "../../../../src/harness/model/calls.ts";
 
 /** The errors that depend on the store's state, as a history records them. */
@@ -139,13 +139,13 @@ function succeeds(store: Store, { compare }: TxnCall): boolean {
   });
 }
 
-function holds({ target, result, operand }: Comparison, kv: RecordedKeyValue): boolean {
+function holds({ target, result, operand }: TxnCompare, kv: RecordedKeyValue): boolean {
   const order = ordering(fieldOf(kv, target), operand);
   return { "=": order === 0, "!=": order !== 0, "<": order < 0, ">": order > 0 }[result];
 }
 
 /** Lease ids have a fixed width and are positive, so they compare as text. */
-export function fieldOf(kv: RecordedKeyValue, target: Comparison["target"] | "key"): number | string {
+export function fieldOf(kv: RecordedKeyValue, target: TxnCompare["target"] | "key"): number | string {
   if (target === "create") return kv.createRevision;
   if (target === "mod") return kv.modRevision;
   return kv[target] ?? "";

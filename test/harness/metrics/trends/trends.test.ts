@@ -1,7 +1,7 @@
 /** Change points in the suite history, and their attribution to a version or to the host. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Step, trendsOf } from "../../../../src/harness/metrics/trends/trends.ts";
+import { type TrendChange, trendsOf } from "../../../../src/harness/metrics/trends/trends.ts";
 import type { MachineProbe, SuiteHost, SuiteMetric, SuiteRun } from "../../../../src/harness/model/suite-run.ts";
 import { series } from "./noise.ts";
 
@@ -41,7 +41,7 @@ function suiteRunOf(
   };
 }
 
-function stepsOf(suiteRuns: readonly SuiteRun[]): readonly Step[] {
+function stepsOf(suiteRuns: readonly SuiteRun[]): readonly TrendChange[] {
   const [trend] = trendsOf(suiteRuns);
   return trend?.lines[0]?.steps ?? [];
 }
@@ -61,7 +61,7 @@ test("a change point names the suite runs around it, and a version change up to 
 
 test("a change point is attributed to the host if its probes slowed by at least half as much", () => {
   const values = series(3, 40, 0.02, [[20, 1.2]]);
-  const withProbe = (ratio: number): Step | undefined => {
+  const withProbe = (ratio: number): TrendChange | undefined => {
     const times = series(4, 40, 0.01, [[20, ratio]]);
     const suiteRuns = values.map((value, i) => {
       const probe: MachineProbe = {

@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { readServer } from "../../../../src/harness/history/run-files.ts";
 import type { RunEvent } from "../../../../src/harness/model/events.ts";
 import type { Phase } from "../../../../src/harness/model/plan.ts";
-import type { MetricsSample, Role, ServerSamples } from "../../../../src/harness/model/server.ts";
+import type { MetricsSample, RaftState, ServerSamples } from "../../../../src/harness/model/server.ts";
 import { serverPlots } from "../../../../src/harness/report/run/server/plots.ts";
 import { profilesSection, readPhaseProfiles } from "../../../../src/harness/report/run/server/profiles.ts";
 import { serverSection } from "../../../../src/harness/report/run/server/section.ts";
@@ -39,7 +39,7 @@ test("a stored server.json is summarized for each phase, and an earlier release'
 });
 
 test("lines and roles break exactly at a gap", () => {
-  const sample = (start: number, end: number, role: Role): MetricsSample => ({
+  const sample = (start: number, end: number, role: RaftState): MetricsSample => ({
     startNs: start * S,
     endNs: end * S,
     role,

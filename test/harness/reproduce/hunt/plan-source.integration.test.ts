@@ -6,7 +6,7 @@ import type { LaunchedTarget, Plan } from "../../../../src/harness/model/plan.ts
 import { parsePlan, planText } from "../../../../src/harness/plan/plan.ts";
 import { readLaunchedTarget } from "../../../../src/harness/plan/target.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
-import { PlanSource } from "../../../../src/harness/reproduce/hunt/plan-source.ts";
+import { PlanGenerator } from "../../../../src/harness/reproduce/hunt/plan-source.ts";
 import { randomKinds } from "../../../../src/harness/reproduce/hunt/random-plan.ts";
 import { reachedBy } from "../../../../src/harness/reproduce/hunt/states.ts";
 import { refuseSetup, refuseTargets } from "../../../../src/harness/run/extra-targets.ts";
@@ -16,10 +16,10 @@ import { buildOf } from "../../cluster/programs.ts";
 const KINDS = randomKinds(BUILT_IN);
 const WITH_POINTS = "etcd@3.7.5+failpoints";
 
-function sourceOf(target: string, upgradeTo?: string): PlanSource {
+function sourceOf(target: string, upgradeTo?: string): PlanGenerator {
   const builds = { initial: buildOf(target), others: new Map() };
   const other = upgradeTo === undefined ? undefined : { target: upgradeTo, build: buildOf(upgradeTo) };
-  return new PlanSource(
+  return new PlanGenerator(
     { progress: false, starts: false, locks: false, operations: [], builds, other },
     KINDS,
     BUILT_IN,

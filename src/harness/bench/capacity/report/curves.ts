@@ -1,10 +1,10 @@
 /** Plots latency against throughput: one plot for each read mode and other request type, one curve for each target. */
-import type { Capacity, Step, StepLatency } from "../../../model/capacity.ts";
+import type { Capacity, RateStep, StepLatency } from "../../../model/capacity.ts";
 import { splitMetricName, standardName } from "../../../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../../../model/operations.ts";
 import type { Html } from "../../../report/document/html.ts";
 import { plotGroup } from "../../../report/plot/figure.ts";
-import { type Limit, type LinePlot, type Series, seriesColour } from "../../../report/plot/model.ts";
+import { type LimitLine, type LinePlot, type PlotSeries, seriesColour } from "../../../report/plot/model.ts";
 import { rateText } from "./text.ts";
 
 const HEIGHT = 200;
@@ -53,25 +53,25 @@ export function latencyCurves(id: string, searches: readonly Capacity[], targets
  * One step for each rate: of repeated ones, that with the median p99. Overload can lower the throughput again; such
  * steps would make the curve turn back, and are left to the table.
  */
-export function curveOf({ steps }: Pick<Capacity, "steps">): readonly Step[] {
-  const curve: Step[] = [];
+export function curveOf({ steps }: Pick<Capacity, "steps">): readonly RateStep[] {
+  const curve: RateStep[] = [];
   for (const rate of new Set(steps.map((step) => step.rate).sort((a, b) => a - b))) {
     const repeats = steps.filter((step) => step.rate === rate).sort((a, b) => tailNs(a) - tailNs(b));
-    const step = repeats[Math.floor(repeats.length / 2)] as Step;
+    const step = repeats[Math.floor(repeats.length / 2)] as RateStep;
     if (step.throughput > (curve.at(-1)?.throughput ?? 0)) curve.push(step);
   }
   return curve;
 }
 
-function tailNs({ latency }: Step): number {
+function tailNs({ latency }: RateStep): number {
   return latency.p99Ns ?? latency.p50Ns ?? 0;
 }
 
-function latencyOf(step: Step, name: OperationClass | "request"): StepLatency | undefined {
+function latencyOf(step: RateStep, name: OperationClass | "request"): StepLatency | undefined {
   return name === "request" ? step.latency : step.classes.find((one) => one.class === name);
 }
 
-function seriesOf(search: Capacity, name: OperationClass | "request", colour: number): readonly Series[] {
+function seriesOf(search: Capacity, name: OperationClass | "request", colour: number): readonly PlotSeries[] {
   return MEASURES.map(({ label, field, dashed }) => ({
     label: `${search.target} ${label}`,
     colour: seriesColour(colour),
@@ -83,7 +83,7 @@ function seriesOf(search: Capacity, name: OperationClass | "request", colour: nu
 }
 
 /** The thresholds on this request type's p50 and p99. */
-function limitsOf([step]: readonly Step[], name: OperationClass | "request", to: number): readonly Limit[] {
+function limitsOf([step]: readonly RateStep[], name: OperationClass | "request", to: number): readonly LimitLine[] {
   return (step?.thresholds ?? []).flatMap(({ figure, text, limit }) => {
     const { what, measure } = splitMetricName(standardName(figure)) ?? {};
     return what === name && MEASURES.some(({ label }) => label === measure)

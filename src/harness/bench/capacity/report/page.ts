@@ -1,5 +1,5 @@
 /** The HTML report of `bench capacity`. */
-import type { Capacity, CapacityResult, Step } from "../../../model/capacity.ts";
+import type { Capacity, CapacityResult, RateStep } from "../../../model/capacity.ts";
 import { evidenceOf, statusOf } from "../../../model/outcome.ts";
 import { reportPage } from "../../../report/document/frame.ts";
 import { type Html, html } from "../../../report/document/html.ts";
@@ -131,12 +131,12 @@ function stepTable({ steps }: Capacity): Html {
   return dataTable(STEP_COLUMNS, rows);
 }
 
-function serverCores({ resources }: Step): string {
+function serverCores({ resources }: RateStep): string {
   const cores = Object.values(resources.memberCores);
   return cores.length === 0 ? NO_VALUE : cores.reduce((sum, used) => sum + used).toFixed(2);
 }
 
-function resultCell(step: Step): Html {
+function resultCell(step: RateStep): Html {
   const doubt = step.checks === "INCONCLUSIVE" ? html` <span class="soft">${step.checksReason}</span>` : null;
   return html`${step.verdict === "held" ? html`<span class="better">held</span>` : stepText(step)}${doubt}`;
 }

@@ -1,5 +1,5 @@
 /** The words and the table of a capacity search, for the terminal, Markdown and the HTML report alike. */
-import type { Capacity, Cell, Step } from "../../../model/capacity.ts";
+import type { Capacity, Cell, RateStep } from "../../../model/capacity.ts";
 import { formatCount, formatDuration, formatRate, NO_VALUE } from "../../../report/format.ts";
 
 /** What limited a search, if not the store. */
@@ -63,7 +63,7 @@ export function passText(searches: readonly Capacity[]): string {
   return targets.join("; ");
 }
 
-export function stepText({ verdict, limiter, reasons, latency }: Step): string {
+export function stepText({ verdict, limiter, reasons, latency }: RateStep): string {
   if (verdict === "held") return `held${latency.p99Ns === null ? "" : `, p99 ${formatDuration(latency.p99Ns)}`}`;
   return `${verdict}: ${reasons[0]}${limiter === null || limiter === "server" ? "" : `; ${LIMITS[limiter]}`}`;
 }

@@ -10,7 +10,7 @@ import { clip, formatDuration, formatTimestamp } from "../../format.ts";
 import { annotations } from "../../plot/annotations.ts";
 import type { Axis } from "../../plot/model.ts";
 import { clamp, percent } from "../../plot/scale.ts";
-import type { Step } from "../step-records.ts";
+import type { DrawnStep } from "../step-records.ts";
 import type { Proof } from "./details.ts";
 
 /** With more starts, heals and leader changes than this between the steps, only those during a step are drawn. */
@@ -21,20 +21,20 @@ export const REASON_MAX_CHARACTERS = 600;
 const VIEW = { from: 0, to: 1, log: false };
 
 export type Backdrop = Pick<Axis, "bands" | "marks">;
-export type Role = "wrong" | "against" | "other";
+export type StepEmphasis = "wrong" | "against" | "other";
 
-export function roleOf({ conflict }: Proof, index: number): Role {
+export function roleOf({ conflict }: Proof, index: number): StepEmphasis {
   return index === conflict?.wrong ? "wrong" : index === conflict?.against ? "against" : "other";
 }
 
 /** The lane of a step: "client 7 · n1". A lease id is cut to its last digits, in which a run's ids differ. */
-export function laneOf({ actor, member }: Pick<Step, "actor" | "member">): string {
+export function laneOf({ actor, member }: Pick<DrawnStep, "actor" | "member">): string {
   const name = actor.replace(/\b[0-9a-f]{10}([0-9a-f]{6})\b/, "…\u2060$1");
   return clip(member === "" ? name : `${name} · ${member}`, 60);
 }
 
 /** A step's request and response in one line. */
-export function stepText({ request, response, outcome }: Step): string {
+export function stepText({ request, response, outcome }: DrawnStep): string {
   const result = outcome === "ok" ? response : `${outcome === "failed" ? "failed" : "unknown outcome"}: ${response}`;
   return `${clip(request, 160)} → ${clip(result, 160)}`;
 }
@@ -104,7 +104,7 @@ function rowsOf(proof: Proof, place: (ns: number) => number): readonly Html[] {
   const [upper, lower] = rows.filter(({ role }) => role !== "other");
   const [top, bottom] = [upper, lower].map((row) => (row === undefined ? -1 : rows.indexOf(row))) as [number, number];
   // The link joins the ends of the two bars that face each other, which is the order that the reason is about.
-  const endOf = (own?: Step, other?: Step): number =>
+  const endOf = (own?: DrawnStep, other?: DrawnStep): number =>
     own === undefined ? 0 : place(other !== undefined && own.startNs < other.startNs ? own.endNs : own.startNs);
   const [from, to] = [endOf(upper?.step, lower?.step), endOf(lower?.step, upper?.step)];
   const link = (position: number): Html => html`<i class="link" style="left:${percent(position)}"></i>`;
@@ -121,7 +121,7 @@ function rowsOf(proof: Proof, place: (ns: number) => number): readonly Html[] {
 }
 
 /** A step's bar, and its text on the side where there is room. */
-function bar(step: Step, index: number, place: (ns: number) => number): Html {
+function bar(step: DrawnStep, index: number, place: (ns: number) => number): Html {
   const [left, right] = [place(step.startNs), place(step.endNs)];
   const side = left <= 0.5 ? `--left:${percent(left)}` : `--right:${percent(clamp(1 - right))};text-align:right`;
   const ids = step.operation === undefined ? "" : `, operation ${step.operation}`;

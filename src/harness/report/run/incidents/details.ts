@@ -7,10 +7,10 @@ import type { RunEvent } from "../../../model/events.ts";
 import { FINAL_PHASE, type OperationRecord } from "../../../model/history.ts";
 import type { Samples } from "../../../model/samples.ts";
 import type { Counterexample, CounterexampleStep, Finding, Verdict } from "../../../model/verdict.ts";
-import type { Step } from "../step-records.ts";
+import type { DrawnStep } from "../step-records.ts";
 import { type Incident, incidentsOf } from "./incidents.ts";
 import { type LogExcerpt, readExcerpts } from "./logs.ts";
-import { readOperations, readSurroundings, type Subject, type Surroundings } from "./surroundings.ts";
+import { type IncidentScope, readOperations, readSurroundings, type Surroundings } from "./surroundings.ts";
 
 /** Later incidents are only listed. */
 const DETAILED_MAX = 8;
@@ -18,7 +18,7 @@ const STEPS_MAX = 12;
 const KEYS_MAX = 8;
 
 /** The steps that a timeline shows. */
-export interface Proof extends Subject {
+export interface Proof extends IncidentScope {
   /** Null for a finding without a counterexample, whose operations are drawn instead. */
   readonly conflict: Counterexample["conflict"] | null;
   /** The number of steps over the limit. */
@@ -95,7 +95,7 @@ function proofOf(finding: Finding, operations: ReadonlyMap<number, OperationReco
   const { steps: all, conflict } = counterexample;
   const [wrong, against] = [all[conflict.wrong], all[conflict.against ?? -1]];
   const kept = new Set([...new Set([wrong, against, ...all])].filter((step) => step !== undefined).slice(0, STEPS_MAX));
-  const steps: readonly Step[] = all.filter((step) => kept.has(step));
+  const steps: readonly DrawnStep[] = all.filter((step) => kept.has(step));
   return {
     steps,
     keys: [...new Set([...kept].flatMap(keysOf))].slice(0, KEYS_MAX),

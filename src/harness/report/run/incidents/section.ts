@@ -26,14 +26,14 @@ const BREAKDOWN_MAX = 8;
 /** Requests that a fault held up return within about this time of its end. */
 const JUST_AFTER_NS = 3e9;
 
-interface Run {
+interface IncidentContext {
   readonly plan: Plan;
   readonly events: readonly RunEvent[];
   readonly samples: Samples;
 }
 
 /** The section details as many incidents as fit, and fills the remaining room with surrounding operations. */
-export function incidentSection(run: Run, incidents: Incidents): Section {
+export function incidentSection(run: IncidentContext, incidents: Incidents): Section {
   const { all, details, problems } = incidents;
   const kinds = new Set(all.map(({ check }) => (check === null ? "crashes" : "violations")));
   const title = kinds.size > 1 ? "Violations and crashes" : kinds.has("crashes") ? "Crashes" : "Violations";
@@ -56,7 +56,13 @@ ${listed(all.slice(detailed))}`;
   return { id: "violations", title, body: bare };
 }
 
-function article(run: Run, folder: string, incident: Incident, details: IncidentDetails, share: number): Html {
+function article(
+  run: IncidentContext,
+  folder: string,
+  incident: Incident,
+  details: IncidentDetails,
+  share: number,
+): Html {
   const { id, finding, similar, atNs } = incident;
   const { proof, surroundings, logs } = details;
   const around = { bands: faultBands(run.events, run.samples.durationNs), marks: leaderMarks(run.events) };

@@ -4,9 +4,9 @@ import { stepOf } from "../../../checks/steps.ts";
 import { type Html, html } from "../../document/html.ts";
 import { clip, formatCount, formatDuration } from "../../format.ts";
 import { plotGroup } from "../../plot/figure.ts";
-import type { Axis, Key, Lane, Range, Span } from "../../plot/model.ts";
+import type { Axis, Lane, LegendKey, PlotSpan, Range } from "../../plot/model.ts";
 import { clamp } from "../../plot/scale.ts";
-import type { Step } from "../step-records.ts";
+import type { DrawnStep } from "../step-records.ts";
 import { type Backdrop, during, laneOf, roleOf, stepText } from "./counterexample.ts";
 import type { Proof } from "./details.ts";
 import { OTHERS_MAX, RELATED_MAX, type Surroundings } from "./surroundings.ts";
@@ -17,7 +17,7 @@ const MARGIN_NS = [2e6, 1e9] as const;
 
 /** In the order of drawing, so that the steps are on top. */
 const KINDS = ["elsewhere", "unsuccessful", "related", "doubtful", "other", "against", "wrong"] as const;
-const KEYS: Readonly<Record<(typeof KINDS)[number], Key>> = {
+const KEYS: Readonly<Record<(typeof KINDS)[number], LegendKey>> = {
   elsewhere: { label: "unrelated", colour: "var(--quiet)" },
   unsuccessful: { label: "unrelated, error", colour: "var(--quiet-error)" },
   related: { label: "related", colour: "var(--put)" },
@@ -28,7 +28,7 @@ const KEYS: Readonly<Record<(typeof KINDS)[number], Key>> = {
 };
 
 interface Entry {
-  readonly step: Step;
+  readonly step: DrawnStep;
   readonly lane: string;
   readonly kind: (typeof KINDS)[number];
   readonly badge?: string;
@@ -81,7 +81,7 @@ export function surroundingsPlot(
 ${plot}</details>`;
 }
 
-function entryOf(step: Step, kind: "related" | "elsewhere"): Entry {
+function entryOf(step: DrawnStep, kind: "related" | "elsewhere"): Entry {
   // An unknown write of the same key can explain a read, so it must not blend in with the other errors.
   const error = kind === "related" ? "doubtful" : "unsuccessful";
   return { step, lane: laneOf(step), kind: step.outcome === "ok" ? kind : error };
@@ -102,13 +102,13 @@ function axisOf(id: string, steps: readonly Entry[], others: readonly Entry[], a
 }
 
 /** A lane over the times that are further than `reachNs` from every step, which would otherwise look like outages. */
-function omissions(steps: readonly Step[], reachNs: number, { from, to }: Range): readonly Lane[] {
+function omissions(steps: readonly DrawnStep[], reachNs: number, { from, to }: Range): readonly Lane[] {
   const times = steps.flatMap(({ startNs, endNs }) => [startNs, endNs]).sort((a, b) => a - b);
   const edges = [from - reachNs, ...times, to + reachNs];
   const spans = edges
     .slice(1)
     .map(
-      (ns, i): Span => ({
+      (ns, i): PlotSpan => ({
         from: (edges[i] as number) + reachNs,
         to: ns - reachNs,
         key: KINDS.length,
@@ -122,13 +122,13 @@ function omissions(steps: readonly Step[], reachNs: number, { from, to }: Range)
 /** Each step gets a row of its own, and so does each kind of surrounding operation. */
 function laneWith(label: string, entries: readonly Entry[]): Lane {
   const own = entries.filter(({ lane }) => lane === label).sort((a, b) => a.step.startNs - b.step.startNs);
-  const ofKind = (wanted: Entry["kind"]): readonly Span[] => own.filter(({ kind }) => kind === wanted).map(spanOf);
+  const ofKind = (wanted: Entry["kind"]): readonly PlotSpan[] => own.filter(({ kind }) => kind === wanted).map(spanOf);
   const steps = own.filter(({ badge }) => badge !== undefined).map((entry) => [spanOf(entry)]);
   const rest = (["related", "doubtful", "elsewhere", "unsuccessful"] as const).map(ofKind);
   return { label, rows: [...steps, ...rest] };
 }
 
-function spanOf({ step, kind, badge }: Entry): Span {
+function spanOf({ step, kind, badge }: Entry): PlotSpan {
   const { startNs, endNs, operation } = step;
   const took = endNs > startNs ? [`took ${formatDuration(endNs - startNs)}`] : [];
   const detail = [...(operation === undefined ? [] : [`operation ${operation}`]), ...took].join(", ");

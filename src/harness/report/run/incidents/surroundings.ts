@@ -1,7 +1,7 @@
 /** Reads the operations of a finding, and those around them, from the history. Memory does not grow with its size. */
 import { openHistory } from "../../../history/reader.ts";
 import type { OperationRecord } from "../../../model/history.ts";
-import { isStepRecord, type Step, type StepRecord, touches } from "../step-records.ts";
+import { type DrawnRecord, type DrawnStep, isDrawnRecord, touches } from "../step-records.ts";
 import { Nearest } from "./nearest.ts";
 
 export const RELATED_MAX = 400;
@@ -10,15 +10,15 @@ export const OTHERS_MAX = 1200;
 const REACH_NS = 5e9;
 
 /** The steps of one counterexample, and the keys and leases that it is about. */
-export interface Subject {
-  readonly steps: readonly Step[];
+export interface IncidentScope {
+  readonly steps: readonly DrawnStep[];
   readonly keys: readonly string[];
 }
 
 /** The records whose call or return is nearest to that of a step: those on the subject's keys, and all others. */
 export interface Surroundings {
-  readonly related: Nearest<StepRecord>;
-  readonly others: Nearest<StepRecord>;
+  readonly related: Nearest<DrawnRecord>;
+  readonly others: Nearest<DrawnRecord>;
 }
 
 /** The operations with the given ids. Rejects as `openHistory` does. */
@@ -40,12 +40,15 @@ export async function readOperations(
 }
 
 /** The surroundings of each subject, without its own steps. Rejects as `openHistory` does. */
-export async function readSurroundings(file: string, subjects: readonly Subject[]): Promise<readonly Surroundings[]> {
+export async function readSurroundings(
+  file: string,
+  subjects: readonly IncidentScope[],
+): Promise<readonly Surroundings[]> {
   const all = subjects.map((subject) => ({
     ...subject,
     times: subject.steps.flatMap(({ startNs, endNs }) => [startNs, endNs]),
-    related: new Nearest<StepRecord>(RELATED_MAX, REACH_NS),
-    others: new Nearest<StepRecord>(OTHERS_MAX, REACH_NS),
+    related: new Nearest<DrawnRecord>(RELATED_MAX, REACH_NS),
+    others: new Nearest<DrawnRecord>(OTHERS_MAX, REACH_NS),
   }));
   const times = all.flatMap(({ times }) => times);
   if (times.length === 0) return all;
@@ -58,7 +61,7 @@ export async function readSurroundings(file: string, subjects: readonly Subject[
     return start === undefined || !isFar(Number(start)) || !isFar(Number(end));
   };
   for await (const record of (await openHistory(file, undefined, isWanted)).records) {
-    if (!isStepRecord(record)) continue;
+    if (!isDrawnRecord(record)) continue;
     const [startNs, endNs] = record.type === "event" ? [record.atNs, record.atNs] : [record.startNs, record.endNs];
     if (record.type === "operation" && startNs > untilNs) break;
     for (const { steps, keys, times, related, others } of all) {
@@ -74,7 +77,7 @@ export async function readSurroundings(file: string, subjects: readonly Subject[
   return all;
 }
 
-function isSame(step: Step, record: StepRecord, startNs: number, endNs: number): boolean {
+function isSame(step: DrawnStep, record: DrawnRecord, startNs: number, endNs: number): boolean {
   if (record.type === "operation" && step.operation !== undefined) return step.operation === record.id;
   if (record.type === "event" && step.actor !== `watcher ${record.watcher}`) return false;
   return step.member === record.member && step.startNs === startNs && step.endNs === endNs;

@@ -1,29 +1,29 @@
 /** The time charts of the server's side, with a line for each member that breaks wherever its samples have a gap. */
 import { diskLatency } from "../../../metrics/server.ts";
-import type { MemberSamples, MetricsSample, Role, SampleSpan, ServerSamples } from "../../../model/server.ts";
-import type { Key, LinePlot, Plot, Series, Span } from "../../plot/model.ts";
+import type { MemberSamples, MetricsSample, RaftState, SampleSpan, ServerSamples } from "../../../model/server.ts";
+import type { LegendKey, LinePlot, Plot, PlotSeries, PlotSpan } from "../../plot/model.ts";
 import { memberColour, rounded } from "../request-plots.ts";
 
 const HEIGHT = 110;
 
-const ROLES: readonly (Key & { readonly role: Role })[] = [
+const ROLES: readonly (LegendKey & { readonly role: RaftState })[] = [
   { role: "leader", label: "leader", colour: "var(--get-linearizable)" },
   { role: "follower", label: "follower", colour: "var(--soft)" },
   { role: "learner", label: "learner", colour: "var(--series-0)" },
   { role: "leaderless", label: "knows no leader", colour: "var(--invalid)" },
 ];
 
-type Points = Series["points"];
+type Points = PlotSeries["points"];
 
 export function serverPlots({ members }: ServerSamples): readonly Plot[] {
-  const lines = (pointsOf: (member: MemberSamples) => Points, dashedLabel?: string): readonly Series[] =>
+  const lines = (pointsOf: (member: MemberSamples) => Points, dashedLabel?: string): readonly PlotSeries[] =>
     members.map((one, i) => ({
       label: dashedLabel === undefined ? one.member : `${one.member} ${dashedLabel}`,
       colour: memberColour(one.member, i),
       dashed: dashedLabel !== undefined,
       points: pointsOf(one),
     }));
-  const gauge = (name: "dbBytes" | "dbInUseBytes" | "pendingProposals", dashedLabel?: string): readonly Series[] =>
+  const gauge = (name: "dbBytes" | "dbInUseBytes" | "pendingProposals", dashedLabel?: string): readonly PlotSeries[] =>
     lines(({ metrics }) => atEnds(metrics, (sample) => sample[name]), dashedLabel);
   const disk = (name: "walFsync" | "backendCommit"): Pick<LinePlot, "unit" | "log" | "series"> => {
     const of = (field: "meanNs" | "p99BoundNs") => (one: MemberSamples) =>
@@ -86,13 +86,13 @@ function rolesPlot(members: readonly MemberSamples[]): Plot {
 }
 
 /** A role lasts from the reading that reported it until the next reading, unless a gap lies between. */
-function roleSpans(samples: readonly MetricsSample[]): readonly Span[] {
-  const spans: Span[] = [];
-  const extend = (role: Role | undefined, from: number, to: number): void => {
+function roleSpans(samples: readonly MetricsSample[]): readonly PlotSpan[] {
+  const spans: PlotSpan[] = [];
+  const extend = (role: RaftState | undefined, from: number, to: number): void => {
     const key = ROLES.findIndex((one) => one.role === role);
     const last = spans.at(-1);
     if (last?.key === key && last.to === from) spans[spans.length - 1] = { ...last, to };
-    else if (key >= 0) spans.push({ from, to, key, label: (ROLES[key] as Key).label });
+    else if (key >= 0) spans.push({ from, to, key, label: (ROLES[key] as LegendKey).label });
   };
   for (const [i, { startNs, endNs, role }] of samples.entries()) {
     extend(follows(samples, i) ? samples[i - 1]?.role : role, startNs, endNs);

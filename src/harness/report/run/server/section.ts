@@ -13,7 +13,7 @@ import type { Axis } from "../../plot/model.ts";
 import { tickText } from "../../plot/scale.ts";
 import { serverPlots } from "./plots.ts";
 
-interface Run {
+interface SampledRun {
   readonly plan: Pick<Plan, "phases">;
   readonly events: readonly RunEvent[];
   readonly samples: Pick<Samples, "durationNs">;
@@ -34,7 +34,7 @@ const COLUMNS = [
 ];
 
 /** Null for a run of an earlier release, which has no samples of the server. */
-export function serverSection(run: Run, server: ServerSamples | null, axis: Axis): Html | null {
+export function serverSection(run: SampledRun, server: ServerSamples | null, axis: Axis): Html | null {
   if (run.serverProblem !== undefined) return html`<p class="warning">${run.serverProblem}</p>`;
   if (server === null) return null;
   const silent = server.members.filter(({ metrics }) => metrics.length === 0).map(({ member }) => member);
@@ -44,7 +44,7 @@ export function serverSection(run: Run, server: ServerSamples | null, axis: Axis
 ${usageTable(run, server)}`;
 }
 
-function usageTable({ plan, events, samples }: Run, server: ServerSamples): Html | null {
+function usageTable({ plan, events, samples }: SampledRun, server: ServerSamples): Html | null {
   const rows = timedGroups(plan.phases, events, samples.durationNs)
     .filter(({ phase }) => phase.measured)
     .flatMap((timed): Row[] => {

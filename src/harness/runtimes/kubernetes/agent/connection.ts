@@ -1,7 +1,7 @@
 /** The harness's side of the connection to one agent. */
 import { connect, type Socket } from "node:net";
 import { createInterface } from "node:readline";
-import { AGENT_BEAT_MS, type AgentExit, type Message, type Operations } from "./protocol.ts";
+import { AGENT_BEAT_MS, type AgentExit, type AgentMessage, type AgentOperations } from "./protocol.ts";
 
 const CONNECT_TIMEOUT_MS = 2000;
 /** Beats are counted, not timed, so that a stall of the harness itself does not look like a lost pod. */
@@ -64,10 +64,10 @@ export class AgentConnection {
   }
 
   /** Rejects with the agent's error, or because the pod is lost. */
-  call<Name extends keyof Operations>(
+  call<Name extends keyof AgentOperations>(
     operation: Name,
-    ...args: Parameters<Operations[Name]>
-  ): Promise<ReturnType<Operations[Name]>> {
+    ...args: Parameters<AgentOperations[Name]>
+  ): Promise<ReturnType<AgentOperations[Name]>> {
     if (this.#ended !== null) return Promise.reject(this.#ended);
     const id = ++this.#requests;
     this.#socket.write(`${JSON.stringify({ id, operation, args })}\n`);
@@ -86,9 +86,9 @@ export class AgentConnection {
   #receive(line: string): void {
     if (this.#ended !== null) return;
     this.#missedBeats = 0;
-    let message: Message;
+    let message: AgentMessage;
     try {
-      message = JSON.parse(line) as Message;
+      message = JSON.parse(line) as AgentMessage;
     } catch {
       // The agent was killed in the middle of a line.
       this.#lose("was lost");

@@ -14,7 +14,7 @@ import { ManagedProcess } from "../../../host/managed-process.ts";
 import { isStopped } from "../../../host/pid.ts";
 import { memberEnvironment } from "../../../targets/command-line.ts";
 import { packFolder } from "../pods/archive.ts";
-import type { AgentExit, Invocation, Operations } from "./protocol.ts";
+import type { AgentExit, AgentOperations, Invocation } from "./protocol.ts";
 
 const PAUSE_TIMEOUT_MS = 2000;
 const DATA_PIECE_BYTES = 2 ** 20;
@@ -24,9 +24,9 @@ const OOM_COUNTERS = ["/sys/fs/cgroup/memory.events", "/sys/fs/cgroup/memory/mem
 const NO_REGISTRY = { add: () => undefined, remove: () => undefined };
 
 export type Handlers = {
-  readonly [Name in keyof Operations]: (
-    ...args: Parameters<Operations[Name]>
-  ) => ReturnType<Operations[Name]> | Promise<ReturnType<Operations[Name]>>;
+  readonly [Name in keyof AgentOperations]: (
+    ...args: Parameters<AgentOperations[Name]>
+  ) => ReturnType<AgentOperations[Name]> | Promise<ReturnType<AgentOperations[Name]>>;
 };
 
 export interface AgentFolders {

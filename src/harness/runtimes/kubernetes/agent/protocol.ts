@@ -28,7 +28,7 @@ export interface AgentExit extends ProcessExit {
 }
 
 /** The agent's operations. Those on the server's process have no effect while it is down. */
-export interface Operations {
+export interface AgentOperations {
   /** Resolves with the process ID. */
   start(invocation: Invocation): number;
   kill(): void;
@@ -57,12 +57,12 @@ export interface Operations {
 
 export interface Request {
   readonly id: number;
-  readonly operation: keyof Operations;
+  readonly operation: keyof AgentOperations;
   readonly args: readonly unknown[];
 }
 
 /** What the agent sends. An exit follows all of the process's log. */
-export type Message =
+export type AgentMessage =
   | { readonly kind: "response"; readonly id: number; readonly result?: unknown; readonly error?: string }
   | { readonly kind: "log"; readonly base64: string }
   | { readonly kind: "exit"; readonly exit: AgentExit }

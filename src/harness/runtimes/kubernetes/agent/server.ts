@@ -3,7 +3,7 @@ import { mkdirSync, openSync, readSync } from "node:fs";
 import { createServer, type Socket } from "node:net";
 import { createInterface } from "node:readline";
 import { type AgentFolders, handlersOf } from "./operations.ts";
-import { AGENT_BEAT_MS, hashOfToken, type Message, type Request } from "./protocol.ts";
+import { AGENT_BEAT_MS, type AgentMessage, hashOfToken, type Request } from "./protocol.ts";
 
 const TOKEN_TIMEOUT_MS = 5000;
 const TOKEN_MAX_BYTES = 256;
@@ -42,7 +42,7 @@ export function acceptHarness(
  * ends with the pod, and therefore cannot take that for a crash.
  */
 export async function serveHarness(socket: Socket, folders: AgentFolders, terminating: AbortSignal): Promise<void> {
-  const send = (message: Message): void => void (socket.writable && socket.write(`${JSON.stringify(message)}\n`));
+  const send = (message: AgentMessage): void => void (socket.writable && socket.write(`${JSON.stringify(message)}\n`));
   mkdirSync(folders.dataDir, { recursive: true, mode: 0o700 });
   // The server writes to a file, so that a slow harness cannot block it.
   const log = openSync(folders.logFile, "a+");

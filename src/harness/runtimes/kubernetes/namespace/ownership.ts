@@ -18,7 +18,7 @@ const HEARTBEAT = "faultline/heartbeat";
 const RESULTS = "faultline/results";
 export const OWN_NAMESPACES: string = `${MANAGED_BY}=faultline`;
 
-export interface Owner extends ProcessIdentity {
+export interface NamespaceOwner extends ProcessIdentity {
   /** What runs in the namespace, for messages. */
   readonly run: string;
   /** Equal only for processes that can see each other by their process ID. */
@@ -35,7 +35,7 @@ export interface Results {
 }
 
 /** What can be told about one namespace. `exited`: its process is gone, and it is dead in `waitMs` unless it beats. */
-export type Standing =
+export type NamespaceState =
   | { readonly kind: "foreign" | "alive" }
   | { readonly kind: "dead"; readonly run: string }
   | { readonly kind: "exited"; readonly run: string; readonly waitMs: number };
@@ -53,7 +53,7 @@ export function namespaceName(id: string): string {
 
 export function namespaceMetadata(
   id: string,
-  owner: Owner,
+  owner: NamespaceOwner,
   serverTimeMs: number,
 ): Pick<Metadata, "name" | "labels" | "annotations"> {
   return {
@@ -63,7 +63,7 @@ export function namespaceMetadata(
   };
 }
 
-export function ownerAnnotations(owner: Owner, serverTimeMs: number): Readonly<Record<string, string>> {
+export function ownerAnnotations(owner: NamespaceOwner, serverTimeMs: number): Readonly<Record<string, string>> {
   return { [OWNER]: JSON.stringify(owner), ...heartbeatAnnotation(serverTimeMs) };
 }
 
@@ -92,7 +92,10 @@ export function heartbeatOf({ annotations = {} }: Pick<Metadata, "annotations">)
 }
 
 /** A namespace is `foreign` unless its name, labels and annotations are all those that `namespaceMetadata` writes. */
-export function standingOf(namespace: Pick<Metadata, "name" | "labels" | "annotations">, observer: Observer): Standing {
+export function standingOf(
+  namespace: Pick<Metadata, "name" | "labels" | "annotations">,
+  observer: Observer,
+): NamespaceState {
   const { name, labels = {}, annotations = {} } = namespace;
   const id = labels[ID] ?? "";
   const owner = parseOwner(annotations[OWNER] ?? "");
@@ -107,9 +110,9 @@ export function standingOf(namespace: Pick<Metadata, "name" | "labels" | "annota
   return { kind: "exited", run, waitMs: Math.min(EXITED_TIMEOUT_MS - silentMs, EXITED_TIMEOUT_MS) };
 }
 
-function parseOwner(text: string): Owner | null {
+function parseOwner(text: string): NamespaceOwner | null {
   try {
-    const owner = JSON.parse(text) as Owner;
+    const owner = JSON.parse(text) as NamespaceOwner;
     const hasTexts = [owner.run, owner.machine, owner.start].every((field) => typeof field === "string");
     return hasTexts && Number.isSafeInteger(owner.pid) && owner.pid > 0 ? owner : null;
   } catch {

@@ -39,7 +39,7 @@ const API_PATHS = {
   networkpolicies: "/apis/networking.k8s.io/v1",
 } as const;
 
-export type Resource = keyof typeof API_PATHS;
+export type ApiResource = keyof typeof API_PATHS;
 
 /** Stores have no authentication, so only the run's own pods may connect to them. */
 const OWN_PODS_ONLY = {
@@ -163,7 +163,7 @@ export class RunNamespace {
   }
 
   /** The path of a resource in this namespace, for `api`. */
-  path(resource: Resource): string {
+  path(resource: ApiResource): string {
     return `${API_PATHS[resource]}/namespaces/${this.name}/${resource}`;
   }
 
@@ -173,7 +173,11 @@ export class RunNamespace {
   }
 
   /** Resolves with null if an earlier attempt, whose response was lost, has created the object. */
-  async create<Created = ApiObject>(resource: Resource, body: object, signal?: AbortSignal): Promise<Created | null> {
+  async create<Created = ApiObject>(
+    resource: ApiResource,
+    body: object,
+    signal?: AbortSignal,
+  ): Promise<Created | null> {
     const creating = this.api.call<Created>("POST", this.path(resource), { body, signal: this.until(signal) });
     return await creating.catch(nullIfExists);
   }
@@ -208,7 +212,7 @@ export class RunNamespace {
   }
 
   /** Lists objects, all of them unless `fieldSelector` is given. */
-  async list<Item>(resource: Resource, signal?: AbortSignal, fieldSelector = ""): Promise<readonly Item[]> {
+  async list<Item>(resource: ApiResource, signal?: AbortSignal, fieldSelector = ""): Promise<readonly Item[]> {
     const path = this.#listPath(resource, fieldSelector);
     return (await this.api.call<List<Item>>("GET", path, { signal: this.until(signal) })).items;
   }
@@ -255,7 +259,7 @@ export class RunNamespace {
     this.#closed.abort(new KubernetesError(reason));
   }
 
-  #listPath(resource: Resource, fieldSelector: string): string {
+  #listPath(resource: ApiResource, fieldSelector: string): string {
     return `${this.path(resource)}?${new URLSearchParams({ fieldSelector })}`;
   }
 

@@ -9,14 +9,14 @@ import type { KubernetesApi } from "../api/api.ts";
 import type { ApiObject, List, Metadata, Pod } from "../api/objects.ts";
 import { hasStatus, KubernetesError } from "../error.ts";
 import { hasEnded, whyLost } from "../pods/status.ts";
-import { type Observer, OWN_NAMESPACES, type Owner, resultsOf, standingOf } from "./ownership.ts";
+import { type NamespaceOwner, type Observer, OWN_NAMESPACES, resultsOf, standingOf } from "./ownership.ts";
 
 export const NAMESPACES = "/api/v1/namespaces";
 /** The Date header has whole seconds, so two readings of the API server's clock may be this far apart. */
 const CLOCK_ERROR_MS = 2000;
 
 /** This process as the owner of `run`. */
-export function ownerOf(run: string): Owner {
+export function ownerOf(run: string): NamespaceOwner {
   return { run, machine: thisMachine(), pid: process.pid, start: processStart(process.pid) ?? "" };
 }
 
