@@ -1,4 +1,4 @@
-# The permissions that --runtime kubernetes needs, for the service account faultline/faultline. See docs/kubernetes.md.
+# The permissions that --runtime kubernetes needs, for the service account faultline/faultline. See docs/guide/kubernetes.md.
 #
 #   kubectl apply -f docker/kubernetes-rbac.yaml && kubectl apply -f docker/kubernetes-rbac-binding.yaml
 #

@@ -1,5 +1,5 @@
 /**
- * The package's entry point: the library, and what plugins are written with. See docs/library.md and docs/extending.md.
+ * The package's entry point: the library, and what plugins are written with. See docs/guide/extending.md.
  */
 // biome-ignore-all lint/performance/noBarrelFile: this is the public API; no file in src imports it.
 

@@ -1,4 +1,4 @@
-# The image of faultline itself, for job.yaml and for --runtime kubernetes. docs/kubernetes.md has the build command.
+# The image of faultline itself, for job.yaml and for --runtime kubernetes. docs/guide/kubernetes.md has the build command.
 ARG BASE=node:24-bookworm-slim
 
 FROM ${BASE}

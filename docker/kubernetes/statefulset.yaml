@@ -7,7 +7,7 @@
 #   kubectl -n etcd-ts apply -f docker/kubernetes/job.yaml                    # load and checks
 #
 # Use a new namespace: most objects are named etcd, and would replace those of another etcd, such as a Helm release's.
-# The members follow `kubectl scale`, and a pod that has lost its volume joins as a new member: see docs/statefulset.md.
+# The members follow `kubectl scale`, and a pod that has lost its volume joins as a new member: see docs/etcd-ts/server.md.
 apiVersion: v1
 kind: ServiceAccount
 metadata:

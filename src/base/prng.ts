@@ -3,7 +3,7 @@ import { assert } from "./assert.ts";
 
 /**
  * The sfc32 generator, from Chris Doty-Humphrey's PractRand. Load, faults and simulations take their randomness from
- * it, so that a seed reproduces a run (docs/decisions.md, D11). Not cryptographically secure.
+ * it, so that a seed reproduces a run (docs/internals/decisions.md, D11). Not cryptographically secure.
  */
 export class Prng {
   #a: number;

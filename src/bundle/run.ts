@@ -1,7 +1,7 @@
 /**
- * Runs a program from its bundle, with V8's code cache if there is a valid one (docs/decisions.md, "Startup"). This is
- * on the path of every start, so it is a single module and imports nothing: importing a built-in as an ES module would
- * load all of its lazy parts.
+ * Runs a program from its bundle, with V8's code cache if there is a valid one (docs/internals/decisions.md,
+ * "Startup"). This is on the path of every start, so it is a single module and imports nothing: importing a built-in as
+ * an ES module would load all of its lazy parts.
  */
 import type { Script } from "node:vm";
 

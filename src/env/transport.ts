@@ -6,7 +6,9 @@ import type { MemberId } from "../base/ids.ts";
  * that cannot be sent are dropped, since Raft retransmits.
  */
 export interface Transport<Message> {
-  /** Call once per event loop turn and peer, so that the batch goes out in one write (docs/decisions.md, D2). */
+  /**
+   * Call once per event loop turn and peer, so that the batch goes out in one write (docs/internals/decisions.md, D2).
+   */
   send(to: MemberId, messages: readonly Message[]): void;
   /** Registers the handler. Call once, before sending anything. */
   receive(handler: TransportHandler<Message>): void;

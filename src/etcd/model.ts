@@ -11,7 +11,7 @@
  *     -> the completed sync is one more input: `persisted`
  *     -> apply runs each command on the store; the result goes to the waiting client, the events to the watch hub
  *
- * D2 and D3 are design decisions in docs/decisions.md.
+ * D2 and D3 are design decisions in docs/internals/decisions.md.
  */
 import type { ClusterId, LogIndex, MemberId, Revision, Term } from "../base/ids.ts";
 import type { AlarmMember, RequestHeader } from "../proto/gen/etcdserverpb.ts";
@@ -149,8 +149,8 @@ export type ImmediateMessage =
   | (Addressed & { readonly kind: "timeout-now" });
 
 /**
- * A message that may be sent only after the term, vote and entries that it depends on are synced (docs/decisions.md,
- * D3).
+ * A message that may be sent only after the term, vote and entries that it depends on are synced
+ * (docs/internals/decisions.md, D3).
  */
 export type AfterSyncMessage =
   | (Addressed & {

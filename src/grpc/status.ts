@@ -25,7 +25,7 @@ export class GrpcError extends Error {
   readonly code: number;
   /**
    * False if the request definitely did not reach the server's handler: it was never written, its stream was refused,
-   * or GOAWAY excluded it. True means unknown, so a write may have taken effect (docs/decisions.md, D9).
+   * or GOAWAY excluded it. True means unknown, so a write may have taken effect (docs/internals/decisions.md, D9).
    */
   readonly reached: boolean;
 

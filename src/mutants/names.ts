@@ -1,6 +1,6 @@
 /**
  * The names that the target "mutant:NAME" accepts. A separate file, because the harness must not import the server
- * (docs/decisions.md, D10).
+ * (docs/internals/decisions.md, D10).
  */
 export const MUTANT_NAMES = [
   "skip-sync",

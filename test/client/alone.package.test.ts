@@ -1,5 +1,6 @@
 /**
- * The client's own tarball in an empty project: its types, both module systems, and every example of docs/client.md.
+ * The client's own tarball in an empty project: its types, both module systems, and every example of
+ * docs/etcd-ts/client.md.
  */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
@@ -54,7 +55,7 @@ test("each example of the docs type-checks, prints what it says, and exits", asy
   const [clientPort = 0, peerPort = 0] = await freePorts(context, 2);
   const server = new ServerProcess(context, { clientPort, peerPort });
   server.start();
-  const examples = readPage("docs/client.md", readFileSync("docs/client.md", "utf8")).blocks.map(
+  const examples = readPage("docs/etcd-ts/client.md", readFileSync("docs/etcd-ts/client.md", "utf8")).blocks.map(
     ({ place, text }, i) => {
       const whole = text.includes("new Etcd")
         ? text

@@ -61,7 +61,7 @@ function describe(): void {
   writeFileSync(join(folder, "package.json"), `${JSON.stringify(manifest, null, 2)}\n`);
   writeFileSync(
     join(folder, "README.md"),
-    readFileSync("docs/client.md", "utf8").replaceAll("faultline/client", manifest.name),
+    readFileSync("docs/etcd-ts/client.md", "utf8").replaceAll("faultline/client", manifest.name),
   );
   copyFileSync("LICENSE", join(folder, "LICENSE"));
 }

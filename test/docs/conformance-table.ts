@@ -1,6 +1,6 @@
 /**
- * Renews the table in docs/conformance.md from a run of `faultline conformance`: `npm run generate:conformance`. Needs
- * root, Go, Debian's etcd and PostgreSQL. Given the files of earlier runs with `--json`, it uses those instead.
+ * Renews the table in docs/results/stores.md from a run of `faultline conformance`: `npm run generate:conformance`.
+ * Needs root, Go, Debian's etcd and PostgreSQL. Given the files of earlier runs with `--json`, it uses those instead.
  */
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -8,7 +8,7 @@ import type { ConformanceResult } from "../../src/harness/conformance/conformanc
 import { matrixMarkdown } from "../../src/harness/conformance/matrix.ts";
 import { faultline } from "../support/faultline.ts";
 
-const PAGE = "docs/conformance.md";
+const PAGE = "docs/results/stores.md";
 const TARGETS = ["etcd@3.4.23", "etcd@3.7.5", "ts", "kine", "kine-postgres", "grpc-proxy"];
 const OPTIONS = ["--power-loss", "--duration", "1s", "--json"];
 const GENERATED = /(?<=<!-- generated: conformance -->\n).*?(?=<!-- end -->)/s;

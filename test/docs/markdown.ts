@@ -5,7 +5,7 @@ import { splitWords } from "../../src/etcdctl/txn-parse.ts";
 
 /** A snippet that readers of a page may copy. */
 export interface Example {
-  /** File and line, such as "docs/plans.md:6". */
+  /** File and line, such as "docs/reference/plans.md:6". */
   readonly place: string;
   readonly text: string;
 }

@@ -24,19 +24,19 @@ const plan = planJsonSchema(BUILT_IN) as Schema;
 
 /** The generators of each page, by the names in their markers. */
 const PARTS: Readonly<Record<string, Readonly<Record<string, () => string>>>> = {
-  "docs/faults.md": {
+  "docs/reference/faults.md": {
     faults: () => {
       const faults = plan.properties?.["faults"]?.items?.properties ?? {};
       return BUILT_IN.faults.map(({ name, description }) => section(name, description, faults[name])).join("\n\n");
     },
   },
-  "docs/plans.md": {
+  "docs/reference/plans.md": {
     load: () =>
       BUILT_IN.workloads
         .map(({ name, description }) => section(name, description, nonNull(plan.properties?.[name])))
         .join("\n\n"),
   },
-  "docs/checks.md": {
+  "docs/reference/checks.md": {
     checks: () =>
       table(
         ["check", "guarantee"],

@@ -1,7 +1,7 @@
 /**
  * The state machine: applies committed commands one at a time, in log order, and is the only writer of state. It
  * depends only on the command and the state, so all members that applied the same commands have the same state
- * (docs/decisions.md, D1).
+ * (docs/internals/decisions.md, D1).
  *
  * `apply` returns an outcome and events. The outcome's kind is one of:
  * - the command's own kind, with its `response`

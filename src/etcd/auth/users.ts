@@ -1,7 +1,7 @@
 /**
  * The auth store: users and roles in etcd's encoding. It is pure replicated state, so all members that applied the same
- * entries make the same decisions (docs/decisions.md, D1). While auth is disabled, users and roles are kept but not
- * enforced.
+ * entries make the same decisions (docs/internals/decisions.md, D1). While auth is disabled, users and roles are kept
+ * but not enforced.
  *
  * Only the applier calls the mutating methods (`enable`, `addUser`, ...). They return null on success, or an error.
  */

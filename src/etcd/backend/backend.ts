@@ -2,9 +2,9 @@
  * The storage backend interface: buckets of ordered keys with atomic commits. lmdb.ts is the production backend and
  * memory.ts the simulator's; write-buffer.ts batches writes in front of either.
  *
- * Each commit stores the Raft log position that it reflects (docs/decisions.md, D5), so index, term and configuration
- * always match the data. A commit is readable once `visible` resolves, and survives a power loss once `durable`
- * resolves. An earlier crash leaves the state of some complete commit.
+ * Each commit stores the Raft log position that it reflects (docs/internals/decisions.md, D5), so index, term and
+ * configuration always match the data. A commit is readable once `visible` resolves, and survives a power loss once
+ * `durable` resolves. An earlier crash leaves the state of some complete commit.
  */
 import type { LogBase } from "../model.ts";
 

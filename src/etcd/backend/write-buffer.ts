@@ -1,7 +1,7 @@
 /**
- * Buffers applied changes until they are committed to the backend (docs/decisions.md, D5). Reads see pending changes
- * first, then those being committed, then the backend. A commit contains only whole Raft entries, with the log position
- * of the last one. It starts 100 ms after the first change, or at 2,500 operations or 16 MiB (which take a few
+ * Buffers applied changes until they are committed to the backend (docs/internals/decisions.md, D5). Reads see pending
+ * changes first, then those being committed, then the backend. A commit contains only whole Raft entries, with the log
+ * position of the last one. It starts 100 ms after the first change, or at 2,500 operations or 16 MiB (which take a few
  * milliseconds to hand to the backend). One commit is in flight at a time, and only `flush` waits for durability.
  *
  * The records of an entry that takes several turns are set aside until it ends. Earlier entries are committed without

@@ -1,5 +1,5 @@
 /**
- * Decides how the members of a cluster follow the pods of a StatefulSet (docs/decisions.md, "StatefulSets").
+ * Decides how the members of a cluster follow the pods of a StatefulSet (docs/internals/decisions.md, "StatefulSets").
  *
  * A pod without data picks a random member id and keeps it on its volume. An id therefore never outlives its log: a pod
  * that has lost its volume is a different member, whatever the other members remember or fail to remember.

@@ -16,7 +16,7 @@ export interface ClusterConfig {
   readonly initialClusterState: "new" | "existing";
   readonly initialClusterToken: string;
   /**
-   * Addresses to dial instead of a member's peer URLs (docs/decisions.md, D7). Keyed by the member's name in
+   * Addresses to dial instead of a member's peer URLs (docs/internals/decisions.md, D7). Keyed by the member's name in
    * `initialCluster`, one of its peer URLs, or its id.
    */
   readonly peerDialOverrides: ReadonlyMap<string, Url>;

@@ -1,5 +1,6 @@
 /**
- * Resolves the addresses at which to dial a member: its peer URLs, or a --peer-dial-override (docs/decisions.md, D7).
+ * Resolves the addresses at which to dial a member: its peer URLs, or a --peer-dial-override
+ * (docs/internals/decisions.md, D7).
  */
 import { hex, type MemberId } from "../../base/ids.ts";
 import type { Config } from "./config.ts";

@@ -1,7 +1,7 @@
 /**
  * Leases as replicated state: which exist, their TTLs, and their attached keys. No clock is read here
- * (docs/decisions.md, D1), so all members that applied the same entries hold the same leases. Expiry is the leader's
- * job (lessor.ts).
+ * (docs/internals/decisions.md, D1), so all members that applied the same entries hold the same leases. Expiry is the
+ * leader's job (lessor.ts).
  *
  *   grant, revoke, checkpoint   called only by apply; persisted in the `lease` bucket by id (8 bytes, big-endian)
  *   stage, commit               attach and detach keys during an entry, and show that to readers at its end; not

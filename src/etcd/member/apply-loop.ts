@@ -1,7 +1,8 @@
 /**
  * Applies committed entries to the state machine: in order, each exactly once. The state (store, leases, members,
- * alarms, users, v2) sits behind one write buffer (docs/decisions.md, D5). While that buffer is full, entries queue up.
- * A large entry takes many turns. It stays at the head of the queue, and counts as applied only after its last slice.
+ * alarms, users, v2) sits behind one write buffer (docs/internals/decisions.md, D5). While that buffer is full, entries
+ * queue up. A large entry takes many turns. It stays at the head of the queue, and counts as applied only after its
+ * last slice.
  *
  *   load       at startup: reads the state from the buffer; later entries are replayed
  *   hold       a snapshot is about to replace the state: applying is suspended, and an unfinished entry is given up

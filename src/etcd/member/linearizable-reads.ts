@@ -1,7 +1,7 @@
 /**
- * Linearizable reads (docs/decisions.md, D4). Reads that arrive in one turn share a ReadIndex round, and rounds
- * overlap. A read runs once this member has applied its round's index. A round that could not be confirmed is retried,
- * which is safe for reads.
+ * Linearizable reads (docs/internals/decisions.md, D4). Reads that arrive in one turn share a ReadIndex round, and
+ * rounds overlap. A read runs once this member has applied its round's index. A round that could not be confirmed is
+ * retried, which is safe for reads.
  */
 import { assert } from "../../base/assert.ts";
 import type { LogIndex } from "../../base/ids.ts";

@@ -1,5 +1,5 @@
 /**
- * The event loop that drives the Raft core (docs/decisions.md, D2, D3):
+ * The event loop that drives the Raft core (docs/internals/decisions.md, D2, D3):
  *
  *   inputs   ticks, peer messages, proposals, reads and completed syncs are queued, and taken as one batch per turn
  *   turn     step the core with the batch -> one Ready -> send, append to the WAL without waiting, apply
@@ -268,8 +268,8 @@ export class Loop {
   }
 
   /**
-   * Compacts the log up to the store's durable index (docs/decisions.md, D5) once enough entries or bytes have
-   * accumulated. Some older entries stay in memory for lagging followers.
+   * Compacts the log up to the store's durable index (docs/internals/decisions.md, D5) once enough entries or bytes
+   * have accumulated. Some older entries stay in memory for lagging followers.
    */
   #compactLog(): void {
     const { storage, trace, snapshotCount = SNAPSHOT_COUNT, catchUpEntries = CATCH_UP_ENTRIES } = this.#options;

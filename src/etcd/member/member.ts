@@ -55,8 +55,8 @@ export class Member {
   /** The hub that watch streams attach to. */
   readonly watches: WatchHub;
   /**
-   * Resolves once this member has applied an entry that it proposed since startup (docs/decisions.md, D4). It serves
-   * clients from then on.
+   * Resolves once this member has applied an entry that it proposed since startup (docs/internals/decisions.md, D4). It
+   * serves clients from then on.
    */
   readonly serving: Promise<void>;
   /** Builds the response header for a revision. */
@@ -288,8 +288,8 @@ export class Member {
 
   /**
    * Resolves with `run` once it may read: at once if serializable, after a ReadIndex round if linearizable
-   * (docs/decisions.md, D4). The caller may delay running it until the response can be sent, since the state only gets
-   * newer.
+   * (docs/internals/decisions.md, D4). The caller may delay running it until the response can be sent, since the state
+   * only gets newer.
    */
   read<Response>(serializable: boolean, run: DeferredRead<Response>): Promise<EtcdError | DeferredRead<Response>> {
     // Not an async function: under load, each extra promise on this path costs as much as a step of the read itself.

@@ -5,7 +5,10 @@ import type { StoreEvent } from "../model.ts";
 
 /** Production uses `CORRECT_MEMBER`. A mutant (a deliberately broken server) replaces one function. */
 export interface MemberMutationPoints {
-  /** Whether a read confirmed at `index` may run: only once that index is applied locally (docs/decisions.md, D4). */
+  /**
+   * Whether a read confirmed at `index` may run: only once that index is applied locally (docs/internals/decisions.md,
+   * D4).
+   */
   readonly mayRead: (index: LogIndex, applied: LogIndex) => boolean;
   /** The applied index to resume from at startup, given the last index in the store. */
   readonly resumeAt: (stored: LogIndex) => LogIndex;

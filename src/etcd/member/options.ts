@@ -63,8 +63,8 @@ export interface MemberOptions {
   /** Schedules a callback to run after pending I/O and before any timer. */
   readonly soon: (turn: () => void) => void;
   /**
-   * Called at most once, when durability can no longer be guaranteed (docs/decisions.md, D3). Nothing is acknowledged
-   * afterwards; the owner must exit.
+   * Called at most once, when durability can no longer be guaranteed (docs/internals/decisions.md, D3). Nothing is
+   * acknowledged afterwards; the owner must exit.
    */
   readonly failed: (error: Error) => void;
   /**

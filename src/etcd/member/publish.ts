@@ -1,6 +1,7 @@
 /**
  * Publishes the member's name and client URLs through Raft after startup, retrying until the entry is applied locally.
- * The member serves no client before that: the entry proves that its state is current (docs/decisions.md, D4).
+ * The member serves no client before that: the entry proves that its state is current (docs/internals/decisions.md,
+ * D4).
  */
 import { hex } from "../../base/ids.ts";
 import type { Outcome } from "../apply/applier.ts";

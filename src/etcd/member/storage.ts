@@ -3,7 +3,8 @@
  * are opened in an order that completes or discards whatever a crash interrupted.
  *
  *   start     open the WAL -> finish installing a snapshot that it records -> open the store; replay later entries
- *   compact   record the store's durable index as the new log base (docs/decisions.md, D5); the WAL drops older entries
+ *   compact   record the store's durable index as the new log base (docs/internals/decisions.md, D5);
+ *             the WAL drops older entries
  *   install   sync the WAL record of a received snapshot -> its file becomes the store
  */
 import type { Clock } from "../../env/clock.ts";
@@ -76,7 +77,7 @@ export interface StorageOptions {
   readonly committed?: (seconds: number) => void;
   readonly segmentMaxBytes?: number;
   readonly preallocateBytes?: number;
-  /** Interval at which the write buffer commits applied entries to the store (docs/decisions.md, D5). */
+  /** Interval at which the write buffer commits applied entries to the store (docs/internals/decisions.md, D5). */
   readonly commitMs?: number;
   readonly maxOperations?: number;
   readonly maxBytes?: number;

@@ -1,7 +1,7 @@
 /**
- * Appends each Ready to the WAL, and holds back the messages that must wait for its sync (docs/decisions.md, D3). At
- * most one sync is in flight and nothing blocks on it: its completion is just another input to the loop
- * (docs/decisions.md, D2).
+ * Appends each Ready to the WAL, and holds back the messages that must wait for its sync (docs/internals/decisions.md,
+ * D3). At most one sync is in flight and nothing blocks on it: its completion is just another input to the loop
+ * (docs/internals/decisions.md, D2).
  */
 import type { AfterSyncMessage, HardState, Ready } from "../model.ts";
 import type { SnapshotRecord } from "../wal/record.ts";

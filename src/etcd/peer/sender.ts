@@ -1,5 +1,5 @@
 /**
- * Sends this member's messages to one peer, over connections that this member dials (docs/decisions.md, D7).
+ * Sends this member's messages to one peer, over connections that this member dials (docs/internals/decisions.md, D7).
  *
  *   idle -> dialling -> hello sent, messages follow -> broken -> backoff -> dialling ...
  *

@@ -1,6 +1,6 @@
 /**
  * The IP addresses from which peers connect. A peer that comes back with another address, as a pod does, is dialled
- * there while DNS still returns the old one (docs/decisions.md, "Peer transport").
+ * there while DNS still returns the old one (docs/internals/decisions.md, "Peer transport").
  */
 import type { StreamAddress } from "../../env/streams.ts";
 

@@ -1,8 +1,8 @@
 /**
- * Streams a snapshot to a peer over a dedicated connection dialled by the sender (docs/decisions.md, D7), so that Raft
- * messages never queue behind it. Chunks are read as the peer consumes them. The transfer is aborted if the peer
- * neither reads nor sends for a few election timeouts, or reads nothing for much longer. Raft then requests another
- * snapshot.
+ * Streams a snapshot to a peer over a dedicated connection dialled by the sender (docs/internals/decisions.md, D7), so
+ * that Raft messages never queue behind it. Chunks are read as the peer consumes them. The transfer is aborted if the
+ * peer neither reads nor sends for a few election timeouts, or reads nothing for much longer. Raft then requests
+ * another snapshot.
  */
 import { crc32c } from "../../base/crc32c.ts";
 import { hex, type MemberId } from "../../base/ids.ts";

@@ -1,4 +1,7 @@
-/** The Raft state machine of one member (docs/decisions.md, D1). It does no I/O: inputs go in, and Readys come out. */
+/**
+ * The Raft state machine of one member (docs/internals/decisions.md, D1). It does no I/O: inputs go in, and Readys come
+ * out.
+ */
 import { assert, unreachable } from "../../base/assert.ts";
 import { type LogIndex, type MemberId, NO_MEMBER, type Term } from "../../base/ids.ts";
 import type { Configuration, Leadership, LogBase, Message, RaftInput, Ready } from "../model.ts";

@@ -17,7 +17,7 @@ export class LostEntriesError extends Error {
 
 /**
  * Appends entries that match the log, or rejects them with a hint at where the logs may still agree. The response waits
- * for the WAL sync (docs/decisions.md, D3). Throws `LostEntriesError`.
+ * for the WAL sync (docs/internals/decisions.md, D3). Throws `LostEntriesError`.
  */
 export function handleAppend(state: RaftState, message: Kind<"append">): void {
   const { log, outbox, agreement } = state;

@@ -103,7 +103,7 @@ export class RaftLog {
     return this.#history.previous;
   }
 
-  /** The highest index that may be applied: committed, and synced locally (docs/decisions.md, D3). */
+  /** The highest index that may be applied: committed, and synced locally (docs/internals/decisions.md, D3). */
   get applicable(): LogIndex {
     return Math.min(this.#committed, this.#persisted) as LogIndex;
   }

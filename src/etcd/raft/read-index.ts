@@ -1,6 +1,6 @@
 /**
- * The ReadIndex protocol for linearizable reads (docs/decisions.md, D4; Raft dissertation, section 6.4), on both leader
- * and follower.
+ * The ReadIndex protocol for linearizable reads (docs/internals/decisions.md, D4; Raft dissertation, section 6.4), on
+ * both leader and follower.
  */
 import { assert } from "../../base/assert.ts";
 import { type LogIndex, type MemberId, NO_MEMBER } from "../../base/ids.ts";

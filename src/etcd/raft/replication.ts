@@ -14,7 +14,7 @@ const EMPTY = new Uint8Array(0);
 
 /**
  * Replicates the leader's log. Nothing is sent while inputs are stepped: once per turn, `flush` sends what each peer's
- * progress allows, so that all new entries are batched (docs/decisions.md, D2).
+ * progress allows, so that all new entries are batched (docs/internals/decisions.md, D2).
  */
 export class Replication {
   readonly #state: RaftState;
@@ -116,7 +116,8 @@ export class Replication {
 
   /**
    * Commits what a majority has persisted. Entries of earlier terms are committed only along with one of this term
-   * (Raft, section 5.4.2, figure 8). The leader counts itself only up to its own synced index (docs/decisions.md, D3).
+   * (Raft, section 5.4.2, figure 8). The leader counts itself only up to its own synced index
+   * (docs/internals/decisions.md, D3).
    */
   maybeCommit(): void {
     const { log, term, role, id, voters, mutationPoints } = this.#state;

@@ -1,4 +1,6 @@
-/** The interceptors of a member's client RPCs, in order. Add new ones here; see docs/etcd-ts.md, "Interceptors". */
+/**
+ * The interceptors of a member's client RPCs, in order. Add new ones here; see docs/etcd-ts/server.md, "Interceptors".
+ */
 import { NO_MEMBER } from "../../base/ids.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import type { Trace } from "../../env/trace.ts";

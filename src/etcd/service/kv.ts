@@ -310,8 +310,8 @@ export class KvService {
 
   /**
    * Checks the quota before proposing rather than in apply, since store sizes may differ between members
-   * (docs/decisions.md, D1). The v2 history does not count: it has a limit of its own, and no deletion, compaction or
-   * defragmentation frees its space, so it could keep a cluster in NOSPACE for good.
+   * (docs/internals/decisions.md, D1). The v2 history does not count: it has a limit of its own, and no deletion,
+   * compaction or defragmentation frees its space, so it could keep a cluster in NOSPACE for good.
    */
   #fits(cost: number): boolean {
     if (cost === 0 || this.#quotaBytes === null) return true;

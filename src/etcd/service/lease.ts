@@ -97,7 +97,7 @@ export class LeaseService {
 
   /**
    * Grants a lease. The id and minimum TTL are fixed before proposing, since members may have different flags
-   * (docs/decisions.md, D1).
+   * (docs/internals/decisions.md, D1).
    */
   async grant(request: LeaseGrantRequest): Promise<Result<LeaseGrantResponse>> {
     const error = await this.#options.checkQuota();

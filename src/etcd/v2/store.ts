@@ -1,6 +1,6 @@
 /**
  * The v2 state machine, which every member runs whether or not it serves the API. The result of a command depends only
- * on the command and the state; the time comes from the command too (docs/decisions.md, D1).
+ * on the command and the state; the time comes from the command too (docs/internals/decisions.md, D1).
  */
 import { unreachable } from "../../base/assert.ts";
 import { V2Action, type V2Command } from "../../proto/gen/v2pb.ts";

@@ -1,6 +1,6 @@
 /**
  * The write-ahead log: Raft entries and hard state are durable here before the member acknowledges them
- * (docs/decisions.md, D3).
+ * (docs/internals/decisions.md, D3).
  *
  *   const { wal, hardState, snapshot, entries } = await openWal({ disk, identity })   replays, repairs a torn tail
  *   wal.append({ hardState, entries }, done)             returns at once; calls `done` after write and sync

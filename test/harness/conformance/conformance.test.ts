@@ -225,7 +225,7 @@ test("a misspelt or empty selection is an error", () => {
 });
 
 test("the table in the docs has exactly the rows of the catalogue", () => {
-  const documented = [...readFileSync("docs/conformance.md", "utf8").matchAll(/^\| ([a-z]+\.[a-z-]+) \|/gm)];
+  const documented = [...readFileSync("docs/results/stores.md", "utf8").matchAll(/^\| ([a-z]+\.[a-z-]+) \|/gm)];
   assert.deepEqual(
     documented.map(([, id]) => id),
     ROWS.map(({ id }) => id),

@@ -1,4 +1,6 @@
-/** The recipes of docs/ci.md work as printed: their shell steps run here, in a user's repository, against Go etcd. */
+/**
+ * The recipes of docs/guide/ci.md work as printed: their shell steps run here, in a user's repository, against Go etcd.
+ */
 import assert from "node:assert/strict";
 import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
@@ -30,7 +32,7 @@ checks: [linearizable]
 `;
 const UNREACHABLE_THRESHOLD = "thresholds: [put.steady.p50 < 1us]\n";
 
-const { blocks } = readPage("docs/ci.md", readFileSync("docs/ci.md", "utf8"));
+const { blocks } = readPage("docs/guide/ci.md", readFileSync("docs/guide/ci.md", "utf8"));
 const recipe = (pattern: RegExp): string =>
   blocks.find(({ text }) => pattern.test(text))?.text ?? assert.fail(`${pattern}`);
 const scratch = mkdtempSync(join(tmpdir(), "faultline-recipes-"));
@@ -197,7 +199,7 @@ test("the tutorial and the GitLab, Jenkins and git bisect recipes install our pa
   runOrFail(parse(recipe(/^faultline:\n/)).faultline.script.join("\n"), folder, variables);
   assert.match(junit(), /failures="0" errors="0"/);
 
-  const tutorial = readPage("docs/tutorial.md", readFileSync("docs/tutorial.md", "utf8")).blocks;
+  const tutorial = readPage("docs/guide/tutorial.md", readFileSync("docs/guide/tutorial.md", "utf8")).blocks;
   const [setUp, plan] = [/^npm install/, /^# my-plan/].map(
     (start) => tutorial.find(({ text }) => start.test(text))?.text,
   );

@@ -40,7 +40,7 @@ before(() => {
 
 test("the package has the docs and the licence, and no tests", () => {
   const has = (path: string): boolean => existsSync(join(project, "node_modules/faultline", path));
-  assert.deepEqual(["docs/extending.md", "LICENSE", "dist/test"].map(has), [true, true, false]);
+  assert.deepEqual(["docs/guide/extending.md", "LICENSE", "dist/test"].map(has), [true, true, false]);
 });
 
 test("the installation takes less than 130 MB on a disk with 4 KiB blocks", (t) => {

@@ -10,7 +10,9 @@ import { metricScopeOf, steadyPlan } from "./load.ts";
 const FORM = /^\s*(\S+)\s+([+-]?)\s*(\d+(?:\.\d+)?)\s*%\s*$/;
 /** The largest limit, 1000 %. A greater difference needs no statistics. */
 const SHARE_MAX = 10;
-/** The default limits, as in docs/compare.md. The noisier a metric is from pair to pair, the wider its limit. */
+/**
+ * The default limits, as in docs/guide/benchmarks.md. The noisier a metric is from pair to pair, the wider its limit.
+ */
 const DEFAULT_PERCENT = { cpu: 5, p50: 20, p99: 50, capacity: -20, memory: 20 } as const;
 
 /** Server CPU per successful request, the metric that varies least between runs. */

@@ -46,7 +46,7 @@ const settings: z.ZodType<Settings> = z
 export const FAILPOINT: FaultKind<Settings> = {
   name: "failpoint",
   description:
-    "Arms a [failpoint](failpoints.md) and triggers it. A member that panics there is restarted on its data directory when the fault ends. This can outlast the fault's duration.",
+    "Arms a [failpoint](#failpoints) and triggers it. A member that panics there is restarted on its data directory when the fault ends. This can outlast the fault's duration.",
   settings,
   compacts: ({ point }) => triggerOf(point as PointName).compacts === true,
   usesFailpoints: () => true,

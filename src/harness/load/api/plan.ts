@@ -1,6 +1,6 @@
 /** The settings of the `api` workload, and the kinds of step that its clients take. */
 
-/** The default weight of each kind of step. docs/plans.md describes them. */
+/** The default weight of each kind of step. docs/reference/plans.md describes them. */
 export const DEFAULT_MIX = {
   put: 10,
   delete: 2,

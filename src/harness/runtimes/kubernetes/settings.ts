@@ -37,7 +37,7 @@ export function kubernetesSettings(options: KubernetesOptions, environment: Node
   const { volumeGibibytes = VOLUME_GIBIBYTES, startTimeoutMs = START_TIMEOUT_MS } = options;
   if (image === "")
     throw new PlanError(
-      `name faultline's image with --kube-image or ${IMAGE_VARIABLE}; docs/kubernetes.md says how to build and push it`,
+      `name faultline's image with --kube-image or ${IMAGE_VARIABLE}; docs/guide/kubernetes.md says how to build and push it`,
     );
   return { ...options, ...connection, image, volumeGibibytes, startTimeoutMs };
 }
