@@ -13,7 +13,7 @@ import { isExternal, type ProxyChoice, RATE_MAX, type Runtime } from "../../harn
 import { withThresholds } from "../../harness/plan/overrides.ts";
 import { formatTarget } from "../../harness/plan/target.ts";
 import { table } from "../../harness/report/ci/markdown.ts";
-import { formatRate } from "../../harness/report/format.ts";
+import { formatRate } from "../../harness/model/format.ts";
 import { type AccessOptions, accessArguments, targetOf } from "../../harness/run/access.ts";
 import { findPlan, loadPlanFile, readInputFile, readThresholdFile } from "../../harness/run/plan-file.ts";
 import { readMembers, workersOption } from "../run/scale-options.ts";

@@ -6,7 +6,7 @@ import { headlineOf } from "../../harness/model/outcome.ts";
 import type { Runtime } from "../../harness/model/plan.ts";
 import { VALUE_MAX_BYTES } from "../../harness/plan/schema.ts";
 import { table } from "../../harness/report/ci/markdown.ts";
-import { formatCount, formatDuration, formatMicros, formatRate } from "../../harness/report/format.ts";
+import { formatCount, formatDuration, formatMicros, formatRate } from "../../harness/model/format.ts";
 import { type AccessOptions, accessArguments, targetOf } from "../../harness/run/access.ts";
 import { clusterPlanText } from "../../harness/run/managed-cluster.ts";
 import { loadPlanText } from "../../harness/run/plan-file.ts";

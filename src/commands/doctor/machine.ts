@@ -5,7 +5,7 @@ import { dirname, join, resolve } from "node:path";
 import { reserveAddresses } from "../../harness/cluster/proxies.ts";
 import { filesystemOf, measureSyncs } from "../../harness/host/environment.ts";
 import { Ports } from "../../harness/host/ports.ts";
-import { formatDuration } from "../../harness/report/format.ts";
+import { formatDuration } from "../../harness/model/format.ts";
 import type { Prerequisite } from "./finding.ts";
 
 const QUICKSTART_MEMBERS = 3;

@@ -1,5 +1,5 @@
 /** Formats the evidence of prematurely expired leases for the terminal. */
-import { formatCount, formatCounts, formatDuration, formatTimestamp } from "../../harness/report/format.ts";
+import { formatCount, formatCounts, formatDuration, formatTimestamp } from "../../harness/model/format.ts";
 import {
   type LeaseEvidence,
   type LeaseFault,

@@ -14,7 +14,7 @@ import {
   formatRate,
   formatShare,
   NO_VALUE,
-} from "../../harness/report/format.ts";
+} from "../../harness/model/format.ts";
 import { classIn, type IntervalRow, intervalDetails, intervalRows } from "../../harness/report/run/intervals.ts";
 import type { LeaseEvidence } from "../../harness/report/run/lease-evidence.ts";
 import { comparisonTexts } from "../../harness/report/text/comparison.ts";

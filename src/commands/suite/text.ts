@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { SUITE_HISTORY_FILE } from "../../harness/history/suite-history.ts";
 import { type Evidence, evidenceOf } from "../../harness/model/outcome.ts";
 import { DASHBOARD_FILE } from "../../harness/report/dashboard/write.ts";
-import { formatDuration } from "../../harness/report/format.ts";
+import { formatDuration } from "../../harness/model/format.ts";
 import { hostNoiseText } from "../../harness/suite/host-probes.ts";
 import type { DecidedSuiteRun } from "../../harness/suite/outcome.ts";
 import { buildsText, markdownOfSuiteRun, metricRows } from "../../harness/suite/outputs.ts";

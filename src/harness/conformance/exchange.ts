@@ -1,7 +1,7 @@
 /** Classifies one response or error of the store, and renders the exchange that shows it. */
 import type { Method } from "../../base/codec.ts";
 import { GrpcError, StatusCode } from "../../grpc/status.ts";
-import { clip } from "../report/format.ts";
+import { clip } from "../model/format.ts";
 import { firstDifference, viewOf } from "./pattern.ts";
 import { type Exchange, type Json, RowEnded } from "./result.ts";
 

@@ -5,7 +5,7 @@
 import { groupBy } from "../../base/group-by.ts";
 import { partitionPoint } from "../../base/partition-point.ts";
 import { KV } from "../../proto/gen/rpc.ts";
-import { formatCount } from "../report/format.ts";
+import { formatCount } from "../model/format.ts";
 import { atLeast } from "./pattern.ts";
 import type { Probe } from "./probe.ts";
 import { afterPut, createTxn, deleteTxn, revisionOf, type Stored, updateTxn } from "./requests.ts";

@@ -1,7 +1,7 @@
 /** Compares a protobuf message with the fields that a row expects, and renders both for people. */
 import type { Codec } from "../../base/codec.ts";
 import { type FieldInfo, type MessageCodec, nameOfValue, valueIn } from "../../proto/wire.ts";
-import { clip } from "../report/format.ts";
+import { clip } from "../model/format.ts";
 import type { Json } from "./result.ts";
 
 const TEXT_MAX_CHARACTERS = 160;

@@ -23,7 +23,7 @@ import { isExternal, type Plan, SNAPSHOT } from "../model/plan.ts";
 import type { Starvation } from "../model/samples.ts";
 import { traitsOf } from "../model/store-traits.ts";
 import type { Registry } from "../registry.ts";
-import { formatCount, formatRate } from "../report/format.ts";
+import { formatCount, formatRate } from "../model/format.ts";
 import type { Progress } from "./hooks.ts";
 import type { Journal } from "./journal.ts";
 import { recoveryMsOf, verifyRecovery } from "./recovery.ts";

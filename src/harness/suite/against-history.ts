@@ -17,7 +17,7 @@ import {
   type SuiteEntry,
   type SuiteRun,
 } from "../model/suite-run.ts";
-import { formatChange, formatMetric } from "../report/format.ts";
+import { formatChange, formatMetric } from "../model/format.ts";
 import {
   acceptanceText,
   doubtText,

@@ -5,7 +5,7 @@ import { SIGNAL_EXITS } from "../model/exit.ts";
 import { type Evidence, evidenceOf, kindOfExitCode, type Outcome, statusOf } from "../model/outcome.ts";
 import { RUN_SUBJECT } from "../model/verdict.ts";
 import { detailedOutcome } from "../report/ci/run-result.ts";
-import { formatDuration } from "../report/format.ts";
+import { formatDuration } from "../model/format.ts";
 import type { Interruption } from "../run/hooks.ts";
 import type { Attempt } from "./attempt.ts";
 import { type ChildEnd, type RunReport, runChild } from "./child.ts";

@@ -1,6 +1,6 @@
 /** The progress line that is printed when a run of a suite ends. */
 import { EXIT } from "../model/exit.ts";
-import { formatDuration } from "../report/format.ts";
+import { formatDuration } from "../model/format.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
 import { outcomeOfEntry } from "./outcome.ts";
 import { detectedBug } from "./schedule.ts";

@@ -1,7 +1,7 @@
 /** Short texts of the reports and the terminal that readers could misread. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { formatChange } from "../../../src/harness/report/format.ts";
+import { formatChange } from "../../../src/harness/model/format.ts";
 import { eventText } from "../../../src/harness/report/text/event.ts";
 
 test("a fault's polled values are labelled as observed", () => {

@@ -9,7 +9,7 @@ import { evaluateRunThresholds, readThresholds } from "../../../src/harness/metr
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import type { Samples } from "../../../src/harness/model/samples.ts";
 import { embeddedJson, html } from "../../../src/harness/report/document/html.ts";
-import { formatDuration, formatRate, formatShare } from "../../../src/harness/report/format.ts";
+import { formatDuration, formatRate, formatShare } from "../../../src/harness/model/format.ts";
 import { exampleRun, HOSTILE } from "./example.ts";
 import { legendOf, pageOf, plotsOf, sectionOf, textOf } from "./pages.ts";
 import { failedCheck, partitionedRun, S } from "./partitioned-run.ts";

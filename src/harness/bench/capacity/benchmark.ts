@@ -5,7 +5,7 @@ import { RUN_FILES } from "../../history/run-files.ts";
 import type { CapacityResult } from "../../model/capacity.ts";
 import { statusOf } from "../../model/outcome.ts";
 import { isExternal } from "../../model/plan.ts";
-import { formatDuration } from "../../report/format.ts";
+import { formatDuration } from "../../model/format.ts";
 import { writeReport } from "../../report/run/write.ts";
 import { RunError } from "../../run/error.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";

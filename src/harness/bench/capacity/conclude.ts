@@ -5,7 +5,7 @@ import type { StopSignal } from "../../model/events.ts";
 import { decideOutcome, type Evidence, headlineOf, interruptEvidence } from "../../model/outcome.ts";
 import { isExternal } from "../../model/plan.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
-import { formatRate } from "../../report/format.ts";
+import { formatRate } from "../../model/format.ts";
 import { measuredText } from "../../report/text/threshold.ts";
 import { bottleneckOf } from "./bottleneck.ts";
 import { isRequirement } from "./design.ts";

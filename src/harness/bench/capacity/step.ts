@@ -5,7 +5,7 @@ import { isExternal, type Phase, type Plan } from "../../model/plan.ts";
 import type { LatencySummary, Samples } from "../../model/samples.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import { thresholdSubject, type Verdict } from "../../model/verdict.ts";
-import { formatCount, formatDuration } from "../../report/format.ts";
+import { formatCount, formatDuration } from "../../model/format.ts";
 import { measuredText } from "../../report/text/threshold.ts";
 import { median } from "../../stats/median.ts";
 import { isRequirement, OVERLOAD_THRESHOLD } from "./design.ts";

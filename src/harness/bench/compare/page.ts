@@ -4,7 +4,7 @@ import { statusOf } from "../../model/outcome.ts";
 import { htmlDocument } from "../../report/document/document.ts";
 import { type Html, html } from "../../report/document/html.ts";
 import { STYLE } from "../../report/document/style.ts";
-import { formatDuration, formatRate } from "../../report/format.ts";
+import { formatDuration, formatRate } from "../../model/format.ts";
 import { policyFor } from "../../report/run/scripts.ts";
 import { thresholdBadge } from "../../report/run/sections.ts";
 import { measuredText } from "../../report/text/threshold.ts";

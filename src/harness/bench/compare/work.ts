@@ -2,7 +2,7 @@
 
 import { OPERATION_CLASSES } from "../../model/operations.ts";
 import type { Evidence } from "../../model/outcome.ts";
-import { formatMetric } from "../../report/format.ts";
+import { formatMetric } from "../../model/format.ts";
 import { median } from "../../stats/median.ts";
 import { hodgesLehmann } from "../../stats/signed-rank.ts";
 import type { Pair } from "./comparison.ts";

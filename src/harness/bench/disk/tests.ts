@@ -3,7 +3,7 @@ import { Histogram } from "../../../base/histogram.ts";
 import { rankOf, samplesNeeded, summaryOf } from "../../metrics/percentiles.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import type { LatencySummary } from "../../model/samples.ts";
-import { formatCount, formatDuration } from "../../report/format.ts";
+import { formatCount, formatDuration } from "../../model/format.ts";
 
 /** The file that a test writes to. Both methods block until they are done. */
 export interface TestFile {

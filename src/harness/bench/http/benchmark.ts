@@ -6,7 +6,7 @@ import { membersCpuMicros } from "../../metrics/cpu.ts";
 import { STANDARD_PERCENTILES } from "../../model/metric.ts";
 import { decideOutcome, type Evidence, interruptEvidence, type Outcome } from "../../model/outcome.ts";
 import type { RequestSummary } from "../../model/samples.ts";
-import { formatCount, formatRate } from "../../report/format.ts";
+import { formatCount, formatRate } from "../../model/format.ts";
 import { RunError } from "../../run/error.ts";
 import { evidenceOfFailure, Series, type SeriesContext } from "../../run/series.ts";
 import { READ_MODES, type ReadMode } from "../read-modes/options.ts";

@@ -1,5 +1,5 @@
 /** Summarizes the read-modes benchmark in prose. */
-import { formatDuration } from "../../report/format.ts";
+import { formatDuration } from "../../model/format.ts";
 import type { ModeMetrics } from "./metrics.ts";
 import { READ_MODES } from "./options.ts";
 

@@ -1,6 +1,6 @@
 /** The result table of the read-modes benchmark, for the terminal, Markdown and HTML. */
 
-import { formatCount, formatDuration, formatMicros, formatShare, NO_VALUE } from "../../report/format.ts";
+import { formatCount, formatDuration, formatMicros, formatShare, NO_VALUE } from "../../model/format.ts";
 import { intervalText } from "../../report/text/comparison.ts";
 import { latencyText } from "../../report/text/indicative.ts";
 import type { ModeMetrics } from "./metrics.ts";

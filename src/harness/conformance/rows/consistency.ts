@@ -2,7 +2,7 @@
 import { op } from "../../../client/txn.ts";
 import type { RangeResponse, TxnResponse } from "../../../proto/gen/etcdserverpb.ts";
 import { KV } from "../../../proto/gen/rpc.ts";
-import { formatCount } from "../../report/format.ts";
+import { formatCount } from "../../model/format.ts";
 import { BackgroundLoad, LoadBudget, tasks, WRITERS } from "../load.ts";
 import { atLeast, Matcher, textOf } from "../pattern.ts";
 import type { Probe } from "../probe.ts";

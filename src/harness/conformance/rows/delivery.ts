@@ -2,7 +2,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { WatchResponse } from "../../../proto/gen/etcdserverpb.ts";
 import { Watch } from "../../../proto/gen/rpc.ts";
-import { formatCount } from "../../report/format.ts";
+import { formatCount } from "../../model/format.ts";
 import { BackgroundLoad, type Write } from "../load.ts";
 import { atLeast, firstDifference, Matcher } from "../pattern.ts";
 import type { Probe } from "../probe.ts";

@@ -3,7 +3,7 @@ import { op } from "../../../client/txn.ts";
 import { GrpcError } from "../../../grpc/status.ts";
 import type { TxnResponse } from "../../../proto/gen/etcdserverpb.ts";
 import { KV } from "../../../proto/gen/rpc.ts";
-import { formatCount } from "../../report/format.ts";
+import { formatCount } from "../../model/format.ts";
 import { RunError } from "../../run/error.ts";
 import { LoadBudget, tasks, WRITERS } from "../load.ts";
 import { textOf } from "../pattern.ts";

@@ -5,7 +5,7 @@ import { standardName } from "../../model/metric.ts";
 import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable, type Row } from "../document/table.ts";
-import { formatChange, formatCount } from "../format.ts";
+import { formatChange, formatCount } from "../../model/format.ts";
 import { acceptanceText, doubtText, levelStartOf, levelText, onsetText, regressionSize } from "../text/regression.ts";
 import { dayOf } from "./text.ts";
 

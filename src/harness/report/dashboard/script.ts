@@ -102,7 +102,7 @@ const SELECTION_SCRIPT = `
 export function dashboardScript(): string {
   return `"use strict";
 (() => {
-${codeOf("../format.js")}${codeOf("../../../base/shell-word.js")}${UNPACKING}${SELECTION_SCRIPT}})();
+${codeOf("../../model/format.js")}${codeOf("../../../base/shell-word.js")}${UNPACKING}${SELECTION_SCRIPT}})();
 `;
 }
 

@@ -2,7 +2,7 @@
 import { kindOfExitCode, statusOf } from "../../model/outcome.ts";
 import type { SuiteEntry, SuiteRun } from "../../model/suite-run.ts";
 import type { Html } from "../document/html.ts";
-import { formatChange, isLarge } from "../format.ts";
+import { formatChange, isLarge } from "../../model/format.ts";
 import { statusBadge } from "../run/sections.ts";
 
 const DAYS = ["Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"];

@@ -4,7 +4,7 @@ import { type Metric, type MetricName, splitMetricName } from "../../model/metri
 import { OPERATIONS } from "../../model/operations.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable, type Row } from "../document/table.ts";
-import { formatChange, formatMetric, NO_VALUE } from "../format.ts";
+import { formatChange, formatMetric, NO_VALUE } from "../../model/format.ts";
 import { differenceOf, type RunDifference } from "./noise.ts";
 import type { RunPair } from "./runs.ts";
 

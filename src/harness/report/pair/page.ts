@@ -2,7 +2,7 @@
 import { busyHost } from "../../metrics/indicative.ts";
 import { reportPage } from "../document/frame.ts";
 import { type Html, html } from "../document/html.ts";
-import { formatDuration } from "../format.ts";
+import { formatDuration } from "../../model/format.ts";
 import { indicativeBadge, statusBadge } from "../run/sections.ts";
 import { formatTarget } from "../text/target.ts";
 import { distributionCharts, timeCharts } from "./charts.ts";

@@ -1,5 +1,5 @@
 /** Maps values to positions, and chooses and formats the ticks of an axis. */
-import { formatCount, formatMetric, formatTimestamp } from "../format.ts";
+import { formatCount, formatMetric, formatTimestamp } from "../../model/format.ts";
 import type { Axis, Range, Unit } from "./model.ts";
 
 export interface Scale extends Range {

@@ -7,7 +7,7 @@ import { openHistory } from "../../history/reader.ts";
 import { historyOf, RUN_FILES, readEvents, readSamples, readVerdict } from "../../history/run-files.ts";
 import { isSliceEvent } from "../../model/events.ts";
 import type { OperationRecord } from "../../model/history.ts";
-import { formatTimestamp } from "../format.ts";
+import { formatTimestamp } from "../../model/format.ts";
 import { eventText } from "../text/event.ts";
 import { readMemberLog } from "./member-log.ts";
 

@@ -4,7 +4,7 @@ import { OPERATIONS, type OperationClass } from "../../model/operations.ts";
 import type { ClassSummary, LatencySummary, NamedIntervalSummary, Samples } from "../../model/samples.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable, folded, type Row } from "../document/table.ts";
-import { formatCount, formatDuration, formatMicros, formatRate, formatShare } from "../format.ts";
+import { formatCount, formatDuration, formatMicros, formatRate, formatShare } from "../../model/format.ts";
 import { latencyText, MARK_LEGEND } from "../text/indicative.ts";
 
 /** One interval as the report and the terminal display it. */

@@ -4,7 +4,7 @@ import { statusOf } from "../../model/outcome.ts";
 import type { ClassSummary, RequestSummary, Samples } from "../../model/samples.ts";
 import { checkSubject, type Verdict } from "../../model/verdict.ts";
 import { type Html, html } from "../document/html.ts";
-import { formatCount, formatDuration, formatRate, formatShare, formatTimestamp, NO_VALUE } from "../format.ts";
+import { formatCount, formatDuration, formatRate, formatShare, formatTimestamp, NO_VALUE } from "../../model/format.ts";
 import { comparisonTexts, onlyClassOf } from "../text/comparison.ts";
 import { indicativeText, latencyText } from "../text/indicative.ts";
 import { formatTarget } from "../text/target.ts";

@@ -14,7 +14,7 @@ import {
   type Timeline,
 } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
-import { formatDuration } from "../format.ts";
+import { formatDuration } from "../../model/format.ts";
 import { type LegendKey, type LimitLine, type Plot, type PlotSeries, seriesColour } from "../plot/model.ts";
 import { completeBuckets } from "./chart-parts.ts";
 

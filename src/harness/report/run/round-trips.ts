@@ -2,7 +2,7 @@
 import type { RunEvent } from "../../model/events.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable, type Row } from "../document/table.ts";
-import { formatDuration } from "../format.ts";
+import { formatDuration } from "../../model/format.ts";
 
 const WHEN = ["before", "during", "after"] as const;
 

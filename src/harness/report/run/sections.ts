@@ -12,7 +12,7 @@ import { THRESHOLD_STATUS, type ThresholdResult } from "../../model/threshold.ts
 import { CHECK_STATUS, type Verdict, type VerdictKind } from "../../model/verdict.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable, factTable, folded } from "../document/table.ts";
-import { formatCount, formatDuration, formatMetric, formatShare, formatTimestamp } from "../format.ts";
+import { formatCount, formatDuration, formatMetric, formatShare, formatTimestamp } from "../../model/format.ts";
 import { eventText } from "../text/event.ts";
 import { formatTarget } from "../text/target.ts";
 import { measuredText } from "../text/threshold.ts";

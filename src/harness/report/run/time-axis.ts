@@ -3,7 +3,7 @@ import type { RunEvent } from "../../model/events.ts";
 import { FINAL_PHASE } from "../../model/history.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
-import { clip } from "../format.ts";
+import { clip } from "../../model/format.ts";
 import type { Axis, Band, Mark } from "../plot/model.ts";
 import { faultSpans } from "./chart-parts.ts";
 import { incidentsOf } from "./incidents/incidents.ts";

@@ -1,6 +1,6 @@
 /** Describes run events for the report's timeline and the terminal. */
 import type { RunEvent } from "../../model/events.ts";
-import { formatCounts, formatDuration, formatFaultMetric } from "../format.ts";
+import { formatCounts, formatDuration, formatFaultMetric } from "../../model/format.ts";
 import { faultMetricLabel } from "./fault-metric-labels.ts";
 
 /** A one-line description of an event. */

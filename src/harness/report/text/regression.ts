@@ -2,7 +2,7 @@
 import type { MetricPoint, MetricSeries, Regression, SeriesRun } from "../../metrics/trends/standing.ts";
 import { FLOORS, hostKind } from "../../metrics/trends/trends.ts";
 import { testedBuild } from "../../model/suite-run.ts";
-import { formatChange, formatMetric } from "../format.ts";
+import { formatChange, formatMetric } from "../../model/format.ts";
 
 /** The logarithmic size, for sorting. */
 export function regressionSize({ before, after }: Regression): number {

@@ -1,6 +1,6 @@
 /** The words and the table of a capacity search, for the terminal, Markdown and the HTML report alike. */
 import type { Capacity, Cell, RateStep } from "../../../model/capacity.ts";
-import { formatCount, formatDuration, formatRate, NO_VALUE } from "../../../report/format.ts";
+import { formatCount, formatDuration, formatRate, NO_VALUE } from "../../../model/format.ts";
 
 /** What limited a search, if not the store. */
 export const LIMITS = {

@@ -6,7 +6,7 @@ import { partitionPoint } from "../../../../base/partition-point.ts";
 import { count } from "../../../checks/findings.ts";
 import type { Span } from "../../../metrics/intervals.ts";
 import { type Html, html } from "../../document/html.ts";
-import { clip, formatDuration, formatTimestamp } from "../../format.ts";
+import { clip, formatDuration, formatTimestamp } from "../../../model/format.ts";
 import { annotations } from "../../plot/annotations.ts";
 import type { Axis } from "../../plot/model.ts";
 import { clamp, percent } from "../../plot/scale.ts";

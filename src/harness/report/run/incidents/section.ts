@@ -6,7 +6,7 @@ import type { Samples } from "../../../model/samples.ts";
 import type { Finding } from "../../../model/verdict.ts";
 import type { Section } from "../../document/frame.ts";
 import { type Html, html } from "../../document/html.ts";
-import { clip, formatCount, formatTimestamp } from "../../format.ts";
+import { clip, formatCount, formatTimestamp } from "../../../model/format.ts";
 import { faultBands, leaderMarks } from "../time-axis.ts";
 import { commandsFor } from "./commands.ts";
 import { counterexampleFigure, REASON_MAX_CHARACTERS } from "./counterexample.ts";

@@ -2,7 +2,7 @@
 
 import { stepOf } from "../../../checks/steps.ts";
 import { type Html, html } from "../../document/html.ts";
-import { clip, formatCount, formatDuration } from "../../format.ts";
+import { clip, formatCount, formatDuration } from "../../../model/format.ts";
 import { plotGroup } from "../../plot/figure.ts";
 import type { Axis, Lane, LegendKey, PlotSpan, Range } from "../../plot/model.ts";
 import { clamp } from "../../plot/scale.ts";

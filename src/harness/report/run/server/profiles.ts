@@ -12,7 +12,7 @@ import type { MemberSamples } from "../../../model/server.ts";
 import { hrefOf } from "../../document/document.ts";
 import { type Html, html } from "../../document/html.ts";
 import { dataTable } from "../../document/table.ts";
-import { clip, formatCount, formatDuration } from "../../format.ts";
+import { clip, formatCount, formatDuration } from "../../../model/format.ts";
 
 const FUNCTIONS_MAX = 15;
 const NAME_MAX_LENGTH = 200;

@@ -7,7 +7,7 @@ import type { Samples } from "../../../model/samples.ts";
 import type { ServerSamples } from "../../../model/server.ts";
 import { type Html, html } from "../../document/html.ts";
 import { dataTable, type Row } from "../../document/table.ts";
-import { formatBytes, formatCount, formatDuration, formatShare, NO_VALUE } from "../../format.ts";
+import { formatBytes, formatCount, formatDuration, formatShare, NO_VALUE } from "../../../model/format.ts";
 import { plotGroup } from "../../plot/figure.ts";
 import type { Axis } from "../../plot/model.ts";
 import { tickText } from "../../plot/scale.ts";

@@ -2,8 +2,8 @@
  * Formats numbers for reports and the terminal. This file may import only types, because the dashboard's script embeds
  * it.
  */
-import type { FaultMetric } from "../model/events.ts";
-import type { Metric } from "../model/metric.ts";
+import type { FaultMetric } from "./events.ts";
+import type { Metric } from "./metric.ts";
 
 /** Shown in place of a value that is missing or has too few samples. */
 export const NO_VALUE = "–";
