@@ -8,12 +8,12 @@ import { prepareCapacity, type SearchSubject } from "../../harness/bench/capacit
 import { isGridded, SUMMARY_COLUMNS, summaryRow } from "../../harness/bench/capacity/report/text.ts";
 import type { BenchTarget } from "../../harness/bench/target.ts";
 import type { Capacity } from "../../harness/model/capacity.ts";
+import { formatRate } from "../../harness/model/format.ts";
 import { headlineOf, withEvidence } from "../../harness/model/outcome.ts";
 import { isExternal, type ProxyChoice, RATE_MAX, type Runtime } from "../../harness/model/plan.ts";
 import { withThresholds } from "../../harness/plan/overrides.ts";
 import { formatTarget } from "../../harness/plan/target.ts";
 import { table } from "../../harness/report/ci/markdown.ts";
-import { formatRate } from "../../harness/model/format.ts";
 import { type AccessOptions, accessArguments, targetOf } from "../../harness/run/access.ts";
 import { findPlan, loadPlanFile, readInputFile, readThresholdFile } from "../../harness/run/plan-file.ts";
 import { readMembers, workersOption } from "../run/scale-options.ts";

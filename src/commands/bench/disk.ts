@@ -1,9 +1,9 @@
 /** `faultline bench disk DIR`: its options and its output. */
 import type { Command } from "commander";
 import { benchmarkDisk } from "../../harness/bench/disk/benchmark.ts";
+import { formatBytes, formatCount, formatDuration } from "../../harness/model/format.ts";
 import { evidenceOf, headlineOf } from "../../harness/model/outcome.ts";
 import { table } from "../../harness/report/ci/markdown.ts";
-import { formatBytes, formatCount, formatDuration } from "../../harness/model/format.ts";
 import { parseTime } from "../shared/option-values.ts";
 import { evidenceLines, statusLine } from "../shared/outcome-text.ts";
 import { addOutputOptions, type OutputOptions, publishResult } from "../shared/outputs.ts";

@@ -2,11 +2,11 @@
 import type { Command } from "commander";
 import { benchmarkHttp, type HttpMeasurement } from "../../harness/bench/http/benchmark.ts";
 import type { BenchTarget } from "../../harness/bench/target.ts";
+import { formatCount, formatDuration, formatMicros, formatRate } from "../../harness/model/format.ts";
 import { headlineOf } from "../../harness/model/outcome.ts";
 import type { Runtime } from "../../harness/model/plan.ts";
 import { VALUE_MAX_BYTES } from "../../harness/plan/schema.ts";
 import { table } from "../../harness/report/ci/markdown.ts";
-import { formatCount, formatDuration, formatMicros, formatRate } from "../../harness/model/format.ts";
 import { type AccessOptions, accessArguments, targetOf } from "../../harness/run/access.ts";
 import { clusterPlanText } from "../../harness/run/managed-cluster.ts";
 import { loadPlanText } from "../../harness/run/plan-file.ts";

@@ -3,8 +3,8 @@
 import type { Calibration } from "../../harness/bench/compare/calibration.ts";
 import type { Comparison } from "../../harness/bench/compare/comparison.ts";
 import { buildTexts, changeCells, mainOthers, namesOf, signed, syncText } from "../../harness/bench/compare/text.ts";
-import { evidenceOf } from "../../harness/model/outcome.ts";
 import { formatDuration, formatRate } from "../../harness/model/format.ts";
+import { evidenceOf } from "../../harness/model/outcome.ts";
 import { evidenceLines, statusLine } from "../shared/outcome-text.ts";
 import { formatTable } from "../shared/table.ts";
 

@@ -1,7 +1,9 @@
 /** `faultline inspect <data-dir>`: prints a member's WAL records and snapshots. */
+
 import { existsSync } from "node:fs";
 import type { Command } from "commander";
 import { EXIT } from "../../harness/model/exit.ts";
+import { plural } from "../../harness/model/format.ts";
 import { CommandError } from "../shared/exit.ts";
 import { print } from "../shared/print.ts";
 import { type Inspection, inspectMember, memberFolderOf } from "./read.ts";
@@ -64,7 +66,7 @@ function row(cells: readonly (string | number)[]): string {
 }
 
 function endOf({ end, records }: Inspection): string {
-  const count = `${records.length} ${records.length === 1 ? "record" : "records"}`;
+  const count = plural(records.length, "record");
   if (end === null) return `${count} before the corruption`;
   if (end.kind === "torn")
     return `${count}; incomplete batch at offset ${end.offset}: being written, or torn (a restart truncates ${end.droppedBytes} bytes)`;

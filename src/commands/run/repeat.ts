@@ -1,7 +1,7 @@
 /** What `faultline run --repeat N` prints: a line for each run, then the outcome and the failure rate. */
 import { EXIT } from "../../harness/model/exit.ts";
-import { headlineOf } from "../../harness/model/outcome.ts";
 import { formatCount, formatDuration } from "../../harness/model/format.ts";
+import { headlineOf } from "../../harness/model/outcome.ts";
 import type { RepeatedRun, RepeatResult } from "../../harness/run/repeat.ts";
 import { statusLine } from "../shared/outcome-text.ts";
 import type { CommandResult } from "../shared/outputs.ts";

@@ -2,11 +2,6 @@
 
 import { findingLines } from "../../harness/checks/findings.ts";
 import { labelledBuildText } from "../../harness/model/build.ts";
-import { OPERATIONS, type OperationClass } from "../../harness/model/operations.ts";
-import { evidenceOf } from "../../harness/model/outcome.ts";
-import type { ClassSummary, Samples } from "../../harness/model/samples.ts";
-import { traitNotes, traitsOf } from "../../harness/model/store-traits.ts";
-import type { Verdict } from "../../harness/model/verdict.ts";
 import {
   formatCount,
   formatDuration,
@@ -15,6 +10,11 @@ import {
   formatShare,
   NO_VALUE,
 } from "../../harness/model/format.ts";
+import { OPERATIONS, type OperationClass } from "../../harness/model/operations.ts";
+import { evidenceOf } from "../../harness/model/outcome.ts";
+import type { ClassSummary, Samples } from "../../harness/model/samples.ts";
+import { traitNotes, traitsOf } from "../../harness/model/store-traits.ts";
+import type { Verdict } from "../../harness/model/verdict.ts";
 import { classIn, type IntervalRow, intervalDetails, intervalRows } from "../../harness/report/run/intervals.ts";
 import type { LeaseEvidence } from "../../harness/report/run/lease-evidence.ts";
 import { comparisonTexts } from "../../harness/report/text/comparison.ts";

@@ -1,6 +1,8 @@
 /** `faultline sim`: runs the deterministic simulator on many seeds, or traces or shrinks one. */
+
 import { type Command, InvalidArgumentError } from "commander";
 import { EXIT } from "../../harness/model/exit.ts";
+import { formatCount } from "../../harness/model/format.ts";
 import {
   decideOutcome,
   type Evidence,
@@ -199,7 +201,7 @@ function exitCode(failed: boolean, undecided: boolean): number {
 function parseCount(text: string): number {
   const count = Number(text);
   if (!Number.isSafeInteger(count) || count < 1 || count > SEEDS_MAX)
-    throw new InvalidArgumentError(`expected an integer from 1 to ${SEEDS_MAX.toLocaleString("en")}.`);
+    throw new InvalidArgumentError(`expected an integer from 1 to ${formatCount(SEEDS_MAX)}.`);
   return count;
 }
 

@@ -1,4 +1,5 @@
 /** Adds up the results of many seeds, for the terminal and for `--json`. */
+import { formatCount } from "../../harness/model/format.ts";
 import type { SeedResult } from "../../sim/model.ts";
 import { formatTable } from "../shared/table.ts";
 
@@ -100,15 +101,15 @@ export function summaryText(summary: SimSummary, base: number): string {
   const { ok, failed, unknown } = totals.operations;
   const mean = Math.round((ok + failed + unknown) / Math.max(1, summary.seeds));
   const table = (counts: Readonly<Record<string, number>>): string[][] =>
-    Object.entries(counts).map(([name, count]) => [`  ${labelOf(name)}`, count.toLocaleString("en")]);
+    Object.entries(counts).map(([name, count]) => [`  ${labelOf(name)}`, formatCount(count)]);
   const rows = [["faults"], ...table(totals.faults), ["coverage"], ...table(totals.coverage)];
   const undecided = summary.undecided.length > 0 ? `, ${summary.undecided.length} inconclusive checks` : "";
   return [
     formatTable(rows),
     ...summary.undecided,
     `${summary.seeds} seeds from ${base}: ${summary.failures.length} failed${undecided}`,
-    `${(totals.simulatedSeconds / 3600).toFixed(1)} simulated hours in ${totals.wallSeconds.toFixed(1)} s, ${totals.seedsPerMinute.toFixed(0)} seeds per minute, ${totals.events.toLocaleString("en")} events`,
-    `${(ok + failed + unknown).toLocaleString("en")} operations (${ok.toLocaleString("en")} ok, ${failed.toLocaleString("en")} failed, ${unknown.toLocaleString("en")} unknown); per seed: mean ${mean}, min ${totals.operationsMin}`,
+    `${(totals.simulatedSeconds / 3600).toFixed(1)} simulated hours in ${totals.wallSeconds.toFixed(1)} s, ${totals.seedsPerMinute.toFixed(0)} seeds per minute, ${formatCount(totals.events)} events`,
+    `${(ok + failed + unknown).toLocaleString("en")} operations (${formatCount(ok)} ok, ${formatCount(failed)} failed, ${formatCount(unknown)} unknown); per seed: mean ${mean}, min ${totals.operationsMin}`,
   ].join("\n");
 }
 

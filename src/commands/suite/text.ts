@@ -1,9 +1,9 @@
 /** Formats the result of `suite` and `merge` for the terminal, and for the JSON, JUnit and Markdown outputs. */
 import { join } from "node:path";
 import { SUITE_HISTORY_FILE } from "../../harness/history/suite-history.ts";
+import { formatDuration } from "../../harness/model/format.ts";
 import { type Evidence, evidenceOf } from "../../harness/model/outcome.ts";
 import { DASHBOARD_FILE } from "../../harness/report/dashboard/write.ts";
-import { formatDuration } from "../../harness/model/format.ts";
 import { hostNoiseText } from "../../harness/suite/host-probes.ts";
 import type { DecidedSuiteRun } from "../../harness/suite/outcome.ts";
 import { buildsText, markdownOfSuiteRun, metricRows } from "../../harness/suite/outputs.ts";

@@ -1,8 +1,10 @@
 /** Checks that authorized users are never rejected and that unauthenticated clients always are. */
+
 import { Operations } from "../history/operations.ts";
 import { exemptMembers } from "../model/exempt.ts";
+import { plural } from "../model/format.ts";
 import { FINAL_PHASE } from "../model/history.ts";
-import { count, Findings } from "./findings.ts";
+import { Findings } from "./findings.ts";
 import type { CheckKind } from "./kind.ts";
 
 /**
@@ -61,16 +63,16 @@ export const AUTH: CheckKind = {
     const last = observations.at(-1);
     // Only the `observed` event shows that auth was enabled. The history alone does not record that.
     if (last === undefined)
-      return findings.result(AUTH, 0, "unknown", `${count(findings.total, "authorized request")} rejected.`);
+      return findings.result(AUTH, 0, "unknown", `${plural(findings.total, "authorized request")} rejected.`);
     const exempt = exemptMembers(events, Object.keys(last.members));
     const required = Object.entries(last.members).flatMap(([name, response]) =>
       exempt.includes(name) ? [] : [response],
     );
-    const refused = `${count(required.filter((response) => response === REFUSED).length, "member")} rejected an unauthenticated client`;
+    const refused = `${plural(required.filter((response) => response === REFUSED).length, "member")} rejected an unauthenticated client`;
     const summary =
       findings.total > 0
-        ? `${count(findings.total, "access control violation")}.`
-        : `${count(served, "authorized request")} served; ${refused}.`;
+        ? `${plural(findings.total, "access control violation")}.`
+        : `${plural(served, "authorized request")} served; ${refused}.`;
     return findings.result(AUTH, served, required.includes(null) ? "unknown" : "valid", summary);
   },
 };

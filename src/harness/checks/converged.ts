@@ -1,10 +1,12 @@
 /** Checks that the cluster converges after the faults, and that no acknowledged write was lost. */
+
 import type { RunEvent } from "../model/events.ts";
 import { exemptMembers } from "../model/exempt.ts";
+import { plural } from "../model/format.ts";
 import { FINAL_PHASE } from "../model/history.ts";
 import type { Finding } from "../model/verdict.ts";
 import { lacksWrites } from "../plan/checks.ts";
-import { count, Findings, NO_QUORUM } from "./findings.ts";
+import { Findings, NO_QUORUM } from "./findings.ts";
 import type { ModelCheckKind } from "./kind.ts";
 import type { HistoryIndex } from "./log/evidence.ts";
 
@@ -33,10 +35,10 @@ export const CONVERGED: ModelCheckKind = {
       exempt.length === 0 ? "all members" : `all members except ${exempt.join(", ")}, which refused to start,`;
     const checked = evidence.writes.length;
     const result = analysis.result(CONVERGED, {
-      scope: count(checked, "acknowledged write"),
+      scope: plural(checked, "acknowledged write"),
       success: `none lost, and ${who} reached ${evidence.isExclusive ? "the same revision" : `rev ${last}`}`,
       checked,
-      doubt: doubt ?? (unread > 0 ? `${count(unread, "written key")} had no final read` : null),
+      doubt: doubt ?? (unread > 0 ? `${plural(unread, "written key")} had no final read` : null),
       findings,
     });
     if (members.length > 0 || result.verdict === "invalid") return result;

@@ -1,6 +1,8 @@
-/** Collects a check's findings, and formats operations, times and counts for their texts. */
+/** Collects a check's findings, and puts them into sentences. */
+
 import { partitionPoint } from "../../base/partition-point.ts";
 import type { RunEvent } from "../model/events.ts";
+import { formatCount, formatTimestamp, plural } from "../model/format.ts";
 import type { OperationRecord } from "../model/history.ts";
 import type { CheckResult, CounterexampleStep, Finding, VerdictKind } from "../model/verdict.ts";
 import type { CheckKind, CheckReport } from "./kind.ts";
@@ -129,7 +131,7 @@ export function resultOf(kind: CheckKind, report: CheckResult | CheckReport): Ch
   if ("verdict" in report) return report;
   const findings = new Findings();
   for (const { text, operations = [], atNs = null } of report.findings) findings.addFinding({ text, operations, atNs });
-  const counts = `${count(findings.total, "violation")} in ${report.checked.toLocaleString("en-US")} checked.`;
+  const counts = `${plural(findings.total, "violation")} in ${formatCount(report.checked)} checked.`;
   return findings.result(kind, report.checked, "valid", report.summary ?? counts);
 }
 
@@ -145,11 +147,11 @@ export function findingLines({
 }: Finding): string[] {
   const listed = (counts: Readonly<Record<string, number>>): string =>
     Object.entries(counts)
-      .map(([name, number]) => `${name} (${number.toLocaleString("en-US")})`)
+      .map(([name, number]) => `${name} (${formatCount(number)})`)
       .join(", ");
   const { steps = [], conflict } = counterexample ?? {};
   const context = steps.filter((_, at) => at !== conflict?.wrong && at !== conflict?.against);
-  const where = `  ${count(times, "time")}. Members: ${listed(byMember)}. Active faults: ${listed(byFault)}.`;
+  const where = `  ${plural(times, "time")}. Members: ${listed(byMember)}. Active faults: ${listed(byFault)}.`;
   return [
     text,
     ...context.map((step) => `  Also: ${sentenceOf(step)}.`),
@@ -159,30 +161,9 @@ export function findingLines({
 
 /** For example: "client 7's get k12 (n1, 14.203 s) returned k12 = 9 (mod revision 812, version 3) at revision 815". */
 export function sentenceOf({ actor, request, member, startNs, outcome, response }: CounterexampleStep): string {
-  if (request === "watch") return `${actor} (${member}, ${timestamp(startNs)}) received ${response}`;
+  if (request === "watch") return `${actor} (${member}, ${formatTimestamp(startNs)}) received ${response}`;
   const result = outcome === "ok" ? "returned" : outcome === "failed" ? "failed with" : "had an unknown outcome after";
-  return `${actor}'s ${request} (${member}, ${timestamp(startNs)}) ${result} ${outcome === "ok" ? response : `"${response}"`}`;
-}
-
-/** A count with its noun: "3 reads", "1 read". */
-export function count(number: number, noun: string): string {
-  return `${number.toLocaleString("en-US")} ${noun}${number === 1 ? "" : "s"}`;
-}
-
-/** A count of anomalies: "1 anomaly", "3 anomalies". */
-export function anomalies(number: number): string {
-  return number === 1 ? "1 anomaly" : `${number.toLocaleString("en-US")} anomalies`;
-}
-
-/** A time since the start of the run: "14.203 s". */
-export function timestamp(ns: number): string {
-  return `${(ns / 1e9).toFixed(3)} s`;
-}
-
-/** A duration with two or three significant digits: "3.1 s", "41 ms", "0.2 ms". */
-export function duration(ns: number): string {
-  if (ns >= 1e9) return `${(ns / 1e9).toFixed(1)} s`;
-  return ns >= 1e7 ? `${Math.round(ns / 1e6)} ms` : `${(ns / 1e6).toFixed(ns >= 1e5 ? 1 : 3)} ms`;
+  return `${actor}'s ${request} (${member}, ${formatTimestamp(startNs)}) ${result} ${outcome === "ok" ? response : `"${response}"`}`;
 }
 
 /** The summary of a check of the final state when faults permitted a majority of the members to refuse to start. */

@@ -2,10 +2,11 @@
 
 import { Operations } from "../history/operations.ts";
 import { exemptMembers } from "../model/exempt.ts";
+import { plural } from "../model/format.ts";
 import { compactionOf, hashesDiverge } from "../model/hashes.ts";
 import { traitsOf } from "../model/store-traits.ts";
 import { lacksWrites } from "../plan/checks.ts";
-import { count, Findings, NO_QUORUM } from "./findings.ts";
+import { Findings, NO_QUORUM } from "./findings.ts";
 import type { CheckKind } from "./kind.ts";
 import { rowsWhere } from "./rows.ts";
 
@@ -61,7 +62,7 @@ export const HASHES: CheckKind = {
       );
     if (unresponsive.length > 0)
       return findings.result(HASHES, writes, "unknown", `${unresponsive.join(", ")} did not report a hash.`);
-    const scope = `${count(members.length, "member")} after ${count(writes, "acknowledged write")}`;
+    const scope = `${plural(members.length, "member")} after ${plural(writes, "acknowledged write")}`;
     return findings.result(HASHES, writes, "valid", `Equal hashes on ${scope}.`);
   },
 };

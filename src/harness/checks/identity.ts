@@ -1,10 +1,11 @@
 /** Checks the cluster id, member id and term in response headers. */
+
 import { groupBy } from "../../base/group-by.ts";
 import { partitionPoint } from "../../base/partition-point.ts";
 import type { RunEvent } from "../model/events.ts";
+import { formatTimestamp } from "../model/format.ts";
 import type { IdentityRecord } from "../model/history.ts";
 import type { Finding } from "../model/verdict.ts";
-import { timestamp } from "./findings.ts";
 import { anomaly } from "./record-finding.ts";
 
 const FIELDS = { clusterId: "cluster id", memberId: "member id", term: "term" } as const;
@@ -25,7 +26,7 @@ export function identityAnomalies(records: readonly IdentityRecord[], events: re
     to: IdentityRecord,
   ) => {
     const said = (one: IdentityRecord): string =>
-      `${one.member} reported ${FIELDS[field]} ${one[field]} at ${timestamp(one.endNs)}`;
+      `${one.member} reported ${FIELDS[field]} ${one[field]} at ${formatTimestamp(one.endNs)}`;
     found.push(anomaly("Identity", name)(`${name}: ${said(wrong)}, after ${said(to)}`, wrong, to));
   };
   const sorted = records.toSorted((a, b) => a.endNs - b.endNs);

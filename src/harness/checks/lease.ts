@@ -2,13 +2,15 @@
  * Checks that no lease expires or is granted again before its acknowledged TTL has passed, returns after its end, or
  * has a wrong TTL.
  */
+
 import { groupBy } from "../../base/group-by.ts";
 import type { RunEvent } from "../model/events.ts";
+import { formatCount, formatRoughDuration, formatTimestamp, plural } from "../model/format.ts";
 import type { LeaseRecord } from "../model/history.ts";
 import { traitsOf } from "../model/store-traits.ts";
 import type { CheckResult, Finding } from "../model/verdict.ts";
 import { lacksWorkload } from "../plan/checks.ts";
-import { count, duration, Findings, timestamp } from "./findings.ts";
+import { Findings } from "./findings.ts";
 import type { CheckKind } from "./kind.ts";
 import { type Lifetime, lifetimesOf } from "./lease-lifetimes.ts";
 import { anomaly } from "./record-finding.ts";
@@ -82,10 +84,10 @@ export function checkLease(
   }
   const renewals = records.filter(isRenewal);
   const granted = renewals.filter(({ action }) => action === "grant").length;
-  const others = findings.total === early ? "" : `; ${count(findings.total - early, "other violation")}`;
+  const others = findings.total === early ? "" : `; ${plural(findings.total - early, "other violation")}`;
   const summary =
-    `${count(granted, "lease")} granted, ${count(renewals.length - granted, "keepalive")} acknowledged; ` +
-    `${count(expired, "lease")} expired, ${early === 0 ? "none" : early.toLocaleString("en-US")} of them early${others}.`;
+    `${plural(granted, "lease")} granted, ${plural(renewals.length - granted, "keepalive")} acknowledged; ` +
+    `${plural(expired, "lease")} expired, ${early === 0 ? "none" : formatCount(early)} of them early${others}.`;
   return findings.result(LEASE, renewals.length - granted, granted < planned ? "unknown" : "valid", summary);
 }
 
@@ -161,8 +163,8 @@ function earlyExpiry({ records: own, mayRestart }: Lifetime, terms: Terms): Earl
 
 function prematureFinding({ lease, acknowledged, gone }: EarlyExpiry): Finding {
   const text =
-    `lease ${lease} was gone at ${timestamp(gone.endNs)} (${gone.member}), ${duration(untilNs(acknowledged) - gone.endNs)} early: ` +
-    `${acknowledged.member} acknowledged its ${acknowledged.action} called at ${timestamp(acknowledged.startNs)} with a TTL of ${ttlOf(acknowledged)} s`;
+    `lease ${lease} was gone at ${formatTimestamp(gone.endNs)} (${gone.member}), ${formatRoughDuration(untilNs(acknowledged) - gone.endNs)} early: ` +
+    `${acknowledged.member} acknowledged its ${acknowledged.action} called at ${formatTimestamp(acknowledged.startNs)} with a TTL of ${ttlOf(acknowledged)} s`;
   return premature(text, gone, acknowledged);
 }
 
@@ -172,8 +174,8 @@ function duplicateGrant({ records, next }: Lifetime): Finding | undefined {
   const held = records.findLast((one) => isRenewal(one) && next.endNs < untilNs(one) && one.endNs < untilNs(next));
   if (held === undefined) return undefined;
   const text =
-    `lease ${next.lease} was granted again at ${timestamp(next.endNs)} (${next.member}), while it was alive: ` +
-    `${held.member} acknowledged its ${held.action} called at ${timestamp(held.startNs)} with a TTL of ${ttlOf(held)} s`;
+    `lease ${next.lease} was granted again at ${formatTimestamp(next.endNs)} (${next.member}), while it was alive: ` +
+    `${held.member} acknowledged its ${held.action} called at ${formatTimestamp(held.startNs)} with a TTL of ${ttlOf(held)} s`;
   return regranted(text, next, held);
 }
 
@@ -192,7 +194,7 @@ function revival(own: readonly LeaseRecord[], gone: LeaseRecord | undefined, ter
   );
   if (alive === undefined) return undefined;
   const how = gone.action === "revoke" && gone.outcome.kind === "ok" ? "revoked it" : "reported it as not found";
-  const text = `lease ${gone.lease} was alive for a ${alive.action} request called at ${timestamp(alive.startNs)} (${alive.member}), after ${gone.member} had ${how} at ${timestamp(gone.endNs)}`;
+  const text = `lease ${gone.lease} was alive for a ${alive.action} request called at ${formatTimestamp(alive.startNs)} (${alive.member}), after ${gone.member} had ${how} at ${formatTimestamp(gone.endNs)}`;
   return revived(text, alive, gone);
 }
 
@@ -207,7 +209,7 @@ function ttlAnomaly(own: readonly LeaseRecord[], terms: Terms, leases: number): 
   for (const record of own.filter(isAlive)) {
     const ttl = ttlOf(record);
     const report = (bound: string, against: LeaseRecord): Finding => {
-      const said = `${record.member} returned a TTL of ${ttl} s for a ${record.action} request at ${timestamp(record.endNs)}`;
+      const said = `${record.member} returned a TTL of ${ttl} s for a ${record.action} request at ${formatTimestamp(record.endNs)}`;
       return wrongTtl(`${said}, but lease ${record.lease} ${bound}`, record, against);
     };
     const isStable = terms.isStable(grant.startNs, record.endNs);
@@ -221,7 +223,7 @@ function ttlAnomaly(own: readonly LeaseRecord[], terms: Terms, leases: number): 
       isRenewal(one) &&
       untilNs(one) - (record.endNs - one.startNs) * 0.01 > record.endNs + (ttl + 1) * 1e9;
     const renewal = own.findLast(isLonger);
-    if (renewal !== undefined) return report(`was valid until ${timestamp(untilNs(renewal))}`, renewal);
+    if (renewal !== undefined) return report(`was valid until ${formatTimestamp(untilNs(renewal))}`, renewal);
   }
   return undefined;
 }

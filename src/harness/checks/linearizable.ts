@@ -1,8 +1,8 @@
 /** The check that writes and linearizable reads match the reference model, in an order that respects real time. */
 
+import { plural } from "../model/format.ts";
 import { hasAnyOperation } from "../plan/checks.ts";
 import { ownIdentities } from "./deviations.ts";
-import { count } from "./findings.ts";
 import { identityAnomalies } from "./identity.ts";
 import type { ModelCheckKind } from "./kind.ts";
 
@@ -17,12 +17,12 @@ export const LINEARIZABLE: ModelCheckKind = {
   check({ header, identities = [], events }, options) {
     const analysis = options.analysis();
     const { evidence, clues } = analysis.replay;
-    const operations = count(analysis.uses("linearizable"), "operation");
-    const unknown = `${count(clues.candidates.requests, "write")} of unknown outcome`;
+    const operations = plural(analysis.uses("linearizable"), "operation");
+    const unknown = `${plural(clues.candidates.requests, "write")} of unknown outcome`;
     const finalReads = analysis.uses("linearizable", "final reads");
-    const finals = finalReads === 0 ? "" : ` and ${count(finalReads, "final read")}`;
+    const finals = finalReads === 0 ? "" : ` and ${plural(finalReads, "final read")}`;
     return analysis.result(LINEARIZABLE, {
-      scope: `${operations} on ${count(evidence.store.keys.length, "key")} (${unknown})${finals}`,
+      scope: `${operations} on ${plural(evidence.store.keys.length, "key")} (${unknown})${finals}`,
       success: "linearizable",
       features: ["comparisons", "multi-key transactions", "range deletes", "prev_kv", "keys on leases"],
       findings: identityAnomalies(ownIdentities(header, identities), events),

@@ -1,6 +1,6 @@
 /** The check of multi-key and historical reads (ranges, pages, streams and counts), and of compaction. */
+import { plural } from "../model/format.ts";
 import { hasOperation, lacksWorkload } from "../plan/checks.ts";
-import { count } from "./findings.ts";
 import type { ModelCheckKind } from "./kind.ts";
 
 export const LISTS: ModelCheckKind = {
@@ -14,7 +14,7 @@ export const LISTS: ModelCheckKind = {
     const analysis = options.analysis();
     const done = compactions.filter(({ outcome }) => outcome.kind === "ok").length;
     return analysis.result(LISTS, {
-      scope: `${count(analysis.uses("lists"), "list")}, ${count(done, "compaction")}`,
+      scope: `${plural(analysis.uses("lists"), "list")}, ${plural(done, "compaction")}`,
       success: "every list was a consistent snapshot, and only compacted revisions were rejected",
       features: ["historical reads", "limits", "sorting", "compacted errors"],
     });

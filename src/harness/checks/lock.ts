@@ -1,11 +1,13 @@
 /** Checks mutual exclusion and order in etcd's Lock and Election services. A leader is the holder of an election. */
+
 import { groupBy } from "../../base/group-by.ts";
 import { partitionPoint } from "../../base/partition-point.ts";
 import type { RunEvent } from "../model/events.ts";
+import { formatTimestamp, plural } from "../model/format.ts";
 import type { LeaseRecord, LockRecord, QueueHead } from "../model/history.ts";
 import type { CheckResult, Finding } from "../model/verdict.ts";
 import { lacksWorkload } from "../plan/checks.ts";
-import { anomalies, count, Findings, timestamp } from "./findings.ts";
+import { Findings } from "./findings.ts";
 import type { CheckKind } from "./kind.ts";
 import { isRenewal, untilNs } from "./lease.ts";
 import { anomaly } from "./record-finding.ts";
@@ -55,9 +57,12 @@ export function checkLocks(
       for (const finding of rule(attempts, queue)) findings.addFinding(finding);
   }
   const done = (action: string): number => records.filter((one) => one.action === action && isOk(one)).length;
-  const [locks, elections] = [`${count(done("lock"), "lock")} granted`, `${count(done("campaign"), "leader")} elected`];
+  const [locks, elections] = [
+    `${plural(done("lock"), "lock")} granted`,
+    `${plural(done("campaign"), "leader")} elected`,
+  ];
   const what = done("campaign") === 0 ? locks : done("lock") === 0 ? elections : `${locks}, ${elections}`;
-  const result = findings.total === 0 ? "each to the first waiter" : anomalies(findings.total);
+  const result = findings.total === 0 ? "each to the first waiter" : plural(findings.total, "anomaly", "anomalies");
   return findings.result(LOCK, done("line"), "valid", `${what}: ${result}.`);
 }
 
@@ -98,7 +103,7 @@ function* oneHolder(attempts: Attempts): Iterable<Finding> {
   let longest: (typeof holds)[number] | undefined;
   for (const hold of holds.sort((a, b) => a.acquire.endNs - b.acquire.endNs)) {
     if (longest !== undefined && longest.untilNs > hold.acquire.endNs) {
-      const text = `${told(hold.acquire)}, while lease ${longest.acquire.lease} still held it and was alive until at least ${timestamp(longest.untilNs)}`;
+      const text = `${told(hold.acquire)}, while lease ${longest.acquire.lease} still held it and was alive until at least ${formatTimestamp(longest.untilNs)}`;
       const name = hold.acquire.action === "lock" ? "two lock holders" : "two leaders";
       yield anomaly("MutualExclusion", name)(text, hold.acquire, longest.acquire);
     }
@@ -118,7 +123,7 @@ function* holderStatus(attempts: Attempts, queue: readonly LockRecord[]): Iterab
     const isDenied =
       outcome.kind === "ok" ? action === "leader" && holder !== lease : outcome.reason.endsWith("election: not leader");
     if (isDenied && isOk(acquire) && acquire.endNs <= startNs && endNs < untilNs) {
-      const text = `${told(record)}, while lease ${lease} held it and was alive until at least ${timestamp(untilNs)}`;
+      const text = `${told(record)}, while lease ${lease} held it and was alive until at least ${formatTimestamp(untilNs)}`;
       yield anomaly("MutualExclusion", "deposed leader")(text, record, acquire);
     }
   }
@@ -195,7 +200,7 @@ function revisionOf(record: LockRecord | undefined): number | undefined {
 /** Describes a response: "locks/k/0 was granted to lease a1 by n2 at 14.203 s". */
 function told(record: LockRecord): string {
   const { name, lease, action, member, endNs } = record;
-  const at = `by ${member} at ${timestamp(endNs)}`;
+  const at = `by ${member} at ${formatTimestamp(endNs)}`;
   if (isAcquire(record)) return `${name} was granted to lease ${lease} ${at}`;
   if (action !== "leader" && action !== "observe")
     return `lease ${lease}'s ${action} on ${name} was ${record.outcome.kind === "ok" ? "acknowledged" : "rejected"} ${at}`;

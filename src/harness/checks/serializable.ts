@@ -1,7 +1,7 @@
 /** The check of serializable reads: they may be stale, but must be consistent and monotonic per session. */
+import { plural } from "../model/format.ts";
 import { declares } from "../model/store-traits.ts";
 import { hasAnyOperation } from "../plan/checks.ts";
-import { count } from "./findings.ts";
 import type { ModelCheckKind } from "./kind.ts";
 
 export const SERIALIZABLE: ModelCheckKind = {
@@ -14,9 +14,9 @@ export const SERIALIZABLE: ModelCheckKind = {
   isIdle: (plan) => !hasAnyOperation(plan, ({ serializable }) => serializable),
   check({ header }, options) {
     const analysis = options.analysis();
-    const reads = count(analysis.uses("serializable"), "serializable read");
+    const reads = plural(analysis.uses("serializable"), "serializable read");
     return analysis.result(SERIALIZABLE, {
-      scope: `${reads} over ${count(analysis.uses("serializable", "sessions"), "session")}`,
+      scope: `${reads} over ${plural(analysis.uses("serializable", "sessions"), "session")}`,
       success: `all consistent with their revisions${declares(header, "cached-serializable-reads") ? "" : ", and monotonic"}`,
     });
   },

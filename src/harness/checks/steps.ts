@@ -1,5 +1,7 @@
 /** Describes the records of a history as the steps of a counterexample or a timeline. */
+
 import type { Call, CallResult, KeyRange } from "../model/calls.ts";
+import { plural } from "../model/format.ts";
 import {
   type CustomRecord,
   DEADLINE_REASON,
@@ -10,7 +12,6 @@ import {
   type WatcherRecord,
 } from "../model/history.ts";
 import type { CounterexampleStep } from "../model/verdict.ts";
-import { count } from "./findings.ts";
 import { callOfRecord, executedCalls, simpleCalls } from "./log/calls.ts";
 import { inRange, type KeyState, stateOf, UNKNOWN } from "./model/store.ts";
 
@@ -117,7 +118,7 @@ function watchStep(record: WatchEventRecord | WatcherRecord): CounterexampleStep
 function responseOf(action: string, ok: Extract<(LeaseRecord | LockRecord)["outcome"], { kind: "ok" }>): string {
   if ("ttlSeconds" in ok) {
     if (action === "revoke") return "revoked";
-    if (ok.keys !== undefined) return `TTL ${ok.ttlSeconds} s and ${count(ok.keys.length, "key")}`;
+    if (ok.keys !== undefined) return `TTL ${ok.ttlSeconds} s and ${plural(ok.keys.length, "key")}`;
     return ok.ttlSeconds < (action === "time-to-live" ? 0 : 1) ? "lease not found" : `TTL ${ok.ttlSeconds} s`;
   }
   if (ok.line !== undefined) return `[${ok.line.join(", ")}] at revision ${ok.revision}`;
@@ -163,7 +164,7 @@ function resultText(call: Call, result: CallResult, key: string | undefined): st
     const state = kv === undefined || name === undefined ? [] : [stateText(name, kv && stateOf(kv))];
     if (own?.kind === "range")
       return step.kind === "range" && step.rangeEnd
-        ? [...state, `${own.kvs.length} of ${count(own.count, "key")}`]
+        ? [...state, `${own.kvs.length} of ${plural(own.count, "key")}`]
         : state;
     const previous = step.kind !== "range" && step.prevKv ? state.map((text) => `prev_kv ${text}`) : [];
     return own?.kind === "delete" ? [`${own.deleted} deleted`, ...previous] : previous;

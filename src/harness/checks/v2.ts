@@ -2,11 +2,12 @@
  * Checks that the registers of the workload `v2` are linearizable: first without the plain reads, then with them, so
  * that the result says which read mode is at fault.
  */
+import { formatTimestamp, plural } from "../model/format.ts";
 import type { CustomRecord } from "../model/history.ts";
 import { V2_OPERATION, type V2Operation, type V2ReadMode } from "../model/v2-register.ts";
 import type { CheckResult, CounterexampleStep, Finding, VerdictKind } from "../model/verdict.ts";
 import { lacksWorkload } from "../plan/checks.ts";
-import { count, Findings, timestamp } from "./findings.ts";
+import { Findings } from "./findings.ts";
 import type { CheckKind } from "./kind.ts";
 import { type Budget, runPartitions } from "./search/partitions.ts";
 import { type RegisterInput, registerModel } from "./search/register-model.ts";
@@ -41,11 +42,11 @@ export function checkV2(records: readonly CustomRecord[], budget: Budget): Check
   const findings = new Findings();
   const withoutPlain = all.filter((operation) => modeOf(operation) !== "plain");
   const verdicts = [search(withoutPlain, budget, RULES.quorum, findings)];
-  let summary = `${count(writes, "write")} and ${count(reads("quorum"), "quorum read")}: ${RESULTS[verdicts[0] ?? "unknown"]}.`;
+  let summary = `${plural(writes, "write")} and ${plural(reads("quorum"), "quorum read")}: ${RESULTS[verdicts[0] ?? "unknown"]}.`;
   if (verdicts[0] === "valid" && reads("plain") > 0) {
     const verdict = search(all, budget, RULES.plain, findings);
     verdicts.push(verdict);
-    summary += ` With ${count(reads("plain"), "plain read")}: ${RESULTS[verdict]}.`;
+    summary += ` With ${plural(reads("plain"), "plain read")}: ${RESULTS[verdict]}.`;
   }
   const checked = writes === 0 || reads("quorum") + reads("plain") === 0 ? 0 : completed.length;
   const result = findings.result(V2_LINEARIZABLE, checked, verdicts.includes("unknown") ? "unknown" : "valid", summary);
@@ -99,11 +100,11 @@ function explain(wrong: Operation, history: readonly Operation[], rule: string):
   const sinceNs = value === null ? -1 : (source?.endNs ?? Number.POSITIVE_INFINITY);
   const overwrite = written.find(({ startNs, endNs }) => startNs > sinceNs && endNs < wrong.startNs);
   const { request, response } = stepOf(wrong);
-  const what = `${request} through ${wrong.member} at ${timestamp(wrong.startNs)} returned "${response}"`;
+  const what = `${request} through ${wrong.member} at ${formatTimestamp(wrong.startNs)} returned "${response}"`;
   const text =
     overwrite === undefined
       ? `${what}, which no order of the concurrent requests explains`
-      : `${what}, although ${stepOf(overwrite).request} was acknowledged by ${overwrite.member} at ${timestamp(overwrite.endNs)}`;
+      : `${what}, although ${stepOf(overwrite).request} was acknowledged by ${overwrite.member} at ${formatTimestamp(overwrite.endNs)}`;
   const proof = [source, overwrite, wrong].flatMap((each) => each ?? []).sort((a, b) => a.startNs - b.startNs);
   const conflict = { wrong: proof.indexOf(wrong), against: overwrite ? proof.indexOf(overwrite) : null, reason: text };
   const anomaly = overwrite === undefined ? "not linearizable" : "stale read";

@@ -1,6 +1,7 @@
 /** The check of etcd's watch guarantees. */
+import { plural } from "../model/format.ts";
 import { lacksWrites } from "../plan/checks.ts";
-import { count, Findings } from "./findings.ts";
+import { Findings } from "./findings.ts";
 import type { ModelCheckKind } from "./kind.ts";
 
 /** The guarantees, named as in etcd's robustness tests. */
@@ -16,7 +17,7 @@ export const WATCH: ModelCheckKind = {
     plan.clients.watchersPerMember === 0 ? "requires watchers (clients.watchersPerMember)" : lacksWrites(plan),
   check({ header: { watchEventsLost }, watchEvents, events }, options) {
     if (watchEventsLost > 0) {
-      const summary = `${count(watchEventsLost, "event")} could not be recorded: the history was full.`;
+      const summary = `${plural(watchEventsLost, "event")} could not be recorded: the history was full.`;
       return new Findings().result(WATCH, watchEvents.length, "unknown", summary);
     }
     const analysis = options.analysis();
@@ -25,8 +26,8 @@ export const WATCH: ModelCheckKind = {
     const idle = watchers - new Set(sessions.flatMap(({ watcher, events }) => (events.length > 0 ? watcher : []))).size;
     const until = events.some(({ kind }) => kind === "watchers-waited") ? "" : " up to each watcher's last event";
     return analysis.result(WATCH, {
-      scope: `${count(watchers, "watcher")}, ${count(watchEvents.length, "event")}`,
-      success: `in order, no duplicates, none missing${until}${idle > 0 ? ` (${count(idle, "watcher")} received none)` : ""}`,
+      scope: `${plural(watchers, "watcher")}, ${plural(watchEvents.length, "event")}`,
+      success: `in order, no duplicates, none missing${until}${idle > 0 ? ` (${plural(idle, "watcher")} received none)` : ""}`,
       features: RULES,
     });
   },

@@ -1,10 +1,12 @@
 /** Launches or connects to the store that a conformance run tests. */
+
 import { randomBytes } from "node:crypto";
 import { assert } from "../../base/assert.ts";
 import { GrpcError } from "../../grpc/status.ts";
 import { KV, Maintenance } from "../../proto/gen/rpc.ts";
 import type { BenchTarget } from "../bench/target.ts";
 import { NO_DATA } from "../faults/members/data.ts";
+import { plural } from "../model/format.ts";
 import { isExternal, memberNames, type Plan, type PlannedFault } from "../model/plan.ts";
 import { isFileTarget } from "../model/roles.ts";
 import { traitsOf } from "../model/store-traits.ts";
@@ -115,7 +117,7 @@ export async function openSubject(
   };
   return {
     store,
-    description: `${managed.label}, ${endpoints.length} ${endpoints.length === 1 ? "endpoint" : "endpoints"}`,
+    description: `${managed.label}, ${plural(endpoints.length, "endpoint")}`,
     version: await greet(store, endpoints, target, close),
     knownIssues: managed.cluster.builds.initial.knownIssues,
     deviations,

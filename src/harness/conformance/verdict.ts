@@ -1,5 +1,6 @@
 /** Turns the observed rows of one store into a verdict for each profile, and into evidence for the outcome. */
 
+import { plural } from "../model/format.ts";
 import type { Evidence } from "../model/outcome.ts";
 import type { Deviation, Profile } from "../model/store-traits.ts";
 import type { KnownIssue } from "../targets/target.ts";
@@ -119,7 +120,7 @@ function clause(rows: readonly { readonly id: string }[], state: string): readon
 function exceptionsText(exceptions: readonly RowResult[]): string {
   const counted = (kind: Exemption["kind"], one: string, many: string): readonly string[] => {
     const { length } = exceptions.filter(({ exemption }) => exemption?.kind === kind);
-    return length === 0 ? [] : [`${length} ${length === 1 ? one : many}`];
+    return length === 0 ? [] : [plural(length, one, many)];
   };
   return [
     ...counted("known-bug", "row with a known bug", "rows with known bugs"),

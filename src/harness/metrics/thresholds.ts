@@ -1,6 +1,8 @@
 /** Parses thresholds, and evaluates them on the metrics of a run. */
+
 import { durationError, parseDurationMs } from "../../base/duration.ts";
 import { nearest } from "../../base/nearest.ts";
+import { formatCount } from "../model/format.ts";
 import {
   type Metric,
   type MetricUnit,
@@ -199,8 +201,7 @@ function evaluateLatency(threshold: Threshold, measure: string, population: Popu
   const { ok, failed, unknown, timeouts = 0, latency, withTimeoutsNs } = population;
   const [samples, sent, needed] = [ok + timeouts, ok + failed + unknown, samplesNeeded(measure)];
   const result = { ...threshold, verdict: "inconclusive", value: null, unit: "ns", samples } as const;
-  const share = (part: number, whole: number): string =>
-    `${part.toLocaleString("en")} of ${whole.toLocaleString("en")}`;
+  const share = (part: number, whole: number): string => `${formatCount(part)} of ${formatCount(whole)}`;
   const mostFailed = samples < sent / 2 ? `${share(sent - samples, sent)} requests failed` : null;
   if (samples < needed) return { ...result, reason: mostFailed ?? `too few samples (${share(samples, needed)})` };
   if (rankOf(percentileOf(measure) ?? 100, samples) > ok) {

@@ -1,6 +1,6 @@
 /**
- * Formats numbers for reports and the terminal. This file may import only types, because the dashboard's script embeds
- * it.
+ * Formats numbers for findings, messages, reports and the terminal. The pages' scripts bundle this file, so it must not
+ * depend on Node.
  */
 import type { FaultMetric } from "./events.ts";
 import type { Metric } from "./metric.ts";
@@ -20,6 +20,12 @@ export function formatDuration(ns: number | null): string {
   return `${Math.round(ns)} ns`;
 }
 
+/** A duration within a finding's sentence, with two or three significant digits: "3.1 s", "41 ms", "0.2 ms". */
+export function formatRoughDuration(ns: number): string {
+  if (ns >= 1e9) return `${(ns / 1e9).toFixed(1)} s`;
+  return ns >= 1e7 ? `${Math.round(ns / 1e6)} ms` : `${(ns / 1e6).toFixed(ns >= 1e5 ? 1 : 3)} ms`;
+}
+
 /** A time since the start of the run: "14.203 s". */
 export function formatTimestamp(ns: number): string {
   return `${(ns / 1e9).toFixed(3)} s`;
@@ -32,6 +38,11 @@ export function formatRate(perSecond: number): string {
 
 export function formatCount(value: number): string {
   return value.toLocaleString("en-US");
+}
+
+/** A count with its noun: "1 read", "3,000 reads". */
+export function plural(count: number, one: string, many = `${one}s`): string {
+  return `${formatCount(count)} ${count === 1 ? one : many}`;
 }
 
 /** A count for each member: "n1 64, n2 0". A negative count means that the member reported none. */

@@ -1,6 +1,7 @@
 /** Turns a schema's issues into readable validation errors, with a suggestion for each misspelt key or value. */
 
 import type { z } from "zod";
+import { plural } from "../model/format.ts";
 import { mapAdvice, suggestion, unknownKeyAdvice } from "./advice.ts";
 import { narrowUnionIssue } from "./coerce.ts";
 import { isDuration, type JsonSchema, schemaAt } from "./json-schema.ts";
@@ -72,9 +73,7 @@ function typeName({ expected, path }: z.core.$ZodIssueInvalidType, schema: JsonS
 function boundMessage(issue: { message: string; origin: string }, relation: string, limit: number | bigint): string {
   if (!/^Too (small|big)/.test(issue.message)) return issue.message;
   const unit = issue.origin === "string" ? "character" : issue.origin === "array" ? "item" : null;
-  return unit === null
-    ? `must be ${relation} ${limit}`
-    : `must have ${relation} ${limit} ${unit}${limit === 1 ? "" : "s"}`;
+  return unit === null ? `must be ${relation} ${limit}` : `must have ${relation} ${plural(Number(limit), unit)}`;
 }
 
 function shown(input: unknown): string {

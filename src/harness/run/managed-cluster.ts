@@ -1,4 +1,5 @@
 /** A plan's cluster without faultline's load or checks: for `faultline up` and the library's `launchCluster`. */
+
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
@@ -12,6 +13,7 @@ import { watchSnapshots } from "../faults/members/snapshots.ts";
 import { RUN_FILES } from "../history/run-files.ts";
 import { groupDurationMs, phaseGroups } from "../model/alternation.ts";
 import type { RunEvent } from "../model/events.ts";
+import { plural } from "../model/format.ts";
 import { isExternal, type PlannedFault, SNAPSHOT } from "../model/plan.ts";
 import { eventText } from "../report/text/event.ts";
 import { RunError } from "./error.ts";
@@ -69,7 +71,7 @@ export class ManagedCluster {
       checkReportsDir(options.reportsDir);
       const runtime = await runtimeOfPlan({ ...options, target });
       folder = join(options.reportsDir, makeRunFolder(options.reportsDir, `up-${seed}`, new Date()));
-      options.log(`launching ${members} ${members === 1 ? "member" : "members"} of ${runtime.label}`);
+      options.log(`launching ${plural(members, "member")} of ${runtime.label}`);
       const { cluster } = await runtime.launch(folder, new Prng(seed).uint32());
       return new ManagedCluster(options, cluster, folder, runtime.label);
     } catch (error) {

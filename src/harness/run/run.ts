@@ -1,10 +1,10 @@
 /** Executes one plan from launch to report, and writes everything into one run folder. */
+
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { assert } from "../../base/assert.ts";
 import { Prng } from "../../base/prng.ts";
 import { nodeClock } from "../../env/node/clock.ts";
-import { count } from "../checks/findings.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { type MemberProfile, writeProfiles } from "../history/profiles/files.ts";
 import {
@@ -20,6 +20,7 @@ import {
 import { faultlineVersion } from "../host/package.ts";
 import { sweep } from "../host/sweep.ts";
 import { EXIT } from "../model/exit.ts";
+import { plural } from "../model/format.ts";
 import type { KubernetesOptions } from "../model/kubernetes.ts";
 import type { LaunchedTarget, Plan } from "../model/plan.ts";
 import { isExternal } from "../model/plan.ts";
@@ -133,7 +134,7 @@ class Run {
     const runtime = isExternal(plan.target) ? await this.#sweepOnly() : await this.#findRuntime(plan.target);
     const run = inPod?.run ?? makeRunFolder(reportsDir, `${plan.name}-${plan.seed}`, journal.startedAt);
     this.#folder = join(reportsDir, run);
-    const members = `${count(plan.members, "member")} ${runtime === null ? "of an external cluster" : `of ${runtime.label}`}`;
+    const members = `${plural(plan.members, "member")} ${runtime === null ? "of an external cluster" : `of ${runtime.label}`}`;
     progress.log(`${run}: ${runtime === null ? "connecting to" : "launching"} ${members}, seed ${plan.seed}`);
     let subject: SystemUnderTest;
     let load: LoadResult;

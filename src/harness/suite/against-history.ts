@@ -9,6 +9,7 @@ import {
   type SeriesStanding,
   standingsOf,
 } from "../metrics/trends/standing.ts";
+import { formatChange, formatMetric } from "../model/format.ts";
 import type { Evidence } from "../model/outcome.ts";
 import {
   type BaselineThreshold,
@@ -17,7 +18,6 @@ import {
   type SuiteEntry,
   type SuiteRun,
 } from "../model/suite-run.ts";
-import { formatChange, formatMetric } from "../model/format.ts";
 import {
   acceptanceText,
   doubtText,

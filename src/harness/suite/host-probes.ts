@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { measureSyncs } from "../host/environment.ts";
 import { hostKind } from "../metrics/trends/trends.ts";
+import { formatChange, isLarge } from "../model/format.ts";
 import type { MachineProbe, SuiteHost, SuiteRun } from "../model/suite-run.ts";
 import { hostNoise } from "../report/dashboard/text.ts";
-import { formatChange, isLarge } from "../model/format.ts";
 import { median } from "../stats/median.ts";
 
 /** The duration of each probe in nanoseconds, by the probe's name. */

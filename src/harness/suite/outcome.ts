@@ -1,5 +1,6 @@
 /** Decides a suite run's outcome from its entries and from evidence about the whole run: shards, history, signals. */
 
+import { plural } from "../model/format.ts";
 import {
   decideOutcome,
   type Evidence,
@@ -96,6 +97,6 @@ function countsText(runs: readonly SuiteEntry[], { notes }: Outcome): string {
   return [
     `${count("passed")} of ${runs.length} passed`,
     ...others.map((outcome) => `${count(outcome)} ${outcome}`),
-    ...(warnings === 0 ? [] : [`${warnings} warning${warnings === 1 ? "" : "s"}`]),
+    ...(warnings === 0 ? [] : [plural(warnings, "warning")]),
   ].join(", ");
 }

@@ -2,10 +2,10 @@
 import { join } from "node:path";
 import { readEvents } from "../history/run-files.ts";
 import { SIGNAL_EXITS } from "../model/exit.ts";
+import { formatDuration } from "../model/format.ts";
 import { type Evidence, evidenceOf, kindOfExitCode, type Outcome, statusOf } from "../model/outcome.ts";
 import { RUN_SUBJECT } from "../model/verdict.ts";
 import { detailedOutcome } from "../report/ci/run-result.ts";
-import { formatDuration } from "../model/format.ts";
 import type { Interruption } from "../run/hooks.ts";
 import type { Attempt } from "./attempt.ts";
 import { type ChildEnd, type RunReport, runChild } from "./child.ts";

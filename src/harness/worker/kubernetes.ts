@@ -1,5 +1,7 @@
 /** Gives a fan-out its Job on a Kubernetes cluster, in a namespace of its own. */
+
 import { nodeClock } from "../../env/node/clock.ts";
+import { plural } from "../model/format.ts";
 import { RunError } from "../run/error.ts";
 import type { SeriesContext } from "../run/series.ts";
 import type { Pod } from "../runtimes/kubernetes/api/objects.ts";
@@ -70,7 +72,7 @@ export function kubernetesRuntime(
           .catch(asInterrupt);
         await namespace.create("jobs", jobManifest(needs, template), signal).catch(asInterrupt);
         const placement = needs.isExclusive ? ", each on a node of its own (--shared-nodes waives that)" : "";
-        log(`${needs.shards} ${needs.shards === 1 ? "pod" : "pods"} in the namespace ${namespace.name}${placement}`);
+        log(`${plural(needs.shards, "pod")} in the namespace ${namespace.name}${placement}`);
         return await body(jobIn(namespace, needs.shards));
       } finally {
         await deleteJob(namespace);

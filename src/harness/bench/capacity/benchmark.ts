@@ -3,9 +3,9 @@ import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { RUN_FILES } from "../../history/run-files.ts";
 import type { CapacityResult } from "../../model/capacity.ts";
+import { formatDuration, plural } from "../../model/format.ts";
 import { statusOf } from "../../model/outcome.ts";
 import { isExternal } from "../../model/plan.ts";
-import { formatDuration } from "../../model/format.ts";
 import { writeReport } from "../../report/run/write.ts";
 import { RunError } from "../../run/error.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
@@ -134,7 +134,7 @@ async function findTargets(
 
 function announce({ subjects, phase, stepMs, budgetMs }: Prepared, { progress }: SeriesContext): void {
   const [{ design }] = subjects as [SearchSubject];
-  const searches = subjects.length === 1 ? "1 search" : `${subjects.length} searches`;
+  const searches = plural(subjects.length, "search", "searches");
   progress.log(
     `${searches} of phase "${phase}" in steps of ${formatDuration(stepMs * 1e6)}, within ${Math.round(budgetMs / 1000)} s`,
   );

@@ -1,7 +1,7 @@
 /** Names the likely bottleneck from the resources that a step beyond the limit used. */
 import type { Bottleneck, DiskUse, RateStep, Resource } from "../../model/capacity.ts";
-import { OPERATIONS } from "../../model/operations.ts";
 import { formatDuration, formatRate } from "../../model/format.ts";
+import { OPERATIONS } from "../../model/operations.ts";
 import { BUSY_SHARE, type Host, largestUser, otherCores, SATURATED_CORES } from "./limiter.ts";
 
 /** A server with one main thread uses up to this many cores when that thread is saturated. */

@@ -2,10 +2,10 @@
 import { meetsThreshold } from "../../metrics/thresholds.ts";
 import type { Capacity, CapacityResult, RateStep } from "../../model/capacity.ts";
 import type { StopSignal } from "../../model/events.ts";
+import { formatRate } from "../../model/format.ts";
 import { decideOutcome, type Evidence, headlineOf, interruptEvidence } from "../../model/outcome.ts";
 import { isExternal } from "../../model/plan.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
-import { formatRate } from "../../model/format.ts";
 import { measuredText } from "../../report/text/threshold.ts";
 import { bottleneckOf } from "./bottleneck.ts";
 import { isRequirement } from "./design.ts";

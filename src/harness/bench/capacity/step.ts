@@ -1,11 +1,11 @@
 /** Turns one run into a step of the search: whether its rate was sustained, and if not, why. */
 import type { RateStep, ResourceUse, StepLatency } from "../../model/capacity.ts";
+import { formatCount, formatDuration } from "../../model/format.ts";
 import { type Evidence, statusOf } from "../../model/outcome.ts";
 import { isExternal, type Phase, type Plan } from "../../model/plan.ts";
 import type { LatencySummary, Samples } from "../../model/samples.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import { thresholdSubject, type Verdict } from "../../model/verdict.ts";
-import { formatCount, formatDuration } from "../../model/format.ts";
 import { measuredText } from "../../report/text/threshold.ts";
 import { median } from "../../stats/median.ts";
 import { isRequirement, OVERLOAD_THRESHOLD } from "./design.ts";

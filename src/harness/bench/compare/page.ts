@@ -1,10 +1,11 @@
 /** The HTML report of a comparison. */
+
+import { formatDuration, formatRate } from "../../model/format.ts";
 import { standardName } from "../../model/metric.ts";
 import { statusOf } from "../../model/outcome.ts";
 import { htmlDocument } from "../../report/document/document.ts";
 import { type Html, html } from "../../report/document/html.ts";
 import { STYLE } from "../../report/document/style.ts";
-import { formatDuration, formatRate } from "../../model/format.ts";
 import { policyFor } from "../../report/run/scripts.ts";
 import { thresholdBadge } from "../../report/run/sections.ts";
 import { measuredText } from "../../report/text/threshold.ts";

@@ -1,7 +1,7 @@
 /** The wording that the terminal, the report and Markdown share. */
 import { buildText } from "../../model/build.ts";
-import { standardName } from "../../model/metric.ts";
 import { formatMetric } from "../../model/format.ts";
+import { standardName } from "../../model/metric.ts";
 import { LARGE } from "./changes.ts";
 import type { Build, Change, Comparison, LimitResult } from "./comparison.ts";
 

@@ -1,8 +1,8 @@
 /** Whether both builds did the same work. A build that rejects requests saves CPU and time, and would look faster. */
 
+import { formatMetric } from "../../model/format.ts";
 import { OPERATION_CLASSES } from "../../model/operations.ts";
 import type { Evidence } from "../../model/outcome.ts";
-import { formatMetric } from "../../model/format.ts";
 import { median } from "../../stats/median.ts";
 import { hodgesLehmann } from "../../stats/signed-rank.ts";
 import type { Pair } from "./comparison.ts";

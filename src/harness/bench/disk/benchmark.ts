@@ -4,8 +4,8 @@ import * as fs from "node:fs";
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { filesystemOf, isInMemory } from "../../host/environment.ts";
-import { decideOutcome, type Evidence, interruptEvidence, type Outcome } from "../../model/outcome.ts";
 import { formatCount } from "../../model/format.ts";
+import { decideOutcome, type Evidence, interruptEvidence, type Outcome } from "../../model/outcome.ts";
 import { RunError } from "../../run/error.ts";
 import { Series, type SeriesContext } from "../../run/series.ts";
 import {

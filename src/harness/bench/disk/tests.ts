@@ -1,9 +1,9 @@
 /** The two tests of `bench disk`: etcd's write patterns, their latency limits, and the result of a measurement. */
 import { Histogram } from "../../../base/histogram.ts";
 import { rankOf, samplesNeeded, summaryOf } from "../../metrics/percentiles.ts";
+import { formatCount, formatDuration } from "../../model/format.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import type { LatencySummary } from "../../model/samples.ts";
-import { formatCount, formatDuration } from "../../model/format.ts";
 
 /** The file that a test writes to. Both methods block until they are done. */
 export interface TestFile {

@@ -1,4 +1,5 @@
 /** The parameters of the read-modes benchmark, and the clusters and scenarios that they expand to. */
+import { plural } from "../../model/format.ts";
 
 /** Every combination of target, cluster size and delay is measured. */
 export interface BenchmarkConfig {
@@ -55,5 +56,5 @@ export function scenariosOf({ target, members, delaysMs }: ClusterSetup): readon
 
 /** For example "ts, 3 members". */
 export function clusterText({ target, members }: Pick<Scenario, "target" | "members">): string {
-  return `${target}, ${members === 1 ? "1 member" : `${members} members`}`;
+  return `${target}, ${plural(members, "member")}`;
 }

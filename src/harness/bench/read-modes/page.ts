@@ -1,9 +1,10 @@
 /** The HTML report of the read-modes benchmark. */
+
+import { formatDuration } from "../../model/format.ts";
 import { statusOf } from "../../model/outcome.ts";
 import { htmlDocument } from "../../report/document/document.ts";
 import { type Html, html } from "../../report/document/html.ts";
 import { STYLE } from "../../report/document/style.ts";
-import { formatDuration } from "../../model/format.ts";
 import { chartFigure, chartScripts } from "../../report/run/chart-figures.ts";
 import { renderChart } from "../../report/run/render.ts";
 import { pageScripts } from "../../report/run/scripts.ts";

@@ -1,7 +1,9 @@
 /** Checks the linearizability of a history that another tool recorded, and returns the usual verdict. */
+
 import type { ImportedHistory } from "../../history/import/imported.ts";
+import { plural } from "../../model/format.ts";
 import { type CheckResult, RUN_SUBJECT, type Verdict } from "../../model/verdict.ts";
-import { count, Findings } from "../findings.ts";
+import { Findings } from "../findings.ts";
 import type { Budget } from "../search/partitions.ts";
 import { combine, guarded } from "../verdict.ts";
 import { stringProblem } from "./keys.ts";
@@ -48,13 +50,13 @@ function linearizable(history: KeyedHistory, initial: string | null, budget: Bud
   const undecided = results.filter(({ verdict }) => verdict === "unknown").map(({ subject }) => subject);
   const all: readonly { readonly end: number | null }[] = [...history.keys.values()].flat();
   const checked = all.filter(({ end }) => end !== null).length;
-  const scope = `${count(checked, "operation")} and ${count(all.length - checked, "write")} of unknown outcome on ${count(results.length, "key")} (${history.model} model)`;
+  const scope = `${plural(checked, "operation")} and ${plural(all.length - checked, "write")} of unknown outcome on ${plural(results.length, "key")} (${history.model} model)`;
   const findings = new Findings();
   const [first] = violations;
   for (const finding of violations) findings.addFinding(finding);
   const more = undecided.length > SUBJECTS_SHOWN ? ` and ${undecided.length - SUBJECTS_SHOWN} more` : "";
   const sentences = [
-    first === undefined ? `No violation found in ${scope}.` : `${count(violations.length, "violation")} in ${scope}.`,
+    first === undefined ? `No violation found in ${scope}.` : `${plural(violations.length, "violation")} in ${scope}.`,
     ...(assumption === null ? [] : [assumption]),
     ...(undecided.length === 0
       ? []

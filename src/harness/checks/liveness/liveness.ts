@@ -3,16 +3,17 @@
  * member serves every shape of request again. Every run is checked; a failure is exit code 1, since no safety guarantee
  * was violated.
  */
+
 import { groupBy } from "../../../base/group-by.ts";
 import type { Interval } from "../../metrics/intervals.ts";
 import { type AccountEntry, MIX, shapeLabel } from "../../model/account.ts";
 import type { RunEvent } from "../../model/events.ts";
+import { formatCount, plural } from "../../model/format.ts";
 import { standardName, WHOLE_RUN } from "../../model/metric.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import type { PlannedFault } from "../../model/plan.ts";
 import type { Starvation } from "../../model/samples.ts";
 import type { Threshold } from "../../model/threshold.ts";
-import { count } from "../findings.ts";
 import { Terms } from "../terms.ts";
 import { type Disruptions, disruptionsOf } from "./disruptions.ts";
 import { type ClassTotal, classTotals, type ErrorRate, errorRates, seeksCapacity } from "./error-rates.ts";
@@ -124,7 +125,7 @@ function mostlyFailing(
     );
     const [errors, requests] = [total(over, "errors"), total(own, "requests")];
     if (errors <= Math.max(requests / 2, own[0]?.workload === MIX ? 0 : STRAY_ERRORS_MAX)) return [];
-    const failed = `${errors.toLocaleString("en")} of ${count(requests, `${name} request`)} failed with no fault active`;
+    const failed = `${formatCount(errors)} of ${plural(requests, `${name} request`)} failed with no fault active`;
     const reason = reasonText(over.reduce((a, b) => (b.errors > a.errors ? b : a)));
     return [
       evidence(
@@ -146,7 +147,7 @@ function unchecked(totals: readonly ClassTotal[], rates: readonly ErrorRate[]): 
       "requests",
     );
     if (checked >= ERRORS_MIN || errors < ERRORS_MIN || errors <= requests / 2) return [];
-    const summary = `The error rate of ${name} was not checked: ${percent(errors / requests)} of its requests failed, but only ${count(checked, "request")} fell outside faults and their recovery time`;
+    const summary = `The error rate of ${name} was not checked: ${percent(errors / requests)} of its requests failed, but only ${plural(checked, "request")} fell outside faults and their recovery time`;
     return [{ ...evidence("warning", summary), subject: `error rate of ${name}` }];
   });
 }
@@ -190,7 +191,7 @@ function checkGenerator({ account = [], intervals, thresholds }: LivenessOptions
   });
   const [first] = dropped;
   if (first === undefined) return [];
-  const requests = count(
+  const requests = plural(
     dropped.reduce((sum, entry) => sum + entry.count, 0),
     "request",
   );
@@ -218,7 +219,7 @@ function limitOf(
 function rateText(rate: ErrorRate, limit: number): string {
   const { member, interval, startNs, endNs, errors, requests } = rate;
   const what = `${shapeLabel(rate)} requests${member === null ? "" : ` to ${member}`}`;
-  const counts = `${errors.toLocaleString("en")} of ${requests.toLocaleString("en")}`;
+  const counts = `${formatCount(errors)} of ${formatCount(requests)}`;
   const where = `${interval.name} (${seconds(startNs)} to ${seconds(endNs)})`;
   return `${percent(errors / requests)} of ${what} failed in ${where} with no fault active (${counts}, limit ${percent(limit)}); ${reasonText(rate)}`;
 }
@@ -233,15 +234,15 @@ function total(rates: readonly ErrorRate[], part: "requests" | "errors" | "overl
 
 function passText(rates: readonly ErrorRate[], events: readonly RunEvent[], lost: readonly string[]): string {
   const overloaded = total(rates, "overload");
-  const overload = overloaded === 0 ? "" : ` (and ${overloaded.toLocaleString("en")} from deliberate overload)`;
+  const overload = overloaded === 0 ? "" : ` (and ${formatCount(overloaded)} from deliberate overload)`;
   const when = events.some(({ kind }) => kind === "fault-injected")
     ? "outside faults and their recovery time"
     : "with no fault active";
   const errors =
     rates.length === 0
       ? "No measured request fell outside faults and their recovery time"
-      : `${count(total(rates, "errors"), "error")}${overload} in ${count(total(rates, "requests"), "request")} ${when}`;
+      : `${plural(total(rates, "errors"), "error")}${overload} in ${plural(total(rates, "requests"), "request")} ${when}`;
   const probe = events.find((event) => event.kind === "recovery-probed");
-  const shapes = probe === undefined ? "" : ` ${count(probe.shapes.length, "request shape")}`;
+  const shapes = probe === undefined ? "" : ` ${plural(probe.shapes.length, "request shape")}`;
   return `${errors}; ${lost.length === 0 ? `every member served${shapes} after the load` : `${lost.join(", ")} stayed down`}.`;
 }

@@ -1,8 +1,9 @@
 /** Finds what a healthy cluster left undone: lease expiries, progress notifications and lock handovers. */
+
 import { groupBy } from "../../../base/group-by.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import type { Call, CallResult } from "../../model/calls.ts";
-import { duration, timestamp } from "../findings.ts";
+import { formatRoughDuration, formatTimestamp } from "../../model/format.ts";
 import type { RunHistory } from "../kind.ts";
 import { EXPIRIES_PER_SECOND, isAlive, ttlOf } from "../lease.ts";
 import { headOf, isAcquire } from "../lock.ts";
@@ -39,11 +40,11 @@ function healthyParts({ unhealthy }: Health, span: Span, limitNs: number): reado
 }
 
 function late(span: Span, limitNs: number, what: string): Overdue {
-  const period = `${timestamp(span.startNs)} to ${timestamp(span.endNs)}, limit ${duration(limitNs)}`;
+  const period = `${formatTimestamp(span.startNs)} to ${formatTimestamp(span.endNs)}, limit ${formatRoughDuration(limitNs)}`;
   return {
     ...span,
     limitNs,
-    text: `${what} in ${duration(span.endNs - span.startNs)} with no fault or election (${period})`,
+    text: `${what} in ${formatRoughDuration(span.endNs - span.startNs)} with no fault or election (${period})`,
   };
 }
 

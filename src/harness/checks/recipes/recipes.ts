@@ -1,9 +1,11 @@
 /** Checks what the client library has told the applications of the workload `recipes`. */
+
 import { groupBy } from "../../../base/group-by.ts";
+import { plural } from "../../model/format.ts";
 import type { CustomRecord } from "../../model/history.ts";
 import type { CheckResult } from "../../model/verdict.ts";
 import { lacksWorkload } from "../../plan/checks.ts";
-import { anomalies, count, Findings } from "../findings.ts";
+import { Findings } from "../findings.ts";
 import type { CheckKind } from "../kind.ts";
 import { checkFencedWrites, checkFinalState, checkHolds, checkObservers, checkRegistrations } from "./sessions.ts";
 import { entriesOf } from "./steps.ts";
@@ -48,14 +50,16 @@ export function checkRecipes(records: readonly CustomRecord[]): CheckResult {
   };
   const missing = Object.entries({ ...done, "final read": final.length }).flatMap(([what, n]) => (n === 0 ? what : []));
   const refused = entries["fenced-write"].filter(({ replaced }) => replaced === null).length;
-  const counts = Object.entries(done).map(([what, n]) => count(n, what));
+  const counts = Object.entries(done).map(([what, n]) => plural(n, what));
   const hardships = [
-    `${count(hold.filter(({ isLost }) => isLost).length, "hold")} lost`,
-    `${count(refused, "write")} fenced off`,
-    count(increment.length - commits, "unknown outcome"),
+    `${plural(hold.filter(({ isLost }) => isLost).length, "hold")} lost`,
+    `${plural(refused, "write")} fenced off`,
+    plural(increment.length - commits, "unknown outcome"),
   ];
   const result =
-    all.length === 0 && missing.length > 0 ? `no ${missing.join(" or ")} completed` : anomalies(all.length);
+    all.length === 0 && missing.length > 0
+      ? `no ${missing.join(" or ")} completed`
+      : plural(all.length, "anomaly", "anomalies");
   const summary = `${counts.join(", ")} (${hardships.join(", ")}): ${result}.`;
   const checked = hold.length + registration.length + commits;
   const rules = (RECIPES.rules ?? []).filter((rule) => all.some((each) => each.rule === rule));

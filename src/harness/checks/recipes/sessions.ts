@@ -1,7 +1,8 @@
 /** The rules for what sessions hold: locks, leaderships and service registrations. */
+
 import { groupBy } from "../../../base/group-by.ts";
+import { formatRoughDuration } from "../../model/format.ts";
 import type { Finding } from "../../model/verdict.ts";
-import { duration } from "../findings.ts";
 import { type Entries, finding } from "./steps.ts";
 
 /** All clients run in the harness's process, so their times are from one clock. */
@@ -12,7 +13,7 @@ export function* checkHolds({ hold }: Entries): Generator<Finding> {
     let [longest, highest] = [first, first];
     for (const each of later) {
       if (each.startNs < longest.endNs) {
-        const early = duration(longest.endNs - each.startNs);
+        const early = formatRoughDuration(longest.endNs - each.startNs);
         const text = `Client ${each.client} acquired ${name} ${early} before client ${longest.client} was told to stop.`;
         yield finding("MutualExclusion", "two holders", text, each, longest);
       }
@@ -51,7 +52,7 @@ export function* checkRegistrations({ registration, removal }: Entries): Generat
   for (const each of removal) {
     const registered = byAddress.get(each.address);
     if (registered === undefined || each.endNs >= registered.endNs) continue;
-    const early = duration(registered.endNs - each.endNs);
+    const early = formatRoughDuration(registered.endNs - each.endNs);
     const text = `Client ${each.client} saw ${each.address} removed ${early} before its registration ended.`;
     yield finding("Views", "lost registration", text, each, registered);
   }

@@ -1,6 +1,7 @@
 /** Checks a history against the reference model once, and gives each of the model's checks its share of the result. */
+import { plural } from "../../model/format.ts";
 import type { CheckResult, Finding, VerdictKind } from "../../model/verdict.ts";
-import { anomalies, count, Findings } from "../findings.ts";
+import { Findings } from "../findings.ts";
 import type { CheckKind, RunHistory } from "../kind.ts";
 import { LogSearch } from "../log/search.ts";
 import type { Budget } from "../search/partitions.ts";
@@ -90,7 +91,7 @@ export class Analysis {
     const causes =
       own === undefined || own.explainedBy.size === 0 ? "" : ` (see the ${[...own.explainedBy].join(" and the ")})`;
     const rules = kind.rules?.filter((rule) => own?.rules.has(rule));
-    const summary = `${scope}: ${total > 0 ? `${anomalies(total)}${rules === undefined ? "" : ` against ${rules.join(", ")}`}${causes}` : (doubt ?? success)}.`;
+    const summary = `${scope}: ${total > 0 ? `${plural(total, "anomaly", "anomalies")}${rules === undefined ? "" : ` against ${rules.join(", ")}`}${causes}` : (doubt ?? success)}.`;
     const result = findings.result(kind, Math.max(checked, total), doubt === null ? "valid" : "unknown", summary);
     const notExercised = features.filter((feature) => this.uses(kind.name, feature) === 0);
     const unchecked = this.#unchecked(kind.name);
@@ -121,17 +122,17 @@ export class Analysis {
     if (overwritten !== undefined && this.replay.unchecked[check].has(SHARED))
       return `another client wrote ${overwritten.name}, which the history writes too`;
     if (undecided === 0) return null;
-    return `${count(undecided, "response")} could not be decided: the search found no order for the writes of unknown outcome, and no proof that there is none`;
+    return `${plural(undecided, "response")} could not be decided: the search found no order for the writes of unknown outcome, and no proof that there is none`;
   }
 
   #unchecked(check: ModelCheck): string[] {
     const { unchecked, evidence, clues } = this.replay;
     const notes = [...unchecked[check]].map(
-      ([reason, number]) => `${count(number, "response")} not checked in full: ${reason}.`,
+      ([reason, number]) => `${plural(number, "response")} not checked in full: ${reason}.`,
     );
     for (const [rule, number] of this.#anomalies.get(check)?.unchecked ?? [])
       notes.push(
-        `${count(number, rule === "Errors" ? "error" : rule === "Lease" ? "lease" : rule === "Field deleted" ? "rewrite" : "range")} not checked in full: unobserved writes of unknown outcome may matter.`,
+        `${plural(number, rule === "Errors" ? "error" : rule === "Lease" ? "lease" : rule === "Field deleted" ? "rewrite" : "range")} not checked in full: unobserved writes of unknown outcome may matter.`,
       );
     if (check === "linearizable" && !evidence.isExclusive)
       notes.push(
@@ -139,7 +140,7 @@ export class Analysis {
       );
     if (check === "linearizable" && clues.oldKeys > 0)
       notes.push(
-        `${count(clues.oldKeys, "key")} existed before the history. The first response about each is trusted.`,
+        `${plural(clues.oldKeys, "key")} existed before the history. The first response about each is trusted.`,
       );
     if (
       this.#hasUnrecordedCompactions &&

@@ -1,5 +1,5 @@
 /** Names the class of anomaly behind a wrong state or an unexplained revision, and finds the requests that prove it. */
-import { duration } from "../findings.ts";
+import { formatRoughDuration } from "../../model/format.ts";
 import { simpleCalls } from "../log/calls.ts";
 import type { GapConstraints } from "../log/clues.ts";
 import type { Unexplained } from "../log/unexplained.ts";
@@ -114,7 +114,7 @@ export class Classifier {
     }
     const proof = { against: changes[0]?.writer, cause: { revision, scope: "key" } } as const;
     if (why === "early" && typeof candidate?.action === "string") {
-      const left = duration((candidate.startsNs[0] as number) - clock.deadlineNs(revision));
+      const left = formatRoughDuration((candidate.startsNs[0] as number) - clock.deadlineNs(revision));
       return {
         ...proof,
         class: "premature expiry",

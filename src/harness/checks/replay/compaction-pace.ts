@@ -2,8 +2,9 @@
  * Limits the compactions that a store or its other clients decide on. Without a limit, they would excuse a store that
  * keeps no history at all: one that serves no later page of a list, and no prev_kv.
  */
+
 import { groupBy } from "../../../base/group-by.ts";
-import { duration } from "../findings.ts";
+import { formatRoughDuration } from "../../model/format.ts";
 import type { Explanation } from "./anomalies.ts";
 import type { Compactions } from "./compactions.ts";
 import type { Loss, Replay } from "./replay.ts";
@@ -31,7 +32,7 @@ function checkLosses(replay: Replay, compactions: Compactions, losses: readonly 
     const [against, apartNs] = [earlier.source, atNs - earlier.fromNs];
     earlier = loss;
     if (apartNs >= APART_NS) continue;
-    const reason = `history under a second old would have been compacted twice within ${duration(apartNs)}, without a request`;
+    const reason = `history under a second old would have been compacted twice within ${formatRoughDuration(apartNs)}, without a request`;
     const explain = (): Explanation => ({ class: "lost history", reason, against });
     const rule = check !== "watch" ? "Errors" : typeof source === "number" ? "PrevKV" : "Resumable";
     // Other clients can do that, but then the check has seen too little history to pass.

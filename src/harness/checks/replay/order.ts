@@ -1,6 +1,6 @@
 /** Checks the log itself: its revisions against real time, and its gaps. */
+import { formatRoughDuration } from "../../model/format.ts";
 import { declares } from "../../model/store-traits.ts";
-import { duration } from "../findings.ts";
 import { rowsWhere, sortedBy } from "../rows.ts";
 import type { Explanation } from "./anomalies.ts";
 import type { Replay } from "./replay.ts";
@@ -44,7 +44,7 @@ export function checkRealTime(replay: Replay): void {
       const reason =
         against < 0
           ? `the store was at revision ${known} before the history began`
-          : `revision ${known} was known ${duration(startNs - evidence.endNs(against))} before the request`;
+          : `revision ${known} was known ${formatRoughDuration(startNs - evidence.endNs(against))} before the request`;
       if (role === "read") return { class: "stale read", reason, against };
       return { class: "lost write", reason, against, cause: { revision, scope: "store" } };
     });

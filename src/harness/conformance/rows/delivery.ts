@@ -2,7 +2,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { WatchResponse } from "../../../proto/gen/etcdserverpb.ts";
 import { Watch } from "../../../proto/gen/rpc.ts";
-import { formatCount } from "../../model/format.ts";
+import { formatCount, plural } from "../../model/format.ts";
 import { BackgroundLoad, type Write } from "../load.ts";
 import { atLeast, firstDifference, Matcher } from "../pattern.ts";
 import type { Probe } from "../probe.ts";
@@ -94,7 +94,7 @@ async function expectAllWrites(t: Probe, load: BackgroundLoad, watchers: readonl
     const [from, to] = [Math.max(0, at - CONTEXT_EVENTS), at + CONTEXT_EVENTS + 1];
     stream.check({ canceled: false, events: expected.slice(from, to) }, { ...all, events: actual.slice(from, to) });
   }
-  t.detail += `, ${watchers.length} ${watchers.length === 1 ? "watcher" : "watchers"}`;
+  t.detail += `, ${plural(watchers.length, "watcher")}`;
 }
 
 /** Requests progress notifications during and after a load, and passes each stream's responses to `check`. */

@@ -1,8 +1,10 @@
 /** Runs the `api` workload: its clients' steps during the phases, and its final reads. */
+
 import type { Prng } from "../../../base/prng.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import type { RecoveryFailure } from "../../model/account.ts";
 import type { Call, RecordedKeyValue } from "../../model/calls.ts";
+import { formatCount } from "../../model/format.ts";
 import { LoadError, type LoadMember, type Workload, type WorkloadContext } from "../kind.ts";
 import { Pauses } from "../pause.ts";
 import { ApiClient } from "./client.ts";
@@ -77,10 +79,8 @@ export class ApiWorkload implements Workload {
       await Promise.all(this.#observers.map((observer) => this.#finalReads(observer)));
     }
     const sum = (outcome: "ok" | "failed" | "unknown"): string =>
-      [...this.#clients, ...this.#observers]
-        .reduce((all, { tally }) => all + tally[outcome], 0)
-        .toLocaleString("en-US");
-    const watches = this.#watches.confirmed.toLocaleString("en-US");
+      formatCount([...this.#clients, ...this.#observers].reduce((all, { tally }) => all + tally[outcome], 0));
+    const watches = formatCount(this.#watches.confirmed);
     this.#note(`requests: ${sum("ok")} ok, ${sum("failed")} failed, ${sum("unknown")} unknown; watches: ${watches}`);
   }
 

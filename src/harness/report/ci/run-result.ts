@@ -2,11 +2,11 @@
 
 import { findingLines } from "../../checks/findings.ts";
 import { labelledBuildText } from "../../model/build.ts";
+import { formatRate, formatShare } from "../../model/format.ts";
 import { OPERATIONS } from "../../model/operations.ts";
 import { type Evidence, mapEvidence, type Outcome } from "../../model/outcome.ts";
 import type { Samples } from "../../model/samples.ts";
 import { checkSubject, RUN_SUBJECT, type Verdict } from "../../model/verdict.ts";
-import { formatRate, formatShare } from "../../model/format.ts";
 import { intervalRows } from "../run/intervals.ts";
 import { latencyText, legendFor } from "../text/indicative.ts";
 import { formatTarget } from "../text/target.ts";

@@ -1,8 +1,8 @@
 /** The dashboard's table of regressions and improvements. */
 import type { Trend, TrendChange } from "../../metrics/trends/trends.ts";
+import { formatChange, formatMetric } from "../../model/format.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable, type Row } from "../document/table.ts";
-import { formatChange, formatMetric } from "../../model/format.ts";
 import { dayOf } from "./text.ts";
 
 /** Number of changes that are shown expanded; the rest, up to CHANGES_MAX, are collapsed. */

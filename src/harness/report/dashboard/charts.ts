@@ -1,8 +1,8 @@
 /** The dashboard's trend charts, as hand-written SVG that stays small for a year of suite runs. */
 import { changedKeys } from "../../metrics/trends/plan-versions.ts";
 import { conditionsOf, type Trend, type TrendLine, type TrendPoint } from "../../metrics/trends/trends.ts";
-import { type Html, html, raw } from "../document/html.ts";
 import { formatChange, formatMetric } from "../../model/format.ts";
+import { type Html, html, raw } from "../document/html.ts";
 import { planChangeText } from "../text/regression.ts";
 import { causeOf, stepKind } from "./change-points.ts";
 import { dayOf, MONTHS } from "./text.ts";

@@ -1,11 +1,11 @@
 /** The dashboard's open regressions: confirmed by the suite's gate, and neither fixed nor accepted. */
 import { BASELINE_MIN, CONFIRMING_RUNS } from "../../metrics/trends/baseline.ts";
 import { type Regression, type SeriesStanding, standingsOf } from "../../metrics/trends/standing.ts";
+import { formatChange, formatCount, plural } from "../../model/format.ts";
 import { standardName } from "../../model/metric.ts";
 import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable, type Row } from "../document/table.ts";
-import { formatChange, formatCount } from "../../model/format.ts";
 import { acceptanceText, doubtText, levelStartOf, levelText, onsetText, regressionSize } from "../text/regression.ts";
 import { dayOf } from "./text.ts";
 
@@ -61,7 +61,7 @@ export function regressionsCard(standing: SuiteStanding, chartOf: ChartOf): Html
   const hints = listed.map(
     ({ run, series, regression }) => `${acceptanceText(series, levelStartOf(regression))}\nrepeat: ${run.command}`,
   );
-  return html`<section class="regressions"><h2>${formatCount(open.length)} open ${open.length === 1 ? "regression" : "regressions"}</h2>
+  return html`<section class="regressions"><h2>${plural(open.length, "open regression")}</h2>
 ${table(listed.slice(0, EXPANDED))}
 ${rest.length === 0 ? null : html`<details><summary>${rest.length} more${listed.length < open.length ? ` of ${open.length - EXPANDED}` : ""}</summary>${table(rest)}</details>`}
 <details><summary>How to repeat or accept ${open.length === 1 ? "it" : "them"}</summary><pre>${hints.join("\n\n")}</pre></details>

@@ -1,8 +1,9 @@
 /** Formats the dates, durations and results of suite runs for the dashboard. */
+
+import { formatChange, isLarge } from "../../model/format.ts";
 import { kindOfExitCode, statusOf } from "../../model/outcome.ts";
 import type { SuiteEntry, SuiteRun } from "../../model/suite-run.ts";
 import type { Html } from "../document/html.ts";
-import { formatChange, isLarge } from "../../model/format.ts";
 import { statusBadge } from "../run/sections.ts";
 
 const DAYS = ["Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"];

@@ -1,10 +1,10 @@
 /** The pair report's tables of metrics: the changes beyond the noise, and then all metrics. */
 import { metricsOf } from "../../metrics/metrics.ts";
+import { formatChange, formatMetric, NO_VALUE, plural } from "../../model/format.ts";
 import { type Metric, type MetricName, splitMetricName } from "../../model/metric.ts";
 import { OPERATIONS } from "../../model/operations.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable, type Row } from "../document/table.ts";
-import { formatChange, formatMetric, NO_VALUE } from "../../model/format.ts";
 import { differenceOf, type RunDifference } from "./noise.ts";
 import type { RunPair } from "./runs.ts";
 
@@ -77,7 +77,7 @@ export function changesTable(rows: readonly ComparedRow[], isTooBusy: boolean): 
     if (tested === 0) return "The runs share no metric that was measured for long enough to estimate its noise.";
     return changes.length === 0 ? `None of ${tested} metrics differs by more than its noise.` : counts;
   };
-  const large = `${unproven.length === 1 ? "1 metric differs" : `${unproven.length} metrics differ`} by a factor of 2 or more, with a noise that is unknown or larger still.`;
+  const large = `${plural(unproven.length, "metric differs", "metrics differ")} by a factor of 2 or more, with a noise that is unknown or larger still.`;
   return html`${changeList(summary(), changes)}${unproven.length === 0 ? null : changeList(large, unproven)}
 <p class="soft">The noise is estimated from how each difference varies over the course of the runs, and is at least 10 %. A jump of the error rate counts whatever its noise. Two single runs cannot rule out a smaller change: <code>faultline compare</code> can.</p>`;
 }

@@ -1,8 +1,8 @@
 /** Assembles the pair report, which compares two runs. */
 import { busyHost } from "../../metrics/indicative.ts";
+import { formatDuration } from "../../model/format.ts";
 import { reportPage } from "../document/frame.ts";
 import { type Html, html } from "../document/html.ts";
-import { formatDuration } from "../../model/format.ts";
 import { indicativeBadge, statusBadge } from "../run/sections.ts";
 import { formatTarget } from "../text/target.ts";
 import { distributionCharts, timeCharts } from "./charts.ts";

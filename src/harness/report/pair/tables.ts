@@ -1,10 +1,10 @@
 /** The pair report's tables of thresholds, checks and environment. */
 import { CHECK_KINDS } from "../../checks/catalogue.ts";
 import { labelledBuildText } from "../../model/build.ts";
+import { formatDuration } from "../../model/format.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable, type Row } from "../document/table.ts";
-import { formatDuration } from "../../model/format.ts";
 import { badge, thresholdBadge } from "../run/sections.ts";
 import { formatTarget } from "../text/target.ts";
 import { measuredText } from "../text/threshold.ts";

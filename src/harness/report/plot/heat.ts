@@ -1,7 +1,7 @@
 /** Draws a heat map. */
 
-import { html } from "../document/html.ts";
 import { formatCount } from "../../model/format.ts";
+import { html } from "../document/html.ts";
 import { type Layer, overlaps, type Stop, verticalAxis, xOf, yOf } from "./layer.ts";
 import type { HeatPlot, LegendKey } from "./model.ts";
 import { fittedScale, rangeText, type Scale } from "./scale.ts";

@@ -1,11 +1,11 @@
 /** The report's table of checks: what each found, what it could not check, and which ones the run did not use. */
 
 import { CHECK_KINDS } from "../../checks/catalogue.ts";
+import { formatCount, formatDuration } from "../../model/format.ts";
 import { traitNotes, traitsOf } from "../../model/store-traits.ts";
 import type { CheckResult, Verdict } from "../../model/verdict.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable } from "../document/table.ts";
-import { formatCount, formatDuration } from "../../model/format.ts";
 import { findingText, incidentLinks } from "./incidents/finding-text.ts";
 import { checkLabel, type Incident } from "./incidents/incidents.ts";
 import { badge } from "./sections.ts";

@@ -6,8 +6,8 @@ import { stepOf } from "../../checks/steps.ts";
 import { openHistory } from "../../history/reader.ts";
 import { historyOf, RUN_FILES, readEvents, readSamples, readVerdict } from "../../history/run-files.ts";
 import { isSliceEvent } from "../../model/events.ts";
-import type { OperationRecord } from "../../model/history.ts";
 import { formatTimestamp } from "../../model/format.ts";
+import type { OperationRecord } from "../../model/history.ts";
 import { eventText } from "../text/event.ts";
 import { readMemberLog } from "./member-log.ts";
 

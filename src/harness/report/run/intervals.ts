@@ -1,10 +1,11 @@
 /** The report's tables of metrics per interval. */
+
+import { formatCount, formatDuration, formatMicros, formatRate, formatShare } from "../../model/format.ts";
 import { WHOLE_RUN } from "../../model/metric.ts";
 import { OPERATIONS, type OperationClass } from "../../model/operations.ts";
 import type { ClassSummary, LatencySummary, NamedIntervalSummary, Samples } from "../../model/samples.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable, folded, type Row } from "../document/table.ts";
-import { formatCount, formatDuration, formatMicros, formatRate, formatShare } from "../../model/format.ts";
 import { latencyText, MARK_LEGEND } from "../text/indicative.ts";
 
 /** One interval as the report and the terminal display it. */

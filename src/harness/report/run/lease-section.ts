@@ -1,8 +1,8 @@
 /** The report's section on leases that expired early. */
 
+import { formatCount, formatCounts, formatDuration, formatTimestamp } from "../../model/format.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable, factTable } from "../document/table.ts";
-import { formatCount, formatCounts, formatDuration, formatTimestamp } from "../../model/format.ts";
 import { plotGroup } from "../plot/figure.ts";
 import type { Axis, Plot } from "../plot/model.ts";
 import { type LeaseEvidence, type LossEpisode, type LostLease, whenLost } from "./lease-evidence.ts";

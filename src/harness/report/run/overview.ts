@@ -1,10 +1,11 @@
 /** The first screen of the run report: the outcome and its reasons, the headline metrics, and the two read modes. */
+
+import { formatCount, formatDuration, formatRate, formatShare, formatTimestamp, NO_VALUE } from "../../model/format.ts";
 import { OPERATIONS, type OperationClass } from "../../model/operations.ts";
 import { statusOf } from "../../model/outcome.ts";
 import type { ClassSummary, RequestSummary, Samples } from "../../model/samples.ts";
 import { checkSubject, type Verdict } from "../../model/verdict.ts";
 import { type Html, html } from "../document/html.ts";
-import { formatCount, formatDuration, formatRate, formatShare, formatTimestamp, NO_VALUE } from "../../model/format.ts";
 import { comparisonTexts, onlyClassOf } from "../text/comparison.ts";
 import { indicativeText, latencyText } from "../text/indicative.ts";
 import { formatTarget } from "../text/target.ts";

@@ -3,6 +3,7 @@
 import { reasonText } from "../../checks/steps.ts";
 import { measuredIntervals, timedGroups, timedPhases } from "../../metrics/intervals.ts";
 import type { RunEvent } from "../../model/events.ts";
+import { formatDuration } from "../../model/format.ts";
 import { splitMetricName, standardName, WHOLE_RUN } from "../../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../../model/operations.ts";
 import type { Plan } from "../../model/plan.ts";
@@ -14,7 +15,6 @@ import {
   type Timeline,
 } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
-import { formatDuration } from "../../model/format.ts";
 import { type LegendKey, type LimitLine, type Plot, type PlotSeries, seriesColour } from "../plot/model.ts";
 import { completeBuckets } from "./chart-parts.ts";
 

@@ -1,8 +1,8 @@
 /** The report's table of round-trip times around latency and bandwidth faults. */
 import type { RunEvent } from "../../model/events.ts";
+import { formatDuration } from "../../model/format.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable, type Row } from "../document/table.ts";
-import { formatDuration } from "../../model/format.ts";
 
 const WHEN = ["before", "during", "after"] as const;
 

@@ -4,6 +4,7 @@ import { metricsOf } from "../../metrics/metrics.ts";
 import { ACCOUNT_OUTCOMES, shapeLabel } from "../../model/account.ts";
 import { labelledBuildText } from "../../model/build.ts";
 import { isSliceEvent, type RunEvent } from "../../model/events.ts";
+import { formatCount, formatDuration, formatMetric, formatShare, formatTimestamp } from "../../model/format.ts";
 import { standardName } from "../../model/metric.ts";
 import type { Status } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
@@ -12,7 +13,6 @@ import { THRESHOLD_STATUS, type ThresholdResult } from "../../model/threshold.ts
 import { CHECK_STATUS, type Verdict, type VerdictKind } from "../../model/verdict.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable, factTable, folded } from "../document/table.ts";
-import { formatCount, formatDuration, formatMetric, formatShare, formatTimestamp } from "../../model/format.ts";
 import { eventText } from "../text/event.ts";
 import { formatTarget } from "../text/target.ts";
 import { measuredText } from "../text/threshold.ts";

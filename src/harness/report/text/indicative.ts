@@ -1,8 +1,8 @@
 /** Marks and explains the latencies that the load generator's scheduling delay may have changed. */
 import { indicativeHeadlines, isIndicativeOnly } from "../../metrics/indicative.ts";
+import { formatDuration } from "../../model/format.ts";
 import { OPERATIONS } from "../../model/operations.ts";
 import type { LatencySummary, Samples } from "../../model/samples.ts";
-import { formatDuration } from "../../model/format.ts";
 
 const FIELDS = { p50: "p50Ns", p99: "p99Ns", "p99.9": "p999Ns", max: "maxNs" } as const;
 const MARK = "~";

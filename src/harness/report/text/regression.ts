@@ -1,8 +1,8 @@
 /** Describes an open regression, for a suite's outcome and for the trend dashboard. */
 import type { MetricPoint, MetricSeries, Regression, SeriesRun } from "../../metrics/trends/standing.ts";
 import { FLOORS, hostKind } from "../../metrics/trends/trends.ts";
-import { testedBuild } from "../../model/suite-run.ts";
 import { formatChange, formatMetric } from "../../model/format.ts";
+import { testedBuild } from "../../model/suite-run.ts";
 
 /** The logarithmic size, for sorting. */
 export function regressionSize({ before, after }: Regression): number {

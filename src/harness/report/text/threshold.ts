@@ -1,6 +1,7 @@
 /** Formats the measured value of a threshold. */
-import type { ThresholdResult } from "../../model/threshold.ts";
+
 import { formatCount, formatMetric } from "../../model/format.ts";
+import type { ThresholdResult } from "../../model/threshold.ts";
 
 /** The value and its sample count, such as "41.2 ms (n = 12,034)", or the reason why there is no value. */
 export function measuredText({ value, unit, samples, reason }: ThresholdResult): string {

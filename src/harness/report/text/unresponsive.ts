@@ -1,6 +1,7 @@
 /** The warning for a phase in which almost no request succeeded. */
-import type { UnresponsivePhase } from "../../model/verdict.ts";
+
 import { formatCount } from "../../model/format.ts";
+import type { UnresponsivePhase } from "../../model/verdict.ts";
 
 /** For example: 'Only 3 of 900 requests succeeded in phase "steady"; most frequent error: deadline exceeded'. */
 export function unresponsiveText({ phase, requests, answered, reason }: UnresponsivePhase): string {

@@ -2,7 +2,9 @@
  * The search for the smallest plan that still fails. Failures are probabilistic, so each candidate is run several
  * times.
  */
+
 import { deltaDebug } from "../../../base/delta-debug.ts";
+import { plural } from "../../model/format.ts";
 import type { Phase, Plan, PlannedFault } from "../../model/plan.ts";
 import { DECIDING_RUNS_MAX, type Rate } from "../../stats/binomial.ts";
 import { checkOf, type Failure, isCrashFailure } from "../trials/failure.ts";
@@ -304,5 +306,5 @@ function isOften({ failed, runs }: Rate): boolean {
 /** For example "failed in 3 of 4 runs". */
 export function rateText({ failed, runs }: Rate): string {
   if (runs === 0) return "had no conclusive run";
-  return `failed in ${failed} of ${runs} run${runs === 1 ? "" : "s"}`;
+  return `failed in ${failed} of ${plural(runs, "run")}`;
 }

@@ -1,6 +1,8 @@
 /** The runtime as the load pod sees it: pods that the user's side has created, and that wait for their servers. */
+
 import { ToxiproxyClient } from "../../../toxiproxy/client.ts";
 import type { LaunchError } from "../../cluster/cluster.ts";
+import { plural } from "../../model/format.ts";
 import { launchInPods } from "../../runtimes/kubernetes/hosting/launch.ts";
 import { layoutOf, type MemberPod } from "../../runtimes/kubernetes/hosting/layout.ts";
 import { buildsOf } from "../../runtimes/kubernetes/hosting/servers.ts";
@@ -20,7 +22,7 @@ export async function podRuntime(
   const members = layout.pods.filter((pod) => pod.group === group);
   const nodeOf = ({ name }: MemberPod): string | undefined => placements[name]?.node;
   const nodes = new Set(members.map(nodeOf)).size;
-  const shared = `the ${members.length} members had only ${nodes} ${nodes === 1 ? "node" : "nodes"}, so some shared CPUs and disks`;
+  const shared = `the ${members.length} members had only ${plural(nodes, "node")}, so some shared CPUs and disks`;
   return {
     label: builds.initial.label,
     identity: builds.initial.identity,

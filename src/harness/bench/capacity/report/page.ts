@@ -1,10 +1,10 @@
 /** The HTML report of `bench capacity`. */
 import type { Capacity, CapacityResult, RateStep } from "../../../model/capacity.ts";
+import { formatDuration, formatMetric, formatRate, NO_VALUE } from "../../../model/format.ts";
 import { evidenceOf, statusOf } from "../../../model/outcome.ts";
 import { reportPage } from "../../../report/document/frame.ts";
 import { type Html, html } from "../../../report/document/html.ts";
 import { type Column, dataTable, factTable } from "../../../report/document/table.ts";
-import { formatDuration, formatMetric, formatRate, NO_VALUE } from "../../../model/format.ts";
 import { statusBadge } from "../../../report/run/sections.ts";
 import { latencyCurves } from "./curves.ts";
 import { groups, HEAT_STYLE, heatMaps } from "./heat-maps.ts";

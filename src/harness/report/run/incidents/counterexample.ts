@@ -3,10 +3,9 @@
  * distances, because a request of 200 µs often contradicts one from seconds earlier.
  */
 import { partitionPoint } from "../../../../base/partition-point.ts";
-import { count } from "../../../checks/findings.ts";
 import type { Span } from "../../../metrics/intervals.ts";
+import { clip, formatDuration, formatTimestamp, plural } from "../../../model/format.ts";
 import { type Html, html } from "../../document/html.ts";
-import { clip, formatDuration, formatTimestamp } from "../../../model/format.ts";
 import { annotations } from "../../plot/annotations.ts";
 import type { Axis } from "../../plot/model.ts";
 import { clamp, percent } from "../../plot/scale.ts";
@@ -66,8 +65,8 @@ export function counterexampleFigure(proof: Proof, around: Backdrop): Html {
   const omitted = [
     faults + changes === 0
       ? ""
-      : ` Not drawn between the steps: ${count(faults, "fault")} and ${count(changes, "leader change")}.`,
-    proof.omitted === 0 ? "" : ` verdict.json has ${count(proof.omitted, "more step")}.`,
+      : ` Not drawn between the steps: ${plural(faults, "fault")} and ${plural(changes, "leader change")}.`,
+    proof.omitted === 0 ? "" : ` verdict.json has ${plural(proof.omitted, "more step")}.`,
   ].join("");
   return html`<figure class="proof"><div class="canvas">${above}<div class="steps"><div class="area">${behind}</div>
 ${rowsOf(proof, place)}</div><div class="gaps">${gaps}</div></div>

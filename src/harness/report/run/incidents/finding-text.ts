@@ -1,8 +1,8 @@
 /** Mentions findings and incidents in running text. */
 import { RUN_FILES } from "../../../history/run-files.ts";
+import { clip } from "../../../model/format.ts";
 import type { Finding } from "../../../model/verdict.ts";
 import { type Html, html } from "../../document/html.ts";
-import { clip } from "../../../model/format.ts";
 import type { Incident } from "./incidents.ts";
 
 const LINKS_MAX = 8;

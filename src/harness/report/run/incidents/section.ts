@@ -1,12 +1,12 @@
 /** The report's section on violations and crashes: each with its counterexample, the logs and the next commands. */
 import { RUN_FILES } from "../../../history/run-files.ts";
 import type { RunEvent } from "../../../model/events.ts";
+import { clip, formatCount, formatTimestamp } from "../../../model/format.ts";
 import type { Plan } from "../../../model/plan.ts";
 import type { Samples } from "../../../model/samples.ts";
 import type { Finding } from "../../../model/verdict.ts";
 import type { Section } from "../../document/frame.ts";
 import { type Html, html } from "../../document/html.ts";
-import { clip, formatCount, formatTimestamp } from "../../../model/format.ts";
 import { faultBands, leaderMarks } from "../time-axis.ts";
 import { commandsFor } from "./commands.ts";
 import { counterexampleFigure, REASON_MAX_CHARACTERS } from "./counterexample.ts";

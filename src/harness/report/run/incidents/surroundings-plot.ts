@@ -1,8 +1,8 @@
 /** Plots the steps of a counterexample to scale, among the operations around them. */
 
 import { stepOf } from "../../../checks/steps.ts";
-import { type Html, html } from "../../document/html.ts";
 import { clip, formatCount, formatDuration } from "../../../model/format.ts";
+import { type Html, html } from "../../document/html.ts";
 import { plotGroup } from "../../plot/figure.ts";
 import type { Axis, Lane, LegendKey, PlotSpan, Range } from "../../plot/model.ts";
 import { clamp } from "../../plot/scale.ts";

@@ -7,12 +7,12 @@ import {
 } from "../../../history/profiles/files.ts";
 import type { Frame } from "../../../history/profiles/profile.ts";
 import { profileFolders, topFunctions } from "../../../metrics/profiles.ts";
+import { clip, formatCount, formatDuration } from "../../../model/format.ts";
 import type { Phase } from "../../../model/plan.ts";
 import type { MemberSamples } from "../../../model/server.ts";
 import { hrefOf } from "../../document/document.ts";
 import { type Html, html } from "../../document/html.ts";
 import { dataTable } from "../../document/table.ts";
-import { clip, formatCount, formatDuration } from "../../../model/format.ts";
 
 const FUNCTIONS_MAX = 15;
 const NAME_MAX_LENGTH = 200;

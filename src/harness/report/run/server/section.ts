@@ -2,12 +2,12 @@
 import { timedGroups } from "../../../metrics/intervals.ts";
 import { type DiskLatency, type MemberUsage, serverUsageIn } from "../../../metrics/server.ts";
 import type { RunEvent } from "../../../model/events.ts";
+import { formatBytes, formatCount, formatDuration, formatShare, NO_VALUE } from "../../../model/format.ts";
 import type { Plan } from "../../../model/plan.ts";
 import type { Samples } from "../../../model/samples.ts";
 import type { ServerSamples } from "../../../model/server.ts";
 import { type Html, html } from "../../document/html.ts";
 import { dataTable, type Row } from "../../document/table.ts";
-import { formatBytes, formatCount, formatDuration, formatShare, NO_VALUE } from "../../../model/format.ts";
 import { plotGroup } from "../../plot/figure.ts";
 import type { Axis } from "../../plot/model.ts";
 import { tickText } from "../../plot/scale.ts";
