@@ -13,7 +13,7 @@ import { whyNoDiskFault } from "../runtimes/docker/disks.ts";
 import { connectEngine } from "../runtimes/docker/engine/engine.ts";
 import { findMemberImage, findProxyImage, requireImage } from "../runtimes/docker/images/images.ts";
 import { launchInContainers } from "../runtimes/docker/launch.ts";
-import { ContainerRoles, whyNoRoleDiskFault } from "../runtimes/docker/roles.ts";
+import { ContainerRoles, whyNoRoleDiskFault } from "../runtimes/docker/local-host.ts";
 import { findRoles } from "../targets/file/programs.ts";
 import { describeFound, describeTarget, findServers } from "../targets/resolve.ts";
 import { TargetError } from "../targets/target.ts";

@@ -4,13 +4,13 @@ import type { Role } from "../../model/roles.ts";
 import { uses } from "../../targets/file/parse.ts";
 import type { Program } from "../../targets/target.ts";
 import type { LaunchedCluster } from "../cluster.ts";
-import type { Driver } from "../driver.ts";
+import type { Driver } from "../host.ts";
 import { type ClusterEvents, type ClusterOptions, DrivenCluster } from "../launched-cluster.ts";
+import type { RoleMember } from "../member.ts";
 import { MemberHttp } from "../member-http.ts";
 import { authority } from "../proxies.ts";
 import { parseScrape, type Scrape } from "../scrape.ts";
 import { type Instance, proxiesFor } from "./layout.ts";
-import type { RoleMember } from "./member.ts";
 
 type ByMember = Readonly<Record<string, number | null>>;
 

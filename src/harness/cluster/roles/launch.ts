@@ -3,10 +3,10 @@ import { Ports } from "../../host/ports.ts";
 import { type LaunchOptions, ProcessHost } from "../../runtimes/process/host.ts";
 import type { FoundRole } from "../../targets/file/programs.ts";
 import type { LaunchedCluster } from "../cluster.ts";
+import { Deployment, type RoleSite } from "../deployment.ts";
 import { ClusterEvents } from "../launched-cluster.ts";
-import { Deployment, type RoleSite } from "./deployment.ts";
+import type { RoleContext, RoleMember, RoleRuntime } from "../member.ts";
 import { reserveInstances, routesOf } from "./layout.ts";
-import type { RoleContext, RoleMember, RoleRuntime } from "./member.ts";
 
 /**
  * Resolves with the cluster of the last role, which serves the clients and owns the others. Rejects as

@@ -1,7 +1,7 @@
 /** The addresses of a target file's processes, the proxies between them, and the placeholders that follow from both. */
 import type { Ports } from "../../host/ports.ts";
 import { memberNames } from "../../model/plan.ts";
-import { peerAuthority } from "../../targets/dialer.ts";
+import { peerAuthority } from "../../runtimes/process/dialer.ts";
 import type { FoundRole } from "../../targets/file/programs.ts";
 import { authority, clientProxy, type MemberAddresses, peerProxy } from "../proxies.ts";
 

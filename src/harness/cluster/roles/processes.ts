@@ -10,9 +10,9 @@ import type { CommandLine } from "../../targets/file/schema.ts";
 import type { ServerBuild } from "../../targets/target.ts";
 import { LaunchError } from "../cluster.ts";
 import { whyNoDiskFault } from "../disks/process-disks.ts";
+import { type RoleContext, RoleMember, type RoleRuntime } from "../member.ts";
 import { memberDataDir, memberLogFile } from "../paths.ts";
 import type { Instance } from "./layout.ts";
-import { type RoleContext, RoleMember, type RoleRuntime } from "./member.ts";
 
 const ACCESS_TIMEOUT_MS = 10_000;
 

@@ -1,5 +1,5 @@
 /** Creates the pods and Services of a run, and waits until all of them run. */
-import { PROXY_NAME } from "../../cluster/driver.ts";
+import { PROXY_NAME } from "../../cluster/host.ts";
 import type { Pod } from "../../runtimes/kubernetes/api/objects.ts";
 import { KubernetesError } from "../../runtimes/kubernetes/error.ts";
 import { LOAD_POD, type MemberPod, type Placement } from "../../runtimes/kubernetes/hosting/layout.ts";

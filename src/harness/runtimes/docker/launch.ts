@@ -3,10 +3,10 @@ import { randomBytes } from "node:crypto";
 import { LaunchError } from "../../cluster/cluster.ts";
 import { ClusterEvents, DrivenCluster } from "../../cluster/launched-cluster.ts";
 import { Ports } from "../../host/ports.ts";
-import { DockerDriver } from "./driver.ts";
 import { engineErrorText, isLocal } from "./engine/engine.ts";
 import type { MemberImage } from "./images/model.ts";
 import { ClusterLayout, type DockerLaunchOptions } from "./layout.ts";
+import { DockerDriver } from "./star-host.ts";
 import { topologyOf } from "./topology.ts";
 
 export type DockerCluster = DrivenCluster<MemberImage, DockerDriver>;

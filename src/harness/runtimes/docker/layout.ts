@@ -4,7 +4,7 @@ import { basename } from "node:path";
 import type Dockerode from "dockerode";
 import { assert } from "../../../base/assert.ts";
 import { DISK_HOOKS_VARIABLE, hookFileName } from "../../cluster/disks/disk-hooks.ts";
-import { type MemberConfig, PROXY_NAME } from "../../cluster/driver.ts";
+import { type MemberConfig, PROXY_NAME } from "../../cluster/host.ts";
 import type { ClusterOptions } from "../../cluster/launched-cluster.ts";
 import type { ProxyControl } from "../../cluster/proxies.ts";
 import { processStart } from "../../host/pid.ts";

@@ -1,6 +1,6 @@
 /** Supervises one member that runs as a container. */
 
-import { type RemoteProcess, RemoteSupervisor, type RemoteSupervisorOptions } from "../../cluster/remote-supervisor.ts";
+import { type RemoteProcess, RemoteSupervisor, type RemoteSupervisorOptions } from "../../cluster/supervisor.ts";
 import type { ProcessExit } from "../../host/managed-process.ts";
 import { isInContainer } from "../../host/pid.ts";
 import { type EngineContainer, isAlreadyDone, withTimeout } from "./engine/engine.ts";

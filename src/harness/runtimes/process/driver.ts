@@ -5,14 +5,14 @@ import { nodeClock } from "../../../env/node/clock.ts";
 import type { DiskFaultType } from "../../cluster/disk-faults.ts";
 import { DISK_HOOKS_VARIABLE } from "../../cluster/disks/disk-hooks.ts";
 import { hookFile, type ProcessDisks, whyNoDiskFault } from "../../cluster/disks/process-disks.ts";
-import type { Driver, DriverEvents, DriverMember, MemberConfig } from "../../cluster/driver.ts";
 import type { MemberFailpoints } from "../../cluster/failpoints.ts";
+import type { Driver, DriverEvents, DriverMember, MemberConfig } from "../../cluster/host.ts";
 import { memberDataDir, memberLogFile } from "../../cluster/paths.ts";
 import { createProxies, localUrl, type MemberAddresses, type ProxyControl } from "../../cluster/proxies.ts";
 import { describeLogTail, ManagedProcess } from "../../host/managed-process.ts";
 import { memberEnvironment } from "../../targets/command-line.ts";
-import { dialerEnvironment, peerUrlOf } from "../../targets/dialer.ts";
 import type { Program } from "../../targets/target.ts";
+import { dialerEnvironment, peerUrlOf } from "./dialer.ts";
 import { type HostPorts, type LaunchOptions, ProcessHost } from "./host.ts";
 import { Supervisor } from "./supervisor.ts";
 

@@ -3,7 +3,7 @@ import { mkdirSync } from "node:fs";
 import { LaunchError } from "../../cluster/cluster.ts";
 import { MountedDisks } from "../../cluster/disks/mounts.ts";
 import { ProcessDisks, type ProcessDisksOptions } from "../../cluster/disks/process-disks.ts";
-import { type DriverEvents, HELPER_GRACE_MS, PROXY_NAME } from "../../cluster/driver.ts";
+import { type DriverEvents, HELPER_GRACE_MS, PROXY_NAME } from "../../cluster/host.ts";
 import type { ClusterOptions } from "../../cluster/launched-cluster.ts";
 import { memberDataDir, memberLogFile } from "../../cluster/paths.ts";
 import { localUrl, type MemberAddresses, type ProxyControl, type ProxyProgram } from "../../cluster/proxies.ts";
@@ -11,8 +11,8 @@ import { firstResponse } from "../../cluster/ready.ts";
 import { logTail, ManagedProcess } from "../../host/managed-process.ts";
 import { ProcessRegistry } from "../../host/pid-registry.ts";
 import type { Ports } from "../../host/ports.ts";
-import { pingDialer, startDialer } from "../../targets/dialer.ts";
 import type { Program } from "../../targets/target.ts";
+import { pingDialer, startDialer } from "./dialer.ts";
 
 export interface LaunchOptions extends ClusterOptions<Program> {
   /** The Toxiproxy to run between the members (faults/network/proxy-program.ts). */

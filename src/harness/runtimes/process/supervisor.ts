@@ -2,7 +2,7 @@
 import type { Clock, Timer } from "../../../env/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import type { MemberExit } from "../../cluster/cluster.ts";
-import { isCrash, type MemberSupervisor, RESTART_DELAY_MS } from "../../cluster/driver.ts";
+import { isCrash, type MemberSupervisor, RESTART_DELAY_MS } from "../../cluster/host.ts";
 import type { ManagedProcess, ProcessExit } from "../../host/managed-process.ts";
 import { isStopped } from "../../host/pid.ts";
 import { CrashReasons, foundNoCluster } from "../../targets/crash-signature.ts";

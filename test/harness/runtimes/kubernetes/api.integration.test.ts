@@ -11,7 +11,7 @@ import type { TLSSocket } from "node:tls";
 import { KubernetesApi } from "../../../../src/harness/runtimes/kubernetes/api/api.ts";
 import { openWebSocket } from "../../../../src/harness/runtimes/kubernetes/api/websocket.ts";
 import { connectionSettings } from "../../../../src/harness/runtimes/kubernetes/settings.ts";
-import { parseRequest, REPLY, replyTo } from "../../../../src/harness/targets/socks-messages.ts";
+import { parseRequest, REPLY, replyTo } from "../../../../src/harness/runtimes/process/socks-messages.ts";
 import { CA, CLIENT, SERVER } from "../../../support/tls.ts";
 import { temporaryDirectory } from "../../cluster/support.ts";
 

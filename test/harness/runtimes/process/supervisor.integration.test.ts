@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import type { MemberExit } from "../../../../src/harness/cluster/cluster.ts";
-import { isCrash, RESTART_DELAY_MS } from "../../../../src/harness/cluster/driver.ts";
+import { isCrash, RESTART_DELAY_MS } from "../../../../src/harness/cluster/host.ts";
 import { logTail, ManagedProcess } from "../../../../src/harness/host/managed-process.ts";
 import { ProcessRegistry } from "../../../../src/harness/host/pid-registry.ts";
 import { Supervisor } from "../../../../src/harness/runtimes/process/supervisor.ts";

@@ -9,14 +9,14 @@ import {
   type DriverMember,
   type MemberConfig,
   PROXY_NAME,
-} from "../../../cluster/driver.ts";
+} from "../../../cluster/host.ts";
 import type { ProxyControl } from "../../../cluster/proxies.ts";
-import type { RemoteSupervisor } from "../../../cluster/remote-supervisor.ts";
+import type { RemoteSupervisor } from "../../../cluster/supervisor.ts";
 import { AGENT_DIR, DATA_DIR } from "../agent/protocol.ts";
 import type { PodDisks } from "./disks.ts";
+import type { PodLaunchOptions, PodSite } from "./host.ts";
 import { type MemberPod, peerUrl } from "./layout.ts";
 import type { PodProgram } from "./servers.ts";
-import type { PodLaunchOptions, PodSite } from "./site.ts";
 
 interface PodMember extends DriverMember<PodProgram> {
   readonly supervisor: RemoteSupervisor;

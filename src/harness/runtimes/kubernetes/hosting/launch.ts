@@ -1,14 +1,14 @@
 /** Launches a cluster in pods that are already running. */
 
 import type { LaunchedCluster } from "../../../cluster/cluster.ts";
-import { PROXY_NAME } from "../../../cluster/driver.ts";
+import { Deployment } from "../../../cluster/deployment.ts";
+import { PROXY_NAME } from "../../../cluster/host.ts";
 import { ClusterEvents, DrivenCluster } from "../../../cluster/launched-cluster.ts";
-import { Deployment } from "../../../cluster/roles/deployment.ts";
 import type { MachineEnvironment } from "../../../model/samples.ts";
 import { KubernetesDriver } from "./driver.ts";
+import { type PodLaunchOptions, PodSite } from "./host.ts";
 import { peerUrl } from "./layout.ts";
 import { PodRoleMember } from "./role-member.ts";
-import { type PodLaunchOptions, PodSite } from "./site.ts";
 
 /** Rejects with `LaunchError` or the signal's reason, and then no server is left running. */
 export async function launchInPods(

@@ -1,6 +1,6 @@
 /** The pods and Services of one run, as the API server takes them. */
 
-import { PROXY_NAME } from "../../../cluster/driver.ts";
+import { PROXY_NAME } from "../../../cluster/host.ts";
 import type { Resources } from "../../../model/plan.ts";
 import { AGENT_DIR, VOLUME_DIR } from "../agent/protocol.ts";
 import type { PodManifest } from "../pods/admission.ts";

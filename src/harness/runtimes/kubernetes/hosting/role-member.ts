@@ -1,10 +1,10 @@
 /** Runs one process of a target file's role in its pod. */
 
 import { LaunchError } from "../../../cluster/cluster.ts";
+import { RoleMember, type SharedContext } from "../../../cluster/member.ts";
 import { memberLogFile } from "../../../cluster/paths.ts";
-import type { RemoteSupervisor } from "../../../cluster/remote-supervisor.ts";
 import type { Instance } from "../../../cluster/roles/layout.ts";
-import { RoleMember, type SharedContext } from "../../../cluster/roles/member.ts";
+import type { RemoteSupervisor } from "../../../cluster/supervisor.ts";
 import { describeLogTail, type ProcessExit } from "../../../host/managed-process.ts";
 import type { CommandLine } from "../../../targets/file/schema.ts";
 import { DATA_DIR, type Invocation } from "../agent/protocol.ts";

@@ -1,19 +1,19 @@
 /** One process of a target file's role, whatever runs it: its addresses, its placeholders and its readiness. */
-import { accepts } from "../../host/accepts.ts";
-import type { ProcessExit } from "../../host/managed-process.ts";
-import type { LaunchOptions, ProcessHost } from "../../runtimes/process/host.ts";
-import { dialerEnvironment } from "../../targets/dialer.ts";
-import { expand } from "../../targets/file/placeholders.ts";
-import type { CommandLine, RoleDescription } from "../../targets/file/schema.ts";
-import type { Program } from "../../targets/target.ts";
-import { LaunchError } from "../cluster.ts";
-import type { DiskFaultType } from "../disk-faults.ts";
-import type { DiskWriter } from "../disks/process-disks.ts";
-import type { DriverEvents, DriverMember, MemberConfig, MemberSupervisor } from "../driver.ts";
-import type { ClusterOptions } from "../launched-cluster.ts";
-import { authority } from "../proxies.ts";
-import { exitText } from "../ready.ts";
-import { type Instance, peerUrlFor, valuesOf } from "./layout.ts";
+import { accepts } from "../host/accepts.ts";
+import type { ProcessExit } from "../host/managed-process.ts";
+import { dialerEnvironment } from "../runtimes/process/dialer.ts";
+import type { LaunchOptions, ProcessHost } from "../runtimes/process/host.ts";
+import { expand } from "../targets/file/placeholders.ts";
+import type { CommandLine, RoleDescription } from "../targets/file/schema.ts";
+import type { Program } from "../targets/target.ts";
+import { LaunchError } from "./cluster.ts";
+import type { DiskFaultType } from "./disk-faults.ts";
+import type { DiskWriter } from "./disks/process-disks.ts";
+import type { DriverEvents, DriverMember, MemberConfig, MemberSupervisor } from "./host.ts";
+import type { ClusterOptions } from "./launched-cluster.ts";
+import { authority } from "./proxies.ts";
+import { exitText } from "./ready.ts";
+import { type Instance, peerUrlFor, valuesOf } from "./roles/layout.ts";
 
 type Limit = "readyTimeout" | "startTimeout";
 

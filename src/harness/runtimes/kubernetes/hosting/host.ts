@@ -1,13 +1,13 @@
 /** What the members of a run share in the cluster: their pods, the proxy and its links, and their volumes. */
 
 import { LaunchError } from "../../../cluster/cluster.ts";
+import type { RoleSite } from "../../../cluster/deployment.ts";
 import type { DiskFaultType } from "../../../cluster/disk-faults.ts";
-import { HELPER_GRACE_MS, PROXY_NAME } from "../../../cluster/driver.ts";
+import { HELPER_GRACE_MS, PROXY_NAME } from "../../../cluster/host.ts";
 import type { ClusterEvents, ClusterOptions } from "../../../cluster/launched-cluster.ts";
 import { memberDataDir, memberLogFile } from "../../../cluster/paths.ts";
 import { authority, type ProxyControl } from "../../../cluster/proxies.ts";
 import { firstResponse, pollStartup } from "../../../cluster/ready.ts";
-import type { RoleSite } from "../../../cluster/roles/deployment.ts";
 import { routesOf } from "../../../cluster/roles/layout.ts";
 import { describeLogTail } from "../../../host/managed-process.ts";
 import type { Resources } from "../../../model/plan.ts";

@@ -3,10 +3,10 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import { type TestContext, test } from "node:test";
-import { createSocksServer } from "../../../src/harness/targets/socks.ts";
-import { parseGreeting, parseRequest } from "../../../src/harness/targets/socks-messages.ts";
-import fc from "../../support/fast-check.ts";
-import { eventually } from "../cluster/support.ts";
+import { createSocksServer } from "../../../../src/harness/runtimes/process/socks.ts";
+import { parseGreeting, parseRequest } from "../../../../src/harness/runtimes/process/socks-messages.ts";
+import fc from "../../../support/fast-check.ts";
+import { eventually } from "../../cluster/support.ts";
 
 const timeout = 30_000;
 const GREETING = [5, 1, 0];

@@ -3,7 +3,7 @@ import type { Clock, Timer } from "../../env/clock.ts";
 import type { ProcessExit } from "../host/managed-process.ts";
 import { CrashReasons, foundNoCluster } from "../targets/crash-signature.ts";
 import type { MemberExit } from "./cluster.ts";
-import { isCrash, type MemberSupervisor, RESTART_DELAY_MS } from "./driver.ts";
+import { isCrash, type MemberSupervisor, RESTART_DELAY_MS } from "./host.ts";
 
 const EXIT_EVENT_TIMEOUT_MS = 10_000;
 const LOG_FLUSH_TIMEOUT_MS = 1000;

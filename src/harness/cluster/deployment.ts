@@ -1,17 +1,17 @@
 /** Starts and stops the roles of a target file, one role after the other, wherever their processes run. */
-import { Prng } from "../../../base/prng.ts";
-import { describeLogTail } from "../../host/managed-process.ts";
-import type { FoundRole } from "../../targets/file/programs.ts";
-import type { Program } from "../../targets/target.ts";
-import { LaunchError, type MemberExit } from "../cluster.ts";
-import type { Driver, MemberConfig } from "../driver.ts";
-import type { ClusterEvents, ClusterOptions } from "../launched-cluster.ts";
-import { memberLogFile } from "../paths.ts";
-import { MemberProbe } from "../probe.ts";
-import { exitText, pollStartup } from "../ready.ts";
-import { RoleCluster, type RoleDriver } from "./cluster.ts";
-import { type Instance, namePrefixOf } from "./layout.ts";
+import { Prng } from "../../base/prng.ts";
+import { describeLogTail } from "../host/managed-process.ts";
+import type { FoundRole } from "../targets/file/programs.ts";
+import type { Program } from "../targets/target.ts";
+import { LaunchError, type MemberExit } from "./cluster.ts";
+import type { Driver, MemberConfig } from "./host.ts";
+import type { ClusterEvents, ClusterOptions } from "./launched-cluster.ts";
 import { type RoleMember, withinLimit } from "./member.ts";
+import { memberLogFile } from "./paths.ts";
+import { MemberProbe } from "./probe.ts";
+import { exitText, pollStartup } from "./ready.ts";
+import { RoleCluster, type RoleDriver } from "./roles/cluster.ts";
+import { type Instance, namePrefixOf } from "./roles/layout.ts";
 
 const PROBE_TIMEOUT_MS = 5000;
 

@@ -8,11 +8,11 @@
  */
 import { connect } from "node:net";
 import { fileURLToPath } from "node:url";
-import type { MemberAddresses } from "../cluster/proxies.ts";
-import { localUrl } from "../cluster/proxies.ts";
-import { ManagedProcess } from "../host/managed-process.ts";
-import type { ProcessRegistry } from "../host/pid-registry.ts";
-import type { ServerBuild } from "./target.ts";
+import type { MemberAddresses } from "../../cluster/proxies.ts";
+import { localUrl } from "../../cluster/proxies.ts";
+import { ManagedProcess } from "../../host/managed-process.ts";
+import type { ProcessRegistry } from "../../host/pid-registry.ts";
+import type { ServerBuild } from "../../targets/target.ts";
 
 /** The configuration of one member's SOCKS5 server. */
 export interface DialerRoute {

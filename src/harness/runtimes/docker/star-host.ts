@@ -15,7 +15,7 @@ import {
   HELPER_GRACE_MS,
   type MemberConfig,
   PROXY_NAME,
-} from "../../cluster/driver.ts";
+} from "../../cluster/host.ts";
 import { memberDataDir, memberLogFile } from "../../cluster/paths.ts";
 import type { ProxyControl } from "../../cluster/proxies.ts";
 import { exitText, firstResponse } from "../../cluster/ready.ts";

@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { isIPv4 } from "node:net";
 import { test } from "node:test";
-import { reserveAddresses } from "../../../src/harness/cluster/proxies.ts";
-import { Ports } from "../../../src/harness/host/ports.ts";
-import { dialerRoutes, peerAuthority } from "../../../src/harness/targets/dialer.ts";
+import { reserveAddresses } from "../../../../src/harness/cluster/proxies.ts";
+import { Ports } from "../../../../src/harness/host/ports.ts";
+import { dialerRoutes, peerAuthority } from "../../../../src/harness/runtimes/process/dialer.ts";
 
 test("Go etcd's peer URLs are IP addresses outside loopback, so Go dials them through SOCKS5", async () => {
   const ports = new Ports();
