@@ -7,7 +7,7 @@ import { headlineOf, type Outcome } from "../harness/model/outcome.ts";
 import { readLaunchedTarget } from "../harness/plan/target.ts";
 import { huntInPods } from "../harness/reproduce/hunt/fan-out.ts";
 import type { FailureGroup } from "../harness/reproduce/hunt/hunt.ts";
-import { huntTarget, savedPlanFile } from "../harness/reproduce/hunt/hunt-target.ts";
+import { huntTarget, savedPlanFile, type TargetHuntResult } from "../harness/reproduce/hunt/hunt-target.ts";
 import { outcomeOfHunt } from "../harness/reproduce/hunt/outcome.ts";
 import { PLAN_NAME_PREFIX } from "../harness/reproduce/hunt/plan-source.ts";
 import { SHRUNK_FILE } from "../harness/reproduce/shrink/shrink-run.ts";
@@ -16,7 +16,7 @@ import { TARGET_FORMS } from "../harness/targets/catalogue.ts";
 import { withShards } from "../harness/worker/fan-out.ts";
 import { parseCount, parseSeed, parseTime } from "./shared/option-values.ts";
 import { evidenceLines, statusLine } from "./shared/outcome-text.ts";
-import { addOutputOptions, type OutputOptions, publishResult } from "./shared/outputs.ts";
+import { addOutputOptions, type CommandResult, type OutputOptions, publishResult } from "./shared/outputs.ts";
 import { addParallelOptions, fanOutRuntime, fansOut, type ParallelOptions } from "./shared/parallel-options.ts";
 import { addPluginOption, type PluginOptions, pluginArguments, registryOf } from "./shared/plugin-options.ts";
 import { withSeriesContext } from "./shared/series-context.ts";
@@ -78,11 +78,14 @@ async function huntFor(options: HuntCommandOptions): Promise<number> {
     const detailsOf = (kind: FailureGroup): readonly string[] => reproductionLines(kind, options, isInPods);
     const ofRuns = outcomeOfHunt(result, { interruptedBy, durationMs: performance.now(), detailsOf });
     const outcome = shards === null ? ofRuns : withShards(ofRuns, shards);
-    const tally = `${result.plans} plans on ${options.target} from seed ${seed}, ${result.passed} of them passed, ${result.states.length} states reached`;
-    const headline = headlineOf(outcome, `Nothing found: ${tally}`);
-    const text = huntText(outcome, headline, tally);
-    return await publishResult({ name: "hunt", outcome, headline, text, json: { seed, ...result } }, options);
+    return await publishResult(huntResult(result, outcome, options.target, seed), options);
   });
+}
+
+export function huntResult(result: TargetHuntResult, outcome: Outcome, target: string, seed: number): CommandResult {
+  const tally = `${result.plans} plans on ${target} from seed ${seed}, ${result.passed} of them passed, ${result.states.length} states reached`;
+  const headline = headlineOf(outcome, `Nothing found: ${tally}`);
+  return { name: "hunt", outcome, headline, text: huntText(outcome, headline, tally), json: { seed, ...result } };
 }
 
 function huntText(outcome: Outcome, headline: string, tally: string): string {

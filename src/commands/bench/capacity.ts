@@ -93,7 +93,7 @@ async function capacity(planArgument: string, options: CapacityOptions): Promise
   return await withSeriesContext("stopping, and writing the results so far", async (context) => {
     const benchmarked = await benchmarkCapacity(prepared, { reportsDir, command, runCommand }, context);
     context.progress.end();
-    return await publishResult(resultOf(benchmarked), options);
+    return await publishResult(capacityResult(benchmarked), options);
   });
 }
 
@@ -123,7 +123,7 @@ async function givenThresholds({ plan }: BenchTarget, options: CapacityOptions):
   return [...texts, ...listed];
 }
 
-function resultOf({ result, reportPath, writeError }: Benchmarked): CommandResult {
+export function capacityResult({ result, reportPath, writeError }: Benchmarked): CommandResult {
   const { command, searches } = result;
   const outcome = withEvidence(
     result.outcome,

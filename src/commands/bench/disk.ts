@@ -1,12 +1,12 @@
 /** `faultline bench disk DIR`: its options and its output. */
 import type { Command } from "commander";
-import { benchmarkDisk } from "../../harness/bench/disk/benchmark.ts";
+import { benchmarkDisk, type DiskResult } from "../../harness/bench/disk/benchmark.ts";
 import { formatBytes, formatCount, formatDuration } from "../../harness/model/format.ts";
 import { evidenceOf, headlineOf } from "../../harness/model/outcome.ts";
 import { table } from "../../harness/report/ci/markdown.ts";
 import { parseTime } from "../shared/option-values.ts";
 import { evidenceLines, statusLine } from "../shared/outcome-text.ts";
-import { addOutputOptions, type OutputOptions, publishResult } from "../shared/outputs.ts";
+import { addOutputOptions, type CommandResult, type OutputOptions, publishResult } from "../shared/outputs.ts";
 import { commandText } from "../shared/program-text.ts";
 import { withSeriesContext } from "../shared/series-context.ts";
 import { formatTable } from "../shared/table.ts";
@@ -35,26 +35,30 @@ function disk(directory: string, options: DiskOptions): Promise<number> {
   return withSeriesContext("stopping, and removing the test files", async (context) => {
     const result = await benchmarkDisk(directory, options.budget ?? DEFAULT_BUDGET_MS, context);
     context.progress.end();
-    const { outcome, tests, filesystem, writtenBytes } = result;
-    const warning = outcome.notes.find(({ kind }) => kind === "warning");
-    const headline = headlineOf(
-      outcome,
-      warning === undefined ? `${directory} is fast enough for etcd` : `Fast enough for etcd, but ${warning.summary}`,
-    );
-    const rows = tests.map(({ name, latency: { count, p50Ns, p99Ns, maxNs, percentilesNs }, limitNs }) => [
-      name,
-      formatCount(count),
-      ...[p50Ns, percentilesNs?.["p90"] ?? null, p99Ns, maxNs, limitNs].map(formatDuration),
-    ]);
-    const text = [
-      statusLine(outcome, headline),
-      ...evidenceLines(evidenceOf(outcome)),
-      "",
-      formatTable([COLUMNS, ...rows]),
-      "",
-      `wrote ${formatBytes(writtenBytes)} to ${directory} (${filesystem})`,
-    ].join("\n");
-    const [markdown, json] = [table(COLUMNS, rows), { command, ...result }];
-    return await publishResult({ name: "bench disk", outcome, headline, command, markdown, text, json }, options);
+    return await publishResult(diskResult(result, command), options);
   });
+}
+
+export function diskResult(result: DiskResult, command: string): CommandResult {
+  const { outcome, directory, tests, filesystem, writtenBytes } = result;
+  const warning = outcome.notes.find(({ kind }) => kind === "warning");
+  const headline = headlineOf(
+    outcome,
+    warning === undefined ? `${directory} is fast enough for etcd` : `Fast enough for etcd, but ${warning.summary}`,
+  );
+  const rows = tests.map(({ name, latency: { count, p50Ns, p99Ns, maxNs, percentilesNs }, limitNs }) => [
+    name,
+    formatCount(count),
+    ...[p50Ns, percentilesNs?.["p90"] ?? null, p99Ns, maxNs, limitNs].map(formatDuration),
+  ]);
+  const text = [
+    statusLine(outcome, headline),
+    ...evidenceLines(evidenceOf(outcome)),
+    "",
+    formatTable([COLUMNS, ...rows]),
+    "",
+    `wrote ${formatBytes(writtenBytes)} to ${directory} (${filesystem})`,
+  ].join("\n");
+  const [markdown, json] = [table(COLUMNS, rows), { command, ...result }];
+  return { name: "bench disk", outcome, headline, command, markdown, text, json };
 }

@@ -1,6 +1,6 @@
 /** `faultline bench http`: its options and its output. */
 import type { Command } from "commander";
-import { benchmarkHttp, type HttpMeasurement } from "../../harness/bench/http/benchmark.ts";
+import { benchmarkHttp, type HttpMeasurement, type HttpResult } from "../../harness/bench/http/benchmark.ts";
 import type { BenchTarget } from "../../harness/bench/target.ts";
 import { formatCount, formatDuration, formatMicros, formatRate } from "../../harness/model/format.ts";
 import { headlineOf } from "../../harness/model/outcome.ts";
@@ -15,7 +15,7 @@ import { addAccessOptions } from "../shared/access-options.ts";
 import { CommandError } from "../shared/exit.ts";
 import { parseCount, parseTime } from "../shared/option-values.ts";
 import { evidenceLines, statusLine } from "../shared/outcome-text.ts";
-import { addOutputOptions, type OutputOptions, publishResult } from "../shared/outputs.ts";
+import { addOutputOptions, type CommandResult, type OutputOptions, publishResult } from "../shared/outputs.ts";
 import { addPluginOption, type PluginOptions, pluginArguments, registryOf } from "../shared/plugin-options.ts";
 import { commandText } from "../shared/program-text.ts";
 import { runtimeOption } from "../shared/runtime-options.ts";
@@ -60,18 +60,7 @@ async function http(options: HttpOptions): Promise<number> {
   return await withSeriesContext("stopping, and printing the results so far", async (context) => {
     const result = await benchmarkHttp({ targets, connections, valueBytes, durationMs, reportsDir }, context);
     context.progress.end();
-    const { outcome, measurements } = result;
-    const headline = headlineOf(outcome, outcome.notes.map(({ summary }) => summary).join("; "));
-    const rows = measurements.map(rowOf);
-    const text = [
-      statusLine(outcome, headline),
-      ...evidenceLines(outcome.reasons),
-      ...(rows.length === 0 ? [] : ["", formatTable([COLUMNS, ...rows]), ""]),
-      ...(measurements.some(({ generatorWasLimit }) => generatorWasLimit) ? ["≥: limited by the load generator"] : []),
-      `repeat   ${command}`,
-    ].join("\n");
-    const [markdown, json] = [table(COLUMNS, rows), { command, connections, valueBytes, ...result }];
-    return await publishResult({ name: "bench http", outcome, headline, command, markdown, text, json }, options);
+    return await publishResult(httpResult(result, { command, connections, valueBytes }), options);
   });
 }
 
@@ -115,4 +104,23 @@ function commandLine(options: HttpOptions): string {
     ...accessArguments(options),
     ...pluginArguments(options),
   ]);
+}
+
+export function httpResult(
+  result: HttpResult,
+  request: { readonly command: string; readonly connections: number; readonly valueBytes: number },
+): CommandResult {
+  const { command } = request;
+  const { outcome, measurements } = result;
+  const headline = headlineOf(outcome, outcome.notes.map(({ summary }) => summary).join("; "));
+  const rows = measurements.map(rowOf);
+  const text = [
+    statusLine(outcome, headline),
+    ...evidenceLines(outcome.reasons),
+    ...(rows.length === 0 ? [] : ["", formatTable([COLUMNS, ...rows]), ""]),
+    ...(measurements.some(({ generatorWasLimit }) => generatorWasLimit) ? ["≥: limited by the load generator"] : []),
+    `repeat   ${command}`,
+  ].join("\n");
+  const [markdown, json] = [table(COLUMNS, rows), { ...request, ...result }];
+  return { name: "bench http", outcome, headline, command, markdown, text, json };
 }

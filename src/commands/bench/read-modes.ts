@@ -11,7 +11,7 @@ import { MEMBERS_MAX } from "../../harness/model/plan.ts";
 import { readLaunchedTarget } from "../../harness/plan/target.ts";
 import { plain, table } from "../../harness/report/ci/markdown.ts";
 import { evidenceLines, statusLine } from "../shared/outcome-text.ts";
-import { addOutputOptions, type OutputOptions, publishResult } from "../shared/outputs.ts";
+import { addOutputOptions, type CommandResult, type OutputOptions, publishResult } from "../shared/outputs.ts";
 import { registryOf } from "../shared/plugin-options.ts";
 import { commandText } from "../shared/program-text.ts";
 import { withSeriesContext } from "../shared/series-context.ts";
@@ -59,16 +59,7 @@ async function readModes(options: ReadModesOptions): Promise<number> {
     const benchmark = { config, registry, reportsDir: out, command, runCommand };
     const { result, reportPath: path } = await benchmarkReadModes(benchmark, context);
     context.progress.end();
-    const json = { command, ...result };
-    const { outcome } = result;
-    const headline = headlineOf(outcome, `All ${result.runs.length} runs passed`);
-    const text = [statusLine(outcome, headline), ...evidenceLines(outcome.reasons), textOf(result, path, command)].join(
-      "\n",
-    );
-    const markdown = tableOf(result.figures)
-      .map(({ title, columns, rows }) => `${plain(title)}\n\n${table(columns, rows)}`)
-      .join("\n\n");
-    return await publishResult({ name: "bench read-modes", outcome, headline, markdown, text, json }, options);
+    return await publishResult(readModesResult(result, path, command), options);
   });
 }
 
@@ -118,4 +109,17 @@ function readNumbers(text: string, min: number, max: number, what: string): read
   if (!numbers.every((number) => number >= min && number <= max))
     throw new InvalidArgumentError(`expected a comma-separated list of ${what}, each from ${min} to ${max}.`);
   return [...new Set(numbers)].sort((a, b) => a - b);
+}
+
+export function readModesResult(result: ReadModesResult, path: string, command: string): CommandResult {
+  const json = { command, ...result };
+  const { outcome } = result;
+  const headline = headlineOf(outcome, `All ${result.runs.length} runs passed`);
+  const text = [statusLine(outcome, headline), ...evidenceLines(outcome.reasons), textOf(result, path, command)].join(
+    "\n",
+  );
+  const markdown = tableOf(result.figures)
+    .map(({ title, columns, rows }) => `${plain(title)}\n\n${table(columns, rows)}`)
+    .join("\n\n");
+  return { name: "bench read-modes", outcome, headline, markdown, text, json };
 }

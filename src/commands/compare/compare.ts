@@ -5,6 +5,7 @@ import type { Command } from "commander";
 import { parseDurationMs } from "../../base/duration.ts";
 import { calibrate } from "../../harness/bench/compare/calibrate.ts";
 import { COMPARISON_FILES, compare } from "../../harness/bench/compare/compare.ts";
+import type { Comparison } from "../../harness/bench/compare/comparison.ts";
 import { markdownOfComparison } from "../../harness/bench/compare/markdown.ts";
 import type { NamedTarget } from "../../harness/bench/compare/options.ts";
 import { loadComparedPlan, prepareComparison } from "../../harness/bench/compare/prepare.ts";
@@ -20,7 +21,7 @@ import { randomSeed } from "../../harness/run/plan-file.ts";
 import { TARGET_FORMS } from "../../harness/targets/catalogue.ts";
 import { CommandError } from "../shared/exit.ts";
 import { addTo, labelOption, parseSeed, parseTime } from "../shared/option-values.ts";
-import { addOutputOptions, type OutputOptions, publishResult } from "../shared/outputs.ts";
+import { addOutputOptions, type CommandResult, type OutputOptions, publishResult } from "../shared/outputs.ts";
 import { addPluginOptions, type PluginOptions, pluginArguments, registryOf } from "../shared/plugin-options.ts";
 import { commandText } from "../shared/program-text.ts";
 import { withSeriesContext } from "../shared/series-context.ts";
@@ -107,10 +108,7 @@ async function run(a: string, b: string, options: Options): Promise<number> {
   return await withSeriesContext("stopping", async (context) => {
     const comparison = await compare({ ...request, ...context });
     context.progress.end();
-    const { run: name, outcome, headline, command } = comparison;
-    const text = comparisonText(comparison, join(options.out, name, COMPARISON_FILES.page));
-    const markdown = markdownOfComparison(comparison);
-    return await publishResult({ name, outcome, headline, command, markdown, text, json: comparison }, options);
+    return await publishResult(comparisonResult(comparison, options.out), options);
   });
 }
 
@@ -180,4 +178,11 @@ function checkBudget(text: string): string {
 function checkDuration(text: string): string {
   parseTime(text, DURATION_MS.min, DURATION_MS.max, "must be between 1s and 1m");
   return text;
+}
+
+export function comparisonResult(comparison: Comparison, reportsDir: string): CommandResult {
+  const { run: name, outcome, headline, command } = comparison;
+  const text = comparisonText(comparison, join(reportsDir, name, COMPARISON_FILES.page));
+  const markdown = markdownOfComparison(comparison);
+  return { name, outcome, headline, command, markdown, text, json: comparison };
 }

@@ -22,7 +22,7 @@ import { readMembers } from "../run/scale-options.ts";
 import { addAccessOptions } from "../shared/access-options.ts";
 import { parseTime } from "../shared/option-values.ts";
 import { evidenceLines, statusLine } from "../shared/outcome-text.ts";
-import { addOutputOptions, type OutputOptions, publishResult } from "../shared/outputs.ts";
+import { addOutputOptions, type CommandResult, type OutputOptions, publishResult } from "../shared/outputs.ts";
 import { addPluginOption, type PluginOptions, pluginArguments, registryOf } from "../shared/plugin-options.ts";
 import { print } from "../shared/print.ts";
 import { commandText } from "../shared/program-text.ts";
@@ -97,18 +97,7 @@ async function conformance(options: ConformanceOptions): Promise<number> {
   return await withSeriesContext("stopping, and reporting the rows so far", async (context) => {
     const { report, ...result } = withReport(await testConformance(settings, context), command, options.out);
     context.progress.end();
-    const { outcome, targets } = result;
-    const headline = headlineFor(result);
-    const text = [
-      ...conformanceLines(targets),
-      statusLine(outcome, headline),
-      // The table has shown the rows, which are the only evidence with a duration.
-      ...evidenceLines(outcome.reasons.slice(1).filter(({ durationMs }) => durationMs === undefined)),
-      ...(report === null ? [] : [`report   ${report}`]),
-      `repeat   ${command}`,
-    ].join("\n");
-    const [markdown, json] = [matrixMarkdown(targets), { command, report, targets }];
-    return await publishResult({ name: "conformance", outcome, headline, command, markdown, text, json }, options);
+    return await publishResult(conformanceResult(result, report, command), options);
   });
 }
 
@@ -169,4 +158,19 @@ function commandLine(options: ConformanceOptions): string {
     ...accessArguments(options),
     ...pluginArguments(options),
   ]);
+}
+
+export function conformanceResult(result: ConformanceResult, report: string | null, command: string): CommandResult {
+  const { outcome, targets } = result;
+  const headline = headlineFor(result);
+  const text = [
+    ...conformanceLines(targets),
+    statusLine(outcome, headline),
+    // The table has shown the rows, which are the only evidence with a duration.
+    ...evidenceLines(outcome.reasons.slice(1).filter(({ durationMs }) => durationMs === undefined)),
+    ...(report === null ? [] : [`report   ${report}`]),
+    `repeat   ${command}`,
+  ].join("\n");
+  const [markdown, json] = [matrixMarkdown(targets), { command, report, targets }];
+  return { name: "conformance", outcome, headline, command, markdown, text, json };
 }

@@ -1,0 +1,125 @@
+/** Fixed results of the commands that need a cluster, as each command publishes them. */
+import { readFileSync } from "node:fs";
+import { capacityResult } from "../../../src/commands/bench/capacity.ts";
+import { diskResult } from "../../../src/commands/bench/disk.ts";
+import { httpResult } from "../../../src/commands/bench/http.ts";
+import { readModesResult } from "../../../src/commands/bench/read-modes.ts";
+import { comparisonResult } from "../../../src/commands/compare/compare.ts";
+import { conformanceResult } from "../../../src/commands/conformance/conformance.ts";
+import { huntResult } from "../../../src/commands/hunt.ts";
+import { resultOf } from "../../../src/commands/run/result.ts";
+import type { CommandResult } from "../../../src/commands/shared/outputs.ts";
+import { suiteRunResult } from "../../../src/commands/suite/text.ts";
+import type { Build } from "../../../src/harness/bench/compare/comparison.ts";
+import { conclude } from "../../../src/harness/bench/compare/conclude.ts";
+import type { ModeMetrics } from "../../../src/harness/bench/read-modes/metrics.ts";
+import { READ_MODES } from "../../../src/harness/bench/read-modes/options.ts";
+import { decideOutcome } from "../../../src/harness/model/outcome.ts";
+import { outcomeOfHunt } from "../../../src/harness/reproduce/hunt/outcome.ts";
+import type { RunResult } from "../../../src/harness/run/run.ts";
+import { queue, simulate } from "../../harness/bench/capacity/simulated.ts";
+import { CPU, findingsOf, pairOf } from "../../harness/bench/compare/simulated.ts";
+import { failedCheck, partitionedRun, STALE_READ } from "../../harness/report/partitioned-run.ts";
+import { FakeSuiteRunner, type ScriptedResult, suiteOf } from "../../harness/suite/fake-runner.ts";
+
+const PASSED = failedCheck("linearizable", [], { verdict: "valid", summary: "4,600 operations are linearizable" });
+
+/** What `--json` printed in short runs of these commands. */
+const RECORDED = JSON.parse(readFileSync("test/commands/golden/recorded.json", "utf8"));
+
+function run({ samples, verdict }: Pick<RunResult, "samples" | "verdict">): CommandResult {
+  const server = {} as RunResult["server"];
+  return resultOf({ samples, verdict, server, leases: null, reportPath: "reports/run-1/report.html" }, null);
+}
+
+async function suite(results: Readonly<Record<string, ScriptedResult>>): Promise<CommandResult> {
+  const text = `{ name: own, budget: 10m, mustFail: null, targets: [ts, etcd], plans: [steady, short],
+    known: [{ target: etcd, plan: steady, check: linearizable }] }`;
+  const runner = new FakeSuiteRunner();
+  try {
+    const suiteRun = await runner.run(await suiteOf(text), (name) => results[name] ?? {});
+    const machine = { cpu: "a CPU", cores: 2, node: "v20.19.0", filesystem: "ext4", probes: [] };
+    return suiteRunResult({ ...suiteRun, machine, digest: "0123456789abcdef", tookMs: 90_000 }, "reports");
+  } finally {
+    runner.remove();
+  }
+}
+
+/** `cpu` is the ratio of B's CPU per request to A's. */
+function comparison(cpu: number): CommandResult {
+  const pairs = Array.from({ length: 10 }, (_, i) => pairOf((name) => (name === CPU ? cpu : 1) * (0.991 + i / 500)));
+  const build = (target: string): Build => ({
+    target,
+    label: "etcd-ts",
+    build: { version: "0.1.0", commit: "f09421d0123", dirty: false },
+    promises: { verdict: "kept", headline: "passed", run: "run-1", flushed: null },
+    capacityPerSecond: 5000,
+  });
+  const about = { run: "compare-1", command: "faultline compare ts=old ts", plan: "steady", seed: 1, label: "rc1" };
+  const load = { startedAt: "2026-01-01T00:00:00.000Z", ratePerSecond: 1000, looks: [10], tookMs: 480_000 };
+  const measured = { interrupted: false, a: build("ts=old"), b: build("ts"), pairs };
+  return comparisonResult({ version: 1, ...about, ...load, ...measured, ...conclude(findingsOf(pairs)) }, "reports");
+}
+
+function hunt(failures: readonly string[]): CommandResult {
+  const { plan } = partitionedRun([]);
+  const kinds = failures.map((failure) => {
+    const first = { plan, broken: [failure], odd: [], unproven: [], idle: [], passed: false, folder: "reports/run-3" };
+    return { failure, count: 2, first, shrunk: null };
+  });
+  const result = { plans: 12, passed: 12 - 2 * kinds.length, kinds, idle: [], states: ["leader changed"] };
+  const detailsOf = (): readonly string[] => ["repeat   faultline run reports/run-3"];
+  return huntResult(result, outcomeOfHunt(result, { interruptedBy: null, durationMs: 60_000, detailsOf }), "ts", 7);
+}
+
+function readModes(): CommandResult {
+  const figures = [false, true].flatMap((cut) =>
+    READ_MODES.map((mode): ModeMetrics => {
+      const cost = mode === "serializable" ? 1 : 3;
+      const scenario = { target: "ts", members: 3, delayMs: 5, asked: "leader", cut } as const;
+      const load = { mostPerSecond: cut ? null : 30_000 / cost, comparison: null, driverWasLimit: cost === 1 };
+      const costs = { cpuMicros: 20 * cost, p50Ns: 300_000 * cost, p99Ns: 2_000_000 * cost, indicative: [] };
+      const answered = cut && cost > 1 ? 0 : 1;
+      return { ...scenario, mode, ...load, ...costs, answered, staleNs: cost > 1 ? null : cut ? 2e9 : 0 };
+    }),
+  );
+  const outcome = decideOutcome(["ts"], [{ subject: "ts", kind: "pass", summary: "All checks passed" }]);
+  const runs = [{ target: "ts", members: 3, exitCode: 0, said: "All checks passed", report: null, command: null }];
+  const result = { outcome, figures, runs, interrupted: false, machine: null, indicativeOnly: "the host was busy" };
+  return readModesResult(result, "reports/read-modes-1/read-modes.html", "faultline bench read-modes");
+}
+
+async function capacity(writeError: string | null): Promise<CommandResult> {
+  const result = await simulate(queue(5000));
+  return capacityResult({ result, reportPath: "reports/capacity-1/capacity.html", writeError });
+}
+
+/** The cases of each golden file, by their titles. */
+export const RESULTS: Readonly<Record<string, Readonly<Record<string, () => CommandResult | Promise<CommandResult>>>>> =
+  {
+    run: {
+      "a run that passed": () => run(partitionedRun([PASSED])),
+      "a stale read": () => run(partitionedRun([failedCheck("linearizable", [STALE_READ])])),
+    },
+    suite: {
+      "a known failure, a new one and an inconclusive run": () =>
+        suite({
+          "steady on etcd": { exitCode: 2, headline: "a stale read", broken: ["linearizable"] },
+          "short on ts": { exitCode: 2, headline: "a lost event", broken: ["watch"] },
+          "short on etcd": { exitCode: 3, headline: "undecided" },
+        }),
+    },
+    compare: { "equal builds": () => comparison(1), "a regression": () => comparison(1.1) },
+    hunt: { "nothing found": () => hunt([]), "two failures": () => hunt(["watch (Ordered)", "linearizable"]) },
+    conformance: {
+      "a store and its mutant": () =>
+        conformanceResult(RECORDED.conformance, "reports/conformance-1/report.html", "faultline conformance"),
+    },
+    "bench-capacity": { "one target": () => capacity(null), "a full disk": () => capacity("cannot write to reports") },
+    "bench-read-modes": { "one cluster": readModes },
+    "bench-http": {
+      "one target": () =>
+        httpResult(RECORDED.http, { command: "faultline bench http", connections: 2, valueBytes: 256 }),
+    },
+    "bench-disk": { "too few samples": () => diskResult(RECORDED.disk, "faultline bench disk .") },
+  };

@@ -1,0 +1,85 @@
+/**
+ * What each command prints and writes for fixed results. The golden files in this folder hold that wording, so that
+ * other tests need not quote it. `npm run generate:golden` rewrites them.
+ */
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { runProgram } from "../../../src/commands/program.ts";
+import { type CommandResult, publishResult } from "../../../src/commands/shared/outputs.ts";
+import { RESULTS } from "./results.ts";
+
+/** The command lines that need no cluster, by golden file. */
+const COMMAND_LINES: Readonly<Record<string, readonly string[]>> = {
+  help: ["--help", "run --help"],
+  validate: ["validate short", "validate short --json"],
+  conformance: ["conformance --list --only delete"],
+};
+
+export const GOLDEN_NAMES: readonly string[] = Object.keys({ ...RESULTS, ...COMMAND_LINES });
+
+export function goldenFile(name: string): string {
+  return `test/commands/golden/${name}.txt`;
+}
+
+/** The text that a golden file should have. */
+export async function transcriptOf(name: string): Promise<string> {
+  process.env["NO_COLOR"] = "1";
+  delete process.env["GITHUB_ACTIONS"];
+  const parts: string[] = [];
+  for (const [title, result] of Object.entries(RESULTS[name] ?? {}))
+    parts.push(`=== ${title}\n${await published(await result())}`);
+  for (const line of COMMAND_LINES[name] ?? []) {
+    const { exitCode, text } = await printed(() => runProgram(line.split(" ")));
+    parts.push(`=== faultline ${line}\n--- exit code ${exitCode}\n${line.endsWith("--json") ? outline(text) : text}`);
+  }
+  return parts.join("\n");
+}
+
+async function published(result: CommandResult): Promise<string> {
+  const folder = mkdtempSync(join(tmpdir(), "faultline-golden-"));
+  const [junit, markdown] = [join(folder, "junit.xml"), join(folder, "summary.md")];
+  try {
+    const { exitCode, text } = await printed(() => publishResult(result, { junit, markdown }));
+    const json = await printed(() => publishResult(result, { json: true }));
+    return [
+      `--- exit code ${exitCode}\n${text}`,
+      `--- Markdown\n${readFileSync(markdown, "utf8")}`,
+      `--- JUnit\n${readFileSync(junit, "utf8")}`,
+      `--- JSON\n${outline(json.text)}`,
+    ].join("");
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+}
+
+async function printed(command: () => Promise<number>): Promise<{ exitCode: number; text: string }> {
+  const { write, isTTY } = process.stdout;
+  let text = "";
+  const capture = (chunk: string | Uint8Array, done?: () => void): boolean => {
+    // The test runner reports through the same stream, in bytes.
+    if (typeof chunk !== "string") return write.call(process.stdout, chunk, undefined, done);
+    text += chunk;
+    done?.();
+    return true;
+  };
+  // On a terminal, the help would be wrapped to its width.
+  Object.assign(process.stdout, { write: capture, isTTY: false });
+  try {
+    return { exitCode: await command(), text };
+  } finally {
+    Object.assign(process.stdout, { write, isTTY });
+  }
+}
+
+/** A line for each top-level field, with each list cut to its first item: the field names, in a readable size. */
+function outline(json: string): string {
+  const cut = (_: string, value: unknown): unknown =>
+    Array.isArray(value) && value.length > 1 ? [value[0], `${value.length - 1} more`] : value;
+  return Object.entries(JSON.parse(json))
+    .map(([field, value]) => `${field}: ${JSON.stringify(value, cut)}\n`)
+    .join("");
+}
+
+if (process.argv[1] === import.meta.filename)
+  for (const name of GOLDEN_NAMES) writeFileSync(goldenFile(name), await transcriptOf(name));
