@@ -10,7 +10,7 @@ import { mayBeSilent } from "../load/account/shapes.ts";
 import { WORKLOAD_KINDS } from "../load/catalogue.ts";
 import type { LoadDriver } from "../load/driver.ts";
 import { lacksSpace } from "../load/outcomes.ts";
-import type { ProbeResult } from "../load/recovery/probe.ts";
+import type { ProbeResult, ProbeSettings } from "../load/recovery/probe.ts";
 import { MIX, type RecoveryFailure, type ShapeTotal, WATCHERS } from "../model/account.ts";
 import { OPERATION_CLASSES } from "../model/operations.ts";
 import { isExternal, type Plan } from "../model/plan.ts";
@@ -39,6 +39,14 @@ export function recoveryMsOf(plan: Plan, registry: Registry): number {
 /** Whether the plan sets a quota, so that writes may be rejected for lack of space. */
 export function hasQuota(plan: Plan, registry: Registry): boolean {
   return "--quota-backend-bytes" in memberFlags(plan, registry);
+}
+
+/** Which errors of the recovery probe the plan asks for. */
+export function toleranceOf(plan: Plan, registry: Registry): ProbeSettings["tolerates"] {
+  const isLimited = isExternal(plan.target) || "--client-rate-limit" in memberFlags(plan, registry);
+  // The load may have filled the store up to the plan's quota. Without the alarm, the store must accept writes.
+  return (error, attempt) =>
+    lacksSpace(error) ? hasQuota(plan, registry) && attempt.isStoreFull() : isTooManyRequests(error) && isLimited;
 }
 
 export interface RecoveryContext {
@@ -106,7 +114,6 @@ async function probe(
   if (!isDoubted && isOnlyMix) return null;
   const sum = (wanted: string): number =>
     totals.reduce((all, { shape, outcomes }) => all + (shape === wanted ? outcomes.ok : 0), 0);
-  const isLimited = isExternal(plan.target) || "--client-rate-limit" in memberFlags(plan, registry);
   return await driver.probeRecovery(members, {
     shapes: [
       ...OPERATION_CLASSES.filter((name) => plan.phases.some(({ mix }) => (mix[name] ?? 0) > 0)),
@@ -117,6 +124,6 @@ async function probe(
     deadlineMs: Math.max(plan.clients.deadlineMs, PROBE_DEADLINE_MIN_MS),
     timeoutMs: recoveryMsOf(plan, registry),
     expiryBacklogMs: Math.ceil((Math.max(0, sum("lease-grant") - sum("lease-revoke")) / EXPIRIES_PER_SECOND) * 1000),
-    tolerates: (error) => (lacksSpace(error) && hasQuota(plan, registry)) || (isTooManyRequests(error) && isLimited),
+    tolerates: toleranceOf(plan, registry),
   });
 }

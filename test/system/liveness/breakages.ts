@@ -6,7 +6,8 @@ import { Election, KV, Lease, Lock, Watch } from "../../../src/proto/gen/rpc.ts"
 
 export interface Breakage {
   readonly shape: string;
-  readonly how: "errors" | "silence";
+  /** "no-space" fails requests with "database space exceeded", without raising the alarm. */
+  readonly how: "errors" | "silence" | "no-space";
   readonly from: "start" | "leader-change";
 }
 

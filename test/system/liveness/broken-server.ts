@@ -7,6 +7,7 @@ import { KV, Watch } from "../../../src/proto/gen/rpc.ts";
 import { type Breakage, CONTROL_KEY, SHAPES } from "./breakages.ts";
 
 const BROKEN = new GrpcError(StatusCode.INTERNAL, "broken on purpose");
+const NO_SPACE = new GrpcError(StatusCode.RESOURCE_EXHAUSTED, "etcdserver: mvcc: database space exceeded");
 /** The term of a new cluster's first leader. */
 const FIRST_TERM = 2;
 const FAILS_ONE_IN = 5;
@@ -31,7 +32,9 @@ export function serveBroken(initial: Breakage | null): void {
       if (method === KV.Put && Buffer.from(request.key).toString() === CONTROL_KEY)
         breakage = JSON.parse(Buffer.from(request.value).toString());
       else if (breaks(method.path, request, call.remote))
-        return breakage?.how === "silence" ? new Promise(() => {}) : Promise.reject(BROKEN);
+        return breakage?.how === "silence"
+          ? new Promise(() => {})
+          : Promise.reject(breakage?.how === "errors" ? BROKEN : NO_SPACE);
       return handler(request, call);
     });
   };

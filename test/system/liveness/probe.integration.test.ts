@@ -12,6 +12,10 @@ import { nodeStreams } from "../../../src/env/node/streams.ts";
 import { Link } from "../../../src/harness/load/link.ts";
 import { probeRecovery, type RecoveryProbeOptions } from "../../../src/harness/load/recovery/probe.ts";
 import { PROBES } from "../../../src/harness/load/recovery/probes.ts";
+import { parsePlan } from "../../../src/harness/plan/plan.ts";
+import { BUILT_IN } from "../../../src/harness/registry.ts";
+import { toleranceOf } from "../../../src/harness/run/recovery.ts";
+import { AlarmAction, AlarmType } from "../../../src/proto/gen/etcdserverpb.ts";
 import { eventually, freePorts, ServerProcess } from "../../support/etcd-server.ts";
 import { Cleanups } from "../../support/owner.ts";
 import { BREAKAGES, type Breakage, CONTROL_KEY, SHAPES } from "./breakages.ts";
@@ -44,6 +48,10 @@ after(() => owner.run());
 
 async function probe(breakage: Breakage | null, options: Partial<RecoveryProbeOptions>) {
   await client.kv.put({ key: CONTROL_KEY, value: JSON.stringify(breakage) });
+  return await probeAsItIs(options);
+}
+
+async function probeAsItIs(options: Partial<RecoveryProbeOptions>) {
   return await probeRecovery({
     members: [member],
     shapes: Object.keys(PROBES),
@@ -101,6 +109,31 @@ test("a store that recovers in time passes, and the result has its last error", 
 test("an error that the plan asks for is no failure", async () => {
   const breakage = { shape: "put", how: "errors", from: "start" } as const;
   assert.deepEqual((await probe(breakage, { shapes: ["put"], tolerates: () => true })).failures, []);
+});
+
+test("with a quota, a lack of space is a failure unless the NOSPACE alarm is raised", async () => {
+  const phases = [{ name: "p", open: { ratePerSecond: 1 }, duration: "9s", mix: { put: 1 } }];
+  const written = { name: "q", phases, faults: [{ quota: {}, phase: "p" }], checks: ["converged"] };
+  const tolerates = toleranceOf(
+    parsePlan(JSON.stringify(written), "q.yaml", () => 1, BUILT_IN),
+    BUILT_IN,
+  );
+  const options = { shapes: ["put"], tolerates };
+  const { failures } = await probe({ shape: "put", how: "no-space", from: "start" }, options);
+  assert.deepEqual(
+    failures.map(({ shape }) => shape),
+    ["put"],
+  );
+
+  const { header } = await client.kv.put({ key: CONTROL_KEY, value: "null" });
+  const alarm = { memberId: header.memberId, alarm: AlarmType.NOSPACE };
+  await client.maintenance.alarm({ ...alarm, action: AlarmAction.ACTIVATE });
+  try {
+    assert.deepEqual((await probeAsItIs(options)).failures, []);
+    assert.notDeepEqual((await probeAsItIs({ shapes: ["put"] })).failures, []);
+  } finally {
+    await client.maintenance.alarm({ ...alarm, action: AlarmAction.DEACTIVATE });
+  }
 });
 
 test("the probe of a plan that only reads and watches writes nothing", async () => {

@@ -10,9 +10,10 @@ import {
   LeaseRevokeRequest,
   PutRequest,
   RangeRequest,
+  StatusRequest,
   TxnRequest,
 } from "../../../proto/gen/etcdserverpb.ts";
-import { KV, Lease } from "../../../proto/gen/rpc.ts";
+import { KV, Lease, Maintenance } from "../../../proto/gen/rpc.ts";
 import { NOT_CONNECTED_REASON } from "../../model/history.ts";
 import type { Profile } from "../../model/store-traits.ts";
 import { isExpectedError, shapeOf } from "../account/shapes.ts";
@@ -95,9 +96,10 @@ export class ProbeAttempt {
     });
   }
 
-  /** Like `send`, for a request that may also get an error that is expected for it. */
+  /** Sends a request that may also get an error that is expected for it, and waits for its last response. */
   async offer<Request>(method: Method<Request, unknown>, request: Request): Promise<void> {
-    await this.send(method, request).catch((error: ProbeError) => {
+    const sent = method.responseStream ? this.stream(method, request, true) : this.send(method, request);
+    await sent.catch((error: ProbeError) => {
       if (error.status === null || !isExpectedError(method.path, request, error.status)) throw error;
     });
   }
@@ -132,6 +134,12 @@ export class ProbeAttempt {
 
   read(request: Partial<RangeRequest> = { key: this.key }): Promise<RangeResponse> {
     return this.send(KV.Range, RangeRequest.create(request));
+  }
+
+  /** Whether the member reports the NOSPACE alarm. False if it does not respond. Never rejects. */
+  async isStoreFull(): Promise<boolean> {
+    const status = await this.send(Maintenance.Status, StatusRequest.create({})).catch(() => null);
+    return status?.errors.some((text) => text.includes("NOSPACE")) ?? false;
   }
 
   /** The store's current revision. */

@@ -10,15 +10,13 @@ import type { Workload } from "../kind.ts";
 import { Link, type LinkOptions } from "../link.ts";
 import { Pauses } from "../pause.ts";
 import { type AttemptOptions, ProbeAttempt, type ProbedMember, ProbeError } from "./attempt.ts";
-import { PROBES, probeExpiry, type RecoveryProbe } from "./probes.ts";
+import { PROBES, probeExpiry, type RecoveryProbe, WRITING_SHAPES } from "./probes.ts";
 
 /** The attempts of one probe that run at the same time. `ProbeWatches.create` has this many variants. */
 const BATCH = 8;
 /** The pause after an error. It limits the number of streaks that a failing store can try. */
 const RETRY_MS = 100;
 const CONNECT_POLL_MS = 10;
-/** The shapes whose requests change keys. */
-const WRITES = /^(put|delete|update|remove|look-back|rewrite|range-delete|multi-write-txn|lock|campaign)/;
 
 /** What the run decides about its probe. */
 export interface ProbeSettings extends Pick<AttemptOptions, "deadlineMs"> {
@@ -30,8 +28,8 @@ export interface ProbeSettings extends Pick<AttemptOptions, "deadlineMs"> {
   readonly timeoutMs: number;
   /** How much longer than `timeoutMs` an expiry may take, because of other leases that expire first. */
   readonly expiryBacklogMs: number;
-  /** Whether an error counts as a success, because the plan asks for it. */
-  readonly tolerates: (error: GrpcError) => boolean;
+  /** Whether an error counts as a success, because the plan asks for it. `attempt` got it. */
+  readonly tolerates: (error: GrpcError, attempt: ProbeAttempt) => boolean | Promise<boolean>;
 }
 
 export interface RecoveryProbeOptions
@@ -67,7 +65,7 @@ export async function probeRecovery(options: RecoveryProbeOptions): Promise<Prob
   const shapes = Object.keys(known).filter((shape) => options.shapes.includes(shape));
   const prober = new Prober(
     options,
-    shapes.some((shape) => WRITES.test(shape)),
+    WRITING_SHAPES.some((shape) => shapes.includes(shape)),
   );
   const probes = [...new Set(shapes.map((shape) => known[shape] as RecoveryProbe))];
   const streak = isThorough ? { batches: RECOVERY_STREAK / BATCH, width: BATCH } : { batches: 2, width: 1 };
@@ -148,7 +146,7 @@ class Prober {
       return null;
     } catch (error) {
       if (!(error instanceof ProbeError)) throw error;
-      return error.status !== null && this.#options.tolerates(error.status) ? null : error;
+      return error.status !== null && (await this.#options.tolerates(error.status, attempt)) ? null : error;
     }
   }
 

@@ -15,7 +15,6 @@ import { Election, KV, Lease, Lock } from "../../../proto/gen/rpc.ts";
 import { CampaignRequest, LeaderRequest, ProclaimRequest, ResignRequest } from "../../../proto/gen/v3electionpb.ts";
 import { LockRequest, UnlockRequest } from "../../../proto/gen/v3lockpb.ts";
 import type { KnownShape } from "../../model/account.ts";
-import { isExpectedError } from "../account/shapes.ts";
 import { type ProbeAttempt, ProbeError, VALUE } from "./attempt.ts";
 import { withWatchStream } from "./watch.ts";
 
@@ -70,6 +69,21 @@ const watchFromRevision: RecoveryProbe = (a) =>
     await stream.event(id, await a.write());
   });
 
+/** The shapes whose requests change keys. */
+export const WRITING_SHAPES: readonly KnownShape[] = [
+  "put",
+  "put-with-lease",
+  "delete",
+  "range-delete",
+  "update",
+  "remove",
+  "look-back",
+  "rewrite",
+  "multi-write-txn",
+  "lock",
+  "campaign",
+];
+
 export const PROBES: Readonly<Record<KnownShape, RecoveryProbe>> = {
   "get-linearizable": (a) => a.read(),
   "get-serializable": (a) => a.read({ key: a.key, serializable: true }),
@@ -94,12 +108,7 @@ export const PROBES: Readonly<Record<KnownShape, RecoveryProbe>> = {
   "later-page": async (a) =>
     a.read({ ...a.range, key: Uint8Array.of(...a.key, 0), limit: 1, revision: await a.revision() }),
   "historical-read": async (a) => a.read({ ...a.range, revision: await a.revision() }),
-  async "range-stream"(a) {
-    const request = RangeRequest.create(a.range);
-    await a.stream(KV.RangeStream, request, true).catch((error: ProbeError) => {
-      if (error.status === null || !isExpectedError(KV.RangeStream.path, request, error.status)) throw error;
-    });
-  },
+  "range-stream": (a) => a.offer(KV.RangeStream, RangeRequest.create(a.range)),
   "read-only-txn": (a) => txn(a, op.range({ key: a.key })),
   "multi-write-txn": multiWrite,
   "nested-txn": (a) => txn(a, op.txn({ success: [a.options.mayWrite ? put(a.key) : op.range({ key: a.key })] })),
