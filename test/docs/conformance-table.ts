@@ -4,14 +4,40 @@
  */
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
-import type { ConformanceResult } from "../../src/harness/conformance/conformance.ts";
-import { matrixMarkdown } from "../../src/harness/conformance/matrix.ts";
+import type { ConformanceResult, TargetConformance } from "../../src/harness/conformance/conformance.ts";
+import { cellText } from "../../src/harness/conformance/matrix.ts";
 import { faultline } from "../support/faultline.ts";
+import { markdownTable } from "./markdown.ts";
 
 const PAGE = "docs/results/stores.md";
 const TARGETS = ["etcd@3.4.23", "etcd@3.7.5", "ts", "kine", "kine-postgres", "grpc-proxy"];
 const OPTIONS = ["--power-loss", "--duration", "1s", "--json"];
 const GENERATED = /(?<=<!-- generated: conformance -->\n).*?(?=<!-- end -->)/s;
+
+/** A store's verdicts, and the rows that it gets wrong. */
+function verdictsOf({ target, description, verdicts, rows }: TargetConformance): string {
+  const wrong = rows
+    .filter(({ status }) => status === "wrong")
+    .map((row) => cellText(row).replace("wrong", `\`${row.id}\``));
+  const lines = [
+    ...verdicts.map(({ summary }) => summary),
+    ...(wrong.length > 0 ? [`wrong: ${wrong.join(", ")}`] : []),
+  ];
+  return [`- **${target}** (${description})`, ...lines.map((line) => `  - ${line}`)].join("\n");
+}
+
+/** The number of supported rows, by group and store. */
+function groupTable(stores: readonly TargetConformance[]): string {
+  const groupOf = ({ id }: { readonly id: string }): string => id.slice(0, id.indexOf("."));
+  const all = stores[0]?.rows ?? [];
+  const lines = [...new Set(all.map(groupOf))].map((group) => [
+    group,
+    all.filter((row) => groupOf(row) === group).length,
+    ...stores.map(({ rows }) => rows.filter((row) => groupOf(row) === group && row.status === "supported").length),
+  ]);
+  const head = ["group", "rows", ...stores.map(({ target }) => target)];
+  return `The number of supported rows:\n\n${markdownTable(head, lines)}`;
+}
 
 const files = process.argv.slice(2);
 const outputs =
@@ -28,5 +54,7 @@ assert.deepEqual(
 );
 writeFileSync(
   PAGE,
-  readFileSync(PAGE, "utf8").replace(GENERATED, () => `${matrixMarkdown(targets)}\n`),
+  readFileSync(PAGE, "utf8").replace(GENERATED, () =>
+    [...targets.map(verdictsOf), "", groupTable(targets), ""].join("\n"),
+  ),
 );

@@ -1,4 +1,4 @@
-/** Extracts code blocks and command lines from the project's Markdown pages. */
+/** Extracts code blocks and command lines from the project's Markdown pages, and writes their generated tables. */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { splitWords } from "../../src/etcdctl/txn-parse.ts";
@@ -73,4 +73,9 @@ export function wordsOf(command: string): readonly [program: string, ...argv: st
     "dist/src/etcdctl/main.js": "etcdctl-ts",
   };
   return program === "node" ? [scripts[rest[0] as string] ?? "node", ...rest.slice(1)] : [program as string, ...rest];
+}
+
+export function markdownTable(head: readonly string[], rows: readonly (readonly (string | number)[])[]): string {
+  const lines = [head, ...rows].map((cells) => `| ${cells.join(" | ")} |`);
+  return [lines[0], `|${"---|".repeat(head.length)}`, ...lines.slice(1)].join("\n");
 }

@@ -1,11 +1,12 @@
 /**
- * Generates the reference tables of faults, workloads and checks from the plan's schema. They sit between markers in
+ * Generates the reference of faults, workloads and checks from the plan's schema. They sit between markers in
  * docs/, and `npm run generate:docs` rewrites them.
  */
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { planJsonSchema } from "../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../src/harness/registry.ts";
+import { markdownTable } from "./markdown.ts";
 
 interface Schema {
   readonly type?: string;
@@ -25,20 +26,14 @@ const plan = planJsonSchema(BUILT_IN) as Schema;
 /** The generators of each page, by the names in their markers. */
 const PARTS: Readonly<Record<string, Readonly<Record<string, () => string>>>> = {
   "docs/reference/faults.md": {
-    faults: () => {
-      const faults = plan.properties?.["faults"]?.items?.properties ?? {};
-      return BUILT_IN.faults.map(({ name, description }) => section(name, description, faults[name])).join("\n\n");
-    },
+    faults: () => sections(BUILT_IN.faults, plan.properties?.["faults"]?.items),
   },
   "docs/reference/plans.md": {
-    load: () =>
-      BUILT_IN.workloads
-        .map(({ name, description }) => section(name, description, nonNull(plan.properties?.[name])))
-        .join("\n\n"),
+    load: () => sections(BUILT_IN.workloads, plan),
   },
   "docs/reference/checks.md": {
     checks: () =>
-      table(
+      markdownTable(
         ["check", "guarantee"],
         BUILT_IN.checks.map(({ name, description }) => [`\`${name}\``, description]),
       ),
@@ -60,21 +55,25 @@ export function pages(): readonly { readonly file: string; readonly text: string
   });
 }
 
-function section(name: string, description: string, schema: Schema | undefined): string {
-  const { properties = {}, required = [] } = schema ?? {};
-  const rows = Object.entries(properties)
-    .filter(([, each]) => each.deprecated !== true)
-    .map(([setting, each]) => [
-      `\`${setting}\``,
-      valuesOf(each),
-      defaultOf(each, required.includes(setting)),
-      nonNull(each).description ?? each.description ?? "",
-    ]);
-  const settings =
-    rows.length === 0
-      ? `It has no settings: \`${name}: {}\`.`
-      : table(["setting", "values", "default", "description"], rows);
-  return `### ${name}\n\n${description}\n\n${settings}`;
+/** A section for each kind. A setting that an earlier kind has too is a link to that kind. */
+function sections(kinds: readonly { readonly name: string; readonly description: string }[], parent?: Schema): string {
+  const firstKindWith = new Map<string, string>();
+  return kinds
+    .map(({ name, description }) => {
+      const { properties = {}, required = [] } = nonNull(parent?.properties?.[name]);
+      const lines = Object.entries(properties)
+        .filter(([, schema]) => schema.deprecated !== true)
+        .map(([setting, schema]) => {
+          const form = [valuesOf(schema), defaultOf(schema, required.includes(setting))].filter(Boolean).join("; ");
+          const line = `- \`${setting}\` (${form}): ${nonNull(schema).description ?? schema.description ?? ""}`;
+          const first = firstKindWith.get(line);
+          if (first !== undefined) return `- \`${setting}\`: as for [${first}](#${first}).`;
+          firstKindWith.set(line, name);
+          return line;
+        });
+      return `### ${name}\n\n${description}\n\n${lines.join("\n") || `It has no settings: \`${name}: {}\`.`}`;
+    })
+    .join("\n\n");
 }
 
 /** The schema without the null alternative of an optional setting. */
@@ -91,9 +90,7 @@ function valuesOf(schema: Schema): string {
       .map((word) => `\`${word}\``)
       .join(", ")
       .replace(/`n1`, .*, (`n\d`)/, "`n1` to $1");
-  return (
-    { integer: "a whole number", number: "a number", string: "a duration", object: "a map" }[type ?? ""] ?? type ?? ""
-  );
+  return type === "string" ? "duration" : type === "object" ? "map" : (type ?? "");
 }
 
 /** The enum values of a setting, without aliases. */
@@ -103,12 +100,8 @@ function wordsOf({ enum: words = [], anyOf = [], deprecated }: Schema): readonly
 
 function defaultOf({ default: value }: Schema, isRequired: boolean): string {
   if (isRequired) return "required";
-  if (typeof value === "object" && value !== null && !Array.isArray(value)) return "see below";
-  return value === undefined || value === null ? "" : `\`${value}\``;
-}
-
-function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
-  return [head, head.map(() => "---"), ...rows].map((cells) => `| ${cells.join(" | ")} |`).join("\n");
+  if (typeof value === "object" && value !== null && !Array.isArray(value)) return "";
+  return value === undefined || value === null ? "" : `default: \`${value}\``;
 }
 
 if (process.argv[1] === import.meta.filename) for (const { file, wanted } of pages()) writeFileSync(file, wanted);

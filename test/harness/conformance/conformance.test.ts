@@ -224,11 +224,12 @@ test("a misspelt or empty selection is an error", () => {
   assert.throws(() => selectRows({ only: ["durability.power-loss"] }), /requires --power-loss/);
 });
 
-test("the table in the docs has exactly the rows of the catalogue", () => {
-  const documented = [...readFileSync("docs/results/stores.md", "utf8").matchAll(/^\| ([a-z]+\.[a-z-]+) \|/gm)];
-  assert.deepEqual(
-    documented.map(([, id]) => id),
-    ROWS.map(({ id }) => id),
-    "run npm run generate:conformance",
+test("the results in the docs cover the catalogue's groups and name only its rows", () => {
+  const page = readFileSync("docs/results/stores.md", "utf8");
+  const ids = ROWS.map(({ id }) => id);
+  const documented = [...page.matchAll(/^\| ([a-z]+) \| (\d+) \|/gm)].flatMap(([, group, count]) =>
+    Array(Number(count)).fill(group),
   );
+  assert.deepEqual(documented.sort(), ids.map((id) => id.split(".")[0]).sort(), "run npm run generate:conformance");
+  for (const [, id = ""] of page.matchAll(/`([a-z]+\.[a-z-]+)`/g)) assert.ok(ids.includes(id), id);
 });
