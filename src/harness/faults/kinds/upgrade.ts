@@ -22,7 +22,7 @@ const settings: z.ZodType<Upgrade> = withKeyAliases(
     to: z.string().meta({
       title: "a target",
       examples: ["ts"],
-      description: "The build to upgrade to, written like `target`: `etcd@3.7.3`.",
+      description: "The build to upgrade to, written like `target`: `etcd@3.7.5`.",
     }),
     rollback: z
       .boolean()
