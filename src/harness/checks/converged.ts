@@ -8,7 +8,7 @@ import type { Finding } from "../model/verdict.ts";
 import { lacksWrites } from "../plan/checks.ts";
 import { Findings, NO_QUORUM } from "./findings.ts";
 import type { ModelCheckKind } from "./kind.ts";
-import type { HistoryIndex } from "./log/evidence.ts";
+import type { HistoryIndex } from "./index/history.ts";
 
 /**
  * After the faults have healed, every member must reach the same revision (in a shared store: at least that of the last

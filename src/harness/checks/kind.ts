@@ -17,9 +17,9 @@ import type {
 } from "../model/history.ts";
 import type { CheckResult, Finding } from "../model/verdict.ts";
 import type { CheckSpec } from "../plan/checks.ts";
-import type { Analysis } from "./replay/analysis.ts";
+import type { Analysis } from "./analysis.ts";
 import type { ModelCheck } from "./replay/anomalies.ts";
-import type { Budget } from "./search/partitions.ts";
+import type { Budget } from "./budget.ts";
 
 /** A check of one guarantee against a run's history. */
 export interface CheckKind extends CheckSpec {

@@ -12,7 +12,7 @@ import {
   type WatcherRecord,
 } from "../model/history.ts";
 import type { CounterexampleStep } from "../model/verdict.ts";
-import { callOfRecord, executedCalls, simpleCalls } from "./log/calls.ts";
+import { callOfRecord, executedCalls, simpleCalls } from "./index/calls.ts";
 import { inRange, type KeyState, stateOf, UNKNOWN } from "./model/store.ts";
 
 export type StepRecord = Exclude<HistoryRecord, CustomRecord>;

@@ -9,9 +9,9 @@ import type { CheckResult, CounterexampleStep, Finding, VerdictKind } from "../m
 import { lacksWorkload } from "../plan/checks.ts";
 import { Findings } from "./findings.ts";
 import type { CheckKind } from "./kind.ts";
-import { type Budget, runPartitions } from "./search/partitions.ts";
-import { type RegisterInput, registerModel } from "./search/register-model.ts";
-import { type KnownOperation, LinearizationSearch, type UncertainClass } from "./search/wgl.ts";
+import { type Budget, runPartitions } from "./budget.ts";
+import { type RegisterInput, registerModel } from "./wgl/models.ts";
+import { type KnownOperation, LinearizationSearch, type UncertainClass } from "./wgl/search.ts";
 
 type Operation = V2Operation & Pick<CustomRecord, "startNs" | "endNs">;
 

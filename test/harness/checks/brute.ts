@@ -1,5 +1,5 @@
 /** A brute-force linearizability checker, the reference for the optimized search. */
-import type { KnownOperation, Model } from "../../../src/harness/checks/search/wgl.ts";
+import type { KnownOperation, Model } from "../../../src/harness/checks/wgl/search.ts";
 
 /**
  * Tries every order of the known operations and of every subset of the unknown ones. No memoization, and no pruning

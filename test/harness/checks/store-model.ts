@@ -1,5 +1,5 @@
 /** An exact sequential model of a whole etcd store, the reference for `checkLinearizable`. */
-import type { Model } from "../../../src/harness/checks/search/wgl.ts";
+import type { Model } from "../../../src/harness/checks/wgl/search.ts";
 import type {
   ObservedKeyValue,
   OperationRecord,

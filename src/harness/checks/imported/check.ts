@@ -4,7 +4,7 @@ import type { ImportedHistory } from "../../history/import/imported.ts";
 import { plural } from "../../model/format.ts";
 import { type CheckResult, RUN_SUBJECT, type Verdict } from "../../model/verdict.ts";
 import { Findings } from "../findings.ts";
-import type { Budget } from "../search/partitions.ts";
+import type { Budget } from "../budget.ts";
 import { combine, guarded } from "../verdict.ts";
 import { stringProblem } from "./keys.ts";
 import { type KeysResult, searchAll } from "./problem.ts";

@@ -1,8 +1,8 @@
 /** One linearizability search over imported operations, and the finding that explains its counterexample. */
 import type { ImportedOperation } from "../../history/import/imported.ts";
 import type { Finding, VerdictKind } from "../../model/verdict.ts";
-import { type Budget, runPartitions } from "../search/partitions.ts";
-import { LinearizationSearch, type Model, type UncertainClass } from "../search/wgl.ts";
+import { type Budget, runPartitions } from "../budget.ts";
+import { LinearizationSearch, type Model, type UncertainClass } from "../wgl/search.ts";
 
 /** A part of a history that is linearizable independently of the rest. */
 export interface Problem<State, Input> {

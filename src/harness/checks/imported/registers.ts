@@ -5,7 +5,7 @@ import {
   type KeyedOperations,
   type RegisterAction,
 } from "../../history/import/imported.ts";
-import type { Budget } from "../search/partitions.ts";
+import type { Budget } from "../budget.ts";
 import { registerProblem } from "./keys.ts";
 import { type KeyResult, type KeysResult, searchAll } from "./problem.ts";
 

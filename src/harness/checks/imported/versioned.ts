@@ -5,8 +5,8 @@ import {
   type KeyedOperations,
   type VersionedAction,
 } from "../../history/import/imported.ts";
-import type { Budget } from "../search/partitions.ts";
-import { registerModel } from "../search/register-model.ts";
+import type { Budget } from "../budget.ts";
+import { registerModel } from "../wgl/models.ts";
 import { keySubject, registerText } from "./keys.ts";
 import { type KeyResult, type Problem, searchAll } from "./problem.ts";
 

@@ -3,9 +3,9 @@
 import type { WatcherRecord } from "../../model/history.ts";
 import type { Finding } from "../../model/verdict.ts";
 import { AnomalyCounts, faultsOver, increase } from "../findings.ts";
-import type { HistoryIndex } from "../log/evidence.ts";
+import type { HistoryIndex } from "../index/history.ts";
 import type { Key } from "../model/store.ts";
-import { findingOf } from "./counterexample.ts";
+import { findingOf } from "./anomaly.ts";
 
 /** The checks that the reference model decides. */
 export type ModelCheck = "linearizable" | "serializable" | "lists" | "watch" | "converged";

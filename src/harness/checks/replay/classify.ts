@@ -1,8 +1,8 @@
 /** Names the class of anomaly behind a wrong state or an unexplained revision, and finds the requests that prove it. */
 import { formatRoughDuration } from "../../model/format.ts";
-import { simpleCalls } from "../log/calls.ts";
-import type { GapConstraints } from "../log/clues.ts";
-import type { Unexplained } from "../log/unexplained.ts";
+import { simpleCalls } from "../index/calls.ts";
+import type { GapConstraints } from "../gaps/gaps.ts";
+import type { Unexplained } from "../search/unexplained.ts";
 import { isSameState } from "../model/difference.ts";
 import { type Key, type KeyChange, type KeyState, toValue, UNKNOWN, type Value } from "../model/store.ts";
 import { mismatchText, stateText } from "../steps.ts";

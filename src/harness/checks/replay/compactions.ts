@@ -2,8 +2,8 @@
 import { partitionPoint } from "../../../base/partition-point.ts";
 import type { CompactionRecord } from "../../model/history.ts";
 import { declares } from "../../model/store-traits.ts";
-import type { RevisionClock } from "../log/clock.ts";
-import type { GapConstraints } from "../log/clues.ts";
+import type { RevisionClock } from "../index/revision-clock.ts";
+import type { GapConstraints } from "../gaps/gaps.ts";
 
 /** The causes of compactions without a record, apart from the deviation `own-compaction`. */
 export interface UnrecordedCompactions {

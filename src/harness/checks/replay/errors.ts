@@ -1,7 +1,7 @@
 /** Checks the errors that depend on the store's state, and that compactions take effect. */
-import { comparisons, executedCalls, isSerializable, rangesOf, type SimpleCall, simpleCalls } from "../log/calls.ts";
-import type { Entry, HistoryIndex } from "../log/evidence.ts";
-import type { Lease } from "../log/leases.ts";
+import { comparisons, executedCalls, isSerializable, rangesOf, type SimpleCall, simpleCalls } from "../index/calls.ts";
+import type { Entry, HistoryIndex } from "../index/history.ts";
+import type { Lease } from "../index/leases.ts";
 import { Execution } from "../model/execute.ts";
 import type { Explanation, ModelCheck } from "./anomalies.ts";
 import type { Compactions } from "./compactions.ts";

@@ -2,7 +2,7 @@
 import { groupBy } from "../../../base/group-by.ts";
 import { partitionPoint } from "../../../base/partition-point.ts";
 import { declares } from "../../model/store-traits.ts";
-import type { HistoryIndex } from "../log/evidence.ts";
+import type { HistoryIndex } from "../index/history.ts";
 import type { Key } from "../model/store.ts";
 import { rowsWhere } from "../rows.ts";
 import { stateText } from "../steps.ts";

@@ -1,6 +1,6 @@
 /** Checks that a key can be put only on a live lease, and goes when its lease ends. */
 import { groupBy } from "../../../base/group-by.ts";
-import { simpleCalls } from "../log/calls.ts";
+import { simpleCalls } from "../index/calls.ts";
 import type { KeyChange } from "../model/store.ts";
 import { stateText } from "../steps.ts";
 import type { Explanation } from "./anomalies.ts";

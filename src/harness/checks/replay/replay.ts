@@ -1,13 +1,13 @@
 /** One comparison of a history with its log: the anomalies that it finds, and what it could check. */
 import { increase } from "../findings.ts";
-import type { Prover } from "../log/certainty.ts";
-import type { GapConstraints } from "../log/clues.ts";
-import type { HistoryIndex } from "../log/evidence.ts";
-import type { Unexplained } from "../log/unexplained.ts";
+import type { Prover } from "../search/prover.ts";
+import type { GapConstraints } from "../gaps/gaps.ts";
+import type { HistoryIndex } from "../index/history.ts";
+import type { Unexplained } from "../search/unexplained.ts";
 import { type Key, type KeyChange, type KeyState, NO_WRITER } from "../model/store.ts";
 import { Anomalies, type AnomalySource, type ModelCheck } from "./anomalies.ts";
 import { Classifier } from "./classify.ts";
-import type { Oracle } from "./oracle.ts";
+import type { Oracle } from "../search/oracle.ts";
 
 /** A response that is right only if the store had been compacted to `revision` or beyond by `atNs`. */
 export interface Loss {

@@ -3,8 +3,8 @@
 import { addToDigest, type Call } from "../../model/calls.ts";
 import { FINAL_PHASE, type ResponseDetails } from "../../model/history.ts";
 import { declares } from "../../model/store-traits.ts";
-import { executedCalls, isSerializable, simpleCalls } from "../log/calls.ts";
-import type { HistoryIndex } from "../log/evidence.ts";
+import { executedCalls, isSerializable, simpleCalls } from "../index/calls.ts";
+import type { HistoryIndex } from "../index/history.ts";
 import { type Difference, isSameState, wrongField } from "../model/difference.ts";
 import { type Key, type KeyChange, live } from "../model/store.ts";
 import { stateText } from "../steps.ts";

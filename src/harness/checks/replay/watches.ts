@@ -3,7 +3,7 @@ import { partitionPoint } from "../../../base/partition-point.ts";
 import { exemptMembers } from "../../model/exempt.ts";
 import type { WatcherRecord, WatchSelection } from "../../model/history.ts";
 import type { RunHistory } from "../kind.ts";
-import { isSelected, type Session } from "../log/sessions.ts";
+import { isSelected, type Session } from "../index/watch-sessions.ts";
 import { isSameState } from "../model/difference.ts";
 import { type Key, type KeyChange, type ModelStore, UNKNOWN } from "../model/store.ts";
 import { mismatchText, stateText } from "../steps.ts";

@@ -1,5 +1,5 @@
 /** Selects the records of a history that a timeline shows. */
-import { callOfRecord, rangesOf } from "../../checks/log/calls.ts";
+import { callOfRecord, rangesOf } from "../../checks/index/calls.ts";
 import { inRange } from "../../checks/model/store.ts";
 import { stepOf } from "../../checks/steps.ts";
 import type { HistoryRecord } from "../../model/history.ts";

@@ -10,7 +10,7 @@ import {
   type VersionedState,
   versionedProblem,
 } from "../../../../src/harness/checks/imported/versioned.ts";
-import type { Model } from "../../../../src/harness/checks/search/wgl.ts";
+import type { Model } from "../../../../src/harness/checks/wgl/search.ts";
 import type {
   ImportedOperation,
   RegisterAction,

@@ -1,7 +1,7 @@
 /** Turns an anomaly into a finding: the requests that prove it as data, and the same in one sentence. */
 import type { CounterexampleStep, Finding } from "../../model/verdict.ts";
 import { sentenceOf } from "../findings.ts";
-import type { HistoryIndex } from "../log/evidence.ts";
+import type { HistoryIndex } from "../index/history.ts";
 import { stepOf } from "../steps.ts";
 import type { Anomaly, Explanation } from "./anomalies.ts";
 

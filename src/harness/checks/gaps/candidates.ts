@@ -2,10 +2,10 @@
 import type { Call, PutCall } from "../../model/calls.ts";
 import { Execution } from "../model/execute.ts";
 import { inRange, type Key, type KeyChange, precedes, toValue, UNKNOWN, type Value } from "../model/store.ts";
-import { comparisons, simpleCalls } from "./calls.ts";
-import type { HistoryIndex } from "./evidence.ts";
-import type { Gaps } from "./gaps.ts";
-import type { Lease } from "./leases.ts";
+import { comparisons, simpleCalls } from "../index/calls.ts";
+import type { HistoryIndex } from "../index/history.ts";
+import type { Gaps } from "./observed.ts";
+import type { Lease } from "../index/leases.ts";
 
 /** Writes that no response can tell apart. They are used in order of their start, which loses no solution. */
 export class CandidateWrite {

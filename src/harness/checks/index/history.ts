@@ -16,7 +16,7 @@ import type { RunHistory } from "../kind.ts";
 import { type Key, type KeyState, leaseOf, ModelStore, toValue, UNKNOWN, type Value } from "../model/store.ts";
 import { numbersOf, type Rows, rowsWhere, sortedBy } from "../rows.ts";
 import { callOfRecord, isSerializable, simpleCalls, writes } from "./calls.ts";
-import { type Session, sessionsOf } from "./sessions.ts";
+import { type Session, sessionsOf } from "./watch-sessions.ts";
 
 /** A request or watch response that is not stored in columns. */
 export interface Entry {

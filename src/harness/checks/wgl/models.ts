@@ -1,6 +1,6 @@
 /** A sequential model of a compare-and-set register, as in Jepsen's etcd test. */
 import { unreachable } from "../../../base/assert.ts";
-import type { Model } from "./wgl.ts";
+import type { Model } from "./search.ts";
 
 /** An operation on a register that is initially empty (null). */
 export type RegisterInput =

@@ -4,13 +4,13 @@ import { partitionPoint } from "../../../base/partition-point.ts";
 import { declares } from "../../model/store-traits.ts";
 import { type Key, type KeyChange, UNKNOWN } from "../model/store.ts";
 import { Candidates } from "./candidates.ts";
-import { RevisionClock } from "./clock.ts";
-import type { HistoryIndex } from "./evidence.ts";
-import { comparedFact, creationOf, type Fact, forEachFact } from "./facts.ts";
-import { Gaps } from "./gaps.ts";
-import { type Lease, leasesOf } from "./leases.ts";
+import { RevisionClock } from "../index/revision-clock.ts";
+import type { HistoryIndex } from "../index/history.ts";
+import { comparedFact, creationOf, type Fact, forEachFact } from "../index/facts.ts";
+import { Gaps } from "./observed.ts";
+import { type Lease, leasesOf } from "../index/leases.ts";
 import { addOldKeys } from "./outside.ts";
-import { KeyTimeline, unionOf } from "./timeline.ts";
+import { KeyTimeline, unionOf } from "./key-timeline.ts";
 
 export class GapConstraints {
   readonly evidence: HistoryIndex;

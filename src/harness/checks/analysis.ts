@@ -1,21 +1,21 @@
 /** Checks a history against the reference model once, and gives each of the model's checks its share of the result. */
-import { plural } from "../../model/format.ts";
-import type { CheckResult, Finding, VerdictKind } from "../../model/verdict.ts";
-import { Findings } from "../findings.ts";
-import type { CheckKind, RunHistory } from "../kind.ts";
-import { LogSearch } from "../log/search.ts";
-import type { Budget } from "../search/partitions.ts";
-import type { CheckAnomalies, ModelCheck } from "./anomalies.ts";
-import { checkCompactionPace } from "./compaction-pace.ts";
-import { Compactions, type UnrecordedCompactions } from "./compactions.ts";
-import { checkErrors } from "./errors.ts";
-import { checkLeaseKeyLists } from "./lease-key-lists.ts";
-import { checkLeasedKeys } from "./leased-keys.ts";
-import { Oracle } from "./oracle.ts";
-import { checkGaps, checkMonotonicReads, checkRealTime } from "./order.ts";
-import { Replay, SHARED } from "./replay.ts";
-import { checkResponses } from "./responses.ts";
-import { checkWatches } from "./watches.ts";
+import { plural } from "../model/format.ts";
+import type { CheckResult, Finding, VerdictKind } from "../model/verdict.ts";
+import { Findings } from "./findings.ts";
+import type { CheckKind, RunHistory } from "./kind.ts";
+import { LogSearch } from "./search/log-search.ts";
+import type { Budget } from "./budget.ts";
+import type { CheckAnomalies, ModelCheck } from "./replay/anomalies.ts";
+import { checkCompactionPace } from "./replay/compaction-pace.ts";
+import { Compactions, type UnrecordedCompactions } from "./replay/compactions.ts";
+import { checkErrors } from "./replay/errors.ts";
+import { checkLeaseKeyLists } from "./replay/lease-key-lists.ts";
+import { checkLeasedKeys } from "./replay/leased-keys.ts";
+import { Oracle } from "./search/oracle.ts";
+import { checkGaps, checkMonotonicReads, checkRealTime } from "./replay/order.ts";
+import { Replay, SHARED } from "./replay/replay.ts";
+import { checkResponses } from "./replay/responses.ts";
+import { checkWatches } from "./replay/watches.ts";
 
 /** The size of the largest history that is compared with more than one complete log. */
 const REPEATED_RECORDS_MAX = 20_000;

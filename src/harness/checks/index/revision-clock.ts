@@ -1,7 +1,7 @@
 /** Relates revisions to real time: when each revision was first known to exist. */
 import { partitionPoint } from "../../../base/partition-point.ts";
 import { numbersOf, type Rows, rowsFrom, rowsWhere, sortedBy } from "../rows.ts";
-import type { HistoryIndex } from "./evidence.ts";
+import type { HistoryIndex } from "./history.ts";
 
 /** The linearizable requests by start, and the lowest revision from each on. */
 interface LaterRequests {

@@ -2,9 +2,9 @@
 import { partitionPoint } from "../../../base/partition-point.ts";
 import type { WatchSelection } from "../../model/history.ts";
 import { type Key, type KeyChange, UNKNOWN } from "../model/store.ts";
-import type { HistoryIndex } from "./evidence.ts";
-import { creationOf, type Fact, forEachFact } from "./facts.ts";
-import { isSelected } from "./sessions.ts";
+import type { HistoryIndex } from "../index/history.ts";
+import { creationOf, type Fact, forEachFact } from "../index/facts.ts";
+import { isSelected } from "../index/watch-sessions.ts";
 
 /** The revisions from `first` through `last`. */
 interface Span {

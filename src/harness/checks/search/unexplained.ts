@@ -1,8 +1,8 @@
 /** The best guess for a gap that no write can fill, so that the rest of the history can still be checked. */
 import { NO_WRITER } from "../model/store.ts";
 import type { Choice, Choices } from "./choices.ts";
-import type { GapConstraints } from "./clues.ts";
-import { fulfils } from "./gaps.ts";
+import type { GapConstraints } from "../gaps/gaps.ts";
+import { fulfils } from "../gaps/observed.ts";
 
 export interface Unexplained extends Choice {
   /** The first of `count` consecutive gaps. */

@@ -5,9 +5,9 @@
 import { partitionPoint } from "../../../base/partition-point.ts";
 import { isSameState } from "../model/difference.ts";
 import { type Key, type KeyChange, type KeyState, UNKNOWN } from "../model/store.ts";
-import type { HistoryIndex } from "./evidence.ts";
-import type { Fact } from "./facts.ts";
-import { fulfils } from "./gaps.ts";
+import type { HistoryIndex } from "../index/history.ts";
+import type { Fact } from "../index/facts.ts";
+import { fulfils } from "./observed.ts";
 
 /** The unobserved writes that a key needs in gaps above `from` and up to `to`. */
 export interface Need {

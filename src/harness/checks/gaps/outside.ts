@@ -1,9 +1,9 @@
 /** What happened outside the history: keys that existed before it, and keys that other clients wrote. */
 import { BEFORE_HISTORY, type Key, toValue, UNKNOWN, type Value } from "../model/store.ts";
-import { simpleCalls } from "./calls.ts";
-import type { HistoryIndex } from "./evidence.ts";
-import { type Fact, forEachFact } from "./facts.ts";
-import type { Gaps } from "./gaps.ts";
+import { simpleCalls } from "../index/calls.ts";
+import type { HistoryIndex } from "../index/history.ts";
+import { type Fact, forEachFact } from "../index/facts.ts";
+import type { Gaps } from "./observed.ts";
 
 /** Starts the log with the keys that existed before the history, as far as responses reveal them. Returns how many. */
 export function addOldKeys(evidence: HistoryIndex): number {

@@ -5,10 +5,10 @@
 import { partitionPoint } from "../../../base/partition-point.ts";
 import { Execution } from "../model/execute.ts";
 import type { Key } from "../model/store.ts";
-import type { Budget } from "../search/partitions.ts";
-import type { CandidateWrite } from "./candidates.ts";
+import type { Budget } from "../budget.ts";
+import type { CandidateWrite } from "../gaps/candidates.ts";
 import { type Choice, Choices } from "./choices.ts";
-import type { GapConstraints } from "./clues.ts";
+import type { GapConstraints } from "../gaps/gaps.ts";
 import { bestGuess, type Unexplained } from "./unexplained.ts";
 
 /** A response that depends on the choices, and that the log must explain once it has reached `revision`. */

@@ -1,10 +1,10 @@
 /** The writes that can fill one gap, best first. The order only saves backtracking. */
 import { partitionPoint } from "../../../base/partition-point.ts";
 import { type Key, type KeyChange, live, UNKNOWN } from "../model/store.ts";
-import { type CandidateWrite, isUnconditional } from "./candidates.ts";
-import type { GapConstraints } from "./clues.ts";
-import { fulfils } from "./gaps.ts";
-import type { KeyTimeline, Need } from "./timeline.ts";
+import { type CandidateWrite, isUnconditional } from "../gaps/candidates.ts";
+import type { GapConstraints } from "../gaps/gaps.ts";
+import { fulfils } from "../gaps/observed.ts";
+import type { KeyTimeline, Need } from "../gaps/key-timeline.ts";
 
 /** One way to fill a gap. Without a candidate, another client wrote a key that the history does not have. */
 export interface Choice {

@@ -1,13 +1,13 @@
 /** Answers whether a response fits the log as it stands, and whether a misfit proves anything. */
 import type { Call, CallResult } from "../../model/calls.ts";
 import type { RunHistory } from "../kind.ts";
-import { rangesOf } from "../log/calls.ts";
-import { Prover } from "../log/certainty.ts";
-import { GapConstraints } from "../log/clues.ts";
-import { HistoryIndex } from "../log/evidence.ts";
-import { keysOfOthers } from "../log/outside.ts";
-import type { Constraint } from "../log/search.ts";
-import { holds } from "../log/timeline.ts";
+import { rangesOf } from "../index/calls.ts";
+import { Prover } from "./prover.ts";
+import { GapConstraints } from "../gaps/gaps.ts";
+import { HistoryIndex } from "../index/history.ts";
+import { keysOfOthers } from "../gaps/outside.ts";
+import type { Constraint } from "./log-search.ts";
+import { holds } from "../gaps/key-timeline.ts";
 import { type Difference, ResponseComparison, wrongField } from "../model/difference.ts";
 import { Execution } from "../model/execute.ts";
 import type { Key, KeyChange } from "../model/store.ts";

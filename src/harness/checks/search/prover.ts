@@ -6,9 +6,9 @@ import { partitionPoint } from "../../../base/partition-point.ts";
 import type { Call } from "../../model/calls.ts";
 import type { Difference } from "../model/difference.ts";
 import { type Key, UNKNOWN } from "../model/store.ts";
-import { comparisons, rangesOf } from "./calls.ts";
-import type { CandidateWrite } from "./candidates.ts";
-import type { GapConstraints } from "./clues.ts";
+import { comparisons, rangesOf } from "../index/calls.ts";
+import type { CandidateWrite } from "../gaps/candidates.ts";
+import type { GapConstraints } from "../gaps/gaps.ts";
 import type { Unexplained } from "./unexplained.ts";
 
 export class Prover {

@@ -1,7 +1,7 @@
 /** A sequential model of one key with get, put and append, for the linearizability search. */
 import { unreachable } from "../../../base/assert.ts";
 import { partitionPoint } from "../../../base/partition-point.ts";
-import type { Model } from "./wgl.ts";
+import type { Model } from "./search.ts";
 
 /** An operation on a string value that is initially empty. */
 export type AppendInput =

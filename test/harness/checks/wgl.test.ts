@@ -2,19 +2,19 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { uncertainClasses } from "../../../../src/harness/checks/imported/problem.ts";
-import { runPartitions } from "../../../../src/harness/checks/search/partitions.ts";
-import { type RegisterInput, registerModel } from "../../../../src/harness/checks/search/register-model.ts";
+import { uncertainClasses } from "../../../src/harness/checks/imported/problem.ts";
+import { runPartitions } from "../../../src/harness/checks/budget.ts";
+import { type RegisterInput, registerModel } from "../../../src/harness/checks/wgl/models.ts";
 import {
   type KnownOperation,
   LinearizationSearch,
   type SearchHistory,
-} from "../../../../src/harness/checks/search/wgl.ts";
-import { BUILT_IN } from "../../../../src/harness/registry.ts";
-import { checkPath } from "../../../../src/harness/run/check-path.ts";
-import fc from "../../../support/fast-check.ts";
-import { linearizableByTryingAll } from "../brute.ts";
-import { RECORDED_ABSENT, recorded } from "../recorded.ts";
+} from "../../../src/harness/checks/wgl/search.ts";
+import { BUILT_IN } from "../../../src/harness/registry.ts";
+import { checkPath } from "../../../src/harness/run/check-path.ts";
+import fc from "../../support/fast-check.ts";
+import { linearizableByTryingAll } from "./brute.ts";
+import { RECORDED_ABSENT, recorded } from "./recorded.ts";
 
 const GENEROUS = 50_000_000;
 

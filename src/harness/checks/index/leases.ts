@@ -3,7 +3,7 @@ import { groupBy } from "../../../base/group-by.ts";
 import type { LeaseRecord } from "../../model/history.ts";
 import type { Key } from "../model/store.ts";
 import { simpleCalls } from "./calls.ts";
-import type { HistoryIndex } from "./evidence.ts";
+import type { HistoryIndex } from "./history.ts";
 
 export interface Lease {
   /** The keys that any request may attach to it. */

@@ -3,7 +3,7 @@ import type { Call, CallResult, RangeCall, RecordedKeyValue } from "../../model/
 import { shownState } from "../model/difference.ts";
 import { type Key, type KeyState, stateOf, toValue, UNKNOWN } from "../model/store.ts";
 import { executedCalls } from "./calls.ts";
-import type { HistoryIndex } from "./evidence.ts";
+import type { HistoryIndex } from "./history.ts";
 
 /**
  * The key was put or deleted at `modRevision`, or absent then, and did not change through `until`. `clear` means that

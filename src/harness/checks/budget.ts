@@ -1,5 +1,5 @@
 /** Shares a step and time budget fairly between independent linearizability searches. */
-import type { VerdictKind } from "../../model/verdict.ts";
+import type { VerdictKind } from "../model/verdict.ts";
 
 /** The work that a check may do. It is inconclusive if the budget runs out. */
 export interface Budget {
