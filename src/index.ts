@@ -4,12 +4,13 @@
 // biome-ignore-all lint/performance/noBarrelFile: this is the public API; no file in src imports it.
 
 export { z } from "zod";
-export type { CheckKind, CheckReport, RunHistory } from "./harness/checks/kind.ts";
+export type { CheckKind, CheckReport } from "./harness/checks/kind.ts";
 export type { LaunchedCluster } from "./harness/cluster/cluster.ts";
 export { clientProxy, peerProxy } from "./harness/cluster/proxies.ts";
 export type { ActiveFault, FaultContext, FaultKind } from "./harness/faults/fault.ts";
 export { chooseMember } from "./harness/faults/members/choose.ts";
 export type { HistoryFormat } from "./harness/history/import/formats.ts";
+export type { RunHistory } from "./harness/history/run-history.ts";
 export type { Workload, WorkloadContext, WorkloadKind } from "./harness/load/kind.ts";
 export type { CustomRecord, OperationRecord } from "./harness/model/history.ts";
 export type { Metric } from "./harness/model/metric.ts";

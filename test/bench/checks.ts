@@ -15,9 +15,9 @@
 import { parseArgs } from "node:util";
 import { Prng } from "../../src/base/prng.ts";
 import { formatTable } from "../../src/commands/shared/table.ts";
-import type { RunHistory, RunRecords } from "../../src/harness/checks/kind.ts";
 import { runChecks } from "../../src/harness/checks/run-checks.ts";
 import { Operations } from "../../src/harness/history/operations.ts";
+import type { RunHistory, RunRecords } from "../../src/harness/history/run-history.ts";
 import { WatchEvents } from "../../src/harness/history/watch-events.ts";
 import { CHECK_STATUS } from "../../src/harness/model/verdict.ts";
 import { runPorcupine } from "./checks/porcupine.ts";

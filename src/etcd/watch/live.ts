@@ -7,16 +7,8 @@ import type { Revision } from "../../base/ids.ts";
 import { type KeyRange, keyName } from "../mvcc/key.ts";
 import { RangeIndex } from "./range-index.ts";
 import { EventList, type SharedChange } from "./responses.ts";
-import type { StreamWatcher } from "./stream.ts";
-import { type WatchFilter, wants } from "./watcher.ts";
-
-export interface LiveGroup {
-  readonly name: string;
-  readonly filter: WatchFilter;
-  readonly watchers: Set<StreamWatcher>;
-  /** The events that await the next flush. */
-  pending: EventList | null;
-}
+import type { LiveGroup, StreamWatcher } from "./stream.ts";
+import { wants } from "./watcher.ts";
 
 export class LiveWatchers {
   readonly #groups = new Map<string, LiveGroup>();

@@ -8,8 +8,9 @@ import { Queue } from "../../base/queue.ts";
 import type { ResponseHeader, WatchCreateRequest, WatchResponse } from "../../proto/gen/etcdserverpb.ts";
 import { WATCH_CANCEL_REASONS } from "../errors.ts";
 import { isEmptyRange } from "../mvcc/key.ts";
-import type { LiveGroup } from "./live.ts";
+import type { EventList } from "./responses.ts";
 import { type OutgoingResponse, plainResponse } from "./responses.ts";
+import type { WatchFilter } from "./watcher.ts";
 import { isCurrent, makeWatcher, type Watcher, watchRange } from "./watcher.ts";
 
 /** The destination of a stream's responses, usually a gRPC stream. */
@@ -36,6 +37,15 @@ export interface StreamOwner {
 }
 
 export type StreamWatcher = Watcher<WatchStream, LiveGroup>;
+
+/** Live watchers with the same range and options. */
+export interface LiveGroup {
+  readonly name: string;
+  readonly filter: WatchFilter;
+  readonly watchers: Set<StreamWatcher>;
+  /** The events that await the next flush. */
+  pending: EventList | null;
+}
 
 /** The watch id in stream-wide progress responses and in rejected creates. */
 const NO_WATCHER = -1n;

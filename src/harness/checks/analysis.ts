@@ -1,21 +1,29 @@
-/** Checks a history against the reference model once, and gives each of the model's checks its share of the result. */
+/**
+ * Checks a history against the reference model once, and gives each of the model's checks its share of the result. It
+ * runs the layers in order: index/, gaps/, search/ and replay/.
+ */
+
+import type { RunHistory } from "../history/run-history.ts";
 import { plural } from "../model/format.ts";
 import type { CheckResult, Finding, VerdictKind } from "../model/verdict.ts";
-import { Findings } from "./findings.ts";
-import type { CheckKind, RunHistory } from "./kind.ts";
-import { LogSearch } from "./search/log-search.ts";
 import type { Budget } from "./budget.ts";
-import type { CheckAnomalies, ModelCheck } from "./replay/anomalies.ts";
+import { type CheckLabels, Findings } from "./findings.ts";
+import { Gaps } from "./gaps/gaps.ts";
+import { IndexedHistory } from "./index/history.ts";
+import type { CheckAnomalies } from "./replay/anomalies.ts";
+import type { ModelCheck } from "./replay/anomaly.ts";
 import { checkCompactionPace } from "./replay/compaction-pace.ts";
 import { Compactions, type UnrecordedCompactions } from "./replay/compactions.ts";
 import { checkErrors } from "./replay/errors.ts";
 import { checkLeaseKeyLists } from "./replay/lease-key-lists.ts";
 import { checkLeasedKeys } from "./replay/leased-keys.ts";
-import { Oracle } from "./search/oracle.ts";
 import { checkGaps, checkMonotonicReads, checkRealTime } from "./replay/order.ts";
 import { Replay, SHARED } from "./replay/replay.ts";
 import { checkResponses } from "./replay/responses.ts";
 import { checkWatches } from "./replay/watches.ts";
+import { LogSearch } from "./search/log-search.ts";
+import { Oracle } from "./search/oracle.ts";
+import { Prover } from "./search/prover.ts";
 
 /** The size of the largest history that is compared with more than one complete log. */
 const REPEATED_RECORDS_MAX = 20_000;
@@ -28,7 +36,7 @@ export interface AnalysisOptions {
 }
 
 /** What a check adds to the model's result. */
-export interface Presentation {
+interface Presentation {
   /** What was checked, and what to say after it if nothing is wrong. */
   readonly scope: string;
   readonly success: string;
@@ -47,10 +55,12 @@ export class Analysis {
   readonly #isRefuted: boolean;
   readonly #hasUnrecordedCompactions: boolean;
 
-  constructor(history: RunHistory, { checks, budget, unrecorded }: AnalysisOptions) {
-    const oracle = new Oracle(history);
-    const { evidence, clues, certainty } = oracle;
-    const compactions = new Compactions(clues, unrecorded);
+  constructor(recorded: RunHistory, { checks, budget, unrecorded }: AnalysisOptions) {
+    const history = new IndexedHistory(recorded);
+    const gaps = new Gaps(history);
+    const prover = new Prover(gaps);
+    const oracle = new Oracle(gaps, prover);
+    const compactions = new Compactions(gaps, unrecorded);
     let latest: { readonly replay: Replay; readonly rewinds: number } | null = null;
     const replayed = (): Replay => {
       if (latest?.rewinds !== search.rewinds)
@@ -58,16 +68,16 @@ export class Analysis {
       return latest.replay;
     };
     // The whole comparison is the last constraint, which makes the search exact for what the others do not cover.
-    const cost = evidence.length + evidence.events.length;
+    const cost = history.length + history.events.length;
     const whole = {
-      revision: clues.clock.lastRevision,
+      revision: gaps.clock.lastRevision,
       cost,
       isMet: () => cost > REPEATED_RECORDS_MAX || replayed().anomalies.isDecided,
     };
-    const search: LogSearch = new LogSearch(clues, {
+    const search: LogSearch = new LogSearch(gaps, {
       constraints: [...oracle.constraints().filter(({ revision }) => revision <= whole.revision), whole],
       budget,
-      isHopeless: (gap) => certainty.isHopeless(gap),
+      isHopeless: (gap) => prover.isHopeless(gap),
     });
     search.run();
     this.replay = replayed();
@@ -81,10 +91,10 @@ export class Analysis {
     return this.replay.exercised[check].get(rule) ?? 0;
   }
 
-  result(kind: CheckKind & { readonly name: ModelCheck }, presentation: Presentation): CheckResult {
+  result(kind: CheckLabels & { readonly name: ModelCheck }, presentation: Presentation): CheckResult {
     const { scope, success, features = [], checked = this.uses(kind.name), findings: others = [] } = presentation;
     const own = this.#anomalies.get(kind.name);
-    const findings = new Findings(this.replay.evidence.history.events);
+    const findings = new Findings(this.replay.history.recorded.events);
     for (const finding of [...(own?.findings ?? []), ...others]) findings.addFinding(finding);
     const total = (own?.total ?? 0) + others.length;
     const doubt = presentation.doubt ?? this.#doubt(kind.name, own?.undecided ?? 0);
@@ -126,7 +136,7 @@ export class Analysis {
   }
 
   #unchecked(check: ModelCheck): string[] {
-    const { unchecked, evidence, clues } = this.replay;
+    const { unchecked, history, gaps } = this.replay;
     const notes = [...unchecked[check]].map(
       ([reason, number]) => `${plural(number, "response")} not checked in full: ${reason}.`,
     );
@@ -134,13 +144,13 @@ export class Analysis {
       notes.push(
         `${plural(number, rule === "Errors" ? "error" : rule === "Lease" ? "lease" : rule === "Field deleted" ? "rewrite" : "range")} not checked in full: unobserved writes of unknown outcome may matter.`,
       );
-    if (check === "linearizable" && !evidence.isExclusive)
+    if (check === "linearizable" && !history.isExclusive)
       notes.push(
         "The history does not have every write to the store, so a revision without a known write is accepted.",
       );
-    if (check === "linearizable" && clues.oldKeys > 0)
+    if (check === "linearizable" && gaps.oldKeys > 0)
       notes.push(
-        `${plural(clues.oldKeys, "key")} existed before the history. The first response about each is trusted.`,
+        `${plural(gaps.oldKeys, "key")} existed before the history. The first response about each is trusted.`,
       );
     if (
       this.#hasUnrecordedCompactions &&

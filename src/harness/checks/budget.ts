@@ -1,4 +1,4 @@
-/** Shares a step and time budget fairly between independent linearizability searches. */
+/** The steps and time that a search may take, and how independent searches share them fairly. */
 import type { VerdictKind } from "../model/verdict.ts";
 
 /** The work that a check may do. It is inconclusive if the budget runs out. */

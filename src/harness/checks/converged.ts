@@ -7,8 +7,8 @@ import { FINAL_PHASE } from "../model/history.ts";
 import type { Finding } from "../model/verdict.ts";
 import { lacksWrites } from "../plan/checks.ts";
 import { Findings, NO_QUORUM } from "./findings.ts";
+import type { IndexedHistory } from "./index/history.ts";
 import type { ModelCheckKind } from "./kind.ts";
-import type { HistoryIndex } from "./index/history.ts";
 
 /**
  * After the faults have healed, every member must reach the same revision (in a shared store: at least that of the last
@@ -25,18 +25,18 @@ export const CONVERGED: ModelCheckKind = {
   needsFinalReads: true,
   check({ events, header }, options) {
     const analysis = options.analysis();
-    const { evidence } = analysis.replay;
-    const { last, unread } = finalState(evidence);
+    const { history } = analysis.replay;
+    const { last, unread } = finalState(history);
     const exempt = exemptMembers(events, header.members);
     const members = header.members.filter((member) => !exempt.includes(member));
     const findings: Finding[] = [];
-    const doubt = checkMembers(events, members, exempt, evidence.isExclusive ? null : last, findings);
+    const doubt = checkMembers(events, members, exempt, history.isExclusive ? null : last, findings);
     const who =
       exempt.length === 0 ? "all members" : `all members except ${exempt.join(", ")}, which refused to start,`;
-    const checked = evidence.writes.length;
+    const checked = history.writes.length;
     const result = analysis.result(CONVERGED, {
       scope: plural(checked, "acknowledged write"),
-      success: `none lost, and ${who} reached ${evidence.isExclusive ? "the same revision" : `rev ${last}`}`,
+      success: `none lost, and ${who} reached ${history.isExclusive ? "the same revision" : `rev ${last}`}`,
       checked,
       doubt: doubt ?? (unread > 0 ? `${plural(unread, "written key")} had no final read` : null),
       findings,
@@ -49,8 +49,8 @@ export const CONVERGED: ModelCheckKind = {
 /**
  * The revision of the load's last write, and the number of keys that the operation mix wrote but no final read shows.
  */
-function finalState(evidence: HistoryIndex): { readonly last: number; readonly unread: number } {
-  const { operations, writes } = evidence;
+function finalState(history: IndexedHistory): { readonly last: number; readonly unread: number } {
+  const { operations, writes } = history;
   const final = operations.texts.phases.code(FINAL_PHASE);
   const isFinal = (i: number): boolean => i < operations.length && operations.phase.get(i) === final;
   const unread = new Set<number>();
@@ -59,7 +59,7 @@ function finalState(evidence: HistoryIndex): { readonly last: number; readonly u
     if (isFinal(row) && operations.isGet(row) && operations.isOk(row)) unread.delete(operations.key.get(row));
   // The marker write for lagging watchers comes after the members have reported their revisions.
   const last = writes.findLast((i) => !isFinal(i));
-  return { last: last === undefined ? evidence.initialRevision : evidence.revision(last), unread: unread.size };
+  return { last: last === undefined ? history.initialRevision : history.revision(last), unread: unread.size };
 }
 
 /**

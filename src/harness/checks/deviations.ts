@@ -4,11 +4,11 @@
  * `cached-serializable-reads`.
  */
 import { Operations } from "../history/operations.ts";
+import type { RunHistory } from "../history/run-history.ts";
 import { WatchEvents } from "../history/watch-events.ts";
 import type { CallResult } from "../model/calls.ts";
 import type { IdentityRecord, ObservedKeyValue, OperationRecord, WatchEventRecord } from "../model/history.ts";
 import { declares, type HasTraits, traitsOf } from "../model/store-traits.ts";
-import type { RunHistory } from "./kind.ts";
 import { UNKNOWN } from "./model/store.ts";
 
 /** The history as the reference model sees it. `history` itself is not changed. */

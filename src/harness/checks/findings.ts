@@ -5,9 +5,15 @@ import type { RunEvent } from "../model/events.ts";
 import { formatCount, formatTimestamp, plural } from "../model/format.ts";
 import type { OperationRecord } from "../model/history.ts";
 import type { CheckResult, CounterexampleStep, Finding, VerdictKind } from "../model/verdict.ts";
-import type { CheckKind, CheckReport } from "./kind.ts";
 
 export const FINDINGS_SHOWN_MAX = 20;
+
+/** What a result takes from its `CheckKind`. */
+export interface CheckLabels {
+  readonly name: string;
+  readonly whenEmpty?: string;
+  readonly rules?: readonly string[];
+}
 
 /** Counts all violations that a check finds, and keeps the earliest few. Those of one class become one finding. */
 export class Findings {
@@ -55,7 +61,7 @@ export class Findings {
    * harness's final reads do not count); `otherwise` in any other case. The caller fills in `tookMs`.
    */
   result(
-    check: Pick<CheckKind, "name" | "whenEmpty">,
+    check: CheckLabels,
     checked: number,
     otherwise: Exclude<VerdictKind, "invalid">,
     summary: string,
@@ -124,15 +130,6 @@ export function faultsOver(events: readonly RunEvent[]): (ns: number) => string 
       return { atNs: event.atNs, faults: [...active].join(", ") };
     });
   return (ns) => changes[partitionPoint(changes, ({ atNs }) => atNs <= ns) - 1]?.faults || "none";
-}
-
-/** Expands the short form of a result; a full result is returned as it is. */
-export function resultOf(kind: CheckKind, report: CheckResult | CheckReport): CheckResult {
-  if ("verdict" in report) return report;
-  const findings = new Findings();
-  for (const { text, operations = [], atNs = null } of report.findings) findings.addFinding({ text, operations, atNs });
-  const counts = `${plural(findings.total, "violation")} in ${formatCount(report.checked)} checked.`;
-  return findings.result(kind, report.checked, "valid", report.summary ?? counts);
 }
 
 /**

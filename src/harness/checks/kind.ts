@@ -1,25 +1,11 @@
 /** The interface that every check implements, built in or from a plugin. */
-import type { Operations } from "../history/operations.ts";
-import type { WatchEvents } from "../history/watch-events.ts";
+import type { RunHistory } from "../history/run-history.ts";
 import type { RunEvent } from "../model/events.ts";
-import type {
-  CallRecord,
-  CompactionRecord,
-  CustomRecord,
-  HistoryHeader,
-  IdentityRecord,
-  LeaseRecord,
-  ListRecord,
-  LockRecord,
-  OperationRecord,
-  WatchEventRecord,
-  WatcherRecord,
-} from "../model/history.ts";
 import type { CheckResult, Finding } from "../model/verdict.ts";
 import type { CheckSpec } from "../plan/checks.ts";
 import type { Analysis } from "./analysis.ts";
-import type { ModelCheck } from "./replay/anomalies.ts";
 import type { Budget } from "./budget.ts";
+import type { ModelCheck } from "./replay/anomaly.ts";
 
 /** A check of one guarantee against a run's history. */
 export interface CheckKind extends CheckSpec {
@@ -62,29 +48,6 @@ export interface ObservedMembers {
 
 /** Each member's response, and one sentence for the report. */
 export type Observation = Pick<Extract<RunEvent, { kind: "observed" }>, "members" | "text">;
-
-/** A run's history as checks receive it. Operations and watch events are in columns; `record(row)` returns one. */
-export interface RunHistory extends Omit<RunRecords, "operations" | "watchEvents"> {
-  readonly operations: Operations;
-  readonly watchEvents: WatchEvents;
-}
-
-/** A run's history as plain records. An absent list is empty. */
-export interface RunRecords {
-  readonly header: HistoryHeader;
-  readonly operations: readonly OperationRecord[];
-  readonly watchEvents: readonly WatchEventRecord[];
-  readonly watchers: readonly WatcherRecord[];
-  readonly leases: readonly LeaseRecord[];
-  readonly events: readonly RunEvent[];
-  readonly calls?: readonly CallRecord[];
-  readonly identities?: readonly IdentityRecord[];
-  readonly lists?: readonly ListRecord[];
-  readonly compactions?: readonly CompactionRecord[];
-  readonly locks?: readonly LockRecord[];
-  /** Plugins' entries, in the order in which they were recorded. */
-  readonly custom?: readonly CustomRecord[];
-}
 
 export interface CheckOptions {
   /** Limits the steps and time of a linearization search. */

@@ -16,13 +16,13 @@ export const LINEARIZABLE: ModelCheckKind = {
   needsFinalReads: true,
   check({ header, identities = [], events }, options) {
     const analysis = options.analysis();
-    const { evidence, clues } = analysis.replay;
+    const { history, gaps } = analysis.replay;
     const operations = plural(analysis.uses("linearizable"), "operation");
-    const unknown = `${plural(clues.candidates.requests, "write")} of unknown outcome`;
+    const unknown = `${plural(gaps.candidates.requests, "write")} of unknown outcome`;
     const finalReads = analysis.uses("linearizable", "final reads");
     const finals = finalReads === 0 ? "" : ` and ${plural(finalReads, "final read")}`;
     return analysis.result(LINEARIZABLE, {
-      scope: `${operations} on ${plural(evidence.store.keys.length, "key")} (${unknown})${finals}`,
+      scope: `${operations} on ${plural(history.store.keys.length, "key")} (${unknown})${finals}`,
       success: "linearizable",
       features: ["comparisons", "multi-key transactions", "range deletes", "prev_kv", "keys on leases"],
       findings: identityAnomalies(ownIdentities(header, identities), events),

@@ -1,17 +1,19 @@
 /** Runs the checks over a run's history and combines their results into a verdict. */
 
 import { Operations } from "../history/operations.ts";
+import type { RunHistory, RunRecords } from "../history/run-history.ts";
 import { WatchEvents } from "../history/watch-events.ts";
 import type { RunEvent } from "../model/events.ts";
+import { formatCount, plural } from "../model/format.ts";
 import type { WindowSummary } from "../model/samples.ts";
-import type { Verdict, VerdictKind } from "../model/verdict.ts";
-import { CHECK_KINDS } from "./catalogue.ts";
-import { withinTraits } from "./deviations.ts";
-import { resultOf } from "./findings.ts";
-import type { CheckKind, RunHistory, RunRecords } from "./kind.ts";
-import { checkLiveness, type LivenessOptions } from "./liveness/liveness.ts";
+import type { CheckResult, Verdict, VerdictKind } from "../model/verdict.ts";
 import { Analysis } from "./analysis.ts";
 import { type Budget, DEFAULT_STEPS } from "./budget.ts";
+import { CHECK_KINDS } from "./catalogue.ts";
+import { withinTraits } from "./deviations.ts";
+import { Findings } from "./findings.ts";
+import type { CheckKind, CheckReport } from "./kind.ts";
+import { checkLiveness, type LivenessOptions } from "./liveness/liveness.ts";
 import { type StalenessWindow, staleness, stalenessIn } from "./staleness.ts";
 import { unresponsivePhases } from "./unresponsive.ts";
 import { combine, guarded, type VerdictInput } from "./verdict.ts";
@@ -96,6 +98,15 @@ export function runChecks(all: RunRecords | RunHistory, options: RunChecksOption
     doubts: [...(options.doubts ?? []), ...records.events.flatMap(doubtOf)],
     liveness: options.liveness === undefined ? [] : checkLiveness(records, options.liveness),
   });
+}
+
+/** Expands the short form of a result; a full result is returned as it is. */
+function resultOf(kind: CheckKind, report: CheckResult | CheckReport): CheckResult {
+  if ("verdict" in report) return report;
+  const findings = new Findings();
+  for (const { text, operations = [], atNs = null } of report.findings) findings.addFinding({ text, operations, atNs });
+  const counts = `${plural(findings.total, "violation")} in ${formatCount(report.checked)} checked.`;
+  return findings.result(kind, report.checked, "valid", report.summary ?? counts);
 }
 
 /**

@@ -1,7 +1,7 @@
 /** What a run shows of Raft terms. etcd serves leases from the leader's memory, so their checks depend on the term. */
 import { partitionPoint } from "../../base/partition-point.ts";
+import type { RunRecords } from "../history/run-history.ts";
 import type { LeaseRecord } from "../model/history.ts";
-import type { RunRecords } from "./kind.ts";
 
 /** How long after an election its term may first show in the run. */
 const DETECTION_NS = 5e9;

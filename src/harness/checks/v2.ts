@@ -7,9 +7,9 @@ import type { CustomRecord } from "../model/history.ts";
 import { V2_OPERATION, type V2Operation, type V2ReadMode } from "../model/v2-register.ts";
 import type { CheckResult, CounterexampleStep, Finding, VerdictKind } from "../model/verdict.ts";
 import { lacksWorkload } from "../plan/checks.ts";
+import { type Budget, runPartitions } from "./budget.ts";
 import { Findings } from "./findings.ts";
 import type { CheckKind } from "./kind.ts";
-import { type Budget, runPartitions } from "./budget.ts";
 import { type RegisterInput, registerModel } from "./wgl/models.ts";
 import { type KnownOperation, LinearizationSearch, type UncertainClass } from "./wgl/search.ts";
 

@@ -21,7 +21,7 @@ export const WATCH: ModelCheckKind = {
       return new Findings().result(WATCH, watchEvents.length, "unknown", summary);
     }
     const analysis = options.analysis();
-    const { sessions } = analysis.replay.evidence;
+    const { sessions } = analysis.replay.history;
     const watchers = new Set(sessions.map(({ watcher }) => watcher)).size;
     const idle = watchers - new Set(sessions.flatMap(({ watcher, events }) => (events.length > 0 ? watcher : []))).size;
     const until = events.some(({ kind }) => kind === "watchers-waited") ? "" : " up to each watcher's last event";

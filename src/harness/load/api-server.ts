@@ -18,9 +18,9 @@ import { compact } from "./compact.ts";
 import { type Claim, CompactKey } from "./compact-key.ts";
 import type { Keys } from "./keys.ts";
 import { type KvWorkload, UPDATE } from "./kv.ts";
-import { leaseName } from "./leases.ts";
 import { type Connection, Link, type LinkOptions } from "./link.ts";
 import { outcomeOf, reasonOf } from "./outcomes.ts";
+import { leaseName } from "./values.ts";
 import type { Watcher } from "./watch.ts";
 
 /**

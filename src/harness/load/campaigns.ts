@@ -9,8 +9,8 @@ import {
   ResignRequest,
 } from "../../proto/gen/v3electionpb.ts";
 import { Contenders, type LockAttempt, type LockPlan, type LocksContext, RETRY_MS, showHead } from "./contenders.ts";
-import { leaseName } from "./leases.ts";
 import { Pauses } from "./pause.ts";
+import { leaseName } from "./values.ts";
 
 const encoder = new TextEncoder();
 

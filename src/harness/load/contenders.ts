@@ -10,10 +10,10 @@ import { KV, Lease } from "../../proto/gen/rpc.ts";
 import type { LeaseRecord, LockRecord } from "../model/history.ts";
 import { KeepAliveStream } from "./keepalive.ts";
 import type { LoadMember, WorkloadContext } from "./kind.ts";
-import { leaseName } from "./leases.ts";
 import { type Connection, Link } from "./link.ts";
 import { outcomeOf, reasonOf } from "./outcomes.ts";
 import { Pauses } from "./pause.ts";
+import { leaseName } from "./values.ts";
 
 /** The share of attempts whose lease gets no keepalives, so that it expires if the wait queue is long. */
 const LAPSING_SHARE = 0.25;

@@ -23,11 +23,10 @@ import type { Condition, ObservedKeyValue } from "../model/history.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
 import type { Profile } from "../model/store-traits.ts";
 import type { Keys } from "./keys.ts";
-import { leaseName } from "./leases.ts";
 import type { Connection } from "./link.ts";
 import { Ranges } from "./ranges.ts";
 import { UnexpectedFields } from "./unexpected.ts";
-import { foreignText, type Values } from "./values.ts";
+import { foreignText, leaseName, type Values } from "./values.ts";
 
 /**
  * Requests are encoded before they are handed over, because a put's value lives in a buffer that the next put reuses.

@@ -21,6 +21,7 @@ import { LoadError, type LoadMember } from "./kind.ts";
 import { Link } from "./link.ts";
 import { outcomeOf, reasonOf } from "./outcomes.ts";
 import { Pauses } from "./pause.ts";
+import { leaseName } from "./values.ts";
 
 /** Leases are spread over several streams, so that a stuck keepalive blocks only one stream's share. */
 const STREAMS_PER_MEMBER = 8;
@@ -479,11 +480,6 @@ export class Leases {
     };
     await Promise.all(Array.from({ length: LANES }, lane));
   }
-}
-
-/** Formats a lease id as etcdctl does: 16 hex digits. */
-export function leaseName(lease: bigint): string {
-  return BigInt.asUintN(64, lease).toString(16).padStart(16, "0");
 }
 
 function outcomeFrom({ error, ttlSeconds }: Result): LeaseRecord["outcome"] {

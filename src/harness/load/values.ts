@@ -100,3 +100,8 @@ export class Values {
 export function foreignText(bytes: Uint8Array): string {
   return `${decoder.decode(bytes.subarray(0, FOREIGN_SHOWN_BYTES))} (${bytes.length} bytes, not written by this run)`;
 }
+
+/** Formats a lease id as etcdctl does: 16 hex digits. */
+export function leaseName(lease: bigint): string {
+  return BigInt.asUintN(64, lease).toString(16).padStart(16, "0");
+}

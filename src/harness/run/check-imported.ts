@@ -1,7 +1,7 @@
 /** Checks an imported history within limits on time and memory. */
 import { getHeapStatistics } from "node:v8";
-import { checkImported } from "../checks/imported/check.ts";
 import { DEFAULT_STEPS } from "../checks/budget.ts";
+import { checkImported } from "../checks/imported/check.ts";
 import type { ImportedHistory } from "../history/import/imported.ts";
 import type { Verdict } from "../model/verdict.ts";
 

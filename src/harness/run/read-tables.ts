@@ -1,9 +1,9 @@
 /** Loads a history file into the in-memory tables that the checks use, within a memory limit. */
 import { getHeapStatistics } from "node:v8";
-import type { RunHistory } from "../checks/kind.ts";
 import { Operations, TRUNCATED_REASON } from "../history/operations.ts";
 import { HistoryError, openHistory } from "../history/reader.ts";
 import { bytesOf, type ObjectRecord, recordLists } from "../history/record-lists.ts";
+import type { RunHistory } from "../history/run-history.ts";
 import { WatchEvents } from "../history/watch-events.ts";
 import type { RunEvent } from "../model/events.ts";
 

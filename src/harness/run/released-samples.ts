@@ -1,5 +1,5 @@
 /** Upgrades the samples.json of releases up to 2d1094b, so that `faultline check` treats old and new runs alike. */
-import type { RunHistory } from "../checks/kind.ts";
+import type { RunHistory } from "../history/run-history.ts";
 import { samplesOf } from "../metrics/samples.ts";
 import { percentilesIn, readThresholds } from "../metrics/thresholds.ts";
 import type { RunEvent } from "../model/events.ts";

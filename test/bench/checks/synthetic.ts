@@ -1,6 +1,6 @@
 /** Generates large histories of gets, puts, deletes and compare-and-swaps with timeouts, for `bench:checks`. */
 import type { Prng } from "../../../src/base/prng.ts";
-import type { RunRecords } from "../../../src/harness/checks/kind.ts";
+import type { RunRecords } from "../../../src/harness/history/run-history.ts";
 import {
   DEADLINE_REASON,
   type ObservedKeyValue,

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { AUTH } from "../../../src/harness/checks/auth.ts";
-import type { RunHistory } from "../../../src/harness/checks/kind.ts";
 import { Operations } from "../../../src/harness/history/operations.ts";
+import type { RunHistory } from "../../../src/harness/history/run-history.ts";
 import type { CheckResult } from "../../../src/harness/model/verdict.ts";
 import { HistoryBuilder } from "./builder.ts";
 

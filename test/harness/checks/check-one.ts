@@ -1,6 +1,7 @@
 /** Runs a single check on part of a history, with defaults for the rest. */
-import type { RunRecords } from "../../../src/harness/checks/kind.ts";
+
 import { type RunChecksOptions, runChecks } from "../../../src/harness/checks/run-checks.ts";
+import type { RunRecords } from "../../../src/harness/history/run-history.ts";
 import type { HistoryHeader } from "../../../src/harness/model/history.ts";
 import type { CheckResult, Verdict } from "../../../src/harness/model/verdict.ts";
 

@@ -6,8 +6,8 @@ import { deepEqual, equal } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
-import type { RunRecords } from "../../../src/harness/checks/kind.ts";
 import { type RunChecksOptions, runChecks } from "../../../src/harness/checks/run-checks.ts";
+import type { RunRecords } from "../../../src/harness/history/run-history.ts";
 import type { Verdict } from "../../../src/harness/model/verdict.ts";
 
 interface Fixture {

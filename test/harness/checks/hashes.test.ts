@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { HASHES } from "../../../src/harness/checks/hashes.ts";
-import type { RunHistory } from "../../../src/harness/checks/kind.ts";
 import { Operations } from "../../../src/harness/history/operations.ts";
+import type { RunHistory } from "../../../src/harness/history/run-history.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import type { MemberHashes } from "../../../src/harness/model/hashes.ts";
 import type { CheckResult } from "../../../src/harness/model/verdict.ts";

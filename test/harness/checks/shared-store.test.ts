@@ -5,9 +5,9 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
-import type { RunRecords } from "../../../src/harness/checks/kind.ts";
 import { runChecks } from "../../../src/harness/checks/run-checks.ts";
 import { readHeader } from "../../../src/harness/history/records.ts";
+import type { RunRecords } from "../../../src/harness/history/run-history.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import type { CheckName } from "../../../src/harness/model/plan.ts";
 import type { Verdict } from "../../../src/harness/model/verdict.ts";

@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
 import { CHECK_NAMES } from "../../../src/harness/checks/catalogue.ts";
-import type { RunRecords } from "../../../src/harness/checks/kind.ts";
 import { runChecks } from "../../../src/harness/checks/run-checks.ts";
+import type { RunRecords } from "../../../src/harness/history/run-history.ts";
 import { FINAL_PHASE } from "../../../src/harness/model/history.ts";
 import { simulate } from "./simulated.ts";
 

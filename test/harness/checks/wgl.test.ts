@@ -2,8 +2,8 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { uncertainClasses } from "../../../src/harness/checks/imported/problem.ts";
 import { runPartitions } from "../../../src/harness/checks/budget.ts";
+import { uncertainClasses } from "../../../src/harness/checks/imported/problem.ts";
 import { type RegisterInput, registerModel } from "../../../src/harness/checks/wgl/models.ts";
 import {
   type KnownOperation,

@@ -11,7 +11,8 @@ import { GrpcServer } from "../../../src/grpc/server.ts";
 import { earlyExpiries } from "../../../src/harness/checks/lease.ts";
 import { Recorder } from "../../../src/harness/history/recorder.ts";
 import { LoadError } from "../../../src/harness/load/kind.ts";
-import { type LeasePlan, Leases, type LeasesOptions, leaseName } from "../../../src/harness/load/leases.ts";
+import { type LeasePlan, Leases, type LeasesOptions } from "../../../src/harness/load/leases.ts";
+import { leaseName } from "../../../src/harness/load/values.ts";
 import type { LeaseRecord } from "../../../src/harness/model/history.ts";
 import {
   LeaseGrantResponse,

@@ -1,15 +1,15 @@
 /** The writes that may fill a gap: requests of unknown outcome, and the ends of leases. */
 import type { Call, PutCall } from "../../model/calls.ts";
+import { comparisons, simpleCalls } from "../index/calls.ts";
+import type { IndexedHistory } from "../index/history.ts";
+import type { Lease } from "../index/leases.ts";
 import { Execution } from "../model/execute.ts";
 import { inRange, type Key, type KeyChange, precedes, toValue, UNKNOWN, type Value } from "../model/store.ts";
-import { comparisons, simpleCalls } from "../index/calls.ts";
-import type { HistoryIndex } from "../index/history.ts";
-import type { Gaps } from "./observed.ts";
-import type { Lease } from "../index/leases.ts";
+import type { ObservedChanges } from "./observed.ts";
 
 /** Writes that no response can tell apart. They are used in order of their start, which loses no solution. */
 export class CandidateWrite {
-  /** The writes as indexes of `HistoryIndex`, and the time from which each can take effect. */
+  /** The writes as indexes of `IndexedHistory`, and the time from which each can take effect. */
   readonly writers: number[] = [];
   readonly startsNs: number[] = [];
   /** The revisions of those that the log contains. */
@@ -42,7 +42,7 @@ export class CandidateWrite {
   }
 
   /** What it would change as the write of `revision`, with the log ending just before. Empty if nothing. */
-  changesAt(evidence: HistoryIndex, revision: number): readonly KeyChange[] {
+  changesAt(history: IndexedHistory, revision: number): readonly KeyChange[] {
     const { action } = this;
     const writer = this.writers[Math.min(this.used, this.writers.length - 1)] as number;
     if (typeof action === "string")
@@ -51,7 +51,7 @@ export class CandidateWrite {
       const current = (this.puts[0] ?? this.deletes[0])?.current?.modRevision ?? 0;
       if (current !== this.requires && current !== UNKNOWN) return [];
     }
-    const { errors, changes, steps: taken } = new Execution(evidence.store, revision - 1, writer, action);
+    const { errors, changes, steps: taken } = new Execution(history.store, revision - 1, writer, action);
     const isCompacted = taken.some(
       (step) => step.kind === "range" && (step.revision || this.compacted) < this.compacted,
     );
@@ -73,7 +73,7 @@ export class Candidates {
   readonly recreated: Set<Key> = new Set();
   /** The keys that a candidate may change together with another key. */
   readonly coupled: Set<Key> = new Set();
-  readonly #evidence: HistoryIndex;
+  readonly #history: IndexedHistory;
   /** The keys whose value matters even if no response returns it at its own revision. */
   readonly #valueSensitive = new Set<Key>();
   /** The candidate that puts each key and value; null if there are several. */
@@ -81,14 +81,14 @@ export class Candidates {
   /** The keys whose value a candidate may copy into its own revision. */
   readonly #copied = new Set<string>();
 
-  constructor(evidence: HistoryIndex, gaps: Gaps, leases: ReadonlyMap<string, Lease>) {
-    this.#evidence = evidence;
+  constructor(history: IndexedHistory, observed: ObservedChanges, leases: ReadonlyMap<string, Lease>) {
+    this.#history = history;
     this.#inspectRequests();
-    const requests = this.#requests(gaps);
+    const requests = this.#requests(observed);
     this.requests = requests.reduce((sum, { writers }) => sum + writers.length, 0);
     const all = [...requests, ...[...leases].map(([id, lease]) => this.#leaseEnd(id, lease))];
     this.startsNs = all.flatMap(({ startsNs }) => startsNs).sort((a, b) => a - b);
-    this.#reserve(all, gaps);
+    this.#reserve(all, observed);
     const reserved = new Set(this.reserved.values());
     for (const candidate of all.sort((a, b) => Number(isUnconditional(a)) - Number(isUnconditional(b)))) {
       const keys = new Set([...candidate.puts, ...candidate.deletes]);
@@ -107,9 +107,9 @@ export class Candidates {
   }
 
   #inspectRequests(): void {
-    const { store, operations, entries } = this.#evidence;
+    const { store, operations, entries } = this.#history;
     for (let row = 0; row < operations.length; row++)
-      if (operations.recreatesKey(row)) this.recreated.add(this.#evidence.keyOf(operations.key.get(row)));
+      if (operations.recreatesKey(row)) this.recreated.add(this.#history.keyOf(operations.key.get(row)));
     for (const { call } of entries) {
       if (call === null) continue;
       const own = simpleCalls(call);
@@ -124,17 +124,17 @@ export class Candidates {
     }
   }
 
-  #requests(gaps: Gaps): CandidateWrite[] {
-    const evidence = this.#evidence;
-    const { store, operations } = evidence;
-    const seen = new Set([...gaps.pins.values()].flat().map(({ key, value }) => valueName(key, value)));
+  #requests(observed: ObservedChanges): CandidateWrite[] {
+    const history = this.#history;
+    const { store, operations } = history;
+    const seen = new Set([...observed.pins.values()].flat().map(({ key, value }) => valueName(key, value)));
     const unknown: number[] = [];
-    for (let i = 0; i < evidence.length; i++)
-      if (i < operations.length ? operations.isUnknown(i) && !operations.isGet(i) : evidence.outcome(i) === "unknown")
+    for (let i = 0; i < history.length; i++)
+      if (i < operations.length ? operations.isUnknown(i) && !operations.isGet(i) : history.outcome(i) === "unknown")
         unknown.push(i);
     const classes = new Map<string, CandidateWrite>();
-    for (const writer of unknown.sort((a, b) => evidence.startNs(a) - evidence.startNs(b))) {
-      const { call } = evidence.call(writer);
+    for (const writer of unknown.sort((a, b) => history.startNs(a) - history.startNs(b))) {
+      const { call } = history.call(writer);
       if (call === null || simpleCalls(call).every(({ kind }) => kind === "range")) continue;
       const name = JSON.stringify(call, (_, part: Partial<PutCall> | null) => {
         const key = part?.kind === "put" ? store.key(part.key as string) : null;
@@ -143,48 +143,48 @@ export class Candidates {
         return isHidden ? { ...part, value: null } : part;
       });
       const compacted = simpleCalls(call).some((step) => step.kind === "range" && step.revision)
-        ? compactedBefore(evidence, writer)
+        ? compactedBefore(history, writer)
         : 0;
       let candidate = classes.get(name + compacted);
       if (candidate === undefined) {
         const keysOf = (kind: Call["kind"]): Key[] =>
           simpleCalls(call).flatMap((step) => (step.kind === kind ? store.keysIn(step) : []));
         candidate = new CandidateWrite(call, keysOf("put"), keysOf("delete"));
-        const condition = writer < evidence.operations.length ? evidence.operations.condition(writer) : undefined;
+        const condition = writer < history.operations.length ? history.operations.condition(writer) : undefined;
         if (condition?.target === "mod-revision") candidate.requires = condition.equals;
         candidate.compacted = compacted;
         classes.set(name + compacted, candidate);
       }
       candidate.writers.push(writer);
-      candidate.startsNs.push(evidence.startNs(writer));
+      candidate.startsNs.push(history.startNs(writer));
     }
     return [...classes.values()];
   }
 
   /** The expiry or revocation of a lease, which deletes its keys in key order. */
   #leaseEnd(id: string, { keys, origin, revocation, endsFromNs, grants }: Lease): CandidateWrite {
-    const evidence = this.#evidence;
+    const history = this.#history;
     const candidate = new CandidateWrite(
       id,
       [],
       [...keys].sort((a, b) => (precedes(a.name, b.name) ? -1 : 1)),
     );
     // A revocation's response does not say whether it created its revision, which depends on the lease's keys.
-    if (revocation >= 0) candidate.onlyAt = evidence.revision(revocation);
+    if (revocation >= 0) candidate.onlyAt = history.revision(revocation);
     for (let lifetime = 0; lifetime < Math.max(grants, 1); lifetime++) {
       candidate.writers.push(revocation >= 0 ? revocation : origin);
-      candidate.startsNs.push(revocation >= 0 ? evidence.startNs(revocation) : endsFromNs);
+      candidate.startsNs.push(revocation >= 0 ? history.startNs(revocation) : endsFromNs);
     }
     this.leaseEnds.set(id, candidate);
     return candidate;
   }
 
-  #reserve(all: readonly CandidateWrite[], gaps: Gaps): void {
+  #reserve(all: readonly CandidateWrite[], observed: ObservedChanges): void {
     const [authors, copied] = [this.#authors, this.#copied];
     for (const candidate of all)
       for (const step of typeof candidate.action === "string" ? [] : simpleCalls(candidate.action)) {
         if (step.kind !== "put") continue;
-        const name = valueName(this.#evidence.store.key(step.key), toValue(step.value));
+        const name = valueName(this.#history.store.key(step.key), toValue(step.value));
         if (step.ignoreValue) copied.add(step.key);
         else
           authors.set(
@@ -192,8 +192,8 @@ export class Candidates {
             (authors.get(name) ?? candidate) === candidate && authors.get(name) !== null ? candidate : null,
           );
       }
-    for (const revision of gaps.pinned)
-      for (const { key, value } of gaps.pins.get(revision) ?? []) {
+    for (const revision of observed.pinned)
+      for (const { key, value } of observed.pins.get(revision) ?? []) {
         const author = copied.has(key.name) ? null : authors.get(valueName(key, value));
         if (author?.writers.length !== 1) continue;
         this.reserved.set(revision, author);
@@ -207,9 +207,9 @@ export function isUnconditional({ action }: CandidateWrite): boolean {
   return typeof action !== "string" && (action.kind !== "txn" || action.compare.length === 0);
 }
 
-function compactedBefore(evidence: HistoryIndex, request: number): number {
-  const startNs = evidence.startNs(request);
-  const { compactions = [] } = evidence.history;
+function compactedBefore(history: IndexedHistory, request: number): number {
+  const startNs = history.startNs(request);
+  const { compactions = [] } = history.recorded;
   return compactions.reduce(
     (to, one) => (one.outcome.kind === "ok" && one.endNs < startNs ? Math.max(to, one.revision) : to),
     0,

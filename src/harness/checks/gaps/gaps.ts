@@ -1,21 +1,24 @@
-/** Everything that a history reveals about its gaps, indexed once before the search. */
-
+/**
+ * Everything that a history reveals about its gaps, the revisions that no acknowledged write claims: the changes that
+ * responses show in them, the writes that may fill them, and the writes that each key needs. Built once, before the
+ * search.
+ */
 import { partitionPoint } from "../../../base/partition-point.ts";
 import { declares } from "../../model/store-traits.ts";
+import { comparedFact, creationOf, type Fact, forEachFact } from "../index/facts.ts";
+import type { IndexedHistory } from "../index/history.ts";
+import { type Lease, leasesOf } from "../index/leases.ts";
+import { RevisionClock } from "../index/revision-clock.ts";
 import { type Key, type KeyChange, UNKNOWN } from "../model/store.ts";
 import { Candidates } from "./candidates.ts";
-import { RevisionClock } from "../index/revision-clock.ts";
-import type { HistoryIndex } from "../index/history.ts";
-import { comparedFact, creationOf, type Fact, forEachFact } from "../index/facts.ts";
-import { Gaps } from "./observed.ts";
-import { type Lease, leasesOf } from "../index/leases.ts";
-import { addOldKeys } from "./outside.ts";
 import { KeyTimeline, unionOf } from "./key-timeline.ts";
+import { ObservedChanges } from "./observed.ts";
+import { addOldKeys } from "./outside.ts";
 
-export class GapConstraints {
-  readonly evidence: HistoryIndex;
+export class Gaps {
+  readonly history: IndexedHistory;
   readonly clock: RevisionClock;
-  readonly gaps: Gaps;
+  readonly observed: ObservedChanges;
   readonly leases: ReadonlyMap<string, Lease>;
   readonly candidates: Candidates;
   /** A timeline for each key that a gap may change unobserved. Empty if responses reveal every gap. */
@@ -28,18 +31,18 @@ export class GapConstraints {
   /** Whether a gap may change none of the keys that the history shows. */
   readonly hasOtherWriters: boolean;
 
-  constructor(evidence: HistoryIndex) {
-    this.evidence = evidence;
-    this.oldKeys = evidence.initialRevision > 1 ? addOldKeys(evidence) : 0;
+  constructor(history: IndexedHistory) {
+    this.history = history;
+    this.oldKeys = history.initialRevision > 1 ? addOldKeys(history) : 0;
     // faultline does not start a run if its keys exist.
-    this.mayHaveOldKeys = this.oldKeys > 0 || (evidence.initialRevision > 1 && evidence.history.header.run === "");
-    this.clock = new RevisionClock(evidence);
-    this.gaps = new Gaps(evidence, this.clock.lastRevision);
-    this.leases = leasesOf(evidence);
-    this.candidates = new Candidates(evidence, this.gaps, this.leases);
+    this.mayHaveOldKeys = this.oldKeys > 0 || (history.initialRevision > 1 && history.recorded.header.run === "");
+    this.clock = new RevisionClock(history);
+    this.observed = new ObservedChanges(history, this.clock.lastRevision);
+    this.leases = leasesOf(history);
+    this.candidates = new Candidates(history, this.observed, this.leases);
     const mayDelete = [...this.candidates.byKey.values()].flat().some(({ deletes }) => deletes.length > 0);
-    const maySkip = declares(evidence.history.header, "revision-gaps");
-    this.hasOtherWriters = maySkip || !evidence.isExclusive || (this.mayHaveOldKeys && mayDelete);
+    const maySkip = declares(history.recorded.header, "revision-gaps");
+    this.hasOtherWriters = maySkip || !history.isExclusive || (this.mayHaveOldKeys && mayDelete);
     this.#addTimelines();
   }
 
@@ -47,13 +50,13 @@ export class GapConstraints {
   openBetween(from: number, to: number): number {
     const last = Math.min(to, this.clock.lastRevision);
     if (last <= from) return 0;
-    return this.evidence.gapsBetween(from, last) - this.gaps.pinnedThrough(last) + this.gaps.pinnedThrough(from);
+    return this.history.gapsBetween(from, last) - this.observed.pinnedThrough(last) + this.observed.pinnedThrough(from);
   }
 
   /** The number of gaps above `from` and up to `to` that may change `key` unobserved. */
   room(key: Key, from: number, to: number): number {
     if (!this.candidates.coupled.has(key)) return this.openBetween(from, to);
-    return this.evidence.gapsBetween(from, Math.min(to, this.clock.lastRevision));
+    return this.history.gapsBetween(from, Math.min(to, this.clock.lastRevision));
   }
 
   /** Whether a put attaches its key to a lease that, according to the log, does not exist at its revision. */
@@ -61,28 +64,28 @@ export class GapConstraints {
     const lease = id ? this.leases.get(id) : undefined;
     if (lease === undefined || lease.grants > 1) return false;
     if (lease.grantedNs > Math.min(this.clock.deadlineNs(modRevision), Number.MAX_VALUE)) return true;
-    if (lease.revocation >= 0 && this.evidence.revision(lease.revocation) < modRevision) return true;
+    if (lease.revocation >= 0 && this.history.revision(lease.revocation) < modRevision) return true;
     return (this.candidates.leaseEnds.get(id as string)?.revisions[0] ?? modRevision) < modRevision;
   }
 
   #addTimelines(): void {
-    const { evidence, candidates, clock } = this;
+    const { history, candidates, clock } = this;
     // A compare-and-swap that took effect shows the key's state before it, like one that was acknowledged.
     const compared = [...candidates.reserved].flatMap(([revision, { requires, puts, writers }]) =>
       requires === UNKNOWN || requires >= revision
         ? []
         : comparedFact(puts[0] as Key, requires, revision - 1, writers[0] as number),
     );
-    this.gaps.addPins(compared);
+    this.observed.addPins(compared);
     const facts = new Map<Key, Fact[]>();
-    const hasPinWithoutValue = [...this.gaps.pins.values()]
+    const hasPinWithoutValue = [...this.observed.pins.values()]
       .flat()
       .some(({ kind, value }) => kind === "put" && value === UNKNOWN);
     for (const key of candidates.byKey.keys())
-      if (hasPinWithoutValue || this.room(key, evidence.initialRevision, clock.lastRevision) > 0) facts.set(key, []);
+      if (hasPinWithoutValue || this.room(key, history.initialRevision, clock.lastRevision) > 0) facts.set(key, []);
     if (facts.size === 0) return;
     const lastCreation = new Map<Key, number>();
-    forEachFact(evidence, (fact) => {
+    forEachFact(history, (fact) => {
       const own = facts.get(fact.key);
       if (own === undefined) return;
       // Most facts repeat or complete the key's previous one, and merging them at once saves memory and sorting.
@@ -90,7 +93,7 @@ export class GapConstraints {
       const isSame = last !== null && last.modRevision === fact.modRevision && fact.kind === "put";
       const union = !isSame
         ? null
-        : evidence.writerOf(fact.modRevision) === fact.source
+        : history.writerOf(fact.modRevision) === fact.source
           ? unionOf(fact, last)
           : unionOf(last, fact);
       own[own.length - (union === null ? 0 : 1)] = union ?? fact;
@@ -108,7 +111,7 @@ export class GapConstraints {
           .flatMap((one) => (one[kind].includes(key) ? one.startsNs : []))
           .sort((a, b) => a - b),
       ) as [number[], number[]];
-      const timeline = new KeyTimeline(key, own, evidence, {
+      const timeline = new KeyTimeline(key, own, history, {
         mayRecreate: candidates.recreated.has(key),
         room: (from, to) => this.room(key, from, to),
         supply: (isDelete, revision) =>

@@ -3,10 +3,10 @@
  * the key's creation, so two responses tell exactly how many puts lie between them.
  */
 import { partitionPoint } from "../../../base/partition-point.ts";
+import type { Fact } from "../index/facts.ts";
+import type { IndexedHistory } from "../index/history.ts";
 import { isSameState } from "../model/difference.ts";
 import { type Key, type KeyChange, type KeyState, UNKNOWN } from "../model/store.ts";
-import type { HistoryIndex } from "../index/history.ts";
-import type { Fact } from "../index/facts.ts";
 import { fulfils } from "./observed.ts";
 
 /** The unobserved writes that a key needs in gaps above `from` and up to `to`. */
@@ -52,21 +52,21 @@ export class KeyTimeline {
   readonly #needed = [0, 0];
 
   /** `facts` lists those of requests before those of events, and is reordered. */
-  constructor(key: Key, facts: Fact[], evidence: HistoryIndex, limits: TimelineLimits) {
+  constructor(key: Key, facts: Fact[], history: IndexedHistory, limits: TimelineLimits) {
     this.key = key;
     this.#limits = limits;
     this.#state = key.current;
-    this.#since = evidence.initialRevision;
+    this.#since = history.initialRevision;
     facts.sort((a, b) => a.modRevision - b.modRevision);
     for (let begin = 0, end = 1; end <= facts.length; end++) {
       if (end < facts.length && facts[end]?.modRevision === facts[begin]?.modRevision) continue;
-      const only = end - begin === 1 && isPlain(facts[begin] as Fact, evidence);
-      const fact = only ? (facts[begin] as Fact) : this.#merge(facts.slice(begin, end), evidence);
+      const only = end - begin === 1 && isPlain(facts[begin] as Fact, history);
+      const fact = only ? (facts[begin] as Fact) : this.#merge(facts.slice(begin, end), history);
       begin = end;
       if (fact === null || !this.#follows(fact)) continue;
-      if (!isAnchor(fact) || this.#reaches(fact)) this.#push(fact, evidence);
+      if (!isAnchor(fact) || this.#reaches(fact)) this.#push(fact, history);
       // The put itself happened, whatever its version.
-      else if (fact.kind === "put") this.#push({ ...fact, version: UNKNOWN, createRevision: UNKNOWN }, evidence);
+      else if (fact.kind === "put") this.#push({ ...fact, version: UNKNOWN, createRevision: UNKNOWN }, history);
     }
   }
 
@@ -148,13 +148,13 @@ export class KeyTimeline {
     return partitionPoint(this.facts, ({ modRevision }) => modRevision <= revision);
   }
 
-  #push(fact: Fact, evidence: HistoryIndex): void {
+  #push(fact: Fact, history: IndexedHistory): void {
     this.facts.push(fact);
     this.#putsBefore.push(this.#puts);
     const { kind, modRevision: at } = fact;
     if (kind === "put") this.#puts++;
     // A write that is known only by its revision takes one of the unobserved writes too.
-    if (kind !== "absent" && fact.value === UNKNOWN && evidence.isGap(at))
+    if (kind !== "absent" && fact.value === UNKNOWN && history.isGap(at))
       this.needs.push({ count: 1, isDelete: kind !== "put", isExact: true, from: at, to: at, anchor: fact });
   }
 
@@ -177,10 +177,10 @@ export class KeyTimeline {
   }
 
   /** Combines the facts of one revision. That of the acknowledged write, or else the first, overrides the others. */
-  #merge(facts: readonly Fact[], evidence: HistoryIndex): Fact | null {
+  #merge(facts: readonly Fact[], history: IndexedHistory): Fact | null {
     const { modRevision } = facts[0] as Fact;
-    if (modRevision <= evidence.initialRevision) return null;
-    const writer = evidence.writerOf(modRevision);
+    if (modRevision <= history.initialRevision) return null;
+    const writer = history.writerOf(modRevision);
     const own = facts.filter((fact) => writer < 0 || fact.source === writer || fact.kind === "absent");
     const puts = own.filter(({ kind }) => kind === "put");
     // A watch that selects only deletes does not show whether the same revision puts the key again.
@@ -211,8 +211,8 @@ export class KeyTimeline {
 }
 
 /** Whether a fact needs no merging: it is an absence, or comes from the acknowledged write of its revision. */
-function isPlain({ kind, modRevision, source }: Fact, evidence: HistoryIndex): boolean {
-  return modRevision > evidence.initialRevision && (kind === "absent" || evidence.writerOf(modRevision) === source);
+function isPlain({ kind, modRevision, source }: Fact, history: IndexedHistory): boolean {
+  return modRevision > history.initialRevision && (kind === "absent" || history.writerOf(modRevision) === source);
 }
 
 /** Whether the fact determines the key's existence and version. */

@@ -1,18 +1,18 @@
-/** What responses and watches reveal about the gaps: the revisions that no acknowledged write claims. */
+/** The changes that responses and events show in gaps, and those that a watch rules out by not delivering them. */
 import { partitionPoint } from "../../../base/partition-point.ts";
 import type { WatchSelection } from "../../model/history.ts";
-import { type Key, type KeyChange, UNKNOWN } from "../model/store.ts";
-import type { HistoryIndex } from "../index/history.ts";
 import { creationOf, type Fact, forEachFact } from "../index/facts.ts";
+import type { IndexedHistory } from "../index/history.ts";
 import { isSelected } from "../index/watch-sessions.ts";
+import { type Key, type KeyChange, UNKNOWN } from "../model/store.ts";
 
 /** The revisions from `first` through `last`. */
-interface Span {
+interface RevisionSpan {
   readonly first: number;
   last: number;
 }
 
-export class Gaps {
+export class ObservedChanges {
   /** The changes that a gap is known to contain, one fact per key and kind. Such a gap is called pinned. */
   readonly pins: Map<number, Fact[]> = new Map();
   /** The pinned gaps in order. */
@@ -21,27 +21,27 @@ export class Gaps {
   /** The changes in gaps that a watch delivered, as results of `changeName`. */
   readonly #delivered = new Set<string>();
   /** The revisions that the watches of each distinct selection covered. */
-  readonly #watched = new Map<string, { readonly selects: WatchSelection; spans: Span[] }>();
-  readonly #watchedByKey = new Map<Key, readonly [puts: Span[], deletes: Span[]]>();
+  readonly #watched = new Map<string, { readonly selects: WatchSelection; spans: RevisionSpan[] }>();
+  readonly #watchedByKey = new Map<Key, readonly [puts: RevisionSpan[], deletes: RevisionSpan[]]>();
 
-  constructor(evidence: HistoryIndex, lastRevision: number) {
-    this.#isGap = (revision) => revision <= lastRevision && evidence.isGap(revision);
-    if (evidence.gapsBetween(evidence.initialRevision, lastRevision) > 0)
+  constructor(history: IndexedHistory, lastRevision: number) {
+    this.#isGap = (revision) => revision <= lastRevision && history.isGap(revision);
+    if (history.gapsBetween(history.initialRevision, lastRevision) > 0)
       forEachFact(
-        evidence,
+        history,
         (fact) => {
           const { modRevision, createRevision, source } = fact;
           if (this.#isGap(createRevision)) this.#pin(creationOf(fact));
           if (!this.#isGap(modRevision)) return;
           this.#pin(fact);
-          if (source >= evidence.length && modRevision === evidence.revision(source))
+          if (source >= history.length && modRevision === history.revision(source))
             this.#delivered.add(changeName(modRevision, fact.key, fact.kind === "delete"));
         },
         this.#isGap,
       );
     this.addPins([]);
     // If events were dropped from the history, a watch without an event proves nothing.
-    for (const { selects, first, last } of evidence.history.header.watchEventsLost > 0 ? [] : evidence.sessions) {
+    for (const { selects, first, last } of history.recorded.header.watchEventsLost > 0 ? [] : history.sessions) {
       const name = JSON.stringify([selects.from, selects.to, selects.kinds]);
       const group = this.#watched.get(name) ?? { selects, spans: [] };
       this.#watched.set(name, group);
@@ -72,7 +72,7 @@ export class Gaps {
   /** Whether watches would have delivered any put (or delete) of `key` from `first` through `last`. */
   isWatched(key: Key, isDelete: boolean, first: number, last: number): boolean {
     if (this.#watched.size === 0) return false;
-    const spansOf = (deletes: boolean): Span[] =>
+    const spansOf = (deletes: boolean): RevisionSpan[] =>
       merged(
         [...this.#watched.values()].flatMap((one) => (isSelected(one.selects, deletes, key.name) ? one.spans : [])),
       );
@@ -102,8 +102,8 @@ function changeName(revision: number, key: Key, isDelete: boolean): string {
   return `${revision}${isDelete ? "-" : "+"}${key.name}`;
 }
 
-function merged(spans: readonly Span[]): Span[] {
-  const result: Span[] = [];
+function merged(spans: readonly RevisionSpan[]): RevisionSpan[] {
+  const result: RevisionSpan[] = [];
   for (const span of [...spans].sort((a, b) => a.first - b.first)) {
     const previous = result.at(-1);
     if (previous !== undefined && span.first <= previous.last + 1) previous.last = Math.max(previous.last, span.last);

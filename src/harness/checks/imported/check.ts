@@ -3,8 +3,8 @@
 import type { ImportedHistory } from "../../history/import/imported.ts";
 import { plural } from "../../model/format.ts";
 import { type CheckResult, RUN_SUBJECT, type Verdict } from "../../model/verdict.ts";
-import { Findings } from "../findings.ts";
 import type { Budget } from "../budget.ts";
+import { Findings } from "../findings.ts";
 import { combine, guarded } from "../verdict.ts";
 import { stringProblem } from "./keys.ts";
 import { type KeysResult, searchAll } from "./problem.ts";

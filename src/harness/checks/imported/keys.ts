@@ -6,8 +6,7 @@ import {
   SINGLE_REGISTER,
   type StringAction,
 } from "../../history/import/imported.ts";
-import { appendModel } from "../wgl/append-model.ts";
-import { registerModel } from "../wgl/models.ts";
+import { appendModel, registerModel } from "../wgl/models.ts";
 import type { Problem } from "./problem.ts";
 
 export function keySubject(key: string): string {

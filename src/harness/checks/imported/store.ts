@@ -2,9 +2,9 @@
 import type { ReportEntry, StoreRecord } from "../../history/import/imported.ts";
 import type { CallRecord, LeaseRecord } from "../../model/history.ts";
 import type { CheckResult, Finding, SourceLine } from "../../model/verdict.ts";
+import type { Budget } from "../budget.ts";
 import { simpleCalls, writes } from "../index/calls.ts";
 import { runChecks } from "../run-checks.ts";
-import type { Budget } from "../budget.ts";
 
 /** Without `hasAllClients`, a revision that no request explains makes a violation inconclusive. */
 export function checkReport(

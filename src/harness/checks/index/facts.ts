@@ -3,7 +3,7 @@ import type { Call, CallResult, RangeCall, RecordedKeyValue } from "../../model/
 import { shownState } from "../model/difference.ts";
 import { type Key, type KeyState, stateOf, toValue, UNKNOWN } from "../model/store.ts";
 import { executedCalls } from "./calls.ts";
-import type { HistoryIndex } from "./history.ts";
+import type { IndexedHistory } from "./history.ts";
 
 /**
  * The key was put or deleted at `modRevision`, or absent then, and did not change through `until`. `clear` means that
@@ -14,7 +14,7 @@ export interface Fact extends KeyState {
   readonly key: Key;
   readonly kind: "put" | "delete" | "clear" | "absent";
   readonly until: number;
-  /** The index of the response or event in `HistoryIndex`. */
+  /** The index of the response or event in `IndexedHistory`. */
   readonly source: number;
 }
 
@@ -25,12 +25,12 @@ const NOTHING: KeyState = { value: UNKNOWN, createRevision: UNKNOWN, modRevision
  * `revisions`, it may leave out the facts that mention no such revision.
  */
 export function forEachFact(
-  evidence: HistoryIndex,
+  history: IndexedHistory,
   visit: (fact: Fact) => void,
   revisions?: (revision: number) => boolean,
 ): void {
-  const { operations, events } = evidence;
-  const reader = new FactReader(evidence, visit);
+  const { operations, events } = history;
+  const reader = new FactReader(history, visit);
   const mentions = (mod: number, create: number = mod): boolean =>
     revisions === undefined || revisions(mod) || revisions(create);
   for (let row = 0; row < operations.length; row++)
@@ -40,31 +40,31 @@ export function forEachFact(
         : mentions(operations.condition(row)?.equals ?? 0)
     )
       reader.operation(row);
-  for (const [at, { call, result }] of evidence.entries.entries())
-    if (call !== null && result !== null) reader.call(evidence.operations.length + at, call, result);
+  for (const [at, { call, result }] of history.entries.entries())
+    if (call !== null && result !== null) reader.call(history.operations.length + at, call, result);
   for (let row = 0; row < events.length; row++)
     if (events.hasPrevious(row) || mentions(events.revision.get(row), events.createRevision(row))) reader.event(row);
 }
 
 class FactReader {
-  readonly #evidence: HistoryIndex;
+  readonly #history: IndexedHistory;
   readonly #visit: (fact: Fact) => void;
   #source = 0;
 
-  constructor(evidence: HistoryIndex, visit: (fact: Fact) => void) {
-    this.#evidence = evidence;
+  constructor(history: IndexedHistory, visit: (fact: Fact) => void) {
+    this.#history = history;
     this.#visit = visit;
   }
 
   operation(row: number): void {
-    const evidence = this.#evidence;
-    const { operations } = evidence;
+    const history = this.#history;
+    const { operations } = history;
     if (!operations.isOk(row)) return;
     this.#source = row;
-    const key = evidence.keyOf(operations.key.get(row));
+    const key = history.keyOf(operations.key.get(row));
     const revision = operations.revision.get(row);
     if (operations.isGet(row)) {
-      this.#state(key, revision, evidence.stateRead(row));
+      this.#state(key, revision, history.stateRead(row));
       return;
     }
     const isWrite = operations.changesStore(row);
@@ -84,7 +84,7 @@ class FactReader {
       return;
     }
     const version = operations.recreatesKey(row) ? 1 : old === UNKNOWN ? UNKNOWN : old + 1;
-    const value = evidence.valueOf(operations.value.get(row));
+    const value = history.valueOf(operations.value.get(row));
     this.#state(key, revision, {
       value,
       createRevision: UNKNOWN,
@@ -95,20 +95,20 @@ class FactReader {
   }
 
   event(row: number): void {
-    const evidence = this.#evidence;
-    const { events } = evidence;
-    this.#source = evidence.eventIndex(row);
-    const [key, revision] = [evidence.keyOf(events.key.get(row)), events.revision.get(row)];
+    const history = this.#history;
+    const { events } = history;
+    this.#source = history.eventIndex(row);
+    const [key, revision] = [history.keyOf(events.key.get(row)), events.revision.get(row)];
     if (events.isDelete(row)) this.#add(key, "delete", revision, revision, NOTHING);
-    else this.#state(key, revision, evidence.stateDelivered(row));
-    if (events.hasPrevious(row)) this.#state(key, revision - 1, evidence.previousDelivered(row) ?? null);
+    else this.#state(key, revision, history.stateDelivered(row));
+    if (events.hasPrevious(row)) this.#state(key, revision - 1, history.previousDelivered(row) ?? null);
   }
 
   call(source: number, call: Call, result: CallResult): void {
     this.#source = source;
-    const { store } = this.#evidence;
+    const { store } = this.#history;
     const revision = result.revision ?? 0;
-    const before = this.#evidence.role(source) === "write" ? revision - 1 : revision;
+    const before = this.#history.claim(source) === "write" ? revision - 1 : revision;
     if (call.kind === "txn" && result.kind === "txn" && result.succeeded)
       for (const { key, rangeEnd, target, result: operator, operand } of call.compare)
         if (!rangeEnd && operator === "=" && (target === "mod" || operand === 0))
@@ -141,7 +141,7 @@ class FactReader {
     more: boolean,
     skipped: Map<Key, unknown>,
   ): void {
-    const { store } = this.#evidence;
+    const { store } = this.#history;
     const returned = new Set<Key>();
     for (const kv of kvs) {
       const key = store.key(kv.key);
@@ -154,7 +154,7 @@ class FactReader {
   }
 
   #unchangedSince(key: Key, modRevision: number, until: number): void {
-    if (until >= Math.max(modRevision, this.#evidence.initialRevision))
+    if (until >= Math.max(modRevision, this.#history.initialRevision))
       this.#visit(comparedFact(key, modRevision, until, this.#source));
   }
 
@@ -165,7 +165,7 @@ class FactReader {
 
   #add(key: Key, kind: Fact["kind"], modRevision: number, until: number, state: KeyState): void {
     // The model has no revisions before the initial one, and a state from the future is no evidence.
-    if (until < this.#evidence.initialRevision || modRevision > until) return;
+    if (until < this.#history.initialRevision || modRevision > until) return;
     const { value, version, lease } = state;
     const createRevision = kind === "put" && version === 1 ? modRevision : state.createRevision;
     this.#visit({ key, kind, modRevision, until, value, createRevision, version, lease, source: this.#source });

@@ -1,6 +1,10 @@
-/** One numbering and one interface for all requests of a history, and the writes that were acknowledged. */
+/**
+ * Indexes a history: one numbering and one interface for all its requests and events, and the acknowledged writes by
+ * revision. Every later layer refers to a request by this number.
+ */
 import { partitionPoint } from "../../../base/partition-point.ts";
 import type { Operations } from "../../history/operations.ts";
+import type { RunHistory } from "../../history/run-history.ts";
 import type { WatchEvents } from "../../history/watch-events.ts";
 import type { Call, CallResult } from "../../model/calls.ts";
 import type {
@@ -12,7 +16,6 @@ import type {
   WatchEventRecord,
   WatcherRecord,
 } from "../../model/history.ts";
-import type { RunHistory } from "../kind.ts";
 import { type Key, type KeyState, leaseOf, ModelStore, toValue, UNKNOWN, type Value } from "../model/store.ts";
 import { numbersOf, type Rows, rowsWhere, sortedBy } from "../rows.ts";
 import { callOfRecord, isSerializable, simpleCalls, writes } from "./calls.ts";
@@ -26,21 +29,25 @@ export interface Entry {
   readonly result: CallResult | null;
   /** A revision that the response proves to exist, or 0. */
   readonly revision: number;
-  /** What `revision` means for real-time order: it is the request's own, or at least the newest, or any older one. */
-  readonly role: RevisionClaim;
+  readonly claim: RevisionClaim;
 }
 
+/**
+ * What a response's revision means for real-time order. `write`: the request created it. `read`: it was the newest at
+ * some instant of the request. `witness`: it exists, but may be old.
+ */
 export type RevisionClaim = "witness" | "read" | "write";
 
-const ROLES: readonly RevisionClaim[] = ["witness", "read", "write"];
+const CLAIMS: readonly RevisionClaim[] = ["witness", "read", "write"];
 const [READ, WRITE] = [1, 2];
 
 /**
  * The requests of a history, each with an index: first the rows of `operations`, then `entries`. Watch event `row` has
  * the index `eventIndex(row)`.
  */
-export class HistoryIndex {
-  readonly history: RunHistory;
+export class IndexedHistory {
+  /** The history as it was recorded. */
+  readonly recorded: RunHistory;
   readonly operations: Operations;
   readonly events: WatchEvents;
   readonly entries: readonly Entry[];
@@ -57,38 +64,38 @@ export class HistoryIndex {
   readonly duplicates: number[] = [];
   /** The number of requests. */
   readonly length: number;
-  readonly #roles: Uint8Array;
+  readonly #claims: Uint8Array;
   readonly #revisions: Float64Array;
   readonly #keys: (Key | null)[] = [];
   /** `writesThrough` for the revisions from the initial one on, as far as they are mostly the history's. */
   readonly #writesThrough: Int32Array;
 
-  constructor(history: RunHistory) {
-    const { operations, watchEvents, header } = history;
-    this.history = history;
+  constructor(recorded: RunHistory) {
+    const { operations, watchEvents, header } = recorded;
+    this.recorded = recorded;
     this.operations = operations;
     this.events = watchEvents;
     this.initialRevision = header.initialRevision;
     this.isExclusive = header.exclusive ?? true;
-    this.entries = entriesOf(history);
-    this.sessions = sessionsOf(watchEvents, history.watchers);
+    this.entries = entriesOf(recorded);
+    this.sessions = sessionsOf(watchEvents, recorded.watchers);
     this.length = operations.length + this.entries.length;
-    this.#roles = new Uint8Array(this.length);
+    this.#claims = new Uint8Array(this.length);
     this.#revisions = new Float64Array(this.length);
     for (let row = 0; row < operations.length; row++) {
       this.keyOf(operations.key.get(row));
       if (!operations.isOk(row)) continue;
       this.#revisions[row] = operations.revision.get(row);
-      if (!operations.isSerializable(row)) this.#roles[row] = operations.changesStore(row) ? WRITE : READ;
+      if (!operations.isSerializable(row)) this.#claims[row] = operations.changesStore(row) ? WRITE : READ;
     }
-    for (const [at, { role, revision }] of this.entries.entries()) {
-      this.#roles[operations.length + at] = ROLES.indexOf(role);
+    for (const [at, { claim, revision }] of this.entries.entries()) {
+      this.#claims[operations.length + at] = CLAIMS.indexOf(claim);
       this.#revisions[operations.length + at] = revision;
     }
     for (let row = 0; row < watchEvents.length; row++) this.keyOf(watchEvents.key.get(row));
     for (const { call } of this.entries)
       for (const step of call === null ? [] : simpleCalls(call)) if (step.kind === "put") this.store.key(step.key);
-    const all = rowsWhere(this.length, (i) => this.role(i) === "write" && this.revision(i) > header.initialRevision);
+    const all = rowsWhere(this.length, (i) => this.claim(i) === "write" && this.revision(i) > header.initialRevision);
     const sorted = sortedBy(
       sortedBy(all, (i) => this.startNs(i)),
       (i) => this.revision(i),
@@ -143,8 +150,8 @@ export class HistoryIndex {
     return i < this.length ? (this.#revisions[i] as number) : this.events.revision.get(i - this.length);
   }
 
-  role(i: number): RevisionClaim {
-    return i < this.length ? (ROLES[this.#roles[i] as number] as RevisionClaim) : "witness";
+  claim(i: number): RevisionClaim {
+    return i < this.length ? (CLAIMS[this.#claims[i] as number] as RevisionClaim) : "witness";
   }
 
   outcome(i: number): "ok" | "failed" | "unknown" {
@@ -201,7 +208,7 @@ export class HistoryIndex {
     if (previous == null) return previous;
     const { createRevision, modRevision, version } = previous;
     // kube-apiserver does not read the lease of a prev_kv.
-    const lease = this.history.header.traits?.profile === "kubernetes" ? null : leaseOf(previous.lease);
+    const lease = this.recorded.header.traits?.profile === "kubernetes" ? null : leaseOf(previous.lease);
     return { value: this.valueOf(previous.value), createRevision, modRevision, version, lease };
   }
 
@@ -235,11 +242,11 @@ function entriesOf({ calls = [], lists = [], leases, compactions = [], watchers 
     // A stream's header has the revision that was read, which may be the old one that was requested.
     const isOld = record.type === "list" && record.request.stream && result?.revision === record.request.revision;
     const isLocal = result === null || isOld || isSerializable(call);
-    const role = isLocal ? "witness" : writes(call, result) ? "write" : "read";
-    return { record, call, result, revision: result?.revision ?? 0, role };
+    const claim = isLocal ? "witness" : writes(call, result) ? "write" : "read";
+    return { record, call, result, revision: result?.revision ?? 0, claim };
   };
-  const other = (record: Entry["record"], revision: number, role: RevisionClaim = "witness"): Entry => {
-    return { record, call: null, result: null, revision, role };
+  const other = (record: Entry["record"], revision: number, claim: RevisionClaim = "witness"): Entry => {
+    return { record, call: null, result: null, revision, claim };
   };
   return [
     ...[...calls, ...lists].map(ofCall),

@@ -3,52 +3,52 @@ import { groupBy } from "../../../base/group-by.ts";
 import type { LeaseRecord } from "../../model/history.ts";
 import type { Key } from "../model/store.ts";
 import { simpleCalls } from "./calls.ts";
-import type { HistoryIndex } from "./history.ts";
+import type { IndexedHistory } from "./history.ts";
 
 export interface Lease {
   /** The keys that any request may attach to it. */
   readonly keys: Set<Key>;
   /** The highest revision of an acknowledged put that attaches a key. */
   lastPut: number;
-  /** Its grant as an index of `HistoryIndex`, or else the first put that names it. */
+  /** Its grant as an index of `IndexedHistory`, or else the first put that names it. */
   origin: number;
   /** The earliest time at which it can exist: 0 without a recorded grant, infinite if all grants failed. */
   grantedNs: number;
   /** The earliest time at which it can end, by expiry or by a revocation of unknown outcome. */
   endsFromNs: number;
-  /** Its acknowledged revocation as an index of `HistoryIndex`, or -1. */
+  /** Its acknowledged revocation as an index of `IndexedHistory`, or -1. */
   revocation: number;
   /** How many times it may have been granted. Ids can be reused, and the model follows only a single lifetime. */
   grants: number;
 }
 
 /** The leases that puts name, by id. */
-export function leasesOf(evidence: HistoryIndex): ReadonlyMap<string, Lease> {
-  const { operations } = evidence;
+export function leasesOf(history: IndexedHistory): ReadonlyMap<string, Lease> {
+  const { operations } = history;
   const leases = new Map<string, Lease>();
   const attach = (id: string, key: Key, put: number, isAcknowledged: boolean): void => {
     const fresh = { lastPut: 0, origin: put, grantedNs: 0, endsFromNs: 0, revocation: -1, grants: 0 };
     const lease = leases.get(id) ?? { keys: new Set<Key>(), ...fresh };
     leases.set(id, lease);
     lease.keys.add(key);
-    if (isAcknowledged) lease.lastPut = Math.max(lease.lastPut, evidence.revision(put));
+    if (isAcknowledged) lease.lastPut = Math.max(lease.lastPut, history.revision(put));
   };
   for (let row = 0; row < operations.length; row++)
     if (!operations.isGet(row) && operations.lease(row) !== "")
-      attach(operations.lease(row), evidence.keyOf(operations.key.get(row)), row, true);
-  for (const [at, { call }] of evidence.entries.entries())
+      attach(operations.lease(row), history.keyOf(operations.key.get(row)), row, true);
+  for (const [at, { call }] of history.entries.entries())
     for (const step of call === null ? [] : simpleCalls(call))
       if (step.kind === "put" && step.lease)
-        attach(step.lease, evidence.store.key(step.key), operations.length + at, step === call);
-  for (const key of evidence.store.keys) {
+        attach(step.lease, history.store.key(step.key), operations.length + at, step === call);
+  for (const key of history.store.keys) {
     const [initial] = key.changes;
     if (initial?.lease) attach(initial.lease, key, -1, false);
   }
-  for (const [id, own] of groupBy(evidence.history.leases, ({ lease }) => lease)) {
+  for (const [id, own] of groupBy(history.recorded.leases, ({ lease }) => lease)) {
     const lease = leases.get(id);
     if (lease !== undefined) addRenewals(lease, own);
   }
-  for (const [at, { record, revision }] of evidence.entries.entries()) {
+  for (const [at, { record, revision }] of history.entries.entries()) {
     const lease = record.type === "lease" && record.outcome.kind !== "failed" ? leases.get(record.lease) : undefined;
     if (lease === undefined || record.type !== "lease" || record.action === "time-to-live") continue;
     if (record.action === "grant") lease.origin = operations.length + at;

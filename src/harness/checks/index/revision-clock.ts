@@ -1,7 +1,7 @@
 /** Relates revisions to real time: when each revision was first known to exist. */
 import { partitionPoint } from "../../../base/partition-point.ts";
 import { numbersOf, type Rows, rowsFrom, rowsWhere, sortedBy } from "../rows.ts";
-import type { HistoryIndex } from "./history.ts";
+import type { IndexedHistory } from "./history.ts";
 
 /** The linearizable requests by start, and the lowest revision from each on. */
 interface LaterRequests {
@@ -15,7 +15,7 @@ export class RevisionClock {
   readonly premature: Map<number, number> = new Map();
   /** The highest revision of any response or event. */
   readonly lastRevision: number;
-  readonly #evidence: HistoryIndex;
+  readonly #history: IndexedHistory;
   readonly #witnesses: Rows;
   readonly #timesNs: Float64Array;
   readonly #revisions: Float64Array;
@@ -23,9 +23,9 @@ export class RevisionClock {
   #later: LaterRequests | null = null;
   #hint = 0;
 
-  constructor(evidence: HistoryIndex) {
-    this.#evidence = evidence;
-    const { operations, length, events } = evidence;
+  constructor(history: IndexedHistory) {
+    this.#history = history;
+    const { operations, length, events } = history;
     // Each table is nearly in order, so it is cheaper to reduce them separately than to sort them together.
     const bounds = [0, operations.length, length, length + events.length];
     const tables = [0, 1, 2].map((table) =>
@@ -37,10 +37,10 @@ export class RevisionClock {
       return at + rises.length;
     }, 0);
     this.#witnesses = tables.find((rises) => rises.length === all.length) ?? this.#rises(all);
-    this.#timesNs = numbersOf(this.#witnesses, (i) => evidence.endNs(i));
-    this.#revisions = numbersOf(this.#witnesses, (i) => evidence.revision(i));
-    const seen = [this.#revisions.at(-1), evidence.writeRevisions.at(-1)];
-    this.lastRevision = Math.max(evidence.initialRevision, ...seen.map((revision) => revision ?? 0));
+    this.#timesNs = numbersOf(this.#witnesses, (i) => history.endNs(i));
+    this.#revisions = numbersOf(this.#witnesses, (i) => history.revision(i));
+    const seen = [this.#revisions.at(-1), history.writeRevisions.at(-1)];
+    this.lastRevision = Math.max(history.initialRevision, ...seen.map((revision) => revision ?? 0));
   }
 
   /** The response with the highest revision that ended before `ns`, or -1. */
@@ -51,28 +51,28 @@ export class RevisionClock {
   /** The highest revision that was known before `ns`. */
   revisionBefore(ns: number): number {
     const count = this.#countBefore(ns);
-    return count === 0 ? this.#evidence.initialRevision : (this.#revisions[count - 1] as number);
+    return count === 0 ? this.#history.initialRevision : (this.#revisions[count - 1] as number);
   }
 
   /** The highest revision that the store can have had at `ns`, according to the requests that started later. */
   revisionAfter(ns: number): number {
     const { rows, lowest } = this.#laterRequests();
-    return lowest[partitionPoint(rows, (i) => this.#evidence.startNs(i) <= ns)] ?? Number.POSITIVE_INFINITY;
+    return lowest[partitionPoint(rows, (i) => this.#history.startNs(i) <= ns)] ?? Number.POSITIVE_INFINITY;
   }
 
   /** A time before which `revision` did not exist, according to the requests that did not see it. */
   earliestNs(revision: number): number {
     const { rows, lowest } = this.#laterRequests();
     const last = rows[partitionPoint(lowest, (each) => each < revision) - 1];
-    return last === undefined ? 0 : this.#evidence.startNs(last);
+    return last === undefined ? 0 : this.#history.startNs(last);
   }
 
   #laterRequests(): LaterRequests {
-    const evidence = this.#evidence;
+    const history = this.#history;
     if (this.#later === null) {
-      const ordered = rowsWhere(evidence.length, (i) => evidence.role(i) !== "witness");
-      const rows = sortedBy(ordered, (i) => evidence.startNs(i));
-      const lowest = numbersOf(rows, (i) => evidence.revision(i) - (evidence.role(i) === "write" ? 1 : 0));
+      const ordered = rowsWhere(history.length, (i) => history.claim(i) !== "witness");
+      const rows = sortedBy(ordered, (i) => history.startNs(i));
+      const lowest = numbersOf(rows, (i) => history.revision(i) - (history.claim(i) === "write" ? 1 : 0));
       for (let at = lowest.length - 2; at >= 0; at--)
         lowest[at] = Math.min(lowest[at] as number, lowest[at + 1] as number);
       this.#later = { rows, lowest };
@@ -103,17 +103,17 @@ export class RevisionClock {
 
   /** A premature response is left out: its revision would make every later, correct response look stale. */
   #rises(indexes: Rows): Rows {
-    const evidence = this.#evidence;
-    const sorted = sortedBy(indexes, (i) => evidence.endNs(i));
-    let highest = evidence.initialRevision;
+    const history = this.#history;
+    const sorted = sortedBy(indexes, (i) => history.endNs(i));
+    let highest = history.initialRevision;
     let kept = 0;
     for (let at = 0; at < sorted.length; at++) {
       const i = sorted[at] as number;
-      const revision = evidence.revision(i);
+      const revision = history.revision(i);
       if (revision <= highest) continue;
-      const earlier = evidence.writesThrough(evidence.writerOf(revision) === i ? revision - 1 : revision);
-      const write = earlier === 0 ? -1 : (evidence.writes[earlier - 1] as number);
-      if (write >= 0 && evidence.startNs(write) > evidence.endNs(i)) this.premature.set(i, write);
+      const earlier = history.writesThrough(history.writerOf(revision) === i ? revision - 1 : revision);
+      const write = earlier === 0 ? -1 : (history.writes[earlier - 1] as number);
+      if (write >= 0 && history.startNs(write) > history.endNs(i)) this.premature.set(i, write);
       else {
         highest = revision;
         sorted[kept++] = i;

@@ -1,10 +1,10 @@
 /** Finds what a healthy cluster left undone: lease expiries, progress notifications and lock handovers. */
 
 import { groupBy } from "../../../base/group-by.ts";
+import type { RunHistory } from "../../history/run-history.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import type { Call, CallResult } from "../../model/calls.ts";
 import { formatRoughDuration, formatTimestamp } from "../../model/format.ts";
-import type { RunHistory } from "../kind.ts";
 import { EXPIRIES_PER_SECOND, isAlive, ttlOf } from "../lease.ts";
 import { headOf, isAcquire } from "../lock.ts";
 import type { SpanSet } from "./span-set.ts";

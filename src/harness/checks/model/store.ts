@@ -42,7 +42,7 @@ export const NO_WRITER = -2;
 /** One put or deletion of one key. */
 export interface KeyChange extends KeyState {
   readonly key: Key;
-  /** The request that made it, as an index of `Evidence`. A lease's expiry has that of its grant. */
+  /** The request that made it, as an index of `IndexedHistory`. A lease's expiry has that of its grant. */
   readonly writer: number;
   /** Its position in `ModelStore.log`. */
   index: number;

@@ -1,53 +1,10 @@
 /** Collects the anomalies of a history, and reduces them to one finding per root cause. */
 
-import type { WatcherRecord } from "../../model/history.ts";
 import type { Finding } from "../../model/verdict.ts";
 import { AnomalyCounts, faultsOver, increase } from "../findings.ts";
-import type { HistoryIndex } from "../index/history.ts";
+import type { IndexedHistory } from "../index/history.ts";
 import type { Key } from "../model/store.ts";
-import { findingOf } from "./anomaly.ts";
-
-/** The checks that the reference model decides. */
-export type ModelCheck = "linearizable" | "serializable" | "lists" | "watch" | "converged";
-
-/** A request or event as an index of `HistoryIndex`, or a record that has none. */
-export type AnomalySource = number | WatcherRecord;
-
-export interface Anomaly {
-  readonly check: ModelCheck;
-  readonly rule: string;
-  /** The response that cannot be right, and the revision at which it is wrong. */
-  readonly source: AnomalySource;
-  readonly revision: number;
-  /** The key whose state is wrong. */
-  readonly key?: Key | undefined;
-  /** False if another choice for the gaps might remove the anomaly. */
-  readonly isProven?: boolean;
-  /** The search does not aim to explain such a response. If it is not proven wrong, it counts as unchecked. */
-  readonly isOptional?: boolean;
-  /** Anomalies of one key and rule with the same signature show one deviation, and count once. */
-  readonly signature?: string | undefined;
-  /** Called for few anomalies, after all have been collected. */
-  explain(): Explanation;
-}
-
-export interface Explanation {
-  readonly class: string;
-  /** Why the response is wrong. It follows "but". */
-  readonly reason: string;
-  /** The request that it contradicts, and others that the proof needs. Negative indexes are ignored. */
-  readonly against?: AnomalySource | undefined;
-  readonly context?: readonly AnomalySource[];
-  /**
-   * Set if the store itself went wrong at this revision, which also makes later responses differ from the model: those
-   * about the anomaly's key and `keys`, or all of them.
-   */
-  readonly cause?: {
-    readonly revision: number;
-    readonly scope: "key" | "store" | "revision";
-    readonly keys?: readonly Key[];
-  };
-}
+import { type Anomaly, type AnomalySource, type Explanation, findingOf } from "./anomaly.ts";
 
 /** The anomalies of one check, rule and key. */
 interface Group {
@@ -75,13 +32,13 @@ export interface CheckAnomalies {
 }
 
 export class Anomalies {
-  readonly #evidence: HistoryIndex;
+  readonly #history: IndexedHistory;
   readonly #groups = new Map<string, Group>();
   readonly #faultAt: (ns: number) => string;
 
-  constructor(evidence: HistoryIndex) {
-    this.#evidence = evidence;
-    this.#faultAt = faultsOver(evidence.history.events);
+  constructor(history: IndexedHistory) {
+    this.#history = history;
+    this.#faultAt = faultsOver(history.recorded.events);
   }
 
   /** Whether there is no anomaly, or a proven one. */
@@ -91,9 +48,9 @@ export class Anomalies {
 
   add(anomaly: Anomaly): void {
     const { check, rule, key, source, signature, isProven = true } = anomaly;
-    const evidence = this.#evidence;
+    const history = this.#history;
     const [atNs, member] =
-      typeof source === "number" ? [evidence.endNs(source), evidence.member(source)] : [source.atNs, source.member];
+      typeof source === "number" ? [history.endNs(source), history.member(source)] : [source.atNs, source.member];
     const name = `${check} ${rule} ${isProven} ${anomaly.isOptional} ${key?.name}`;
     const group = this.#groups.get(name) ?? {
       first: anomaly,
@@ -142,7 +99,7 @@ export class Anomalies {
     for (const [root, { merged, followers }] of rootCauses(explained)) {
       const tally = new AnomalyCounts();
       for (const group of merged) tally.merge(group.tally);
-      resultOf(root).findings.push({ ...findingOf(this.#evidence, root.first, root.explanation), ...tally.counts() });
+      resultOf(root).findings.push({ ...findingOf(this.#history, root.first, root.explanation), ...tally.counts() });
       for (const group of [...merged, ...followers]) {
         const result = resultOf(group);
         result.total += group.total;

@@ -1,12 +1,56 @@
-/** Turns an anomaly into a finding: the requests that prove it as data, and the same in one sentence. */
+/** One response that cannot be right, and its finding: the requests that prove it, as data and in a sentence. */
+
+import type { WatcherRecord } from "../../model/history.ts";
 import type { CounterexampleStep, Finding } from "../../model/verdict.ts";
 import { sentenceOf } from "../findings.ts";
-import type { HistoryIndex } from "../index/history.ts";
+import type { IndexedHistory } from "../index/history.ts";
+import type { Key } from "../model/store.ts";
 import { stepOf } from "../steps.ts";
-import type { Anomaly, Explanation } from "./anomalies.ts";
+
+/** The checks that the reference model decides. */
+export type ModelCheck = "linearizable" | "serializable" | "lists" | "watch" | "converged";
+
+/** A request or event as an index of `IndexedHistory`, or a record that has none. */
+export type AnomalySource = number | WatcherRecord;
+
+export interface Anomaly {
+  readonly check: ModelCheck;
+  readonly rule: string;
+  /** The response that cannot be right, and the revision at which it is wrong. */
+  readonly source: AnomalySource;
+  readonly revision: number;
+  /** The key whose state is wrong. */
+  readonly key?: Key | undefined;
+  /** False if another choice for the gaps might remove the anomaly. */
+  readonly isProven?: boolean;
+  /** The search does not aim to explain such a response. If it is not proven wrong, it counts as unchecked. */
+  readonly isOptional?: boolean;
+  /** Anomalies of one key and rule with the same signature show one deviation, and count once. */
+  readonly signature?: string | undefined;
+  /** Called for few anomalies, after all have been collected. */
+  explain(): Explanation;
+}
+
+export interface Explanation {
+  readonly class: string;
+  /** Why the response is wrong. It follows "but". */
+  readonly reason: string;
+  /** The request that it contradicts, and others that the proof needs. Negative indexes are ignored. */
+  readonly against?: AnomalySource | undefined;
+  readonly context?: readonly AnomalySource[];
+  /**
+   * Set if the store itself went wrong at this revision, which also makes later responses differ from the model: those
+   * about the anomaly's key and `keys`, or all of them.
+   */
+  readonly cause?: {
+    readonly revision: number;
+    readonly scope: "key" | "store" | "revision";
+    readonly keys?: readonly Key[];
+  };
+}
 
 export function findingOf(
-  evidence: HistoryIndex,
+  history: IndexedHistory,
   { check, rule, source, key }: Anomaly,
   explanation: Explanation,
 ): Finding {
@@ -15,7 +59,7 @@ export function findingOf(
   // The events of one response have the same time, and the one that is contradicted came first.
   const ordered = sources
     .toReversed()
-    .map((one) => ({ one, step: stepOf(typeof one === "number" ? evidence.record(one) : one, key?.name) }))
+    .map((one) => ({ one, step: stepOf(typeof one === "number" ? history.record(one) : one, key?.name) }))
     .sort((a, b) => a.step.startNs - b.step.startNs);
   const steps = ordered.map(({ step }) => step);
   const wrong = ordered.findIndex(({ one }) => one === source);

@@ -1,25 +1,25 @@
 /** Names the class of anomaly behind a wrong state or an unexplained revision, and finds the requests that prove it. */
 import { formatRoughDuration } from "../../model/format.ts";
+import type { Gaps } from "../gaps/gaps.ts";
 import { simpleCalls } from "../index/calls.ts";
-import type { GapConstraints } from "../gaps/gaps.ts";
-import type { Unexplained } from "../search/unexplained.ts";
 import { isSameState } from "../model/difference.ts";
 import { type Key, type KeyChange, type KeyState, toValue, UNKNOWN, type Value } from "../model/store.ts";
+import type { Unexplained } from "../search/unexplained.ts";
 import { mismatchText, stateText } from "../steps.ts";
-import type { Explanation } from "./anomalies.ts";
+import type { Explanation } from "./anomaly.ts";
 
 /** How many later changes of a key are searched for a sign that a write survived. */
 const LATER_CHANGES_MAX = 100;
 
 export class Classifier {
-  readonly #clues: GapConstraints;
+  readonly #gaps: Gaps;
   /** For each change of the log, the highest revision at which a read showed it correctly. */
   readonly #readAt: Float64Array;
   #puts: Map<Value, number[]> | null = null;
 
-  constructor(clues: GapConstraints) {
-    this.#clues = clues;
-    this.#readAt = new Float64Array(clues.evidence.store.log.length);
+  constructor(gaps: Gaps) {
+    this.#gaps = gaps;
+    this.#readAt = new Float64Array(gaps.history.store.log.length);
   }
 
   noteRead({ index }: KeyChange, revision: number): void {
@@ -31,7 +31,7 @@ export class Classifier {
     const expected = key.lastChange(revision);
     if (got !== null && got.modRevision > revision) {
       const reason = `revision ${got.modRevision} is later than the revision ${revision} that it read`;
-      return { class: "future read", reason, against: this.#clues.evidence.writerOf(got.modRevision) };
+      return { class: "future read", reason, against: this.#gaps.history.writerOf(got.modRevision) };
     }
     const original = got === null ? null : key.at(got.modRevision);
     if (got !== null && (original === null || original.modRevision !== got.modRevision || !isSameValue(original, got)))
@@ -47,10 +47,10 @@ export class Classifier {
     const { key, modRevision, writer, lease } = expected;
     const what = expected.version === 0 ? `deleted ${key.name}` : `wrote ${stateText(key.name, expected)}`;
     const proof = { reason: `revision ${modRevision} ${what}`, against: writer, context: [original?.writer ?? -1] };
-    const siblings = this.#clues.evidence.store.changesAt(modRevision).filter((change) => change.key !== key);
+    const siblings = this.#gaps.history.store.changesAt(modRevision).filter((change) => change.key !== key);
     if (this.#survives(expected, revision)) return { ...proof, class: got === null ? "missing key" : "stale read" };
     const cause = { revision: modRevision, scope: "key" } as const;
-    const { clock, leases } = this.#clues;
+    const { clock, leases } = this.#gaps;
     const isValid = (leases.get(lease ?? "")?.endsFromNs ?? 0) > clock.deadlineNs(revision);
     if (got === null && lease) return { ...proof, cause, class: isValid ? "premature expiry" : "non-atomic expiry" };
     const isPartial = siblings.some((change) => this.#survives(change, modRevision));
@@ -71,8 +71,8 @@ export class Classifier {
 
   /** A response shows a put at `revision` that the log does not have there. */
   #unlogged(key: Key, value: Value, revision: number): Explanation {
-    const { evidence } = this.#clues;
-    const [owner, author] = [evidence.writerOf(revision), this.#authorOf(key, value)];
+    const { history } = this.#gaps;
+    const [owner, author] = [history.writerOf(revision), this.#authorOf(key, value)];
     const cause = { revision, scope: "key" } as const;
     if (author < 0) {
       if (owner >= 0)
@@ -80,7 +80,7 @@ export class Classifier {
       return { class: "phantom write", reason: "no request wrote that", cause };
     }
     const proof = { against: author, context: [owner], cause };
-    const outcome = evidence.outcome(author);
+    const outcome = history.outcome(author);
     if (outcome === "failed") return { ...proof, class: "failed write applied", reason: "that write had failed" };
     if (outcome === "unknown" && owner >= 0) {
       const reason = `revision ${revision} was assigned again to another write`;
@@ -90,8 +90,8 @@ export class Classifier {
       const reason = `that write cannot have succeeded at revision ${revision}, after ${stateText(key.name, key.at(revision - 1))}`;
       return { ...proof, class: "wrong comparison", reason, context: [key.lastChange(revision - 1)?.writer ?? -1] };
     }
-    const own = evidence.revision(author);
-    if (evidence.role(author) !== "write" || own === revision)
+    const own = history.revision(author);
+    if (history.claim(author) !== "write" || own === revision)
       return { ...proof, class: "wrong comparison", reason: "that request took its other branch" };
     if (owner >= 0)
       return { class: "wrong value", reason: `that value is from revision ${own}`, against: author, context: [owner] };
@@ -104,12 +104,12 @@ export class Classifier {
 
   /** Explains a gap that no write fills. */
   gap({ revision, count, why, candidate, changes }: Unexplained): Explanation {
-    const { evidence, gaps, clock } = this.#clues;
-    const pin = gaps.pins.get(revision)?.[0];
+    const { history, observed, clock } = this.#gaps;
+    const pin = observed.pins.get(revision)?.[0];
     if (pin === undefined) {
       const span = count === 1 ? `revision ${revision}` : `revisions ${revision} to ${revision + count - 1}`;
       const reason = `no write that had started by then can have created ${span}`;
-      const against = evidence.writes[evidence.writesThrough(revision) - 1];
+      const against = history.writes[history.writesThrough(revision) - 1];
       return { class: "unexplained revision", reason, against, cause: { revision, scope: "revision" } };
     }
     const proof = { against: changes[0]?.writer, cause: { revision, scope: "key" } } as const;
@@ -138,7 +138,7 @@ export class Classifier {
       next !== undefined &&
       next.version > 0 &&
       next.writer >= 0 &&
-      evidence.startNs(next.writer) <= clock.deadlineNs(revision)
+      history.startNs(next.writer) <= clock.deadlineNs(revision)
     )
       return {
         ...proof,
@@ -164,18 +164,18 @@ export class Classifier {
 
   /** A request that puts this value under this key, or -1. */
   #authorOf(key: Key, value: Value): number {
-    const { evidence } = this.#clues;
+    const { history } = this.#gaps;
     const putsOf = (i: number): { readonly key: string; readonly value: string }[] => {
-      const { call } = evidence.call(i);
+      const { call } = history.call(i);
       return call === null ? [] : simpleCalls(call).filter((step) => step.kind === "put");
     };
     if (this.#puts === null) {
-      const { operations } = evidence;
+      const { operations } = history;
       const puts = new Map<Value, number[]>();
       const add = (own: Value, i: number): unknown => puts.get(own)?.push(i) ?? puts.set(own, [i]);
       for (let row = 0; row < operations.length; row++)
-        if (!operations.isGet(row) && !operations.isDelete(row)) add(evidence.valueOf(operations.value.get(row)), row);
-      for (let i = operations.length; i < evidence.length; i++) for (const put of putsOf(i)) add(toValue(put.value), i);
+        if (!operations.isGet(row) && !operations.isDelete(row)) add(history.valueOf(operations.value.get(row)), row);
+      for (let i = operations.length; i < history.length; i++) for (const put of putsOf(i)) add(toValue(put.value), i);
       this.#puts = puts;
     }
     return (

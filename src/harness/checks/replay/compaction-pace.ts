@@ -5,7 +5,7 @@
 
 import { groupBy } from "../../../base/group-by.ts";
 import { formatRoughDuration } from "../../model/format.ts";
-import type { Explanation } from "./anomalies.ts";
+import type { Explanation } from "./anomaly.ts";
 import type { Compactions } from "./compactions.ts";
 import type { Loss, Replay } from "./replay.ts";
 
@@ -21,7 +21,7 @@ export function checkCompactionPace(replay: Replay, compactions: Compactions): v
 function checkLosses(replay: Replay, compactions: Compactions, losses: readonly Loss[]): void {
   const recent = losses
     .filter(({ revision, atNs }) => compactions.needsOwn(revision, atNs))
-    .map((loss) => ({ ...loss, fromNs: replay.clues.clock.earliestNs(loss.revision) }))
+    .map((loss) => ({ ...loss, fromNs: replay.gaps.clock.earliestNs(loss.revision) }))
     .filter(({ fromNs, atNs }) => fromNs <= atNs && atNs - fromNs < RECENT_NS)
     .sort((a, b) => a.atNs - b.atNs);
   let [earlier] = recent;

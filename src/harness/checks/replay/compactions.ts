@@ -2,8 +2,8 @@
 import { partitionPoint } from "../../../base/partition-point.ts";
 import type { CompactionRecord } from "../../model/history.ts";
 import { declares } from "../../model/store-traits.ts";
+import type { Gaps } from "../gaps/gaps.ts";
 import type { RevisionClock } from "../index/revision-clock.ts";
-import type { GapConstraints } from "../gaps/gaps.ts";
 
 /** The causes of compactions without a record, apart from the deviation `own-compaction`. */
 export interface UnrecordedCompactions {
@@ -36,14 +36,14 @@ export class Compactions {
   readonly isIncomplete: boolean;
   readonly isShared: boolean;
 
-  constructor({ evidence, clock, candidates, hasOtherWriters }: GapConstraints, unrecorded: UnrecordedCompactions) {
-    const writesMax = hasOtherWriters ? Number.POSITIVE_INFINITY : evidence.writes.length + candidates.startsNs.length;
-    const revisionMax = Math.max(clock.lastRevision, evidence.initialRevision + writesMax);
+  constructor({ history, clock, candidates, hasOtherWriters }: Gaps, unrecorded: UnrecordedCompactions) {
+    const writesMax = hasOtherWriters ? Number.POSITIVE_INFINITY : history.writes.length + candidates.startsNs.length;
+    const revisionMax = Math.max(clock.lastRevision, history.initialRevision + writesMax);
     const all = (outcomes: readonly string[], time: "startNs" | "endNs"): Compaction[] =>
-      evidence.entries
+      history.entries
         .flatMap(({ record }, at) =>
           record.type === "compaction" && outcomes.includes(record.outcome.kind)
-            ? { index: evidence.operations.length + at, ns: record[time], revision: record.revision }
+            ? { index: history.operations.length + at, ns: record[time], revision: record.revision }
             : [],
         )
         .sort((a, b) => a.ns - b.ns);
@@ -53,12 +53,12 @@ export class Compactions {
       .sort((a, b) => a.revision - b.revision);
     this.#ended = rises(acknowledged);
     this.#byRevision = new Map(acknowledged.toReversed().map((one) => [one.revision, one]));
-    const { header, events } = evidence.history;
+    const { header, events } = history.recorded;
     const healedNs = (fault: string): number =>
       events.findLast((event) => event.kind === "fault-healed" && event.fault === fault)?.atNs ??
       Number.POSITIVE_INFINITY;
     this.#unrecordedUntil = Math.max(
-      unrecorded.anyTime ? Number.POSITIVE_INFINITY : evidence.initialRevision > 1 ? evidence.initialRevision : 0,
+      unrecorded.anyTime ? Number.POSITIVE_INFINITY : history.initialRevision > 1 ? history.initialRevision : 0,
       ...unrecorded.faults.map((fault) => clock.revisionAfter(healedNs(fault))),
     );
     this.#hasOwn = unrecorded.isShared || declares(header, "own-compaction");

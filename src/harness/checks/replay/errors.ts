@@ -1,9 +1,9 @@
 /** Checks the errors that depend on the store's state, and that compactions take effect. */
 import { comparisons, executedCalls, isSerializable, rangesOf, type SimpleCall, simpleCalls } from "../index/calls.ts";
-import type { Entry, HistoryIndex } from "../index/history.ts";
+import type { Entry, IndexedHistory } from "../index/history.ts";
 import type { Lease } from "../index/leases.ts";
 import { Execution } from "../model/execute.ts";
-import type { Explanation, ModelCheck } from "./anomalies.ts";
+import type { Explanation, ModelCheck } from "./anomaly.ts";
 import type { Compactions } from "./compactions.ts";
 import type { Replay } from "./replay.ts";
 import { checkOf } from "./responses.ts";
@@ -27,38 +27,38 @@ const ERRORS = Object.keys(REASONS);
 const WINDOW_MAX = 1000;
 
 export function checkErrors(replay: Replay, compactions: Compactions): void {
-  const { evidence, anomalies } = replay;
-  const { operations } = evidence;
-  for (let i = 0; i < evidence.length; i++) {
-    const record = evidence.entry(i)?.record;
-    const reason = failureOf(evidence, i);
+  const { history, anomalies } = replay;
+  const { operations } = history;
+  for (let i = 0; i < history.length; i++) {
+    const record = history.entry(i)?.record;
+    const reason = failureOf(history, i);
     const error = reason === null ? undefined : ERRORS.find((text) => reason.endsWith(text));
-    if (error === undefined && (record === undefined || evidence.outcome(i) !== "ok")) continue;
-    const check = record === undefined && operations.form(i) === "look-back" ? "lists" : checkOf(evidence, i);
+    if (error === undefined && (record === undefined || history.outcome(i) !== "ok")) continue;
+    const check = record === undefined && operations.form(i) === "look-back" ? "lists" : checkOf(history, i);
     if (error !== undefined && check === "lists" && record?.type !== "compaction") replay.exercise(check, "responses");
     if (error === COMPACTED && record?.type !== "compaction") replay.exercise(check, "compacted errors");
     const wrong =
-      error === undefined ? servedCompacted(evidence, compactions, i) : wrongError(replay, compactions, i, error);
+      error === undefined ? servedCompacted(history, compactions, i) : wrongError(replay, compactions, i, error);
     if (wrong === null && error === COMPACTED) noteLoss(replay, check, i);
     if (wrong === null) continue;
     const { isProven = true } = wrong;
-    const anomaly = { check, rule: "Errors", source: i, revision: evidence.revision(i), isProven, isOptional: true };
+    const anomaly = { check, rule: "Errors", source: i, revision: history.revision(i), isProven, isOptional: true };
     anomalies.add({ ...anomaly, explain: () => wrong });
   }
 }
 
 /** Notes the least compaction that explains the error "compacted" of request `i`. */
-function noteLoss({ evidence, clues, losses }: Replay, check: ModelCheck, i: number): void {
-  const { call } = evidence.call(i);
+function noteLoss({ history, gaps, losses }: Replay, check: ModelCheck, i: number): void {
+  const { call } = history.call(i);
   if (call === null) return;
   // Only a stream fails at the current revision, if that is compacted while it is sent.
   const named = simpleCalls(call).flatMap((step) => (step.kind === "range" && step.revision) || []);
-  const read = named.length > 0 ? Math.min(...named) : clues.clock.revisionBefore(evidence.startNs(i));
-  losses.push({ check, source: i, revision: read + 1, atNs: evidence.endNs(i) });
+  const read = named.length > 0 ? Math.min(...named) : gaps.clock.revisionBefore(history.startNs(i));
+  losses.push({ check, source: i, revision: read + 1, atNs: history.endNs(i) });
 }
 
 /** The error of a request that definitely failed, or null. */
-export function failureOf({ operations, entries }: HistoryIndex, i: number): string | null {
+export function failureOf({ operations, entries }: IndexedHistory, i: number): string | null {
   if (i < operations.length) return operations.isOk(i) || operations.isUnknown(i) ? null : operations.reason(i);
   const { record } = entries[i - operations.length] as Entry;
   return record.type !== "watcher" && record.outcome.kind === "failed" ? record.outcome.reason : null;
@@ -66,11 +66,11 @@ export function failureOf({ operations, entries }: HistoryIndex, i: number): str
 
 type Wrong = Explanation & { readonly isProven?: boolean };
 
-function servedCompacted(evidence: HistoryIndex, compactions: Compactions, i: number): Wrong | null {
-  const { call, result, record } = evidence.entry(i) as Entry;
+function servedCompacted(history: IndexedHistory, compactions: Compactions, i: number): Wrong | null {
+  const { call, result, record } = history.entry(i) as Entry;
   // A member that serves a request locally may lag behind a compaction.
   if (call !== null && isSerializable(call)) return null;
-  const done = record.type === "compaction" ? compactions.rival(i, record) : compactions.before(evidence.startNs(i));
+  const done = record.type === "compaction" ? compactions.rival(i, record) : compactions.before(history.startNs(i));
   if (done === undefined) return null;
   const read = call === null || result === null ? [] : executedCalls(call, result).map(([step]) => step);
   const isWrong = read.some((step) => step.kind === "range" && (step.revision || done.revision) < done.revision);
@@ -84,12 +84,12 @@ function servedCompacted(evidence: HistoryIndex, compactions: Compactions, i: nu
 
 /** An error is right if the model gives it at any revision that the store can have had during the request. */
 function wrongError(replay: Replay, compactions: Compactions, i: number, error: string): Wrong | null {
-  const { evidence, clues, certainty } = replay;
-  const { call } = evidence.call(i);
-  const record = evidence.entry(i)?.record;
-  const [startNs, endNs] = [evidence.startNs(i), evidence.endNs(i)];
-  const first = call !== null && isSerializable(call) ? evidence.initialRevision : clues.clock.revisionBefore(startNs);
-  const against = error === FUTURE ? clues.clock.newestBefore(startNs) : -1;
+  const { history, gaps, prover } = replay;
+  const { call } = history.call(i);
+  const record = history.entry(i)?.record;
+  const [startNs, endNs] = [history.startNs(i), history.endNs(i)];
+  const first = call !== null && isSerializable(call) ? history.initialRevision : gaps.clock.revisionBefore(startNs);
+  const against = error === FUTURE ? gaps.clock.newestBefore(startNs) : -1;
   const wrong = {
     class: error === LEASE_NOT_FOUND ? "premature expiry" : "wrong error",
     reason: REASONS[error] as string,
@@ -100,13 +100,13 @@ function wrongError(replay: Replay, compactions: Compactions, i: number, error: 
     return isRight ? null : wrong;
   }
   if (record?.type === "lease") {
-    const lease = clues.leases.get(record.lease);
-    return lease === undefined || mayBeDead(evidence, lease, i, Number.POSITIVE_INFINITY) ? null : wrong;
+    const lease = gaps.leases.get(record.lease);
+    return lease === undefined || mayBeDead(history, lease, i, Number.POSITIVE_INFINITY) ? null : wrong;
   }
   if (call === null) return null;
   const isCause = (step: SimpleCall, revision: number): boolean => {
     if (step.kind === "put")
-      return error === LEASE_NOT_FOUND && mayBeDead(evidence, clues.leases.get(step.lease ?? ""), i, revision);
+      return error === LEASE_NOT_FOUND && mayBeDead(history, gaps.leases.get(step.lease ?? ""), i, revision);
     // A stream reads at the revision that was current when it began, and fails if that is compacted meanwhile.
     const read =
       step.kind === "range" && (step.revision || (record?.type === "list" && record.request.stream && revision));
@@ -120,58 +120,58 @@ function wrongError(replay: Replay, compactions: Compactions, i: number, error: 
       )
     );
   };
-  const keys = rangesOf(call).flatMap((range) => evidence.store.keysIn(range));
-  if (keys.some((key) => replay.sharedKeys.has(key)) || (clues.mayHaveOldKeys && call.kind === "txn")) return null;
+  const keys = rangesOf(call).flatMap((range) => history.store.keysIn(range));
+  if (keys.some((key) => replay.sharedKeys.has(key)) || (gaps.mayHaveOldKeys && call.kind === "txn")) return null;
   const failsAt = (revision: number): boolean => {
-    const { errors, steps: taken } = new Execution(evidence.store, revision, i, call);
+    const { errors, steps: taken } = new Execution(history.store, revision, i, call);
     return errors.some((one) => error.endsWith(one)) || taken.some((step) => isCause(step, revision));
   };
   if (failsAt(first)) return null;
   if ((error === COMPACTED || error === FUTURE) && comparisons(call).length === 0) return wrong;
-  const limit = isSerializable(call) ? Number.POSITIVE_INFINITY : clues.clock.revisionAfter(endNs);
+  const limit = isSerializable(call) ? Number.POSITIVE_INFINITY : gaps.clock.revisionAfter(endNs);
   let isProven = true;
   for (let revision = first; revision <= limit; revision++) {
-    if (revision > clues.clock.lastRevision)
+    if (revision > gaps.clock.lastRevision)
       return failsLater(replay, revision, endNs, failsAt) ? null : { ...wrong, isProven: false };
     if (
       revision > first &&
-      evidence.startNs(evidence.store.changesAt(revision).find(({ writer }) => writer >= 0)?.writer ?? i) > endNs
+      history.startNs(history.store.changesAt(revision).find(({ writer }) => writer >= 0)?.writer ?? i) > endNs
     )
-      return { ...wrong, isProven: isProven && !evidence.isGap(revision) };
+      return { ...wrong, isProven: isProven && !history.isGap(revision) };
     if (revision > first + WINDOW_MAX || failsAt(revision)) return null;
-    isProven &&= keys.every((key) => certainty.isCertain(key, revision));
+    isProven &&= keys.every((key) => prover.isCertain(key, revision));
   }
   return { ...wrong, isProven };
 }
 
 /** Whether writes of unknown outcome after the end of the log can make `failsAt` true. Gives up, with true, on many. */
 function failsLater(
-  { evidence, clues }: Replay,
+  { history, gaps }: Replay,
   next: number,
   ns: number,
   failsAt: (revision: number) => boolean,
 ): boolean {
-  const candidates = [...new Set([...clues.candidates.byKey.values()].flat())].filter(({ onlyAt }) => onlyAt === 0);
+  const candidates = [...new Set([...gaps.candidates.byKey.values()].flat())].filter(({ onlyAt }) => onlyAt === 0);
   let tries = 0;
   const extend = (revision: number): boolean =>
     candidates.some((candidate) => {
-      const changes = candidate.isAvailable(ns) ? candidate.changesAt(evidence, revision) : [];
-      if (changes.length === 0 || changes.some((change) => clues.isOnDeadLease(change))) return false;
-      for (const change of changes) evidence.store.append(change);
+      const changes = candidate.isAvailable(ns) ? candidate.changesAt(history, revision) : [];
+      if (changes.length === 0 || changes.some((change) => gaps.isOnDeadLease(change))) return false;
+      for (const change of changes) history.store.append(change);
       candidate.revisions.push(revision);
       const fails = ++tries > WINDOW_MAX || failsAt(revision) || extend(revision + 1);
       candidate.revisions.pop();
-      evidence.store.truncate(revision);
+      history.store.truncate(revision);
       return fails;
     });
   return extend(next);
 }
 
 /** Whether a lease may not have existed at `revision`, during request `i`. */
-function mayBeDead(evidence: HistoryIndex, lease: Lease | undefined, i: number, revision: number): boolean {
+function mayBeDead(history: IndexedHistory, lease: Lease | undefined, i: number, revision: number): boolean {
   if (lease === undefined) return false;
   const { grants, origin, endsFromNs, revocation } = lease;
-  if (grants !== 1 || evidence.outcome(origin) !== "ok" || evidence.endNs(origin) >= evidence.startNs(i)) return true;
-  if (revocation < 0) return endsFromNs <= evidence.endNs(i);
-  return evidence.startNs(revocation) <= evidence.endNs(i) && evidence.revision(revocation) <= revision;
+  if (grants !== 1 || history.outcome(origin) !== "ok" || history.endNs(origin) >= history.startNs(i)) return true;
+  if (revocation < 0) return endsFromNs <= history.endNs(i);
+  return history.startNs(revocation) <= history.endNs(i) && history.revision(revocation) <= revision;
 }

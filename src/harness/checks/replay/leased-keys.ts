@@ -3,7 +3,7 @@ import { groupBy } from "../../../base/group-by.ts";
 import { simpleCalls } from "../index/calls.ts";
 import type { KeyChange } from "../model/store.ts";
 import { stateText } from "../steps.ts";
-import type { Explanation } from "./anomalies.ts";
+import type { Explanation } from "./anomaly.ts";
 import { failureOf, LEASE_NOT_FOUND } from "./errors.ts";
 import type { Replay } from "./replay.ts";
 
@@ -14,9 +14,9 @@ interface End {
 }
 
 export function checkLeasedKeys(replay: Replay): void {
-  const { evidence, clues, certainty, anomalies } = replay;
+  const { history, gaps, prover, anomalies } = replay;
   checkRevocations(replay);
-  if (clues.leases.size === 0) return;
+  if (gaps.leases.size === 0) return;
   const add = (
     source: number,
     { key, modRevision: revision }: KeyChange,
@@ -34,14 +34,14 @@ export function checkLeasedKeys(replay: Replay): void {
       explain: () => explanation,
     });
   const ends = endsOf(replay);
-  for (const [id, { keys }] of clues.leases) {
+  for (const [id, { keys }] of gaps.leases) {
     const { request, revision } = ends.get(id) ?? { request: -1, revision: Number.POSITIVE_INFINITY };
-    for (const key of revision > clues.clock.lastRevision ? [] : keys) {
+    for (const key of revision > gaps.clock.lastRevision ? [] : keys) {
       const left = key.at(revision);
       if (left?.lease !== id) continue;
       const reason = `its key remained: ${stateText(key.name, left)}`;
       const cause = { revision, scope: "key", keys: [...keys] } as const;
-      add(request, left, certainty.isCertain(key, revision), {
+      add(request, left, prover.isCertain(key, revision), {
         class: "lost revocation",
         reason,
         against: left.writer,
@@ -49,27 +49,27 @@ export function checkLeasedKeys(replay: Replay): void {
       });
     }
   }
-  for (const change of evidence.store.log) {
+  for (const change of history.store.log) {
     const { lease: id, writer, modRevision } = change;
-    const lease = id ? clues.leases.get(id) : undefined;
+    const lease = id ? gaps.leases.get(id) : undefined;
     if (lease === undefined || writer < 0) continue;
     replay.exercise("linearizable", "keys on leases");
     const end = ends.get(id as string);
     const isLate =
-      end !== undefined && (modRevision > end.revision || evidence.startNs(writer) > evidence.endNs(end.request));
-    if (!isLate && !clues.isOnDeadLease(change)) continue;
-    const ended = clues.candidates.leaseEnds.get(id as string)?.revisions[0] ?? modRevision;
-    const isKnown = !evidence.isGap(modRevision) || clues.gaps.pins.has(modRevision);
+      end !== undefined && (modRevision > end.revision || history.startNs(writer) > history.endNs(end.request));
+    if (!isLate && !gaps.isOnDeadLease(change)) continue;
+    const ended = gaps.candidates.leaseEnds.get(id as string)?.revisions[0] ?? modRevision;
+    const isKnown = !history.isGap(modRevision) || gaps.observed.pins.has(modRevision);
     const reason = `lease ${id} did not exist at revision ${modRevision}`;
     const explanation = { class: "put on a dead lease", reason, against: end?.request ?? lease.origin };
-    add(writer, change, isKnown && (isLate || ended >= modRevision || clues.gaps.pins.has(ended)), explanation);
+    add(writer, change, isKnown && (isLate || ended >= modRevision || gaps.observed.pins.has(ended)), explanation);
   }
 }
 
 /** A lease can be revoked only as often as it was granted, whether or not it has keys. */
-function checkRevocations({ evidence, anomalies }: Replay): void {
-  const requests = evidence.entries.flatMap(({ record }, at) =>
-    record.type === "lease" && record.outcome.kind !== "failed" ? { record, i: evidence.operations.length + at } : [],
+function checkRevocations({ history, anomalies }: Replay): void {
+  const requests = history.entries.flatMap(({ record }, at) =>
+    record.type === "lease" && record.outcome.kind !== "failed" ? { record, i: history.operations.length + at } : [],
   );
   for (const own of groupBy(requests, ({ record }) => record.lease).values()) {
     const grants = own.filter(({ record }) => record.action === "grant").length;
@@ -84,19 +84,19 @@ function checkRevocations({ evidence, anomalies }: Replay): void {
 /**
  * The earliest proof of each lease's end: its revocation, or "not found" from a put or a revocation after its grant.
  */
-function endsOf({ evidence, clues }: Replay): Map<string, End> {
+function endsOf({ history, gaps }: Replay): Map<string, End> {
   const ends = new Map<string, End>();
-  for (const [id, { revocation }] of clues.leases)
-    if (revocation >= 0) ends.set(id, { request: revocation, revision: evidence.revision(revocation) });
-  for (let request = 0; request < evidence.length; request++) {
-    if (!failureOf(evidence, request)?.endsWith(LEASE_NOT_FOUND)) continue;
-    const [record, { call }] = [evidence.entry(request)?.record, evidence.call(request)];
+  for (const [id, { revocation }] of gaps.leases)
+    if (revocation >= 0) ends.set(id, { request: revocation, revision: history.revision(revocation) });
+  for (let request = 0; request < history.length; request++) {
+    if (!failureOf(history, request)?.endsWith(LEASE_NOT_FOUND)) continue;
+    const [record, { call }] = [history.entry(request)?.record, history.call(request)];
     const named = call === null ? [] : simpleCalls(call).flatMap((step) => (step.kind === "put" && step.lease) || []);
     const [id = "", ...others] = new Set(record?.type === "lease" ? [record.lease] : named);
-    const lease = clues.leases.get(id);
-    if (others.length > 0 || lease?.grants !== 1 || evidence.outcome(lease.origin) !== "ok") continue;
-    if (evidence.endNs(lease.origin) >= evidence.startNs(request)) continue;
-    const revision = clues.clock.revisionAfter(evidence.endNs(request));
+    const lease = gaps.leases.get(id);
+    if (others.length > 0 || lease?.grants !== 1 || history.outcome(lease.origin) !== "ok") continue;
+    if (history.endNs(lease.origin) >= history.startNs(request)) continue;
+    const revision = gaps.clock.revisionAfter(history.endNs(request));
     if (!ends.has(id) || revision < (ends.get(id) as End).revision) ends.set(id, { request, revision });
   }
   return ends;

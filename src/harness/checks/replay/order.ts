@@ -2,23 +2,23 @@
 import { formatRoughDuration } from "../../model/format.ts";
 import { declares } from "../../model/store-traits.ts";
 import { rowsWhere, sortedBy } from "../rows.ts";
-import type { Explanation } from "./anomalies.ts";
+import type { Explanation } from "./anomaly.ts";
 import type { Replay } from "./replay.ts";
 import { checkOf } from "./responses.ts";
 
 /** A linearizable request sees every revision that was known when it started, and a write gets a higher one. */
 export function checkRealTime(replay: Replay): void {
-  const { evidence, anomalies } = replay;
-  const { clock } = replay.clues;
+  const { history, anomalies } = replay;
+  const { clock } = replay.gaps;
   const add = (source: number, rule: string, explain: () => Explanation): void => {
-    const check = checkOf(evidence, source);
-    const revision = evidence.revision(source);
+    const check = checkOf(history, source);
+    const revision = history.revision(source);
     anomalies.add({ check, rule: check === "watch" ? "Reliable" : rule, source, revision, explain });
   };
-  for (const write of evidence.duplicates) {
-    const revision = evidence.revision(write);
-    const against = evidence.writerOf(revision);
-    const isReused = evidence.endNs(against) < evidence.startNs(write);
+  for (const write of history.duplicates) {
+    const revision = history.revision(write);
+    const against = history.writerOf(revision);
+    const isReused = history.endNs(against) < history.startNs(write);
     const reason = `revision ${revision} had been assigned already`;
     const cause = { revision, scope: "store" } as const;
     add(write, "UniqueRevision", () => ({
@@ -29,23 +29,23 @@ export function checkRealTime(replay: Replay): void {
     }));
   }
   for (const [i, write] of clock.premature) {
-    const reason = `revision ${evidence.revision(write)} was written by a request that had not started yet`;
+    const reason = `revision ${history.revision(write)} was written by a request that had not started yet`;
     add(i, "Causality", () => ({ class: "future revision", reason, against: write }));
   }
-  const duplicates = new Set(evidence.duplicates);
-  for (let i = 0; i < evidence.length; i++) {
-    const role = evidence.role(i);
-    if (role === "witness") continue;
-    const [revision, startNs] = [evidence.revision(i), evidence.startNs(i)];
+  const duplicates = new Set(history.duplicates);
+  for (let i = 0; i < history.length; i++) {
+    const claim = history.claim(i);
+    if (claim === "witness") continue;
+    const [revision, startNs] = [history.revision(i), history.startNs(i)];
     const known = clock.revisionBefore(startNs);
-    if (revision > known || (revision === known && role === "read") || duplicates.has(i)) continue;
-    add(i, role === "read" ? "RealTime" : "WriteOrder", () => {
+    if (revision > known || (revision === known && claim === "read") || duplicates.has(i)) continue;
+    add(i, claim === "read" ? "RealTime" : "WriteOrder", () => {
       const against = clock.newestBefore(startNs);
       const reason =
         against < 0
           ? `the store was at revision ${known} before the history began`
-          : `revision ${known} was known ${formatRoughDuration(startNs - evidence.endNs(against))} before the request`;
-      if (role === "read") return { class: "stale read", reason, against };
+          : `revision ${known} was known ${formatRoughDuration(startNs - history.endNs(against))} before the request`;
+      if (claim === "read") return { class: "stale read", reason, against };
       return { class: "lost write", reason, against, cause: { revision, scope: "store" } };
     });
   }
@@ -56,39 +56,39 @@ export function checkRealTime(replay: Replay): void {
  * of that member to the same client, even across reconnects and restarts.
  */
 export function checkMonotonicReads(replay: Replay): void {
-  const { evidence } = replay;
-  const { operations, initialRevision } = evidence;
+  const { history } = replay;
+  const { operations, initialRevision } = history;
   if (!replay.exercised.serializable.get("responses")) return;
   const sessionOf = (i: number): number => {
-    const record = evidence.entry(i)?.record;
+    const record = history.entry(i)?.record;
     if (record?.type !== "call") return operations.client.get(i) * 0x10000 + operations.member.get(i);
     return record.client * 0x10000 + operations.texts.members.code(record.member);
   };
-  const responses = rowsWhere(evidence.length, (i) =>
+  const responses = rowsWhere(history.length, (i) =>
     i < operations.length
       ? operations.isOk(i)
-      : evidence.entry(i)?.record.type === "call" && evidence.outcome(i) === "ok",
+      : history.entry(i)?.record.type === "call" && history.outcome(i) === "ok",
   );
-  const reads = responses.filter((i) => evidence.role(i) === "witness");
-  const byEnd = sortedBy(responses, (i) => evidence.endNs(i));
+  const reads = responses.filter((i) => history.claim(i) === "witness");
+  const byEnd = sortedBy(responses, (i) => history.endNs(i));
   const newest = new Map<number, number>();
   replay.exercise("serializable", "sessions", new Set(Array.from(reads, sessionOf)).size);
-  const mayBeCached = declares(evidence.history.header, "cached-serializable-reads");
+  const mayBeCached = declares(history.recorded.header, "cached-serializable-reads");
   let next = 0;
-  for (const read of sortedBy(reads, (i) => evidence.startNs(i))) {
+  for (const read of sortedBy(reads, (i) => history.startNs(i))) {
     for (
-      const startNs = evidence.startNs(read);
-      next < byEnd.length && evidence.endNs(byEnd[next] as number) < startNs;
+      const startNs = history.startNs(read);
+      next < byEnd.length && history.endNs(byEnd[next] as number) < startNs;
       next++
     ) {
       const response = byEnd[next] as number;
       const known = newest.get(sessionOf(response));
-      if (known === undefined || evidence.revision(response) > evidence.revision(known))
+      if (known === undefined || history.revision(response) > history.revision(known))
         newest.set(sessionOf(response), response);
     }
-    const [against, revision] = [mayBeCached ? undefined : newest.get(sessionOf(read)), evidence.revision(read)];
+    const [against, revision] = [mayBeCached ? undefined : newest.get(sessionOf(read)), history.revision(read)];
     // In a shared store, a member may lag behind writes from before the run.
-    const least = against === undefined ? (evidence.isExclusive ? initialRevision : 0) : evidence.revision(against);
+    const least = against === undefined ? (history.isExclusive ? initialRevision : 0) : history.revision(against);
     if (revision >= least) continue;
     const reason =
       against === undefined
@@ -101,19 +101,19 @@ export function checkMonotonicReads(replay: Replay): void {
 
 /** Every revision needs a write. */
 export function checkGaps(replay: Replay): void {
-  const { evidence, clues, classifier } = replay;
+  const { history, gaps, classifier } = replay;
   if (replay.unexplained.size === 0) return;
   const highest = { linearizable: 0, lists: 0, serializable: 0, watch: 0, converged: 0 };
-  for (let i = 0; i < evidence.length; i++)
-    highest[checkOf(evidence, i)] = Math.max(highest[checkOf(evidence, i)], evidence.revision(i));
+  for (let i = 0; i < history.length; i++)
+    highest[checkOf(history, i)] = Math.max(highest[checkOf(history, i)], history.revision(i));
   for (const gap of replay.unexplained.values()) {
     const { revision, why, isProven = false } = gap;
-    const pins = clues.gaps.pins.get(revision) ?? [];
+    const pins = gaps.observed.pins.get(revision) ?? [];
     // A watch's own check reports what it did not deliver.
     if (why === "undelivered" || pins.some(({ key }) => replay.sharedKeys.has(key))) continue;
-    const witness = clues.clock.witnessOf(revision);
+    const witness = gaps.clock.witnessOf(revision);
     const source =
-      pins[0]?.source ?? (witness < 0 ? (evidence.writes[evidence.writesThrough(revision)] as number) : witness);
+      pins[0]?.source ?? (witness < 0 ? (history.writes[history.writesThrough(revision)] as number) : witness);
     // The anomaly belongs to the strictest check whose responses claim that the revision exists.
     const check =
       (["linearizable", "lists", "serializable"] as const).find((one) => highest[one] >= revision) ?? "watch";

@@ -1,13 +1,14 @@
 /** One comparison of a history with its log: the anomalies that it finds, and what it could check. */
 import { increase } from "../findings.ts";
-import type { Prover } from "../search/prover.ts";
-import type { GapConstraints } from "../gaps/gaps.ts";
-import type { HistoryIndex } from "../index/history.ts";
-import type { Unexplained } from "../search/unexplained.ts";
+import type { Gaps } from "../gaps/gaps.ts";
+import type { IndexedHistory } from "../index/history.ts";
 import { type Key, type KeyChange, type KeyState, NO_WRITER } from "../model/store.ts";
-import { Anomalies, type AnomalySource, type ModelCheck } from "./anomalies.ts";
-import { Classifier } from "./classify.ts";
 import type { Oracle } from "../search/oracle.ts";
+import type { Prover } from "../search/prover.ts";
+import type { Unexplained } from "../search/unexplained.ts";
+import { Anomalies } from "./anomalies.ts";
+import type { AnomalySource, ModelCheck } from "./anomaly.ts";
+import { Classifier } from "./classify.ts";
 
 /** A response that is right only if the store had been compacted to `revision` or beyond by `atNs`. */
 export interface Loss {
@@ -19,9 +20,9 @@ export interface Loss {
 
 export class Replay {
   readonly oracle: Oracle;
-  readonly evidence: HistoryIndex;
-  readonly clues: GapConstraints;
-  readonly certainty: Prover;
+  readonly history: IndexedHistory;
+  readonly gaps: Gaps;
+  readonly prover: Prover;
   readonly sharedKeys: Oracle["sharedKeys"];
   /** The gaps for which the search found no write, by revision. */
   readonly unexplained: ReadonlyMap<number, Unexplained>;
@@ -36,13 +37,13 @@ export class Replay {
 
   constructor(oracle: Oracle, unexplained: ReadonlyMap<number, Unexplained>) {
     this.oracle = oracle;
-    this.evidence = oracle.evidence;
-    this.clues = oracle.clues;
-    this.certainty = oracle.certainty;
+    this.history = oracle.history;
+    this.gaps = oracle.gaps;
+    this.prover = oracle.prover;
     this.sharedKeys = oracle.sharedKeys;
     this.unexplained = unexplained;
-    this.classifier = new Classifier(oracle.clues);
-    this.anomalies = new Anomalies(oracle.evidence);
+    this.classifier = new Classifier(oracle.gaps);
+    this.anomalies = new Anomalies(oracle.history);
   }
 
   /** Counts `times` uses of a rule. */

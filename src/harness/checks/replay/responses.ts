@@ -4,19 +4,19 @@ import { addToDigest, type Call } from "../../model/calls.ts";
 import { FINAL_PHASE, type ResponseDetails } from "../../model/history.ts";
 import { declares } from "../../model/store-traits.ts";
 import { executedCalls, isSerializable, simpleCalls } from "../index/calls.ts";
-import type { HistoryIndex } from "../index/history.ts";
+import type { IndexedHistory } from "../index/history.ts";
 import { type Difference, isSameState, wrongField } from "../model/difference.ts";
 import { type Key, type KeyChange, live } from "../model/store.ts";
 import { stateText } from "../steps.ts";
-import type { Explanation, ModelCheck } from "./anomalies.ts";
+import type { Explanation, ModelCheck } from "./anomaly.ts";
 import { type Replay, SHARED } from "./replay.ts";
 
 /** The check that a request belongs to. */
-export function checkOf(evidence: HistoryIndex, i: number): ModelCheck {
-  const entry = evidence.entry(i);
+export function checkOf(history: IndexedHistory, i: number): ModelCheck {
+  const entry = history.entry(i);
   if (entry === undefined) {
-    if (i >= evidence.length) return "watch";
-    return evidence.operations.isSerializable(i) ? "serializable" : "linearizable";
+    if (i >= history.length) return "watch";
+    return history.operations.isSerializable(i) ? "serializable" : "linearizable";
   }
   const { record, call } = entry;
   if (call === null)
@@ -26,9 +26,9 @@ export function checkOf(evidence: HistoryIndex, i: number): ModelCheck {
 }
 
 export function checkResponses(replay: Replay): void {
-  const { evidence } = replay;
-  const { operations } = evidence;
-  const duplicates = new Set(evidence.duplicates);
+  const { history } = replay;
+  const { operations } = history;
+  const duplicates = new Set(history.duplicates);
   const final = operations.texts.phases.code(FINAL_PHASE);
   const counts = { linearizable: 0, serializable: 0, final: 0, conditional: 0 };
   for (let row = 0; row < operations.length; row++) {
@@ -38,7 +38,7 @@ export function checkResponses(replay: Replay): void {
     counts[isFinal && check === "linearizable" ? "final" : check]++;
     if (operations.isConditional(row)) counts.conditional++;
     if (duplicates.size > 0 && duplicates.has(row)) continue;
-    const key = evidence.keyOf(operations.key.get(row));
+    const key = history.keyOf(operations.key.get(row));
     if (!isPlainlyRight(replay, check, row, key)) checkCall(replay, check, row);
     const details = operations.details(row);
     if (details !== undefined) checkDetails(replay, check, row, details);
@@ -48,17 +48,17 @@ export function checkResponses(replay: Replay): void {
   replay.exercise("linearizable", "final reads", counts.final);
   replay.exercise("linearizable", "comparisons", counts.conditional);
   replay.exercise("serializable", "responses", counts.serializable);
-  for (let i = operations.length; i < evidence.length; i++) {
-    if (evidence.entry(i)?.result == null) continue;
-    const check = checkOf(evidence, i);
-    for (const feature of featuresOf(evidence, i)) replay.exercise(check, feature);
+  for (let i = operations.length; i < history.length; i++) {
+    if (history.entry(i)?.result == null) continue;
+    const check = checkOf(history, i);
+    for (const feature of featuresOf(history, i)) replay.exercise(check, feature);
     if (!duplicates.has(i)) checkCall(replay, check, i);
   }
 }
 
 /** A shortcut for the operations in columns, which spares almost all of them the general comparison. */
 function isPlainlyRight(replay: Replay, check: ModelCheck, row: number, key: Key): boolean {
-  const { operations } = replay.evidence;
+  const { operations } = replay.history;
   const isWrite = operations.changesStore(row);
   const revision = operations.revision.get(row) - (isWrite ? 1 : 0);
   if (isWrite && !operations.isDelete(row) && !operations.isConditional(row)) return true;
@@ -71,13 +71,13 @@ function isPlainlyRight(replay: Replay, check: ModelCheck, row: number, key: Key
   }
   if (operations.isDelete(row)) return operations.deleted.get(row) === (state === null ? 0 : 1);
   if (isWrite) return true;
-  if (!isSameState(state, replay.evidence.stateRead(row))) return false;
+  if (!isSameState(state, replay.history.stateRead(row))) return false;
   if (last !== null) replay.matched(check, row, last, revision);
   return true;
 }
 
 function checkCall(replay: Replay, check: ModelCheck, i: number): void {
-  const { call, result } = replay.evidence.call(i);
+  const { call, result } = replay.history.call(i);
   if (call === null || result === null) return;
   const revision = replay.oracle.executedAt(i);
   const difference = replay.oracle.difference(i, call, result, (change) => replay.matched(check, i, change, revision));
@@ -86,7 +86,7 @@ function checkCall(replay: Replay, check: ModelCheck, i: number): void {
     replay.skip(check, SHARED);
     return;
   }
-  const isProven = replay.certainty.proves(difference, call, revision);
+  const isProven = replay.prover.proves(difference, call, revision);
   if (difference.kind === "state") {
     replay.wrongState(check, i, difference.key, difference.revision, difference.got, isProven);
     return;
@@ -96,13 +96,13 @@ function checkCall(replay: Replay, check: ModelCheck, i: number): void {
   const isSingle = range !== undefined && !("rangeEnd" in range && range.rangeEnd);
   const key =
     isSingle && (difference.kind === "branch" || !difference.isMalformed)
-      ? replay.evidence.store.key(range.key)
+      ? replay.history.store.key(range.key)
       : undefined;
   const rule = difference.kind === "branch" ? "Comparison" : `Field ${difference.field.replace(/ \d+$/, "")}`;
   const explain = (): Explanation => {
     const explanation = explainField(difference, key?.lastChange(revision) ?? null, key, call);
     // The log follows the response's branch, which may not be the one that the store took.
-    const keys = simpleCalls(call).flatMap((step) => (step.kind === "range" ? [] : replay.evidence.store.keysIn(step)));
+    const keys = simpleCalls(call).flatMap((step) => (step.kind === "range" ? [] : replay.history.store.keysIn(step)));
     return difference.kind === "branch" && keys.length > 0
       ? { ...explanation, cause: { revision, scope: "key", keys } }
       : explanation;
@@ -132,7 +132,7 @@ function checkDetails(
   row: number,
   { unexpected = [], range, replaced }: ResponseDetails,
 ): void {
-  const revision = replay.evidence.revision(row);
+  const revision = replay.history.revision(row);
   const add = (difference: Difference, isProven = true): void => {
     if (difference.kind !== "field") return;
     const explain = (): Explanation => explainField(difference, null);
@@ -148,17 +148,17 @@ function checkDetails(
   };
   for (const { field, got, expected } of unexpected) add(wrongField(field, got, expected));
   if (replaced !== undefined) {
-    const key = replay.evidence.keyOf(replay.evidence.operations.key.get(row));
+    const key = replay.history.keyOf(replay.history.operations.key.get(row));
     const existed = key.at(revision - 1) === null ? 0 : 1;
     // The delete is open-ended, so it also counts the keys of writers that the history does not have.
-    const mayCountOthers = replaced > existed && (!replay.evidence.isExclusive || replay.clues.mayHaveOldKeys);
+    const mayCountOthers = replaced > existed && (!replay.history.isExclusive || replay.gaps.mayHaveOldKeys);
     if (mayCountOthers || replay.sharedKeys.has(key)) replay.skip(check, SHARED);
     else if (replaced !== existed)
-      add(wrongField("deleted", replaced, existed, false), replay.certainty.isCertain(key, revision - 1));
+      add(wrongField("deleted", replaced, existed, false), replay.prover.isCertain(key, revision - 1));
   }
   if (range === undefined || unexpected.length > 0) return;
-  const keys = replay.evidence.store.keysIn({ key: range.from, rangeEnd: range.to });
-  const mayLackVersions = declares(replay.evidence.history.header, "no-key-version");
+  const keys = replay.history.store.keysIn({ key: range.from, rangeEnd: range.to });
+  const mayLackVersions = declares(replay.history.recorded.header, "no-key-version");
   let [total, digest, versionless] = [0, 0, 0];
   for (const key of keys) {
     const kv = key.at(revision);
@@ -169,11 +169,11 @@ function checkDetails(
     versionless = mayLackVersions ? addToDigest(versionless, value, kv.createRevision, kv.modRevision, 0) : digest;
   }
   if (total === range.count && [digest | 0, versionless | 0].includes(range.digest | 0)) return;
-  if (replay.clues.mayHaveOldKeys || keys.some((key) => replay.sharedKeys.has(key))) {
+  if (replay.gaps.mayHaveOldKeys || keys.some((key) => replay.sharedKeys.has(key))) {
     replay.skip(check, SHARED);
     return;
   }
-  const isProven = keys.every((key) => replay.certainty.isCertain(key, revision));
+  const isProven = keys.every((key) => replay.prover.isCertain(key, revision));
   if (total !== range.count) add(wrongField("count", range.count, total, false), isProven);
   else if (isProven) add(wrongField("the digest of its keys", range.digest, digest, false));
   // The search treats writes whose values no response shows as interchangeable, so it cannot refute a digest.
@@ -182,16 +182,16 @@ function checkDetails(
 
 /** A read after the load must show every write that had been acknowledged, whatever its own revision. */
 function checkFinalRead(replay: Replay, row: number, key: Key): void {
-  const { evidence, clues, certainty } = replay;
-  const revision = Math.max(evidence.revision(row), clues.clock.revisionBefore(evidence.startNs(row)));
-  const got = evidence.stateRead(row);
+  const { history, gaps, prover } = replay;
+  const revision = Math.max(history.revision(row), gaps.clock.revisionBefore(history.startNs(row)));
+  const got = history.stateRead(row);
   if (!isSameState(key.at(revision), got))
-    replay.wrongState("converged", row, key, revision, got, certainty.provesState(key, revision));
+    replay.wrongState("converged", row, key, revision, got, prover.provesState(key, revision));
 }
 
 /** The parts of the API that a successful call used. */
-function featuresOf(evidence: HistoryIndex, i: number): string[] {
-  const { call, result } = evidence.call(i);
+function featuresOf(history: IndexedHistory, i: number): string[] {
+  const { call, result } = history.call(i);
   const used = call === null || result === null ? [] : executedCalls(call, result).map(([step]) => step);
   const ranges = used.filter((step) => step.kind === "range");
   const features = {

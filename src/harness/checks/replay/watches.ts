@@ -1,20 +1,20 @@
 /** Compares what each watch delivered with the log, by the rules that etcd's robustness tests name. */
 import { partitionPoint } from "../../../base/partition-point.ts";
+import type { RunHistory } from "../../history/run-history.ts";
 import { exemptMembers } from "../../model/exempt.ts";
 import type { WatcherRecord, WatchSelection } from "../../model/history.ts";
-import type { RunHistory } from "../kind.ts";
 import { isSelected, type Session } from "../index/watch-sessions.ts";
 import { isSameState } from "../model/difference.ts";
 import { type Key, type KeyChange, type ModelStore, UNKNOWN } from "../model/store.ts";
 import { mismatchText, stateText } from "../steps.ts";
-import type { AnomalySource, Explanation } from "./anomalies.ts";
+import type { AnomalySource, Explanation } from "./anomaly.ts";
 import type { Compactions } from "./compactions.ts";
 import { type Replay, SHARED } from "./replay.ts";
 
 /** Checks every session. Returns why the check is inconclusive, or null. */
 export function checkWatches(replay: Replay, compactions: Compactions): string | null {
-  const { sessions, store, history } = replay.evidence;
-  if (history.header.watchEventsLost > 0) return null;
+  const { sessions, store, recorded } = replay.history;
+  if (recorded.header.watchEventsLost > 0) return null;
   const selected = new Map<string, readonly KeyChange[]>();
   const latest = new Map<number, SessionCheck>();
   for (const session of sessions) {
@@ -26,7 +26,7 @@ export function checkWatches(replay: Replay, compactions: Compactions): string |
     check.run();
     latest.set(session.watcher, check);
   }
-  return checkCatchUp(history, latest);
+  return checkCatchUp(recorded, latest);
 }
 
 /** If the run waited for the plan's watchers, each must have delivered every acknowledged write that it selects. */
@@ -96,9 +96,9 @@ class SessionCheck {
     }
     for (; next < events.length; next++) this.#event(events[next] as number);
     this.#missed();
-    const { store } = this.#replay.evidence;
+    const { store } = this.#replay.history;
     // A watch from a future revision that receives nothing is correct, and counts as checked.
-    const isAhead = events.length === 0 && store.log.length > 0 && first > this.#replay.clues.clock.lastRevision + 1;
+    const isAhead = events.length === 0 && store.log.length > 0 && first > this.#replay.gaps.clock.lastRevision + 1;
     const uses = {
       ...this.#uses,
       responses: events.length + (isAhead ? 1 : 0),
@@ -113,26 +113,26 @@ class SessionCheck {
   /** The last acknowledged change after the revisions that the session covers. */
   lastMissing(): KeyChange | undefined {
     const later = this.#expected.slice(Math.max(this.#begin, this.#end));
-    return later.findLast(({ modRevision }) => !this.#replay.evidence.isGap(modRevision));
+    return later.findLast(({ modRevision }) => !this.#replay.history.isGap(modRevision));
   }
 
   reportStall(missing: KeyChange): void {
     const { events, notices, opened } = this.session;
     const last =
-      events.length > 0 ? this.#replay.evidence.eventIndex(events.at(-1) as number) : (opened as WatcherRecord);
+      events.length > 0 ? this.#replay.history.eventIndex(events.at(-1) as number) : (opened as WatcherRecord);
     this.#miss("Reliable", notices.at(-1)?.record ?? last, missing, "stalled watch");
   }
 
   #event(row: number): void {
-    const { evidence } = this.#replay;
-    const { events } = evidence;
+    const { history } = this.#replay;
+    const { events } = history;
     const { selects, opened, first } = this.session;
     const [key, revision, isDelete] = [
-      evidence.keyOf(events.key.get(row)),
+      history.keyOf(events.key.get(row)),
       events.revision.get(row),
       events.isDelete(row),
     ];
-    const source = evidence.eventIndex(row);
+    const source = history.eventIndex(row);
     const at = this.#find(key, revision, isDelete);
     if (at < 0) {
       this.#altered.add(revision);
@@ -144,13 +144,13 @@ class SessionCheck {
           reason: `the watch starts at revision ${first}`,
           against: opened,
         });
-      else if (revision <= evidence.initialRevision && evidence.initialRevision > 1) this.#replay.skip("watch", SHARED);
-      else this.#wrong("Reliable", row, key, `revision ${revision} made no such change`, evidence.writerOf(revision));
+      else if (revision <= history.initialRevision && history.initialRevision > 1) this.#replay.skip("watch", SHARED);
+      else this.#wrong("Reliable", row, key, `revision ${revision} made no such change`, history.writerOf(revision));
       return;
     }
     const earlier = (this.#deliveredBy[at - this.#begin] as number) - 1;
     if (earlier >= 0) {
-      const against = evidence.eventIndex(earlier);
+      const against = history.eventIndex(earlier);
       this.#add("Unique", source, revision, {
         class: "duplicate event",
         reason: "it had been delivered already",
@@ -185,10 +185,10 @@ class SessionCheck {
   }
 
   #order(row: number, at: number): void {
-    const { evidence } = this.#replay;
-    const { events } = evidence;
-    const [source, revision] = [evidence.eventIndex(row), events.revision.get(row)];
-    const against = evidence.eventIndex(this.#row);
+    const { history } = this.#replay;
+    const { events } = history;
+    const [source, revision] = [history.eventIndex(row), events.revision.get(row)];
+    const against = history.eventIndex(this.#row);
     if (this.#progress !== null && revision <= this.#progress.revision) {
       const reason = `a progress notification had covered revision ${revision}`;
       this.#add("Bookmarkable", source, revision, {
@@ -198,7 +198,7 @@ class SessionCheck {
       });
     }
     if (at < this.#position) {
-      const isProven = events.revision.get(this.#row) !== revision || !evidence.isGap(revision);
+      const isProven = events.revision.get(this.#row) !== revision || !history.isGap(revision);
       this.#add(
         "Ordered",
         source,
@@ -219,9 +219,9 @@ class SessionCheck {
   }
 
   #contents(row: number, change: KeyChange): void {
-    const { evidence } = this.#replay;
+    const { history } = this.#replay;
     const { key, modRevision, writer } = change;
-    const got = evidence.stateDelivered(row);
+    const got = history.stateDelivered(row);
     // etcd's robustness reports have these two fields only for an event that says that it created its key.
     if (got.version === UNKNOWN && got.createRevision === UNKNOWN && change.version === 1) {
       this.#wrong("IsCreate", row, key, "that revision created the key", writer);
@@ -236,19 +236,19 @@ class SessionCheck {
       this.#wrong(rule, row, key, `its ${mismatchText(change, got)}`, writer);
       return;
     }
-    this.#replay.matched("watch", evidence.eventIndex(row), change, modRevision);
-    const previous = evidence.previousDelivered(row);
+    this.#replay.matched("watch", history.eventIndex(row), change, modRevision);
+    const previous = history.previousDelivered(row);
     if (previous === undefined) return;
     const before = key.at(modRevision - 1);
     if (before !== null) this.#uses.PrevKV++;
     if (isSameState(before, previous)) return;
     // etcd reads prev_kv when it sends the event, and omits it for a new key or if it has been compacted by then.
-    const atNs = evidence.events.atNs.get(row);
-    if (previous === null && change.version === 1 && !evidence.events.recreatesKey(row)) return;
+    const atNs = history.events.atNs.get(row);
+    if (previous === null && change.version === 1 && !history.events.recreatesKey(row)) return;
     if (previous === null && this.#compactions.mayHaveReached(modRevision, atNs)) {
-      const isLoss = this.#replay.certainty.isCertain(key, modRevision - 1) && !this.#replay.sharedKeys.has(key);
+      const isLoss = this.#replay.prover.isCertain(key, modRevision - 1) && !this.#replay.sharedKeys.has(key);
       if (isLoss)
-        this.#replay.losses.push({ check: "watch", source: evidence.eventIndex(row), revision: modRevision, atNs });
+        this.#replay.losses.push({ check: "watch", source: history.eventIndex(row), revision: modRevision, atNs });
       return;
     }
     const reason =
@@ -260,7 +260,7 @@ class SessionCheck {
 
   #notice(record: WatcherRecord): void {
     const { what, revision, atNs, compactRevision } = record;
-    const { evidence } = this.#replay;
+    const { history } = this.#replay;
     if (what === "unexpected")
       this.#add("Reliable", record, revision, {
         class: "malformed watch response",
@@ -279,21 +279,20 @@ class SessionCheck {
     if (what !== "progress") return;
     this.#uses.Bookmarkable++;
     // On equal timestamps, the order of a notification and an event is known only if responses are numbered.
-    const isAfterEvent =
-      this.#row >= 0 && (record.response !== undefined || atNs > evidence.events.atNs.get(this.#row));
+    const isAfterEvent = this.#row >= 0 && (record.response !== undefined || atNs > history.events.atNs.get(this.#row));
     const [delivered, notified] = [
-      isAfterEvent ? evidence.events.revision.get(this.#row) : 0,
+      isAfterEvent ? history.events.revision.get(this.#row) : 0,
       this.#progress?.revision ?? 0,
     ];
     if (revision < Math.max(delivered, notified)) {
-      const against = notified > delivered ? (this.#progress as WatcherRecord) : evidence.eventIndex(this.#row);
+      const against = notified > delivered ? (this.#progress as WatcherRecord) : history.eventIndex(this.#row);
       const reason = `revision ${Math.max(delivered, notified)} had been delivered`;
       this.#add("Bookmarkable", record, revision, { class: "stale progress notification", reason, against });
     } else this.#progress = record;
   }
 
   #missed(): void {
-    const { evidence } = this.#replay;
+    const { history } = this.#replay;
     const { opened, events } = this.session;
     // Going backwards, the event that passed over a missing change is the one that was seen last.
     let passedBy = -1;
@@ -305,7 +304,7 @@ class SessionCheck {
       if (row >= 0 || this.#altered.has(change.modRevision)) continue;
       const isOverwritten = change.key.lastChange(change.modRevision) !== change;
       if (isOverwritten && this.#mayBeCompactedAt(change.modRevision, passedBy)) continue;
-      if (isOverwritten && passedBy >= 0 && evidence.events.revision.get(passedBy) === change.modRevision) {
+      if (isOverwritten && passedBy >= 0 && history.events.revision.get(passedBy) === change.modRevision) {
         this.#wrong(
           "IsCreate",
           passedBy,
@@ -318,7 +317,7 @@ class SessionCheck {
       const source =
         passedBy < 0 && (this.#progress?.revision ?? 0) >= change.modRevision
           ? (this.#progress as WatcherRecord)
-          : evidence.eventIndex(passedBy < 0 ? (events.at(-1) as number) : passedBy);
+          : history.eventIndex(passedBy < 0 ? (events.at(-1) as number) : passedBy);
       const isAtStart =
         opened !== null &&
         (this.#expected[firstDelivered]?.modRevision ?? 0) > change.modRevision &&
@@ -335,21 +334,21 @@ class SessionCheck {
     const progress = this.session.notices.find(
       ({ record }) => record.what === "progress" && record.revision >= revision,
     );
-    const eventNs = passedBy < 0 ? Number.POSITIVE_INFINITY : this.#replay.evidence.events.atNs.get(passedBy);
+    const eventNs = passedBy < 0 ? Number.POSITIVE_INFINITY : this.#replay.history.events.atNs.get(passedBy);
     return this.#compactions.mayHaveReached(revision, Math.min(eventNs, progress?.record.atNs ?? eventNs), revision);
   }
 
   #miss(rule: string, source: AnomalySource, change: KeyChange, name: string): void {
-    const { evidence, certainty, clues, unexplained, sharedKeys, anomalies } = this.#replay;
+    const { history, prover, gaps, unexplained, sharedKeys, anomalies } = this.#replay;
     const { key, modRevision: revision, version, writer } = change;
     if (sharedKeys.has(key)) return;
     const isPinned =
-      clues.gaps.pins.get(revision)?.some((pin) => pin.key === key) || unexplained.get(revision)?.isProven;
-    const isProven = evidence.isGap(revision)
-      ? isPinned || (clues.candidates.reserved.has(revision) && !clues.candidates.coupled.has(key))
+      gaps.observed.pins.get(revision)?.some((pin) => pin.key === key) || unexplained.get(revision)?.isProven;
+    const isProven = history.isGap(revision)
+      ? isPinned || (gaps.candidates.reserved.has(revision) && !gaps.candidates.coupled.has(key))
       : version > 0 ||
-        (writer < evidence.operations.length && evidence.operations.isDelete(writer)) ||
-        certainty.isCertain(key, revision - 1);
+        (writer < history.operations.length && history.operations.isDelete(writer)) ||
+        prover.isCertain(key, revision - 1);
     const what = version === 0 ? `the delete of ${key.name} (revision ${revision})` : stateText(key.name, change);
     const context = this.session.opened === null ? [] : [this.session.opened];
     const explain = (): Explanation => ({ class: name, reason: `it never received ${what}`, against: writer, context });
@@ -358,21 +357,21 @@ class SessionCheck {
 
   /** Reports an event that differs from the log's state of its key at `revision`. */
   #wrong(rule: string, row: number, key: Key, reason: string, against: number | undefined, at?: number): void {
-    const { evidence, certainty, sharedKeys, anomalies } = this.#replay;
+    const { history, prover, sharedKeys, anomalies } = this.#replay;
     if (sharedKeys.has(key)) {
       this.#replay.skip("watch", SHARED);
       return;
     }
-    const revision = at ?? evidence.events.revision.get(row);
+    const revision = at ?? history.events.revision.get(row);
     const isProven =
-      certainty.provesState(key, revision) &&
-      (rule === "PrevKV" || certainty.provesState(key, revision - 1) || certainty.isRefuted(key, revision));
+      prover.provesState(key, revision) &&
+      (rule === "PrevKV" || prover.provesState(key, revision - 1) || prover.isRefuted(key, revision));
     const explain = (): Explanation => ({
       class: rule === "PrevKV" ? "wrong prev_kv" : "wrong event",
       reason,
       against,
     });
-    anomalies.add({ check: "watch", rule, source: evidence.eventIndex(row), key, revision, isProven, explain });
+    anomalies.add({ check: "watch", rule, source: history.eventIndex(row), key, revision, isProven, explain });
   }
 
   #add(rule: string, source: AnomalySource, revision: number, explanation: Explanation, isProven = true): void {

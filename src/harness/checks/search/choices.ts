@@ -1,10 +1,10 @@
 /** The writes that can fill one gap, best first. The order only saves backtracking. */
 import { partitionPoint } from "../../../base/partition-point.ts";
-import { type Key, type KeyChange, live, UNKNOWN } from "../model/store.ts";
 import { type CandidateWrite, isUnconditional } from "../gaps/candidates.ts";
-import type { GapConstraints } from "../gaps/gaps.ts";
-import { fulfils } from "../gaps/observed.ts";
+import type { Gaps } from "../gaps/gaps.ts";
 import type { KeyTimeline, Need } from "../gaps/key-timeline.ts";
+import { fulfils } from "../gaps/observed.ts";
+import { type Key, type KeyChange, live, UNKNOWN } from "../model/store.ts";
 
 /** One way to fill a gap. Without a candidate, another client wrote a key that the history does not have. */
 export interface Choice {
@@ -40,7 +40,7 @@ interface Start {
 export class Choices {
   /** How many candidates have been tried for a gap. */
   tries = 0;
-  readonly #clues: GapConstraints;
+  readonly #gaps: Gaps;
   /** The needs of all keys by deadline, and the lowest `from` of each suffix of this list. */
   readonly #needs: readonly KeyNeed[];
   readonly #earliestFrom: number[] = [];
@@ -52,13 +52,13 @@ export class Choices {
   /** The keys that a choice may have given a need that their facts alone do not imply. */
   readonly #raised = new Set<Key>();
 
-  constructor(clues: GapConstraints) {
-    this.#clues = clues;
-    const candidates = [...new Set([...clues.candidates.byKey.values()].flat())];
+  constructor(gaps: Gaps) {
+    this.#gaps = gaps;
+    const candidates = [...new Set([...gaps.candidates.byKey.values()].flat())];
     this.#byStart = candidates
       .flatMap((candidate) => candidate.startsNs.map((ns) => ({ ns, candidate })))
       .sort((a, b) => a.ns - b.ns);
-    const all = [...clues.timelines.values()].flatMap((timeline) => timeline.needs.map((need) => ({ timeline, need })));
+    const all = [...gaps.timelines.values()].flatMap((timeline) => timeline.needs.map((need) => ({ timeline, need })));
     this.#needs = all.sort((a, b) => a.need.to - b.need.to);
     for (let from = Number.POSITIVE_INFINITY, at = all.length - 1; at >= 0; at--) {
       from = Math.min(from, (all[at] as KeyNeed).need.from);
@@ -69,8 +69,8 @@ export class Choices {
 
   /** The log must end just before `revision` whenever the generator runs. */
   *at(revision: number, trustsWatches = true): Generator<Choice> {
-    const { gaps, candidates } = this.#clues;
-    const pin = gaps.pins.get(revision)?.[0];
+    const { observed, candidates } = this.#gaps;
+    const pin = observed.pins.get(revision)?.[0];
     if (pin === undefined) {
       yield* this.#open(revision, trustsWatches);
       return;
@@ -97,7 +97,7 @@ export class Choices {
    * come the writes that a key tolerates, and last those that make it need more.
    */
   *#open(revision: number, trustsWatches: boolean): Generator<Choice> {
-    const { candidates, hasOtherWriters } = this.#clues;
+    const { candidates, hasOtherWriters } = this.#gaps;
     const tried = new Set<CandidateWrite>();
     const due = this.#dueAt(revision);
     const isPostponed = this.#postponed.first <= revision && revision <= this.#postponed.last;
@@ -135,14 +135,14 @@ export class Choices {
     for (const choice of later.flat()) {
       const { candidate, changes, isLastResort } = choice;
       if (isLastResort && changes.some((change) => this.#starves(candidate, change, changes))) continue;
-      for (const { key } of changes) if (this.#clues.timelines.has(key)) this.#raised.add(key);
+      for (const { key } of changes) if (this.#gaps.timelines.has(key)) this.#raised.add(key);
       yield choice;
     }
   }
 
   /** The available candidates, the most recent first: a write that takes effect usually does so soon. */
   *#byRecency(revision: number): Generator<CandidateWrite> {
-    const deadlineNs = this.#clues.clock.deadlineNs(revision);
+    const deadlineNs = this.#gaps.clock.deadlineNs(revision);
     for (let at = partitionPoint(this.#byStart, ({ ns }) => ns <= deadlineNs) - 1; at >= 0; at--)
       yield (this.#byStart[at] as Start).candidate;
   }
@@ -152,7 +152,7 @@ export class Choices {
    * only one that follows a put makes a revision.
    */
   #byDeadline(revision: number): CandidateWrite[] {
-    const { timelines, candidates, clock } = this.#clues;
+    const { timelines, candidates, clock } = this.#gaps;
     const deadlineNs = clock.deadlineNs(revision);
     const keys: { readonly own: CandidateWrite[]; readonly to: number }[] = [];
     for (const [key, timeline] of timelines) {
@@ -166,17 +166,17 @@ export class Choices {
 
   /** Whether a spare write can take back a put (or a delete) of `key` in time. */
   #canUndo(key: Key, isPut: boolean, revision: number): boolean {
-    const deadlineNs = this.#clues.clock.deadlineNs(revision);
+    const deadlineNs = this.#gaps.clock.deadlineNs(revision);
     const undoes = (one: CandidateWrite): boolean =>
       isUnconditional(one) && (one.puts.length === 0) === isPut && one.isAvailable(deadlineNs);
     return (
-      this.#clues.candidates.byKey.get(key)?.some((one) => undoes(one) && this.#isSpare(one, key, revision)) === true
+      this.#gaps.candidates.byKey.get(key)?.some((one) => undoes(one) && this.#isSpare(one, key, revision)) === true
     );
   }
 
   /** The keys that need a write and can have it at `revision`, the most urgent first. */
   #dueAt(revision: number): Due[] {
-    const { timelines, candidates } = this.#clues;
+    const { timelines, candidates } = this.#gaps;
     const keys = new Set(this.#raised);
     let at = partitionPoint(this.#needs, ({ need }) => need.to < revision);
     for (; (this.#earliestFrom[at] ?? revision) < revision; at++) {
@@ -209,7 +209,7 @@ export class Choices {
     let [needed, room] = [0, 0];
     const isTight = (deadline: number, count: number): boolean => {
       needed += count;
-      if (needed + 1 >= room) room = this.#clues.openBetween(revision - 1, deadline);
+      if (needed + 1 >= room) room = this.#gaps.openBetween(revision - 1, deadline);
       return needed + 1 >= room;
     };
     // The needs are in order already, so the due keys are merged into them.
@@ -229,7 +229,7 @@ export class Choices {
     let effect = 0;
     for (const change of changes) {
       const { key, modRevision, version } = change;
-      const timeline = this.#clues.timelines.get(key);
+      const timeline = this.#gaps.timelines.get(key);
       if (timeline === undefined) continue;
       effect += timeline.needAfter(version === 0 ? null : change, modRevision).count;
       effect -= timeline.needAfter(key.current, modRevision - 1).count;
@@ -240,7 +240,7 @@ export class Choices {
   /** Whether the candidate has a write left over after the later needs of its key. */
   #isSpare(candidate: CandidateWrite, key: Key, revision: number): boolean {
     if (!isUnconditional(candidate)) return true;
-    const own = this.#clues.candidates.byKey.get(key)?.filter(isUnconditional) ?? [];
+    const own = this.#gaps.candidates.byKey.get(key)?.filter(isUnconditional) ?? [];
     const isDelete = candidate.puts.length === 0;
     const sameKind = own.filter((one) => (one.puts.length === 0) === isDelete);
     if (!this.#hasSurplus(sameKind, key, revision, (need) => need.isDelete === isDelete)) return false;
@@ -262,7 +262,7 @@ export class Choices {
     revision: number,
     serves: (need: KeyTimeline["needs"][number]) => boolean,
   ): boolean {
-    const { timelines, clock } = this.#clues;
+    const { timelines, clock } = this.#gaps;
     const needs = timelines.get(key)?.needs ?? [];
     const first = partitionPoint(needs, ({ to }) => to < revision);
     let needed = 1;
@@ -285,7 +285,7 @@ export class Choices {
    * `#isSpare`, this is certain, and saves backtracking from a need that may be thousands of revisions later.
    */
   #starves(candidate: CandidateWrite, change: KeyChange, changes: readonly KeyChange[]): boolean {
-    const { timelines, candidates, clock } = this.#clues;
+    const { timelines, candidates, clock } = this.#gaps;
     const { key, modRevision } = change;
     const timeline = timelines.get(key);
     if (timeline === undefined || changes.findLast((one) => one.key === key) !== change) return false;
@@ -310,18 +310,19 @@ export class Choices {
 
   /** The candidate's changes as the write of `revision`, or null if it cannot be that write. */
   #fit(candidate: CandidateWrite, revision: number, trustsWatches: boolean): readonly KeyChange[] | null {
-    const { clock, gaps, timelines, evidence, leases } = this.#clues;
+    const { clock, observed, timelines, history, leases } = this.#gaps;
     if ((candidate.onlyAt || revision) !== revision || !candidate.isAvailable(clock.deadlineNs(revision))) return null;
     this.tries++;
-    const changes = candidate.changesAt(evidence, revision);
+    const changes = candidate.changesAt(history, revision);
     if (changes.length === 0) return null;
-    if (!(gaps.pins.get(revision) ?? []).every((pin) => changes.some((change) => fulfils(change, pin)))) return null;
+    if (!(observed.pins.get(revision) ?? []).every((pin) => changes.some((change) => fulfils(change, pin))))
+      return null;
     const ended = typeof candidate.action === "string" ? leases.get(candidate.action) : undefined;
     if (ended !== undefined && ended.grants <= 1 && ended.lastPut > revision) return null;
     const last = new Map<Key, KeyChange>(changes.map((change) => [change.key, change]));
     for (const change of last.values())
-      if (this.#clues.isOnDeadLease(change) || timelines.get(change.key)?.allows(change) === false) return null;
-    return trustsWatches && changes.some((change) => gaps.isUndelivered(change)) ? null : changes;
+      if (this.#gaps.isOnDeadLease(change) || timelines.get(change.key)?.allows(change) === false) return null;
+    return trustsWatches && changes.some((change) => observed.isUndelivered(change)) ? null : changes;
   }
 }
 

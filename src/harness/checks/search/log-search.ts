@@ -1,14 +1,14 @@
 /**
  * Establishes the store's log. Acknowledged writes have their revisions. The gaps between them are filled in order, and
- * where the clues leave a choice, a depth-first search finds writes that fit all responses.
+ * where the responses leave a choice, a depth-first search finds writes that fit all responses.
  */
 import { partitionPoint } from "../../../base/partition-point.ts";
-import { Execution } from "../model/execute.ts";
-import type { Key } from "../model/store.ts";
 import type { Budget } from "../budget.ts";
 import type { CandidateWrite } from "../gaps/candidates.ts";
+import type { Gaps } from "../gaps/gaps.ts";
+import { Execution } from "../model/execute.ts";
+import type { Key } from "../model/store.ts";
 import { type Choice, Choices } from "./choices.ts";
-import type { GapConstraints } from "../gaps/gaps.ts";
 import { bestGuess, type Unexplained } from "./unexplained.ts";
 
 /** A response that depends on the choices, and that the log must explain once it has reached `revision`. */
@@ -58,7 +58,7 @@ export class LogSearch {
   /** True if the search tried every choice in vain, which proves a violation. */
   isRefuted = false;
   readonly #choices: Choices;
-  readonly #clues: GapConstraints;
+  readonly #gaps: Gaps;
   readonly #options: SearchOptions;
   #stack: { readonly revision: number; readonly choices: Iterator<Choice>; isSwapped?: boolean }[] = [];
   /** Whether the stack holds every choice so far. */
@@ -73,16 +73,16 @@ export class LogSearch {
   #nextConstraint = 0;
   #steps = 0;
 
-  constructor(clues: GapConstraints, options: SearchOptions) {
-    this.#clues = clues;
+  constructor(gaps: Gaps, options: SearchOptions) {
+    this.#gaps = gaps;
     this.#options = options;
-    this.#choices = new Choices(clues);
-    this.#revision = clues.evidence.initialRevision + 1;
+    this.#choices = new Choices(gaps);
+    this.#revision = gaps.history.initialRevision + 1;
   }
 
-  /** Fills the evidence's store. The log is complete even if it does not explain every response. */
+  /** Fills the history's store. The log is complete even if it does not explain every response. */
   run(): void {
-    const { evidence, clock } = this.#clues;
+    const { history, clock } = this.#gaps;
     for (;;) {
       // Constraints are checked between revisions: position 2r is the write of revision r, and 2r + 1 its constraints.
       const revision = this.#revision;
@@ -92,7 +92,7 @@ export class LogSearch {
       }
       if (this.#conflict !== null && 2 * revision > this.#conflict.position) this.#conflict = null;
       if (revision > clock.lastRevision) return;
-      const writer = evidence.writerOf(revision);
+      const writer = history.writerOf(revision);
       if (writer >= 0) this.#applyAcknowledged(writer);
       else if (!this.#fillGap()) this.#backtrack(2 * revision);
     }
@@ -103,32 +103,32 @@ export class LogSearch {
   }
 
   #applyAcknowledged(writer: number): void {
-    const { evidence } = this.#clues;
-    const { operations, store } = evidence;
+    const { history } = this.#gaps;
+    const { operations, store } = history;
     const revision = this.#revision++;
     if (this.#conflict !== null) this.#steps++;
     if (writer >= operations.length) {
-      const { call, result } = evidence.call(writer);
+      const { call, result } = history.call(writer);
       if (call !== null && result !== null)
         for (const change of new Execution(store, revision - 1, writer, call, result).changes) store.append(change);
       return;
     }
-    const key = evidence.keyOf(operations.key.get(writer));
+    const key = history.keyOf(operations.key.get(writer));
     const deletes = operations.isDelete(writer) || (operations.recreatesKey(writer) && key.current !== null);
     if (deletes) store.append(key.deletion(revision, writer));
     if (operations.isDelete(writer)) return;
-    const value = evidence.valueOf(operations.value.get(writer));
+    const value = history.valueOf(operations.value.get(writer));
     store.append(key.put(key.current, revision, value, operations.lease(writer), writer));
   }
 
   /** Returns false if there is no choice and backtracking may help. */
   #fillGap(): boolean {
-    const { evidence } = this.#clues;
+    const { history } = this.#gaps;
     const revision = this.#revision;
     const scripted = this.#script.get(revision);
     this.#script.delete(revision);
     if (scripted !== undefined)
-      return this.#apply({ candidate: scripted, changes: scripted?.changesAt(evidence, revision) ?? [] });
+      return this.#apply({ candidate: scripted, changes: scripted?.changesAt(history, revision) ?? [] });
     const surplus = this.#surplus(revision);
     const choices = this.#choices.at(revision);
     const first = surplus > 0 ? null : choices.next();
@@ -138,11 +138,11 @@ export class LogSearch {
       if (this.#stack.length > 2 * DEPTH_MAX) this.#forget(DEPTH_MAX);
       return this.#apply(first.value);
     }
-    if (surplus > 0 && this.#clues.hasOtherWriters) {
+    if (surplus > 0 && this.#gaps.hasOtherWriters) {
       this.#revision += surplus;
       return true;
     }
-    const gap = bestGuess(this.#clues, this.#choices, revision, Math.max(surplus, 1));
+    const gap = bestGuess(this.#gaps, this.#choices, revision, Math.max(surplus, 1));
     const isHopeless = this.#options.isHopeless(gap);
     if (!isHopeless && 2 * revision > this.#acceptedUntil) return false;
     this.#forget(0);
@@ -151,8 +151,7 @@ export class LogSearch {
     const isBaseless = gap.why === "undelivered" && !isHopeless && !this.isRefuted;
     const guess: Unexplained = isBaseless ? { ...gap, why: "empty", candidate: null, changes: [] } : gap;
     if (!isHopeless)
-      for (const { key } of guess.changes)
-        this.#clues.guessedFrom.set(key, this.#clues.guessedFrom.get(key) ?? revision);
+      for (const { key } of guess.changes) this.#gaps.guessedFrom.set(key, this.#gaps.guessedFrom.get(key) ?? revision);
     this.unexplained.set(revision, { ...guess, isProven: isHopeless });
     this.#apply(guess);
     this.#revision = revision + gap.count;
@@ -161,17 +160,17 @@ export class LogSearch {
 
   /** How many gaps from `revision` on cannot be the history's writes, because more follow in a row than it has. */
   #surplus(revision: number): number {
-    const { evidence, gaps, clock, candidates } = this.#clues;
+    const { history, observed, clock, candidates } = this.#gaps;
     const next = Math.min(
-      evidence.writeRevisions[evidence.writesThrough(revision)] ?? clock.lastRevision + 1,
-      gaps.pinned[gaps.pinnedThrough(revision - 1)] ?? Number.POSITIVE_INFINITY,
+      history.writeRevisions[history.writesThrough(revision)] ?? clock.lastRevision + 1,
+      observed.pinned[observed.pinnedThrough(revision - 1)] ?? Number.POSITIVE_INFINITY,
       (this.#options.constraints[this.#nextConstraint]?.revision ?? Number.POSITIVE_INFINITY) + 1,
     );
     return Math.max(0, next - revision - candidates.startsNs.length);
   }
 
   #apply({ candidate, changes }: Choice): true {
-    for (const change of changes) this.#clues.evidence.store.append(change);
+    for (const change of changes) this.#gaps.history.store.append(change);
     candidate?.revisions.push(this.#revision);
     if (candidate !== null || this.#stack.length > 0)
       this.#path = { revision: this.#revision, candidate, before: this.#path };
@@ -246,8 +245,8 @@ export class LogSearch {
     const retries = this.#retries.get(position) ?? 0;
     const constraint = position % 2 === 1 ? this.#options.constraints[this.#nextConstraint] : undefined;
     const { subject } = constraint ?? {};
-    const { evidence, clock } = this.#clues;
-    const lastWrite = evidence.writeRevisions[evidence.writesThrough(this.#revision) - 1] ?? 0;
+    const { history, clock } = this.#gaps;
+    const lastWrite = history.writeRevisions[history.writesThrough(this.#revision) - 1] ?? 0;
     const first =
       subject === undefined
         ? Math.max(
@@ -262,7 +261,7 @@ export class LogSearch {
     if (revision === undefined || retries >= RETRIES_MAX || (constraint !== undefined && subject === undefined))
       return false;
     this.#retries.set(position, subject === undefined && first === 0 ? RETRIES_MAX : retries + 1);
-    const nextWrite = evidence.writeRevisions[evidence.writesThrough(this.#revision)] ?? clock.lastRevision;
+    const nextWrite = history.writeRevisions[history.writesThrough(this.#revision)] ?? clock.lastRevision;
     // An unmet need is served first. A gap without a write gets one of those that earlier gaps took too soon.
     if (subject !== undefined) this.#choices.promote(subject.key, this.#revision);
     else this.#choices.postpone(revision, nextWrite);
@@ -274,7 +273,7 @@ export class LogSearch {
   #rewind(revision: number): void {
     for (; this.#path !== null && this.#path.revision >= revision; this.#path = this.#path.before)
       this.#path.candidate?.revisions.pop();
-    this.#clues.evidence.store.truncate(revision);
+    this.#gaps.history.store.truncate(revision);
     this.#revision = revision;
     this.rewinds++;
     if (this.#conflict !== null) this.#conflict.undone = Math.min(this.#conflict.undone, revision);

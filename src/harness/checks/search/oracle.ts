@@ -1,34 +1,33 @@
-/** Answers whether a response fits the log as it stands, and whether a misfit proves anything. */
+/** Tells whether a response fits the log as it stands, and turns the responses into the constraints of the search. */
 import type { Call, CallResult } from "../../model/calls.ts";
-import type { RunHistory } from "../kind.ts";
-import { rangesOf } from "../index/calls.ts";
-import { Prover } from "./prover.ts";
-import { GapConstraints } from "../gaps/gaps.ts";
-import { HistoryIndex } from "../index/history.ts";
-import { keysOfOthers } from "../gaps/outside.ts";
-import type { Constraint } from "./log-search.ts";
+import type { Gaps } from "../gaps/gaps.ts";
 import { holds } from "../gaps/key-timeline.ts";
+import { keysOfOthers } from "../gaps/outside.ts";
+import { rangesOf } from "../index/calls.ts";
+import type { IndexedHistory } from "../index/history.ts";
 import { type Difference, ResponseComparison, wrongField } from "../model/difference.ts";
 import { Execution } from "../model/execute.ts";
 import type { Key, KeyChange } from "../model/store.ts";
+import type { Constraint } from "./log-search.ts";
+import type { Prover } from "./prover.ts";
 
 export class Oracle {
-  readonly evidence: HistoryIndex;
-  readonly clues: GapConstraints;
-  readonly certainty: Prover;
+  readonly history: IndexedHistory;
+  readonly gaps: Gaps;
+  readonly prover: Prover;
   /** The keys that other clients changed, which the model cannot follow, and whether the history puts them too. */
   readonly sharedKeys: ReadonlyMap<Key, boolean>;
 
-  constructor(history: RunHistory) {
-    this.evidence = new HistoryIndex(history);
-    this.clues = new GapConstraints(this.evidence);
-    this.certainty = new Prover(this.clues);
-    this.sharedKeys = keysOfOthers(this.evidence, this.clues.gaps);
+  constructor(gaps: Gaps, prover: Prover) {
+    this.history = gaps.history;
+    this.gaps = gaps;
+    this.prover = prover;
+    this.sharedKeys = keysOfOthers(gaps.history, gaps.observed);
   }
 
   /** The revision at which request `i` was executed: the one before its own if it wrote. */
   executedAt(i: number): number {
-    return this.evidence.revision(i) - (this.evidence.role(i) === "write" ? 1 : 0);
+    return this.history.revision(i) - (this.history.claim(i) === "write" ? 1 : 0);
   }
 
   /** The first difference between the response to request `i` and the model's, or null. */
@@ -38,7 +37,7 @@ export class Oracle {
     result: CallResult,
     matched: (change: KeyChange) => void = () => {},
   ): Difference | null {
-    const { store } = this.evidence;
+    const { store } = this.history;
     const revision = this.executedAt(i);
     const {
       expected,
@@ -50,7 +49,7 @@ export class Oracle {
 
   /** Whether keys that the model cannot know may account for a difference in the response to request `i`. */
   isExcused(difference: Difference, call: Call, i: number): boolean {
-    const { store, initialRevision } = this.evidence;
+    const { store, initialRevision } = this.history;
     if (difference.kind === "field" && difference.isMalformed) return false;
     if (difference.kind === "state" && (difference.got?.modRevision ?? 0) > difference.revision) return false;
     const revision = this.executedAt(i);
@@ -59,15 +58,15 @@ export class Oracle {
         return initialRevision > 1;
       const keys = store.keysIn(range);
       if (keys.some((key) => this.sharedKeys.has(key))) return true;
-      if (!this.clues.mayHaveOldKeys || difference.kind === "state") return false;
+      if (!this.gaps.mayHaveOldKeys || difference.kind === "state") return false;
       return Boolean(range.rangeEnd) || keys.some((key) => key.lastChange(revision) === null);
     });
   }
 
   /** The responses that a choice for a gap can make wrong. One that is wrong in any case is no constraint. */
   constraints(): Constraint[] {
-    const { evidence, certainty, clues } = this;
-    const { timelines } = clues;
+    const { history, prover, gaps } = this;
+    const { timelines } = gaps;
     const constraints: Constraint[] = [];
     // Every choice keeps the facts about its keys possible, so only the writes that those need can be left undone.
     for (const [key, timeline] of timelines)
@@ -79,20 +78,20 @@ export class Oracle {
             : [0, Number.POSITIVE_INFINITY].includes(timeline.needAfter(key.at(to), to).count);
         if (from < to) constraints.push({ revision: to, subject: { key, since: from }, isMet });
       }
-    for (const [at, { call, result, revision }] of timelines.size === 0 ? [] : evidence.entries.entries()) {
+    for (const [at, { call, result, revision }] of timelines.size === 0 ? [] : history.entries.entries()) {
       if (call === null || result === null) continue;
-      const keys = rangesOf(call).flatMap((range) => evidence.store.keysIn(range));
+      const keys = rangesOf(call).flatMap((range) => history.store.keysIn(range));
       if (!keys.some((key) => timelines.has(key)) || keys.some((key) => this.sharedKeys.has(key))) continue;
-      const i = evidence.operations.length + at;
+      const i = history.operations.length + at;
       const isMet = (): boolean => {
         const difference = this.difference(i, call, result);
         return (
           difference === null ||
           this.isExcused(difference, call, i) ||
-          certainty.proves(difference, call, this.executedAt(i))
+          prover.proves(difference, call, this.executedAt(i))
         );
       };
-      if (revision > evidence.initialRevision) constraints.push({ revision, isMet });
+      if (revision > history.initialRevision) constraints.push({ revision, isMet });
     }
     return constraints.sort((a, b) => a.revision - b.revision);
   }

@@ -4,35 +4,35 @@
  */
 import { partitionPoint } from "../../../base/partition-point.ts";
 import type { Call } from "../../model/calls.ts";
+import type { CandidateWrite } from "../gaps/candidates.ts";
+import type { Gaps } from "../gaps/gaps.ts";
+import { comparisons, rangesOf } from "../index/calls.ts";
 import type { Difference } from "../model/difference.ts";
 import { type Key, UNKNOWN } from "../model/store.ts";
-import { comparisons, rangesOf } from "../index/calls.ts";
-import type { CandidateWrite } from "../gaps/candidates.ts";
-import type { GapConstraints } from "../gaps/gaps.ts";
 import type { Unexplained } from "./unexplained.ts";
 
 export class Prover {
-  readonly #clues: GapConstraints;
+  readonly #gaps: Gaps;
 
-  constructor(clues: GapConstraints) {
-    this.#clues = clues;
+  constructor(gaps: Gaps) {
+    this.#gaps = gaps;
   }
 
   /** Whether every log that explains the other responses gives the key the same state at `revision`. */
   isCertain(key: Key, revision: number): boolean {
-    const { timelines, evidence, gaps, candidates, clock } = this.#clues;
-    if ((this.#clues.guessedFrom.get(key) ?? Number.POSITIVE_INFINITY) <= revision) return false;
+    const { timelines, history, observed, candidates, clock } = this.#gaps;
+    if ((this.#gaps.guessedFrom.get(key) ?? Number.POSITIVE_INFINITY) <= revision) return false;
     const timeline = timelines.get(key);
     if (timeline === undefined) return true;
     const deadlineNs = clock.deadlineNs(revision);
     if (!candidates.byKey.get(key)?.some(({ startsNs }) => (startsNs[0] as number) <= deadlineNs)) return true;
-    const since = timeline.lastConfirmed(revision) ?? evidence.initialRevision;
+    const since = timeline.lastConfirmed(revision) ?? history.initialRevision;
     const isWatched = (first: number, last: number): boolean =>
-      gaps.isWatched(key, false, first, last) && gaps.isWatched(key, true, first, last);
+      observed.isWatched(key, false, first, last) && observed.isWatched(key, true, first, last);
     if (isWatched(since + 1, revision)) return true;
-    if (this.#clues.openBetween(since, revision) > 0) return false;
-    return gaps.pinned.slice(gaps.pinnedThrough(since), gaps.pinnedThrough(revision)).every((gap) => {
-      const own = gaps.pins.get(gap)?.findLast((pin) => pin.key === key);
+    if (this.#gaps.openBetween(since, revision) > 0) return false;
+    return observed.pinned.slice(observed.pinnedThrough(since), observed.pinnedThrough(revision)).every((gap) => {
+      const own = observed.pins.get(gap)?.findLast((pin) => pin.key === key);
       if (own !== undefined) return own.kind === "delete" || own.value !== UNKNOWN;
       const reserved = candidates.reserved.get(gap);
       if (reserved !== undefined) return !reserved.puts.includes(key) && !reserved.deletes.includes(key);
@@ -47,7 +47,7 @@ export class Prover {
 
   /** Whether the responses about `key` at `revision` contradict others, whatever the gaps contain. */
   isRefuted(key: Key, revision: number): boolean {
-    return this.#clues.timelines.get(key)?.isRefutedAt(revision) === true;
+    return this.#gaps.timelines.get(key)?.isRefutedAt(revision) === true;
   }
 
   /** Whether `difference` in the response to `call`, executed at `revision`, is certainly wrong. */
@@ -63,21 +63,21 @@ export class Prover {
     const ranges = difference.kind === "branch" ? difference.txn.compare : rangesOf(call);
     return ranges.every((range) => {
       const at = ("revision" in range && (range.revision as number)) || revision;
-      return this.#clues.evidence.store.keysIn(range).every((key) => this.isCertain(key, at));
+      return this.#gaps.history.store.keysIn(range).every((key) => this.isCertain(key, at));
     });
   }
 
   /** Whether no choice for earlier gaps can give this gap a write. The log must end just before it. */
   isHopeless(gap: Unexplained): boolean {
-    const { evidence, candidates, gaps, clock, timelines } = this.#clues;
+    const { history, candidates, observed, clock, timelines } = this.#gaps;
     const { revision, count, why } = gap;
     const last = revision + count - 1;
     const started = partitionPoint(candidates.startsNs, (ns) => ns <= clock.deadlineNs(last));
-    if (!this.#clues.hasOtherWriters && evidence.gapsBetween(evidence.initialRevision, last) > started) return true;
-    const pins = gaps.pins.get(revision);
+    if (!this.#gaps.hasOtherWriters && history.gapsBetween(history.initialRevision, last) > started) return true;
+    const pins = observed.pins.get(revision);
     if (pins === undefined) {
       const isWatched = (key: Key): boolean =>
-        [false, true].every((kind) => gaps.isWatched(key, kind, revision, revision));
+        [false, true].every((kind) => observed.isWatched(key, kind, revision, revision));
       return [...timelines.keys()].every(isWatched) || this.#exceedsVersions(revision);
     }
     const reserved = candidates.reserved.get(revision);
@@ -88,13 +88,13 @@ export class Prover {
   }
 
   #behavesCertainly(candidate: CandidateWrite, revision: number): boolean {
-    const { evidence, leases } = this.#clues;
+    const { history, leases } = this.#gaps;
     const { action, puts, deletes, used, onlyAt } = candidate;
     if (onlyAt !== 0 && onlyAt !== revision) return true;
     const compared =
-      typeof action === "string" ? [] : comparisons(action).flatMap((range) => evidence.store.keysIn(range));
+      typeof action === "string" ? [] : comparisons(action).flatMap((range) => history.store.keysIn(range));
     const isLeased = [...leases.values()].some(({ keys }) => puts.some((key) => keys.has(key)));
-    const isUsedByChoice = used > 0 && candidate.changesAt(evidence, revision).length > 0;
+    const isUsedByChoice = used > 0 && candidate.changesAt(history, revision).length > 0;
     return (
       !isLeased &&
       !isUsedByChoice &&
@@ -105,11 +105,11 @@ export class Prover {
   /** Whether the versions of all keys account for fewer writes around `revision` than there are gaps. */
   #exceedsVersions(revision: number): boolean {
     let [from, to, writes] = [0, Number.POSITIVE_INFINITY, 0];
-    for (const timeline of this.#clues.timelines.values()) {
+    for (const timeline of this.#gaps.timelines.values()) {
       const need = timeline.plannedAt(revision);
       if (!need.isExact) return false;
       [from, to, writes] = [Math.max(from, need.from), Math.min(to, need.to), writes + need.count];
     }
-    return this.#clues.openBetween(from, to) > writes;
+    return this.#gaps.openBetween(from, to) > writes;
   }
 }

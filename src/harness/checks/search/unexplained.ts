@@ -1,8 +1,9 @@
 /** The best guess for a gap that no write can fill, so that the rest of the history can still be checked. */
+
+import type { Gaps } from "../gaps/gaps.ts";
+import { fulfils } from "../gaps/observed.ts";
 import { NO_WRITER } from "../model/store.ts";
 import type { Choice, Choices } from "./choices.ts";
-import type { GapConstraints } from "../gaps/gaps.ts";
-import { fulfils } from "../gaps/observed.ts";
 
 export interface Unexplained extends Choice {
   /** The first of `count` consecutive gaps. */
@@ -20,18 +21,18 @@ export interface Unexplained extends Choice {
 }
 
 /** The log must end just before `revision`. */
-export function bestGuess(clues: GapConstraints, choices: Choices, revision: number, count: number): Unexplained {
-  const { gaps, candidates, evidence, clock } = clues;
+export function bestGuess(gaps: Gaps, choices: Choices, revision: number, count: number): Unexplained {
+  const { observed, candidates, history, clock } = gaps;
   const gap = { revision, count, candidate: null, changes: [] };
-  const [undelivered] = count > 1 || evidence.sessions.length === 0 ? [] : choices.at(revision, false);
-  if (undelivered?.changes.some((change) => gaps.isUndelivered(change)))
+  const [undelivered] = count > 1 || history.sessions.length === 0 ? [] : choices.at(revision, false);
+  if (undelivered?.changes.some((change) => observed.isUndelivered(change)))
     return { ...gap, ...undelivered, why: "undelivered" };
-  const pins = gaps.pins.get(revision) ?? [];
+  const pins = observed.pins.get(revision) ?? [];
   if (pins.length === 0) return { ...gap, why: "empty" };
   const reserved = candidates.reserved.get(revision);
   const deadlineNs = clock.deadlineNs(revision);
   const matching = (reserved === undefined ? pins.flatMap(({ key }) => candidates.byKey.get(key) ?? []) : [reserved])
-    .map((candidate) => ({ candidate, changes: candidate.changesAt(evidence, revision) }))
+    .map((candidate) => ({ candidate, changes: candidate.changesAt(history, revision) }))
     .filter(({ changes }) => pins.some((pin) => changes.some((change) => fulfils(change, { ...pin, lease: null }))));
   const available = matching.find(({ candidate }) => candidate.isAvailable(deadlineNs));
   if (available !== undefined) return { ...gap, ...available, why: "inexact" };

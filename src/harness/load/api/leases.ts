@@ -1,8 +1,8 @@
 /** The leases of the `api` workload, to which its puts attach keys. */
 import { Prng } from "../../../base/prng.ts";
 import type { LeaseRecord } from "../../model/history.ts";
-import { leaseName } from "../leases.ts";
 import type { Pauses } from "../pause.ts";
+import { leaseName } from "../values.ts";
 import type { ApiClient } from "./client.ts";
 import type { ApiSpace } from "./space.ts";
 

@@ -1,6 +1,7 @@
 /** Compares the checks with brute force on seeded cases, and shrinks and prints the cases on which they disagree. */
-import type { RunRecords } from "../../../../src/harness/checks/kind.ts";
+
 import { runChecks } from "../../../../src/harness/checks/run-checks.ts";
+import type { RunRecords } from "../../../../src/harness/history/run-history.ts";
 import type { CheckResult } from "../../../../src/harness/model/verdict.ts";
 import { isLegal } from "./brute-force.ts";
 import { FAMILIES, type Family } from "./cases.ts";
