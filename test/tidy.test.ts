@@ -509,6 +509,23 @@ test("every import between modules is allowed by MAY_IMPORT", () => {
   assert.deepEqual(wrong, []);
 });
 
+/** The layers of the checker, lowest first. docs/internals/checker.md explains them. */
+const CHECKER_LAYERS = ["model", "index", "gaps", "search", "replay"];
+
+test("no layer of the checker imports a higher one", () => {
+  const layerOf = (path: string): number =>
+    CHECKER_LAYERS.findIndex((layer) => path.startsWith(`src/harness/checks/${layer}/`));
+  assert.equal(new Set(files.map(({ path }) => layerOf(path))).size, CHECKER_LAYERS.length + 1);
+  const wrong = files
+    .filter(({ path }) => layerOf(path) >= 0)
+    .flatMap((file) =>
+      file.imports
+        .filter((specifier) => layerOf(target(file, specifier)) > layerOf(file.path))
+        .map((specifier) => `${file.path} imports ${specifier}`),
+    );
+  assert.deepEqual(wrong, []);
+});
+
 /** Restricts imports of npm packages and Node built-ins, which keeps the server's core and the checks free of I/O. */
 const EXTERNAL_IMPORTS: readonly { readonly modules: RegExp; readonly allowed: RegExp }[] = [
   { modules: /^src\/(base|proto|client|grpc)$/, allowed: /^$/ },

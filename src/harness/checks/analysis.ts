@@ -1,6 +1,6 @@
 /**
  * Checks a history against the reference model once, and gives each of the model's checks its share of the result. It
- * runs the layers in order: index/, gaps/, search/ and replay/.
+ * runs the layers in order: index/, gaps/, search/ and replay/. docs/internals/checker.md explains them.
  */
 
 import type { RunHistory } from "../history/run-history.ts";
