@@ -153,9 +153,13 @@ function* proclaimedValues(attempts: Attempts, queue: readonly LockRecord[]): It
   }
 }
 
-/** A Campaign writes its key before it waits, so it has done so even if its lease expired and it was not elected. */
+/**
+ * A Campaign writes its key before it waits, and can be rejected afterwards: its lease or token expires, or its watch
+ * is compacted. It certainly wrote nothing only if it was not sent, or the put found no lease.
+ */
 function mayHaveWritten({ action, outcome }: LockRecord): boolean {
-  return outcome.kind !== "failed" || (action === "campaign" && outcome.reason.endsWith("election: not leader"));
+  if (outcome.kind !== "failed") return true;
+  return action === "campaign" && !/^not connected$|requested lease not found$/.test(outcome.reason);
 }
 
 /**

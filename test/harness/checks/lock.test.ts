@@ -219,6 +219,12 @@ test("a candidate whose lease expired before its Campaign returned may have been
     value: "c3/0",
     outcome: { kind: "failed", reason },
   });
-  assert.deepEqual(inElection(refused("unknown: election: not leader"), observed(15, head)), []);
-  assert.deepEqual(inElection(refused("not connected"), observed(15, head)), ["wrong leader value"]);
+  const whileWaiting = [
+    "unknown: election: not leader",
+    "out of range: etcdserver: mvcc: required revision has been compacted",
+    "unauthenticated: etcdserver: invalid auth token",
+  ];
+  for (const reason of whileWaiting) assert.deepEqual(inElection(refused(reason), observed(15, head)), [], reason);
+  for (const reason of ["not connected", "not found: etcdserver: requested lease not found"])
+    assert.deepEqual(inElection(refused(reason), observed(15, head)), ["wrong leader value"], reason);
 });
