@@ -366,7 +366,6 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
   ],
   "src/harness/run": [
     "src/harness/runtimes",
-    "src/client/node.ts",
     "src/harness/plugins",
     "src/harness/registry.ts",
     "src/harness/host",

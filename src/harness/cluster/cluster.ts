@@ -44,6 +44,11 @@ export interface SpareMember extends Pick<ClusterMember, "name" | "clientEndpoin
   readonly peerUrl: string;
 }
 
+/** The current member with this name. Undefined if there is none, as for a spare that has left. */
+export function memberOf({ members }: Pick<Cluster, "members">, member: string): ClusterMember | undefined {
+  return members.find(({ name }) => name === member);
+}
+
 /** Whether `member` currently belongs to the cluster. */
 export function isMember({ members }: Pick<Cluster, "members">, member: string): boolean {
   return members.some(({ name }) => name === member);

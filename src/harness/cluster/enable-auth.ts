@@ -1,9 +1,7 @@
 /** Enables authentication on a newly launched cluster. */
 import type { Prng } from "../../base/prng.ts";
-import { EtcdClient } from "../../client/client.ts";
-import { nodeClock } from "../../env/node/clock.ts";
-import { nodeStreams } from "../../env/node/streams.ts";
 import { PermissionType } from "../../proto/gen/authpb.ts";
+import { clientOf } from "./client.ts";
 import { type Cluster, LaunchError } from "./cluster.ts";
 import { clientUser, type Logins, PASSWORD, ROOT } from "./credentials.ts";
 
@@ -20,12 +18,8 @@ export async function enableAuth(
   { clients }: Logins,
   prng: Prng,
 ): Promise<void> {
-  const client = new EtcdClient({
-    endpoints: members.map(({ directClientEndpoint }) => directClientEndpoint),
-    network: nodeStreams,
-    clock: nodeClock,
-    prng: prng.fork(),
-  });
+  const endpoints = members.map(({ directClientEndpoint }) => directClientEndpoint);
+  const client = clientOf(endpoints, { prng: prng.fork() });
   const { auth } = client;
   try {
     await auth.addRole(CLIENTS);

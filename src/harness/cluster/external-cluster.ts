@@ -2,7 +2,7 @@
 
 import { assert } from "../../base/assert.ts";
 import type { Prng } from "../../base/prng.ts";
-import { EtcdClient } from "../../client/client.ts";
+import type { EtcdClient } from "../../client/client.ts";
 import type { Credentials } from "../../client/credentials.ts";
 import { Login } from "../../client/login.ts";
 import { compare, op } from "../../client/txn.ts";
@@ -14,6 +14,7 @@ import type { StreamNetwork } from "../../env/streams.ts";
 import type { Member, StatusResponse } from "../../proto/gen/etcdserverpb.ts";
 import { declares, type HasTraits, traitsOf } from "../model/store-traits.ts";
 import { TargetError } from "../targets/target.ts";
+import { clientOf } from "./client.ts";
 import type { Cluster, ClusterMember, LaunchedCluster } from "./cluster.ts";
 import type { Logins } from "./credentials.ts";
 import { ProbedCluster } from "./probed-cluster.ts";
@@ -48,15 +49,15 @@ export async function connectEndpoints(
   options: EndpointsOptions,
   create: (connected: Connected) => ExternalCluster = (connected) => new ExternalCluster(connected),
 ): Promise<ExternalCluster> {
-  const { endpoints, prng } = options;
+  const { endpoints, tls, prng } = options;
   const login = options.user === undefined ? undefined : new Login(options.user);
-  const network = endpoints.some((endpoint) => endpoint.startsWith("https:")) ? tlsStreams(options.tls) : nodeStreams;
+  const network = endpoints.some((endpoint) => endpoint.startsWith("https:")) ? tlsStreams(tls) : nodeStreams;
   const statuses: StatusResponse[] = [];
   for (const endpoint of endpoints) {
     // Send the status requests one at a time: a round-robin balancer shows different members only if no other
     // connection comes between.
     const seen: StatusResponse[] = [];
-    for (let i = 0; i < STATUS_REQUESTS; i++) seen.push(await fetchStatus(endpoint, network, prng, login));
+    for (let i = 0; i < STATUS_REQUESTS; i++) seen.push(await fetchStatus(endpoint, tls, prng, login));
     const [first] = seen as [StatusResponse];
     const hasOwnId = Boolean(first.header?.memberId) && !declares(options, "backend-member-ids");
     if (hasOwnId && seen.some((each) => each.header?.memberId !== first.header?.memberId))
@@ -69,11 +70,8 @@ export async function connectEndpoints(
       throw new TargetError(`${endpoint} and ${endpoints[0]} belong to different clusters`);
     statuses.push(first);
   }
-  const client = new EtcdClient({
-    endpoints,
-    network,
-    secureNetwork: network,
-    clock: nodeClock,
+  const client = clientOf(endpoints, {
+    tls,
     prng: prng.fork(),
     timeoutMs: STATUS_TIMEOUT_MS,
     healthChecks: false,
@@ -93,15 +91,12 @@ export async function connectEndpoints(
 
 async function fetchStatus(
   endpoint: string,
-  network: StreamNetwork,
+  tls: TlsOptions,
   prng: Prng,
   user: Login | undefined,
 ): Promise<StatusResponse> {
-  const client = new EtcdClient({
-    endpoints: [endpoint],
-    network,
-    secureNetwork: network,
-    clock: nodeClock,
+  const client = clientOf([endpoint], {
+    tls,
     prng: prng.fork(),
     timeoutMs: STATUS_TIMEOUT_MS,
     dialTimeoutMs: STATUS_TIMEOUT_MS,

@@ -1,14 +1,13 @@
 /** Status, health and metrics queries to a single member. */
 
 import type { Prng } from "../../base/prng.ts";
-import { EtcdClient } from "../../client/client.ts";
+import type { EtcdClient } from "../../client/client.ts";
 import type { Login } from "../../client/login.ts";
 import { compare, op } from "../../client/txn.ts";
-import { nodeClock } from "../../env/node/clock.ts";
-import { nodeStreams } from "../../env/node/streams.ts";
-import { type TlsOptions, tlsStreams } from "../../env/node/streams-tls.ts";
+import type { TlsOptions } from "../../env/node/streams-tls.ts";
 import type { HashKVResponse, TxnRequest } from "../../proto/gen/etcdserverpb.ts";
 import type { Profile } from "../model/store-traits.ts";
+import { clientOf } from "./client.ts";
 import { MemberHttp } from "./member-http.ts";
 import { parseScrape, SCRAPE_PATH, type Scrape } from "./scrape.ts";
 
@@ -170,14 +169,6 @@ export class MemberProbe {
   }
 
   #connect(login: Login | undefined): EtcdClient {
-    return new EtcdClient({
-      endpoints: [this.#endpoint],
-      network: nodeStreams,
-      ...(this.#endpoint.startsWith("https:") ? { secureNetwork: tlsStreams(this.#tls) } : {}),
-      clock: nodeClock,
-      prng: this.#prng,
-      pinned: true,
-      user: login,
-    });
+    return clientOf([this.#endpoint], { tls: this.#tls, prng: this.#prng, pinned: true, user: login });
   }
 }

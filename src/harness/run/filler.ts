@@ -1,5 +1,7 @@
 /** Generates large writes for the faults that fill the store, when faultline is not generating load. */
-import { EtcdClient } from "../../client/node.ts";
+import { Prng } from "../../base/prng.ts";
+import type { EtcdClient } from "../../client/client.ts";
+import { clientOf } from "../cluster/client.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 
 const KEY = "faultline/filler";
@@ -22,7 +24,7 @@ export class Filler {
     this.#isBusy = true;
     const endpoints = this.#cluster.members.map((member) => member.directClientEndpoint);
     // Probes would add requests to the measured load.
-    this.#client ??= new EtcdClient({ endpoints, healthChecks: false });
+    this.#client ??= clientOf(endpoints, { prng: new Prng(0), healthChecks: false });
     void this.#client.kv
       .put({ key: KEY, value: new Uint8Array(VALUE_BYTES) })
       // Errors are expected: the goal is to fill the store.

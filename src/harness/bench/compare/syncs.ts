@@ -1,8 +1,6 @@
 /** The sync probe: whether a cluster flushes its disk before it acknowledges a put. */
 import { Prng } from "../../../base/prng.ts";
-import { EtcdClient } from "../../../client/client.ts";
-import { nodeClock } from "../../../env/node/clock.ts";
-import { nodeStreams } from "../../../env/node/streams.ts";
+import { clientOf } from "../../cluster/client.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { Plan } from "../../model/plan.ts";
 import { countsFlushes, flushedShare, flushesDone } from "./flushes.ts";
@@ -17,10 +15,7 @@ export async function syncsOf(cluster: Cluster, folder: string, plan: Plan): Pro
   // A slow server gets fewer puts: the probe takes no longer than the load.
   const untilMs = performance.now() + plan.phases.reduce((sum, { durationMs }) => sum + durationMs, 0);
   const key = new TextEncoder().encode(probeKey(plan.keys.prefix));
-  const client = new EtcdClient({
-    endpoints: [member.directClientEndpoint],
-    network: nodeStreams,
-    clock: nodeClock,
+  const client = clientOf([member.directClientEndpoint], {
     prng: new Prng(plan.seed),
     pinned: true,
     timeoutMs: plan.clients.deadlineMs,

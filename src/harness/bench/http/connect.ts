@@ -1,10 +1,7 @@
 /** Launches or connects to the cluster of the HTTP benchmark, and writes the one key that the benchmark reads. */
 import { randomBytes } from "node:crypto";
 import { Prng } from "../../../base/prng.ts";
-import { EtcdClient } from "../../../client/client.ts";
-import { nodeClock } from "../../../env/node/clock.ts";
-import { nodeStreams } from "../../../env/node/streams.ts";
-import { tlsStreams } from "../../../env/node/streams-tls.ts";
+import { clientOf } from "../../cluster/client.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import { connectEndpoints } from "../../cluster/external-cluster.ts";
 import { isExternal } from "../../model/plan.ts";
@@ -55,11 +52,8 @@ export async function openCluster(
  */
 export async function writeKey({ cluster, key }: OpenCluster, value: Buffer, { access }: BenchTarget): Promise<void> {
   for (const [index, { name, directClientEndpoint: endpoint }] of cluster.members.entries()) {
-    const client = new EtcdClient({
-      endpoints: [endpoint],
-      network: nodeStreams,
-      ...(endpoint.startsWith("https:") ? { secureNetwork: tlsStreams(access.tls) } : {}),
-      clock: nodeClock,
+    const client = clientOf([endpoint], {
+      tls: access.tls,
       prng: new Prng(index),
       timeoutMs: SETUP_TIMEOUT_MS,
       user: cluster.logins?.operator,

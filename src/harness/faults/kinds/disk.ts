@@ -5,7 +5,7 @@ import { z } from "zod";
 import { readMetrics } from "../../../client/metrics.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
-import { isMember } from "../../cluster/cluster.ts";
+import { isMember, memberOf } from "../../cluster/cluster.ts";
 import type { MemberChoice } from "../../model/plan.ts";
 import { enumWithAliases, standardValue } from "../../plan/aliases.ts";
 import { duration } from "../../plan/duration.ts";
@@ -150,8 +150,7 @@ async function revive(cluster: FaultContext["cluster"], member: string): Promise
 const slow: InjectMode = async (members, diskName, { cluster, undo, metric }, syncMs) => {
   const readAll = (): Promise<readonly (Syncs | null)[]> =>
     Promise.all(members.map((member) => readSyncs(endpointOf(cluster, member))));
-  const pidsNow = (): readonly unknown[] =>
-    members.map((member) => cluster.members.find(({ name }) => name === member)?.pid);
+  const pidsNow = (): readonly unknown[] => members.map((member) => memberOf(cluster, member)?.pid);
   const [pids, atStart] = [pidsNow(), await readAll()];
   undo(await hold(cluster, members, "slow", (member) => cluster.disks.slow(member, 0)));
   for (const member of members) await cluster.disks.slow(member, syncMs);
@@ -217,7 +216,7 @@ async function readSyncs(endpoint: string): Promise<Syncs | null> {
 }
 
 function endpointOf(cluster: FaultContext["cluster"], member: string): string {
-  return cluster.members.find(({ name }) => name === member)?.directClientEndpoint ?? "";
+  return memberOf(cluster, member)?.directClientEndpoint ?? "";
 }
 
 function sinceNs(startMs: number): number {

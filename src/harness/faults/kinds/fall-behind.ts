@@ -3,7 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import type { EtcdClient } from "../../../client/client.ts";
 import { readMetrics } from "../../../client/metrics.ts";
-import { allMemberNames, initialMemberNames, isMember } from "../../cluster/cluster.ts";
+import { allMemberNames, initialMemberNames, isMember, memberOf } from "../../cluster/cluster.ts";
 import type { MemberChoice } from "../../model/plan.ts";
 import { duration } from "../../plan/duration.ts";
 import { CATCHUP_ENTRIES_FLAG } from "../../targets/command-line.ts";
@@ -75,7 +75,7 @@ async function forceSnapshot(
 ): Promise<void> {
   const { cluster, undo, metric } = context;
   const others = initialMemberNames(cluster).filter((name) => name !== member);
-  const { directClientEndpoint = "" } = cluster.members.find(({ name }) => name === member) ?? {};
+  const { directClientEndpoint = "" } = memberOf(cluster, member) ?? {};
   const hadSnapshot = async (): Promise<boolean> =>
     ((await readMetrics(directClientEndpoint, [RECEIVED]))?.get(RECEIVED) ?? 0) > 0;
   let untilMs: number | undefined;

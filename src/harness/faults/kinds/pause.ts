@@ -1,6 +1,7 @@
 /** The fault `pause`: freezes a member, like a long GC pause or a suspended VM. */
 import { z } from "zod";
 import type { Cluster } from "../../cluster/cluster.ts";
+import { memberOf } from "../../cluster/cluster.ts";
 import type { MemberChoice } from "../../model/plan.ts";
 import type { FaultKind } from "../fault.ts";
 import { hold } from "../holds.ts";
@@ -38,7 +39,7 @@ export const PAUSE: FaultKind<{ readonly member: MemberChoice }> = {
 };
 
 function pidOf(cluster: Cluster, member: string): number | null {
-  return cluster.members.find(({ name }) => name === member)?.pid ?? null;
+  return memberOf(cluster, member)?.pid ?? null;
 }
 
 async function proveSilent(cluster: Cluster, member: string): Promise<string | null> {

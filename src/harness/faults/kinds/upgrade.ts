@@ -1,7 +1,7 @@
 /** The fault `upgrade`: a rolling upgrade or downgrade to another build. */
 
 import { z } from "zod";
-import { initialMemberNames } from "../../cluster/cluster.ts";
+import { initialMemberNames, memberOf } from "../../cluster/cluster.ts";
 import { MemberProbe } from "../../cluster/probe.ts";
 import { withKeyAliases } from "../../plan/aliases.ts";
 import type { ServerBuild } from "../../targets/target.ts";
@@ -109,7 +109,7 @@ async function switchBuild(
 
 /** The version that the member reports, bypassing its proxy. */
 async function versionOf(member: string, { cluster, prng }: FaultContext): Promise<string | null> {
-  const { directClientEndpoint = "" } = cluster.members.find(({ name }) => name === member) ?? {};
+  const { directClientEndpoint = "" } = memberOf(cluster, member) ?? {};
   const probe = new MemberProbe(directClientEndpoint, prng.fork(), { login: cluster.logins?.operator });
   const status = await probe.status().finally(() => probe.close());
   return status?.version ?? null;

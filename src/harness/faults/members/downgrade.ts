@@ -1,9 +1,9 @@
 /** Prepares a Go etcd cluster for a downgrade through the Downgrade API. */
-import { EtcdClient } from "../../../client/client.ts";
+import type { EtcdClient } from "../../../client/client.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
-import { nodeStreams } from "../../../env/node/streams.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import { DowngradeAction } from "../../../proto/gen/etcdserverpb.ts";
+import { clientOf } from "../../cluster/client.ts";
 import type { FaultContext } from "../fault.ts";
 
 /**
@@ -20,16 +20,8 @@ export async function enableDowngrade(
   version: string,
   { cluster, prng, interrupted }: Pick<FaultContext, "cluster" | "prng" | "interrupted">,
 ): Promise<void> {
-  const clients = cluster.members.map(
-    ({ directClientEndpoint }) =>
-      new EtcdClient({
-        endpoints: [directClientEndpoint],
-        network: nodeStreams,
-        clock: nodeClock,
-        prng: prng.fork(),
-        pinned: true,
-        user: cluster.logins?.operator,
-      }),
+  const clients = cluster.members.map(({ directClientEndpoint }) =>
+    clientOf([directClientEndpoint], { prng: prng.fork(), pinned: true, user: cluster.logins?.operator }),
   );
   const [first] = clients as [EtcdClient];
   const untilMs = performance.now() + READY_TIMEOUT_MS;

@@ -2,10 +2,9 @@
 
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
-import { EtcdClient } from "../../../client/client.ts";
-import { nodeClock } from "../../../env/node/clock.ts";
-import { nodeStreams } from "../../../env/node/streams.ts";
-import { tlsStreams } from "../../../env/node/streams-tls.ts";
+import type { EtcdClient } from "../../../client/client.ts";
+import { clientOf } from "../../cluster/client.ts";
+import { memberOf } from "../../cluster/cluster.ts";
 import { duration } from "../../plan/duration.ts";
 import type { ActiveFault, FaultContext } from "../fault.ts";
 
@@ -33,15 +32,12 @@ export class Operator {
 
   at(member: string): EtcdClient {
     const { cluster, prng } = this.#context;
-    const { directClientEndpoint } = cluster.members.find(({ name }) => name === member) ?? {};
+    const { directClientEndpoint } = memberOf(cluster, member) ?? {};
     if (directClientEndpoint === undefined) throw new Error(`the cluster has no member ${member}`);
     const known = this.#clients.get(member);
     if (known !== undefined) return known;
-    const client = new EtcdClient({
-      endpoints: [directClientEndpoint],
-      network: nodeStreams,
-      ...(directClientEndpoint.startsWith("https:") ? { secureNetwork: tlsStreams(cluster.tls ?? {}) } : {}),
-      clock: nodeClock,
+    const client = clientOf([directClientEndpoint], {
+      tls: cluster.tls,
       prng: prng.fork(),
       pinned: true,
       user: cluster.logins?.operator,

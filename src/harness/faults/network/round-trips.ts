@@ -1,10 +1,10 @@
 /** Measures round-trip times to members with requests that change nothing. */
 
 import type { Prng } from "../../../base/prng.ts";
-import { EtcdClient } from "../../../client/client.ts";
+import type { EtcdClient } from "../../../client/client.ts";
 import type { Login } from "../../../client/login.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
-import { nodeStreams } from "../../../env/node/streams.ts";
+import { clientOf } from "../../cluster/client.ts";
 import { noOpTxn } from "../../cluster/probe.ts";
 import type { Profile } from "../../model/store-traits.ts";
 
@@ -37,8 +37,7 @@ export async function measureRoundTrips(
   signal: AbortSignal,
 ): Promise<RoundTrips> {
   const trips = [...endpoints].map(async ([name, url]) => {
-    const options = { endpoints: [url], network: nodeStreams, clock: nodeClock, prng: prng.fork(), pinned: true };
-    const client = new EtcdClient({ ...options, user: probe.user });
+    const client = clientOf([url], { prng: prng.fork(), pinned: true, user: probe.user });
     const close = (): void => client.close();
     signal.addEventListener("abort", close, { once: true });
     try {

@@ -13,6 +13,11 @@ export interface ApiObject {
   readonly metadata: Metadata;
 }
 
+/** The path that lists the objects at `path` that match a field selector, or all of them if it is empty. */
+export function selecting(path: string, fieldSelector: string): string {
+  return `${path}?${new URLSearchParams({ fieldSelector })}`;
+}
+
 export interface List<Item> {
   readonly items: readonly Item[];
 }
