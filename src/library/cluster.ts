@@ -5,7 +5,7 @@ import { z } from "zod";
 import { waitForLeader } from "../harness/faults/members/leaders.ts";
 import type { PlanFlags, PlannedFault } from "../harness/model/plan.ts";
 import { PlanError } from "../harness/plan/error.ts";
-import { RunError } from "../harness/run/error.ts";
+import { asRunError, RunError } from "../harness/run/error.ts";
 import {
   diskNeeds,
   memberFlags,
@@ -120,7 +120,7 @@ export async function launchCluster(options: LaunchOptions = {}): Promise<TestCl
     signal: new AbortController().signal,
   }).catch((error: unknown) => {
     release();
-    throw error;
+    throw asRunError(error);
   });
   let injections = 0;
   const plan = async (fault: FaultRequest): Promise<PlannedFault> => {

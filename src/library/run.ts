@@ -14,6 +14,7 @@ import type { Verdict } from "../harness/model/verdict.ts";
 import { PlanError } from "../harness/plan/error.ts";
 import { type AccessOptions, accessOf, targetOf } from "../harness/run/access.ts";
 import { checkPath } from "../harness/run/check-path.ts";
+import { asRunError } from "../harness/run/error.ts";
 import type { Interruption } from "../harness/run/hooks.ts";
 import { type LoadedPlan, loadPlanFile, loadPlanText } from "../harness/run/plan-file.ts";
 import { runPlan } from "../harness/run/run.ts";
@@ -162,6 +163,8 @@ export async function run(source: PlanSource | LoadedPlan, options: RunOptions =
       folder: dirname(reportPath),
       report: reportPath,
     };
+  } catch (error) {
+    throw asRunError(error);
   } finally {
     release();
   }

@@ -2,6 +2,7 @@
 import type { TlsOptions } from "../../env/node/streams-tls.ts";
 import type { ProcessExit } from "../host/managed-process.ts";
 import type { ProcessUsage } from "../host/pid.ts";
+import { EnvironmentError } from "../model/exit.ts";
 import type { ServerBuild } from "../targets/target.ts";
 import type { Logins } from "./credentials.ts";
 import type { DiskFaultType, MemberDisks } from "./disk-faults.ts";
@@ -10,7 +11,7 @@ import type { HttpResponse } from "./member-http.ts";
 import type { Scrape } from "./scrape.ts";
 
 /** The cluster could not be started. The message includes the end of the failed process's log. */
-export class LaunchError extends Error {
+export class LaunchError extends EnvironmentError {
   override readonly name = "LaunchError";
 }
 

@@ -7,6 +7,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { nodeClock } from "../../env/node/clock.ts";
 import { makeDirectories } from "../../env/node/directories.ts";
 import { pollUntil } from "../../env/poll.ts";
+import { EnvironmentError } from "../model/exit.ts";
 import { descendantsOf, isRunning, type ProcessIdentity, signalEach } from "./pid.ts";
 import type { ProcessRegistry } from "./pid-registry.ts";
 
@@ -18,7 +19,7 @@ const DESCENDANTS_TIMEOUT_MS = 10_000;
 const FORCED_SIGNALS: readonly NodeJS.Signals[] = ["SIGKILL", "SIGSTOP", "SIGCONT"];
 
 /** The program does not exist, or is not executable. */
-export class SpawnError extends Error {
+export class SpawnError extends EnvironmentError {
   override readonly name = "SpawnError";
 }
 

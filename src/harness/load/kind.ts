@@ -9,6 +9,7 @@ import type { Recorder } from "../history/recorder.ts";
 import type { RecoveryFailure } from "../model/account.ts";
 import type { Capability } from "../model/capabilities.ts";
 import type { RunEvent } from "../model/events.ts";
+import { EnvironmentError } from "../model/exit.ts";
 import type { RecordCustom } from "../model/history.ts";
 import type { Profile } from "../model/store-traits.ts";
 import type { WorkloadSpec } from "../plan/workloads.ts";
@@ -18,7 +19,7 @@ import type { KvWorkload } from "./kv.ts";
 import type { Watcher } from "./watch.ts";
 
 /** The load cannot start: the cluster is unreachable, or already has keys under the run's prefix. */
-export class LoadError extends Error {
+export class LoadError extends EnvironmentError {
   override readonly name = "LoadError";
 }
 

@@ -18,5 +18,5 @@ export const EXIT = {
 /** Exit code after a signal: 128 plus the signal number, as in shells. */
 export const SIGNAL_EXITS: Readonly<Record<StopSignal, number>> = { SIGHUP: 129, SIGINT: 130, SIGTERM: 143 };
 
-/** The base of errors that end any command with their one-line message and `EXIT.environment`. */
+/** The host or the cluster lacks or forbids something. Ends any command with its message and `EXIT.environment`. */
 export class EnvironmentError extends Error {}

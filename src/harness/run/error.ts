@@ -18,6 +18,11 @@ export class RunError extends Error {
   }
 }
 
+/** For the library, whose callers know only `RunError`. Returns any other error as it is. */
+export function asRunError(error: unknown): unknown {
+  return error instanceof EnvironmentError ? new RunError(error.message, "environment") : error;
+}
+
 /** The exit code of an error that the harness throws on purpose. Returns null for any other error, which is a bug. */
 export function exitCodeOfError(error: unknown): number | null {
   if (error instanceof PlanError || error instanceof RunFileError) return EXIT.usage;

@@ -20,7 +20,6 @@ import { RunError } from "./error.ts";
 import { Filler } from "./filler.ts";
 import { checkReportsDir, makeRunFolder } from "./folder.ts";
 import { type PlanRuntimeOptions, runtimeOfPlan } from "./plan-runtime.ts";
-import { isEnvironmentError } from "./runtime.ts";
 
 export type ManagedClusterOptions = Omit<PlanRuntimeOptions, "target">;
 
@@ -76,7 +75,7 @@ export class ManagedCluster {
       return new ManagedCluster(options, cluster, folder, runtime.label);
     } catch (error) {
       if (folder !== null) clear(folder, !options.signal.aborted, options);
-      throw isEnvironmentError(error) ? new RunError(error.message, "environment") : error;
+      throw error;
     }
   }
 

@@ -42,7 +42,7 @@ import { type LoadContext, type LoadResult, runLoad } from "./load.ts";
 import { runtimeOfPlan } from "./plan-runtime.ts";
 import { Profiler, requireProfiledPhase } from "./profiler.ts";
 import { partsRequiring, refuseOutsideProfile } from "./requirements.ts";
-import { isEnvironmentError, type Runtime, type RuntimeOptions } from "./runtime.ts";
+import type { Runtime, RuntimeOptions } from "./runtime.ts";
 import { headerOf, samplesOfRun } from "./write.ts";
 import { toWriteError } from "./write-error.ts";
 
@@ -282,7 +282,6 @@ class Run {
       if (this.#folder !== "") this.#removeData();
       return new RunError("interrupted before the load started", by);
     }
-    if (isEnvironmentError(error)) return new RunError(error.message, "environment");
     return FULL_DISK.includes((error as NodeJS.ErrnoException).code ?? "")
       ? toWriteError(error, this.#folder, null)
       : error;

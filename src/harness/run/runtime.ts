@@ -1,7 +1,7 @@
 /** Prepares a cluster's launch in the plan's runtime: finds the target, the proxy and what the host supports. */
 
 import { join } from "node:path";
-import { type ClusterBuilds, LaunchError, type LaunchedCluster } from "../cluster/cluster.ts";
+import type { ClusterBuilds, LaunchedCluster } from "../cluster/cluster.ts";
 import type { Logins } from "../cluster/credentials.ts";
 import type { DiskNeeds } from "../cluster/disk-faults.ts";
 import { whyNoDiskFault } from "../cluster/disks/process-disks.ts";
@@ -10,20 +10,16 @@ import { processRuntime } from "../cluster/roles/processes.ts";
 import { proxyProgram } from "../faults/network/proxy-program.ts";
 import { RUN_FILES } from "../history/run-files.ts";
 import { inspectEnvironment, storageEnvironment } from "../host/environment.ts";
-import { SpawnError } from "../host/managed-process.ts";
 import { sweep } from "../host/sweep.ts";
-import { LoadError } from "../load/kind.ts";
 import type { BuildIdentity } from "../model/build.ts";
 import type { LaunchedTarget, Plan } from "../model/plan.ts";
 import { isFileTarget } from "../model/roles.ts";
 import type { MachineEnvironment } from "../model/samples.ts";
 import type { Registry } from "../registry.ts";
-import { ImageError } from "../runtimes/docker/images/model.ts";
 import { launchCluster } from "../runtimes/process/launch.ts";
 import { findRoles } from "../targets/file/programs.ts";
 import { describeFound, findProgram, findServers } from "../targets/resolve.ts";
 import type { MemberFlags } from "../targets/target.ts";
-import { TargetError } from "../targets/target.ts";
 import { RunError } from "./error.ts";
 
 export interface RuntimeOptions
@@ -57,7 +53,7 @@ export interface Runtime {
   readonly identity: BuildIdentity;
   readonly builds: ClusterBuilds;
   /**
-   * Launches the cluster in the run folder. If it rejects, with an `isEnvironmentError` or the signal's reason, nothing
+   * Launches the cluster in the run folder. If it rejects, with an `EnvironmentError` or the signal's reason, nothing
    * is left running.
    */
   launch(runDir: string, seed: number): Promise<Launched>;
@@ -81,13 +77,6 @@ export async function findRuntime(options: RuntimeOptions, reportsDir: string): 
   // Imported lazily, because most runs need none of the code for containers.
   const { findContainers } = await import("./runtime-docker.ts");
   return await findContainers(options);
-}
-
-/**
- * Whether the error means that the host lacks or forbids something. Its message is then shown without a stack trace.
- */
-export function isEnvironmentError(error: unknown): error is Error {
-  return [TargetError, LaunchError, SpawnError, ImageError, LoadError].some((kind) => error instanceof kind);
 }
 
 async function findProcesses(options: RuntimeOptions): Promise<Runtime> {

@@ -6,6 +6,7 @@
 
 import type { MemberStatus } from "../cluster/probe.ts";
 import type { BuildIdentity } from "../model/build.ts";
+import { EnvironmentError } from "../model/exit.ts";
 import type { LogLevel, PlanFlags, PluginTarget, Target } from "../model/plan.ts";
 import type { Role } from "../model/roles.ts";
 import type { HasTraits } from "../model/store-traits.ts";
@@ -171,6 +172,6 @@ export interface MemberSettings {
 }
 
 /** The target is not available on this machine. The message is one line with the cause and the remedy. Exit code 69. */
-export class TargetError extends Error {
+export class TargetError extends EnvironmentError {
   override readonly name = "TargetError";
 }

@@ -6,6 +6,7 @@ import { mkdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from "n
 import { dirname, isAbsolute, join, relative, resolve } from "node:path";
 import { PACKAGE_FOLDER } from "../host/package.ts";
 import { buildText } from "../model/build.ts";
+import { EnvironmentError } from "../model/exit.ts";
 import { type FileTarget, isExternal, type Plan } from "../model/plan.ts";
 import { isFileTarget } from "../model/roles.ts";
 import { shippedFile } from "../plan/shipped.ts";
@@ -15,7 +16,6 @@ import { loadPlugins } from "../plugins/load.ts";
 import { BUILT_IN, type Registry } from "../registry.ts";
 import { RunError } from "../run/error.ts";
 import { findPlan } from "../run/plan-file.ts";
-import { isEnvironmentError } from "../run/runtime.ts";
 import { descriptionOf, isTargetPath } from "../targets/file/kind.ts";
 import { commandsOf } from "../targets/file/parse.ts";
 import { findRoles } from "../targets/file/programs.ts";
@@ -140,7 +140,7 @@ export const PREPARE_TASK: Task<PodInputs, string> = {
       const target = readLaunchedTarget(text, kinds, "in the image");
       const found = isFileTarget(target) ? findRoles(target, context, "process") : findProgram(target, kinds, context);
       const { identity } = await found.catch((error: unknown) => {
-        if (!isEnvironmentError(error)) throw error;
+        if (!(error instanceof EnvironmentError)) throw error;
         throw new RunError(`the image lacks the target ${text}: ${error.message}`, "environment");
       });
       builds.add(`${text} ${buildText(identity)}`);

@@ -2,7 +2,7 @@
 
 import { nodeClock } from "../../env/node/clock.ts";
 import { plural } from "../model/format.ts";
-import { RunError } from "../run/error.ts";
+import { unlessInterrupted } from "../run/hooks.ts";
 import type { SeriesContext } from "../run/series.ts";
 import type { Pod } from "../runtimes/kubernetes/api/objects.ts";
 import type { Permission } from "../runtimes/kubernetes/api/permissions.ts";
@@ -47,30 +47,19 @@ export function kubernetesRuntime(
 ): FanOutRuntime {
   const { signal } = interruption;
   const log = (text: string): void => progress.log(text);
-  const asInterrupt = (error: unknown): never => {
-    throw interruption.by === null
-      ? error
-      : new RunError("interrupted before the first pod was ready", interruption.by);
-  };
+  const starting = <Result>(step: Promise<Result>): Promise<Result> =>
+    unlessInterrupted(step, interruption, "the first pod was ready");
   return {
     parallel,
     clock: nodeClock,
     startTimeoutMs: settings.startTimeoutMs,
     async withJob(needs, body) {
-      const opening = RunNamespace.open({
-        settings,
-        run: name,
-        permissions: JOB_PERMISSIONS,
-        environment,
-        log,
-        signal,
-      });
-      const namespace = await opening.catch(asInterrupt);
+      const namespace = await starting(
+        RunNamespace.open({ settings, run: name, permissions: JOB_PERMISSIONS, environment, log, signal }),
+      );
       try {
-        const template = await new PodAdmitter(namespace)
-          .adapt(shardPod(needs, size, settings), signal)
-          .catch(asInterrupt);
-        await namespace.create("jobs", jobManifest(needs, template), signal).catch(asInterrupt);
+        const template = await starting(new PodAdmitter(namespace).adapt(shardPod(needs, size, settings), signal));
+        await starting(namespace.create("jobs", jobManifest(needs, template), signal));
         const placement = needs.isExclusive ? ", each on a node of its own (--shared-nodes waives that)" : "";
         log(`${plural(needs.shards, "pod")} in the namespace ${namespace.name}${placement}`);
         return await body(jobIn(namespace, needs.shards));

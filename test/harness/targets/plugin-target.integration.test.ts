@@ -4,9 +4,11 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { readPlan } from "../../../src/harness/history/run-files.ts";
+import { EnvironmentError } from "../../../src/harness/model/exit.ts";
 import type { Plan } from "../../../src/harness/model/plan.ts";
 import { parsePlan, planJsonSchema, planText } from "../../../src/harness/plan/plan.ts";
 import { BUILT_IN, type Registry } from "../../../src/harness/registry.ts";
+import { exitCodeOfError } from "../../../src/harness/run/error.ts";
 import { loadPlanFile } from "../../../src/harness/run/plan-file.ts";
 import { type RunResult, runPlan } from "../../../src/harness/run/run.ts";
 import type { TargetKind } from "../../../src/harness/targets/target.ts";
@@ -86,14 +88,18 @@ test("what a target does not support is refused in one line, before a run folder
     [fault("disk: { member: leader, is: slow }"), /^fault disk.*: this target does not support disk faults$/],
     [fault("upgrade: { to: ts }"), /^fault upgrade.*: wrapped and etcd-ts have different data formats: .*$/],
   ] as const)
-    await assert.rejects(run(planOf("wrapped", rest), reportsDir), { name: "RunError", message });
+    await assert.rejects(run(planOf("wrapped", rest), reportsDir), (error: Error) => {
+      assert.match(error.message, message);
+      return exitCodeOfError(error) === (rest === "runtime: docker" ? 69 : 64);
+    });
   assert.deepEqual(readdirSync(reportsDir), []);
 });
 
 test("a program that does not exist is an environment error", { timeout: 60_000 }, async (t) => {
   const folder = temporaryDirectory(t);
   const running = run(planOf(`wrapped=${join(folder, "absent")}`), join(folder, "reports"));
-  await assert.rejects(running, { kind: "environment", message: /cannot start n1: .*absent/ });
+  await assert.rejects(running, /cannot start n1: .*absent/);
+  await assert.rejects(running, EnvironmentError);
 });
 
 test("a plugin's target gets partitions, kills and pauses", {

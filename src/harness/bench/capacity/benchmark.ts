@@ -7,11 +7,10 @@ import { formatDuration, plural } from "../../model/format.ts";
 import { statusOf } from "../../model/outcome.ts";
 import { isExternal } from "../../model/plan.ts";
 import { writeReport } from "../../report/run/write.ts";
-import { RunError } from "../../run/error.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
+import { unlessInterrupted } from "../../run/hooks.ts";
 import { runtimeOfPlan } from "../../run/plan-runtime.ts";
 import { runPlan } from "../../run/run.ts";
-import { isEnvironmentError } from "../../run/runtime.ts";
 import type { SeriesContext } from "../../run/series.ts";
 import { conclude } from "./conclude.ts";
 import type { Prepared, SearchSubject } from "./prepare.ts";
@@ -114,21 +113,8 @@ async function findTargets(
       log("the search overloads the external cluster on purpose, and its writes use space until it is compacted");
       continue;
     }
-    try {
-      await runtimeOfPlan({
-        plan,
-        registry,
-        target,
-        reportsDir,
-        keep: false,
-        environment,
-        log,
-        signal: interruption.signal,
-      });
-    } catch (error) {
-      if (interruption.by !== null) throw new RunError("interrupted before the load started", interruption.by);
-      throw isEnvironmentError(error) ? new RunError(error.message, "environment") : error;
-    }
+    const options = { plan, registry, target, reportsDir, keep: false, environment, log, signal: interruption.signal };
+    await unlessInterrupted(runtimeOfPlan(options), interruption, "the load started");
   }
 }
 

@@ -7,7 +7,6 @@ import type { LaunchedTarget } from "../../model/plan.ts";
 import { RunError } from "../../run/error.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
 import type { Progress } from "../../run/hooks.ts";
-import { isEnvironmentError } from "../../run/runtime.ts";
 import { resultOf, Series } from "../../run/series.ts";
 import { Bench, type BenchResult, uncheckedMetrics } from "./bench.ts";
 import { type Calibration, calibrationOf, type Round } from "./calibration.ts";
@@ -44,7 +43,7 @@ export async function calibrate(options: CalibrateOptions): Promise<Calibration>
   } catch (error) {
     if (interruption.by === null || rounds.length < 2) {
       if (interruption.by !== null) rmSync(folder, { recursive: true, force: true });
-      throw isEnvironmentError(error) ? new RunError(error.message, "environment") : error;
+      throw error;
     }
   }
   return calibrationOf(rounds, seed);

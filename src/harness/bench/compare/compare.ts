@@ -11,7 +11,6 @@ import type { Samples } from "../../model/samples.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import { RunError } from "../../run/error.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
-import { isEnvironmentError } from "../../run/runtime.ts";
 import { resultOf, Series } from "../../run/series.ts";
 import { Bench, uncheckedMetrics } from "./bench.ts";
 import type { Build, Comparison, Measured, Pair } from "./comparison.ts";
@@ -103,7 +102,7 @@ class ComparisonRunner {
       return this.#end(builds, rate);
     } catch (error) {
       if (this.#name !== "" && interruption.by !== null) rmSync(this.#folder, { recursive: true, force: true });
-      throw isEnvironmentError(error) ? new RunError(error.message, "environment") : error;
+      throw error;
     }
   }
 

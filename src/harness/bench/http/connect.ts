@@ -7,7 +7,6 @@ import { connectEndpoints } from "../../cluster/external-cluster.ts";
 import { isExternal } from "../../model/plan.ts";
 import { RunError } from "../../run/error.ts";
 import { ManagedCluster } from "../../run/managed-cluster.ts";
-import { isEnvironmentError } from "../../run/runtime.ts";
 import type { SeriesContext } from "../../run/series.ts";
 import type { BenchTarget } from "../target.ts";
 
@@ -42,7 +41,7 @@ export async function openCluster(
     return { cluster: managed.cluster, key, close: () => managed.stop() };
   } catch (error) {
     if (interruption.by !== null) throw new RunError("interrupted before the load started", interruption.by);
-    throw isEnvironmentError(error) ? new RunError(error.message, "environment") : error;
+    throw error;
   }
 }
 

@@ -1,7 +1,6 @@
 /** The fault `pause`: freezes a member, like a long GC pause or a suspended VM. */
 import { z } from "zod";
-import type { Cluster } from "../../cluster/cluster.ts";
-import { memberOf } from "../../cluster/cluster.ts";
+import { type Cluster, memberOf } from "../../cluster/cluster.ts";
 import type { MemberChoice } from "../../model/plan.ts";
 import type { FaultKind } from "../fault.ts";
 import { hold } from "../holds.ts";

@@ -10,7 +10,7 @@ import type { LaunchedTarget, Plan } from "../../model/plan.ts";
 import { planText } from "../../plan/plan.ts";
 import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
-import { isEnvironmentError } from "../../run/runtime.ts";
+import { unlessInterrupted } from "../../run/hooks.ts";
 import { Series, type SeriesContext } from "../../run/series.ts";
 import { findProgram } from "../../targets/resolve.ts";
 import type { KnownIssue, Program } from "../../targets/target.ts";
@@ -125,10 +125,7 @@ async function avoidedOn(request: HuntRequest, registry: Registry, context: Seri
   const options = { environment, log: (text: string) => progress.log(text), signal: interruption.signal };
   const { target, upgrade, includeKnownBugs = false } = request;
   const find = (one: LaunchedTarget): Promise<Program> =>
-    findProgram(one, registry.targets, options).catch((error: unknown) => {
-      if (interruption.by !== null) throw new RunError("interrupted before the first run", interruption.by);
-      throw isEnvironmentError(error) ? new RunError(error.message, "environment") : error;
-    });
+    unlessInterrupted(findProgram(one, registry.targets, options), interruption, "the first run");
   const program = await find(target);
   const other = upgrade === undefined ? undefined : { target: upgrade.text, build: await find(upgrade.target) };
   const whyNot = other === undefined ? null : whyNoUpgrade(program, other.build, false);

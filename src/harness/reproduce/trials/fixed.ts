@@ -2,7 +2,7 @@
 
 import type { Plan, Target } from "../../model/plan.ts";
 import { memberCount } from "../../model/roles.ts";
-import { RunError } from "../../run/error.ts";
+import { throwIfInterrupted } from "../../run/hooks.ts";
 import { CLEAN_RUNS_MAX, cleanRunsNeeded, failureRateBound, type Rate, runsToReproduce } from "../../stats/binomial.ts";
 import type { Failure } from "./failure.ts";
 import type { TrialRunner } from "./runner.ts";
@@ -48,7 +48,7 @@ export function verifyFix(
   const { progress, interruption } = trials.series.context;
   const runOn = (target: Target) => async (): Promise<Trial> => {
     const trial = await trials.run({ ...plan, target, members: memberCount(target, plan.members) });
-    if (interruption.by !== null) throw new RunError("interrupted before there was a result", interruption.by);
+    throwIfInterrupted(interruption, "there was a result");
     return trial;
   };
   return testFix({

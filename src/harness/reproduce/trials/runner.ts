@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { shellWord } from "../../../base/shell-word.ts";
 import { RUN_FILES, readEvents, readVerdict } from "../../history/run-files.ts";
 import type { RunEvent } from "../../model/events.ts";
-import { EXIT } from "../../model/exit.ts";
+import { EnvironmentError, EXIT } from "../../model/exit.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
@@ -57,7 +57,8 @@ export class TrialRunner {
       runPlan({ ...series.context, ...options, progress, keep: false, noPageOfPass: true }),
     );
     if (error !== null) {
-      if (!(error.cause instanceof RunError) || series.runs === 1 || this.#isForced) throw error.cause;
+      const isExpected = error.cause instanceof RunError || error.cause instanceof EnvironmentError;
+      if (!isExpected || series.runs === 1 || this.#isForced) throw error.cause;
       // An interrupted run is not a finding, and the results of the earlier runs must still be reported.
       const odd = series.isInterrupted ? [] : ["no verdict"];
       series.context.progress.log(`the run ended without a verdict: ${error.text}`);

@@ -3,8 +3,8 @@ import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { RunNamespace } from "../../runtimes/kubernetes/namespace/run-namespace.ts";
 import { connectionSettings } from "../../runtimes/kubernetes/settings.ts";
-import { RunError } from "../error.ts";
 import { checkReportsDir, makeFolder } from "../folder.ts";
+import { unlessForced, unlessInterrupted } from "../hooks.ts";
 import type { RunOptions, RunResult } from "../run.ts";
 import { RemoteResults } from "./results.ts";
 
@@ -22,20 +22,19 @@ export async function fetchRun(name: string, options: FetchOptions): Promise<Run
   checkReportsDir(reportsDir);
   const connection = connectionSettings(options.kubernetes ?? {}, environment);
   const context = { environment, log: (text: string) => progress.log(text), signal: interruption.signal };
-  const { namespace, results } = await RunNamespace.adopt(name, connection, context).catch((error: unknown) => {
-    throw interruption.by === null
-      ? error
-      : new RunError("interrupted; the results stay in the cluster", interruption.by);
-  });
+  const adopting = RunNamespace.adopt(name, connection, context);
+  const { namespace, results } = await unlessInterrupted(
+    adopting,
+    interruption,
+    "the results were fetched; they stay in the cluster",
+  );
   try {
     const { run, pod } = results;
     // A killed run has left its folder empty.
     const isEmpty = existsSync(join(reportsDir, run)) && readdirSync(join(reportsDir, run)).length === 0;
     const folder = join(reportsDir, isEmpty ? run : makeFolder(reportsDir, run));
     const collecting = new RemoteResults({ ...options, namespace, run, folder, pods: [pod] }).collect();
-    const outcome = await Promise.race([collecting, interruption.again]);
-    if (typeof outcome !== "string") return outcome;
-    throw new RunError("stopped immediately; the results stay in the cluster", outcome);
+    return await unlessForced(collecting, interruption, { aftermath: "the results stay in the cluster" });
   } finally {
     namespace.leave();
   }

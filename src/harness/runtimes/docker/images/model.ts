@@ -1,5 +1,6 @@
 /** The types shared by the code that finds and builds images. */
 import type Dockerode from "dockerode";
+import { EnvironmentError } from "../../../model/exit.ts";
 import type { BuildName, ResolveContext, ServerBuild } from "../../../targets/target.ts";
 
 export interface ImageOptions extends ResolveContext {
@@ -21,7 +22,7 @@ export interface ProxyImage {
 }
 
 /** An image cannot be found or built. The message is one line with the cause and the remedy. Exit code 69. */
-export class ImageError extends Error {
+export class ImageError extends EnvironmentError {
   override readonly name = "ImageError";
 }
 

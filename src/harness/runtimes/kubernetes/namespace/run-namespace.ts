@@ -4,7 +4,7 @@ import { nodeClock } from "../../../../env/node/clock.ts";
 import { pause } from "../../../../env/poll.ts";
 import { PlanError } from "../../../plan/error.ts";
 import { KubernetesApi, type RetryLimits } from "../api/api.ts";
-import type { ApiObject, Explained, List, Metadata, Pod } from "../api/objects.ts";
+import { type ApiObject, type Explained, type List, type Metadata, type Pod, selecting } from "../api/objects.ts";
 import { BASE_PERMISSIONS, type Permission, PULL_SECRET_PERMISSION, requirePermissions } from "../api/permissions.ts";
 import { hasStatus, isTransient, KubernetesError, PodGoneError } from "../error.ts";
 import { hasEnded, whyLost } from "../pods/status.ts";
@@ -201,7 +201,7 @@ export class RunNamespace {
     const explained = async (error: unknown): Promise<never> => {
       // A kubelet that does not know the pod or its container yet responds with 400 or 404.
       if (!isTransient(error) && !hasStatus(error, 400, 404)) throw error;
-      const path = this.#listPath("pods", `metadata.name=${name}`);
+      const path = selecting(this.path("pods"), `metadata.name=${name}`);
       const list = await this.api.callOnce<List<Pod>>("GET", path, { signal: until }).catch(() => null);
       const pod = list?.items[0];
       if (list !== null && (pod === undefined || hasEnded(pod)))
@@ -213,7 +213,7 @@ export class RunNamespace {
 
   /** Lists objects, all of them unless `fieldSelector` is given. */
   async list<Item>(resource: ApiResource, signal?: AbortSignal, fieldSelector = ""): Promise<readonly Item[]> {
-    const path = this.#listPath(resource, fieldSelector);
+    const path = selecting(this.path(resource), fieldSelector);
     return (await this.api.call<List<Item>>("GET", path, { signal: this.until(signal) })).items;
   }
 
@@ -259,10 +259,6 @@ export class RunNamespace {
     this.#closed.abort(new KubernetesError(reason));
   }
 
-  #listPath(resource: ApiResource, fieldSelector: string): string {
-    return `${this.path(resource)}?${new URLSearchParams({ fieldSelector })}`;
-  }
-
   async #annotate(annotations: Readonly<Record<string, string>>, limits: RetryLimits): Promise<void> {
     const options = { ...limits, body: { metadata: { annotations } }, signal: this.until(limits.signal) };
     await this.api.call("PATCH", `${NAMESPACES}/${this.name}`, options);
@@ -297,7 +293,7 @@ async function createNamespace(
 
 /** It lists, because the shipped role has no permission to get. */
 async function readMetadata(api: KubernetesApi, name: string, signal: AbortSignal): Promise<Metadata | undefined> {
-  const path = `${NAMESPACES}?${new URLSearchParams({ fieldSelector: `metadata.name=${name}` })}`;
+  const path = selecting(NAMESPACES, `metadata.name=${name}`);
   return (await api.call<List<ApiObject>>("GET", path, { signal })).items[0]?.metadata;
 }
 

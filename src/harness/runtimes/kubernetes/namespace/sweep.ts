@@ -6,7 +6,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { shellWord } from "../../../../base/shell-word.ts";
 import { isRunning, processStart } from "../../../host/pid.ts";
 import type { KubernetesApi } from "../api/api.ts";
-import type { ApiObject, List, Metadata, Pod } from "../api/objects.ts";
+import { type ApiObject, type List, type Metadata, type Pod, selecting } from "../api/objects.ts";
 import { hasStatus, KubernetesError } from "../error.ts";
 import { hasEnded, whyLost } from "../pods/status.ts";
 import { type NamespaceOwner, type Observer, OWN_NAMESPACES, resultsOf, standingOf } from "./ownership.ts";
@@ -74,7 +74,7 @@ async function sweepOnce(
 async function holdsResults(api: KubernetesApi, namespace: Metadata, signal: AbortSignal): Promise<boolean> {
   const name = resultsOf(namespace)?.pod;
   if (name === undefined) return false;
-  const path = `${NAMESPACES}/${namespace.name}/pods?${new URLSearchParams({ fieldSelector: `metadata.name=${name}` })}`;
+  const path = selecting(`${NAMESPACES}/${namespace.name}/pods`, `metadata.name=${name}`);
   const [pod] = (await api.call<List<Pod>>("GET", path, { signal })).items;
   return pod !== undefined && !hasEnded(pod) && whyLost(name, pod) === null;
 }
