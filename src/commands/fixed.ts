@@ -1,6 +1,6 @@
 /** `faultline fixed`: its options and its output. */
 
-import { type Command, InvalidArgumentError, Option } from "commander";
+import { InvalidArgumentError } from "commander";
 import { EXIT } from "../harness/model/exit.ts";
 import { readLaunchedTarget } from "../harness/plan/target.ts";
 import { type FixedResult, verifyFix } from "../harness/reproduce/trials/fixed.ts";
@@ -9,19 +9,11 @@ import { loadPlanFile } from "../harness/run/plan-file.ts";
 import { Series } from "../harness/run/series.ts";
 import type { Rate } from "../harness/stats/binomial.ts";
 import { TARGET_FORMS } from "../harness/targets/catalogue.ts";
-import { addPluginOptions, type PluginOptions, pluginArguments, registryOf } from "./shared/plugin-options.ts";
-import { print } from "./shared/print.ts";
+import { type Command, type CommandLine, defineCommand, type Printout } from "./shared/command.ts";
+import { argument, option, type Values } from "./shared/option.ts";
+import { jsonOption, outOption } from "./shared/options.ts";
+import { PLUGIN_OPTIONS, pluginsOf } from "./shared/plugin-options.ts";
 import { withSeriesContext } from "./shared/series-context.ts";
-
-interface FixedCommandOptions extends PluginOptions {
-  readonly old: string;
-  readonly new: string;
-  readonly oldRate?: Rate;
-  /** The older spelling of `oldRate`. */
-  readonly was?: Rate;
-  readonly out: string;
-  readonly json?: true;
-}
 
 const EXITS: Readonly<Record<FixedResult["kind"], number>> = {
   fixed: EXIT.pass,
@@ -29,33 +21,36 @@ const EXITS: Readonly<Record<FixedResult["kind"], number>> = {
   unknown: EXIT.inconclusive,
 };
 
-/** `faultline fixed <plan> --old A --new B`: tests whether B fixes a failure that A shows. */
-export function addFixed(program: Command, exit: (code: number) => void): void {
-  addPluginOptions(program.command("fixed"))
-    .argument("<plan>", "a plan that fails on the old build, or the folder of such a run")
-    .requiredOption("--old <target>", `the build that has the bug: ${TARGET_FORMS}`)
-    .requiredOption("--new <target>", "the build that should fix it")
-    .option("--old-rate <k/n>", "the old build failed in k of n earlier runs, so one failure here is enough", parseRate)
-    .addOption(new Option("--was <k/n>").argParser(parseRate).conflicts("oldRate").hideHelp())
-    .option("--out <dir>", "directory for the folders of failed runs", "reports")
-    .option("--json", "print the result as JSON")
-    .action(async (plan: string, options: FixedCommandOptions) => exit(await fixed(plan, options)));
-}
+const OPTIONS = {
+  plan: argument("<plan>", "a plan that fails on the old build, or the folder of such a run"),
+  old: option("<target>", `the build that has the bug: ${TARGET_FORMS}`).required(),
+  new: option("<target>", "the build that should fix it").required(),
+  oldRate: option(
+    "<k/n>",
+    "the old build failed in k of n earlier runs, so one failure here is enough",
+    parseRate,
+  ).with({ formerly: "was" }),
+  out: outOption("directory for the folders of failed runs"),
+  json: jsonOption("print the result as JSON"),
+  ...PLUGIN_OPTIONS,
+};
+type Options = Values<typeof OPTIONS>;
 
-async function fixed(argument: string, options: FixedCommandOptions): Promise<number> {
-  const plugins = { registry: await registryOf(options), trust: options.trust };
+/** `faultline fixed <plan> --old A --new B`: tests whether B fixes a failure that A shows. */
+export const FIXED: Command = defineCommand({ name: "fixed", options: OPTIONS, run: fixed });
+
+async function fixed(options: Options, line: CommandLine<typeof OPTIONS>): Promise<Printout> {
+  const plugins = await pluginsOf(options);
   const read = (flag: "old" | "new") =>
     readLaunchedTarget(options[flag], plugins.registry.targets, `faultline: --${flag}`);
   const targets = { old: read("old"), new: read("new") };
-  const { plan, registry } = await loadPlanFile(argument, { ...plugins, target: targets.old, seed: null });
-  const trials = { registry, reportsDir: options.out, pluginArguments: pluginArguments(options) };
-  const known = { failure: recordedFailures(argument)?.[0] ?? null, oldRate: options.oldRate ?? options.was ?? null };
+  const { plan, registry } = await loadPlanFile(options.plan, { ...plugins, target: targets.old, seed: null });
+  const trials = { registry, reportsDir: options.out, pluginArguments: line.words(PLUGIN_OPTIONS) };
+  const known = { failure: recordedFailures(options.plan)?.[0] ?? null, oldRate: options.oldRate ?? null };
   return await withSeriesContext("stopping", async (context) => {
     const series = new Series(context, { firstSeed: plan.seed });
     const result = await verifyFix(plan, targets, known, new TrialRunner(series, trials));
-    context.progress.end();
-    await print(options.json ? JSON.stringify(result, null, 2) : result.text);
-    return EXITS[result.kind];
+    return { text: result.text, json: result, exitCode: EXITS[result.kind] };
   });
 }
 

@@ -1,7 +1,6 @@
 /** `faultline hunt`: its options and its output. */
 
 import { join } from "node:path";
-import type { Command } from "commander";
 import { shellWord } from "../base/shell-word.ts";
 import { headlineOf, type Outcome } from "../harness/model/outcome.ts";
 import { readLaunchedTarget } from "../harness/plan/target.ts";
@@ -14,43 +13,35 @@ import { SHRUNK_FILE } from "../harness/reproduce/shrink/shrink-run.ts";
 import { randomSeed } from "../harness/run/plan-file.ts";
 import { TARGET_FORMS } from "../harness/targets/catalogue.ts";
 import { withShards } from "../harness/worker/fan-out.ts";
-import { parseCount, parseSeed, parseTime } from "./shared/option-values.ts";
+import { type Command, type CommandLine, defineCommand } from "./shared/command.ts";
+import { option, toggle, type Values } from "./shared/option.ts";
+import { countUpTo, longBudgetOption, outOption, seedOption } from "./shared/options.ts";
 import { evidenceLines, statusLine } from "./shared/outcome-text.ts";
-import { addOutputOptions, type CommandResult, type OutputOptions, publishResult } from "./shared/outputs.ts";
-import { addParallelOptions, fanOutRuntime, fansOut, type ParallelOptions } from "./shared/parallel-options.ts";
-import { addPluginOption, type PluginOptions, pluginArguments, registryOf } from "./shared/plugin-options.ts";
+import { type CommandResult, outputOptions } from "./shared/outputs.ts";
+import { fanOutRuntime, fansOut, PARALLEL_OPTIONS } from "./shared/parallel-options.ts";
+import { PLUGIN_OPTIONS, registryOf } from "./shared/plugin-options.ts";
 import { withSeriesContext } from "./shared/series-context.ts";
 
-interface HuntCommandOptions extends OutputOptions, PluginOptions, ParallelOptions {
-  readonly target: string;
-  readonly budget?: number;
-  readonly plans?: number;
-  readonly seed?: number;
-  readonly upgradeTo?: string;
-  readonly includeKnownBugs?: true;
-  readonly out: string;
-}
-
-const BUDGET_DEFAULT_MS = 3_600_000;
-const BUDGET_MIN_MS = 10_000;
-const BUDGET_MAX_MS = 7 * 24 * 3_600_000;
 const PLANS_MAX = 1_000_000;
 
-/** `faultline hunt`: runs random plans until the budget is spent, and shrinks those that fail. */
-export function addHunt(program: Command, exit: (code: number) => void): void {
-  addParallelOptions(addPluginOption(addOutputOptions(program.command("hunt"))))
-    .option("--target <target>", TARGET_FORMS, "ts")
-    .option("--budget <time>", "total time limit including shrinking, such as 30m or 3h (default: 1h)", parseBudget)
-    .option("--plans <n>", "maximum number of plans", (text: string) => parseCount(text, PLANS_MAX, "plans"))
-    .option("--seed <n>", "seed of the first plan; each further plan uses the next one (default: random)", parseSeed)
-    .option("--upgrade-to <target>", "a second build, to which some plans upgrade, so that they run mixed versions")
-    .option("--include-known-bugs", "also use the features that trigger the target's known bugs")
-    .option("--out <dir>", "directory for the folders of failed runs", "reports")
-    .option("--json", "print the findings as JSON")
-    .action(async (options: HuntCommandOptions) => exit(await huntFor(options)));
-}
+const OPTIONS = {
+  target: option("<target>", TARGET_FORMS).default("ts").with({ isPinned: true }),
+  budget: longBudgetOption("total time limit including shrinking, such as 30m or 3h").default("1h"),
+  plans: option("<n>", "maximum number of plans", countUpTo(PLANS_MAX, "plans")),
+  seed: seedOption("seed of the first plan; each further plan uses the next one (default: random)"),
+  upgradeTo: option("<target>", "a second build, to which some plans upgrade, so that they run mixed versions"),
+  includeKnownBugs: toggle("also use the features that trigger the target's known bugs"),
+  out: outOption("directory for the folders of failed runs"),
+  ...outputOptions("print the findings as JSON"),
+  plugin: PLUGIN_OPTIONS.plugin,
+  ...PARALLEL_OPTIONS,
+};
+type Options = Values<typeof OPTIONS>;
 
-async function huntFor(options: HuntCommandOptions): Promise<number> {
+/** `faultline hunt`: runs random plans until the budget is spent, and shrinks those that fail. */
+export const HUNT: Command = defineCommand({ name: "hunt", options: OPTIONS, run: huntFor });
+
+async function huntFor(options: Options, line: CommandLine<typeof OPTIONS>): Promise<CommandResult> {
   const isInPods = fansOut(options);
   const registry = await registryOf(options);
   const target = readLaunchedTarget(options.target, registry.targets, "faultline: --target");
@@ -60,7 +51,7 @@ async function huntFor(options: HuntCommandOptions): Promise<number> {
     target,
     targetText: options.target,
     seed,
-    budgetMs: options.budget ?? BUDGET_DEFAULT_MS,
+    budgetMs: options.budget,
     plansMax: options.plans,
     upgrade:
       upgradeTo === undefined
@@ -68,17 +59,16 @@ async function huntFor(options: HuntCommandOptions): Promise<number> {
         : { text: upgradeTo, target: readLaunchedTarget(upgradeTo, registry.targets, "faultline: --upgrade-to") },
     includeKnownBugs: options.includeKnownBugs,
   };
-  const trials = { registry, reportsDir: options.out, pluginArguments: pluginArguments(options) };
+  const trials = { registry, reportsDir: options.out, pluginArguments: line.words(PLUGIN_OPTIONS) };
   return await withSeriesContext("stopping", async (context) => {
     const { result, shards } = isInPods
       ? await huntInPods(request, trials, await fanOutRuntime("hunt", options, context), context)
       : { result: await huntTarget(request, trials, context), shards: null };
-    context.progress.end();
     const interruptedBy = context.interruption.by;
-    const detailsOf = (kind: FailureGroup): readonly string[] => reproductionLines(kind, options, isInPods);
+    const detailsOf = (kind: FailureGroup): readonly string[] => reproductionLines(kind, options.out, line, isInPods);
     const ofRuns = outcomeOfHunt(result, { interruptedBy, durationMs: performance.now(), detailsOf });
     const outcome = shards === null ? ofRuns : withShards(ofRuns, shards);
-    return await publishResult(huntResult(result, outcome, options.target, seed), options);
+    return huntResult(result, outcome, options.target, seed);
   });
 }
 
@@ -99,27 +89,21 @@ function huntText(outcome: Outcome, headline: string, tally: string): string {
 
 function reproductionLines(
   { first: { plan, folder }, shrunk }: FailureGroup,
-  options: HuntCommandOptions,
+  out: string,
+  line: CommandLine<typeof OPTIONS>,
   isInPods: boolean,
 ): readonly string[] {
-  const { target, upgradeTo, includeKnownBugs, out } = options;
-  const choices = [
-    ...(upgradeTo === undefined ? [] : ["--upgrade-to", upgradeTo]),
-    ...(includeKnownBugs ? ["--include-known-bugs"] : []),
-  ];
+  const { target, upgradeTo, includeKnownBugs } = OPTIONS;
+  const choices = line.words({ target, upgradeTo, includeKnownBugs });
   // A variant depends on the runs before it, so only its saved plan repeats it. And a seed can give
   // another plan here than in a pod, which may lack the privileges for disk faults.
   const args =
     !isInPods && plan.name.startsWith(PLAN_NAME_PREFIX)
-      ? ["hunt", "--target", target, ...choices, "--seed", plan.name.slice(PLAN_NAME_PREFIX.length), "--plans", "1"]
+      ? ["hunt", ...choices, "--seed", plan.name.slice(PLAN_NAME_PREFIX.length), "--plans", "1"]
       : ["run", folder === "" ? savedPlanFile(out, plan) : folder];
   return [
-    `repeat   faultline ${[...args, ...pluginArguments(options)].map(shellWord).join(" ")}`,
+    `repeat   faultline ${[...args, ...line.words(PLUGIN_OPTIONS)].map(shellWord).join(" ")}`,
     ...(folder === "" ? [] : [`first    ${folder}`]),
     ...(shrunk === null ? [] : [`shrunk   ${join(folder, SHRUNK_FILE)}`]),
   ];
-}
-
-function parseBudget(text: string): number {
-  return parseTime(text, BUDGET_MIN_MS, BUDGET_MAX_MS, "must be between 10s and 168h");
 }

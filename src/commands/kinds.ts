@@ -1,15 +1,17 @@
 /** `faultline kinds`: lists what a plan can name, including what plugins add. */
-import type { Command } from "commander";
-import { planLines } from "../harness/plan/shipped.ts";
-import { addPluginOption, type PluginOptions, registryOf } from "./shared/plugin-options.ts";
-import { print } from "./shared/print.ts";
 
-export function addKinds(program: Command): void {
-  addPluginOption(program.command("kinds")).action(async (options: PluginOptions) => {
+import { planLines } from "../harness/plan/shipped.ts";
+import { type Command, defineCommand } from "./shared/command.ts";
+import { PLUGIN_OPTIONS, registryOf } from "./shared/plugin-options.ts";
+
+export const KINDS: Command = defineCommand({
+  name: "kinds",
+  options: { plugin: PLUGIN_OPTIONS.plugin },
+  async run(options) {
     const { targets, faults, workloads, checks } = await registryOf(options);
     const sections = Object.entries({ targets, faults, workloads, checks }).map(
       ([title, kinds]) => `${title}\n${planLines(kinds)}`,
     );
-    await print([...sections, "`faultline schema plan` prints their settings."].join("\n\n"));
-  });
-}
+    return { text: [...sections, "`faultline schema plan` prints their settings."].join("\n\n") };
+  },
+});

@@ -2,35 +2,35 @@
  * `faultline report <folder> [run]`: generates HTML from stored files: a run's report, a comparison of two runs, or a
  * suite's trend dashboard.
  */
+
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import type { Command } from "commander";
 import { RUN_FILES } from "../harness/history/run-files.ts";
 import { SUITE_HISTORY_FILE } from "../harness/history/suite-history.ts";
+import { type Command, defineCommand } from "./shared/command.ts";
 import { CommandError } from "./shared/exit.ts";
-import { print } from "./shared/print.ts";
+import { argument } from "./shared/option.ts";
 
-export function addReport(program: Command): void {
-  program
-    .command("report")
-    .argument("<folder>", `a run folder, or a folder with a suite's ${SUITE_HISTORY_FILE}`)
-    .argument("[run]", "a second run folder, to compare the two runs side by side")
-    .action(async (folder: string, second?: string) => {
-      if (second === undefined && isSuiteFolder(folder)) {
-        const { writeDashboard } = await import("../harness/report/dashboard/write.ts");
-        await print(writeDashboard(folder));
-        return;
-      }
-      for (const run of [folder, ...(second === undefined ? [] : [second])]) requireFinishedRun(run);
-      if (second === undefined) {
-        const { writeReport } = await import("../harness/report/run/write.ts");
-        await print(await writeReport(folder));
-      } else {
-        const { writePair } = await import("../harness/report/pair/write.ts");
-        await print(writePair(folder, second));
-      }
-    });
-}
+export const REPORT: Command = defineCommand({
+  name: "report",
+  options: {
+    folder: argument("<folder>", `a run folder, or a folder with a suite's ${SUITE_HISTORY_FILE}`),
+    second: argument("[run]", "a second run folder, to compare the two runs side by side"),
+  },
+  async run({ folder, second }) {
+    if (second === undefined && isSuiteFolder(folder)) {
+      const { writeDashboard } = await import("../harness/report/dashboard/write.ts");
+      return { text: writeDashboard(folder) };
+    }
+    for (const run of [folder, ...(second === undefined ? [] : [second])]) requireFinishedRun(run);
+    if (second === undefined) {
+      const { writeReport } = await import("../harness/report/run/write.ts");
+      return { text: await writeReport(folder) };
+    }
+    const { writePair } = await import("../harness/report/pair/write.ts");
+    return { text: writePair(folder, second) };
+  },
+});
 
 /**
  * Whether the folder holds a suite history. A run folder can have a file of the same name: its own history,

@@ -1,12 +1,13 @@
 /** `faultline schema plan|suite|target`: prints a JSON Schema, for completion and validation in editors. */
 
-import type { Command } from "commander";
 import { planJsonSchema } from "../harness/plan/plan.ts";
 import type { Registry } from "../harness/registry.ts";
 import { suiteJsonSchema } from "../harness/suite/schema.ts";
 import { targetJsonSchema } from "../harness/targets/file/schema.ts";
-import { addPluginOption, type PluginOptions, registryOf } from "./shared/plugin-options.ts";
-import { print } from "./shared/print.ts";
+import { type Command, defineCommand } from "./shared/command.ts";
+import { CommandError } from "./shared/exit.ts";
+import { argument } from "./shared/option.ts";
+import { PLUGIN_OPTIONS, registryOf } from "./shared/plugin-options.ts";
 
 const SCHEMAS: ReadonlyMap<string, (registry: Registry) => object> = new Map([
   ["plan", planJsonSchema],
@@ -14,13 +15,17 @@ const SCHEMAS: ReadonlyMap<string, (registry: Registry) => object> = new Map([
   ["target", targetJsonSchema],
 ]);
 
-export function addSchema(program: Command): void {
-  const known = [...SCHEMAS.keys()].join(", ");
-  addPluginOption(program.command("schema"))
-    .argument("<what>", known)
-    .action(async (what: string, options: PluginOptions, command: Command) => {
-      const schema = SCHEMAS.get(what);
-      if (schema === undefined) return command.error(`error: unknown schema "${what}"; expected one of: ${known}`);
-      await print(JSON.stringify(schema(await registryOf(options)), null, 2));
-    });
-}
+const KNOWN = [...SCHEMAS.keys()].join(", ");
+
+export const SCHEMA: Command = defineCommand({
+  name: "schema",
+  options: { what: argument("<what>", KNOWN), plugin: PLUGIN_OPTIONS.plugin },
+  async run(options) {
+    const schema = SCHEMAS.get(options.what);
+    if (schema === undefined)
+      throw new CommandError(
+        `faultline: unknown schema "${options.what.replaceAll("\n", " ")}"; expected one of: ${KNOWN}`,
+      );
+    return { text: JSON.stringify(schema(await registryOf(options)), null, 2) };
+  },
+});

@@ -1,6 +1,5 @@
 /** `faultline validate`: checks a plan, a suite with its plans, or a target file, without starting anything. */
 
-import type { Command } from "commander";
 import { displayName } from "../env/node/text-files.ts";
 import { comparedMetrics, readLimits, withDefaultLimits } from "../harness/bench/compare/limits.ts";
 import { comparedPhase } from "../harness/bench/compare/load.ts";
@@ -20,14 +19,15 @@ import { loadSuite } from "../harness/suite/load.ts";
 import { LISTS } from "../harness/suite/schema.ts";
 import { TARGET_FORMS } from "../harness/targets/catalogue.ts";
 import { parseTargetFile } from "../harness/targets/file/parse.ts";
+import { type Command, defineCommand } from "./shared/command.ts";
 import { CommandError } from "./shared/exit.ts";
-import { addPluginOptions, type PluginOptions, registryOf } from "./shared/plugin-options.ts";
-import { print } from "./shared/print.ts";
+import { argument, option } from "./shared/option.ts";
+import { jsonOption } from "./shared/options.ts";
+import { PLUGIN_OPTIONS, type PluginOptions, pluginsOf } from "./shared/plugin-options.ts";
 
-export interface Options extends PluginOptions {
+interface Options extends PluginOptions {
   readonly target?: string;
   readonly thresholds?: string;
-  readonly json?: true;
 }
 
 /** The result of a validation, as `--json` prints it. */
@@ -46,17 +46,20 @@ interface ValidatedPlan {
   readonly metrics: readonly { readonly name: string; readonly unit: MetricUnit }[];
 }
 
-export function addValidate(program: Command): void {
-  addPluginOptions(program.command("validate"))
-    .argument("<file>", "a plan, suite or target file: a file, - for standard input, or a built-in name")
-    .option("--target <target>", `the store to test (overrides the file): ${TARGET_FORMS}`)
-    .option("--thresholds <file>", "also validate the thresholds in this file against the available metrics")
-    .option("--json", "print the result as JSON")
-    .action(async (argument: string, options: Options) => {
-      const validated = await validate(argument, options);
-      await print(options.json ? JSON.stringify(validated, null, 2) : validatedText(validated));
-    });
-}
+export const VALIDATE: Command = defineCommand({
+  name: "validate",
+  options: {
+    file: argument("<file>", "a plan, suite or target file: a file, - for standard input, or a built-in name"),
+    target: option("<target>", `the store to test (overrides the file): ${TARGET_FORMS}`),
+    thresholds: option("<file>", "also validate the thresholds in this file against the available metrics"),
+    json: jsonOption("print the result as JSON"),
+    ...PLUGIN_OPTIONS,
+  },
+  async run(options) {
+    const validated = await validate(options.file, options);
+    return { text: validatedText(validated), json: validated };
+  },
+});
 
 /** Rejects with the same errors that `run` or `suite` would report for the file before starting anything. */
 export async function validate(argument: string, options: Options): Promise<Validated> {
@@ -76,14 +79,8 @@ export async function validate(argument: string, options: Options): Promise<Vali
 }
 
 async function validatePlan(file: string, text: string, options: Options): Promise<Validated> {
-  const { target, thresholds, trust } = options;
-  const overrides = { target, seed: 0, thresholdFile: thresholds };
-  const { plan, registry } = await loadPlanFile(file, {
-    ...overrides,
-    registry: await registryOf(options),
-    trust,
-    text,
-  });
+  const overrides = { target: options.target, seed: 0, thresholdFile: options.thresholds };
+  const { plan, registry } = await loadPlanFile(file, { ...overrides, ...(await pluginsOf(options)), text });
   refuseOutsideProfile(plan, registry);
   // Validation sends no requests, so remote endpoints do not need the user's confirmation here.
   const disposable = isDeclaredDisposable(plan.target) ? plan.target.name : undefined;
@@ -101,8 +98,7 @@ async function validateSuite(
   // The baseline build usually comes from `suite --against`, and its absence is no error of the file.
   const lacksBaseline = !keys.includes("against") && (keys.includes("upgrades") || keys.includes("compare"));
   const overrides = {
-    registry: await registryOf(options),
-    trust: options.trust,
+    ...(await pluginsOf(options)),
     ...(options.target === undefined ? {} : { target: [options.target] }),
     ...(options.thresholds === undefined ? {} : { thresholds: options.thresholds }),
     ...(lacksBaseline ? { against: "ts" } : {}),

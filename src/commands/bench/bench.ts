@@ -1,11 +1,11 @@
 /** `faultline bench`: the table of benchmarks. */
-import type { Command } from "commander";
-import { addCapacity } from "./capacity.ts";
-import { addDisk } from "./disk.ts";
-import { addHttp } from "./http.ts";
-import { addReadModes } from "./read-modes.ts";
+import type { Command } from "../shared/command.ts";
+import { CAPACITY } from "./capacity.ts";
+import { DISK } from "./disk.ts";
+import { HTTP } from "./http.ts";
+import { READ_MODES } from "./read-modes.ts";
 
-export function addBench(program: Command, exit: (code: number) => void): void {
+export const BENCH: Command = (program, exit) => {
   const bench = program.command("bench");
-  for (const add of [addCapacity, addReadModes, addHttp, addDisk]) add(bench, exit);
-}
+  for (const add of [CAPACITY, READ_MODES, HTTP, DISK]) add(bench, exit);
+};

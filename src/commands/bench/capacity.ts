@@ -1,6 +1,7 @@
 /** `faultline bench capacity`: its options and its output. */
+
 import { dirname, join } from "node:path";
-import { type Command, InvalidArgumentError } from "commander";
+import { InvalidArgumentError } from "commander";
 import { displayName } from "../../env/node/text-files.ts";
 import { type Benchmarked, benchmarkCapacity } from "../../harness/bench/capacity/benchmark.ts";
 import { addVaried, PARAMETER_NAMES, type Varied } from "../../harness/bench/capacity/grid.ts";
@@ -10,66 +11,63 @@ import type { BenchTarget } from "../../harness/bench/target.ts";
 import type { Capacity } from "../../harness/model/capacity.ts";
 import { formatRate } from "../../harness/model/format.ts";
 import { headlineOf, withEvidence } from "../../harness/model/outcome.ts";
-import { isExternal, type ProxyChoice, RATE_MAX, type Runtime } from "../../harness/model/plan.ts";
+import { isExternal, RATE_MAX } from "../../harness/model/plan.ts";
 import { withThresholds } from "../../harness/plan/overrides.ts";
-import { formatTarget } from "../../harness/plan/target.ts";
 import { table } from "../../harness/report/ci/markdown.ts";
-import { type AccessOptions, accessArguments, targetOf } from "../../harness/run/access.ts";
 import { findPlan, loadPlanFile, readInputFile, readThresholdFile } from "../../harness/run/plan-file.ts";
-import { readMembers, workersOption } from "../run/scale-options.ts";
-import { addAccessOptions } from "../shared/access-options.ts";
-import { addTo, parseCount, parseSeed, parseTime } from "../shared/option-values.ts";
+import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
+import { argument, option, repeatable, type Values } from "../shared/option.ts";
+import {
+  ACCESS_OPTIONS,
+  countUpTo,
+  membersOption,
+  outOption,
+  PROXY,
+  RUNTIME,
+  seedOption,
+  timeBetween,
+  WORKERS,
+} from "../shared/options.ts";
 import { evidenceLines, statusLine } from "../shared/outcome-text.ts";
-import { addOutputOptions, type CommandResult, type OutputOptions, publishResult } from "../shared/outputs.ts";
-import { addPluginOptions, type PluginOptions, pluginArguments, registryOf } from "../shared/plugin-options.ts";
+import { type CommandResult, outputOptions } from "../shared/outputs.ts";
+import { PLUGIN_OPTIONS } from "../shared/plugin-options.ts";
 import { commandText } from "../shared/program-text.ts";
-import { proxyOption, runtimeOption } from "../shared/runtime-options.ts";
 import { withSeriesContext } from "../shared/series-context.ts";
 import { formatTable } from "../shared/table.ts";
-import { argument, DEFAULT_OUT, parseBudget, targetsOption, timeArgument, withAccess } from "./options.ts";
+import { budgetOption, targetsOf, targetsOption } from "./options.ts";
 
-interface CapacityOptions extends AccessOptions, OutputOptions, PluginOptions {
-  readonly targets?: readonly string[];
-  readonly threshold?: readonly string[];
-  readonly thresholds?: string;
-  readonly vary?: Varied;
-  readonly phase?: string;
-  readonly budget?: number;
-  readonly step?: number;
-  readonly maxRate?: number;
-  readonly members?: number;
-  readonly workers?: number;
-  readonly runtime?: Runtime;
-  readonly proxy?: ProxyChoice;
-  readonly seed?: number;
-  readonly out: string;
-}
+const OPTIONS = {
+  plan: argument("[plan]", "a plan file, a run folder, - for standard input, or a built-in plan").default("steady"),
+  targets: targetsOption("the plan's"),
+  threshold: repeatable("<text>", "what must hold (default: 'request.run.p99 < 50ms'); repeatable"),
+  thresholds: option("<file>", "add the thresholds listed in a YAML file"),
+  vary: repeatable("<name[=list]>", `search a grid over ${PARAMETER_NAMES.join(", ")}; repeatable`, readVaried),
+  phase: option("<name>", "the open-loop phase whose mix is sent (default: the one that the thresholds name)"),
+  budget: budgetOption("time for all searches together (default: 5m, or more for a large grid)"),
+  step: option(
+    "<time>",
+    "measured time at each rate (default: chosen to fit the budget)",
+    timeBetween(1000, 600_000, "expected 1s to 10m"),
+  ),
+  maxRate: option("<n>", "never test more requests per second", countUpTo(RATE_MAX, "requests per second")),
+  members: membersOption("cluster size (overrides the plan)"),
+  workers: WORKERS,
+  runtime: RUNTIME,
+  proxy: PROXY,
+  seed: seedOption("random seed of the first step (overrides the plan)"),
+  out: outOption("directory for the report, the JSON result and the runs' folders"),
+  ...outputOptions("print the result as JSON instead of the table"),
+  ...ACCESS_OPTIONS,
+  ...PLUGIN_OPTIONS,
+};
+type Options = Values<typeof OPTIONS>;
 
-export function addCapacity(bench: Command, exit: (code: number) => void): void {
-  addPluginOptions(addAccessOptions(addOutputOptions(bench.command("capacity"))))
-    .description("find the highest request rate at which thresholds hold, and the likely bottleneck")
-    .argument("[plan]", "a plan file, a run folder, - for standard input, or a built-in plan", "steady")
-    .addOption(targetsOption("the plan's"))
-    .option("--threshold <text>", "what must hold (default: 'request.run.p99 < 50ms'); repeatable", addTo)
-    .option("--thresholds <file>", "add the thresholds listed in a YAML file")
-    .option("--vary <name[=list]>", `search a grid over ${PARAMETER_NAMES.join(", ")}; repeatable`, readVaried)
-    .option("--phase <name>", "the open-loop phase whose mix is sent (default: the one that the thresholds name)")
-    .option("--budget <time>", "time for all searches together (default: 5m, or more for a large grid)", parseBudget)
-    .option("--step <time>", "measured time at each rate (default: chosen to fit the budget)", (text) =>
-      parseTime(text, 1000, 600_000, "expected 1s to 10m"),
-    )
-    .option("--max-rate <n>", "never test more requests per second", (text) =>
-      parseCount(text, RATE_MAX, "requests per second"),
-    )
-    .option("--members <n>", "cluster size (overrides the plan)", readMembers)
-    .addOption(workersOption())
-    .addOption(runtimeOption())
-    .addOption(proxyOption())
-    .option("--seed <n>", "random seed of the first step (overrides the plan)", parseSeed)
-    .option("--out <dir>", "directory for the report, the JSON result and the runs' folders", DEFAULT_OUT)
-    .option("--json", "print the result as JSON instead of the table")
-    .action(async (plan: string, options: CapacityOptions) => exit(await capacity(plan, options)));
-}
+export const CAPACITY: Command = defineCommand({
+  name: "capacity",
+  description: "find the highest request rate at which thresholds hold, and the likely bottleneck",
+  options: OPTIONS,
+  run: capacity,
+});
 
 function readVaried(text: string, before: Varied = {}): Varied {
   const varied = addVaried(before, text);
@@ -77,44 +75,30 @@ function readVaried(text: string, before: Varied = {}): Varied {
   return varied;
 }
 
-async function capacity(planArgument: string, options: CapacityOptions): Promise<number> {
+async function capacity(options: Options, line: CommandLine<typeof OPTIONS>): Promise<CommandResult> {
   const { vary: varied = {}, phase, budget: budgetMs, step: stepMs, maxRate, out: reportsDir } = options;
-  const targets = await targetsOf(planArgument, options);
+  const file = findPlan(options.plan);
+  // Read the plan once, because standard input cannot be read again for the next target.
+  const text = file === null ? undefined : await readInputFile(file);
+  const targets = await targetsOf(options, (overrides) => loadPlanFile(options.plan, { ...overrides, text }));
   const thresholds = await givenThresholds(targets[0] as BenchTarget, options);
   const prepared = prepareCapacity({ targets, varied, thresholds, phase, budgetMs, stepMs, maxRate });
-  const command = commandLine(planArgument, options);
+  const command = line.repeat();
   const runCommand = (folder: string, { target }: SearchSubject): string =>
     commandText([
       "run",
       folder,
-      ...(isExternal(target.plan.target) ? accessArguments(options) : []),
-      ...pluginArguments(options),
+      ...(isExternal(target.plan.target) ? line.words(ACCESS_OPTIONS) : []),
+      ...line.words(PLUGIN_OPTIONS),
     ]);
   return await withSeriesContext("stopping, and writing the results so far", async (context) => {
     const benchmarked = await benchmarkCapacity(prepared, { reportsDir, command, runCommand }, context);
-    context.progress.end();
-    return await publishResult(capacityResult(benchmarked), options);
+    return capacityResult(benchmarked);
   });
 }
 
-async function targetsOf(planArgument: string, options: CapacityOptions): Promise<readonly BenchTarget[]> {
-  const { trust, runtime, proxy, seed, members, workers } = options;
-  const file = findPlan(planArgument);
-  // Read the plan once, because standard input cannot be read again for the next target.
-  const text = file === null ? undefined : await readInputFile(file);
-  const scale = { members, workers };
-  const overrides = { registry: await registryOf(options), text, trust, runtime, proxy, seed, scale };
-  const targets = [];
-  for (const name of options.targets ?? [null]) {
-    const target = name === null ? null : targetOf(name, options);
-    const { plan, registry } = await loadPlanFile(planArgument, { ...overrides, target });
-    targets.push({ name: name ?? formatTarget(plan.target, registry.targets), plan, registry });
-  }
-  return withAccess(targets, options);
-}
-
 /** The thresholds of `--threshold` and `--thresholds`. Rejects with `PlanError` if the plan has no such metric. */
-async function givenThresholds({ plan }: BenchTarget, options: CapacityOptions): Promise<readonly string[]> {
+async function givenThresholds({ plan }: BenchTarget, options: Options): Promise<readonly string[]> {
   const { threshold: texts = [], thresholds: file } = options;
   withThresholds(plan, texts, "--threshold");
   if (file === undefined) return texts;
@@ -165,28 +149,4 @@ function bottleneckLines({ target, bottleneck }: Capacity): readonly string[] {
     ({ resource, text }) => `${resource === likely ? ">" : " "} ${resource.padEnd(width)}  ${text}`,
   );
   return [`${target} at ${formatRate(rate)}:`, ...lines, ""];
-}
-
-function commandLine(planArgument: string, options: CapacityOptions): string {
-  return commandText([
-    "bench",
-    "capacity",
-    planArgument,
-    ...(options.targets ?? []).flatMap((target) => ["--target", target]),
-    ...(options.threshold ?? []).flatMap((text) => ["--threshold", text]),
-    ...argument("--thresholds", options.thresholds),
-    ...Object.entries(options.vary ?? {}).flatMap(([name, values]) => ["--vary", `${name}=${values.join(",")}`]),
-    ...argument("--phase", options.phase),
-    ...timeArgument("--budget", options.budget),
-    ...timeArgument("--step", options.step),
-    ...argument("--max-rate", options.maxRate),
-    ...argument("--members", options.members),
-    ...argument("--workers", options.workers),
-    ...argument("--runtime", options.runtime),
-    ...argument("--proxy", options.proxy),
-    ...argument("--seed", options.seed),
-    ...(options.out === DEFAULT_OUT ? [] : ["--out", options.out]),
-    ...accessArguments(options),
-    ...pluginArguments(options),
-  ]);
 }

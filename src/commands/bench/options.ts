@@ -1,51 +1,57 @@
 /** The options that several benchmarks share. */
-import { Option } from "commander";
+
 import type { BenchTarget } from "../../harness/bench/target.ts";
-import { isExternal } from "../../harness/model/plan.ts";
-import { type AccessOptions, accessOf } from "../../harness/run/access.ts";
-import type { LoadedPlan } from "../../harness/run/plan-file.ts";
+import { isExternal, type ProxyChoice, type Runtime } from "../../harness/model/plan.ts";
+import { formatTarget } from "../../harness/plan/target.ts";
+import { type AccessOptions, accessOf, targetOf } from "../../harness/run/access.ts";
+import type { LoadedPlan, LoadPlanOptions } from "../../harness/run/plan-file.ts";
 import { TARGET_FORMS } from "../../harness/targets/catalogue.ts";
-import { parseTime } from "../shared/option-values.ts";
+import { type Option, option, repeatable } from "../shared/option.ts";
+import { timeBetween } from "../shared/options.ts";
+import { type PluginOptions, pluginsOf } from "../shared/plugin-options.ts";
 
-export const DEFAULT_OUT = "reports";
-const BUDGET_MAX_MS = 24 * 3_600_000;
-
-export function parseBudget(text: string): number {
-  return parseTime(text, 0, BUDGET_MAX_MS, "must be at most 24h");
+export function budgetOption(help: string): Option<number | undefined> {
+  return option("<time>", help, timeBetween(0, 24 * 3_600_000, "must be at most 24h"));
 }
 
-/** `--target`, which may be repeated or list several targets. Its value is in the option `targets`. */
-export function targetsOption(ifAbsent: string): Option {
+/** `--target`, which may be repeated or list several targets. Declare it as `targets`. */
+export function targetsOption(ifAbsent: string): Option<readonly string[] | undefined> {
   const description = `the stores to test, comma-separated or repeated (default: ${ifAbsent}): ${TARGET_FORMS}`;
-  return new Option("--target, --targets <list>", description).argParser((text, before: readonly string[] = []) => {
+  return repeatable("<list>", description, (text, before: readonly string[] = []) => {
     // An external cluster is itself a comma-separated list, so it extends to the end of the text.
     const [, listed = "", endpoints] = /^(.*?)(?:(?:^|,)(endpoints=.*))?$/s.exec(text) ?? [];
     const launched = listed === "" && endpoints !== undefined ? [] : listed.split(",");
     return [...new Set([...before, ...launched, ...(endpoints === undefined ? [] : [endpoints])])];
-  });
+  }).with({ alias: "target" });
+}
+
+interface TargetOptions extends AccessOptions, PluginOptions {
+  readonly targets?: readonly string[];
+  readonly runtime?: Runtime;
+  readonly proxy?: ProxyChoice;
+  readonly seed?: number;
+  readonly members?: number;
+  readonly workers?: number;
 }
 
 /**
- * Adds the credentials to each external target. If there is none, the access options are rejected as `run` rejects
- * them. Throws `PlanError`.
+ * Calls `load` for each of the targets, or once for the plan's own, and adds the credentials to the external ones. If
+ * there is none, the access options are rejected as `run` rejects them. Rejects with `PlanError`.
  */
-export function withAccess(
-  targets: readonly (LoadedPlan & { readonly name: string })[],
-  options: AccessOptions,
-): readonly BenchTarget[] {
+export async function targetsOf(
+  options: TargetOptions,
+  load: (overrides: LoadPlanOptions) => Promise<LoadedPlan>,
+): Promise<readonly BenchTarget[]> {
+  const { runtime, proxy, seed, members, workers } = options;
+  const overrides = { ...(await pluginsOf(options)), runtime, proxy, seed, scale: { members, workers } };
+  const targets = [];
+  for (const name of options.targets ?? [null]) {
+    const { plan, registry } = await load({ ...overrides, target: name === null ? null : targetOf(name, options) });
+    targets.push({ name: name ?? formatTarget(plan.target, registry.targets), plan, registry });
+  }
   const hasExternal = targets.some(({ plan }) => isExternal(plan.target));
   return targets.map((one) => ({
     ...one,
     access: accessOf(one, hasExternal && !isExternal(one.plan.target) ? {} : options),
   }));
-}
-
-/** `[flag, value]` for the command line that repeats a benchmark, or nothing if the option was not given. */
-export function argument(flag: string, value: string | number | undefined): readonly string[] {
-  return value === undefined ? [] : [flag, String(value)];
-}
-
-/** Like `argument`, for a duration. */
-export function timeArgument(flag: string, ms: number | undefined): readonly string[] {
-  return argument(flag, ms === undefined ? undefined : `${ms / 1000}s`);
 }

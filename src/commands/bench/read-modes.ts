@@ -1,6 +1,6 @@
 /** `faultline bench read-modes`: its options and its output. */
 
-import { type Command, InvalidArgumentError, Option } from "commander";
+import { InvalidArgumentError } from "commander";
 import { benchmarkReadModes } from "../../harness/bench/read-modes/benchmark.ts";
 import { conclusionsOf } from "../../harness/bench/read-modes/conclusions.ts";
 import type { ReadModesResult } from "../../harness/bench/read-modes/series.ts";
@@ -10,56 +10,51 @@ import { headlineOf } from "../../harness/model/outcome.ts";
 import { MEMBERS_MAX } from "../../harness/model/plan.ts";
 import { readLaunchedTarget } from "../../harness/plan/target.ts";
 import { plain, table } from "../../harness/report/ci/markdown.ts";
+import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
+import { type Option, option, type Values } from "../shared/option.ts";
+import { outOption } from "../shared/options.ts";
 import { evidenceLines, statusLine } from "../shared/outcome-text.ts";
-import { addOutputOptions, type CommandResult, type OutputOptions, publishResult } from "../shared/outputs.ts";
+import { type CommandResult, outputOptions } from "../shared/outputs.ts";
 import { registryOf } from "../shared/plugin-options.ts";
 import { commandText } from "../shared/program-text.ts";
 import { withSeriesContext } from "../shared/series-context.ts";
 import { formatTable, paint } from "../shared/table.ts";
-import { DEFAULT_OUT, parseBudget } from "./options.ts";
-
-interface ReadModesOptions extends OutputOptions {
-  readonly targets: readonly string[];
-  readonly members: readonly number[];
-  readonly delays: readonly number[];
-  readonly budget?: number;
-  readonly out: string;
-}
+import { budgetOption } from "./options.ts";
 
 /** The largest delay that may be injected between members: well below the election timeout of one second. */
 const DELAY_MAX_MS = 100;
 /** Each delay adds eight phases, and a plan can have at most 50. */
 const DELAYS_MAX = 6;
 
-/** `faultline bench read-modes`: measures what each read mode costs, and shows it in one table and one chart. */
-export function addReadModes(bench: Command, exit: (code: number) => void): void {
-  addOutputOptions(bench.command("read-modes"))
-    .description("compare serializable and linearizable reads: throughput, latency, CPU and staleness")
-    .addOption(list("--targets", "targets to compare", readTargets, "ts,etcd@3.7.3"))
-    .addOption(list("--members", "cluster sizes", readSizes, "1,3,5"))
-    .addOption(list("--delays", "one-way delays between members in milliseconds, such as 0,1,5,20", readDelays, "0,5"))
-    .option(
-      "--budget <time>",
-      "lengthen the measurements to fill this time, such as 20m (default: the minimum)",
-      parseBudget,
-    )
-    .option("--out <dir>", "directory for the report, the JSON result and the runs' folders", DEFAULT_OUT)
-    .option("--json", "print the metrics as JSON instead of the table")
-    .action(async (options: ReadModesOptions) => exit(await readModes(options)));
-}
+const OPTIONS = {
+  targets: list("targets to compare", readTargets, "ts,etcd@3.7.3"),
+  members: list("cluster sizes", readSizes, "1,3,5"),
+  delays: list("one-way delays between members in milliseconds, such as 0,1,5,20", readDelays, "0,5"),
+  budget: budgetOption("lengthen the measurements to fill this time, such as 20m (default: the minimum)"),
+  out: outOption("directory for the report, the JSON result and the runs' folders"),
+  ...outputOptions("print the metrics as JSON instead of the table"),
+};
+type Options = Values<typeof OPTIONS>;
 
-async function readModes(options: ReadModesOptions): Promise<number> {
+/** `faultline bench read-modes`: measures what each read mode costs, and shows it in one table and one chart. */
+export const READ_MODES: Command = defineCommand({
+  name: "read-modes",
+  description: "compare serializable and linearizable reads: throughput, latency, CPU and staleness",
+  options: OPTIONS,
+  run: readModes,
+});
+
+async function readModes(options: Options, line: CommandLine<typeof OPTIONS>): Promise<CommandResult> {
   const { targets, members, delays: delaysMs, budget, out } = options;
   const registry = await registryOf({});
   for (const target of targets) readLaunchedTarget(target, registry.targets, "faultline: --targets");
   const config = withinBudget({ targets, members, delaysMs }, budget);
-  const command = commandLine(options);
+  const command = line.repeat();
   const runCommand = (folder: string): string => commandText(["run", folder]);
   return await withSeriesContext("stopping, and writing the results so far", async (context) => {
     const benchmark = { config, registry, reportsDir: out, command, runCommand };
     const { result, reportPath: path } = await benchmarkReadModes(benchmark, context);
-    context.progress.end();
-    return await publishResult(readModesResult(result, path, command), options);
+    return readModesResult(result, path, command);
   });
 }
 
@@ -76,17 +71,12 @@ function textOf(result: ReadModesResult, reportPath: string, command: string): s
   ].join("\n");
 }
 
-function commandLine({ targets, members, delays, budget, out }: ReadModesOptions): string {
-  const lists = [targets, members, delays].map((list) => list.join(","));
-  return commandText([
-    ...["bench", "read-modes", "--targets", lists[0], "--members", lists[1], "--delays", lists[2]].map(String),
-    ...(budget === undefined ? [] : ["--budget", `${budget / 1000}s`]),
-    ...(out === DEFAULT_OUT ? [] : ["--out", out]),
-  ]);
-}
-
-function list<Item>(flag: string, about: string, read: (text: string) => readonly Item[], defaultText: string): Option {
-  return new Option(`${flag} <list>`, about).argParser(read).default(read(defaultText), defaultText);
+function list<Item>(
+  help: string,
+  read: (text: string) => readonly Item[],
+  defaultText: string,
+): Option<readonly Item[]> {
+  return option("<list>", help, read).default(defaultText).with({ isPinned: true });
 }
 
 function readTargets(text: string): readonly string[] {

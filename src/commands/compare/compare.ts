@@ -1,8 +1,6 @@
 /** `faultline compare`: its options, and the result that it publishes. */
 
 import { join } from "node:path";
-import type { Command } from "commander";
-import { parseDurationMs } from "../../base/duration.ts";
 import { calibrate } from "../../harness/bench/compare/calibrate.ts";
 import { COMPARISON_FILES, compare } from "../../harness/bench/compare/compare.ts";
 import type { Comparison } from "../../harness/bench/compare/comparison.ts";
@@ -19,70 +17,54 @@ import type { Registry } from "../../harness/registry.ts";
 import { codeBlock } from "../../harness/report/ci/markdown.ts";
 import { randomSeed } from "../../harness/run/plan-file.ts";
 import { TARGET_FORMS } from "../../harness/targets/catalogue.ts";
+import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
 import { CommandError } from "../shared/exit.ts";
-import { addTo, labelOption, parseSeed, parseTime } from "../shared/option-values.ts";
-import { addOutputOptions, type CommandResult, type OutputOptions, publishResult } from "../shared/outputs.ts";
-import { addPluginOptions, type PluginOptions, pluginArguments, registryOf } from "../shared/plugin-options.ts";
+import { argument, option, repeatable, toggle, type Values } from "../shared/option.ts";
+import { LABEL, outOption, seedOption, timeBetween } from "../shared/options.ts";
+import { type CommandResult, outputOptions } from "../shared/outputs.ts";
+import { PLUGIN_OPTIONS, pluginsOf, registryOf } from "../shared/plugin-options.ts";
 import { commandText } from "../shared/program-text.ts";
 import { withSeriesContext } from "../shared/series-context.ts";
 import { calibrationText, comparisonText } from "./text.ts";
 
-interface Options extends OutputOptions, PluginOptions {
-  readonly plan: string;
-  readonly safetyPlan: string;
-  readonly duration?: string;
-  readonly label?: string;
-  readonly budget?: string;
-  readonly calibrate?: true;
-  readonly limit?: readonly string[];
-  readonly thresholds?: string;
-  readonly seed?: number;
-  readonly out: string;
-}
-
-const DEFAULTS = { plan: "steady", safetyPlan: "safety", out: "reports" } as const;
 const COMPARE_MS = 15 * 60_000;
 /** The default budget of `--calibrate`: enough for 40 rounds of two pairs. */
 const CALIBRATE_MS = 48 * 60_000;
-const DURATION_MS = { min: 1000, max: 60_000 } as const;
+
+const OPTIONS = {
+  a: argument("[a]", `the baseline: ${TARGET_FORMS}`),
+  b: argument("[b]", "the build under test"),
+  plan: option("<plan>", "the plan that supplies the load; its faults are ignored").default("steady"),
+  safetyPlan: option("<plan>", "the plan with faults and checks that each build must pass first").default("safety"),
+  duration: option(
+    "<time>",
+    "length of each run's measured phase; shorter is noisier (default: 20s)",
+    timeBetween(1000, 60_000, "must be between 1s and 1m"),
+  ),
+  budget: option(
+    "<time>",
+    "total time limit: 15m allows 20 pairs of runs, 30m allows 40 (default: 15m)",
+    timeBetween(BUDGET_MIN_MS, BUDGET_MAX_MS, BUDGET_RANGE),
+  ),
+  limit: repeatable("<limit>", "how much worse B may be: 'put.steady.p99 +10%'; repeatable"),
+  thresholds: option("<file>", "a file of thresholds for B's metrics"),
+  label: LABEL,
+  calibrate: toggle("instead of comparing, measure how small a regression this host can detect"),
+  out: outOption("directory for the results"),
+  ...outputOptions("print the comparison as JSON instead of the table"),
+  ...PLUGIN_OPTIONS,
+  seed: seedOption("seeds the launch order, keys and arrival times (default: random)"),
+};
+type Options = Values<typeof OPTIONS>;
 
 /** `faultline compare A B`: tests whether B regressed against A, after both have passed a safety run. */
-export function addCompare(program: Command, exit: (code: number) => void): void {
-  addPluginOptions(addOutputOptions(program.command("compare")))
-    .argument("[a]", `the baseline: ${TARGET_FORMS}`)
-    .argument("[b]", "the build under test")
-    .option("--plan <plan>", "the plan that supplies the load; its faults are ignored", DEFAULTS.plan)
-    .option(
-      "--safety-plan <plan>",
-      "the plan with faults and checks that each build must pass first",
-      DEFAULTS.safetyPlan,
-    )
-    .option(
-      "--duration <time>",
-      "length of each run's measured phase; shorter is noisier (default: 20s)",
-      checkDuration,
-    )
-    .option(
-      "--budget <time>",
-      "total time limit: 15m allows 20 pairs of runs, 30m allows 40 (default: 15m)",
-      checkBudget,
-    )
-    .option("--limit <limit>", "how much worse B may be: 'put.steady.p99 +10%'; repeatable", addTo)
-    .option("--thresholds <file>", "a file of thresholds for B's metrics")
-    .addOption(labelOption())
-    .option("--calibrate", "instead of comparing, measure how small a regression this host can detect")
-    .option("--seed <n>", "seeds the launch order, keys and arrival times (default: random)", parseSeed)
-    .option("--out <dir>", "directory for the results", DEFAULTS.out)
-    .option("--json", "print the comparison as JSON instead of the table")
-    .action(async (a: string | undefined, b: string | undefined, options: Options) => {
-      if (options.calibrate === true) exit(await runCalibration(options));
-      else if (a === undefined || b === undefined)
-        throw new CommandError("faultline compare: expected two builds, such as ts=LAST ts, or --calibrate");
-      else exit(await run(a, b, options));
-    });
-}
+export const COMPARE: Command = defineCommand({ name: "compare", options: OPTIONS, run });
 
-async function run(a: string, b: string, options: Options): Promise<number> {
+async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise<CommandResult> {
+  if (options.calibrate) return await runCalibration(options);
+  const { a, b } = options;
+  if (a === undefined || b === undefined)
+    throw new CommandError("faultline compare: expected two builds, such as ts=LAST ts, or --calibrate");
   const seed = options.seed ?? randomSeed();
   const registry = await registryOf(options);
   const request = {
@@ -90,13 +72,13 @@ async function run(a: string, b: string, options: Options): Promise<number> {
     b: namedTarget(b, registry),
     ...(await prepareComparison(options, { seed, registry, trust: options.trust })),
     label: options.label,
-    durationMs: durationOf(options),
-    budgetMs: budgetOf(options, COMPARE_MS),
+    durationMs: options.duration,
+    budgetMs: options.budget ?? COMPARE_MS,
     seed,
     reportsDir: options.out,
-    command: commandText(["compare", a, b, ...argumentsOf(options), "--seed", String(seed)]),
+    command: line.repeat({ seed }),
     runCommand: (folder: string, target: string) =>
-      commandText(["run", folder, "--target", target, ...pluginArguments(options)]),
+      commandText(["run", folder, "--target", target, ...line.words(PLUGIN_OPTIONS)]),
     version: faultlineVersion(),
   };
   // A safety plan that a target file rules out would otherwise be refused only after the capacity run.
@@ -107,77 +89,34 @@ async function run(a: string, b: string, options: Options): Promise<number> {
   }
   return await withSeriesContext("stopping", async (context) => {
     const comparison = await compare({ ...request, ...context });
-    context.progress.end();
-    return await publishResult(comparisonResult(comparison, options.out), options);
+    return comparisonResult(comparison, options.out);
   });
 }
 
 /** `faultline compare --calibrate`: measures how small a regression this host can detect. */
-async function runCalibration(options: Options): Promise<number> {
+async function runCalibration(options: Options): Promise<CommandResult> {
   const seed = options.seed ?? randomSeed();
-  const compared = await loadComparedPlan(options.plan, {
-    seed,
-    registry: await registryOf(options),
-    trust: options.trust,
-  });
+  const compared = await loadComparedPlan(options.plan, { seed, ...(await pluginsOf(options)) });
   return await withSeriesContext("stopping", async (context) => {
     const calibration = await calibrate({
       ...compared,
       ...context,
       seed,
-      durationMs: durationOf(options),
-      budgetMs: budgetOf(options, CALIBRATE_MS),
+      durationMs: options.duration,
+      budgetMs: options.budget ?? CALIBRATE_MS,
       reportsDir: options.out,
     });
-    context.progress.end();
     const [name, text] = ["calibration", calibrationText(calibration)];
     const summary = `Calibrated over ${calibration.rounds} rounds`;
     const evidence = { subject: name, kind: "pass", summary, durationMs: performance.now() } as const;
     const outcome = decideOutcome([name], [evidence, ...interruptEvidence(name, context.interruption.by)]);
     const headline = headlineOf(outcome, summary);
-    return await publishResult(
-      { name, outcome, headline, markdown: codeBlock(text), text, json: calibration },
-      options,
-    );
+    return { name, outcome, headline, markdown: codeBlock(text), text, json: calibration };
   });
-}
-
-function budgetOf({ budget }: Options, defaultMs: number): number {
-  return budget === undefined ? defaultMs : (parseDurationMs(budget) as number);
-}
-
-function durationOf({ duration }: Options): number | undefined {
-  return duration === undefined ? undefined : (parseDurationMs(duration) as number);
 }
 
 function namedTarget(text: string, { targets }: Registry): NamedTarget {
   return { text, target: readLaunchedTarget(text, targets, "faultline compare") };
-}
-
-function argumentsOf(options: Options): readonly string[] {
-  const { plan, safetyPlan, duration, budget, limit = [], thresholds, label, out } = options;
-  return [
-    ...(plan === DEFAULTS.plan ? [] : ["--plan", plan]),
-    ...(safetyPlan === DEFAULTS.safetyPlan ? [] : ["--safety-plan", safetyPlan]),
-    ...(duration === undefined ? [] : ["--duration", duration]),
-    ...(budget === undefined ? [] : ["--budget", budget]),
-    ...limit.flatMap((text) => ["--limit", text]),
-    ...(thresholds === undefined ? [] : ["--thresholds", thresholds]),
-    ...(label === undefined ? [] : ["--label", label]),
-    ...(out === DEFAULTS.out ? [] : ["--out", out]),
-    ...pluginArguments(options),
-  ];
-}
-
-/** Validates the budget but keeps it as written, for the command that repeats the comparison. */
-function checkBudget(text: string): string {
-  parseTime(text, BUDGET_MIN_MS, BUDGET_MAX_MS, BUDGET_RANGE);
-  return text;
-}
-
-function checkDuration(text: string): string {
-  parseTime(text, DURATION_MS.min, DURATION_MS.max, "must be between 1s and 1m");
-  return text;
 }
 
 export function comparisonResult(comparison: Comparison, reportsDir: string): CommandResult {

@@ -1,7 +1,9 @@
 /** `faultline doctor`: checks what this machine can run, and says how to fix what is missing. */
-import type { Command } from "commander";
+
 import { faultlineVersion } from "../../harness/host/package.ts";
 import { EXIT } from "../../harness/model/exit.ts";
+import { type Command, defineCommand } from "../shared/command.ts";
+import { jsonOption, outOption } from "../shared/options.ts";
 import { paint } from "../shared/table.ts";
 import type { Prerequisite } from "./finding.ts";
 import { checkMachine } from "./machine.ts";
@@ -17,18 +19,22 @@ interface Diagnosis {
 
 const COLOURS = { ok: "green", poor: "yellow", missing: "yellow", needed: "red" } as const;
 
-/** Registers the command. It exits with code 69 if the quickstart cannot run. */
-export function addDoctor(program: Command, exit: (code: number) => void): void {
-  program
-    .command("doctor")
-    .option("--out <dir>", "the report directory whose disk to check", "reports")
-    .option("--json", "print the findings as JSON")
-    .action(async ({ out, json }: { readonly out: string; readonly json?: true }) => {
-      const diagnosis = await diagnose(out);
-      console.log(json ? JSON.stringify(diagnosis, null, 2) : diagnosisText(diagnosis));
-      exit(diagnosis.ready ? EXIT.pass : EXIT.environment);
-    });
-}
+/** Exits with code 69 if the quickstart cannot run. */
+export const DOCTOR: Command = defineCommand({
+  name: "doctor",
+  options: {
+    out: outOption("the report directory whose disk to check"),
+    json: jsonOption("print the findings as JSON"),
+  },
+  async run({ out }) {
+    const diagnosis = await diagnose(out);
+    return {
+      text: diagnosisText(diagnosis),
+      json: diagnosis,
+      exitCode: diagnosis.ready ? EXIT.pass : EXIT.environment,
+    };
+  },
+});
 
 async function diagnose(reportsDir: string): Promise<Diagnosis> {
   // Check the machine and the tools one after the other: starting tools would add noise to the fsync measurement, and

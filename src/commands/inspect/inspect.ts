@@ -1,26 +1,29 @@
 /** `faultline inspect <data-dir>`: prints a member's WAL records and snapshots. */
 
 import { existsSync } from "node:fs";
-import type { Command } from "commander";
 import { EXIT } from "../../harness/model/exit.ts";
 import { plural } from "../../harness/model/format.ts";
+import { type Command, defineCommand } from "../shared/command.ts";
 import { CommandError } from "../shared/exit.ts";
+import { argument } from "../shared/option.ts";
+import { jsonOption } from "../shared/options.ts";
 import { print } from "../shared/print.ts";
 import { type Inspection, inspectMember, memberFolderOf } from "./read.ts";
 
-/** Registers the command. The directory may be in use or corrupt; corruption gives exit code 69. */
-export function addInspect(program: Command, exit: (code: number) => void): void {
-  program
-    .command("inspect")
-    .argument("<data-dir>", "the data directory of an etcd-ts member")
-    .option("--json", "print the result as JSON")
-    .action(async (path: string, options: { readonly json?: true }) => {
-      const inspection = await inspected(path);
-      await print(options.json ? JSON.stringify(inspection, null, 2) : textOf(inspection));
-      if (inspection.error !== null) throw new CommandError(`${path}: ${inspection.error}`, EXIT.environment);
-      exit(EXIT.pass);
-    });
-}
+/** The directory may be in use or corrupt; corruption gives exit code 69. */
+export const INSPECT: Command = defineCommand({
+  name: "inspect",
+  options: {
+    path: argument("<data-dir>", "the data directory of an etcd-ts member"),
+    json: jsonOption("print the result as JSON"),
+  },
+  async run({ path, json }) {
+    const inspection = await inspected(path);
+    await print(json ? JSON.stringify(inspection, null, 2) : textOf(inspection));
+    if (inspection.error !== null) throw new CommandError(`${path}: ${inspection.error}`, EXIT.environment);
+    return EXIT.pass;
+  },
+});
 
 async function inspected(path: string): Promise<Inspection> {
   if (!existsSync(path)) throw new CommandError(`${path} does not exist: expected a member's data directory`);

@@ -1,79 +1,94 @@
 /** `faultline run <plan>`: parses the options, runs the plan once or repeatedly, and publishes the outcome. */
-import type { Command } from "commander";
+import { InvalidArgumentError } from "commander";
 import { STANDARD_INPUT } from "../../env/node/text-files.ts";
-import { isExternal, type ProxyChoice, type Runtime } from "../../harness/model/plan.ts";
+import { isExternal, RATE_MAX } from "../../harness/model/plan.ts";
 import { scaleOf } from "../../harness/plan/scale.ts";
-import { type AccessOptions, accessArguments, accessOf, targetOf } from "../../harness/run/access.ts";
+import { accessOf, targetOf } from "../../harness/run/access.ts";
 import { loadPlanFile } from "../../harness/run/plan-file.ts";
 import { repeatRuns } from "../../harness/run/repeat.ts";
 import { type RunResult, runPlan } from "../../harness/run/run.ts";
 import { TARGET_FORMS } from "../../harness/targets/catalogue.ts";
-import { addAccessOptions } from "../shared/access-options.ts";
+import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
 import { Interrupt } from "../shared/interrupt.ts";
+import { KUBE_OPTIONS, kubernetesOptionsOf } from "../shared/kubernetes-options.ts";
+import { argument, choice, option, repeatable, section, toggle, type Values } from "../shared/option.ts";
 import {
-  addKubeOptions,
-  addKubeVolumeOptions,
-  type KubeOptions,
-  kubeArguments,
-  kubernetesOptionsOf,
-} from "../shared/kubernetes-options.ts";
-import { addTo, labelOption, parseCount, parseSeed } from "../shared/option-values.ts";
-import { addOutputOptions, type OutputOptions, publishResult } from "../shared/outputs.ts";
-import { addPluginOptions, type PluginOptions, pluginArguments, registryOf } from "../shared/plugin-options.ts";
+  ACCESS_OPTIONS,
+  countUpTo,
+  LABEL,
+  membersOption,
+  outOption,
+  PROXY,
+  seedOption,
+  timeBetween,
+  WORKERS,
+} from "../shared/options.ts";
+import { type CommandResult, outputOptions } from "../shared/outputs.ts";
+import { PLUGIN_OPTIONS, pluginsOf } from "../shared/plugin-options.ts";
 import { print } from "../shared/print.ts";
-import { commandText } from "../shared/program-text.ts";
 import { Progress } from "../shared/progress.ts";
-import { proxyOption, runRuntimeOption } from "../shared/runtime-options.ts";
 import { repeatResult, runLines } from "./repeat.ts";
 import { resultOf } from "./result.ts";
-import { addScaleOptions, type ScaleOptions, scaleArguments } from "./scale-options.ts";
 
-interface RunOptions extends AccessOptions, KubeOptions, OutputOptions, PluginOptions, ScaleOptions {
-  readonly target?: string;
-  readonly upgradeTo?: string;
-  readonly runtime?: Runtime;
-  readonly proxy?: ProxyChoice;
-  readonly seed?: number;
-  readonly repeat?: number;
-  readonly threshold?: readonly string[];
-  readonly thresholds?: string;
-  readonly label?: string;
-  readonly out: string;
-  readonly keep?: true;
-  readonly profile?: true;
-}
-
-const DEFAULT_OUT = "reports";
 const REPEAT_MAX = 1000;
 
-export function addRun(program: Command, exit: (code: number) => void): void {
-  const command = addPluginOptions(addAccessOptions(addOutputOptions(addScaleOptions(program.command("run")))))
-    .argument("[plan]", "a plan file, a run folder, - for standard input, or a built-in plan such as quickstart")
-    .option("--target <target>", `the store to test (overrides the plan): ${TARGET_FORMS}`)
-    .option("--upgrade-to <target>", "the build that the plan's upgrade fault upgrades to (overrides the plan)")
-    .addOption(runRuntimeOption())
-    .addOption(proxyOption())
-    .option("--seed <n>", "random seed, to reproduce a run (overrides the plan)", parseSeed)
-    .option("--repeat <n>", "run n times with different seeds and report the failure rate", (text) =>
-      parseCount(text, REPEAT_MAX, "runs"),
-    )
-    .option("--threshold <text>", "add a threshold, such as 'put.steady.p99 < 50ms'; repeatable", addTo)
-    .option("--thresholds <file>", "add the thresholds listed in a YAML file")
-    .addOption(labelOption())
-    .option("--out <dir>", "directory in which to create the run folder", DEFAULT_OUT)
-    .option("--keep", "keep the members' data directories even if the run passes")
-    .option("--profile", "keep the members' CPU profiles, and list their top functions in the report")
-    .option("--json", "print the metrics and verdict as JSON instead of the summary");
-  addKubeVolumeOptions(addKubeOptions(command)).action(async (planArgument: string | undefined, options: RunOptions) =>
-    exit(await run(planArgument ?? "", options)),
-  );
-}
+const OPTIONS = {
+  plan: argument("[plan]", "a plan file, a run folder, - for standard input, or a built-in plan such as quickstart"),
+  ...section("Choose the store:", {
+    target: option("<target>", `the store to test (overrides the plan): ${TARGET_FORMS}`),
+    upgradeTo: option("<target>", "the build that the plan's upgrade fault upgrades to (overrides the plan)"),
+    runtime: choice("<runtime>", "run the members as processes, as containers or as pods", [
+      "process",
+      "docker",
+      "kubernetes",
+    ]),
+    proxy: PROXY,
+  }),
+  ...section("Scale the plan:", {
+    rate: option(
+      "<n>",
+      "requests per second in the busiest open-loop phase; other phases scale in proportion",
+      readRate,
+    ),
+    duration: option(
+      "<time>",
+      "total duration of the open-loop phases, such as 90s or 10m; fault timing scales too",
+      checkDuration,
+    ),
+    members: membersOption("cluster size (overrides the plan)"),
+    workers: WORKERS,
+  }),
+  ...section("Reproduce a failure:", {
+    seed: seedOption("random seed, to reproduce a run (overrides the plan)"),
+    repeat: option(
+      "<n>",
+      "run n times with different seeds and report the failure rate",
+      countUpTo(REPEAT_MAX, "runs"),
+    ).notRepeated(),
+  }),
+  ...section("Gate on performance:", {
+    threshold: repeatable("<text>", "add a threshold, such as 'put.steady.p99 < 50ms'; repeatable"),
+    thresholds: option("<file>", "add the thresholds listed in a YAML file"),
+  }),
+  ...section("Keep the evidence:", {
+    label: LABEL,
+    out: outOption("directory in which to create the run folder"),
+    keep: toggle("keep the members' data directories even if the run passes"),
+    profile: toggle("keep the members' CPU profiles, and list their top functions in the report"),
+  }),
+  ...outputOptions("print the metrics and verdict as JSON instead of the summary"),
+  ...ACCESS_OPTIONS,
+  ...PLUGIN_OPTIONS,
+  ...KUBE_OPTIONS,
+};
+type Options = Values<typeof OPTIONS>;
 
-async function run(planArgument: string, options: RunOptions): Promise<number> {
+export const RUN: Command = defineCommand({ name: "run", options: OPTIONS, run });
+
+async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise<CommandResult> {
   const target = options.target === undefined ? null : targetOf(options.target, options);
-  const { plan, registry } = await loadPlanFile(planArgument, {
-    registry: await registryOf(options),
-    trust: options.trust,
+  const { plan, registry } = await loadPlanFile(options.plan ?? "", {
+    ...(await pluginsOf(options)),
     target,
     upgradeTo: options.upgradeTo,
     runtime: options.runtime,
@@ -96,7 +111,7 @@ async function run(planArgument: string, options: RunOptions): Promise<number> {
       access,
       kubernetes,
       // A plan read from standard input can only be repeated from its copy in the run folder.
-      command: (folder) => commandLine(planArgument === STANDARD_INPUT ? folder : planArgument, options, seed),
+      command: (folder) => line.repeat(options.plan === STANDARD_INPUT ? { plan: folder, seed } : { seed }),
       label: options.label,
       reportsDir: options.out,
       keep: options.keep === true,
@@ -113,42 +128,30 @@ async function run(planArgument: string, options: RunOptions): Promise<number> {
           times,
           firstSeed: plan.seed,
           run: runOf,
-          commandOf: (seed) => commandLine(planArgument, options, seed),
+          commandOf: (seed) => line.repeat({ seed }),
           onRun: async (one, number) => {
             if (!options.json) await print(runLines(one, number, times).join("\n"));
           },
         },
         { progress, interruption: interrupt, environment: process.env },
       );
-      return await publishResult(repeatResult(plan.name, times, repeated), options);
+      return repeatResult(plan.name, times, repeated);
     }
     const result = await runOf(plan.seed);
-    return await publishResult(resultOf(result, interrupt.by), options);
+    return resultOf(result, interrupt.by);
   } finally {
     interrupt.close();
   }
 }
 
-/** Builds the command line that reproduces one run. */
-function commandLine(planArgument: string, options: RunOptions, seed: number): string {
-  return commandText([
-    "run",
-    planArgument,
-    ...(options.target === undefined ? [] : ["--target", options.target]),
-    ...(options.upgradeTo === undefined ? [] : ["--upgrade-to", options.upgradeTo]),
-    ...(options.runtime === undefined ? [] : ["--runtime", options.runtime]),
-    ...(options.proxy === undefined ? [] : ["--proxy", options.proxy]),
-    ...kubeArguments(options),
-    ...scaleArguments(options),
-    "--seed",
-    String(seed),
-    ...(options.threshold ?? []).flatMap((text) => ["--threshold", text]),
-    ...(options.thresholds === undefined ? [] : ["--thresholds", options.thresholds]),
-    ...(options.label === undefined ? [] : ["--label", options.label]),
-    ...(options.out === DEFAULT_OUT ? [] : ["--out", options.out]),
-    ...(options.keep === true ? ["--keep"] : []),
-    ...(options.profile === true ? ["--profile"] : []),
-    ...accessArguments(options),
-    ...pluginArguments(options),
-  ]);
+function readRate(text: string): number {
+  const rate = Number(text);
+  if (text.trim() !== "" && rate > 0 && rate <= RATE_MAX) return rate;
+  throw new InvalidArgumentError(`expected requests per second, above 0 and at most ${RATE_MAX}.`);
+}
+
+/** Validates the duration but keeps it as text, as in a suite's entries. */
+function checkDuration(text: string): string {
+  timeBetween(1000, 24 * 3_600_000, "expected 1s to 24h")(text);
+  return text;
 }

@@ -1,8 +1,8 @@
 /** Publishes a command's outcome wherever the options ask: terminal or JSON, JUnit, Markdown and GitHub annotations. */
+
 import { appendFileSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { parseArgs } from "node:util";
-import type { Command } from "commander";
 import { makeDirectories } from "../../env/node/directories.ts";
 import {
   decideOutcome,
@@ -16,11 +16,13 @@ import { annotationsOf } from "../../harness/report/ci/github.ts";
 import { junitOf } from "../../harness/report/ci/junit.ts";
 import { codeBlock, markdownOf } from "../../harness/report/ci/markdown.ts";
 import { CommandError } from "./exit.ts";
+import { type Declared, option, section, toggle } from "./option.ts";
+import { jsonOption } from "./options.ts";
 import { print } from "./print.ts";
 import { printable } from "./printable.ts";
 
 /** The options that select where and how a result is published. */
-export interface OutputOptions {
+interface OutputOptions {
   readonly junit?: string;
   readonly markdown?: string;
   readonly github?: true;
@@ -47,20 +49,23 @@ export interface CommandResult extends Summary {
   readonly json: object;
 }
 
+/** The options that `publishResult` follows. `jsonHelp` describes `--json`. */
+export function outputOptions(jsonHelp: string): Declared<OutputOptions> {
+  return section("Output:", {
+    json: jsonOption(jsonHelp),
+    junit: option("<file>", "write the outcome as JUnit XML").notRepeated(),
+    markdown: option("<file>", "write the outcome as Markdown, for a pull request").notRepeated(),
+    github: toggle("print annotations and write a job summary; on by default in GitHub Actions").notRepeated(),
+  });
+}
+
 /**
- * Adds `--junit`, `--markdown` and `--github`. Before the command starts, its files are written as "did not finish":
- * an unwritable path fails early, and a killed process leaves neither an empty file nor an earlier run's pass.
+ * Writes the files as "did not finish", before a command starts: an unwritable path fails early with `CommandError`,
+ * and a killed process leaves neither an empty file nor an earlier run's pass.
  */
-export function addOutputOptions(command: Command): Command {
-  return command
-    .option("--junit <file>", "write the outcome as JUnit XML")
-    .option("--markdown <file>", "write the outcome as Markdown, for a pull request")
-    .option("--github", "print annotations and write a job summary; on by default in GitHub Actions")
-    .hook("preAction", () => {
-      const unfinished = summaryOfError(command.name(), "inconclusive", "faultline did not finish");
-      const [error] = writeFiles(unfinished, command.opts<OutputOptions>());
-      if (error !== undefined) throw new CommandError(error);
-    });
+export function publishUnfinished(name: string, options: OutputOptions): void {
+  const [error] = writeFiles(summaryOfError(name, "inconclusive", "faultline did not finish"), options);
+  if (error !== undefined) throw new CommandError(error);
 }
 
 /** Extracts the output options from a command line, even one that the command's parser has rejected. */

@@ -1,13 +1,14 @@
 /** `--runtime kubernetes --parallel N`, for the series that can fan out to pods. */
-import { type Command, Option } from "commander";
+
 import type { SeriesContext } from "../../harness/run/series.ts";
 import { kubernetesSettings } from "../../harness/runtimes/kubernetes/settings.ts";
 import type { FanOutRuntime } from "../../harness/worker/fan-out.ts";
 import { CommandError } from "./exit.ts";
-import { addKubeOptions, type KubeOptions, kubernetesOptionsOf, parseCpus, parseMemory } from "./kubernetes-options.ts";
-import { parseCount } from "./option-values.ts";
+import { KUBE_OPTIONS, type KubeOptions, kubernetesOptionsOf, parseCpus, parseMemory } from "./kubernetes-options.ts";
+import { choice, type Declared, firstGiven, option, section } from "./option.ts";
+import { countUpTo } from "./options.ts";
 
-export interface ParallelOptions extends KubeOptions {
+interface ParallelOptions extends Omit<KubeOptions, "kubeStorageClass" | "kubeVolumeSize"> {
   readonly runtime?: "process" | "kubernetes";
   readonly parallel?: number;
   readonly podCpus?: number;
@@ -18,30 +19,26 @@ export interface ParallelOptions extends KubeOptions {
 /** The coordinator holds a connection to each pod. */
 const PODS_MAX = 500;
 
-export function addParallelOptions(command: Command): Command {
-  const runtime = new Option("--runtime <runtime>", "work on this machine (default), or in the pods of a Job");
-  return addKubeOptions(
-    command
-      .addOption(runtime.choices(["process", "kubernetes"]))
-      .option("--parallel <n>", "with --runtime kubernetes: the number of pods (default: 1)", (text) =>
-        parseCount(text, PODS_MAX, "pods"),
-      )
-      .option("--pod-cpus <n>", "the CPUs that each pod requests (default: 1)", parseCpus)
-      .option("--pod-memory <size>", "each pod's memory limit, such as 4Gi (default: none)", parseMemory),
-  );
-}
+const POD_OPTIONS = {
+  parallel: option("<n>", "with --runtime kubernetes: the number of pods (default: 1)", countUpTo(PODS_MAX, "pods")),
+  podCpus: option("<n>", "the CPUs that each pod requests (default: 1)", parseCpus),
+  podMemory: option("<size>", "each pod's memory limit, such as 4Gi (default: none)", parseMemory),
+};
+
+// Volumes are only for members that run as pods.
+const { kubeStorageClass: _class, kubeVolumeSize: _size, ...PLACEMENT_OPTIONS } = KUBE_OPTIONS;
+
+export const PARALLEL_OPTIONS: Declared<ParallelOptions> = section("Kubernetes:", {
+  runtime: choice("<runtime>", "work on this machine (default), or in the pods of a Job", ["process", "kubernetes"]),
+  ...POD_OPTIONS,
+  ...PLACEMENT_OPTIONS,
+});
 
 /** Whether the command runs in pods. Throws `CommandError` if it does not, but has an option that needs them. */
 export function fansOut(options: ParallelOptions): boolean {
   if (options.runtime === "kubernetes") return true;
-  const { parallel, podCpus, podMemory } = options;
-  for (const [flag, value] of Object.entries({
-    "--parallel": parallel,
-    "--pod-cpus": podCpus,
-    "--pod-memory": podMemory,
-  }))
-    if (value !== undefined) throw new CommandError(`${flag} needs --runtime kubernetes`);
-  kubernetesOptionsOf(options, false);
+  const given = firstGiven({ ...POD_OPTIONS, ...PLACEMENT_OPTIONS }, options);
+  if (given !== undefined) throw new CommandError(`${given} needs --runtime kubernetes`);
   return false;
 }
 

@@ -1,32 +1,27 @@
 /** `--plugin` and `--trust`, for every command that reads a plan. */
-import type { Command } from "commander";
+
 import { loadPlugins } from "../../harness/plugins/load.ts";
 import { BUILT_IN, type Registry } from "../../harness/registry.ts";
-import { addTo } from "./option-values.ts";
+import { type Declared, repeatable, section, toggle } from "./option.ts";
 
 export interface PluginOptions {
   readonly plugin?: readonly string[];
   readonly trust?: true;
 }
 
-export function addPluginOption(command: Command): Command {
-  return command.option(
-    "--plugin <file>",
-    "load a module with more faults, workloads, checks or targets; repeatable",
-    addTo,
-  );
-}
-
-export function addPluginOptions(command: Command): Command {
-  return addPluginOption(command).option("--trust", "allow a plan's plugins, target file and environment variables");
-}
+export const PLUGIN_OPTIONS: Declared<PluginOptions> = section("Plugins:", {
+  plugin: repeatable("<file>", "load a module with more faults, workloads, checks or targets; repeatable"),
+  trust: toggle("allow a plan's plugins, target file and environment variables"),
+});
 
 /** Returns a registry of the built-in kinds plus those of every `--plugin`. Rejects with `PluginError`. */
 export function registryOf({ plugin = [] }: PluginOptions): Promise<Registry> {
   return loadPlugins(BUILT_IN, plugin);
 }
 
-/** Returns the given options as arguments, for a child process or a command line that reproduces this one. */
-export function pluginArguments({ plugin = [], trust }: PluginOptions): readonly string[] {
-  return [...plugin.flatMap((file) => ["--plugin", file]), ...(trust ? ["--trust"] : [])];
+/** The registry and the user's consent, as the loaders of plans and suites take them. Rejects with `PluginError`. */
+export async function pluginsOf(
+  options: PluginOptions,
+): Promise<{ readonly registry: Registry; readonly trust: boolean }> {
+  return { registry: await registryOf(options), trust: options.trust === true };
 }

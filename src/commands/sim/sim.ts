@@ -1,6 +1,6 @@
 /** `faultline sim`: runs the deterministic simulator on many seeds, or traces or shrinks one. */
 
-import { type Command, InvalidArgumentError } from "commander";
+import { InvalidArgumentError } from "commander";
 import { EXIT } from "../../harness/model/exit.ts";
 import { formatCount } from "../../harness/model/format.ts";
 import {
@@ -19,16 +19,12 @@ import { failureLabel, type SeedResult } from "../../sim/model.ts";
 import { scenarioOf } from "../../sim/scenario.ts";
 import { shrink } from "../../sim/shrink.ts";
 import { simulate } from "../../sim/simulation.ts";
+import { type Command, defineCommand } from "../shared/command.ts";
 import { CommandError } from "../shared/exit.ts";
-import { parseSeed } from "../shared/option-values.ts";
+import { option, toggle, type Values } from "../shared/option.ts";
+import { jsonOption, seedOption } from "../shared/options.ts";
 import { evidenceLines, statusLine } from "../shared/outcome-text.ts";
-import {
-  addParallelOptions,
-  fanOutRuntime,
-  fansOut,
-  type ParallelOptions,
-  podCpus,
-} from "../shared/parallel-options.ts";
+import { fanOutRuntime, fansOut, PARALLEL_OPTIONS, podCpus } from "../shared/parallel-options.ts";
 import { print } from "../shared/print.ts";
 import { Progress } from "../shared/progress.ts";
 import { withSeriesContext } from "../shared/series-context.ts";
@@ -38,18 +34,6 @@ import { simulateAll } from "./pool.ts";
 import { SimSummary, summaryText } from "./summary.ts";
 import { mutantNamed, runSeed } from "./work.ts";
 
-interface SimOptions extends ParallelOptions {
-  readonly seeds?: number;
-  readonly base?: number;
-  readonly shard?: Shard;
-  readonly seed?: number;
-  readonly schedule?: Edit;
-  readonly trace?: true;
-  readonly shrink?: true;
-  readonly mutant?: string;
-  readonly json?: true;
-}
-
 /**
  * The maximum number of seeds per command, which takes days. For more, start separate runs with different `--base`
  * values.
@@ -58,22 +42,24 @@ const SEEDS_MAX = 10_000_000;
 /** The subject of the evidence from the seeds themselves. */
 const SEEDS = "seeds";
 
-/** Registers the command. It exits with code 2 if a seed fails, and 3 if a check is inconclusive. */
-export function addSim(program: Command, exit: (code: number) => void): void {
-  addParallelOptions(program.command("sim"))
-    .option("--seeds <n>", "number of seeds to simulate, in parallel on all cores", parseCount)
-    .option("--base <n>", "with --seeds: the first seed (default: 1)", parseSeed)
-    .option("--shard <i/n>", "with --seeds: run shard i of n (default: from the CI environment)", shardOf)
-    .option("--seed <n>", "simulate one seed", parseSeed)
-    .option("--schedule <text>", "with --seed: replay a schedule that --shrink printed", parseSchedule)
-    .option("--trace", "with --seed: print every event")
-    .option("--shrink", "with --seed: search for a minimal schedule with the same failure")
-    .option("--mutant <name>", "simulate a server with this deliberate bug, to test the checkers", parseMutant)
-    .option("--json", "print the results as JSON")
-    .action(async (options: SimOptions) => exit(await sim(options)));
-}
+const OPTIONS = {
+  seeds: option("<n>", "number of seeds to simulate, in parallel on all cores", parseCount),
+  base: seedOption("with --seeds: the first seed (default: 1)"),
+  shard: option("<i/n>", "with --seeds: run shard i of n (default: from the CI environment)", shardOf),
+  seed: seedOption("simulate one seed"),
+  schedule: option("<text>", "with --seed: replay a schedule that --shrink printed", parseSchedule),
+  trace: toggle("with --seed: print every event"),
+  shrink: toggle("with --seed: search for a minimal schedule with the same failure"),
+  mutant: option("<name>", "simulate a server with this deliberate bug, to test the checkers", parseMutant),
+  json: jsonOption("print the results as JSON"),
+  ...PARALLEL_OPTIONS,
+};
+type Options = Values<typeof OPTIONS>;
 
-async function sim(options: SimOptions): Promise<number> {
+/** Exits with code 2 if a seed fails, and 3 if a check is inconclusive. */
+export const SIM: Command = defineCommand({ name: "sim", options: OPTIONS, run: sim });
+
+async function sim(options: Options): Promise<number> {
   if ((options.seed === undefined) === (options.seeds === undefined))
     throw new CommandError("faultline sim: specify exactly one of --seeds N and --seed N");
   if (options.seeds !== undefined) {
@@ -88,7 +74,7 @@ async function sim(options: SimOptions): Promise<number> {
   return simulateOne(options.seed as number, options);
 }
 
-async function simulateMany(count: number, options: SimOptions): Promise<number> {
+async function simulateMany(count: number, options: Options): Promise<number> {
   const { base = 1, mutant = null } = options;
   const { shard, from } = options.shard ? { shard: options.shard, from: null } : shardOfEnvironment(process.env);
   const total = shareSize(count, shard);
@@ -133,7 +119,7 @@ async function simulateMany(count: number, options: SimOptions): Promise<number>
   return exitCode(summary.failures.length > 0, summary.undecided.length > 0);
 }
 
-function jsonOf(summary: SimSummary, options: SimOptions): object {
+function jsonOf(summary: SimSummary, options: Options): object {
   const { base = 1, mutant = null } = options;
   const failures = summary.failures.map((result) => ({ ...result, repeat: repeatCommand(result.seed, options) }));
   return { base, seeds: summary.seeds, mutant, ...summary.totals(), failures };
@@ -146,7 +132,7 @@ function seedEvidence({ failures, undecided }: SimSummary): readonly Evidence[] 
   ];
 }
 
-async function simulateOne(seed: number, options: SimOptions): Promise<number> {
+async function simulateOne(seed: number, options: Options): Promise<number> {
   const lines: string[] = [];
   const trace = options.trace === true ? (line: string) => void lines.push(line) : null;
   const result = await runSeed(seed, options.schedule ?? NO_EDIT, mutantNamed(options.mutant ?? null), trace);
@@ -160,7 +146,7 @@ async function simulateOne(seed: number, options: SimOptions): Promise<number> {
   return exitCode(result.failure !== null, result.undecided.length > 0);
 }
 
-async function shrinkOne(seed: number, options: SimOptions): Promise<number> {
+async function shrinkOne(seed: number, options: Options): Promise<number> {
   const mutant: Mutant | null = mutantNamed(options.mutant ?? null);
   const progress = new Progress();
   const shrunk = await shrink(
@@ -187,7 +173,7 @@ function failureText({ seed, failure }: SeedResult): string {
   return `seed ${seed} failed after ${(failure.atUs / 1e6).toFixed(3)} s: ${failureLabel(failure.kind)}: ${failure.text}`;
 }
 
-function repeatCommand(seed: number, options: SimOptions, edit: Edit = NO_EDIT): string {
+function repeatCommand(seed: number, options: Options, edit: Edit = NO_EDIT): string {
   const mutant = options.mutant === undefined ? "" : ` --mutant ${options.mutant}`;
   const text = formatEdit(edit);
   return `faultline sim --seed ${seed}${mutant}${text === "" ? "" : ` --schedule "${text}"`}`;

@@ -2,58 +2,45 @@
 
 import { once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
-import type { Command } from "commander";
 import { EXIT } from "../../harness/model/exit.ts";
-import type { ProxyChoice, Runtime } from "../../harness/model/plan.ts";
 import { clusterPlanText, ManagedCluster } from "../../harness/run/managed-cluster.ts";
 import { type LoadedPlan, loadPlanFile, loadPlanText } from "../../harness/run/plan-file.ts";
 import { TARGET_FORMS } from "../../harness/targets/catalogue.ts";
-import { readMembers } from "../run/scale-options.ts";
+import { type Command, defineCommand } from "../shared/command.ts";
 import { CommandError } from "../shared/exit.ts";
 import { Interrupt, stoppedBy } from "../shared/interrupt.ts";
-import { parseSeed, parseTime } from "../shared/option-values.ts";
-import { addPluginOptions, type PluginOptions, registryOf } from "../shared/plugin-options.ts";
+import { option, toggle, type Values } from "../shared/option.ts";
+import { membersOption, outOption, PROXY, RUNTIME, seedOption, timeBetween } from "../shared/options.ts";
+import { PLUGIN_OPTIONS, pluginsOf } from "../shared/plugin-options.ts";
 import { Progress } from "../shared/progress.ts";
-import { proxyOption, runtimeOption } from "../shared/runtime-options.ts";
 import { overview } from "./overview.ts";
-
-interface UpOptions extends PluginOptions {
-  readonly members?: number;
-  readonly target?: string;
-  readonly runtime?: Runtime;
-  readonly proxy?: ProxyChoice;
-  readonly plan?: string;
-  readonly delay?: number;
-  readonly loop?: true;
-  readonly seed?: number;
-  readonly out: string;
-  readonly keep?: true;
-}
 
 const DEFAULT_DELAY_MS = 10_000;
 const DELAY_MAX_MS = 24 * 3_600_000;
 
-export function addUp(program: Command, exit: (code: number) => void): void {
-  addPluginOptions(program.command("up"))
-    .option("--members <n>", "cluster size (default: the plan's, or 3)", readMembers)
-    .option("--target <target>", `the store to launch: ${TARGET_FORMS} (default: the plan's, or ts)`)
-    .addOption(runtimeOption())
-    .addOption(proxyOption())
-    .option("--plan <plan>", "launch this plan's cluster and inject its faults; your application supplies the load")
-    .option(
-      "--delay <time>",
-      "with --plan: time to start your application before the first phase (default: 10s)",
-      (text) => parseTime(text, 0, DELAY_MAX_MS, "the delay must be at most 24h"),
-    )
-    .option("--loop", "with --plan: repeat its phases until Ctrl-C")
-    .option("--seed <n>", "with --plan: overrides the plan's seed", parseSeed)
-    .option("--out <dir>", "parent directory of the cluster's folder", "reports")
-    .option("--keep", "keep the members' data and logs after stopping")
-    .action(async (options: UpOptions) => exit(await up(options)));
-}
+const OPTIONS = {
+  members: membersOption("cluster size (default: the plan's, or 3)"),
+  target: option("<target>", `the store to launch: ${TARGET_FORMS} (default: the plan's, or ts)`),
+  runtime: RUNTIME,
+  proxy: PROXY,
+  plan: option("<plan>", "launch this plan's cluster and inject its faults; your application supplies the load"),
+  delay: option(
+    "<time>",
+    "with --plan: time to start your application before the first phase (default: 10s)",
+    timeBetween(0, DELAY_MAX_MS, "the delay must be at most 24h"),
+  ),
+  loop: toggle("with --plan: repeat its phases until Ctrl-C"),
+  seed: seedOption("with --plan: overrides the plan's seed"),
+  out: outOption("parent directory of the cluster's folder"),
+  keep: toggle("keep the members' data and logs after stopping"),
+  ...PLUGIN_OPTIONS,
+};
+type Options = Values<typeof OPTIONS>;
+
+export const UP: Command = defineCommand({ name: "up", options: OPTIONS, run: up });
 
 /** Runs the cluster until a signal arrives. That is the normal way to stop it, so the exit code is 0. */
-async function up(options: UpOptions): Promise<number> {
+async function up(options: Options): Promise<number> {
   const loaded = await planOf(options);
   const progress = new Progress();
   const log = (text: string): void => progress.log(text);
@@ -92,10 +79,10 @@ async function up(options: UpOptions): Promise<number> {
   }
 }
 
-async function planOf(options: UpOptions): Promise<LoadedPlan> {
-  const { plan: file, target, members, runtime, proxy, seed, trust } = options;
+async function planOf(options: Options): Promise<LoadedPlan> {
+  const { plan: file, target, members, runtime, proxy, seed } = options;
   const scale = members === undefined ? undefined : { members };
-  const overrides = { registry: await registryOf(options), trust, target, runtime, proxy, seed, scale };
+  const overrides = { ...(await pluginsOf(options)), target, runtime, proxy, seed, scale };
   if (file === undefined) {
     const misplaced = (["delay", "loop", "seed"] as const).find((name) => options[name] !== undefined);
     if (misplaced !== undefined) throw new CommandError(`--${misplaced} requires --plan`);
@@ -109,7 +96,7 @@ async function planOf(options: UpOptions): Promise<LoadedPlan> {
 async function applyFaults(
   managed: ManagedCluster,
   { plan }: LoadedPlan,
-  { delay: delayMs = DEFAULT_DELAY_MS, loop }: UpOptions,
+  { delay: delayMs = DEFAULT_DELAY_MS, loop }: Options,
   log: (text: string) => void,
   signal: AbortSignal,
 ): Promise<void> {

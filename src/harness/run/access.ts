@@ -129,19 +129,6 @@ function userOf({ user }: AccessOptions, environment: NodeJS.ProcessEnv): Creden
   return { username, password };
 }
 
-/**
- * Returns the given options as arguments that reproduce the run. The password is omitted, because reports get shared.
- */
-export function accessArguments(options: AccessOptions): readonly string[] {
-  const files = (["cacert", "cert", "key"] as const).flatMap((name) => {
-    const file = options[name];
-    return file === undefined ? [] : [`--${name}`, file];
-  });
-  const user = options.user === undefined ? [] : ["--user", options.user.split(":")[0] as string];
-  const disposable = options.disposable === undefined ? [] : ["--disposable", options.disposable];
-  return [...files, ...user, ...disposable, ...(options.yes === true ? ["--yes"] : [])];
-}
-
 function read(option: "cacert" | "cert" | "key", file: string): string {
   try {
     return option === "cacert" ? readCaFile(file) : readPemFile(file);

@@ -3,7 +3,7 @@
 import { readFileSync } from "node:fs";
 import { isDeepStrictEqual } from "node:util";
 import { Command } from "commander";
-import { addRun } from "../../../src/commands/run/run.ts";
+import { RUN } from "../../../src/commands/run/run.ts";
 import { parseConfig } from "../../../src/etcd/config/config.ts";
 import { peerUrlsOf } from "../../../src/etcd/config/statefulset.ts";
 import type { Plan } from "../../../src/harness/model/plan.ts";
@@ -191,7 +191,7 @@ function shippedPlan(name: string): Plan {
 /** Parses and validates the Job's command line as faultline would, without running it. */
 function checkCommand(argv: readonly string[], addresses: readonly string[], job: Manifest, report: Report): void {
   const program = new Command("faultline").exitOverride();
-  addRun(program, () => undefined);
+  RUN(program, () => undefined);
   const quiet = { writeErr: () => undefined, writeOut: () => undefined };
   for (const command of program.commands)
     command

@@ -1,0 +1,107 @@
+/** Defines a command: parses its options, derives the command line that repeats it, and publishes its result. */
+
+import * as commander from "commander";
+import { EXIT } from "../../harness/model/exit.ts";
+import { type Declarations, flagOf, type Option, type Values } from "./option.ts";
+import { type CommandResult, publishResult, publishUnfinished } from "./outputs.ts";
+import { print } from "./print.ts";
+import { commandText } from "./program-text.ts";
+
+/** Adds a command to `parent`. `exit` gets the command's exit code. */
+export type Command = (parent: commander.Command, exit: (code: number) => void) => void;
+
+/** The given command line, with options in the order of their declarations and values as they were written. */
+export interface CommandLine<All extends Declarations> {
+  /** The shell command that repeats this one, with `changes` instead of the given values. */
+  repeat(changes?: { readonly [Key in keyof All]?: string | number }): string;
+  /** The arguments that pass some of the options on to another command. */
+  words(some: Partial<All>): readonly string[];
+}
+
+/** What a command without an outcome prints: `json` with `--json`, and otherwise `text`. */
+export interface Printout {
+  readonly text: string;
+  readonly json?: unknown;
+  /** Default: 0. */
+  readonly exitCode?: number;
+}
+
+interface Definition<All extends Declarations> {
+  readonly name: string;
+  /** Only for a subcommand: the table in program.ts describes the others without loading them. */
+  readonly description?: string;
+  readonly options: All;
+  /** Resolves with what to publish, or with the exit code if nothing is left to print. */
+  run(values: Values<All>, line: CommandLine<All>): Promise<CommandResult | Printout | number>;
+}
+
+/** The texts that were given for each option and argument. A switch has an empty one. */
+type Texts = Map<string, readonly string[]>;
+
+export function defineCommand<All extends Declarations>({ name, description, options, run }: Definition<All>): Command {
+  return (parent, exit) => {
+    const command = parent.command(name).description(description ?? "");
+    const texts: Texts = new Map();
+    for (const [key, one] of Object.entries(options)) {
+      const { isPositional, placeholder = "", help, defaultText } = one.syntax;
+      if (isPositional) command.argument(placeholder, help, defaultText);
+      else addOption(command, key, one, texts);
+    }
+    command.action(async () => {
+      const values = command.opts();
+      const positionals = Object.keys(options).filter((key) => options[key]?.syntax.isPositional);
+      for (const [i, key] of positionals.entries()) {
+        values[key] = command.processedArgs[i];
+        texts.set(key, [values[key] ?? []].flat());
+      }
+      publishUnfinished(name, values);
+      const path = parent.parent === null ? [name] : [parent.name(), name];
+      const result = await run(values as Values<All>, commandLine(path, options, texts));
+      if (typeof result === "number") return exit(result);
+      if ("outcome" in result) return exit(await publishResult(result, values));
+      await print(values["json"] ? JSON.stringify(result.json, null, 2) : result.text);
+      exit(result.exitCode ?? EXIT.pass);
+    });
+  };
+}
+
+function addOption(command: commander.Command, key: string, { syntax }: Option<unknown>, texts: Texts): void {
+  const { placeholder = "", parse, choices, defaultText, heading, alias, formerly } = syntax;
+  const create = (flags: string, help?: string): commander.Option => {
+    const created = new commander.Option(`${flags} ${placeholder}`.trimEnd(), help);
+    if (choices !== undefined) created.choices(choices);
+    return parse === undefined ? created : created.argParser(parse as (text: string, before: unknown) => unknown);
+  };
+  const main = create(alias === undefined ? flagOf(key) : `${flagOf(alias)}, ${flagOf(key)}`, syntax.help);
+  if (defaultText !== undefined)
+    main.default(parse?.(defaultText, undefined as never) ?? defaultText, parse && defaultText);
+  if (heading !== undefined) main.helpGroup(heading);
+  command.addOption(main.makeOptionMandatory(syntax.isRequired === true));
+  const record = (text = ""): void => void texts.set(key, [...((syntax.isRepeatable && texts.get(key)) || []), text]);
+  command.on(`option:${main.name()}`, record);
+  if (formerly === undefined) return;
+  const former = create(flagOf(formerly)).conflicts(key).hideHelp();
+  command.addOption(former).on(`option:${former.name()}`, record);
+  // Copy the value only after parsing, or it would conflict with itself.
+  command.hook("preAction", () => {
+    if (command.getOptionValue(formerly) !== undefined) command.setOptionValue(key, command.getOptionValue(formerly));
+  });
+}
+
+function commandLine<All extends Declarations>(path: readonly string[], all: All, texts: Texts): CommandLine<All> {
+  const words = (some: object, changes: Readonly<Record<string, string | number | undefined>> = {}): string[] =>
+    Object.entries(all)
+      .filter(([key]) => key in some)
+      .flatMap(([key, one]) => wordsOf(key, one, changes[key] === undefined ? texts.get(key) : [`${changes[key]}`]));
+  return { words, repeat: (changes) => commandText([...path, ...words(all, changes)]) };
+}
+
+function wordsOf(key: string, { syntax }: Option<unknown>, given: readonly string[] | undefined): readonly string[] {
+  const { isPositional, isPinned, placeholder, defaultText, alias = key, repeatAs = (text: string) => text } = syntax;
+  if (isPositional) return given ?? [];
+  return (given ?? (defaultText === undefined ? [] : [defaultText])).flatMap((text) => {
+    const shown = text === defaultText && !isPinned ? null : repeatAs(text);
+    if (shown === null) return [];
+    return placeholder === undefined ? [flagOf(alias)] : [flagOf(alias), shown];
+  });
+}

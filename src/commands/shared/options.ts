@@ -1,0 +1,96 @@
+/** The options and value parsers that several commands share. A parser throws `InvalidArgumentError`. */
+import { InvalidArgumentError } from "commander";
+import { durationError, parseDurationMs } from "../../base/duration.ts";
+import { MEMBERS_MAX, type ProxyChoice, type Runtime, WORKERS_MAX } from "../../harness/model/plan.ts";
+import type { AccessOptions } from "../../harness/run/access.ts";
+import { choice, type Declared, type Option, option, section, toggle } from "./option.ts";
+
+const LABEL_MAX_CHARACTERS = 100;
+
+/** The options for an external cluster. */
+export const ACCESS_OPTIONS: Declared<Omit<AccessOptions, "runtime" | "proxy">> = section("External cluster:", {
+  cacert: option("<file>", "CA bundle for verifying https endpoints"),
+  cert: option("<file>", "client certificate for https endpoints"),
+  key: option("<file>", "private key of the client certificate"),
+  // Repeat commands omit the password, because reports get shared.
+  user: option("<name[:password]>", "user for endpoints with auth enabled (default password: $ETCDCTL_PASSWORD)").with({
+    repeatAs: (text) => text.split(":")[0] as string,
+  }),
+  disposable: option("<name>", "confirm that faults may stop and destroy the running cluster of this target file"),
+  yes: toggle("confirm sending load to endpoints on other machines"),
+});
+
+export const RUNTIME: Option<Runtime | undefined> = choice(
+  "<runtime>",
+  "run the members as processes or as containers",
+  ["process", "docker"],
+);
+
+export const PROXY: Option<ProxyChoice | undefined> = choice(
+  "<proxy>",
+  "proxy for network faults: Shopify's Toxiproxy or the embedded one",
+  ["auto", "toxiproxy", "embedded"],
+);
+
+export const WORKERS: Option<number | undefined> = option(
+  "<n>",
+  "threads that send the load (overrides the plan)",
+  countUpTo(WORKERS_MAX, "workers"),
+);
+
+export const LABEL: Option<string | undefined> = option(
+  "<text>",
+  "a name for the build under test, such as a branch or a tag; recorded and shown with its commit",
+  (text) => {
+    if (text.trim() !== "" && text.length <= LABEL_MAX_CHARACTERS && !/\p{Cc}/u.test(text)) return text;
+    throw new InvalidArgumentError(`a label must be one line of 1 to ${LABEL_MAX_CHARACTERS} characters.`);
+  },
+);
+
+/** `--budget` of the commands that may run for days, in milliseconds. */
+export function longBudgetOption(help: string): Option<number | undefined> {
+  return option("<time>", help, timeBetween(10_000, 7 * 24 * 3_600_000, "must be between 10s and 168h"));
+}
+
+export function outOption(help: string): Option<string> {
+  return option("<dir>", help).default("reports");
+}
+
+export function jsonOption(help: string): Option<true | undefined> {
+  return toggle(help).notRepeated();
+}
+
+export function seedOption(help: string): Option<number | undefined> {
+  return option("<n>", help, (text) => {
+    const seed = Number(text);
+    if (text.trim() !== "" && Number.isSafeInteger(seed) && seed >= 0) return seed;
+    throw new InvalidArgumentError("a seed must be a non-negative integer.");
+  });
+}
+
+export function membersOption(help: string): Option<number | undefined> {
+  return option("<n>", help, (text) => {
+    const members = Number(text);
+    if (/^\d+$/.test(text) && members >= 1 && members <= MEMBERS_MAX) return members;
+    throw new InvalidArgumentError(`expected 1 to ${MEMBERS_MAX} members.`);
+  });
+}
+
+/** A parser of durations into milliseconds. `rangeError` is the message for a value outside `minMs` to `maxMs`. */
+export function timeBetween(minMs: number, maxMs: number, rangeError: string): (text: string) => number {
+  return (text) => {
+    const ms = parseDurationMs(text);
+    if (ms === null) throw new InvalidArgumentError(`${durationError(text)}.`);
+    if (ms < minMs || ms > maxMs) throw new InvalidArgumentError(`${rangeError}.`);
+    return ms;
+  };
+}
+
+/** A parser of counts from 1 to `max`. `what` is a plural noun for the error message, such as "runs". */
+export function countUpTo(max: number, what: string): (text: string) => number {
+  return (text) => {
+    const count = Number(text);
+    if (/^\s*\d+\s*$/.test(text) && count >= 1 && count <= max) return count;
+    throw new InvalidArgumentError(`the number of ${what} must be an integer from 1 to ${max}.`);
+  };
+}
