@@ -295,7 +295,7 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
   ],
   "src/toxiproxy": ["src/base", "src/env", "src/env/node"],
   "src/harness/model": [],
-  "src/harness/stats": ["src/base"],
+  "src/harness/stats": ["src/base", "src/harness/model"],
   "src/harness/host": ["src/base", "src/env", "src/env/node", "src/harness/model"],
   "src/harness/plan": ["src/harness/host", "src/base", "src/harness/model", "src/harness/metrics"],
   "src/harness/cluster": CLUSTER,

@@ -1,5 +1,4 @@
 /** `faultline hunt`: its options and its output. */
-
 import { join } from "node:path";
 import { shellWord } from "../base/shell-word.ts";
 import { headlineOf, type Outcome } from "../harness/model/outcome.ts";
@@ -7,7 +6,7 @@ import { readLaunchedTarget } from "../harness/plan/target.ts";
 import { huntInPods } from "../harness/reproduce/hunt/fan-out.ts";
 import type { FailureGroup } from "../harness/reproduce/hunt/hunt.ts";
 import { huntTarget, savedPlanFile, type TargetHuntResult } from "../harness/reproduce/hunt/hunt-target.ts";
-import { outcomeOfHunt } from "../harness/reproduce/hunt/outcome.ts";
+import { huntJson, outcomeOfHunt } from "../harness/reproduce/hunt/outcome.ts";
 import { PLAN_NAME_PREFIX } from "../harness/reproduce/hunt/plan-source.ts";
 import { SHRUNK_FILE } from "../harness/reproduce/shrink/shrink-run.ts";
 import { randomSeed } from "../harness/run/plan-file.ts";
@@ -75,7 +74,13 @@ async function huntFor(options: Options, line: CommandLine<typeof OPTIONS>): Pro
 export function huntResult(result: TargetHuntResult, outcome: Outcome, target: string, seed: number): CommandResult {
   const tally = `${result.plans} plans on ${target} from seed ${seed}, ${result.passed} of them passed, ${result.states.length} states reached`;
   const headline = headlineOf(outcome, `Nothing found: ${tally}`);
-  return { name: "hunt", outcome, headline, text: huntText(outcome, headline, tally), json: { seed, ...result } };
+  return {
+    name: "hunt",
+    outcome,
+    headline,
+    text: huntText(outcome, headline, tally),
+    json: { seed, ...huntJson(result) },
+  };
 }
 
 function huntText(outcome: Outcome, headline: string, tally: string): string {

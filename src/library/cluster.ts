@@ -171,9 +171,9 @@ function testCluster(
         members,
         description,
         async heal() {
-          const { fault, healed, unproven } = await heal();
+          const { fault, healed, unverified } = await heal();
           if (!healed) throw new RunError(`fault ${fault} could not be healed`, "environment");
-          return { unverified: unproven };
+          return { unverified: unverified?.reason ?? null };
         },
       };
     },

@@ -20,7 +20,6 @@ import { Progress } from "../../src/commands/shared/progress.ts";
 import { formatTable } from "../../src/commands/shared/table.ts";
 import type { LaunchedTarget } from "../../src/harness/model/plan.ts";
 import { BUILT_IN } from "../../src/harness/registry.ts";
-import { checkOf } from "../../src/harness/reproduce/trials/failure.ts";
 import { TrialRunner } from "../../src/harness/reproduce/trials/runner.ts";
 import { INCONCLUSIVE_MAX } from "../../src/harness/reproduce/trials/trial.ts";
 import { loadPlanFile } from "../../src/harness/run/plan-file.ts";
@@ -105,10 +104,10 @@ async function runAll(): Promise<number> {
     let [made, hits, inconclusive] = [0, 0, 0];
     const isDecided = (): boolean => (minHits === 0 ? hits > 0 : hits >= minHits || made - hits > runsMax - minHits);
     while (made < runsMax && inconclusive < INCONCLUSIVE_MAX && !isDecided() && interrupt.by === null) {
-      const { broken, folder, passed } = await runs.run(plan);
+      const { failures, folder, status } = await runs.run(plan);
       if (folder !== "") rmSync(folder, { recursive: true, force: true });
-      const by = new Set(broken.map(checkOf));
-      inconclusive = by.size > 0 || passed ? 0 : inconclusive + 1;
+      const by = new Set(failures.map((one) => (one.kind === "crash" ? one.kind : one.check)));
+      inconclusive = by.size > 0 || status === "PASS" ? 0 : inconclusive + 1;
       if (inconclusive === 0) made++;
       if (by.size > 0) hits++;
       for (const one of by) found.set(one, (found.get(one) ?? 0) + 1);

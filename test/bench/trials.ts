@@ -44,9 +44,9 @@ async function worker(number: number): Promise<void> {
   while (started < trials && interrupt.by === null) {
     started++;
     const startMs = performance.now();
-    const { passed } = await runs.run(plan);
+    const { status } = await runs.run(plan);
     seconds.push((performance.now() - startMs) / 1000);
-    if (!passed) notPassed++;
+    if (status !== "PASS") notPassed++;
   }
 }
 

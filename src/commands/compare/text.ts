@@ -16,7 +16,7 @@ export function comparisonText(comparison: Comparison, reportPath: string): stri
   const [names, builds] = [namesOf(comparison), buildTexts(comparison)];
   const rows = [...judged.filter((one) => one.pairs > 0), ...mainOthers(comparison)].map(changeCells);
   // Omit the subject of each piece of evidence, because its summary already names it.
-  const evidence = evidenceOf(outcome).map((one) => ({ ...one, subject: "" }));
+  const evidence = evidenceOf(outcome).map((one) => ({ subject: "", kind: one.kind, summary: one.summary }));
   return [
     statusLine(outcome, headline),
     ...evidenceLines(evidence),

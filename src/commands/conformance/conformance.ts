@@ -128,8 +128,8 @@ export function conformanceResult(result: ConformanceResult, report: string | nu
   const text = [
     ...conformanceLines(targets),
     statusLine(outcome, headline),
-    // The table has shown the rows, which are the only evidence with a duration.
-    ...evidenceLines(outcome.reasons.slice(1).filter(({ durationMs }) => durationMs === undefined)),
+    // The table has shown the rows.
+    ...evidenceLines(outcome.reasons.slice(1).filter(({ source }) => source?.type !== "row")),
     ...(report === null ? [] : [`report   ${report}`]),
     `repeat   ${command}`,
   ].join("\n");

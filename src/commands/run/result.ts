@@ -2,8 +2,7 @@
 import { amendVerdict } from "../../harness/checks/verdict.ts";
 import { metricsOf } from "../../harness/metrics/metrics.ts";
 import type { StopSignal } from "../../harness/model/events.ts";
-import { interruptEvidence } from "../../harness/model/outcome.ts";
-import { RUN_SUBJECT } from "../../harness/model/verdict.ts";
+import { ABOUT_RUN, interruptEvidence } from "../../harness/model/outcome.ts";
 import { detailedOutcome, metricsMarkdown } from "../../harness/report/ci/run-result.ts";
 import type { RunResult } from "../../harness/run/run.ts";
 import type { CommandResult } from "../shared/outputs.ts";
@@ -14,7 +13,7 @@ export function resultOf(
   signal: StopSignal | null,
 ): CommandResult {
   // Record a signal that arrived while the report was being written, so that its exit code stops the calling script.
-  const verdict = written.interrupted ? written : amendVerdict(written, interruptEvidence(RUN_SUBJECT, signal));
+  const verdict = written.interrupted ? written : amendVerdict(written, interruptEvidence(ABOUT_RUN, signal));
   return {
     name: verdict.run,
     outcome: detailedOutcome(verdict, samples),

@@ -1,6 +1,5 @@
 /** Formats an outcome for the terminal. */
 import { type Evidence, type Outcome, type Status, statusOf } from "../../harness/model/outcome.ts";
-import { checkSubject } from "../../harness/model/verdict.ts";
 import { paint } from "./table.ts";
 
 const COLOURS = { PASS: "green", FAIL: "red", INCONCLUSIVE: "yellow" } as const satisfies Record<Status, string>;
@@ -12,12 +11,12 @@ export function statusLine({ status }: Outcome, headline: string): string {
 
 /** An indented line for each piece of evidence: its status, subject and summary. */
 export function evidenceLines(evidence: readonly Evidence[]): string[] {
-  const rows = evidence.map(({ subject, kind, summary }) => {
+  const rows = evidence.map(({ subject, source, kind, summary }) => {
     const isNote = kind === "known" || kind === "warning";
-    const name = subjectName(subject);
+    const name = source !== undefined && "name" in source ? source.name : subject;
     // A passed check's line always starts with the check's name. Other lines start with their subject only if the
     // summary does not mention it.
-    const hasPrefix = (kind === "pass" && subject === checkSubject(name)) || !mentions(summary, name);
+    const hasPrefix = (kind === "pass" && source?.type === "check") || !mentions(summary, name);
     return {
       word: isNote ? kind.toUpperCase() : statusOf(kind),
       colour: isNote ? "yellow" : COLOURS[statusOf(kind)],
@@ -32,8 +31,4 @@ export function evidenceLines(evidence: readonly Evidence[]): string[] {
 function mentions(summary: string, name: string): boolean {
   const [, ...following] = summary.toLowerCase().split(name.toLowerCase());
   return following.some((text) => !/^[a-z]/.test(text));
-}
-
-function subjectName(subject: string): string {
-  return subject.replace(/^(check|threshold) /, "");
 }

@@ -107,7 +107,7 @@ async function applyFaults(
   do {
     const results = await managed.runFaults(signal);
     if (signal.aborted) return;
-    const verified = results.filter(({ unproven, healed }) => unproven === null && healed).length;
+    const verified = results.filter(({ unverified, healed }) => unverified === null && healed).length;
     const next = loop ? "repeating it" : "the cluster stays up";
     log(`plan ${plan.name} finished: ${verified} of ${results.length} faults verified and healed; ${next}`);
   } while (loop);

@@ -1,5 +1,4 @@
 /** Collects a check's findings, and puts them into sentences. */
-
 import { partitionPoint } from "../../base/partition-point.ts";
 import type { RunEvent } from "../model/events.ts";
 import { formatCount, formatTimestamp, plural } from "../model/format.ts";
@@ -19,6 +18,7 @@ export interface CheckLabels {
 export class Findings {
   #kept: Finding[] = [];
   #total = 0;
+  readonly #rules = new Set<string | undefined>();
   readonly #byClass = new Map<string, { first: Finding; readonly tally: AnomalyCounts }>();
   readonly #faultAt: (ns: number) => string;
 
@@ -38,6 +38,7 @@ export class Findings {
 
   addFinding(finding: Finding): void {
     this.#total++;
+    this.#rules.add(finding.rule);
     if (finding.class !== undefined && finding.count === undefined) {
       const group = this.#byClass.get(finding.class) ?? { first: finding, tally: new AnomalyCounts() };
       this.#byClass.set(finding.class, group);
@@ -67,6 +68,7 @@ export class Findings {
     summary: string,
   ): CheckResult {
     const hasNothing = checked === 0 && this.#total === 0;
+    const rules = (check.rules ?? []).filter((rule) => this.#rules.has(rule));
     return {
       check: check.name,
       verdict: this.#total > 0 ? "invalid" : hasNothing ? "unknown" : otherwise,
@@ -75,6 +77,7 @@ export class Findings {
       findingsTotal: [...this.#byClass.values()].reduce((total, { tally }) => total - tally.count + 1, this.#total),
       judged: checked,
       tookMs: 0,
+      ...(rules.length === 0 ? {} : { rules }),
     };
   }
 }

@@ -42,6 +42,7 @@ export const LEASE: CheckKind = {
   label: "Leases",
   description:
     "No lease expires within its TTL of the start of its last acknowledged keepalive, returns after its end, or reports an impossible TTL.",
+  rules: ["Expiry", "Revocation", "TTL"],
   whenEmpty: "No keepalive was acknowledged",
   whyNotApplicable: (plan) => lacksWorkload(plan, "leases"),
   check(run, { leases: planned }) {

@@ -17,6 +17,7 @@ export const LOCK: CheckKind = {
   label: "Locks",
   description:
     "Locks and elections go to the first waiter, never have two holders with live leases, and end with their release. Only a leader's values are proclaimed and observed, in order.",
+  rules: ["FirstWaiter", "MutualExclusion", "Release", "Proclaimed", "Succession"],
   whenEmpty: "No granted lock's wait queue could be read",
   whyNotApplicable: (plan) =>
     lacksWorkload(plan, "locks") && lacksWorkload(plan, "campaigns") && "requires the locks or the campaigns workload",

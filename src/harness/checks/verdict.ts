@@ -2,6 +2,8 @@
 
 import type { StopSignal } from "../model/events.ts";
 import {
+  ABOUT_RUN,
+  about,
   decideOutcome,
   type Evidence,
   headlineOf,
@@ -11,15 +13,7 @@ import {
 } from "../model/outcome.ts";
 import type { CheckName } from "../model/plan.ts";
 import { type HasTraits, traitsField, traitsOf } from "../model/store-traits.ts";
-import {
-  type CheckResult,
-  checkSubject,
-  RUN_SUBJECT,
-  type StalenessSummary,
-  type UnresponsivePhase,
-  type Verdict,
-  type VerdictKind,
-} from "../model/verdict.ts";
+import type { CheckResult, StalenessSummary, UnresponsivePhase, Verdict, VerdictKind } from "../model/verdict.ts";
 
 export interface VerdictInput extends HasTraits {
   readonly run: string;
@@ -60,7 +54,7 @@ export function combine(input: VerdictInput): Verdict {
   const interrupted = input.interruptedBy !== null;
   const reasons = [...new Set(input.crashReasons)];
   const outcome = decideOutcome(
-    checks.map(({ check }) => checkSubject(check)),
+    checks.map(({ check }) => about("check", check).subject),
     [...runEvidence(input), ...checks.map(checkEvidence), ...(input.liveness ?? [])],
   );
   return {
@@ -111,8 +105,7 @@ function decided(outcome: Outcome, checks: readonly CheckResult[]): Pick<Verdict
   const { status, reasons, exitCode } = outcome;
   // Inconclusive results next to a failure are usually caused by it, so they are left out of the headline.
   const others = reasons.filter(
-    ({ subject, kind }) =>
-      !checks.some(({ check }) => checkSubject(check) === subject) && (status !== "FAIL" || kind !== "inconclusive"),
+    ({ source, kind }) => source?.type !== "check" && (status !== "FAIL" || kind !== "inconclusive"),
   );
   const sentences = [
     naming("Consistency violation", "invalid"),
@@ -124,20 +117,19 @@ function decided(outcome: Outcome, checks: readonly CheckResult[]): Pick<Verdict
 }
 
 function checkEvidence({ check, verdict, summary }: CheckResult): Evidence {
-  const subject = checkSubject(check);
-  if (verdict === "valid") return { subject, kind: "pass", summary };
+  const topic = about("check", check);
+  if (verdict === "valid") return { ...topic, kind: "pass", summary };
   return verdict === "invalid"
-    ? { subject, kind: "violation", summary: `Consistency violation (${check}): ${summary}` }
-    : { subject, kind: "inconclusive", summary: `Inconclusive (${check}): ${summary}` };
+    ? { ...topic, kind: "violation", summary: `Consistency violation (${check}): ${summary}` }
+    : { ...topic, kind: "inconclusive", summary: `Inconclusive (${check}): ${summary}` };
 }
 
 function runEvidence({ crashed, crashReasons: [reason] = [], doubts, interruptedBy }: VerdictInput): Evidence[] {
-  const subject = RUN_SUBJECT;
   const crash = `${[...new Set(crashed)].join(", ")} crashed${reason === undefined ? "" : ` (${reason})`}`;
   const evidence: Evidence[] = [
-    ...(crashed.length > 0 ? [{ subject, kind: "crash", summary: crash } as const] : []),
-    ...interruptEvidence(subject, interruptedBy),
-    ...doubts.map((doubt) => ({ subject, kind: "inconclusive", summary: `Inconclusive: ${doubt}` }) as const),
+    ...(crashed.length > 0 ? [{ ...ABOUT_RUN, kind: "crash", summary: crash } as const] : []),
+    ...interruptEvidence(ABOUT_RUN, interruptedBy),
+    ...doubts.map((doubt) => ({ ...ABOUT_RUN, kind: "inconclusive", summary: `Inconclusive: ${doubt}` }) as const),
   ];
-  return evidence.length > 0 ? evidence : [{ subject, kind: "pass", summary: "No member crashed" }];
+  return evidence.length > 0 ? evidence : [{ ...ABOUT_RUN, kind: "pass", summary: "No member crashed" }];
 }

@@ -41,7 +41,7 @@ export function conformanceReport({ outcome, targets }: ConformanceResult, headl
 <p>${headline}</p>
 ${targets.map(card)}
 ${outcome.reasons
-  .filter(({ durationMs }) => durationMs === undefined)
+  .filter(({ source }) => source?.type !== "row")
   .map(({ summary }) => html`<p class="warning">${summary}</p>`)}`;
   const sections: Section[] = [
     { id: "rows", title: "All rows", body: targets.length > 1 ? matrix(targets) : null },

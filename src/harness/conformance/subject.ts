@@ -1,11 +1,9 @@
 /** Launches or connects to the store that a conformance run tests. */
-
 import { randomBytes } from "node:crypto";
 import { assert } from "../../base/assert.ts";
 import { GrpcError } from "../../grpc/status.ts";
 import { KV, Maintenance } from "../../proto/gen/rpc.ts";
 import type { BenchTarget } from "../bench/target.ts";
-import { NO_DATA } from "../faults/members/data.ts";
 import { plural } from "../model/format.ts";
 import { isExternal, memberNames, type Plan, type PlannedFault } from "../model/plan.ts";
 import { isFileTarget } from "../model/roles.ts";
@@ -139,11 +137,11 @@ async function outage(
   assert(faults.length > 0, "the cluster was launched for the row's outage", { kind });
   let stateless = 0;
   for (const planned of faults) {
-    const { unproven, healed } = await (await managed.inject(planned)).heal();
+    const { unverified, healed } = await (await managed.inject(planned)).heal();
     // A role may be stateless, as long as another one has the data.
-    const isExcused = unproven?.endsWith(NO_DATA) === true && ++stateless < faults.length;
-    if ((unproven !== null && !isExcused) || !healed)
-      throw new RunError(`fault ${kind}: ${unproven ?? "the members did not come back"}`, "environment");
+    const isExcused = unverified?.cause === "no-data" && ++stateless < faults.length;
+    if ((unverified !== null && !isExcused) || !healed)
+      throw new RunError(`fault ${kind}: ${unverified?.reason ?? "the members did not come back"}`, "environment");
     await recovered();
   }
 }
@@ -156,9 +154,9 @@ async function whileInjected(
   const injected: InjectedFault[] = [];
   const heal = async (): Promise<void> => {
     // A member is not ready until a quorum is back, so they start together.
-    for (const { fault, unproven, healed } of await Promise.all(injected.map((one) => one.heal())))
-      if (unproven !== null || !healed)
-        throw new RunError(`fault ${fault}: ${unproven ?? "the member did not come back"}`, "environment");
+    for (const { fault, unverified, healed } of await Promise.all(injected.map((one) => one.heal())))
+      if (unverified !== null || !healed)
+        throw new RunError(`fault ${fault}: ${unverified?.reason ?? "the member did not come back"}`, "environment");
   };
   try {
     for (const planned of faults) injected.push(await managed.inject(planned));

@@ -1,7 +1,6 @@
 /** Turns the observed rows of one store into a verdict for each profile, and into evidence for the outcome. */
-
 import { plural } from "../model/format.ts";
-import type { Evidence } from "../model/outcome.ts";
+import { about, type Evidence } from "../model/outcome.ts";
 import type { Deviation, Profile } from "../model/store-traits.ts";
 import type { KnownIssue } from "../targets/target.ts";
 import { type RowObservation, statusText } from "./result.ts";
@@ -137,11 +136,11 @@ export function noteOf({ detail, exemption }: RowResult): string {
 export function evidenceOfRow(subject: string, result: RowResult, profile: Profile): Evidence {
   const { status, exemption, durationMs, title, exchanges } = result;
   const summary = `${subject} is ${statusText(status)}${result.detail === "" ? "" : `: ${noteOf(result)}`}`;
-  if (status === "supported") return { subject, kind: "pass", summary, durationMs };
+  if (status === "supported") return { ...about("row", subject), kind: "pass", summary, durationMs };
   const last = status === "not-tested" ? undefined : exchanges.at(-1);
   const fields = last === undefined ? [] : (["request", "expected", "actual"] as const);
   const details = [`etcd: ${title}`, ...fields.map((field) => `${field}: ${JSON.stringify(last?.[field])}`)];
   const failure = ({ wrong: "violation", unsupported: "threshold", "not-tested": "inconclusive" } as const)[status];
   const kind = !result.profiles.includes(profile) ? "warning" : exemption === undefined ? failure : "known";
-  return { subject, kind, summary, details, durationMs };
+  return { ...about("row", subject), kind, summary, details, durationMs };
 }

@@ -68,9 +68,10 @@ export class FaultController {
       after === undefined || signal.aborted
         ? "the run ended before it was injected"
         : `the load ended before its trigger (after: ${after})`;
+    const unverified = { cause: "not-injected", reason } as const;
     const { nowNs, record } = this.#options;
-    if (!signal.aborted) record({ atNs: nowNs(), kind: "fault-unproven", fault, reason });
-    return { fault, members: [], unproven: reason, healed: true };
+    if (!signal.aborted) record({ atNs: nowNs(), kind: "fault-unproven", fault, ...unverified });
+    return { fault, members: [], unverified, healed: true };
   }
 
   async #begin(planned: PlannedFault, signal: AbortSignal): Promise<Injection> {

@@ -3,7 +3,7 @@ import type { Prng } from "../../base/prng.ts";
 import type { ToxiproxyClient } from "../../toxiproxy/client.ts";
 import type { ClusterBuilds, LaunchedCluster } from "../cluster/cluster.ts";
 import type { DiskNeeds } from "../cluster/disk-faults.ts";
-import type { FaultMetric } from "../model/events.ts";
+import type { FaultMetric, Unverified } from "../model/events.ts";
 import type { MemberHashes } from "../model/hashes.ts";
 import type { RecordCustom } from "../model/history.ts";
 import type { Fault, PlannedFault } from "../model/plan.ts";
@@ -88,4 +88,14 @@ export interface ActiveFault {
   verifyAtEnd?(): Promise<string | null | undefined>;
   /** Called after all undo steps have succeeded. */
   afterHeal?(): Promise<void>;
+}
+
+/** A failed step or verification whose cause matters to the caller, as a stuck cluster does to `hunt`. */
+export class UnverifiedError extends Error {
+  readonly unverified: Unverified;
+
+  constructor(cause: Unverified["cause"], reason: string) {
+    super(reason);
+    this.unverified = { cause, reason };
+  }
 }

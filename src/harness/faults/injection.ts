@@ -2,9 +2,9 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { assert } from "../../base/assert.ts";
 import { namedPrng } from "../../base/named-prng.ts";
-import type { FaultMetric, RunEvent } from "../model/events.ts";
+import type { FaultMetric, RunEvent, Unverified } from "../model/events.ts";
 import type { PlannedFault } from "../model/plan.ts";
-import type { ActiveFault, FaultContext, FaultKind } from "./fault.ts";
+import { type ActiveFault, type FaultContext, type FaultKind, UnverifiedError } from "./fault.ts";
 import { ImpactMeter, type LoadProgressSource } from "./impact.ts";
 import { UndoList } from "./undo.ts";
 
@@ -32,7 +32,7 @@ export interface FaultResult {
   /** The affected members. Empty if the fault was not injected. */
   readonly members: readonly string[];
   /** Why the fault's effect could not be verified, so that surviving it proves nothing. Null if it was verified. */
-  readonly unproven: string | null;
+  readonly unverified: Unverified | null;
   readonly healed: boolean;
 }
 
@@ -47,10 +47,10 @@ export class Injection {
   #effect: ActiveFault | null = null;
   #impact: ImpactMeter | null = null;
   #nested: Injection | null = null;
-  /** The result of `verify`: null if the fault took effect, the reason if not, undefined while there is no result. */
-  #verified: string | null | undefined = undefined;
-  /** The result of `sustain`: its error message, or null. */
-  #sustained: Promise<string | null> = Promise.resolve(null);
+  /** The result of `verify`: null if the fault took effect, the cause if not, undefined while there is no result. */
+  #verified: Unverified | null | undefined = undefined;
+  /** The result of `sustain`: its error, or null. */
+  #sustained: Promise<Unverified | null> = Promise.resolve(null);
 
   private constructor(options: InjectionOptions, fault: string, interrupted: AbortSignal) {
     this.#options = options;
@@ -88,9 +88,9 @@ export class Injection {
     const { nowNs, record } = this.#options;
     const fault = this.#fault;
     this.#ended.abort();
-    const unproven = (await this.#sustained) ?? (await this.#whyUnproven());
+    const unverified = (await this.#sustained) ?? (await this.#whyUnverified());
     const isInterrupted = this.#interrupted.aborted;
-    if (unproven !== null && !isInterrupted) record({ atNs: nowNs(), kind: "fault-unproven", fault, reason: unproven });
+    if (unverified !== null && !isInterrupted) record({ atNs: nowNs(), kind: "fault-unproven", fault, ...unverified });
     const failures = await this.#undoSteps.run();
     for (const failure of failures)
       record({ atNs: nowNs(), kind: "note", text: `${fault}: could not be healed: ${failure}` });
@@ -102,21 +102,22 @@ export class Injection {
     const impact = (await this.#impact?.end(loadOver)) ?? [];
     const figures = [...this.#metrics.values(), ...impact];
     if (figures.length > 0) record({ atNs: nowNs(), kind: "fault-measured", fault, figures });
-    return { fault, members: this.#effect?.members ?? [], unproven, healed };
+    return { fault, members: this.#effect?.members ?? [], unverified, healed };
   }
 
   /** Returns null if the fault's effect was verified. */
-  async #whyUnproven(): Promise<string | null> {
+  async #whyUnverified(): Promise<Unverified | null> {
     const seen = this.#verified;
     if (this.#effect === null || this.#interrupted.aborted) return seen ?? null;
-    const lasted = await (this.#effect.verifyAtEnd?.() ?? Promise.resolve(undefined)).catch(verificationError);
-    if (typeof seen === "string") return seen;
+    const lasted = await resultOf(this.#effect.verifyAtEnd?.() ?? Promise.resolve(undefined));
+    if (seen) return seen;
     if (lasted !== undefined) return lasted;
     if (seen === null) return null;
     const hasVerify = this.#effect.verify !== undefined;
-    return hasVerify
+    const reason = hasVerify
       ? "it ended before its effect could be verified"
       : "this proxy does not report the traffic that it blocked";
+    return { cause: "no-effect", reason };
   }
 
   async #inject({ fault, durationMs }: Injected): Promise<void> {
@@ -158,13 +159,18 @@ export class Injection {
           record({ atNs: nowNs(), kind: "round-trips", fault: name, when, membersNs }),
       });
     } catch (error) {
-      this.#verified = `it could not be injected: ${message(error)}`;
+      const { cause, reason } = unverifiedBy(error, "not-injected");
+      this.#verified = { cause, reason: `it could not be injected: ${reason}` };
       return;
     }
     const { members, description } = this.#effect;
     record({ atNs: atNs ?? nowNs(), kind: "fault-injected", fault: name, members, description });
     const { signal } = this.#ended;
-    this.#sustained = this.#effect.sustain?.(signal).then(() => null, message) ?? this.#sustained;
+    this.#sustained =
+      this.#effect.sustain?.(signal).then(
+        () => null,
+        (error) => unverifiedBy(error, "no-effect"),
+      ) ?? this.#sustained;
     void this.#verify(this.#effect);
   }
 
@@ -179,17 +185,23 @@ export class Injection {
   /** A verification that finishes after the fault has ended is ignored. */
   async #verify(effect: ActiveFault): Promise<void> {
     const { signal } = this.#ended;
-    const seen = await (
-      effect.verify?.(signal) ?? Promise.resolve(effect.verifyAtEnd === undefined ? null : undefined)
-    ).catch(verificationError);
+    const seen = await resultOf(
+      effect.verify?.(signal) ?? Promise.resolve(effect.verifyAtEnd === undefined ? null : undefined),
+    );
     if (!signal.aborted) this.#verified = seen;
   }
 }
 
-function verificationError(error: unknown): string {
-  return `its effect could not be verified: ${message(error)}`;
+/** The result of `verify` or `verifyAtEnd`, with the cause of a reason or a rejection. */
+function resultOf(verification: Promise<string | null | undefined>): Promise<Unverified | null | undefined> {
+  return verification.then(
+    (reason) => (typeof reason === "string" ? { cause: "no-effect", reason } : reason),
+    (error) => unverifiedBy(error, "no-effect", "its effect could not be verified: "),
+  );
 }
 
-function message(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
+/** `cause` and `prefix` apply to an error that has no cause of its own. */
+function unverifiedBy(error: unknown, cause: Unverified["cause"], prefix = ""): Unverified {
+  if (error instanceof UnverifiedError) return error.unverified;
+  return { cause, reason: prefix + (error instanceof Error ? error.message : String(error)) };
 }

@@ -1,4 +1,5 @@
 /** Reads and writes the files of a run folder. */
+
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gunzipSync, gzipSync } from "node:zlib";
@@ -6,13 +7,13 @@ import { readText } from "../../base/text.ts";
 import type { AccountEntry } from "../model/account.ts";
 import type { RunEvent } from "../model/events.ts";
 import { withNames } from "../model/fault-names.ts";
-import { decideOutcome, kindOfExitCode, type Outcome } from "../model/outcome.ts";
 import type { Plan } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";
 import type { ServerSamples } from "../model/server.ts";
-import { RUN_SUBJECT, type Verdict } from "../model/verdict.ts";
+import type { Verdict } from "../model/verdict.ts";
 import { shapeTotals } from "./account.ts";
 import { RunFileError } from "./run-file-error.ts";
+import { type StoredVerdict, typedEvent, typedSamples, typedVerdict } from "./stored-causes.ts";
 
 /** The names of the files in a run folder, from which every stage after the load can be repeated. */
 export const RUN_FILES = {
@@ -77,7 +78,7 @@ export function readPlan(folder: string): Plan {
 }
 
 export function readEvents(folder: string): readonly RunEvent[] {
-  return parseLines(readFileSync(join(folder, RUN_FILES.events)), RUN_FILES.events);
+  return parseLines<RunEvent>(readFileSync(join(folder, RUN_FILES.events)), RUN_FILES.events).map(typedEvent);
 }
 
 /** Undefined for a run of release e8000bac or earlier, which kept no account. `samples` tells which the run is. */
@@ -104,7 +105,7 @@ function gunzip(bytes: Buffer, path: string): Buffer {
 export function readSamples(folder: string): Samples {
   const samples = readJson<Samples>(folder, RUN_FILES.samples);
   requireFields(samples, SAMPLES_FIELDS, join(folder, RUN_FILES.samples));
-  return samples;
+  return typedSamples(samples);
 }
 
 /** Returns null for a run of release 2d1094b or earlier, which did not sample the server. */
@@ -144,20 +145,7 @@ export function readOptionalServer(folder: string): OptionalServer {
 }
 
 export function readVerdict(folder: string): Verdict {
-  const verdict = readJson<StoredVerdict>(folder, RUN_FILES.verdict);
-  return { ...verdict, outcome: verdict.outcome ?? outcomeOfExitCode(verdict) };
-}
-
-/** Releases up to 2d1094b stored no outcome. */
-type StoredVerdict = Omit<Verdict, "outcome"> & Partial<Pick<Verdict, "outcome">>;
-
-function outcomeOfExitCode({ exitCode, headline, crashed = [] }: StoredVerdict): Outcome {
-  const kind = kindOfExitCode(exitCode);
-  const isThreshold = kind === "crash" && crashed.length === 0;
-  return decideOutcome(
-    [RUN_SUBJECT],
-    [{ subject: RUN_SUBJECT, kind: isThreshold ? "threshold" : kind, summary: headline }],
-  );
+  return typedVerdict(readJson<StoredVerdict>(folder, RUN_FILES.verdict));
 }
 
 type Fields = Readonly<Record<string, "array" | "number" | "object" | "string">>;

@@ -12,6 +12,16 @@ export interface FaultMetric {
   readonly unit: "bytes" | "count" | "ns";
 }
 
+/**
+ * Why surviving a fault proves nothing. `no-data` means that a member has no file that the disk fault could reach. The
+ * two timeouts show that the cluster was stuck. `no-effect` is the rest: no effect was seen, or a step failed.
+ */
+export interface Unverified {
+  readonly cause: "not-injected" | "no-effect" | "no-data" | "restart-timeout" | "membership-timeout";
+  /** What was observed, for display. */
+  readonly reason: string;
+}
+
 export type RunEvent = { readonly atNs: number } & (
   | { readonly kind: "phase-started"; readonly phase: string }
   | { readonly kind: "phase-ended"; readonly phase: string }
@@ -50,7 +60,7 @@ export type RunEvent = { readonly atNs: number } & (
       readonly description: string;
     }
   /** The fault had no observable effect, so surviving it proves nothing. */
-  | { readonly kind: "fault-unproven"; readonly fault: string; readonly reason: string }
+  | ({ readonly kind: "fault-unproven"; readonly fault: string } & Unverified)
   | { readonly kind: "fault-healed"; readonly fault: string }
   /** Measurements of the fault's effect, recorded when it ends or some time later. */
   | { readonly kind: "fault-measured"; readonly fault: string; readonly figures: readonly FaultMetric[] }

@@ -8,7 +8,7 @@ import { EXIT, SIGNAL_EXITS } from "./exit.ts";
 export type Status = "PASS" | "FAIL" | "INCONCLUSIVE";
 
 /** The store under test was shown to be wrong, dead, unavailable or too slow. */
-export type FailureKind = "violation" | "crash" | "liveness" | "threshold" | "regression";
+type FailureKind = "violation" | "crash" | "liveness" | "threshold" | "regression";
 /** The causes of an inconclusive outcome: a signal, an error of faultline or its environment, or too little data. */
 export type InconclusiveKind = StopSignal | "bug" | "usage" | "environment" | "inconclusive";
 /**
@@ -17,16 +17,39 @@ export type InconclusiveKind = StopSignal | "bug" | "usage" | "environment" | "i
  */
 export type EvidenceKind = FailureKind | InconclusiveKind | "known" | "warning" | "pass";
 
+/**
+ * The part of a run or of a conformance test that evidence comes from. `name` is the check's name, the threshold as the
+ * user wrote it, or the row's label.
+ */
+type Source = { readonly type: "run" } | { readonly type: "check" | "threshold" | "row"; readonly name: string };
+
 /** The result for one subject: a check, a threshold, a run, a shard or a compared metric. */
 export interface Evidence {
-  /** What the evidence is about: "check linearizable", "reads on ts", "shard 2/3". Becomes the JUnit test name. */
+  /** A label that is never parsed: "check linearizable", "reads on ts", "shard 2/3". Becomes the JUnit test name. */
   readonly subject: string;
+  /** Absent if the subject is anything else, such as liveness, a shard, or one run of a series. */
+  readonly source?: Source;
   readonly kind: EvidenceKind;
   /** One line that names the cause and can be read without `subject`. */
   readonly summary: string;
   /** Further lines: findings, or the command that reproduces it. */
   readonly details?: readonly string[];
   readonly durationMs?: number;
+}
+
+type Topic = Pick<Evidence, "subject" | "source">;
+
+/** The subject and source of evidence about a run as a whole: crashes, signals, faults without effect. */
+export const ABOUT_RUN: Topic = { subject: "run", source: { type: "run" } };
+
+/** The subject and source of evidence from one check, threshold or conformance row. */
+export function about(type: "check" | "threshold" | "row", name: string): Topic {
+  return { subject: type === "row" ? name : `${type} ${name}`, source: { type, name } };
+}
+
+/** The name of the check, threshold or row that the evidence comes from; null if its source is not of this type. */
+export function sourceName({ source }: Topic, type: "check" | "threshold" | "row"): string | null {
+  return source?.type === type ? source.name : null;
 }
 
 /** The single result that the terminal, HTML report, JSON, JUnit, Markdown and CI annotations all render. */
@@ -112,8 +135,9 @@ export function mapEvidence(outcome: Outcome, describe: (evidence: Evidence) => 
 }
 
 /** Evidence that a signal cut `subject` short; none if `signal` is null. */
-export function interruptEvidence(subject: string, signal: StopSignal | null): readonly Evidence[] {
-  return signal === null ? [] : [{ subject, kind: signal, summary: `Interrupted by ${signal}` }];
+export function interruptEvidence(subject: string | Topic, signal: StopSignal | null): readonly Evidence[] {
+  const topic = typeof subject === "string" ? { subject } : subject;
+  return signal === null ? [] : [{ ...topic, kind: signal, summary: `Interrupted by ${signal}` }];
 }
 
 /** A one-line summary of an outcome: its first reason and the number of further ones, or `ifPassed` for a pass. */

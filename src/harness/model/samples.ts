@@ -234,6 +234,8 @@ export interface MachineEnvironment {
 }
 
 export interface Environment extends MachineEnvironment {
+  /** The measured phases in which the load generator was the bottleneck. Each has a warning. Absent if none. */
+  readonly saturated?: readonly { readonly phase: string; readonly busyPercent: number }[];
   readonly faultlineVersion: string;
   readonly target: string;
   /** The build that the members started with. Absent in runs of earlier versions. */

@@ -115,17 +115,6 @@ export interface StalenessSummary<Window extends string = WindowSummary["name"]>
   readonly worstRevisions: number;
 }
 
-/** The subject of evidence about the run as a whole: crashes, signals, faults without effect. */
-export const RUN_SUBJECT = "run";
-
-export function checkSubject(check: CheckName): string {
-  return `check ${check}`;
-}
-
-export function thresholdSubject(text: string): string {
-  return `threshold ${text}`;
-}
-
 export interface Verdict extends HasTraits {
   readonly run: string;
   /** Covers the consistency checks only: a run that crashed or failed a threshold can be `valid`. */

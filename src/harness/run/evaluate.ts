@@ -20,9 +20,10 @@ import { measuredIntervals } from "../metrics/intervals.ts";
 import { evaluateRunThresholds, readThresholds } from "../metrics/thresholds.ts";
 import type { RunEvent } from "../model/events.ts";
 import type { HistoryHeader } from "../model/history.ts";
+import { ABOUT_RUN } from "../model/outcome.ts";
 import type { Plan } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";
-import { RUN_SUBJECT, type Verdict } from "../model/verdict.ts";
+import type { Verdict } from "../model/verdict.ts";
 import { settingsOf } from "../plan/workloads.ts";
 import type { Registry } from "../registry.ts";
 import { memberFlags } from "./extra-targets.ts";
@@ -60,7 +61,7 @@ async function checkUnfinished(folder: string, registry: Registry): Promise<Verd
   const verdict = await checkHistory(historyOf(folder), registry);
   if (verdict.outcome.status !== "PASS" || !existsSync(join(folder, RUN_FILES.plan))) return verdict;
   const summary = `Inconclusive: ${join(folder, RUN_FILES.samples)} is missing, so crashes, liveness and thresholds were not checked`;
-  return amendVerdict(verdict, [{ subject: RUN_SUBJECT, kind: "inconclusive", summary }]);
+  return amendVerdict(verdict, [{ ...ABOUT_RUN, kind: "inconclusive", summary }]);
 }
 
 /** Checks a run that has just ended from its in-memory recording, so the verdict does not depend on its files. */

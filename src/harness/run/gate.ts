@@ -2,10 +2,10 @@
 import { amendVerdict } from "../checks/verdict.ts";
 import type { Interval } from "../metrics/intervals.ts";
 import { splitMetricName, standardName, WHOLE_RUN } from "../model/metric.ts";
-import type { Evidence } from "../model/outcome.ts";
+import { about, type Evidence } from "../model/outcome.ts";
 import type { Phase } from "../model/plan.ts";
 import type { ThresholdResult } from "../model/threshold.ts";
-import { thresholdSubject, type Verdict } from "../model/verdict.ts";
+import type { Verdict } from "../model/verdict.ts";
 import { measuredText } from "../report/text/threshold.ts";
 
 const KINDS = { met: "pass", missed: "threshold", inconclusive: "inconclusive" } as const;
@@ -21,7 +21,7 @@ export function gate(verdict: Verdict, results: readonly ThresholdResult[]): Ver
 /** Converts one threshold's result into evidence for an outcome. */
 export function thresholdEvidence(result: ThresholdResult): Evidence {
   return {
-    subject: thresholdSubject(result.text),
+    ...about("threshold", result.text),
     kind: KINDS[result.verdict],
     summary: `Threshold ${result.verdict}: ${result.text}, measured: ${measuredText(result)}`,
   };

@@ -16,7 +16,7 @@ import { StarvationMeter, unionOf } from "../host/starvation-meter.ts";
 import { LoadDriver } from "../load/driver.ts";
 import type { LoadMember } from "../load/kind.ts";
 import type { PhaseRun } from "../load/phase-runner.ts";
-import { saturationWarnings } from "../load/saturation.ts";
+import { saturatedPhases } from "../load/saturation.ts";
 import { type PhaseGroup, phaseGroups } from "../model/alternation.ts";
 import type { RunEvent } from "../model/events.ts";
 import { formatCount, formatRate } from "../model/format.ts";
@@ -64,8 +64,8 @@ export interface LoadResult extends ServerReadings {
   readonly starvation: readonly Starvation[];
   /** For how long the load generator had real-time priority. */
   readonly realTimeNs: number;
-  /** Warnings that the load generator was saturated, which limits what the metrics say about the store. */
-  readonly warnings: readonly string[];
+  /** The phases in which the load generator was saturated, which limits what the metrics say about the store. */
+  readonly saturated: ReturnType<typeof saturatedPhases>;
 }
 
 /**
@@ -132,7 +132,7 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
       unsent,
       starvation,
       realTimeNs,
-      warnings: saturationWarnings(plan.phases, runs),
+      saturated: saturatedPhases(plan.phases, runs),
     };
   } finally {
     clearInterval(display);

@@ -150,7 +150,7 @@ export class ManagedCluster {
     };
     const { active } = injection;
     if (active !== null) return { members: active.members, description: active.description, heal };
-    throw new RunError(`fault ${planned.fault.kind}: ${(await heal()).unproven}`, "environment");
+    throw new RunError(`fault ${planned.fault.kind}: ${(await heal()).unverified?.reason}`, "environment");
   }
 
   async #stop(): Promise<void> {

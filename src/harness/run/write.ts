@@ -1,6 +1,7 @@
 /** Builds a run's history header and its samples.json. */
 
 import type { LoadDriver } from "../load/driver.ts";
+import { saturationWarning } from "../load/saturation.ts";
 import { samplesOf } from "../metrics/samples.ts";
 import { percentilesIn, readThresholds } from "../metrics/thresholds.ts";
 import type { HistoryHeader } from "../model/history.ts";
@@ -63,7 +64,12 @@ export function samplesOfRun(run: string, recorded: Recorded): Samples {
       durationNs: journal.nowNs(),
       environment: {
         ...machine,
-        warnings: [...machine.warnings, ...load.warnings, ...(recorded.profile === true ? [PROFILED] : [])],
+        warnings: [
+          ...machine.warnings,
+          ...load.saturated.map(saturationWarning),
+          ...(recorded.profile === true ? [PROFILED] : []),
+        ],
+        ...(load.saturated.length === 0 ? {} : { saturated: load.saturated }),
         faultlineVersion: version,
         target: description,
         build,

@@ -1,5 +1,7 @@
 /** Statistics of failure rates: how many runs a conclusion needs, and a sequential test. */
+
 import { assert } from "../../base/assert.ts";
+import type { Status } from "../model/outcome.ts";
 
 /** An observed failure rate: `failed` out of `runs`. */
 export interface Rate {
@@ -37,9 +39,6 @@ export function failureRateBound(clean: number): number {
   return 1 - 0.05 ** (1 / clean);
 }
 
-/** The state of the sequential test. "open" needs more runs. */
-export type SequentialDecision = "fails" | "passes" | "open";
-
 /**
  * Wald's sequential test between two rates that are symmetric around 50 % ends when either result leads by this much.
  */
@@ -47,9 +46,9 @@ const DECIDING_LEAD = 3;
 /** A plan that is still undecided after this many runs counts as failing too rarely. */
 export const DECIDING_RUNS_MAX = 15;
 
-/** Decides from the runs so far whether a plan fails in most runs. It is never "open" after `runsMax` runs. */
-export function decide({ failed, runs }: Rate, runsMax: number = DECIDING_RUNS_MAX): SequentialDecision {
+/** Decides from the runs so far whether a plan fails in most runs. It is never inconclusive after `runsMax` runs. */
+export function decide({ failed, runs }: Rate, runsMax: number = DECIDING_RUNS_MAX): Status {
   const ahead = failed - (runs - failed);
-  if (ahead >= DECIDING_LEAD) return "fails";
-  return ahead <= -DECIDING_LEAD || runs >= runsMax ? "passes" : "open";
+  if (ahead >= DECIDING_LEAD) return "FAIL";
+  return ahead <= -DECIDING_LEAD || runs >= runsMax ? "PASS" : "INCONCLUSIVE";
 }

@@ -73,7 +73,8 @@ export function missedAgainstBaseline(
   return thresholds.flatMap((threshold) => {
     const measured = findMetric(figures, threshold.metric);
     const baseline = standings.find(({ series }) => series.metric === threshold.metric)?.baseline ?? [];
-    const isMissed = measured !== undefined && evaluateAgainstBaseline(threshold, measured, baseline)?.isMet === false;
+    const isMissed =
+      measured !== undefined && evaluateAgainstBaseline(threshold, measured, baseline)?.status === "FAIL";
     return isMissed ? [threshold.text] : [];
   });
 }
@@ -130,7 +131,7 @@ function thresholdEvidence(
   }
   const level = (value: number): string => formatMetric({ value, unit: measured.unit });
   const values = `${level(measured.value)} (baseline ${level(result.baseline)}, limit ${level(result.limit)})`;
-  if (result.isMet) return { subject, kind: "pass", summary: `${subject}: met with ${values}` };
+  if (result.status === "PASS") return { subject, kind: "pass", summary: `${subject}: met with ${values}` };
   const details = [acceptanceText({ plan: run.plan, target: run.target, metric }, current), repeat];
   return { subject, kind: "threshold", summary: `${subject}: missed with ${values}`, details };
 }

@@ -1,8 +1,7 @@
 /** The result of one run within a suite run. The suite run's outcome and history are derived from these records. */
 import type { BuildIdentity } from "../model/build.ts";
-import type { Evidence } from "../model/outcome.ts";
+import { type Evidence, sourceName } from "../model/outcome.ts";
 import type { SuiteMetric } from "../model/suite-run.ts";
-import { thresholdSubject } from "../model/verdict.ts";
 import type { Part } from "./suite.ts";
 
 /** The result of one run. It is stored in the suite run's journal, so the field names are part of that format. */
@@ -44,6 +43,7 @@ export interface Attempt {
 
 /** The evidence that another run cannot change: everything except missed thresholds, which are measured again. */
 export function lastingEvidence({ evidence, missed }: Attempt): readonly Evidence[] {
-  const subjects = missed.map(thresholdSubject);
-  return evidence.filter(({ kind, subject }) => kind !== "threshold" || !subjects.includes(subject));
+  return evidence.filter(
+    (one) => one.kind !== "threshold" || !missed.some((text) => text === sourceName(one, "threshold")),
+  );
 }

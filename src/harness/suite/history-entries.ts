@@ -1,9 +1,8 @@
 /** Turns a suite run's attempts into the entries that its history records, each with its evidence. */
 import { buildText, isSameBuild } from "../model/build.ts";
 import { EXIT } from "../model/exit.ts";
-import { type Evidence, headlineOf } from "../model/outcome.ts";
+import { ABOUT_RUN, about, type Evidence, headlineOf, sourceName } from "../model/outcome.ts";
 import type { Shard, SuiteEntry } from "../model/suite-run.ts";
-import { checkSubject, RUN_SUBJECT, thresholdSubject } from "../model/verdict.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
 import { knownOf, knownText } from "./known.ts";
 import { medianMetrics } from "./metrics.ts";
@@ -86,15 +85,15 @@ function measuredEntry(job: Job, ended: readonly Attempt[], facts: SuiteRunFacts
 /** A threshold fails if most measurements miss it. Baseline thresholds are decided later, against the history. */
 function thresholdEvidence(ended: readonly Attempt[]): readonly Evidence[] {
   return [...new Set(ended.flatMap(({ missed }) => missed))].flatMap((text): readonly Evidence[] => {
-    const subject = thresholdSubject(text);
+    const topic = about("threshold", text);
     const misses = ended.filter(({ missed }) => missed.includes(text));
     const details = misses.flatMap(({ evidence }) =>
-      evidence.flatMap((one) => (one.subject === subject ? [one.summary] : [])),
+      evidence.flatMap((one) => (sourceName(one, "threshold") === text ? [one.summary] : [])),
     );
     const summary = `${text}: missed in ${misses.length} of ${ended.length} runs`;
-    if (misses.length >= MAJORITY) return details.length > 0 ? [{ subject, kind: "threshold", summary, details }] : [];
-    if (ended.length >= MEASUREMENTS_MAX) return [{ subject, kind: "warning", summary, details }];
-    return [{ subject, kind: "inconclusive", summary: `${summary}, and not measured again`, details }];
+    if (misses.length >= MAJORITY) return details.length > 0 ? [{ ...topic, kind: "threshold", summary, details }] : [];
+    if (ended.length >= MEASUREMENTS_MAX) return [{ ...topic, kind: "warning", summary, details }];
+    return [{ ...topic, kind: "inconclusive", summary: `${summary}, and not measured again`, details }];
   });
 }
 
@@ -109,9 +108,8 @@ function replacedBuild({ target, build }: Attempt, attempts: readonly Attempt[])
 /** Whether a run is inconclusive for a harmless reason: a fault had no effect, or a check or threshold lacked data. */
 function isTolerable(ended: readonly Attempt[], evidence: readonly Evidence[]): boolean {
   const { reasons } = outcomeOfEntry(evidence);
-  const isHarmless = ({ kind, subject }: Evidence): boolean =>
-    kind === "inconclusive" &&
-    (subject === RUN_SUBJECT || [checkSubject(""), thresholdSubject("")].some((prefix) => subject.startsWith(prefix)));
+  const isHarmless = ({ kind, source }: Evidence): boolean =>
+    kind === "inconclusive" && (source?.type === "run" || source?.type === "check" || source?.type === "threshold");
   return reasons.length > 0 && reasons.every(isHarmless) && ended.every(({ missed }) => missed.length === 0);
 }
 
@@ -181,7 +179,7 @@ function selfCheckEntry(job: Job, facts: SuiteRunFacts): SuiteEntry {
   const { ended } = job;
   const found = ended.find(detectedBug);
   const summary = `The deliberate bug was not detected in ${ended.length} runs, so a pass would prove nothing`;
-  const evidence = found === undefined ? [{ subject: RUN_SUBJECT, kind: "inconclusive", summary } as const] : [];
+  const evidence = found === undefined ? [{ ...ABOUT_RUN, kind: "inconclusive", summary } as const] : [];
   const line = entryOf(job, found ?? (ended.at(-1) as Attempt), ended, evidence, facts);
   return { ...line, broken: [], headline: found ? `The deliberate bug was detected: ${found.headline}` : summary };
 }

@@ -1,6 +1,8 @@
 /** The append-only journal in a suite run's folder. It lets an interrupted suite run resume, and records its owner. */
+
 import { appendFileSync, existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
+import { typedEvidence } from "../history/stored-causes.ts";
 import { isRunning, type ProcessIdentity, processStart } from "../host/pid.ts";
 import type { SuiteHost } from "../model/suite-run.ts";
 import type { Attempt } from "./attempt.ts";
@@ -89,7 +91,9 @@ function readJournal(reportsDir: string, name: string): SuiteJournal | null {
   return {
     name,
     header,
-    attempts: lines.filter((line) => line.type === "run"),
+    attempts: lines.flatMap((line) =>
+      line.type === "run" ? [{ ...line, evidence: line.evidence.map(typedEvidence) }] : [],
+    ),
     probes: lines.flatMap((line) => (line.type === "probe" ? [line.times] : [])),
     host: lines.find((line) => line.type === "host")?.machine ?? null,
     isRunning: owner?.type === "owner" && isRunning(owner),

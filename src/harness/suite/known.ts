@@ -1,7 +1,6 @@
 /** Matches a run's violations and crashes against the suite's `known` list. No other kind of failure can be listed. */
 
-import type { Evidence } from "../model/outcome.ts";
-import { checkSubject, RUN_SUBJECT } from "../model/verdict.ts";
+import { about, type Evidence, sourceName } from "../model/outcome.ts";
 import type { Registry } from "../registry.ts";
 import type { Attempt } from "./attempt.ts";
 import type { KnownFailure } from "./suite.ts";
@@ -24,6 +23,9 @@ const RULES_OF_ISSUE: ReadonlyMap<string, readonly string[]> = new Map([
  * been written for a lesser bug.
  */
 const LOSS_RULES: readonly string[] = ["Reliable", "Resumable"];
+
+/** Checks whose rules a `known` entry of release e8000bac could not name. Such an entry draws no warning. */
+const RULE_IS_OPTIONAL: readonly string[] = ["lease", "lock"];
 
 /** The rules of a check, or an empty list if the check is a single rule. */
 export function rulesOfCheck(check: string, { checks }: Registry): readonly string[] {
@@ -53,7 +55,7 @@ export function withKnown(attempt: Attempt, known: readonly KnownFailure[], regi
     if (one.kind === "crash") return [asKnown(one, crash)];
     // After a known crash, the member can be neither faulted nor checked. Unless the resulting inconclusive evidence is
     // excused, no such run could pass.
-    const followsFromCrash = one.subject === RUN_SUBJECT || one.subject.startsWith(checkSubject(""));
+    const followsFromCrash = one.source?.type === "run" || one.source?.type === "check";
     return [one.kind === "inconclusive" && followsFromCrash ? { ...one, kind: "warning" } : one];
   });
 }
@@ -72,9 +74,9 @@ function matchViolation(
   all: readonly KnownFailure[],
   registry: Registry,
 ): readonly Evidence[] {
-  const check = attempt.broken.find((name) => checkSubject(name) === violation.subject);
+  const check = sourceName(violation, "check");
   const entries = all.filter((one) => one.check === check);
-  if (check === undefined || entries.length === 0) return [violation];
+  if (check === null || entries.length === 0) return [violation];
   const rules = rulesOfCheck(check, registry);
   if (rules.length === 0) return [asKnown(violation, entries)];
   const violated = attempt.rules[check] ?? rules;
@@ -85,14 +87,15 @@ function matchViolation(
   }
   const matches = entries.filter((one) => rulesCovered(one, rules).some((rule) => violated.includes(rule)));
   const advice = `The known failure of ${check} names no rule and may hide other bugs: add \`rule: [${violated.join(", ")}]\``;
-  const isVague = matches.some((one) => rulesNamed(one) === undefined);
-  const warnings = isVague ? [{ subject: violation.subject, kind: "warning", summary: advice } as const] : [];
+  const isVague = !RULE_IS_OPTIONAL.includes(check) && matches.some((one) => rulesNamed(one) === undefined);
+  const warnings = isVague ? [{ ...about("check", check), kind: "warning", summary: advice } as const] : [];
   return [asKnown(violation, matches), ...warnings];
 }
 
 /** The rules that an entry names, directly or through its issue ("15220", "#15220" or a URL). */
-function rulesNamed({ rules, issue }: KnownFailure): readonly string[] | undefined {
-  return rules.length > 0 ? rules : RULES_OF_ISSUE.get(/\d+$/.exec(issue ?? "")?.[0] ?? "");
+function rulesNamed({ check, rules, issue }: KnownFailure): readonly string[] | undefined {
+  if (rules.length > 0) return rules;
+  return check === "watch" ? RULES_OF_ISSUE.get(/\d+$/.exec(issue ?? "")?.[0] ?? "") : undefined;
 }
 
 function rulesCovered(entry: KnownFailure, all: readonly string[]): readonly string[] {

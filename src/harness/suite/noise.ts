@@ -1,6 +1,5 @@
 /** Timed runs on a node that other work shares: their measurements are shown, but decide nothing. */
-import type { Evidence } from "../model/outcome.ts";
-import { thresholdSubject } from "../model/verdict.ts";
+import { type Evidence, sourceName } from "../model/outcome.ts";
 import type { Attempt } from "./attempt.ts";
 import { outcomeOfEntry } from "./outcome.ts";
 import { type PlanSettings, SELF_CHECKS } from "./suite.ts";
@@ -17,10 +16,10 @@ export function isTimed({ part, plan, thresholds, metrics }: PlanSettings): bool
  */
 export function asNoisy(attempt: Attempt): Attempt {
   const { missedBeyondTiming: missed = [] } = attempt;
-  const isTiming = ({ kind, subject }: Evidence): boolean =>
-    (kind === "threshold" && !missed.map(thresholdSubject).includes(subject)) ||
-    kind === "regression" ||
-    (kind === "inconclusive" && subject.startsWith(thresholdSubject("")));
+  const isTiming = (one: Evidence): boolean =>
+    (one.kind === "threshold" && !missed.some((text) => text === sourceName(one, "threshold"))) ||
+    one.kind === "regression" ||
+    (one.kind === "inconclusive" && one.source?.type === "threshold");
   if (!attempt.evidence.some(isTiming)) return { ...attempt, isNoisy: true };
   const evidence = attempt.evidence.map(
     (one): Evidence => (isTiming(one) ? { ...one, kind: "warning", summary: `${one.summary} (on a noisy node)` } : one),

@@ -1,7 +1,7 @@
 /** Decides a suite run's outcome from its entries and from evidence about the whole run: shards, history, signals. */
-
 import { plural } from "../model/format.ts";
 import {
+  ABOUT_RUN,
   decideOutcome,
   type Evidence,
   evidenceOfPart,
@@ -10,7 +10,6 @@ import {
   type Outcome,
 } from "../model/outcome.ts";
 import { runSubject, type SuiteEntry, type SuiteRun } from "../model/suite-run.ts";
-import { RUN_SUBJECT } from "../model/verdict.ts";
 
 /** A suite run before it has an outcome. */
 export type UndecidedSuiteRun = Omit<SuiteRun, "outcome" | "exitCode" | "headline">;
@@ -44,7 +43,7 @@ export function decideSuiteRun(
 
 /** The outcome of an entry whose runs took place, given their evidence other than passes. */
 export function outcomeOfEntry(evidence: readonly Evidence[]): Outcome {
-  return decideOutcome([RUN_SUBJECT], [{ subject: RUN_SUBJECT, kind: "pass", summary: "" }, ...evidence]);
+  return decideOutcome([ABOUT_RUN.subject], [{ ...ABOUT_RUN, kind: "pass", summary: "" }, ...evidence]);
 }
 
 function noiseWarning(runs: readonly SuiteEntry[]): readonly Evidence[] {
@@ -72,7 +71,7 @@ function evidenceOfEntry(run: SuiteEntry, runs: readonly SuiteEntry[]): readonly
 /** The evidence for an entry that records none: it was skipped, or written by an earlier release. */
 function impliedEvidence({ outcome, exitCode, headline }: SuiteEntry): readonly Evidence[] {
   if (outcome === "passed") return [];
-  return [{ subject: RUN_SUBJECT, kind: outcome === "known" ? "known" : kindOfExitCode(exitCode), summary: headline }];
+  return [{ ...ABOUT_RUN, kind: outcome === "known" ? "known" : kindOfExitCode(exitCode), summary: headline }];
 }
 
 function toleratedEvidence(run: SuiteEntry, runs: readonly SuiteEntry[]): Evidence {
@@ -83,7 +82,7 @@ function toleratedEvidence(run: SuiteEntry, runs: readonly SuiteEntry[]): Eviden
   const inconclusive = count(({ outcome }) => outcome === "inconclusive");
   const conclusive = count(({ outcome }) => outcome !== "inconclusive" && outcome !== "skipped");
   return {
-    subject: RUN_SUBJECT,
+    ...ABOUT_RUN,
     kind: conclusive >= CONCLUSIVE_PER_TOLERATED * inconclusive ? "warning" : "inconclusive",
     summary: `${inconclusive} of ${inconclusive + conclusive} search runs were inconclusive: ${run.headline}`,
   };

@@ -3,8 +3,7 @@ import { join } from "node:path";
 import { readEvents } from "../history/run-files.ts";
 import { SIGNAL_EXITS } from "../model/exit.ts";
 import { formatDuration } from "../model/format.ts";
-import { type Evidence, evidenceOf, kindOfExitCode, type Outcome, statusOf } from "../model/outcome.ts";
-import { RUN_SUBJECT } from "../model/verdict.ts";
+import { ABOUT_RUN, type Evidence, evidenceOf, kindOfExitCode, type Outcome, statusOf } from "../model/outcome.ts";
 import { detailedOutcome } from "../report/ci/run-result.ts";
 import type { Interruption } from "../run/hooks.ts";
 import type { Attempt } from "./attempt.ts";
@@ -86,18 +85,13 @@ export function evidenceOfChild({ exitCode, report, error }: ChildEnd): readonly
   const outcome = outcomeIn(report);
   const evidence = (outcome === undefined ? [] : evidenceOf(outcome))
     .filter(({ kind }) => kind !== "pass")
-    .map(({ subject, kind, summary, details = [] }) => ({
-      subject,
-      kind,
-      summary,
-      details: details.slice(0, DETAILS_MAX),
-    }));
+    .map(({ durationMs: _, details = [], ...kept }) => ({ ...kept, details: details.slice(0, DETAILS_MAX) }));
   if (outcome?.exitCode === exitCode) return evidence;
   // Without an outcome, exit code 0 proves nothing, and 1 is an uncaught error in Node rather than a missed threshold.
   const kind = kindOfExitCode(exitCode);
   const isBug = kind === "pass" || (kind !== "violation" && statusOf(kind) === "FAIL");
   const summary = error === "" ? `The run ended with exit code ${exitCode} and no result` : error;
-  return [...evidence, { subject: RUN_SUBJECT, kind: isBug ? "bug" : kind, summary }];
+  return [...evidence, { ...ABOUT_RUN, kind: isBug ? "bug" : kind, summary }];
 }
 
 function outcomeIn(report: ChildEnd["report"]): Outcome | undefined {

@@ -1,4 +1,5 @@
 /** Fixed results of the commands that need a cluster, as each command publishes them. */
+
 import { readFileSync } from "node:fs";
 import { capacityResult } from "../../../src/commands/bench/capacity.ts";
 import { diskResult } from "../../../src/commands/bench/disk.ts";
@@ -16,10 +17,12 @@ import type { ModeMetrics } from "../../../src/harness/bench/read-modes/metrics.
 import { READ_MODES } from "../../../src/harness/bench/read-modes/options.ts";
 import { decideOutcome } from "../../../src/harness/model/outcome.ts";
 import { outcomeOfHunt } from "../../../src/harness/reproduce/hunt/outcome.ts";
+import type { Failure } from "../../../src/harness/reproduce/trials/failure.ts";
 import type { RunResult } from "../../../src/harness/run/run.ts";
 import { queue, simulate } from "../../harness/bench/capacity/simulated.ts";
 import { CPU, findingsOf, pairOf } from "../../harness/bench/compare/simulated.ts";
 import { failedCheck, partitionedRun, STALE_READ } from "../../harness/report/partitioned-run.ts";
+import { UNORDERED } from "../../harness/reproduce/failures.ts";
 import { FakeSuiteRunner, type ScriptedResult, suiteOf } from "../../harness/suite/fake-runner.ts";
 
 const PASSED = failedCheck("linearizable", [], { verdict: "valid", summary: "4,600 operations are linearizable" });
@@ -61,10 +64,18 @@ function comparison(cpu: number): CommandResult {
   return comparisonResult({ version: 1, ...about, ...load, ...measured, ...conclude(findingsOf(pairs)) }, "reports");
 }
 
-function hunt(failures: readonly string[]): CommandResult {
+function hunt(failures: readonly Failure[]): CommandResult {
   const { plan } = partitionedRun([]);
   const kinds = failures.map((failure) => {
-    const first = { plan, broken: [failure], odd: [], unproven: [], idle: [], passed: false, folder: "reports/run-3" };
+    const first = {
+      plan,
+      status: "FAIL",
+      failures: [failure],
+      anomalies: [],
+      unproven: [],
+      idle: [],
+      folder: "reports/run-3",
+    } as const;
     return { failure, count: 2, first, shrunk: null };
   });
   const result = { plans: 12, passed: 12 - 2 * kinds.length, kinds, idle: [], states: ["leader changed"] };
@@ -110,7 +121,10 @@ export const RESULTS: Readonly<Record<string, Readonly<Record<string, () => Comm
         }),
     },
     compare: { "equal builds": () => comparison(1), "a regression": () => comparison(1.1) },
-    hunt: { "nothing found": () => hunt([]), "two failures": () => hunt(["watch (Ordered)", "linearizable"]) },
+    hunt: {
+      "nothing found": () => hunt([]),
+      "two failures": () => hunt([UNORDERED, { kind: "violation", check: "linearizable" }]),
+    },
     conformance: {
       "a store and its mutant": () =>
         conformanceResult(RECORDED.conformance, "reports/conformance-1/report.html", "faultline conformance"),

@@ -59,7 +59,7 @@ const kinds = (events: readonly RunEvent[]): readonly string[] => events.map((ev
 test("a fault is injected on schedule, verified, and healed after its duration", { timeout }, async (t) => {
   const { run, events, toxics } = await control(t);
   const results = await run([partition(5, 600)], new AbortController().signal);
-  assert.deepEqual(results, [{ fault: "partition-leader", members: ["n2"], unproven: null, healed: true }]);
+  assert.deepEqual(results, [{ fault: "partition-leader", members: ["n2"], unverified: null, healed: true }]);
   assert.deepEqual(kinds(events), ["fault-injected", "fault-healed", "fault-measured"]);
   const [injected, healed] = events as [RunEvent, RunEvent];
   assert.ok(healed.atNs - injected.atNs >= 599e6);
@@ -76,7 +76,7 @@ test("a phase-long fault is injected before the load and healed after it, even i
     assert.equal(await toxics(), true);
     assert.deepEqual(kinds(events), ["fault-injected"]);
   });
-  assert.deepEqual(result, { fault: "partition-leader", members: ["n2"], unproven: null, healed: true });
+  assert.deepEqual(result, { fault: "partition-leader", members: ["n2"], unverified: null, healed: true });
   assert.equal(await toxics(), false);
   const broken = controller.runPhase(PHASE, whole, signal, () => Promise.reject(new Error("no load")));
   await assert.rejects(broken, /no load/);
@@ -119,23 +119,24 @@ test("a fault that cannot be injected or verified is recorded as unproven", { ti
   const { signal } = new AbortController();
   const stop = { ...partition(0, 1), fault: { kind: "stop", member: "leader" } };
   const [failed] = await run([stop], signal);
-  assert.match(failed?.unproven ?? "", /could not be injected: not part of this cluster/);
+  assert.equal(failed?.unverified?.cause, "not-injected");
+  assert.match(failed?.unverified?.reason ?? "", /not part of this cluster/);
   claims.leader = { member: "n1", term: 4 };
   const leaking = run([partition(0, 500)], signal);
   await eventually(toxics);
   await toxiproxy.reset();
-  assert.match((await leaking)[0]?.unproven ?? "", /^\d+ bytes leaked from n1 to n2, /);
+  assert.match((await leaking)[0]?.unverified?.reason ?? "", /^\d+ bytes leaked from n1 to n2, /);
   const settings = { between: "members", of: null, way: null, delayMs: 100, jitterMs: 0, kilobytesPerSecond: null };
   const latency = { ...partition(0, 1, "slow"), fault: { kind: "latency", ...settings } };
   const [unmeasured] = await run([latency], signal);
-  assert.notEqual(unmeasured?.unproven, null);
+  assert.equal(unmeasured?.unverified?.cause, "no-effect");
   assert.equal(kinds(events).filter((kind) => kind === "fault-unproven").length, 3);
 });
 
 test("a 1 ms partition is verified by the bytes that the proxies blocked", { timeout }, async (t) => {
   const { run, events } = await control(t);
   const [result] = await run([partition(0, 1)], new AbortController().signal);
-  assert.equal(result?.unproven, null);
+  assert.equal(result?.unverified, null);
   const measured = events.find((event) => event.kind === "fault-measured");
   assert.ok(measured?.kind === "fault-measured");
   assert.ok(measured.figures.some(({ name, value }) => name === "held back" && value > 0));
@@ -147,12 +148,12 @@ test("without traffic counters, a partition is verified by the proxy's configura
   const { signal } = new AbortController();
   for (const as of ["silence", "refusal"]) {
     const fault = { kind: "partition", isolate: "leader", as };
-    assert.equal((await run([{ ...partition(0, 1), fault }], signal))[0]?.unproven, null);
+    assert.equal((await run([{ ...partition(0, 1), fault }], signal))[0]?.unverified, null);
   }
   const lifted = run([partition(0, 500)], signal);
   await eventually(toxics);
   await toxiproxy.reset();
-  assert.match((await lifted)[0]?.unproven ?? "", /^peer-\S+ was no longer blocking traffic$/);
+  assert.match((await lifted)[0]?.unverified?.reason ?? "", /^peer-\S+ was no longer blocking traffic$/);
 });
 
 test("a fault's random choices depend on its name, not on the plan's other faults", { timeout }, async (t) => {
@@ -239,7 +240,7 @@ test("a fault can wait for another fault to heal or for a leader change, and is 
     await eventually(() => healed().includes("third"));
   });
   assert.deepEqual(
-    results.map(({ unproven }) => unproven),
-    [null, null, null, "the load ended before its trigger (after: fifth)"],
+    results.map(({ unverified }) => unverified),
+    [null, null, null, { cause: "not-injected", reason: "the load ended before its trigger (after: fifth)" }],
   );
 });

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
 import { Keys, keyPicker } from "../../../src/harness/load/keys.ts";
-import { saturationWarnings } from "../../../src/harness/load/saturation.ts";
+import { saturatedPhases } from "../../../src/harness/load/saturation.ts";
 import { Arrivals, OperationSource } from "../../../src/harness/load/schedule.ts";
 import { Values } from "../../../src/harness/load/values.ts";
 import { OPERATION_CLASSES } from "../../../src/harness/model/operations.ts";
@@ -120,9 +120,8 @@ test("a saturated load generator is reported for measured phases only", () => {
     phase: name,
     busy: name === "calm" ? 0.7 : 0.987,
   }));
-  const limits = saturationWarnings([phase("warm-up", false), phase("steady", true), phase("calm", true)], runs);
-  assert.equal(limits.length, 1);
-  assert.match(limits[0] ?? "", /^steady: the load generator was the bottleneck \(98 % busy\)/);
+  const limits = saturatedPhases([phase("warm-up", false), phase("steady", true), phase("calm", true)], runs);
+  assert.deepEqual(limits, [{ phase: "steady", busyPercent: 98 }]);
 });
 
 test("a Zipfian picker chooses key i in proportion to 1 / (i + 1)^0.99", () => {

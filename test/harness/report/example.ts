@@ -1,7 +1,7 @@
 /** The files of a synthetic run, for the report's tests. */
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import { OPERATION_CLASSES, type OperationClass } from "../../../src/harness/model/operations.ts";
-import { decideOutcome } from "../../../src/harness/model/outcome.ts";
+import { ABOUT_RUN, decideOutcome } from "../../../src/harness/model/outcome.ts";
 import type { Plan } from "../../../src/harness/model/plan.ts";
 import type { Samples } from "../../../src/harness/model/samples.ts";
 import type { Verdict } from "../../../src/harness/model/verdict.ts";
@@ -169,7 +169,7 @@ function verdict(text: string): Verdict {
   return {
     run: "example",
     verdict: "valid",
-    outcome: decideOutcome(["run"], [{ subject: "run", kind: "pass", summary: text }]),
+    outcome: decideOutcome(["run"], [{ ...ABOUT_RUN, kind: "pass", summary: text }]),
     headline: text,
     exitCode: 0,
     interrupted: false,

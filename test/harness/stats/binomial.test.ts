@@ -19,9 +19,9 @@ test("the runs needed to reproduce a failure, and the bound on the failure rate 
 });
 
 test("the sequential test ends at a lead of three, or at the run limit", () => {
-  assert.equal(decide({ failed: 3, runs: 3 }), "fails");
-  assert.equal(decide({ failed: 0, runs: 3 }), "passes");
-  assert.equal(decide({ failed: 8, runs: 14 }), "open");
-  assert.equal(decide({ failed: 8, runs: 15 }), "passes");
-  assert.equal(decide({ failed: 4, runs: 7 }, 7), "passes");
+  assert.equal(decide({ failed: 3, runs: 3 }), "FAIL");
+  assert.equal(decide({ failed: 0, runs: 3 }), "PASS");
+  assert.equal(decide({ failed: 8, runs: 14 }), "INCONCLUSIVE");
+  assert.equal(decide({ failed: 8, runs: 15 }), "PASS");
+  assert.equal(decide({ failed: 4, runs: 7 }, 7), "PASS");
 });

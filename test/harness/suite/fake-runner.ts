@@ -4,9 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import type { StopSignal } from "../../../src/harness/model/events.ts";
-import { type Evidence, kindOfExitCode } from "../../../src/harness/model/outcome.ts";
+import { ABOUT_RUN, about, type Evidence, kindOfExitCode } from "../../../src/harness/model/outcome.ts";
 import type { Shard } from "../../../src/harness/model/suite-run.ts";
-import { checkSubject, RUN_SUBJECT, thresholdSubject } from "../../../src/harness/model/verdict.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import type { Attempt } from "../../../src/harness/suite/attempt.ts";
 import type { ProbeTimes } from "../../../src/harness/suite/host-probes.ts";
@@ -39,11 +38,11 @@ const DAY_MS = 86_400_000;
  */
 function evidenceImplied({ broken, crashes, missed, exitCode, headline: summary }: Attempt): readonly Evidence[] {
   const evidence: Evidence[] = [
-    ...broken.map((check) => ({ subject: checkSubject(check), kind: "violation", summary }) as const),
-    ...(crashes.length > 0 ? [{ subject: RUN_SUBJECT, kind: "crash", summary: "n1 crashed" } as const] : []),
-    ...missed.map((text) => ({ subject: thresholdSubject(text), kind: "threshold", summary }) as const),
+    ...broken.map((check) => ({ ...about("check", check), kind: "violation", summary }) as const),
+    ...(crashes.length > 0 ? [{ ...ABOUT_RUN, kind: "crash", summary: "n1 crashed" } as const] : []),
+    ...missed.map((text) => ({ ...about("threshold", text), kind: "threshold", summary }) as const),
   ];
-  return exitCode > 2 ? [...evidence, { subject: RUN_SUBJECT, kind: kindOfExitCode(exitCode), summary }] : evidence;
+  return exitCode > 2 ? [...evidence, { ...ABOUT_RUN, kind: kindOfExitCode(exitCode), summary }] : evidence;
 }
 
 /** Runs suites in a temporary reports directory of its own. */

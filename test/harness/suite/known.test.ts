@@ -1,11 +1,18 @@
 /** A known failure excuses the rule or the crash that it names, and nothing else. */
+
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { ABOUT_RUN, about } from "../../../src/harness/model/outcome.ts";
 import type { DecidedSuiteRun } from "../../../src/harness/suite/outcome.ts";
 import { fakeSuiteRunner, type ScriptedResult, suiteOf } from "./fake-runner.ts";
 
-async function runWithKnown(t: TestContext, entry: string, fate: ScriptedResult): Promise<DecidedSuiteRun> {
-  const suite = `name: own\nbudget: 10m\nmustFail: null\nplans: [steady]\nknown: [{ target: ts, plan: steady, ${entry} }]`;
+async function runWithKnown(
+  t: TestContext,
+  entry: string,
+  fate: ScriptedResult,
+  plan = "steady",
+): Promise<DecidedSuiteRun> {
+  const suite = `name: own\nbudget: 10m\nmustFail: null\nplans: [${plan}]\nknown: [{ target: ts, plan: ${plan}, ${entry} }]`;
   return await fakeSuiteRunner(t).run(await suiteOf(suite), () => fate);
 }
 
@@ -35,6 +42,19 @@ test("an entry for a watch bug covers its own rules, and lost events only if it 
   assert.match(headline, /^steady on ts: Consistency violation \(watch: Reliable\), which is not listed as known/);
 });
 
+test("an entry for the lease check covers every rule without a warning, unless it names some", async (t) => {
+  for (const [entry, exitCode] of [
+    ["check: lease", 0],
+    ["check: lease, issue: 15220", 0],
+    ["check: lease, rule: [Expiry, TTL]", 0],
+    ["check: lease, rule: Expiry", 2],
+  ] as const) {
+    const fate = { exitCode: 2, broken: ["lease"], rules: { lease: ["Expiry", "TTL"] } };
+    const { outcome } = await runWithKnown(t, entry, fate, "bugs/etcd-15247");
+    assert.deepEqual([outcome.exitCode, outcome.notes.filter(({ kind }) => kind === "warning")], [exitCode, []], entry);
+  }
+});
+
 test("a crash is known when every crash of the run has a listed signature", async (t) => {
   const panic = "runtime error: index out of range [3] in mvcc.(*store).compact";
   const exitCodeOf = async (...crashes: readonly (string | null)[]): Promise<number> =>
@@ -53,10 +73,10 @@ test("a known failure does not hide a missed threshold, a liveness failure or an
   const slow = await runWithKnown(t, entry, { ...violating("Ordered"), missed: ["put.steady.p99 < 1ms"] });
   assert.equal(slow.exitCode, 1);
   assert.match(slow.headline, /^steady on ts: put\.steady\.p99 < 1ms: missed in 3 of 3 runs/);
-  const violation = { subject: "check watch", kind: "violation", summary: "" } as const;
-  const crash = { subject: "run", kind: "crash", summary: "" } as const;
+  const violation = { ...about("check", "watch"), kind: "violation", summary: "" } as const;
+  const crash = { ...ABOUT_RUN, kind: "crash", summary: "" } as const;
   const liveness = { subject: "liveness", kind: "liveness", summary: "" } as const;
-  const undecided = { subject: "check converged", kind: "inconclusive", summary: "" } as const;
+  const undecided = { ...about("check", "converged"), kind: "inconclusive", summary: "" } as const;
   const exitCodeOf = async (known: string, fate: ScriptedResult): Promise<number> =>
     (await runWithKnown(t, known, fate)).exitCode;
   assert.equal(await exitCodeOf(entry, { ...violating("Ordered"), evidence: [violation, liveness] }), 1);

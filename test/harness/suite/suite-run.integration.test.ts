@@ -1,10 +1,12 @@
 /** Whole suite runs with scripted results: scheduling, reruns, resuming, searches and the self-check. */
+
 import assert from "node:assert/strict";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { readSuiteHistory } from "../../../src/harness/history/suite-history.ts";
+import { ABOUT_RUN } from "../../../src/harness/model/outcome.ts";
 import type { SuiteRun } from "../../../src/harness/model/suite-run.ts";
 import fc from "../../support/fast-check.ts";
 import { fakeSuiteRunner, type Script, type ScriptedResult, suiteOf } from "./fake-runner.ts";
@@ -198,7 +200,7 @@ test("no later run and no resumption erases a violation, a crash, a hang or a li
     { exitCode: 1, crashes: [null] },
     { exitCode: 1, ...liveness("liveness") },
     { exitCode: 3, ...liveness("inconclusive") },
-    { exitCode: 143, evidence: [{ subject: "run", kind: "environment", summary: "The run was stopped" }] },
+    { exitCode: 143, evidence: [{ ...ABOUT_RUN, kind: "environment", summary: "The run was stopped" }] },
   ];
   const suites = await Promise.all([ONE_PLAN, ONE_SEARCH].map(suiteOf));
   const scenarios = fc.record({

@@ -1,4 +1,5 @@
 /** Hunts, simulations and suites across a fake Job: merging, evictions, and every way to lose a shard. */
+
 import assert from "node:assert/strict";
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -7,7 +8,7 @@ import { after, describe, test } from "node:test";
 import { type SimInput, simulateInPods } from "../../../src/commands/sim/parallel.ts";
 import { SimSummary } from "../../../src/commands/sim/summary.ts";
 import { readSuiteHistory } from "../../../src/harness/history/suite-history.ts";
-import { evidenceOf, type Outcome } from "../../../src/harness/model/outcome.ts";
+import { ABOUT_RUN, about, evidenceOf, type Outcome } from "../../../src/harness/model/outcome.ts";
 import type { Shard } from "../../../src/harness/model/suite-run.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { BUILT_IN as registry } from "../../../src/harness/registry.ts";
@@ -22,6 +23,7 @@ import { jobsOf } from "../../../src/harness/suite/schedule.ts";
 import { UNSHARDED } from "../../../src/harness/suite/shard.ts";
 import { withShards } from "../../../src/harness/worker/fan-out.ts";
 import { seedsOf } from "../../../src/harness/worker/split.ts";
+import { UNORDERED } from "../reproduce/failures.ts";
 import { suiteOf } from "../suite/fake-runner.ts";
 import { FakeJob, type FakePod } from "./fake-job.ts";
 
@@ -39,9 +41,9 @@ describe("a hunt", () => {
   const plan = parsePlan(text, "p", () => 1, registry);
 
   function runOf(seed: number, isBroken: boolean) {
-    const [broken, folder] = [isBroken ? ["watch"] : [], `/pod/run-${seed}`];
+    const [failures, folder] = [isBroken ? [UNORDERED] : [], `/pod/run-${seed}`];
     const named = { ...plan, name: `drawn-${seed}`, seed };
-    return { plan: named, broken, odd: [], unproven: [], idle: [], passed: !isBroken, folder };
+    return { plan: named, failures, anomalies: [], unproven: [], idle: [], status: isBroken ? "FAIL" : "PASS", folder };
   }
 
   /** Pods run a plan every 5 s. `afterRun` is called when a plan's result is in the pod's log. */
@@ -94,7 +96,7 @@ describe("a hunt", () => {
     const { job, reportsDir, run } = hunting(3, seeds, async (pod, seed) => {
       await job.sleep(pod.shard === 2 ? 0 : 10_000);
       if (seed >= 22)
-        pod.report({ run: runOf(seed - 12, true), failure: "watch", shrunk: { runs: seed }, text: "small" });
+        pod.report({ run: runOf(seed - 12, true), failure: UNORDERED, shrunk: { runs: seed }, text: "small" });
     });
     const [group, ...others] = (await run(15)).result.kinds;
     assert.deepEqual(
@@ -109,7 +111,7 @@ describe("a hunt", () => {
     const { ran, run } = hunting(3, [11], (pod, seed) => seed === 11 && pod.evict());
     const { result, outcome } = await run(9);
     assert.deepEqual(sorted(ran), [10, 11, 12, 13, 14, 15, 16, 17, 18]);
-    assert.deepEqual([outcome.exitCode, reasonsOf(outcome)], [2, "watch: in 1 of 9 runs"]);
+    assert.deepEqual([outcome.exitCode, reasonsOf(outcome)], [2, "watch (Ordered): in 1 of 9 runs"]);
     assert.equal(readFileSync(join(result.kinds[0]?.first.folder ?? "", "report.html"), "utf8"), "pod-2-1:/pod/run-11");
   });
 
@@ -254,7 +256,7 @@ describe("a suite", () => {
   const VIOLATION = {
     exitCode: 2,
     broken: ["watch"],
-    evidence: [{ subject: "check watch", kind: "violation", summary: "lost" }],
+    evidence: [{ ...about("check", "watch"), kind: "violation", summary: "lost" }],
   } as const;
   const p99 = (value: number) =>
     ({ figures: [{ name: "put.steady.p99", value, unit: "ns", better: "lower" }] }) as const;
@@ -355,7 +357,7 @@ describe("a suite", () => {
   });
 
   test("repeats a run that an eviction cut short, unless it had found a violation", async () => {
-    const cutShort = { exitCode: 143, evidence: [{ subject: "run", kind: "SIGTERM", summary: "" }] } as const;
+    const cutShort = { exitCode: 143, evidence: [{ ...ABOUT_RUN, kind: "SIGTERM", summary: "" }] } as const;
     const found = { ...VIOLATION, evidence: [...VIOLATION.evidence, ...cutShort.evidence] };
     for (const [first, exitCode, runs] of [
       [cutShort, 0, 2],
@@ -401,7 +403,7 @@ describe("a suite", () => {
     const missed = {
       exitCode: 1,
       missed: [text],
-      evidence: [{ subject: `threshold ${text}`, kind: "threshold", summary: "missed" }],
+      evidence: [{ ...about("threshold", text), kind: "threshold", summary: "missed" }],
     } as const;
     const { suiteRun, ran, job } = await runSuite(TIMED, () => ({ ...p99(9e8), ...missed }), {
       reportsDir,

@@ -62,7 +62,7 @@ test("a role is prepared in its image, and takes process and disk faults", { tim
     const injected = await managed.inject(fault);
     if (kind === "disk") assert.throws(() => writeFileSync(inContainer("more"), Buffer.alloc(1 << 20)), /ENOSPC/);
     else assert.equal(await cluster.servesLinearizable("n1", 200), false);
-    assert.equal((await injected.heal()).unproven, null);
+    assert.equal((await injected.heal()).unverified, null);
     await eventually(() => cluster.servesLinearizable("n1", 1000));
     if (kind === "power-loss")
       assert.ok(!existsSync(inContainer("unsynced")) || statSync(inContainer("unsynced")).size === 0);

@@ -65,7 +65,7 @@ function serverCores({ memberCores }: ResourceUse): number {
 
 function hasGeneratorFallenBehind({ phase, samples, missed, onlyDropped, timeoutNs }: Miss): boolean {
   // Drops without any other symptom mean that the generator's limit on requests in flight was too low for the rate.
-  if (onlyDropped || wasSaturated(phase, samples.environment.warnings)) return true;
+  if (onlyDropped || wasSaturated(phase, samples.environment)) return true;
   const delays = latenciesOf(samples.startLag);
   return missed.some(({ figure, limit, value, unit }) => {
     // A generator that stalls for a good part of the timeout expires requests whose responses it has not read yet.

@@ -1,5 +1,5 @@
 /** Runs the steps of all searches within one budget, always refining the search whose bracket is widest. */
-import { wasSaturated } from "../../load/saturation.ts";
+import { saturationWarning } from "../../load/saturation.ts";
 import type { RateStep } from "../../model/capacity.ts";
 import { formatRate } from "../../model/format.ts";
 import { type Evidence, statusOf } from "../../model/outcome.ts";
@@ -52,9 +52,10 @@ export async function searchAll(
     if (result.verdict.interrupted && step.checks !== "FAIL") break;
     overheadsMs.push(tookMs - step.durationMs);
     searched.steps.push(step);
-    const { environment } = result.samples;
+    const { saturated = [], ...environment } = result.samples.environment;
     // The warning about a saturated load generator concerns this step only, whose limiter records it.
-    const warnings = environment.warnings.filter((warning) => !wasSaturated(prepared.phase, [warning]));
+    const ofStep = saturated.filter(({ phase }) => phase === prepared.phase).map(saturationWarning);
+    const warnings = environment.warnings.filter((warning) => !ofStep.includes(warning));
     searched.environment ??= { ...environment, warnings };
     for (const { kind, summary, details = [] } of checkReasons(result.verdict))
       if (statusOf(kind) === "FAIL")

@@ -5,7 +5,7 @@ import { type Evidence, statusOf } from "../../model/outcome.ts";
 import { isExternal, type Phase, type Plan } from "../../model/plan.ts";
 import type { LatencySummary, Samples } from "../../model/samples.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
-import { thresholdSubject, type Verdict } from "../../model/verdict.ts";
+import type { Verdict } from "../../model/verdict.ts";
 import { measuredText } from "../../report/text/threshold.ts";
 import { median } from "../../stats/median.ts";
 import { isRequirement, OVERLOAD_THRESHOLD } from "./design.ts";
@@ -23,9 +23,8 @@ export interface StepRun {
 }
 
 /** The reasons of a run's outcome other than its thresholds. */
-export function checkReasons({ outcome, thresholds = [] }: StepRun["verdict"]): readonly Evidence[] {
-  const subjects = thresholds.map(({ text }) => thresholdSubject(text));
-  return outcome.reasons.filter(({ subject }) => !subjects.includes(subject));
+export function checkReasons({ outcome }: StepRun["verdict"]): readonly Evidence[] {
+  return outcome.reasons.filter(({ source }) => source?.type !== "threshold");
 }
 
 /** `plan` is that of the run, whose last phase had the given rate. */

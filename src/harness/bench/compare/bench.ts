@@ -12,11 +12,10 @@ import { metricsOf } from "../../metrics/metrics.ts";
 import { samplesOf } from "../../metrics/samples.ts";
 import type { RunEvent } from "../../model/events.ts";
 import type { Metric } from "../../model/metric.ts";
-import { type Evidence, statusOf } from "../../model/outcome.ts";
+import { ABOUT_RUN, type Evidence, statusOf } from "../../model/outcome.ts";
 import type { Phase, Plan } from "../../model/plan.ts";
 import { memberCount } from "../../model/roles.ts";
 import type { Samples } from "../../model/samples.ts";
-import { RUN_SUBJECT } from "../../model/verdict.ts";
 import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
 import { livenessOptionsOf } from "../../run/evaluate.ts";
@@ -143,7 +142,7 @@ export class Bench {
     const liveness = checkLiveness(run, options).filter(({ kind }) => statusOf(kind) !== "PASS");
     if (capacityPerSecond === 0)
       liveness.push({
-        subject: RUN_SUBJECT,
+        ...ABOUT_RUN,
         kind: "inconclusive",
         summary: "No request succeeded in the capacity phase",
       });
@@ -161,7 +160,7 @@ export class Bench {
     const served =
       broken.length === 0
         ? liveness
-        : broken.map((summary): Evidence => ({ subject: RUN_SUBJECT, kind: "environment", summary }));
+        : broken.map((summary): Evidence => ({ ...ABOUT_RUN, kind: "environment", summary }));
     const logs = `logs: ${join(this.folder, RUN_FILES.logs)}`;
     const reasons = [...events.flatMap(crashEvidence), ...served].map((one) => ({
       ...one,
@@ -208,7 +207,7 @@ function capacityIn({ total, capacity: [phase] }: Samples): number {
 function crashEvidence(event: RunEvent): readonly Evidence[] {
   if (event.kind !== "member-exited") return [];
   const cause = event.reason ?? event.signal ?? `exit code ${event.code}`;
-  return [{ subject: RUN_SUBJECT, kind: "crash", summary: `${event.member} crashed (${cause})` }];
+  return [{ ...ABOUT_RUN, kind: "crash", summary: `${event.member} crashed (${cause})` }];
 }
 
 function statusOnly(status: (text: string) => void): Progress {

@@ -2,9 +2,8 @@
 
 import { evaluateThresholds } from "../../metrics/thresholds.ts";
 import { type MetricUnit, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
-import { decideOutcome, type Evidence, headlineOf, type Outcome, statusOf } from "../../model/outcome.ts";
+import { about, decideOutcome, type Evidence, headlineOf, type Outcome, statusOf } from "../../model/outcome.ts";
 import type { Threshold, ThresholdResult } from "../../model/threshold.ts";
-import { thresholdSubject } from "../../model/verdict.ts";
 import { thresholdEvidence } from "../../run/gate.ts";
 import { median } from "../../stats/median.ts";
 import { changeOf, evaluateLimits, isLarge } from "./changes.ts";
@@ -59,7 +58,7 @@ export function conclude(findings: ComparisonFindings): Conclusion {
       ...safety,
       WORK_SUBJECT,
       ...limits.filter(({ required }) => required).map(limitSubject),
-      ...thresholds.map(({ text }) => thresholdSubject(text)),
+      ...thresholds.map(({ text }) => about("threshold", text).subject),
     ],
     [
       ...findings.evidence,

@@ -118,7 +118,7 @@ export function failuresIn(
 ): readonly Evidence[] {
   return reasons
     .filter(({ kind }) => statusOf(kind) === "FAIL" || capacityPerSecond === 0)
-    .map((one, i) => ({
+    .map(({ source: _, ...one }, i) => ({
       ...one,
       subject,
       summary: `${subject}: ${one.summary}`,

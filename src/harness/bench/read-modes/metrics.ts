@@ -45,7 +45,7 @@ export function metricsOfRun(setup: ClusterSetup, samples: Samples, verdict: Ver
         mode,
         mostPerSecond: classOf(capacity, mode)?.perSecond ?? null,
         comparison: scenario.cut ? null : (comparisons.find((one) => one.phase === phase) ?? null),
-        driverWasLimit: wasSaturated(phase, environment.warnings),
+        driverWasLimit: wasSaturated(phase, environment),
         cpuMicros: capacity?.serverCpuMicrosPerOperation ?? null,
         p50Ns: reads?.latency.p50Ns ?? null,
         p99Ns: reads?.latency.p99Ns ?? null,

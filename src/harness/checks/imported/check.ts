@@ -1,8 +1,7 @@
 /** Checks the linearizability of a history that another tool recorded, and returns the usual verdict. */
-
 import type { ImportedHistory } from "../../history/import/imported.ts";
 import { plural } from "../../model/format.ts";
-import { type CheckResult, RUN_SUBJECT, type Verdict } from "../../model/verdict.ts";
+import type { CheckResult, Verdict } from "../../model/verdict.ts";
 import type { Budget } from "../budget.ts";
 import { Findings } from "../findings.ts";
 import { combine, guarded } from "../verdict.ts";
@@ -40,7 +39,7 @@ export function checkImported(
     doubts: history.doubts,
   });
   // An imported history says nothing about crashes, so the note that no member crashed is dropped.
-  const notes = verdict.outcome.notes.filter(({ subject }) => subject !== RUN_SUBJECT);
+  const notes = verdict.outcome.notes.filter(({ source }) => source?.type !== "run");
   return { ...verdict, outcome: { ...verdict.outcome, notes } };
 }
 

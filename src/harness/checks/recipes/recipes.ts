@@ -62,8 +62,6 @@ export function checkRecipes(records: readonly CustomRecord[]): CheckResult {
       : plural(all.length, "anomaly", "anomalies");
   const summary = `${counts.join(", ")} (${hardships.join(", ")}): ${result}.`;
   const checked = hold.length + registration.length + commits;
-  const rules = (RECIPES.rules ?? []).filter((rule) => all.some((each) => each.rule === rule));
   const verdict = missing.length === 0 ? "valid" : "unknown";
-  const checkResult = { ...findings.result(RECIPES, checked, verdict, summary), findingsTotal: all.length };
-  return rules.length === 0 ? checkResult : { ...checkResult, rules };
+  return { ...findings.result(RECIPES, checked, verdict, summary), findingsTotal: all.length };
 }

@@ -65,7 +65,6 @@ export function findingOf(
   const wrong = ordered.findIndex(({ one }) => one === source);
   const other = against === source ? -1 : ordered.findIndex(({ one }) => one === against);
   const proof = other < 0 ? "" : `: ${sentenceOf(steps[other] as CounterexampleStep)}`;
-  // Suites and hunts recognize a watch failure by the rule's name at the start of the text.
   const heading = check === "watch" ? `${rule}: ${explanation.class}` : explanation.class;
   const { startNs } = steps[wrong] as CounterexampleStep;
   return {

@@ -126,7 +126,9 @@ const full: InjectMode = async (members, diskName, { cluster, undo, metric }) =>
       await fill();
       const free = await Promise.all(members.map((member) => disks.freeBytes(member)));
       if (free.some((bytes) => bytes > 0)) return `the disk still had ${Math.max(...free)} bytes free`;
-      return await whyNoData(cluster, members);
+      const noData = await whyNoData(cluster, members);
+      if (noData !== null) throw noData;
+      return null;
     },
   };
 };

@@ -19,12 +19,17 @@ export const POWER_LOSS: FaultKind<TakeDownSettings> = {
   },
   validate: validateMember,
   async inject(settings, context) {
-    let whyNot: string | null = null;
+    let noData: Error | null = null;
     const fault = await takeDown(settings, "lost power", context, async (members) => {
-      whyNot = await whyNoData(context.cluster, members);
+      noData = await whyNoData(context.cluster, members);
       const bytes = await context.cluster.disks.cutPower(members);
       if (bytes !== null) context.metric({ name: "lost", value: bytes, unit: "bytes" });
     });
-    return { ...fault, verifyAtEnd: async () => (await fault.verifyAtEnd?.()) ?? whyNot };
+    const verifyAtEnd = async (): Promise<string | null> => {
+      const seen = (await fault.verifyAtEnd?.()) ?? null;
+      if (seen === null && noData !== null) throw noData;
+      return seen;
+    };
+    return { ...fault, verifyAtEnd };
   },
 };

@@ -6,7 +6,7 @@ import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import type { Member } from "../../../proto/gen/etcdserverpb.ts";
 import { isMember, mayHaveQuorum, type SpareMember } from "../../cluster/cluster.ts";
-import type { FaultContext } from "../fault.ts";
+import { type FaultContext, UnverifiedError } from "../fault.ts";
 import type { Release } from "../holds.ts";
 import { keepDown } from "./down.ts";
 import { lockMembership } from "./membership-lock.ts";
@@ -18,7 +18,6 @@ import { waitUntilServing } from "./rolling.ts";
  * learner must catch up first.
  */
 const CHANGE_TIMEOUT_MS = 60_000;
-const TIMED_OUT = ` within ${CHANGE_TIMEOUT_MS / 1000} s`;
 
 /** The state of a member that is about to be added. */
 interface Joiner {
@@ -203,17 +202,10 @@ export class Membership {
       }
     };
     const succeeded = await pollUntil(attempt, { clock: nodeClock, intervalMs: 250, timeoutMs: CHANGE_TIMEOUT_MS });
-    if (succeeded === null) throw new Error(`${member} could not be ${done}${TIMED_OUT}: ${reason}`);
-    return succeeded.result;
+    if (succeeded !== null) return succeeded.result;
+    const text = `${member} could not be ${done} within ${CHANGE_TIMEOUT_MS / 1000} s: ${reason}`;
+    throw new UnverifiedError("membership-timeout", text);
   }
-}
-
-/**
- * Whether the reason of a `fault-unproven` event is a membership change that timed out. Stored runs have this text, so
- * it must not change.
- */
-export function isMembershipTimeout(reason: string): boolean {
-  return new RegExp(` could not be \\w+${TIMED_OUT}: `).test(reason);
 }
 
 async function membersOf({ cluster }: EtcdClient): Promise<readonly Member[]> {

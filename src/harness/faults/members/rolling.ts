@@ -3,14 +3,13 @@ import { setTimeout as delay } from "node:timers/promises";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import { isMember } from "../../cluster/cluster.ts";
-import type { FaultContext } from "../fault.ts";
+import { type FaultContext, UnverifiedError } from "../fault.ts";
 import { isHeld } from "../holds.ts";
 import { keepDown } from "./down.ts";
 
 /** Timeout for a restarted member to serve a linearizable read. It may have a large store to open. */
 const RESTART_TIMEOUT_MS = 60_000;
 const SERVES_TIMEOUT_MS = 1000;
-const NOT_SERVING = `does not serve ${RESTART_TIMEOUT_MS / 1000} s after its restart`;
 
 /** One member's restart. */
 export interface Restart {
@@ -67,16 +66,12 @@ export async function waitUntilServing(
     else if (cluster.members.some(({ name, hasCrashed }) => name === member && hasCrashed))
       throw new Error(`${member} crashed after its restart`);
     if (startedMs > beganMs + RESTART_TIMEOUT_MS) throw new Error(`another fault keeps ${member} down`);
-    if (performance.now() > startedMs + RESTART_TIMEOUT_MS) throw new Error(`${member} ${NOT_SERVING}`);
+    if (performance.now() > startedMs + RESTART_TIMEOUT_MS)
+      throw new UnverifiedError(
+        "restart-timeout",
+        `${member} does not serve ${RESTART_TIMEOUT_MS / 1000} s after its restart`,
+      );
     return false;
   };
   await pollUntil(isBack, { clock: nodeClock, intervalMs: 50 });
-}
-
-/**
- * Whether the reason of a `fault-unproven` event is a restarted member that never served. Stored runs have this text,
- * so it must not change.
- */
-export function isRestartTimeout(reason: string): boolean {
-  return reason.endsWith(NOT_SERVING);
 }

@@ -1,6 +1,7 @@
 /** Compares one metric of a suite run with its history: finds its baseline and any open regression. */
 
 import { standardName } from "../../model/metric.ts";
+import type { Status } from "../../model/outcome.ts";
 import type {
   Acceptance,
   BaselineThreshold,
@@ -189,7 +190,7 @@ function replay(
 export interface BaselineResult {
   readonly baseline: number;
   readonly limit: number;
-  readonly isMet: boolean;
+  readonly status: Status;
 }
 
 /**
@@ -207,7 +208,7 @@ export function evaluateAgainstBaseline(
   if (met.length === 0) return null;
   const baseline = median(met);
   const limit = baseline * factor;
-  return { baseline, limit, isMet: meetsThreshold({ comparison, limit }, flooredValue(measured)) };
+  return { baseline, limit, status: meetsThreshold({ comparison, limit }, flooredValue(measured)) ? "PASS" : "FAIL" };
 }
 
 /** Finds a metric by name, in its standard or older spelling. */

@@ -16,12 +16,6 @@ interface JunitCase {
 }
 
 /**
- * Matches the subjects of checks and thresholds, which get their own class name and drop the prefix from their test
- * name.
- */
-const GROUPED = /^(check|threshold) (.+)$/s;
-
-/**
  * Renders an outcome as the test suite `name`. The XML has a failure or an error exactly when the outcome is not a
  * pass.
  */
@@ -37,12 +31,12 @@ export function junitOf(name: string, outcome: Outcome): string {
 
 /** Builds the test case of one subject from its `evidence`, which must be sorted most severe first. */
 function caseOf(evidence: readonly Evidence[]): JunitCase {
-  const [{ subject, summary }] = evidence as [Evidence];
-  const [, group, name = subject] = GROUPED.exec(subject) ?? [];
+  const [{ subject, source, summary }] = evidence as [Evidence];
+  const isGrouped = source?.type === "check" || source?.type === "threshold";
   const lines = evidence.flatMap((one, i) => [...(i === 0 ? [] : [one.summary]), ...(one.details ?? [])]);
   return {
-    className: group === undefined ? "faultline" : `faultline.${group}s`,
-    name,
+    className: isGrouped ? `faultline.${source.type}s` : "faultline",
+    name: isGrouped ? source.name : subject,
     seconds: evidence.reduce((sum, { durationMs = 0 }) => sum + durationMs, 0) / 1000,
     result: resultOf(evidence),
     message: summary,

@@ -1,12 +1,11 @@
 /** Adds the details of a single run that JUnit, Markdown and annotations show beyond the outcome in verdict.json. */
-
 import { findingLines } from "../../checks/findings.ts";
 import { labelledBuildText } from "../../model/build.ts";
 import { formatRate, formatShare } from "../../model/format.ts";
 import { OPERATIONS } from "../../model/operations.ts";
-import { type Evidence, mapEvidence, type Outcome } from "../../model/outcome.ts";
+import { type Evidence, mapEvidence, type Outcome, sourceName } from "../../model/outcome.ts";
 import type { Samples } from "../../model/samples.ts";
-import { checkSubject, RUN_SUBJECT, type Verdict } from "../../model/verdict.ts";
+import type { Verdict } from "../../model/verdict.ts";
 import { intervalRows } from "../run/intervals.ts";
 import { latencyText, legendFor } from "../text/indicative.ts";
 import { formatTarget } from "../text/target.ts";
@@ -14,10 +13,10 @@ import { plain, table } from "./markdown.ts";
 
 /** The run's outcome with each check's findings and duration, and the duration of the load. */
 export function detailedOutcome({ outcome, checks }: Verdict, { durationNs }: Samples): Outcome {
-  const first = [...outcome.reasons, ...outcome.notes].find(({ subject }) => subject === RUN_SUBJECT);
+  const first = [...outcome.reasons, ...outcome.notes].find(({ source }) => source?.type === "run");
   return mapEvidence(outcome, (one): Evidence => {
     if (one === first) return { ...one, durationMs: durationNs / 1e6 };
-    const check = checks.find(({ check }) => checkSubject(check) === one.subject);
+    const check = checks.find(({ check }) => check === sourceName(one, "check"));
     if (check === undefined) return one;
     return { ...one, details: check.findings.flatMap(findingLines), durationMs: check.tookMs };
   });

@@ -2,9 +2,9 @@
 
 import { formatCount, formatDuration, formatRate, formatShare, formatTimestamp, NO_VALUE } from "../../model/format.ts";
 import { OPERATIONS, type OperationClass } from "../../model/operations.ts";
-import { statusOf } from "../../model/outcome.ts";
+import { sourceName, statusOf } from "../../model/outcome.ts";
 import type { ClassSummary, RequestSummary, Samples } from "../../model/samples.ts";
-import { checkSubject, type Verdict } from "../../model/verdict.ts";
+import type { Verdict } from "../../model/verdict.ts";
 import { type Html, html } from "../document/html.ts";
 import { comparisonTexts, onlyClassOf } from "../text/comparison.ts";
 import { indicativeText, latencyText } from "../text/indicative.ts";
@@ -52,9 +52,10 @@ ${comparisonTexts(samples).map((text) => html`<p class="after">${text}.</p>`)}
 /** Every reason for the outcome with links to its incidents, unless the headline already shows the only one. */
 function reasons({ outcome, headline }: Verdict, incidents: readonly Incident[]): readonly Html[] {
   if (outcome.reasons.every(({ summary }) => summary === headline)) return [];
-  return outcome.reasons.map(({ kind, subject, summary }) => {
+  return outcome.reasons.map((reason) => {
+    const { kind, summary } = reason;
     const own = incidents.filter(({ check }) =>
-      check === null ? kind === "crash" : checkSubject(check.check) === subject,
+      check === null ? kind === "crash" : check.check === sourceName(reason, "check"),
     );
     return html`<p class="cause">${statusBadge(statusOf(kind))} ${summary} ${own.length === 0 ? null : incidentLinks(own)}</p>`;
   });

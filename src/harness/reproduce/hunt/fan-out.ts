@@ -17,7 +17,7 @@ import type { RemoteShard } from "../../worker/remote-shard.ts";
 import { SeedShare } from "../../worker/split.ts";
 import type { ShrunkPlan } from "../shrink/shrink.ts";
 import { SHRUNK_FILE } from "../shrink/shrink-run.ts";
-import type { Failure } from "../trials/failure.ts";
+import { type Failure, failureName } from "../trials/failure.ts";
 import type { TrialOptions } from "../trials/runner.ts";
 import type { TrialRecord } from "../trials/trial.ts";
 import { HuntTally } from "./hunt.ts";
@@ -64,8 +64,8 @@ export const HUNT_TASK: Task<HuntInput, HuntReport> = {
         observer: {
           ran(run, states) {
             // The replacement pod repeats a run that was cut short before it found anything.
-            if (context.interruption.by !== null && run.broken.length === 0) return;
-            const hasFailed = run.broken.length + run.odd.length > 0;
+            if (context.interruption.by !== null && run.failures.length === 0) return;
+            const hasFailed = run.failures.length + run.anomalies.length > 0;
             context.report({ run: located(run), text: hasFailed ? planText(run.plan, registry) : null, states });
           },
           shrank: (run, failure, shrunk, text) => context.report({ run: located(run), failure, shrunk, text }),
@@ -130,7 +130,8 @@ class MergedHunt {
   readonly #folders = new Map<number, string>();
   /** The failed runs whose folders are still being fetched. */
   readonly #arriving = new Set<TrialRecord>();
-  readonly #shrunk = new Map<Failure, { readonly first: TrialRecord; readonly shrunk: ShrunkPlan }>();
+  /** By `failureName`. */
+  readonly #shrunk = new Map<string, { readonly first: TrialRecord; readonly shrunk: ShrunkPlan }>();
 
   constructor(reportsDir: string, context: SeriesContext) {
     this.#reportsDir = reportsDir;
@@ -163,23 +164,18 @@ class MergedHunt {
 
   /** Each shard shrinks its own first run of a failure. The first that succeeds represents the group. */
   async addShrunk({ run, failure, shrunk, text }: ShrunkRun, shard: RemoteShard): Promise<void> {
-    if (this.#shrunk.has(failure)) return;
+    if (this.#shrunk.has(failureName(failure))) return;
     const folder = this.#folders.get(run.plan.seed) ?? (await this.#fetch(run, shard));
     if (folder === "") return;
     writeFileSync(join(folder, SHRUNK_FILE), text);
-    this.#shrunk.set(failure, { first: { ...run, folder }, shrunk });
+    this.#shrunk.set(failureName(failure), { first: { ...run, folder }, shrunk });
   }
 
   result(): TargetHuntResult {
     // A second signal does not wait for downloads, but their findings count.
     for (const run of this.#arriving) this.#tally.add({ ...run, folder: "" });
     const { plans, passed, idle, groups } = this.#tally;
-    const kinds = [...groups].map(([failure, group]) => ({
-      failure,
-      ...group,
-      shrunk: null,
-      ...this.#shrunk.get(failure),
-    }));
+    const kinds = [...groups].map(([name, group]) => ({ ...group, shrunk: null, ...this.#shrunk.get(name) }));
     return { plans, passed, kinds, idle, states: [...this.#states].sort() };
   }
 

@@ -16,7 +16,7 @@ import { findProgram } from "../../targets/resolve.ts";
 import type { KnownIssue, Program } from "../../targets/target.ts";
 import type { ShrunkPlan } from "../shrink/shrink.ts";
 import { SHRUNK_FILE, shrinkWith, shrunkText } from "../shrink/shrink-run.ts";
-import type { Failure } from "../trials/failure.ts";
+import { type Failure, failureName } from "../trials/failure.ts";
 import { type TrialOptions, TrialRunner } from "../trials/runner.ts";
 import type { TrialRecord } from "../trials/trial.ts";
 import { type HuntResult, hunt } from "./hunt.ts";
@@ -92,17 +92,17 @@ export async function huntTarget(
       const record = await run(drawn, `plan ${index + 1}`, (all) => {
         events = all;
       });
-      const { plan, folder, passed, odd } = record;
-      const fresh = source.learn(plan, reachedBy(plan, events), passed);
+      const { plan, folder, status, anomalies } = record;
+      const fresh = source.learn(plan, reachedBy(plan, events), status === "PASS");
       if (observer !== undefined) observer.ran(record, fresh);
       else if (fresh.length > 0) context.progress.log(`${plan.name}: first to reach ${fresh.join("; ")}`);
-      if (folder === "" && odd.length > 0 && plan.name.startsWith(VARIANT_NAME_PREFIX))
+      if (folder === "" && anomalies.length > 0 && plan.name.startsWith(VARIANT_NAME_PREFIX))
         writeFileSync(savedPlanFile(options.reportsDir, plan), planText(plan, registry));
       return record;
     },
     shrink: async (found, failure, stopped) => {
       const { plan, folder } = found;
-      context.progress.log(`shrinking ${plan.name}: ${failure}`);
+      context.progress.log(`shrinking ${plan.name}: ${failureName(failure)}`);
       const runCandidate = (candidate: Plan): Promise<TrialRecord> => run(candidate, plan.name);
       const shrunk = await shrinkWith(trials, { plan, failure, runsMax: SHRINK_RUNS_MAX, stopped, run: runCandidate });
       // If time ran out before the original failure rate was measured, nothing has been shrunk.

@@ -1,7 +1,7 @@
 /** The strategy of `faultline hunt`: how the budget is split between running random plans and shrinking failures. */
 import type { Series } from "../../run/series.ts";
 import type { ShrunkPlan } from "../shrink/shrink.ts";
-import { type Failure, failureText } from "../trials/failure.ts";
+import { type Anomaly, type Failure, failureName, failureText } from "../trials/failure.ts";
 import type { TrialRecord } from "../trials/trial.ts";
 
 export interface HuntOptions {
@@ -21,7 +21,7 @@ export interface HuntOptions {
  * no earlier run had takes precedence, so that a frequent bug does not hide a rare one.
  */
 export interface FailureGroup {
-  readonly failure: Failure;
+  readonly failure: Failure | Anomaly;
   readonly count: number;
   readonly first: TrialRecord;
   readonly shrunk: ShrunkPlan | null;
@@ -47,8 +47,9 @@ const KEPT_PER_FAILURE = 10;
 export class HuntTally {
   plans = 0;
   passed = 0;
-  readonly groups: Map<Failure, Pick<FailureGroup, "first" | "count">> = new Map();
-  readonly #seen = new Set<Failure>();
+  /** By `failureName`, as is `#seen`. */
+  readonly groups: Map<string, Omit<FailureGroup, "shrunk">> = new Map();
+  readonly #seen = new Set<string>();
   readonly #log: (text: string) => void;
   /**
    * For each check: the number of runs in which it had nothing to check, minus the number in which it had something.
@@ -66,32 +67,32 @@ export class HuntTally {
   /** Whether `one` failed in a way of which too few folders have been kept. */
   keepsFolderOf(one: TrialRecord): boolean {
     const failure = this.#failureOf(one);
-    return failure !== undefined && (this.groups.get(failure)?.count ?? 0) < KEPT_PER_FAILURE;
+    return failure !== undefined && (this.groups.get(failureName(failure))?.count ?? 0) < KEPT_PER_FAILURE;
   }
 
   /** Counts a run, and returns whether its folder is to be kept. */
   add(one: TrialRecord): boolean {
     const { name, checks } = one.plan;
     this.plans++;
-    if (one.passed) this.passed++;
+    if (one.status === "PASS") this.passed++;
     for (const text of one.unproven) this.#log(`${name}: ${text}`);
     if (one.idle.length > 0) this.#log(`${name}: nothing to check for ${one.idle.join(", ")}`);
     for (const check of checks)
       this.#idleness.set(check, (this.#idleness.get(check) ?? 0) + (one.idle.includes(check) ? 1 : -1));
-    const failures = [...one.broken, ...one.odd];
+    const failures = [...one.failures, ...one.anomalies];
     const failure = this.#failureOf(one);
     if (failure === undefined) return false;
     const isKept = this.keepsFolderOf(one);
-    for (const each of failures) this.#seen.add(each);
-    const { first = one, count = 0 } = this.groups.get(failure) ?? {};
-    this.groups.set(failure, { first, count: count + 1 });
+    for (const each of failures) this.#seen.add(failureName(each));
+    const group = this.groups.get(failureName(failure)) ?? { failure, count: 0, first: one };
+    this.groups.set(failureName(failure), { ...group, count: group.count + 1 });
     const where = isKept && one.folder !== "" ? `: ${one.folder}` : "";
-    this.#log(`${name}: ${failures.map(failureText).join(", ")}${count === 0 ? " (new)" : ""}${where}`);
+    this.#log(`${name}: ${failures.map(failureText).join(", ")}${group.count === 0 ? " (new)" : ""}${where}`);
     return isKept;
   }
 
-  #failureOf({ broken, odd }: TrialRecord): Failure | undefined {
-    return broken.find((each) => !this.#seen.has(each)) ?? broken[0] ?? odd[0];
+  #failureOf({ failures, anomalies }: TrialRecord): Failure | Anomaly | undefined {
+    return failures.find((each) => !this.#seen.has(failureName(each))) ?? failures[0] ?? anomalies[0];
   }
 }
 
@@ -101,24 +102,26 @@ export class HuntTally {
  */
 export async function hunt(series: Series, options: HuntOptions): Promise<HuntResult> {
   const tally = new HuntTally((text) => (options.isQuiet === true ? undefined : series.context.progress.log(text)));
-  // Only violations and crashes can be shrunk, because the search has to recognize them again.
-  const shrinkable = (): number =>
-    [...tally.groups].filter(([failure, { first }]) => first.broken.includes(failure)).length;
+  const shrinkable = (): number => [...tally.groups.values()].filter(({ failure }) => isShrinkable(failure)).length;
   const reserveMs = (): number => (shrinkable() > 0 ? series.budgetMs * SHRINKING_SHARE : 0);
   for (const index of series.steps(options.plansMax, reserveMs)) {
     const one = await options.run(index);
-    if (!tally.add(one) && one.broken.length + one.odd.length > 0) options.discard(one);
+    if (!tally.add(one) && one.failures.length + one.anomalies.length > 0) options.discard(one);
   }
   const kinds: FailureGroup[] = [];
   let toShrink = shrinkable();
-  for (const [failure, { first, count }] of tally.groups) {
+  for (const { failure, first, count } of tally.groups.values()) {
     const { leftMs, elapsedMs } = series;
-    const isBroken = first.broken.includes(failure);
     const untilMs = elapsedMs + leftMs / toShrink;
-    if (isBroken) toShrink--;
+    if (isShrinkable(failure)) toShrink--;
     const stopped = (): boolean => series.isInterrupted || series.elapsedMs >= untilMs;
-    const shrunk = isBroken && !stopped() ? await options.shrink(first, failure, stopped) : null;
+    const shrunk = isShrinkable(failure) && !stopped() ? await options.shrink(first, failure, stopped) : null;
     kinds.push({ failure, count, first, shrunk });
   }
   return { plans: tally.plans, passed: tally.passed, kinds, idle: tally.idle };
+}
+
+/** Only violations and crashes can be shrunk, because the search has to recognize them again. */
+function isShrinkable(one: Failure | Anomaly): one is Failure {
+  return one.kind === "violation" || one.kind === "crash";
 }

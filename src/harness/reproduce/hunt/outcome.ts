@@ -1,13 +1,7 @@
-/** The outcome of a hunt. Each group of failures is evidence, and a pass needs enough conclusive runs. */
+/** The outcome of a hunt, and its JSON. Each group of failures is evidence, and a pass needs enough conclusive runs. */
 import type { StopSignal } from "../../model/events.ts";
-import {
-  decideOutcome,
-  type Evidence,
-  type EvidenceKind,
-  interruptEvidence,
-  type Outcome,
-} from "../../model/outcome.ts";
-import { failureText, isCrashFailure, isLivenessFailure } from "../trials/failure.ts";
+import { decideOutcome, type Evidence, interruptEvidence, type Outcome } from "../../model/outcome.ts";
+import { failureName, failureText } from "../trials/failure.ts";
 import type { FailureGroup, HuntResult } from "./hunt.ts";
 
 const SUBJECT = "hunt";
@@ -23,7 +17,7 @@ export function outcomeOfHunt({ plans, passed, kinds, idle }: HuntResult, facts:
   const failures = kinds.map(
     (kind): Evidence => ({
       subject: failureText(kind.failure),
-      kind: evidenceKindOf(kind),
+      kind: kind.failure.kind,
       summary: `${failureText(kind.failure)}: in ${kind.count} of ${plans} runs`,
       details: facts.detailsOf(kind),
     }),
@@ -50,7 +44,13 @@ export function outcomeOfHunt({ plans, passed, kinds, idle }: HuntResult, facts:
   );
 }
 
-function evidenceKindOf({ failure, first }: FailureGroup): EvidenceKind {
-  if (first.broken.includes(failure)) return isCrashFailure(failure) ? "crash" : "violation";
-  return isLivenessFailure(failure) ? "liveness" : "inconclusive";
+/** What `hunt --json` prints of a result. Its released fields hold names; `cause` is the group's failure as a value. */
+export function huntJson(result: HuntResult): object {
+  const kinds = result.kinds.map((group) => {
+    const { plan, folder, status, failures, anomalies, unproven, idle } = group.first;
+    const [broken, odd] = [failures.map(failureName), anomalies.map(failureName)];
+    const first = { plan, folder, broken, odd, unproven, idle, passed: status === "PASS" };
+    return { ...group, failure: failureName(group.failure), first, cause: group.failure };
+  });
+  return { ...result, kinds };
 }

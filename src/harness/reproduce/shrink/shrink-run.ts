@@ -9,7 +9,7 @@ import { PlanError } from "../../plan/error.ts";
 import { parsePlan, planText, validatePlan } from "../../plan/plan.ts";
 import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
-import { checkOf, type Failure, isCrashFailure } from "../trials/failure.ts";
+import { type Failure, failureName } from "../trials/failure.ts";
 import { recordedFailures, type TrialRunner } from "../trials/runner.ts";
 import { rateText, type ShrinkOptions, type ShrunkPlan, shrinkPlan } from "./shrink.ts";
 
@@ -29,7 +29,7 @@ export interface ShrinkRequest {
 }
 
 /** What `shrink --json` prints. `text` is the smaller plan as YAML. */
-export type ShrinkResult = ShrunkPlan & { readonly failure: Failure; readonly text: string };
+export type ShrinkResult = ShrunkPlan & { readonly failure: string; readonly text: string };
 
 /**
  * Returns null if it is interrupted before the search begins. Rejects with `RunError` if the plan does not fail in the
@@ -42,14 +42,15 @@ export async function shrinkRun(request: ShrinkRequest, trials: TrialRunner): Pr
   const failure = recordedFailure(source, wanted) ?? (await firstFailure(plan, trials, wanted));
   if (series.isInterrupted) return null;
   if (failure === null) throw new RunError(`${source}: nothing failed in ${FIRST_RUNS} runs`, "inconclusive");
-  series.context.progress.log(`looking for the smallest plan with this failure: ${failure}`);
+  const name = failureName(failure);
+  series.context.progress.log(`looking for the smallest plan with this failure: ${name}`);
   const shrunk = await shrinkWith(trials, { plan, failure, runsMax });
   if (shrunk === null)
-    throw new RunError(`${source}: ${failure}: not reproduced by any new run of this plan`, "inconclusive");
+    throw new RunError(`${source}: ${name}: not reproduced by any new run of this plan`, "inconclusive");
   const text = shrunkText(shrunk, failure, options.registry);
   // The search may have taken hours, so its result should outlive the terminal.
   if (existsSync(join(source, RUN_FILES.plan))) writeFileSync(join(source, SHRUNK_FILE), text);
-  return { failure, ...shrunk, text };
+  return { failure: name, ...shrunk, text };
 }
 
 /** Runs `shrinkPlan` on real clusters. By default only an interrupt stops it early. */
@@ -86,8 +87,8 @@ function isValid(plan: Plan, registry: Registry): boolean {
 /** Runs the plan until it fails in the wanted way. Returns null if it does not within `FIRST_RUNS` runs. */
 export async function firstFailure(plan: Plan, trials: TrialRunner, wanted?: string): Promise<Failure | null> {
   for (const _ of trials.series.steps(FIRST_RUNS)) {
-    const { broken } = await trials.run(plan);
-    const failure = broken.find((each) => isWanted(each, wanted));
+    const { failures } = await trials.run(plan);
+    const failure = failures.find((each) => isWanted(each, wanted));
     if (failure !== undefined) return failure;
   }
   return null;
@@ -104,7 +105,7 @@ function recordedFailure(source: string, wanted: string | undefined): Failure | 
     throw new RunError(`${source} has no consistency violation and no crash: there is nothing to shrink`, "usage");
   const found = failures.find((failure) => isWanted(failure, wanted));
   if (found !== undefined) return found;
-  throw new RunError(`${source} has no failure "${wanted}"; it has ${failures.join(", ")}`, "usage");
+  throw new RunError(`${source} has no failure "${wanted}"; it has ${failures.map(failureName).join(", ")}`, "usage");
 }
 
 /**
@@ -112,14 +113,15 @@ function recordedFailure(source: string, wanted: string | undefined): Failure | 
  * signature.
  */
 function isWanted(failure: Failure, wanted: string | undefined): boolean {
-  if (wanted === undefined || wanted === failure || wanted === checkOf(failure)) return true;
-  return isCrashFailure(failure) && failure.startsWith(wanted.replace(/(?:\.{3})?\)$/, ""));
+  if (wanted === undefined || wanted === failureName(failure)) return true;
+  if (failure.kind === "violation") return wanted === failure.check;
+  return failureName(failure).startsWith(wanted.replace(/(?:\.{3})?\)$/, ""));
 }
 
 /** Rejects a misspelt name at once, instead of after twenty runs that cannot match it. */
 function validateWanted(wanted: string, { checks }: Registry): void {
   const names = checks.map(({ name }) => name);
-  if (!names.includes(checkOf(wanted)) && !isCrashFailure(wanted))
+  if (![...names, "crash"].includes(wanted.split(" ")[0] as string))
     throw new RunError(`--check ${wanted}: expected crash or one of the checks ${names.join(", ")}`, "usage");
 }
 
@@ -127,7 +129,7 @@ function validateWanted(wanted: string, { checks }: Registry): void {
 export function shrunkText(shrunk: ShrunkPlan, failure: Failure, registry: Registry): string {
   const { plan, runs, before, after, without, stoppedBy } = shrunk;
   const lines = [
-    isCrashFailure(failure) ? `A member crashes: ${failure}.` : `Consistency violation: ${failure}.`,
+    `${failure.kind === "crash" ? "A member crashes" : "Consistency violation"}: ${failureName(failure)}.`,
     after === null
       ? // The search stopped before the result's failure rate was measured.
         `Original plan: ${before.runs === 0 ? "failure rate not measured yet" : rateText(before)}.`

@@ -7,7 +7,7 @@ import { deltaDebug } from "../../../base/delta-debug.ts";
 import { plural } from "../../model/format.ts";
 import type { Phase, Plan, PlannedFault } from "../../model/plan.ts";
 import { DECIDING_RUNS_MAX, type Rate } from "../../stats/binomial.ts";
-import { checkOf, type Failure, isCrashFailure } from "../trials/failure.ts";
+import type { Failure } from "../trials/failure.ts";
 import { countFailures, type RunTrial, stillFails, type Trial } from "../trials/trial.ts";
 import { repeated, withFaults } from "./schedule.ts";
 import { type Amount, amountsOf, simplificationsOf, simplified, withOnlyCheck } from "./simplifications.ts";
@@ -96,7 +96,7 @@ class Shrinker {
   async shrink(): Promise<ShrunkPlan | null> {
     const { failure, log, runsMax } = this.#options;
     // When shrinking a crash, keep one check, so that a run without the crash can still pass.
-    const plan = withOnlyCheck(this.#options.plan, isCrashFailure(failure) ? "converged" : checkOf(failure));
+    const plan = withOnlyCheck(this.#options.plan, failure.kind === "crash" ? "converged" : failure.check);
     let before: Rate = { failed: 0, runs: 0 };
     let without: ShrunkPlan["without"] | null = null;
     let stoppedBy: string | null = null;

@@ -1,90 +1,110 @@
-/** Names the ways in which a run failed, so that `hunt`, `shrink` and `fixed` can recognize the same failure again. */
-import { isMembershipTimeout } from "../../faults/members/membership.ts";
-import { isRestartTimeout } from "../../faults/members/rolling.ts";
-import type { Verdict } from "../../model/verdict.ts";
+/** The ways in which a run failed, as values by which `hunt`, `shrink` and `fixed` recognize the same failure again. */
+import type { Unverified } from "../../model/events.ts";
+import type { CheckResult, Verdict } from "../../model/verdict.ts";
+import { shapeOf } from "../../report/document/text-shape.ts";
 
-/** Matches the rule name that starts a finding of a check with several rules: "Ordered: watcher 3 on n1 ...". */
-const RULE_PREFIX = /^([A-Z][A-Za-z]*): /;
+/** A failure that can be reproduced and shrunk. `kind` is that of its evidence. */
+export type Failure =
+  | {
+      readonly kind: "violation";
+      readonly check: string;
+      /** Absent if the check is a single rule, or the verdict is too old to name one. */
+      readonly rule?: string | undefined;
+      /** Of the earliest finding: "stale read". Like `shape`, it describes the failure but does not identify it. */
+      readonly class?: string | undefined;
+      /** That finding's wrong request without its numbers: "get k0". */
+      readonly shape?: string | undefined;
+    }
+  /** `site` is the crash signature without what differs from run to run; null if the member logged none. */
+  | { readonly kind: "crash"; readonly site: string | null };
 
-/**
- * A violation is named by its check and, if that has several, its rule: "lease", "watch (Ordered)". A crash is named by
- * its signature: "crash (index out of range)".
- */
-export type Failure = string;
+/** Anything else that needs attention: a stuck cluster, or a run that proves too little. */
+export type Anomaly =
+  | { readonly kind: "liveness"; readonly cause: "restart-timeout" | "membership-timeout" | "unavailable" }
+  /** `unresponsive`: too few requests succeeded to check anything, because the store hung or the host is overloaded. */
+  | { readonly kind: "inconclusive"; readonly cause: "unresponsive" | "no-verdict" }
+  | { readonly kind: "inconclusive"; readonly cause: "undecided"; readonly check: string };
 
-const CRASH = "crash";
-const CRASH_NAME_MAX_CHARACTERS = 160;
+const SITE_MAX_CHARACTERS = 160;
 
 /** A run's distinct failures: its violations in the order of the verdict, then its crashes. */
 export function failuresOf(verdict: Pick<Verdict, "checks" | "crashed" | "crashReasons">): readonly Failure[] {
   const { checks, crashed = [], crashReasons = [] } = verdict;
-  const broken = checks.filter(({ verdict }) => verdict === "invalid");
-  const failures = broken.flatMap(({ check, findings }) => {
-    const rules = findings.flatMap(({ text }) => RULE_PREFIX.exec(text)?.[1] ?? []);
-    return rules.length === 0 ? [check] : rules.map((rule) => `${check} (${rule})`);
+  const sites = crashed.length > 0 && crashReasons.length === 0 ? [null] : crashReasons.map(siteOf);
+  const all = [
+    ...checks.filter(({ verdict }) => verdict === "invalid").flatMap(violationsOf),
+    ...sites.map((site): Failure => ({ kind: "crash", site })),
+  ];
+  return all.filter((one, i) => !includesFailure(all.slice(0, i), one));
+}
+
+function violationsOf({ check, rules, findings }: CheckResult): readonly Failure[] {
+  if (findings.length === 0) return [{ kind: "violation", check }];
+  return findings.map(({ rule, class: name, counterexample }) => {
+    const request = counterexample?.steps[counterexample.conflict.wrong]?.request;
+    // A single-rule check names the step of its reasoning in `rule`, which differs between runs with the same bug.
+    const listed = rules === undefined ? undefined : rule;
+    return { kind: "violation", check, rule: listed, class: name, shape: request && shapeOf(request) };
   });
-  const reasons = crashReasons.map((reason) => `${CRASH} (${normalized(reason)})`);
-  const crashes = crashed.length > 0 && reasons.length === 0 ? [CRASH] : reasons;
-  return [...new Set([...failures, ...crashes])];
 }
 
-/** Normalizes a crash signature by replacing what differs from run to run: numbers, ids and paths. */
-function normalized(reason: string): string {
-  const same = reason.replace(/(?:\/[^\s/]+)+/g, "PATH").replace(/\b(?:0x)?[0-9a-f]*\d[0-9a-f]*\b/g, "N");
-  return same.length > CRASH_NAME_MAX_CHARACTERS ? `${same.slice(0, CRASH_NAME_MAX_CHARACTERS)}...` : same;
+function siteOf(signature: string): string {
+  const site = signature.replace(/(?:\/[^\s/]+)+/g, "PATH").replace(/\b(?:0x)?[0-9a-f]*\d[0-9a-f]*\b/g, "N");
+  return site.length > SITE_MAX_CHARACTERS ? `${site.slice(0, SITE_MAX_CHARACTERS)}...` : site;
 }
 
-/** Whether the failure is a crash rather than a consistency violation. */
-export function isCrashFailure(failure: Failure): boolean {
-  return checkOf(failure) === CRASH;
-}
-
-/** The check that found the failure, or "crash". */
-export function checkOf(failure: Failure): string {
-  return failure.split(" ")[0] as string;
-}
-
-/** The checks had nothing to check because too few requests succeeded: the store hung, or the host is overloaded. */
-export const TOO_FEW_RESPONSES = "too little was answered";
-
-const RESTART_TIMEOUT = "a member did not come back";
-const MEMBERSHIP_TIMEOUT = "a change of members did not come about";
-const NOT_LIVE = "liveness failure";
-
-/** Clearer wording for the terminal. The names themselves are values in `hunt --json`, and must stay as they are. */
-const DISPLAY_TEXTS: ReadonlyMap<string, string> = new Map([
-  [TOO_FEW_RESPONSES, "too few successful requests"],
-  [MEMBERSHIP_TIMEOUT, "a membership change timed out"],
-]);
-
-/** A failure or an anomaly as it is shown to the user. */
-export function failureText(failure: Failure): string {
-  return DISPLAY_TEXTS.get(failure) ?? failure;
-}
-
-/** Whether an anomaly shows that the cluster was stuck, rather than that the run was inconclusive. */
-export function isLivenessFailure(anomaly: string): boolean {
-  return [RESTART_TIMEOUT, MEMBERSHIP_TIMEOUT, NOT_LIVE].includes(anomaly);
+/** Whether one of `failures` is the same as `wanted`. A violation without a rule stands for any rule of its check. */
+export function includesFailure(failures: readonly Failure[], wanted: Failure): boolean {
+  return failures.some((one) =>
+    wanted.kind === "crash"
+      ? one.kind === "crash" && one.site === wanted.site
+      : one.kind === "violation" && one.check === wanted.check && (wanted.rule ?? one.rule) === one.rule,
+  );
 }
 
 /** What needs attention besides violations and crashes: first a stuck cluster, then inconclusive checks. */
 export function anomaliesOf(
   { checks, silentPhases = [], outcome }: Pick<Verdict, "checks" | "silentPhases"> & Partial<Pick<Verdict, "outcome">>,
-  unproven: readonly string[] = [],
-): readonly string[] {
-  const stuck = [
-    ...(unproven.some(isRestartTimeout) ? [RESTART_TIMEOUT] : []),
-    ...(unproven.some(isMembershipTimeout) ? [MEMBERSHIP_TIMEOUT] : []),
-    ...(outcome?.reasons.some(({ kind }) => kind === "liveness") ? [NOT_LIVE] : []),
-  ];
-  const unknown = checks.filter(({ verdict }) => verdict === "unknown");
-  const undecided = unknown.filter(({ judged }) => judged !== 0).map(({ check }) => `${check} undecided`);
+  unverified: readonly Unverified[] = [],
+): readonly Anomaly[] {
+  const anomalies: Anomaly[] = [];
+  for (const cause of ["restart-timeout", "membership-timeout"] as const)
+    if (unverified.some((one) => one.cause === cause)) anomalies.push({ kind: "liveness", cause });
+  if (outcome?.reasons.some(({ kind }) => kind === "liveness"))
+    anomalies.push({ kind: "liveness", cause: "unavailable" });
+  for (const { check, verdict, judged } of checks)
+    if (verdict === "unknown" && judged !== 0) anomalies.push({ kind: "inconclusive", cause: "undecided", check });
   const idle = idleChecksOf({ checks }).length;
-  const isQuiet = idle > 0 && (idle === checks.length || silentPhases.length > 0);
-  return [...stuck, ...undecided, ...(isQuiet ? [TOO_FEW_RESPONSES] : [])];
+  if (idle > 0 && (idle === checks.length || silentPhases.length > 0))
+    anomalies.push({ kind: "inconclusive", cause: "unresponsive" });
+  return anomalies;
 }
 
 /** The checks that had nothing to check. That is normal for a short random plan, which may not exercise every check. */
 export function idleChecksOf({ checks }: Pick<Verdict, "checks">): readonly string[] {
   return checks.filter(({ verdict, judged }) => verdict === "unknown" && judged === 0).map(({ check }) => check);
+}
+
+/** These names are values in `hunt --json`, and must stay as they are. */
+const ANOMALY_NAMES = {
+  "restart-timeout": "a member did not come back",
+  "membership-timeout": "a change of members did not come about",
+  unavailable: "liveness failure",
+  unresponsive: "too little was answered",
+  "no-verdict": "no verdict",
+} as const;
+
+/** The name in JSON and for `--check`: "linearizable", "watch (Ordered)", "crash (index out of range)". */
+export function failureName(one: Failure | Anomaly): string {
+  if (one.kind === "violation") return one.rule === undefined ? one.check : `${one.check} (${one.rule})`;
+  if (one.kind === "crash") return one.site === null ? "crash" : `crash (${one.site})`;
+  return one.cause === "undecided" ? `${one.check} undecided` : ANOMALY_NAMES[one.cause];
+}
+
+/** The name as it is shown to the user, which is clearer for two anomalies. */
+export function failureText(one: Failure | Anomaly): string {
+  if (one.kind === "inconclusive" && one.cause === "unresponsive") return "too few successful requests";
+  return one.kind === "liveness" && one.cause === "membership-timeout"
+    ? "a membership change timed out"
+    : failureName(one);
 }

@@ -4,7 +4,7 @@ import type { Plan, Target } from "../../model/plan.ts";
 import { memberCount } from "../../model/roles.ts";
 import { throwIfInterrupted } from "../../run/hooks.ts";
 import { CLEAN_RUNS_MAX, cleanRunsNeeded, failureRateBound, type Rate, runsToReproduce } from "../../stats/binomial.ts";
-import type { Failure } from "./failure.ts";
+import { type Failure, failureName, includesFailure } from "./failure.ts";
 import type { TrialRunner } from "./runner.ts";
 import { INCONCLUSIVE_MAX, type Trial } from "./trial.ts";
 
@@ -27,7 +27,8 @@ export interface FixedResult {
   readonly kind: "fixed" | "broken" | "unknown";
   /** The result in one sentence. */
   readonly text: string;
-  readonly failure: Failure | null;
+  /** The name of the failure that was looked for; null if the old build showed none. */
+  readonly failure: string | null;
   readonly old: Rate;
   readonly new: Rate;
   /** The 95 % upper confidence bound on the new build's failure rate, from 0 to 1. Null unless `kind` is "fixed". */
@@ -67,6 +68,7 @@ export async function testFix(options: FixedOptions): Promise<FixedResult> {
   const { oldRate, log } = options;
   const none: Rate = { failed: 0, runs: 0 };
   const { failure, rate: old } = await runOld(options);
+  const name = failure && failureName(failure);
   const result = (
     kind: FixedResult["kind"],
     text: string,
@@ -75,7 +77,7 @@ export async function testFix(options: FixedOptions): Promise<FixedResult> {
   ): FixedResult => ({
     kind,
     text,
-    failure,
+    failure: name,
     old,
     new: clean,
     hidden,
@@ -85,19 +87,19 @@ export async function testFix(options: FixedOptions): Promise<FixedResult> {
   const needed = cleanRunsNeeded(oldRate ?? old, ERROR_PROBABILITY);
   if (needed === null)
     return result("unknown", `the old build fails too rarely: even ${CLEAN_RUNS_MAX} clean runs would not prove a fix`);
-  log(
-    `${old.failed} of ${old.runs} runs of the old build failed (${failure}): the new build needs ${needed} clean runs`,
-  );
+  log(`${old.failed} of ${old.runs} runs of the old build failed (${name}): the new build needs ${needed} clean runs`);
   let clean = 0;
   for (let inconclusive = 0; clean < needed; ) {
-    const { broken, passed } = await options.new();
-    const [first] = broken;
+    const { status, failures } = await options.new();
+    const [first] = failures;
     if (first !== undefined) {
-      const what = broken.includes(failure) ? `still fails (${failure})` : `fails in another way (${first})`;
+      const what = includesFailure(failures, failure)
+        ? `still fails (${name})`
+        : `fails in another way (${failureName(first)})`;
       return result("broken", `the new build ${what}, in run ${clean + 1}`, { failed: 1, runs: clean + 1 });
     }
-    inconclusive = passed ? 0 : inconclusive + 1;
-    if (passed) log(`run ${++clean} of ${needed} of the new build is clean`);
+    inconclusive = status === "PASS" ? 0 : inconclusive + 1;
+    if (status === "PASS") log(`run ${++clean} of ${needed} of the new build is clean`);
     if (inconclusive === INCONCLUSIVE_MAX)
       return result("unknown", `${inconclusive} consecutive runs of the new build were inconclusive`, {
         failed: 0,
@@ -105,7 +107,7 @@ export async function testFix(options: FixedOptions): Promise<FixedResult> {
       });
   }
   const hidden = failureRateBound(clean);
-  const text = `fixed: 0 of ${clean} runs of the new build failed (${failure}); its failure rate is below ${Math.ceil(hidden * 100)} % with 95 % confidence`;
+  const text = `fixed: 0 of ${clean} runs of the new build failed (${name}); its failure rate is below ${Math.ceil(hidden * 100)} % with 95 % confidence`;
   return result("fixed", text, { failed: 0, runs: clean }, hidden);
 }
 
@@ -115,11 +117,11 @@ async function runOld(options: FixedOptions): Promise<{ readonly failure: Failur
   let { failure } = options;
   let [failed, runs, inconclusive] = [0, 0, 0];
   while (runs < runsMax && inconclusive < INCONCLUSIVE_MAX && (oldRate === null || failed === 0)) {
-    const { broken, passed } = await options.old();
-    failure ??= broken[0] ?? null;
-    const fails = failure !== null && broken.includes(failure);
+    const { status, failures } = await options.old();
+    failure ??= failures[0] ?? null;
+    const fails = failure !== null && includesFailure(failures, failure);
     if (fails) failed++;
-    inconclusive = fails || passed ? 0 : inconclusive + 1;
+    inconclusive = fails || status === "PASS" ? 0 : inconclusive + 1;
     if (inconclusive === 0) runs++;
     log(`the old build: ${failed} of ${runs} runs failed (at most ${runsMax} runs)`);
   }

@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { shellWord } from "../../../base/shell-word.ts";
 import { RUN_FILES, readEvents, readVerdict } from "../../history/run-files.ts";
 import type { RunEvent } from "../../model/events.ts";
-import { EnvironmentError, EXIT } from "../../model/exit.ts";
+import { EnvironmentError } from "../../model/exit.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
@@ -60,21 +60,21 @@ export class TrialRunner {
       const isExpected = error.cause instanceof RunError || error.cause instanceof EnvironmentError;
       if (!isExpected || series.runs === 1 || this.#isForced) throw error.cause;
       // An interrupted run is not a finding, and the results of the earlier runs must still be reported.
-      const odd = series.isInterrupted ? [] : ["no verdict"];
+      const anomalies = series.isInterrupted ? [] : [{ kind: "inconclusive", cause: "no-verdict" } as const];
       series.context.progress.log(`the run ended without a verdict: ${error.text}`);
-      return { plan, folder: "", broken: [], odd, unproven: [], idle: [], passed: false };
+      return { plan, folder: "", status: "INCONCLUSIVE", failures: [], anomalies, unproven: [], idle: [] };
     }
-    const { verdict, reportPath } = result;
-    const broken = failuresOf(verdict);
-    const folder = dirname(reportPath);
+    const folder = dirname(result.reportPath);
+    // Read as `recordedFailures` reads it, so that a new run and a recorded one name a failure alike.
+    const verdict = readVerdict(folder);
     const events = readEvents(folder);
     observe?.(events);
-    const unproven = events.flatMap((event) =>
-      event.kind === "fault-unproven" ? [`fault ${event.fault} could not be verified: ${event.reason}`] : [],
-    );
-    const odd = series.isInterrupted ? [] : anomaliesOf(verdict, unproven);
-    if (broken.length + odd.length === 0) rmSync(folder, { recursive: true, force: true });
-    return { plan, folder, broken, odd, unproven, idle: idleChecksOf(verdict), passed: verdict.exitCode === EXIT.pass };
+    const unverified = events.filter((event) => event.kind === "fault-unproven");
+    const unproven = unverified.map(({ fault, reason }) => `fault ${fault} could not be verified: ${reason}`);
+    const failures = failuresOf(verdict);
+    const anomalies = series.isInterrupted ? [] : anomaliesOf(verdict, unverified);
+    if (failures.length + anomalies.length === 0) rmSync(folder, { recursive: true, force: true });
+    return { plan, folder, status: verdict.outcome.status, failures, anomalies, unproven, idle: idleChecksOf(verdict) };
   }
 }
 

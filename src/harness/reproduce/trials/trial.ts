@@ -1,24 +1,23 @@
 /** A trial is one run of a plan, reduced to how it failed. This file estimates failure rates from repeated trials. */
+import type { Status } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import { DECIDING_RUNS_MAX, decide, type Rate } from "../../stats/binomial.ts";
-import type { Failure } from "./failure.ts";
+import { type Anomaly, type Failure, includesFailure } from "./failure.ts";
 
-/** The result of one run. `broken` lists its violations and crashes. */
+/** The result of one run. One that neither passed nor has a violation or a crash says nothing about a failure rate. */
 export interface Trial {
-  readonly broken: readonly Failure[];
-  /** Whether the run passed. A run that neither passed nor has a failure is inconclusive. */
-  readonly passed: boolean;
+  readonly status: Status;
+  readonly failures: readonly Failure[];
 }
 
-/** A trial with the details that `hunt` reports. `hunt --json` prints it, so the field names are fixed. */
+/** A trial with the details that `hunt` reports. */
 export interface TrialRecord extends Trial {
   readonly plan: Plan;
   /** One line for each fault whose effect could not be verified, with what was observed instead. */
   readonly unproven: readonly string[];
   /** The checks that had nothing to check. */
   readonly idle: readonly string[];
-  /** Anomalies that need attention (`anomaliesOf`). Ending without a verdict is one, too. */
-  readonly odd: readonly string[];
+  readonly anomalies: readonly Anomaly[];
   /** The run's folder, or "" if it ended without one. It is deleted if the run has no failure or anomaly. */
   readonly folder: string;
 }
@@ -46,9 +45,9 @@ export async function countFailures(
 ): Promise<Rate> {
   let rate: Rate = { failed: 0, runs: 0 };
   for (let inconclusive = 0; inconclusive < inconclusiveMax && !enough(rate); ) {
-    const { broken, passed } = await run();
-    const fails = broken.includes(failure);
-    inconclusive = fails || passed ? 0 : inconclusive + 1;
+    const { status, failures } = await run();
+    const fails = includesFailure(failures, failure);
+    inconclusive = fails || status === "PASS" ? 0 : inconclusive + 1;
     if (inconclusive === 0) rate = { failed: rate.failed + (fails ? 1 : 0), runs: rate.runs + 1 };
   }
   return rate;
@@ -60,7 +59,7 @@ export async function stillFails(
   failure: Failure,
   runsMax: number = DECIDING_RUNS_MAX,
 ): Promise<{ readonly fails: boolean; readonly rate: Rate }> {
-  const isDecided = (soFar: Rate): boolean => decide(soFar, runsMax) !== "open";
+  const isDecided = (soFar: Rate): boolean => decide(soFar, runsMax) !== "INCONCLUSIVE";
   const rate = await countFailures(run, failure, isDecided, CANDIDATE_INCONCLUSIVE_MAX);
-  return { fails: decide(rate, runsMax) === "fails", rate };
+  return { fails: decide(rate, runsMax) === "FAIL", rate };
 }

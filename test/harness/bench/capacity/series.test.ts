@@ -3,12 +3,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { bottleneckOf } from "../../../../src/harness/bench/capacity/bottleneck.ts";
 import type { Capacity, CapacityResult, RateStep } from "../../../../src/harness/model/capacity.ts";
-import type { Evidence } from "../../../../src/harness/model/outcome.ts";
+import { ABOUT_RUN, about, type Evidence } from "../../../../src/harness/model/outcome.ts";
 import { RunError } from "../../../../src/harness/run/error.ts";
 import { type Behaviour, queue, type Store, simulate } from "./simulated.ts";
 
-const VIOLATION: Evidence = { subject: "check watch", kind: "violation", summary: "Consistency violation (watch)" };
-const UNDECIDED: Evidence = { subject: "check watch", kind: "inconclusive", summary: "Inconclusive (watch)" };
+const VIOLATION: Evidence = { ...about("check", "watch"), kind: "violation", summary: "Consistency violation (watch)" };
+const UNDECIDED: Evidence = { ...about("check", "watch"), kind: "inconclusive", summary: "Inconclusive (watch)" };
 const FAST = { p99Ms: 5 };
 
 const first = ({ searches }: CapacityResult): Capacity => searches[0] as Capacity;
@@ -127,7 +127,7 @@ test("a violation just beyond the limit gives exit code 2, ends that search only
 });
 
 test("a crash under overload fails, and checks without a result at or beyond the limit prevent a pass", async () => {
-  const crash = await simulate(cliff({ evidence: [{ subject: "run", kind: "crash", summary: "n1 crashed" }] }));
+  const crash = await simulate(cliff({ evidence: [{ ...ABOUT_RUN, kind: "crash", summary: "n1 crashed" }] }));
   assert.deepEqual([crash.outcome.exitCode, crash.headline], [1, "ts at 8,000/s: n1 crashed"]);
   const beyond = await simulate(cliff({ p99Ms: 99, evidence: [UNDECIDED] }));
   assert.match(beyond.headline, /consistency was not checked just beyond the limit: Inconclusive \(watch\)$/);

@@ -6,7 +6,7 @@ import { conclude } from "../../../../src/harness/bench/capacity/conclude.ts";
 import { type CapacityOptions, prepareCapacity } from "../../../../src/harness/bench/capacity/prepare.ts";
 import { searchAll } from "../../../../src/harness/bench/capacity/series.ts";
 import type { StepRun } from "../../../../src/harness/bench/capacity/step.ts";
-import { saturationWarnings } from "../../../../src/harness/load/saturation.ts";
+import { saturatedPhases, saturationWarning } from "../../../../src/harness/load/saturation.ts";
 import { summaryOf } from "../../../../src/harness/metrics/percentiles.ts";
 import { Tally } from "../../../../src/harness/metrics/tally.ts";
 import { evaluateRunThresholds, readThresholds } from "../../../../src/harness/metrics/thresholds.ts";
@@ -14,7 +14,7 @@ import type { CapacityResult, ResourceUse } from "../../../../src/harness/model/
 import { DEADLINE_REASON } from "../../../../src/harness/model/history.ts";
 import { STANDARD_PERCENTILES } from "../../../../src/harness/model/metric.ts";
 import { OPERATION_CLASSES } from "../../../../src/harness/model/operations.ts";
-import { decideOutcome, type Evidence, interruptEvidence } from "../../../../src/harness/model/outcome.ts";
+import { ABOUT_RUN, decideOutcome, type Evidence, interruptEvidence } from "../../../../src/harness/model/outcome.ts";
 import type { Phase, Plan } from "../../../../src/harness/model/plan.ts";
 import type { Samples } from "../../../../src/harness/model/samples.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
@@ -131,7 +131,7 @@ function runOf(plan: Plan, rate: number, behaviour: Behaviour, { interruption }:
   return { samples, verdict, resources: { ...IDLE, ...behaviour.resources } };
 }
 
-const PASS: Evidence = { subject: "run", kind: "pass", summary: "No member crashed" };
+const PASS: Evidence = { ...ABOUT_RUN, kind: "pass", summary: "No member crashed" };
 
 function samplesOf(plan: Plan, rate: number, behaviour: Behaviour): Samples {
   const { p99Ms, timeouts = 0, errors = 0, dropped = 0, backlog = 0, delayMs = 0.5, busy = 0.3 } = behaviour;
@@ -164,13 +164,14 @@ function samplesOf(plan: Plan, rate: number, behaviour: Behaviour): Samples {
     filesystem: "ext4",
     fsyncP99Ns: 1e6,
   };
-  const warnings = saturationWarnings(plan.phases, [{ phase: phase.name, busy }]);
+  const saturated = saturatedPhases(plan.phases, [{ phase: phase.name, busy }]);
+  const warnings = saturated.map(saturationWarning);
   return {
     run: `run-${plan.seed}`,
     command: `faultline run run-${plan.seed}`,
     startedAt: "2026-01-01T00:00:00.000Z",
     durationNs,
-    environment: { ...machine, warnings, faultlineVersion: "0", target: "a simulated store", proxy: "none" },
+    environment: { ...machine, saturated, warnings, faultlineVersion: "0", target: "a simulated store", proxy: "none" },
     stretches: [{ ...total, name: "steady", phase: phase.name, loop: "open", faults: [], startNs: 0 }],
     total,
     capacity: [],

@@ -13,7 +13,7 @@ import { planOf, type WrittenPlan } from "../../../../src/harness/bench/read-mod
 import { measureReadModes, type ReadModesResult } from "../../../../src/harness/bench/read-modes/series.ts";
 import { tableOf } from "../../../../src/harness/bench/read-modes/table.ts";
 import { paceWithin, totalMs } from "../../../../src/harness/bench/read-modes/time.ts";
-import { saturationWarnings } from "../../../../src/harness/load/saturation.ts";
+import { saturatedPhases } from "../../../../src/harness/load/saturation.ts";
 import { comparisonsOf } from "../../../../src/harness/metrics/comparisons.ts";
 import { EXIT } from "../../../../src/harness/model/exit.ts";
 import { decideOutcome, kindOfExitCode } from "../../../../src/harness/model/outcome.ts";
@@ -185,8 +185,8 @@ test("a throughput that the load generator limited is shown as a lower bound", (
   const [setup] = setupsOf(CONFIG) as [ClusterSetup];
   const { samples, verdict } = runOf(planOf(setup), 0);
   const { phases } = parsePlan(JSON.stringify(planOf(setup)), "p", () => 1, BUILT_IN);
-  const warnings = saturationWarnings(phases, [{ phase: "0 ms, leader, serializable", busy: 1 }]);
-  const metrics = metricsOfRun(setup, { ...samples, environment: { ...samples.environment, warnings } }, verdict);
+  const saturated = saturatedPhases(phases, [{ phase: "0 ms, leader, serializable", busy: 1 }]);
+  const metrics = metricsOfRun(setup, { ...samples, environment: { ...samples.environment, saturated } }, verdict);
   assert.equal(tableOf(metrics)[0]?.rows[0]?.[4], "≥ 1,000 / 250");
 });
 

@@ -175,7 +175,7 @@ test("a fault excuses requests in flight at its start, and those up to ten elect
 test("an injection that failed halfway, and a kill from outside, excuse errors as faults do", () => {
   const put = between(5, 20, NO_LEADER);
   const faults = [{ name: "cut", fault: { kind: "kill" }, phase: "steady", atMs: 5000, durationMs: 5000 }];
-  const unproven = { atNs: 10 * S, kind: "fault-unproven", fault: "cut", reason: "" } as const;
+  const unproven = { atNs: 10 * S, kind: "fault-unproven", fault: "cut", cause: "not-injected", reason: "" } as const;
   assert.equal(kindOf({ put, faults, events: [unproven] }), "pass");
   const events: RunEvent[] = [
     { atNs: 5 * S, kind: "member-exited", member: "n1", code: null, signal: "SIGKILL", planned: false, crashed: false },

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { nodeClock } from "../../../../src/env/node/clock.ts";
-import { NO_DATA, whyNoData } from "../../../../src/harness/faults/members/data.ts";
+import { whyNoData } from "../../../../src/harness/faults/members/data.ts";
 import { isStopped, processStart } from "../../../../src/harness/host/pid.ts";
 import { clusterPlanText, ManagedCluster } from "../../../../src/harness/run/managed-cluster.ts";
 import { loadPlanText } from "../../../../src/harness/run/plan-file.ts";
@@ -69,8 +69,8 @@ test("faults reach each role's processes and each link between them", async (t) 
     const fault = await managed.inject(faults[index] as (typeof faults)[number]);
     assert.deepEqual(fault.members, members);
     await check();
-    const { unproven, healed } = await fault.heal();
-    assert.deepEqual([unproven, healed], [null, true]);
+    const { unverified, healed } = await fault.heal();
+    assert.deepEqual([unverified, healed], [null, true]);
   };
   const bothServe = (): Promise<unknown> =>
     eventually(async () => (await serves("n1")) && (await serves("n2")), "both fronts serve");
@@ -86,7 +86,8 @@ test("faults reach each role's processes and each link between them", async (t) 
   await during(1, ["db-n1"], async () => assert.equal(await serves("n2"), false));
   const child = Number(readFileSync(join(managed.folder, "data/n2/child"), "utf8"));
   rmSync(join(managed.folder, "data/n2/child"));
-  assert.equal(await whyNoData(cluster, ["n1", "n2"]), `n2 ${NO_DATA}`);
+  const noData = await whyNoData(cluster, ["n1", "n2"]);
+  assert.deepEqual([noData?.unverified.cause, noData?.message.split(" ")[0]], ["no-data", "n2"]);
   await during(2, ["n2"], () => eventually(() => isStopped(child), "the child is paused"));
   await during(3, ["n2"], async () => assert.equal(processStart(child), null));
   await during(4, ["db-n1"], async () => assert.equal(await serves("n1"), false));

@@ -1,15 +1,17 @@
 /** How a hunt groups failures, splits its budget and decides its outcome, with fake runs. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { decideOutcome } from "../../../../src/harness/model/outcome.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { type HuntResult, hunt } from "../../../../src/harness/reproduce/hunt/hunt.ts";
-import { outcomeOfHunt } from "../../../../src/harness/reproduce/hunt/outcome.ts";
+import { huntJson, outcomeOfHunt } from "../../../../src/harness/reproduce/hunt/outcome.ts";
 import { anomaliesOf } from "../../../../src/harness/reproduce/trials/failure.ts";
 import type { TrialRecord } from "../../../../src/harness/reproduce/trials/trial.ts";
 import { Series } from "../../../../src/harness/run/series.ts";
 import { FakeContext } from "../../run/series-context.ts";
+import { CRASH, EXPIRY, UNDECIDED, UNORDERED, UNRESPONSIVE, WRONG_TTL } from "../failures.ts";
 
 const plan = parsePlan(
   "{ name: p, phases: [{ name: p, closed: { concurrency: 1 }, duration: 1s, mix: { put: 1 } }], checks: [watch] }",
@@ -22,17 +24,17 @@ type Ends = Readonly<Record<number, Partial<TrialRecord>>>;
 
 /** Plans 3, 5 and 6 have a violation, and plan 4 has an inconclusive check. */
 const SOME: Ends = {
-  3: { broken: ["watch (Ordered)", "lease"] },
-  4: { odd: ["watch undecided"] },
-  5: { broken: ["watch (Ordered)"] },
-  6: { broken: ["lease"] },
+  3: { failures: [UNORDERED, EXPIRY] },
+  4: { anomalies: [UNDECIDED] },
+  5: { failures: [UNORDERED] },
+  6: { failures: [EXPIRY] },
 };
 
 /** Runs a hunt in which each run takes one second on the fake clock. */
 async function runHunt(
   budgetMs: number,
   ends: Ends = SOME,
-  shrunk: string[] = [],
+  shrunk: unknown[] = [],
   log: string[] = [],
 ): Promise<HuntResult> {
   const context = new FakeContext();
@@ -43,18 +45,18 @@ async function runHunt(
       context.clockMs += 1000;
       return {
         plan,
-        broken: [],
-        odd: [],
+        failures: [],
+        anomalies: [],
         unproven: [],
         idle: [],
-        passed: !(number in ends),
+        status: number in ends ? "INCONCLUSIVE" : "PASS",
         folder: `run ${number}`,
         ...ends[number],
       };
     },
     shrink: async ({ folder }, failure, stopped) => {
       while (!stopped()) context.clockMs += 1000;
-      shrunk.push(`${failure} of ${folder} until ${context.clockMs / 1000} s`);
+      shrunk.push([failure, folder, context.clockMs]);
       return null;
     },
     discard: ({ folder }) => log.push(`${folder} is removed`),
@@ -62,22 +64,25 @@ async function runHunt(
 }
 
 test("equal failures form one group, and the remaining budget goes to shrinking the first run of each violation", async () => {
-  const shrunk: string[] = [];
+  const shrunk: unknown[] = [];
   const { plans, kinds } = await runHunt(20_000, SOME, shrunk);
   assert.equal(plans, 12);
   assert.deepEqual(
     kinds.map(({ failure, count, first }) => [failure, count, first.folder]),
     [
-      ["watch (Ordered)", 2, "run 3"],
-      ["watch undecided", 1, "run 4"],
-      ["lease", 1, "run 6"],
+      [UNORDERED, 2, "run 3"],
+      [UNDECIDED, 1, "run 4"],
+      [EXPIRY, 1, "run 6"],
     ],
   );
-  assert.deepEqual(shrunk, ["watch (Ordered) of run 3 until 16 s", "lease of run 6 until 20 s"]);
+  assert.deepEqual(shrunk, [
+    [UNORDERED, "run 3", 16_000],
+    [EXPIRY, "run 6", 20_000],
+  ]);
 });
 
 test("a hunt with nothing to shrink spends its whole budget on plans", async () => {
-  assert.equal((await runHunt(20_000, { 4: { odd: ["too little was answered"] } })).plans, 20);
+  assert.equal((await runHunt(20_000, { 4: { anomalies: [UNRESPONSIVE] } })).plans, 20);
   assert.deepEqual(await runHunt(3000), { plans: 3, passed: 3, kinds: [], idle: [] });
 });
 
@@ -98,7 +103,7 @@ test("a check with nothing to check is reported, and counts as idle if that happ
 
 test("only ten runs of a group keep their folders, but all are counted", async () => {
   const log: string[] = [];
-  const ends = Array.from({ length: 12 }, () => ({ odd: ["watch undecided"] }));
+  const ends = Array.from({ length: 12 }, () => ({ anomalies: [UNDECIDED] }));
   assert.equal((await runHunt(12_000, ends, [], log)).kinds[0]?.count, 12);
   assert.deepEqual(
     log.filter((text) => text.endsWith("removed")),
@@ -107,11 +112,14 @@ test("only ten runs of a group keep their folders, but all are counted", async (
 });
 
 test("a new violation gets a group of its own, even behind a frequent one", async () => {
-  const ends = Array.from({ length: 12 }, (_, i) => ({ broken: ["watch (Ordered)", i < 11 ? "lease" : "crash (x)"] }));
+  const ends = Array.from({ length: 12 }, (_, i) => ({ failures: [UNORDERED, i < 11 ? EXPIRY : CRASH] }));
   const { kinds } = await runHunt(20_000, ends);
   assert.deepEqual(
-    kinds.map(({ failure, count }) => `${failure}: ${count}`),
-    ["watch (Ordered): 11", "crash (x): 1"],
+    kinds.map(({ failure, count }) => [failure, count]),
+    [
+      [UNORDERED, 11],
+      [CRASH, 1],
+    ],
   );
 });
 
@@ -120,13 +128,37 @@ test("a hunt passes only if no run failed and at least half were conclusive", as
     outcomeOfHunt(await runHunt(10_000, ends), { interruptedBy, durationMs: 0, detailsOf: () => [] }).exitCode;
   const undecided = (count: number): Ends => Object.fromEntries(Array.from({ length: count }, (_, i) => [i, {}]));
   const outcome = decideOutcome(["run"], [{ subject: "liveness", kind: "liveness", summary: "every put failed" }]);
-  const stuck = { odd: anomaliesOf({ checks: [], outcome }) };
+  const stuck = { anomalies: anomaliesOf({ checks: [], outcome }) };
   assert.equal(await exitCodeOf({}), 0);
   assert.equal(await exitCodeOf(undecided(5)), 0);
   assert.equal(await exitCodeOf(undecided(6)), 3);
-  assert.equal(await exitCodeOf({ 1: { odd: ["watch undecided"] } }), 3);
+  assert.equal(await exitCodeOf({ 1: { anomalies: [UNDECIDED] } }), 3);
   assert.equal(await exitCodeOf({ 1: stuck }), 1);
-  assert.equal(await exitCodeOf({ 1: { broken: ["crash (no room)"] } }), 1);
+  assert.equal(await exitCodeOf({ 1: { failures: [CRASH] } }), 1);
   assert.equal(await exitCodeOf({}, "SIGINT"), 130);
-  assert.equal(await exitCodeOf({ 1: stuck, 2: { broken: ["lease", "crash"] } }, "SIGINT"), 2);
+  assert.equal(await exitCodeOf({ 1: stuck, 2: { failures: [EXPIRY, CRASH] } }, "SIGINT"), 2);
+});
+
+test("two rules of one check form two groups, and the JSON keeps its released fields", async () => {
+  const result = await runHunt(20_000, {
+    0: { failures: [EXPIRY], anomalies: [UNRESPONSIVE] },
+    1: { failures: [WRONG_TTL] },
+  });
+  const first = { plan, unproven: [], idle: [], passed: false };
+  assert.deepEqual((huntJson(result) as { kinds: unknown }).kinds, [
+    {
+      failure: "lease (Expiry)",
+      cause: EXPIRY,
+      count: 1,
+      first: { ...first, folder: "run 0", broken: ["lease (Expiry)"], odd: ["too little was answered"] },
+      shrunk: null,
+    },
+    {
+      failure: "lease (TTL)",
+      cause: WRONG_TTL,
+      count: 1,
+      first: { ...first, folder: "run 1", broken: ["lease (TTL)"], odd: [] },
+      shrunk: null,
+    },
+  ]);
 });

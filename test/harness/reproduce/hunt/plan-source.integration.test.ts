@@ -81,7 +81,7 @@ const EVENTS: readonly RunEvent[] = (
     injected("b", "n2"),
     { kind: "fault-healed", fault: "a" },
     { kind: "leader", member: "n3", term: 3 },
-    { kind: "fault-unproven", fault: "c", reason: "" },
+    { kind: "fault-unproven", fault: "c", cause: "no-effect", reason: "" },
   ] as const
 ).map((event, atNs) => ({ ...event, atNs }));
 

@@ -12,6 +12,7 @@ import { settingsOf } from "../../../../src/harness/plan/workloads.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { type ShrunkPlan, shrinkPlan } from "../../../../src/harness/reproduce/shrink/shrink.ts";
 import { shrunkText } from "../../../../src/harness/reproduce/shrink/shrink-run.ts";
+import { EXPIRY, WRONG_TTL } from "../failures.ts";
 
 const TEXT = `
 name: hurt
@@ -41,10 +42,10 @@ async function shrunkOn(probability: (plan: Plan) => number, runsMax = 200, from
   const prng = new Prng(3);
   return await shrinkPlan({
     plan: from,
-    failure: "lease",
+    failure: EXPIRY,
     run: async (candidate) => {
       const fails = prng.float() < probability(candidate);
-      return { broken: fails ? ["lease"] : prng.below(10) === 0 ? ["watch (Ordered)"] : [], passed: !fails };
+      return { status: fails ? "FAIL" : "PASS", failures: fails ? [EXPIRY] : prng.below(10) === 0 ? [WRONG_TTL] : [] };
     },
     isValid: (candidate) => validatePlan(candidate, BUILT_IN).length === 0,
     workloads: ["kubernetes", "leases", "api"],
@@ -70,7 +71,7 @@ test("the result keeps what the failure needs, and nothing else", async () => {
   assert.equal(shrunk.without.length, 1);
   assert.deepEqual(shrunk.without[0]?.rate, { failed: 0, runs: 3 });
   assert.ok(shrunk.runs <= 200, `${shrunk.runs} runs`);
-  const text = shrunkText(shrunk, "lease", BUILT_IN);
+  const text = shrunkText(shrunk, EXPIRY, BUILT_IN);
   assert.ok(text.split("\n").filter((line) => line !== "" && !line.startsWith("#")).length <= 10, text);
   assert.deepEqual({ ...parsePlan(text, "small", () => 1, BUILT_IN), seed: 1 }, { ...small, seed: 1 });
 });
@@ -129,6 +130,6 @@ test("a step that was accepted by luck is undone, and the plan keeps its default
     return count === 64 || (count === 8 && lucky-- > 0) ? 1 : 0;
   });
   assert.ok(shrunk !== null && lucky < 0);
-  assert.match(shrunkText(shrunk, "lease", BUILT_IN), /count: 64/);
-  assert.doesNotMatch(shrunkText(shrunk, "lease", BUILT_IN), /checks:/);
+  assert.match(shrunkText(shrunk, EXPIRY, BUILT_IN), /count: 64/);
+  assert.doesNotMatch(shrunkText(shrunk, EXPIRY, BUILT_IN), /checks:/);
 });

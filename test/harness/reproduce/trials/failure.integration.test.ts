@@ -1,55 +1,74 @@
 /** How a run's verdict is reduced to named failures and anomalies. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { WATCH } from "../../../../src/harness/checks/watch.ts";
+import { checkLease } from "../../../../src/harness/checks/lease.ts";
+import type { UnverifiedError } from "../../../../src/harness/faults/fault.ts";
 import { waitUntilServing } from "../../../../src/harness/faults/members/rolling.ts";
-import type { CheckResult } from "../../../../src/harness/model/verdict.ts";
+import type { LeaseRecord } from "../../../../src/harness/model/history.ts";
+import type { CheckResult, Finding } from "../../../../src/harness/model/verdict.ts";
 import {
   anomaliesOf,
-  checkOf,
+  type Failure,
+  failureName,
   failuresOf,
   idleChecksOf,
-  isCrashFailure,
-  TOO_FEW_RESPONSES,
+  includesFailure,
 } from "../../../../src/harness/reproduce/trials/failure.ts";
+import { leaseRecord } from "../../checks/simulated-leases.ts";
 import { begin, fakeCluster } from "../../faults/support.ts";
+import { EXPIRY, UNDECIDED, UNRESPONSIVE, WRONG_TTL } from "../failures.ts";
 
-const result = (check: string, verdict: CheckResult["verdict"], ...texts: readonly string[]): CheckResult => ({
+const result = (
+  check: string,
+  verdict: CheckResult["verdict"],
+  ...findings: readonly Partial<Finding>[]
+): CheckResult => ({
   check,
   verdict,
   summary: "",
-  findingsTotal: texts.length,
+  findingsTotal: findings.length,
   tookMs: 0,
-  findings: texts.map((text) => ({ text, operations: [], atNs: null })),
+  findings: findings.map((one) => ({ text: "", operations: [], atNs: null, ...one })),
 });
 
-test("watch violations are told apart by the rule name that starts the finding", () => {
-  for (const name of WATCH.rules!) {
-    const [failure = ""] = failuresOf({ checks: [result("watch", "invalid", `${name}: watcher 1 on n1 was sent it`)] });
-    assert.equal(failure, `watch (${name})`);
-    assert.equal(checkOf(failure), "watch");
-  }
+test("a premature expiry and a wrong TTL are different failures, with their class and shape", () => {
+  const failuresAfter = (record: LeaseRecord): readonly Failure[] =>
+    failuresOf({ checks: [checkLease([leaseRecord("grant", 0, 0.1, 4), record], { planned: 1 })] });
+  assert.deepEqual(failuresAfter(leaseRecord("keepalive", 1, 1.1, 0)), [
+    { ...EXPIRY, class: "premature expiry", shape: "keepalive a0" },
+  ]);
+  assert.deepEqual(failuresAfter(leaseRecord("keepalive", 1, 1.1, 5)), [
+    { ...WRONG_TTL, class: "wrong TTL", shape: "keepalive a0" },
+  ]);
+});
+
+test("a violation without a rule, from an old verdict, is the same as one of any rule of its check", () => {
+  assert.ok(includesFailure([WRONG_TTL], { kind: "violation", check: "lease" }));
+  assert.ok(!includesFailure([WRONG_TTL], { kind: "violation", check: "lock" }));
+  assert.ok(!includesFailure([WRONG_TTL], EXPIRY));
 });
 
 test("each violation counts once, and an inconclusive check is an anomaly rather than a failure", () => {
   const checks = [
-    result("linearizable", "invalid", "client 7's put of k = v: no order allows that", "client 8 read it"),
+    result("linearizable", "invalid", { rule: "Contents", class: "stale read" }, { rule: "Revisions" }),
     result("watch", "unknown"),
     result("lease", "valid"),
   ];
-  assert.deepEqual(failuresOf({ checks }), ["linearizable"]);
-  assert.deepEqual(anomaliesOf({ checks }), ["watch undecided"]);
+  assert.deepEqual(failuresOf({ checks }), [
+    { kind: "violation", check: "linearizable", rule: undefined, class: "stale read", shape: undefined },
+  ]);
+  assert.deepEqual(anomaliesOf({ checks }), [UNDECIDED]);
 });
 
 test("crashes with the same signature are one failure, whatever numbers, ids and paths they contain", () => {
   const crash = (...crashReasons: readonly string[]): readonly string[] =>
-    failuresOf({ checks: [result("watch", "invalid")], crashed: ["n1", "n2"], crashReasons });
+    failuresOf({ checks: [result("watch", "invalid")], crashed: ["n1", "n2"], crashReasons }).map(failureName);
   const applied = (index: number): string =>
     `applied ${index} of member 8e9e05c52164694d is past /run/${index}/data/n1`;
   assert.deepEqual(crash(applied(7), applied(1024)), ["watch", "crash (applied N of member N is past PATH)"]);
   assert.deepEqual(crash("out of room", "bad face"), ["watch", "crash (out of room)", "crash (bad face)"]);
   assert.deepEqual(crash(), ["watch", "crash"]);
-  assert.ok(isCrashFailure("crash (out of room)") && isCrashFailure("crash") && !isCrashFailure("watch (Ordered)"));
 });
 
 test("checks with nothing to check are an anomaly if all of them are, or if a phase was unresponsive", () => {
@@ -60,18 +79,21 @@ test("checks with nothing to check are an anomaly if all of them are, or if a ph
   ];
   const silentPhases = [{ phase: "steady", requests: 100, answered: 2, reason: "no leader" }];
   assert.deepEqual(idleChecksOf({ checks }), ["linearizable", "lists"]);
-  assert.deepEqual(anomaliesOf({ checks, silentPhases }), ["watch undecided", TOO_FEW_RESPONSES]);
-  assert.deepEqual(anomaliesOf({ checks }), ["watch undecided"]);
-  assert.deepEqual(anomaliesOf({ checks: checks.filter(({ judged }) => judged === 0) }), [TOO_FEW_RESPONSES]);
+  assert.deepEqual(anomaliesOf({ checks, silentPhases }), [UNDECIDED, UNRESPONSIVE]);
+  assert.deepEqual(anomaliesOf({ checks }), [UNDECIDED]);
+  assert.deepEqual(anomaliesOf({ checks: checks.filter(({ judged }) => judged === 0) }), [UNRESPONSIVE]);
 });
 
 test("a member that never serves again is an anomaly; faults that interfere with each other are not", async (t) => {
   const { cluster } = await fakeCluster(t);
   let nowMs = 0;
   t.mock.method(performance, "now", () => (nowMs += 40_000));
-  const reason = await waitUntilServing("n2", { cluster, interrupted: t.signal }).then(() => "", String);
-  assert.deepEqual(anomaliesOf({ checks: [] }, [reason]), ["a member did not come back"]);
-  assert.deepEqual(anomaliesOf({ checks: [] }, ["n2 runs"]), []);
+  const unverified = await waitUntilServing("n2", { cluster, interrupted: t.signal }).then(
+    () => [],
+    (error: UnverifiedError) => [error.unverified],
+  );
+  assert.deepEqual(anomaliesOf({ checks: [] }, unverified), [{ kind: "liveness", cause: "restart-timeout" }]);
+  assert.deepEqual(anomaliesOf({ checks: [] }, [{ cause: "no-effect", reason: "n2 runs" }]), []);
 });
 
 test("a membership change that times out is an anomaly", async (t) => {
@@ -80,7 +102,10 @@ test("a membership change that times out is an anomaly", async (t) => {
   const { sustain } = await effect;
   let nowMs = performance.now();
   t.mock.method(performance, "now", () => (nowMs += 40_000));
-  const reason = await sustain?.(t.signal).then(() => "", String);
+  const unverified = await sustain?.(t.signal).then(
+    () => [],
+    (error: UnverifiedError) => [error.unverified],
+  );
   await heal();
-  assert.deepEqual(anomaliesOf({ checks: [] }, [reason ?? ""]), ["a change of members did not come about"]);
+  assert.deepEqual(anomaliesOf({ checks: [] }, unverified), [{ kind: "liveness", cause: "membership-timeout" }]);
 });

@@ -1,16 +1,19 @@
 /** The statistical test of `faultline fixed`, with scripted runs. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { Failure } from "../../../../src/harness/reproduce/trials/failure.ts";
 import { type FixedResult, testFix } from "../../../../src/harness/reproduce/trials/fixed.ts";
 import type { Trial } from "../../../../src/harness/reproduce/trials/trial.ts";
 import type { Rate } from "../../../../src/harness/stats/binomial.ts";
+import { EXPIRY, WRONG_TTL } from "../failures.ts";
 
-/** Runs that cycle through these failures. "" is a pass, and "?" an inconclusive run. */
-function runs(...failures: readonly string[]): () => Promise<Trial> {
+/** Runs that cycle through these results. */
+function runs(...results: readonly (Failure | "PASS" | "INCONCLUSIVE")[]): () => Promise<Trial> {
   let made = 0;
   return async () => {
-    const failure = failures[made++ % failures.length] as string;
-    return { broken: failure === "" || failure === "?" ? [] : [failure], passed: failure === "" };
+    const result = results[made++ % results.length]!;
+    return typeof result === "string" ? { status: result, failures: [] } : { status: "FAIL", failures: [result] };
   };
 }
 
@@ -23,25 +26,25 @@ function verify(
 }
 
 test("the old build's failure rate determines how many clean runs prove a fix", async () => {
-  const result = await verify(runs("lease", ""), runs("", "?"));
+  const result = await verify(runs(EXPIRY, "PASS"), runs("PASS", "INCONCLUSIVE"));
   assert.deepEqual([result.kind, result.old, result.new], ["fixed", { failed: 8, runs: 15 }, { failed: 0, runs: 9 }]);
-  assert.match(result.text, /0 of 9 runs .* below 29 %/);
+  assert.deepEqual([result.failure, result.hidden?.toFixed(3)], ["lease (Expiry)", "0.283"]);
 });
 
 test("with a known failure rate, the old build has to fail only once", async () => {
-  const result = await verify(runs("", "", "lease"), runs(""), { failed: 3, runs: 20 });
+  const result = await verify(runs("PASS", "PASS", EXPIRY), runs("PASS"), { failed: 3, runs: 20 });
   assert.deepEqual([result.kind, result.old, result.new], ["fixed", { failed: 1, runs: 3 }, { failed: 0, runs: 70 }]);
 });
 
 test("any failure of the new build ends the test", async () => {
-  const still = await verify(runs("lease"), runs("", "lease"));
+  const still = await verify(runs(EXPIRY), runs("PASS", EXPIRY));
   assert.deepEqual([still.kind, still.new], ["broken", { failed: 1, runs: 2 }]);
-  assert.match(still.text, /still fails \(lease\), in run 2/);
-  assert.match((await verify(runs("lease"), runs("watch (Ordered)"))).text, /in another way \(watch \(Ordered\)\)/);
+  assert.match(still.text, /still fails \(lease \(Expiry\)\), in run 2/);
+  assert.match((await verify(runs(EXPIRY), runs(WRONG_TTL))).text, /in another way \(lease \(TTL\)\)/);
 });
 
 test("the result is unknown if the old build does not fail, or if runs are inconclusive", async () => {
-  assert.equal((await verify(runs(""), runs(""))).kind, "unknown");
-  assert.equal((await verify(runs("?"), runs(""))).kind, "unknown");
-  assert.equal((await verify(runs("lease"), runs("?"))).kind, "unknown");
+  assert.equal((await verify(runs("PASS"), runs("PASS"))).kind, "unknown");
+  assert.equal((await verify(runs("INCONCLUSIVE"), runs("PASS"))).kind, "unknown");
+  assert.equal((await verify(runs(EXPIRY), runs("INCONCLUSIVE"))).kind, "unknown");
 });

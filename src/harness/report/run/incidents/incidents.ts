@@ -24,16 +24,11 @@ export interface Incident {
 export function incidentsOf({ checks }: Pick<Verdict, "checks">, events: readonly RunEvent[]): readonly Incident[] {
   const violations = checks
     .filter(({ verdict }) => verdict === "invalid")
-    .flatMap((check) => {
-      // Findings of earlier releases have no class, and name their rule at the start of their text.
-      const ruleOf = ({ rule, text }: Finding): string | undefined =>
-        rule ?? check.rules?.find((one) => text.startsWith(one));
-      return groupBy(check.findings, (one) => JSON.stringify([ruleOf(one), one.class])).map(([first, ...similar]) => {
-        const rule = ruleOf(first);
-        const finding = rule === undefined ? first : { ...first, rule };
+    .flatMap((check) =>
+      groupBy(check.findings, (one) => JSON.stringify([one.rule, one.class])).map(([finding, ...similar]) => {
         return { title: finding.class ?? `${check.check} violation`, check, finding, similar };
-      });
-    });
+      }),
+    );
   const exits = events.flatMap((event) => (event.kind === "member-exited" && event.crashed ? [event] : []));
   const crashes = groupBy(exits, ({ reason }) => shapeOf(reason ?? "")).map(([first, ...rest]) => {
     const findingOf = ({ member, reason, atNs }: typeof first): Finding => {

@@ -1,0 +1,68 @@
+/**
+ * Derives typed causes for the files of release e8000bac and earlier, which hold them only as text. No other code reads
+ * a cause from faultline's own sentences. The patterns are those releases' wording, and do not follow today's.
+ */
+import type { RunEvent, Unverified } from "../model/events.ts";
+import { ABOUT_RUN, about, decideOutcome, type Evidence, kindOfExitCode, mapEvidence } from "../model/outcome.ts";
+import type { Samples } from "../model/samples.ts";
+import type { CheckResult, Verdict } from "../model/verdict.ts";
+
+/** Releases up to 2d1094b stored no outcome. */
+export type StoredVerdict = Omit<Verdict, "outcome"> & Partial<Pick<Verdict, "outcome">>;
+
+/** The first pattern that matches the reason of an unverified fault gives its cause. Any other is "no-effect". */
+const UNVERIFIED_CAUSES: readonly (readonly [RegExp, Unverified["cause"]])[] = [
+  [/does not serve \d+ s after its restart$/, "restart-timeout"],
+  [/ could not be \w+ within \d+ s: /, "membership-timeout"],
+  [/^(it could not be injected: |the load ended before its trigger )/, "not-injected"],
+  [/ keeps no file in its \{data\} directory/, "no-data"],
+];
+
+/** The checks whose findings named their rules before their results did. */
+const UNLISTED_RULES: readonly string[] = ["lease", "lock"];
+
+export function typedVerdict(verdict: StoredVerdict): Verdict {
+  const outcome = verdict.outcome ?? decideOutcome([ABOUT_RUN.subject], [evidenceOfExitCode(verdict)]);
+  return { ...verdict, outcome: mapEvidence(outcome, typedEvidence), checks: verdict.checks.map(typedCheck) };
+}
+
+function evidenceOfExitCode({ exitCode, headline, crashed = [] }: StoredVerdict): Evidence {
+  const kind = kindOfExitCode(exitCode);
+  return { ...ABOUT_RUN, kind: kind === "crash" && crashed.length === 0 ? "threshold" : kind, summary: headline };
+}
+
+/** The evidence of one run, with the source that its subject names. */
+export function typedEvidence(evidence: Evidence): Evidence {
+  if (evidence.source !== undefined) return evidence;
+  if (evidence.subject === ABOUT_RUN.subject) return { ...evidence, ...ABOUT_RUN };
+  const [, type, name = ""] = /^(check|threshold) (.+)$/s.exec(evidence.subject) ?? [];
+  return type === "check" || type === "threshold" ? { ...evidence, ...about(type, name) } : evidence;
+}
+
+/** A finding named its rule at the start of its text, "Ordered: watcher 3 ...", as a plugin's finding still may. */
+function typedCheck(result: CheckResult): CheckResult {
+  const findings = result.findings.map((finding) => {
+    const { text } = finding;
+    const rule =
+      finding.rule ?? result.rules?.find((one) => text.startsWith(one)) ?? /^([A-Z][A-Za-z]*): /.exec(text)?.[1];
+    return rule === undefined ? finding : { ...finding, rule };
+  });
+  const named = findings.flatMap(({ rule, text }) =>
+    rule !== undefined && (UNLISTED_RULES.includes(result.check) || text.startsWith(`${rule}: `)) ? [rule] : [],
+  );
+  return { ...(named.length === 0 ? {} : { rules: [...new Set(named)] }), ...result, findings };
+}
+
+export function typedEvent(event: RunEvent): RunEvent {
+  if (event.kind !== "fault-unproven" || event.cause !== undefined) return event;
+  return { ...event, cause: UNVERIFIED_CAUSES.find(([pattern]) => pattern.test(event.reason))?.[1] ?? "no-effect" };
+}
+
+export function typedSamples(samples: Samples): Samples {
+  const { environment } = samples;
+  const saturated = (environment.warnings ?? []).flatMap((warning) => {
+    const [, phase, percent] = /^(.*): the load generator was the bottleneck \((\d+) % busy\)/s.exec(warning) ?? [];
+    return phase === undefined ? [] : [{ phase, busyPercent: Number(percent) }];
+  });
+  return saturated.length === 0 ? samples : { ...samples, environment: { saturated, ...environment } };
+}
