@@ -4,7 +4,7 @@ import type { BenchTarget } from "../../harness/bench/target.ts";
 import { isExternal, type ProxyChoice, type Runtime } from "../../harness/model/plan.ts";
 import { formatTarget } from "../../harness/plan/target.ts";
 import { type AccessOptions, accessOf, targetOf } from "../../harness/run/access.ts";
-import type { LoadedPlan, LoadPlanOptions } from "../../harness/run/plan-file.ts";
+import type { LoadedPlan, PlanFileOptions } from "../../harness/run/plan-file.ts";
 import { TARGET_FORMS } from "../../harness/targets/catalogue.ts";
 import { type Option, option, repeatable } from "../shared/option.ts";
 import { timeBetween } from "../shared/options.ts";
@@ -40,7 +40,7 @@ interface TargetOptions extends AccessOptions, PluginOptions {
  */
 export async function targetsOf(
   options: TargetOptions,
-  load: (overrides: LoadPlanOptions) => Promise<LoadedPlan>,
+  load: (overrides: PlanFileOptions) => Promise<LoadedPlan>,
 ): Promise<readonly BenchTarget[]> {
   const { runtime, proxy, seed, members, workers } = options;
   const overrides = { ...(await pluginsOf(options)), runtime, proxy, seed, scale: { members, workers } };

@@ -12,7 +12,7 @@ import { subjectPlanText } from "../../harness/conformance/subject.ts";
 import { headlineOf, withEvidence } from "../../harness/model/outcome.ts";
 import { checkReportsDir, makeRunFolder } from "../../harness/run/folder.ts";
 import { clusterPlanText } from "../../harness/run/managed-cluster.ts";
-import { type LoadedPlan, type LoadPlanOptions, loadPlanText } from "../../harness/run/plan-file.ts";
+import { type LoadedPlan, loadPlanText, type PlanFileOptions } from "../../harness/run/plan-file.ts";
 import { targetsOf, targetsOption } from "../bench/options.ts";
 import { type Command, type CommandLine, defineCommand, type Printout } from "../shared/command.ts";
 import { choice, option, repeatable, toggle, type Values } from "../shared/option.ts";
@@ -115,7 +115,7 @@ function withReport(
 }
 
 /** Loads the plan of one target's cluster, with the outages that the rows need. */
-async function loadSubject(rows: readonly Row[], overrides: LoadPlanOptions): Promise<LoadedPlan> {
+async function loadSubject(rows: readonly Row[], overrides: PlanFileOptions): Promise<LoadedPlan> {
   const outages = [...new Set(rows.flatMap(({ outage }) => outage ?? []))];
   const load = (text: string) => loadPlanText(text, "conformance", ".", overrides);
   const { plan } = await load(clusterPlanText({}));

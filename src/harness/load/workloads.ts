@@ -10,7 +10,7 @@ import { WORKLOAD_KINDS } from "./catalogue.ts";
 import type { Workload, WorkloadContext, WorkloadKind } from "./kind.ts";
 
 /** The part of a workload's context that the driver supplies. */
-export type SharedContext = Omit<WorkloadContext, "client" | "keyPrefix" | "accountant">;
+export type DriverContext = Omit<WorkloadContext, "client" | "keyPrefix" | "accountant">;
 
 /** A prefix of the workload's own that is neither inside `runPrefix` nor contains it. */
 export function workloadPrefix(workload: string, runPrefix: string): string {
@@ -27,7 +27,7 @@ export class Workloads {
   async open(
     plan: Readonly<Record<string, unknown>>,
     kinds: readonly WorkloadKind[],
-    sharedContext: () => SharedContext,
+    sharedContext: () => DriverContext,
   ): Promise<void> {
     for (const kind of kinds) {
       const settings = settingsOf(plan, kind);

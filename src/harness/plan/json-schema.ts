@@ -21,10 +21,10 @@ export interface JsonSchema {
   readonly "x-aliases"?: Readonly<Record<string, string>>;
 }
 
-export type Fields = Readonly<Record<string, unknown>>;
+export type SchemaNode = Readonly<Record<string, unknown>>;
 
 /** Whether the value is a plain map, as opposed to a list, a scalar, or a YAML set or timestamp. */
-export function isFields(value: unknown): value is Fields {
+export function isFields(value: unknown): value is SchemaNode {
   return typeof value === "object" && value !== null && Object.getPrototypeOf(value) === Object.prototype;
 }
 

@@ -12,7 +12,7 @@ import { parseLeniently } from "./coerce.ts";
 import { faultErrors, plannedFaults } from "./faults.ts";
 import { refuseOtherKind } from "./file-kind.ts";
 import { validationErrorsOf } from "./issues.ts";
-import { type Fields, isFields, schemaAt } from "./json-schema.ts";
+import { isFields, type SchemaNode, schemaAt } from "./json-schema.ts";
 import { sequenceErrors } from "./phases.ts";
 import { fromStoredPlan, survivesStoring } from "./record.ts";
 import { type PlanKinds, planSchemas, pluginPaths } from "./schema.ts";
@@ -105,7 +105,9 @@ function storageErrors(plan: Plan, kinds: PlanKinds): readonly ValidationError[]
   const message =
     "these settings cannot be read back from plan.json, so the run could not be repeated; remove the .transform from the plugin's schema";
   const check = (path: readonly PropertyKey[], settings: unknown, parser: z.ZodType | undefined): ValidationError[] =>
-    settings === null || parser === undefined || survivesStoring(settings as Fields, parser, schemaAt(json, path) ?? {})
+    settings === null ||
+    parser === undefined ||
+    survivesStoring(settings as SchemaNode, parser, schemaAt(json, path) ?? {})
       ? []
       : [{ path, message }];
   return [

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { z } from "zod";
 import type { Target } from "../model/plan.ts";
 import { standardize } from "./aliases.ts";
-import { type Fields, isDuration, isFields, itemsOf, type JsonSchema, propertyOf } from "./json-schema.ts";
+import { isDuration, isFields, itemsOf, type JsonSchema, propertyOf, type SchemaNode } from "./json-schema.ts";
 import { formatTarget, type TargetSpecs } from "./target.ts";
 
 /**
@@ -90,7 +90,7 @@ export function withoutDefaults(value: unknown, schema: JsonSchema | undefined):
  * Whether the parsed `settings` of a fault or workload come back unchanged from plan.json and from plan.yaml. They do
  * not if the `parser` has a transform that cannot be inferred from its JSON `schema`.
  */
-export function survivesStoring(settings: Fields, parser: z.ZodType, schema: JsonSchema): boolean {
+export function survivesStoring(settings: SchemaNode, parser: z.ZodType, schema: JsonSchema): boolean {
   try {
     const { value } = standardize(fromStored(JSON.parse(JSON.stringify(settings)), schema), schema);
     return [value, withoutDefaults(value, schema)].every((each) => isDeepStrictEqual(parser.parse(each), settings));

@@ -3,7 +3,7 @@ import { Document, isCollection, isPair, visit, type YAMLMap, type YAMLSeq } fro
 import { withNames } from "../model/fault-names.ts";
 import type { Phase, Plan, PlannedFault } from "../model/plan.ts";
 import { standardize } from "./aliases.ts";
-import { type Fields, isFields, type JsonSchema, propertyOf } from "./json-schema.ts";
+import { isFields, type JsonSchema, propertyOf, type SchemaNode } from "./json-schema.ts";
 import { fromStoredPlan, withoutDefaults } from "./record.ts";
 import type { TargetSpecs } from "./target.ts";
 
@@ -39,7 +39,7 @@ export function planYaml(
     seed: seeded ? seed : undefined,
   };
   const { value } = standardize(fromStoredPlan(stored, schema, targets), schema);
-  const document = new Document(withoutEmptySections(withoutDefaults(value, schema) as Fields, schema));
+  const document = new Document(withoutEmptySections(withoutDefaults(value, schema) as SchemaNode, schema));
   visit(document, {
     Map(key, map) {
       if (key !== null) map.flow = !hasCollections(map) || JSON.stringify(map).length <= LINE_MAX;
@@ -63,7 +63,7 @@ function withoutDefaultTimes(
 }
 
 /** Omits `keys: {}` and the like. An empty workload stays: its default is null, which means off. */
-function withoutEmptySections(plan: Fields, schema: JsonSchema): Fields {
+function withoutEmptySections(plan: SchemaNode, schema: JsonSchema): SchemaNode {
   const isEmpty = ([key, field]: [string, unknown]): boolean =>
     isFields(field) && Object.keys(field).length === 0 && isFields(propertyOf(schema, key)?.default);
   return Object.fromEntries(Object.entries(plan).filter((entry) => !isEmpty(entry)));

@@ -25,7 +25,7 @@ import { isTargetPath } from "../targets/file/kind.ts";
 /** Random seeds have at most six digits, so that they are easy to copy. */
 const SEED_BOUND = 1_000_000;
 
-export interface LoadPlanOptions extends PlanOverrides {
+export interface PlanFileOptions extends PlanOverrides {
   /** A file with more thresholds. */
   readonly thresholdFile?: string | undefined;
   /** The kinds of target, fault, workload and check that the plan may name. Default: the built-in ones. */
@@ -50,7 +50,7 @@ export function randomSeed(): number {
  * Loads a plan from a file, from standard input ("-"), from a run folder, or by the name of a shipped plan, and applies
  * the overrides. Rejects with `PlanError`.
  */
-export async function loadPlanFile(argument: string, options: LoadPlanOptions = {}): Promise<LoadedPlan> {
+export async function loadPlanFile(argument: string, options: PlanFileOptions = {}): Promise<LoadedPlan> {
   const file = findPlan(argument);
   if (file === null) throw new PlanError(noSuchPlan(argument));
   const text = options.text ?? (await readInputFile(file));
@@ -64,7 +64,7 @@ export async function loadPlanText(
   text: string,
   name: string,
   folder: string,
-  options: LoadPlanOptions,
+  options: PlanFileOptions,
 ): Promise<LoadedPlan> {
   const { trust = false, thresholdFile } = options;
   const named = { paths: pluginsNamedIn(text, name), folder, source: name, trust };

@@ -6,12 +6,12 @@ import { parseDurationMs } from "../../base/duration.ts";
 import type { Phase, Plan } from "../model/plan.ts";
 import type { PlanFingerprint } from "../model/suite-run.ts";
 import {
-  type Fields,
   isDuration,
   isFields,
   itemsOf,
   type JsonSchema,
   propertyOf,
+  type SchemaNode,
   standardWord,
 } from "../plan/json-schema.ts";
 import { parsePlan } from "../plan/plan.ts";
@@ -37,7 +37,7 @@ const RELEASED_IDS = `
  */
 export function fingerprintOf(plan: Plan, kinds: PlanKinds): PlanFingerprint {
   const { json } = planSchemas(kinds);
-  const settings = changedSettings(fromStoredPlan(normalized(plan), json, kinds.targets), json) as Fields;
+  const settings = changedSettings(fromStoredPlan(normalized(plan), json, kinds.targets), json) as SchemaNode;
   const measured = Object.entries(settings).filter(([key]) => !UNMEASURED_KEYS.includes(key));
   const keys = Object.fromEntries(measured.map(([key, value]) => [key, hashOf(value)]));
   return { id: hashOf(keys), keys };

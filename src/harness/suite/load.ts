@@ -14,8 +14,8 @@ import { exitCodeOfError } from "../run/error.ts";
 import {
   findPlan,
   type LoadedPlan,
-  type LoadPlanOptions,
   loadPlanFile,
+  type PlanFileOptions,
   readInputFile,
   readThresholdFile,
 } from "../run/plan-file.ts";
@@ -26,7 +26,7 @@ import type { Suite } from "./suite.ts";
 import { withThresholds } from "./thresholds.ts";
 
 /** The command-line options that affect how a suite is loaded. */
-export interface LoadSuiteOptions extends Pick<LoadPlanOptions, "trust"> {
+export interface LoadSuiteOptions extends Pick<PlanFileOptions, "trust"> {
   readonly registry: Registry;
   readonly target?: readonly string[];
   readonly against?: string;

@@ -47,7 +47,7 @@ export interface SuitePlan {
   readonly name: string;
   /** The plan argument for `faultline run`: a file, or the name of a shipped plan. */
   readonly argument: string;
-  readonly scale: PlanScale;
+  readonly scale: ScaleFlags;
   /** The plan after scaling, as loaded for its first target. */
   readonly plan: Plan;
   /** What the plan measures on each target, which may decide the cluster's size. */
@@ -68,7 +68,7 @@ export interface SuitePlan {
 export type PlanSettings = Omit<SuitePlan, "registry">;
 
 /** Options that are passed on as flags: `budget` to `faultline compare`, the others to `faultline run`. */
-export interface PlanScale {
+export interface ScaleFlags {
   readonly rate?: number;
   readonly duration?: string;
   readonly members?: number;

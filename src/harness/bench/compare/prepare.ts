@@ -1,7 +1,7 @@
 /** Loads and validates the plans, limits and thresholds of a comparison, before anything is launched. */
 import { readThresholds } from "../../metrics/thresholds.ts";
 import { RunError } from "../../run/error.ts";
-import { type LoadPlanOptions, loadPlanFile, readThresholdFile } from "../../run/plan-file.ts";
+import { loadPlanFile, type PlanFileOptions, readThresholdFile } from "../../run/plan-file.ts";
 import { readLimits, withDefaultLimits } from "./limits.ts";
 import { comparedPhase, NO_COMPARED_PHASE, steadyPlan } from "./load.ts";
 import type { CompareOptions } from "./options.ts";
@@ -15,7 +15,7 @@ export interface ComparisonSources {
   readonly thresholds?: string;
 }
 
-type LoadOptions = Pick<LoadPlanOptions, "seed" | "registry" | "trust">;
+type LoadOptions = Pick<PlanFileOptions, "seed" | "registry" | "trust">;
 type ComparedPlan = Pick<CompareOptions, "plan" | "phase" | "registry">;
 
 /** The plan that supplies the load, and its measured phase. Rejects with `PlanError` or `RunError`. */

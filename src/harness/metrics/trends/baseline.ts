@@ -62,7 +62,7 @@ const DRIFT_MIN = 0.25;
 const LATEST_MAX = Math.max(ONSET_RUNS, ...DRIFTS.map(({ runs }) => runs));
 
 /** A confirmed regression that is neither fixed nor accepted. */
-export interface OpenRegression {
+export interface ConfirmedRegression {
   /** Index of the first regressed value, counting all added values from 0. */
   readonly since: number;
   /** `before` is the baseline and `after` the current level, in the metric's unit. */
@@ -91,7 +91,7 @@ interface Shift {
   readonly points: readonly Point[];
 }
 
-interface Episode extends Pick<OpenRegression, "since" | "driftRuns"> {
+interface Episode extends Pick<ConfirmedRegression, "since" | "driftRuns"> {
   readonly baseline: number;
   /** The highest cost at which the regression counts as fixed. */
   readonly fixedAt: number;
@@ -122,7 +122,7 @@ export class BaselineTracker {
   }
 
   /** The open regression; null if none is confirmed or the latest value is back at the baseline. */
-  get regression(): OpenRegression | null {
+  get regression(): ConfirmedRegression | null {
     const episode = this.#episode;
     if (episode === null || episode.fixed.length > 0) return null;
     const { since, driftRuns, baseline, worse } = episode;

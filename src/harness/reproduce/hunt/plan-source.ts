@@ -12,7 +12,7 @@ import { PlanError } from "../../plan/error.ts";
 import { parsePlan, planText } from "../../plan/plan.ts";
 import type { Registry } from "../../registry.ts";
 import { type Avoided, type RandomKinds, randomFaults, randomPlan } from "./random-plan.ts";
-import { randomFailpoint, sparesCertificates, type WrittenFault, type WrittenPlan } from "./server-setup.ts";
+import { type GeneratedFault, type GeneratedPlan, randomFailpoint, sparesCertificates } from "./server-setup.ts";
 import type { Reached } from "./states.ts";
 
 /** A random plan's name is this prefix followed by its seed. */
@@ -85,7 +85,7 @@ export class PlanGenerator {
     parent.variantsLeft--;
     this.#rank();
     const prng = namedPrng(seed, "variant");
-    const written: WrittenPlan = { faults: [], ...parse(planText(parent.plan, this.#registry)) };
+    const written: GeneratedPlan = { faults: [], ...parse(planText(parent.plan, this.#registry)) };
     const added = this.#randomFault(prng, parent.plan);
     if (added === undefined) return null;
     const trigger =
@@ -100,7 +100,7 @@ export class PlanGenerator {
     }
   }
 
-  #randomFault(prng: Prng, { members, peerTls = false }: Plan): WrittenFault | undefined {
+  #randomFault(prng: Prng, { members, peerTls = false }: Plan): GeneratedFault | undefined {
     if (prng.below(3) === 0 && this.#known.builds?.initial.capabilities.includes("failpoints"))
       return randomFailpoint(prng, members);
     return randomFaults(prng, this.#kinds.faults, members, this.#known).find(

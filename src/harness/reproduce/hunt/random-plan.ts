@@ -15,9 +15,9 @@ import type { Registry } from "../../registry.ts";
 import {
   FAULT_MS,
   FAULT_PHASE,
+  type GeneratedFault,
+  type GeneratedPlan,
   type OtherBuild,
-  type WrittenFault,
-  type WrittenPlan,
   withServerSetup,
 } from "./server-setup.ts";
 
@@ -139,7 +139,7 @@ const SHORT_LEASE_SECONDS = 2;
  * three or five members, and any mix of operations, workloads, watchers and faults. It names no checks, so every
  * applicable check runs.
  */
-export function generatePlan(prng: Prng, name: string, known: Avoided, kinds: RandomKinds): WrittenPlan {
+export function generatePlan(prng: Prng, name: string, known: Avoided, kinds: RandomKinds): GeneratedPlan {
   const withPercent = (percent: number): boolean => prng.below(100) < percent;
   const members = prng.pick([1, 1, 3, 3, 3, 5]);
   const watchersPerMember = prng.below(3);
@@ -273,7 +273,7 @@ export function randomFaults(
   kinds: readonly FaultKind[],
   members: number,
   { builds, faults = [] }: Avoided,
-): WrittenFault[] {
+): GeneratedFault[] {
   const chosen = Array.from({ length: 1 + prng.below(2) }, () => {
     const kind = prng.pick(kinds);
     const written = randomSettings(prng, kind);

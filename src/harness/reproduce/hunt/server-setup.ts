@@ -21,18 +21,18 @@ export const FAULT_MS = { min: 2000, max: 3000, latestStart: 2000 } as const;
 const RESTART_MS = 8000;
 
 /** A fault in plan-file syntax, under the name of its kind. */
-export interface WrittenFault {
+export interface GeneratedFault {
   readonly phase: string;
   readonly at?: string;
   readonly [key: string]: unknown;
 }
 
 /** The parts of a plan in plan-file syntax that are changed after it was generated. */
-export interface WrittenPlan {
+export interface GeneratedPlan {
   readonly name: string;
   readonly members: number;
   readonly phases: readonly { readonly name: string; readonly duration: string }[];
-  readonly faults: readonly WrittenFault[];
+  readonly faults: readonly GeneratedFault[];
   readonly peerTls?: boolean;
   readonly [key: string]: unknown;
 }
@@ -45,7 +45,12 @@ export interface OtherBuild {
 }
 
 /** Returns the plan with a random setup that `build`, and `other` if the plan upgrades to it, supports. */
-export function withServerSetup(plan: WrittenPlan, prng: Prng, build: ServerBuild, other?: OtherBuild): WrittenPlan {
+export function withServerSetup(
+  plan: GeneratedPlan,
+  prng: Prng,
+  build: ServerBuild,
+  other?: OtherBuild,
+): GeneratedPlan {
   const withPercent = (percent: number): boolean => prng.below(100) < percent;
   const isAlone = plan.faults.some((fault) => CORRUPT.name in fault);
   const upgrade = withPercent(40) && plan.members > 1 && !isAlone ? other : undefined;
@@ -67,12 +72,12 @@ export function withServerSetup(plan: WrittenPlan, prng: Prng, build: ServerBuil
 }
 
 /** Members write their self-signed certificates into the data directory, and Go etcd does not sync them. */
-export function sparesCertificates(fault: WrittenFault): boolean {
+export function sparesCertificates(fault: GeneratedFault): boolean {
   return !(POWER_LOSS.name in fault || DISK.name in fault);
 }
 
 /** A panic, or less often a sleep, at a point that a cluster of this size can reach. */
-export function randomFailpoint(prng: Prng, members: number): WrittenFault {
+export function randomFailpoint(prng: Prng, members: number): GeneratedFault {
   const point = prng.pick(POINT_NAMES.filter((each) => (FAILPOINT.minMembers?.({ point: each }) ?? 1) <= members));
   const sleep = prng.below(4) === 0 ? { sleep: prng.pick(["20ms", "1s"]) } : {};
   const times = { at: `${prng.below(FAULT_MS.latestStart)}ms`, duration: `${FAULT_MS.min}ms` };
@@ -80,7 +85,7 @@ export function randomFailpoint(prng: Prng, members: number): WrittenFault {
 }
 
 /** Makes the faults' phase a rolling upgrade, and delays the other faults until the cluster runs both versions. */
-function withUpgrade(plan: WrittenPlan, to: string, rollback: boolean): WrittenPlan {
+function withUpgrade(plan: GeneratedPlan, to: string, rollback: boolean): GeneratedPlan {
   const duration = `${RESTART_MS * plan.members * (rollback ? 2 : 1)}ms`;
   const delayed = plan.faults.map((fault) => ({
     ...fault,

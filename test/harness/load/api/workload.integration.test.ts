@@ -8,7 +8,7 @@ import { Recorder } from "../../../../src/harness/history/recorder.ts";
 import { readRecord } from "../../../../src/harness/history/records.ts";
 import { Keys } from "../../../../src/harness/load/keys.ts";
 import { API } from "../../../../src/harness/load/kinds/api.ts";
-import { type SharedContext, Workloads } from "../../../../src/harness/load/workloads.ts";
+import { type DriverContext, Workloads } from "../../../../src/harness/load/workloads.ts";
 import type { RunEvent } from "../../../../src/harness/model/events.ts";
 import { eventually, freePorts, ServerProcess } from "../../../support/etcd-server.ts";
 import { Cleanups } from "../../../support/owner.ts";
@@ -28,7 +28,7 @@ async function open(t: TestContext, prefix: string, callsMaxBytes?: number) {
   const recorder = new Recorder(names, undefined, callsMaxBytes);
   const [notes, interrupt, workloads] = [[] as string[], new AbortController(), new Workloads()];
   t.after(() => workloads.close());
-  const context: Partial<SharedContext> = {
+  const context: Partial<DriverContext> = {
     members: [{ name: "n1", address: { host: "127.0.0.1", port } }],
     network: nodeStreams,
     clock: nodeClock,
@@ -40,7 +40,7 @@ async function open(t: TestContext, prefix: string, callsMaxBytes?: number) {
     recorder,
     onEvent: (event: RunEvent) => notes.push(event.kind === "note" ? event.text : event.kind),
   };
-  await workloads.open({ api: API.settings.parse({ ratePerSecond: 2000 }) }, [API], () => context as SharedContext);
+  await workloads.open({ api: API.settings.parse({ ratePerSecond: 2000 }) }, [API], () => context as DriverContext);
   return { recorder, workloads, notes, interrupt };
 }
 

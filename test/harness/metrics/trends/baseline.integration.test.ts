@@ -1,11 +1,11 @@
 /** False alarms and detection rates of the regression test, on seeded histories with the noise of a shared host. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { BaselineTracker, type OpenRegression } from "../../../../src/harness/metrics/trends/baseline.ts";
+import { BaselineTracker, type ConfirmedRegression } from "../../../../src/harness/metrics/trends/baseline.ts";
 import { noisyHistory } from "./noise.ts";
 
 /** The open regression, if any, after each value. */
-function reported(values: readonly number[], better: "lower" | "higher" = "lower"): (OpenRegression | null)[] {
+function reported(values: readonly number[], better: "lower" | "higher" = "lower"): (ConfirmedRegression | null)[] {
   const tracker = new BaselineTracker(better);
   return values.map((value) => {
     tracker.add(value);
@@ -60,7 +60,7 @@ test("a regression stays open however long it lasts, and through a partial fix",
   const values = levels([5, 100], [200, 500], [5, 150], [1, 100]);
   const all = reported(values);
   assert.deepEqual([alarms(values).length, alarms(values)[0]], [203, 7]);
-  const { since, before, after } = all[206] as OpenRegression;
+  const { since, before, after } = all[206] as ConfirmedRegression;
   assert.deepEqual([since, Math.round(before), Math.round(after)], [5, 100, 150]);
 });
 
@@ -100,7 +100,7 @@ test("a drift of 1 % or 2 % per run is reported before it reaches 1.5 times, als
 
 test("a drift is measured from its start, stays open where it levels off, and closes when it is undone", () => {
   const drifting = Array.from({ length: 20 }, (_, i) => 100 * 1.02 ** i);
-  const { since, driftRuns, before, after } = reported(drifting).at(-1) as OpenRegression;
+  const { since, driftRuns, before, after } = reported(drifting).at(-1) as ConfirmedRegression;
   assert.deepEqual([since, driftRuns, Math.round(before), Math.round(after)], [1, 20, 100, 143]);
   assert.equal(alarms([...drifting, ...levels([50, 146], [5, 100])]).length, 51);
   const falling = drifting.map((value) => 1 / value);

@@ -10,7 +10,7 @@ import { planText } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { type AccessOptions, accessOf } from "../../../../src/harness/run/access.ts";
 import { refuseTargets } from "../../../../src/harness/run/extra-targets.ts";
-import { type LoadPlanOptions, loadPlanText } from "../../../../src/harness/run/plan-file.ts";
+import { loadPlanText, type PlanFileOptions } from "../../../../src/harness/run/plan-file.ts";
 import { loadSuite } from "../../../../src/harness/suite/load.ts";
 import { descriptionOf } from "../../../../src/harness/targets/file/kind.ts";
 
@@ -21,7 +21,7 @@ const file = join(folder, "store.yaml");
 writeFileSync(file, STORE);
 
 const PHASES = "phases: [{ name: s, open: { ratePerSecond: 1 }, duration: 1s, mix: { update: 1 } }]";
-const load = async (settings: string, options: LoadPlanOptions = {}) =>
+const load = async (settings: string, options: PlanFileOptions = {}) =>
   (await loadPlanText(`name: p\n${PHASES}\n${settings}`, "p.yaml", folder, options)).plan;
 
 test("a target file that only a plan names needs consent, and its path is relative to the plan", async () => {

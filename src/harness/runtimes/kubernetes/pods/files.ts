@@ -29,7 +29,7 @@ export async function sendFiles(
   await execInPod(namespace, pod, [...PROGRAM, "unpack", folder], { input, signal });
 }
 
-export interface FetchOptions {
+export interface TransferOptions {
   /** The limit on the sum of the files' sizes. Default: 16 GiB. */
   readonly bytesMax?: number;
   readonly signal?: AbortSignal | undefined;
@@ -44,7 +44,7 @@ export async function fetchFolder(
   pod: string,
   from: string,
   to: string,
-  { bytesMax = FETCH_MAX_BYTES, signal }: FetchOptions = {},
+  { bytesMax = FETCH_MAX_BYTES, signal }: TransferOptions = {},
 ): Promise<void> {
   const attempt = async (): Promise<void> => {
     makeDirectories(to);
