@@ -20,122 +20,143 @@ interface CommandEntry {
 }
 
 /**
- * The commands, in help order. Only the invoked command's module is imported, because importing all of them takes half
- * a second.
+ * The commands by task, in help order. Only the invoked command's module is imported, because importing all of them
+ * takes half a second.
  */
-const COMMANDS: readonly CommandEntry[] = [
-  {
-    usage: "run [options] [plan]",
-    description: "run a plan: launch a cluster, apply load and faults, check the history and write a report",
-    load: async () => (await import("./run/run.ts")).RUN,
-  },
-  {
-    usage: "fetch [options] <namespace>",
-    description: "fetch the results that a run has left in a Kubernetes cluster, and delete its namespace",
-    load: async () => (await import("./run/fetch.ts")).FETCH,
-  },
-  {
-    usage: "suite [options] [suite]",
-    description: "run a suite of plans on several targets, and track failures and regressions over time",
-    load: async () => (await import("./suite/suite.ts")).SUITE,
-  },
-  {
-    usage: "merge [options] <reports...>",
-    description: "merge the results of a sharded suite into one suite run",
-    load: async () => (await import("./suite/merge.ts")).MERGE,
-  },
-  {
-    usage: "compare [options] [a] [b]",
-    description: "check a build for regressions in CPU, latency, capacity and memory against a baseline",
-    load: async () => (await import("./compare/compare.ts")).COMPARE,
-  },
-  {
-    usage: "conformance [options]",
-    description: "test which calls and guarantees of etcd a store supports, and whether it is safe under Kubernetes",
-    load: async () => (await import("./conformance/conformance.ts")).CONFORMANCE,
-  },
-  {
-    usage: "validate [options] <file>",
-    description: "validate a plan or a suite without running it, and list its metrics",
-    load: async () => (await import("./validate.ts")).VALIDATE,
-  },
-  {
-    usage: "plans [options]",
-    description: "list the built-in plans",
-    load: async () => (await import("./plans.ts")).PLANS,
-  },
-  {
-    usage: "kinds [options]",
-    description: "list the targets, faults, workloads and checks that a plan can name",
-    load: async () => (await import("./kinds.ts")).KINDS,
-  },
-  {
-    usage: "check [options] <path>",
-    description: "rerun the checks on a run folder, or check a history from faultline, Jepsen, Porcupine or etcd",
-    load: async () => (await import("./check.ts")).CHECK,
-  },
-  {
-    usage: "report <folder> [run]",
-    description: "generate the HTML report of a run, a comparison of two runs, or a suite's trend dashboard",
-    load: async () => (await import("./report.ts")).REPORT,
-  },
-  {
-    usage: "hunt [options]",
-    description: "fuzz a target with random plans; group the failures and shrink one of each kind",
-    load: async () => (await import("./hunt.ts")).HUNT,
-  },
-  {
-    usage: "shrink [options] <run>",
-    description: "reduce a failing run's plan to a minimal one that still fails",
-    load: async () => (await import("./shrink.ts")).SHRINK,
-  },
-  {
-    usage: "fixed [options] <plan>",
-    description: "verify a fix: check that a plan fails on an old build and passes on a new one",
-    load: async () => (await import("./fixed.ts")).FIXED,
-  },
-  {
-    usage: "pack [options] <run>",
-    description: "export a run as one small file for a bug report: plan, findings, relevant operations and logs",
-    load: async () => (await import("./pack.ts")).PACK,
-  },
-  {
-    usage: "schema [options] <what>",
-    description: "print the JSON Schema of plan, suite or target files",
-    load: async () => (await import("./schema.ts")).SCHEMA,
-  },
-  {
-    usage: "sim [options]",
-    description: "run deterministic simulations of a cluster under faults, checking invariants and responses",
-    load: async () => (await import("./sim/sim.ts")).SIM,
-  },
-  {
-    usage: "bench <what>",
-    description: "run a benchmark: capacity (the highest sustainable rate), read-modes, http or disk",
-    load: async () => (await import("./bench/bench.ts")).BENCH,
-  },
-  {
-    usage: "doctor [options]",
-    description: "check this machine's requirements and optional tools; exits with 0 if the quickstart can run",
-    load: async () => (await import("./doctor/doctor.ts")).DOCTOR,
-  },
-  {
-    usage: "inspect [options] <data-dir>",
-    description: "print the WAL records and snapshots in an etcd-ts data directory (read-only)",
-    load: async () => (await import("./inspect/inspect.ts")).INSPECT,
-  },
-  {
-    usage: "up [options]",
-    description: "launch a local cluster and keep it running until Ctrl-C",
-    load: async () => (await import("./up/up.ts")).UP,
-  },
-  {
-    usage: "worker <folder>",
-    description: "do one shard's work in a pod of `--runtime kubernetes --parallel N`",
-    hidden: true,
-    load: async () => (await import("./worker.ts")).WORKER,
-  },
-];
+const COMMANDS: Readonly<Record<string, readonly CommandEntry[]>> = {
+  "Test a store:": [
+    {
+      usage: "run [options] [plan]",
+      description: "run a plan: launch a cluster, apply load and faults, check the history and write a report",
+      load: async () => (await import("./run/run.ts")).RUN,
+    },
+    {
+      usage: "conformance [options]",
+      description: "test which calls and guarantees of etcd a store supports, and whether it is safe under Kubernetes",
+      load: async () => (await import("./conformance/conformance.ts")).CONFORMANCE,
+    },
+    {
+      usage: "suite [options] [suite]",
+      description: "run a suite of plans on several targets, and track failures and regressions over time",
+      load: async () => (await import("./suite/suite.ts")).SUITE,
+    },
+    {
+      usage: "merge [options] <reports...>",
+      description: "merge the results of a sharded suite into one suite run",
+      load: async () => (await import("./suite/merge.ts")).MERGE,
+    },
+    {
+      usage: "fetch [options] <namespace>",
+      description: "fetch the results that a run has left in a Kubernetes cluster, and delete its namespace",
+      load: async () => (await import("./run/fetch.ts")).FETCH,
+    },
+  ],
+  "Measure performance:": [
+    {
+      usage: "bench <what>",
+      description: "run a benchmark: capacity (the highest sustainable rate), read-modes, http or disk",
+      load: async () => (await import("./bench/bench.ts")).BENCH,
+    },
+    {
+      usage: "compare [options] [a] [b]",
+      description: "check a build for regressions in CPU, latency, capacity and memory against a baseline",
+      load: async () => (await import("./compare/compare.ts")).COMPARE,
+    },
+  ],
+  "Find and reproduce bugs:": [
+    {
+      usage: "hunt [options]",
+      description: "fuzz a target with random plans; group the failures and shrink one of each kind",
+      load: async () => (await import("./hunt.ts")).HUNT,
+    },
+    {
+      usage: "shrink [options] <run>",
+      description: "reduce a failing run's plan to a minimal one that still fails",
+      load: async () => (await import("./shrink.ts")).SHRINK,
+    },
+    {
+      usage: "fixed [options] <plan>",
+      description: "verify a fix: check that a plan fails on an old build and passes on a new one",
+      load: async () => (await import("./fixed.ts")).FIXED,
+    },
+    {
+      usage: "pack [options] <run>",
+      description: "export a run as one small file for a bug report: plan, findings, relevant operations and logs",
+      load: async () => (await import("./pack.ts")).PACK,
+    },
+  ],
+  "Examine results:": [
+    {
+      usage: "check [options] <path>",
+      description: "rerun the checks on a run folder, or check a history from faultline, Jepsen, Porcupine or etcd",
+      load: async () => (await import("./check.ts")).CHECK,
+    },
+    {
+      usage: "report <folder> [run]",
+      description: "generate the HTML report of a run, a comparison of two runs, or a suite's trend dashboard",
+      load: async () => (await import("./report.ts")).REPORT,
+    },
+  ],
+  "Write plans:": [
+    {
+      usage: "plans [options]",
+      description: "list the built-in plans",
+      load: async () => (await import("./plans.ts")).PLANS,
+    },
+    {
+      usage: "kinds [options]",
+      description: "list the targets, faults, workloads and checks that a plan can name",
+      load: async () => (await import("./kinds.ts")).KINDS,
+    },
+    {
+      usage: "validate [options] <file>",
+      description: "validate a plan or a suite without running it, and list its metrics",
+      load: async () => (await import("./validate.ts")).VALIDATE,
+    },
+    {
+      usage: "schema [options] <what>",
+      description: "print the JSON Schema of plan, suite or target files",
+      load: async () => (await import("./schema.ts")).SCHEMA,
+    },
+  ],
+  "Work with etcd-ts and this machine:": [
+    {
+      usage: "up [options]",
+      description: "launch a local cluster and keep it running until Ctrl-C",
+      load: async () => (await import("./up/up.ts")).UP,
+    },
+    {
+      usage: "sim [options]",
+      description: "run deterministic simulations of a cluster under faults, checking invariants and responses",
+      load: async () => (await import("./sim/sim.ts")).SIM,
+    },
+    {
+      usage: "inspect [options] <data-dir>",
+      description: "print the WAL records and snapshots in an etcd-ts data directory (read-only)",
+      load: async () => (await import("./inspect/inspect.ts")).INSPECT,
+    },
+    {
+      usage: "doctor [options]",
+      description: "check this machine's requirements and optional tools; exits with 0 if the quickstart can run",
+      load: async () => (await import("./doctor/doctor.ts")).DOCTOR,
+    },
+    {
+      usage: "worker <folder>",
+      description: "do one shard's work in a pod of `--runtime kubernetes --parallel N`",
+      hidden: true,
+      load: async () => (await import("./worker.ts")).WORKER,
+    },
+  ],
+};
+
+const EXAMPLES = `
+Examples:
+  # partition the leader under load, check the history and write a report
+  faultline run quickstart
+  # run the same plan against a release of Go etcd
+  faultline run quickstart --target etcd@3.7.3
+  # try random plans for ten minutes, and shrink those that fail
+  faultline hunt --budget 10m`;
 
 /**
  * Runs one command and returns its exit code. Errors are also published to the requested outputs, such as `--junit`.
@@ -190,16 +211,18 @@ export async function programFor(argv: readonly string[], exit: (code: number) =
       "Benchmarking and chaos testing for etcd-v3 stores: load generation, fault injection and consistency checks.",
     )
     .version(faultlineVersion())
+    .addHelpText("after", EXAMPLES)
     .configureOutput({
       outputError: (text, write) =>
         write(`faultline: ${printable(text.replace(COMMANDER_PREFIX, "").trim().replaceAll("\n", " "))}\n`),
     })
     .exitOverride();
   const called = argv.find((word) => !word.startsWith("-") && word !== "help");
-  for (const { usage, description, hidden = false, load } of COMMANDS) {
-    if (usage.split(" ")[0] !== called) program.command(usage, { hidden });
-    else (await load())(program, exit);
-    program.commands.at(-1)?.description(description);
-  }
-  return program;
+  for (const [heading, entries] of Object.entries(COMMANDS))
+    for (const { usage, description, hidden = false, load } of entries) {
+      if (usage.split(" ")[0] !== called) program.command(usage, { hidden });
+      else (await load())(program, exit);
+      program.commands.at(-1)?.description(description).helpGroup(heading);
+    }
+  return program.commandsGroup("Get help:").helpCommand(true);
 }

@@ -4,7 +4,7 @@
  */
 
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
@@ -183,6 +183,13 @@ test("every command line in the docs uses commands and options that exist", asyn
   const shown = PAGES.flatMap(({ commands }) => commands);
   assert.ok(shown.length > 20);
   assert.deepEqual(await problemsOf(shown, commandProblem), []);
+});
+
+test("every example in the help uses commands and options that exist", async () => {
+  const lines = readFileSync("test/commands/golden/help.txt", "utf8").match(/^ {2}faultline .*/gm) ?? [];
+  const { commands } = readPage("help.txt", ["```", ...lines.map((line) => line.trim()), "```"].join("\n"));
+  assert.equal(commands.length, 6);
+  assert.deepEqual(await problemsOf(commands, commandProblem), []);
 });
 
 test("invalid examples are detected, both inline and in code blocks", async () => {

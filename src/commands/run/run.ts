@@ -83,7 +83,16 @@ const OPTIONS = {
 };
 type Options = Values<typeof OPTIONS>;
 
-export const RUN: Command = defineCommand({ name: "run", options: OPTIONS, run });
+const EXAMPLES = `
+Examples:
+  # scale a built-in plan, and fail if writes are too slow
+  faultline run steady --rate 2000 --threshold 'put.steady.p99 < 50ms'
+  # measure how often a plan fails on a release of Go etcd
+  faultline run quickstart --target etcd@3.7.3 --repeat 10
+  # send load to a cluster that is already running
+  faultline run steady --target endpoints=127.0.0.1:2379`;
+
+export const RUN: Command = defineCommand({ name: "run", options: OPTIONS, examples: EXAMPLES, run });
 
 async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise<CommandResult> {
   const target = options.target === undefined ? null : targetOf(options.target, options);

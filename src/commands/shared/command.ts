@@ -31,6 +31,8 @@ interface Definition<All extends Declarations> {
   /** Only for a subcommand: the table in program.ts describes the others without loading them. */
   readonly description?: string;
   readonly options: All;
+  /** Ends the help. */
+  readonly examples?: string;
   /** Resolves with what to publish, or with the exit code if nothing is left to print. */
   run(values: Values<All>, line: CommandLine<All>): Promise<CommandResult | Printout | number>;
 }
@@ -38,9 +40,11 @@ interface Definition<All extends Declarations> {
 /** The texts that were given for each option and argument. A switch has an empty one. */
 type Texts = Map<string, readonly string[]>;
 
-export function defineCommand<All extends Declarations>({ name, description, options, run }: Definition<All>): Command {
+export function defineCommand<All extends Declarations>(definition: Definition<All>): Command {
+  const { name, description = "", options, examples, run } = definition;
   return (parent, exit) => {
-    const command = parent.command(name).description(description ?? "");
+    const command = parent.command(name).description(description);
+    if (examples !== undefined) command.addHelpText("after", examples);
     const texts: Texts = new Map();
     for (const [key, one] of Object.entries(options)) {
       const { isPositional, placeholder = "", help, defaultText } = one.syntax;
