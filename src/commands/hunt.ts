@@ -1,6 +1,6 @@
 /** `faultline hunt`: its options and its output. */
 import { join } from "node:path";
-import { shellWord } from "../base/shell-word.ts";
+import { shellLine } from "../base/shell-word.ts";
 import { headlineOf, type Outcome } from "../harness/model/outcome.ts";
 import { readLaunchedTarget } from "../harness/plan/target.ts";
 import { huntInPods } from "../harness/reproduce/hunt/fan-out.ts";
@@ -107,7 +107,7 @@ function reproductionLines(
       ? ["hunt", ...choices, "--seed", plan.name.slice(PLAN_NAME_PREFIX.length), "--plans", "1"]
       : ["run", folder === "" ? savedPlanFile(out, plan) : folder];
   return [
-    `repeat   faultline ${[...args, ...line.words(PLUGIN_OPTIONS)].map(shellWord).join(" ")}`,
+    `repeat   ${shellLine("faultline", [...args, ...line.words(PLUGIN_OPTIONS)])}`,
     ...(folder === "" ? [] : [`first    ${folder}`]),
     ...(shrunk === null ? [] : [`shrunk   ${join(folder, SHRUNK_FILE)}`]),
   ];

@@ -2,7 +2,7 @@
 
 import { dirname } from "node:path";
 import { z } from "zod";
-import { shellWord } from "../base/shell-word.ts";
+import { shellLine } from "../base/shell-word.ts";
 import { HISTORY_FORMATS, type HistoryFormat } from "../harness/history/import/formats.ts";
 import { metricsOf } from "../harness/metrics/metrics.ts";
 import type { KubernetesOptions } from "../harness/model/kubernetes.ts";
@@ -143,7 +143,7 @@ export async function run(source: PlanSource | LoadedPlan, options: RunOptions =
       ...loaded,
       access,
       kubernetes: options.kubernetes,
-      command: (folder) => ["faultline", "run", folder, ...pluginFlags(loaded)].map(shellWord).join(" "),
+      command: (folder) => shellLine("faultline", ["run", folder, ...pluginFlags(loaded)]),
       label: options.label,
       reportsDir: options.out ?? "reports",
       keep: options.keep === true,

@@ -1,6 +1,6 @@
 /** Builds shell command lines that users can paste to run faultline again. */
 import { relative } from "node:path";
-import { shellWord } from "../../base/shell-word.ts";
+import { shellLine } from "../../base/shell-word.ts";
 
 /**
  * Returns how faultline was invoked, such as "node dist/src/main.js". In a pod of a fan-out, FAULTLINE_PROGRAM says how
@@ -9,10 +9,10 @@ import { shellWord } from "../../base/shell-word.ts";
 export function programText(): string {
   const { FAULTLINE_PROGRAM: outside } = process.env;
   if (outside !== undefined) return outside;
-  return ["node", relative(".", process.argv[1] ?? "")].map(shellWord).join(" ");
+  return shellLine("node", [relative(".", process.argv[1] ?? "")]);
 }
 
 /** Returns a shell-quoted command line that invokes faultline with the arguments `words`. */
 export function commandText(words: readonly string[]): string {
-  return [programText(), ...words.map(shellWord)].join(" ");
+  return shellLine(programText(), words);
 }

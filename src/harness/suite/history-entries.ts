@@ -1,4 +1,5 @@
 /** Turns a suite run's attempts into the entries that its history records, each with its evidence. */
+import { shellLine } from "../../base/shell-word.ts";
 import { buildText, isSameBuild } from "../model/build.ts";
 import { EXIT } from "../model/exit.ts";
 import { ABOUT_RUN, about, type Evidence, headlineOf, sourceName } from "../model/outcome.ts";
@@ -8,7 +9,7 @@ import { knownOf, knownText } from "./known.ts";
 import { medianMetrics } from "./metrics.ts";
 import { isTimed } from "./noise.ts";
 import { outcomeOfEntry } from "./outcome.ts";
-import { argumentsOf, commandLine, seedOf } from "./run-arguments.ts";
+import { argumentsOf, seedOf } from "./run-arguments.ts";
 import { detectedBug, type Job, jobsOf, MEASUREMENTS_MAX, trialsOf } from "./schedule.ts";
 import type { Suite } from "./suite.ts";
 import { trackedMetrics } from "./thresholds.ts";
@@ -167,7 +168,7 @@ function skipped(job: Job, { suite, seed: suiteSeed, shard, program, whyNotRun }
     outcome: "skipped",
     exitCode: EXIT.inconclusive,
     headline: `Not run: ${whyNotRun}`,
-    command: commandLine(program, argumentsOf(job, suite, seed)),
+    command: shellLine(program, argumentsOf(job, suite, seed)),
     report: null,
     broken: [],
     figures: [],

@@ -1,6 +1,5 @@
 /** The seed and the command line of each run of a suite. */
 import { namedPrng } from "../../base/named-prng.ts";
-import { shellWord } from "../../base/shell-word.ts";
 import { refersToBaseline } from "../metrics/thresholds.ts";
 import type { Shard } from "../model/suite-run.ts";
 import type { Attempt } from "./attempt.ts";
@@ -46,12 +45,4 @@ function subcommand(part: Job["part"], plan: string, target: string, against: st
   if (part === "compare") return ["compare", against, target, "--plan", plan];
   if (part === "upgrades") return ["run", plan, "--target", against, "--upgrade-to", target];
   return ["run", plan, "--target", target];
-}
-
-/**
- * Builds a command line for the user to paste. `program` is the command that starts faultline, such as "node
- * dist/src/main.js".
- */
-export function commandLine(program: string, args: readonly string[]): string {
-  return [program, ...args.map(shellWord)].join(" ");
 }

@@ -2,6 +2,7 @@
 
 import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { shellLine } from "../../base/shell-word.ts";
 import { RUN_FILES } from "../history/run-files.ts";
 import { appendSuiteRun, readSuiteHistory } from "../history/suite-history.ts";
 import { EXIT, SIGNAL_EXITS } from "../model/exit.ts";
@@ -18,7 +19,7 @@ import { withKnown } from "./known.ts";
 import { digestOf, type OpenSuiteRun, openSuiteRun, type SuiteRunOptions } from "./open.ts";
 import { type DecidedSuiteRun, decideSuiteRun, outcomeOfEntry, type UndecidedSuiteRun } from "./outcome.ts";
 import { compressData, pruneSuiteRuns } from "./retention.ts";
-import { argumentsOf, commandLine, seedOf } from "./run-arguments.ts";
+import { argumentsOf, seedOf } from "./run-arguments.ts";
 import { type Job, nextRun, progressText } from "./schedule.ts";
 import { shareOf } from "./shard.ts";
 import { type Part, SELF_CHECKS, type Suite, type SuitePlan } from "./suite.ts";
@@ -202,7 +203,7 @@ export class SuiteRunner {
     const seed = seedOf(this.#opened.header.seed, job, shard);
     const args = argumentsOf(job, suite, seed);
     const position = progressText(this.#share, this.#attempts, this.#series.leftMs);
-    const request = { job, seed, args, command: commandLine(program, args), folder: this.#folder, interruption };
+    const request = { job, seed, args, command: shellLine(program, args), folder: this.#folder, interruption };
     const label = `${position}: ${job.entry.name} on ${job.target}`;
     return resultOf(await this.#series.run(label, ({ status }) => run({ ...request, status })));
   }

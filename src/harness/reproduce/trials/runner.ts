@@ -1,7 +1,7 @@
 /** Runs plans in this process for `hunt`, `shrink` and `fixed`, which ask how often a plan fails. */
 import { existsSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { shellWord } from "../../../base/shell-word.ts";
+import { shellLine } from "../../../base/shell-word.ts";
 import { RUN_FILES, readEvents, readVerdict } from "../../history/run-files.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { EnvironmentError } from "../../model/exit.ts";
@@ -50,8 +50,7 @@ export class TrialRunner {
     const { series } = this;
     const { registry, reportsDir, pluginArguments = [] } = this.options;
     const plan = { ...planned, seed: series.nextSeed() };
-    const command = (folder: string): string =>
-      ["faultline", "run", folder, ...pluginArguments].map(shellWord).join(" ");
+    const command = (folder: string): string => shellLine("faultline", ["run", folder, ...pluginArguments]);
     const options = { plan, registry, command, reportsDir, recordsSnapshots: observe !== undefined };
     const { result, error } = await series.run(label, (progress) =>
       runPlan({ ...series.context, ...options, progress, keep: false, noPageOfPass: true }),

@@ -1,6 +1,6 @@
 /** The commands with which a reader follows up on an incident. */
 import { join } from "node:path";
-import { shellWord } from "../../../../base/shell-word.ts";
+import { shellLine } from "../../../../base/shell-word.ts";
 import { RUN_FILES } from "../../../history/run-files.ts";
 import { isExternal, type Plan } from "../../../model/plan.ts";
 import type { Incident } from "./incidents.ts";
@@ -14,12 +14,12 @@ export function commandsFor(
   const { plan, command, folder } = run;
   // Start faultline in the same way as the run was started.
   const program = /^(.+?) run /.exec(command)?.[1] ?? "faultline";
-  const line = (...words: string[]): string => [program, ...words.map(shellWord)].join(" ");
+  const line = (...words: string[]): string => shellLine(program, words);
   const rule = finding.rule !== undefined && check?.rules?.includes(finding.rule) ? ` (${finding.rule})` : "";
   const plugins = (plan.plugins ?? []).flatMap((file) => ["--plugin", file]);
   const shrink = line("shrink", folder, "--check", check === null ? "crash" : check.check + rule, ...plugins);
   const pattern = `"type":"operation","id":(${operations.join("|")}),`;
-  const records = ["zgrep", "-E", pattern, join(folder, RUN_FILES.history)].map(shellWord).join(" ");
+  const records = shellLine("zgrep", ["-E", pattern, join(folder, RUN_FILES.history)]);
   return [
     ["Repeat the run", command],
     ...(isExternal(plan.target) ? [] : [["Shrink it", shrink] as const]),

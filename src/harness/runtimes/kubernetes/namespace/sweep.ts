@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { readlinkSync } from "node:fs";
 import { hostname } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
-import { shellWord } from "../../../../base/shell-word.ts";
+import { shellLine } from "../../../../base/shell-word.ts";
 import { isRunning, processStart } from "../../../host/pid.ts";
 import type { KubernetesApi } from "../api/api.ts";
 import { type ApiObject, type List, type Metadata, type Pod, selecting } from "../api/objects.ts";
@@ -83,7 +83,7 @@ async function holdsResults(api: KubernetesApi, namespace: Metadata, signal: Abo
 export function fetchCommand({ client }: KubernetesApi, namespace: string): string {
   const { context, kubeconfig } = client.settings;
   const file = kubeconfig === undefined ? [] : ["--kubeconfig", kubeconfig];
-  return ["faultline", "fetch", namespace, "--kube-context", context, ...file].map(shellWord).join(" ");
+  return shellLine("faultline", ["fetch", namespace, "--kube-context", context, ...file]);
 }
 
 /** This process as the observer of namespaces, now. */
