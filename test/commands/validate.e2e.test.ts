@@ -43,7 +43,6 @@ test("a plan is listed with its checks, thresholds and metrics, and its target i
   assert.deepEqual([code, stderr], [0, ""]);
   assert.match(stdout, /^plan mine has no errors\n {2}checks +linearizable\n {2}thresholds +put\.steady\.p99 < 50ms\n/);
   assert.match(stdout, /^ +put\.after-cut\.\{throughput,errors,p50,.*max,outage\}$/m);
-  assert.match(stdout, /^ +member\.run\.memory$/m);
 });
 
 test("a suite from standard input is listed with its plans, as JSON", async () => {

@@ -13,6 +13,9 @@ import { RESULTS } from "./results.ts";
 const COMMAND_LINES: Readonly<Record<string, readonly string[]>> = {
   help: ["--help", "run --help"],
   validate: ["validate short", "validate short --json"],
+  plans: ["plans"],
+  kinds: ["kinds"],
+  check: ["check test/harness/checks/recorded/read-locally/history.jsonl.gz"],
   conformance: ["conformance --list --only delete"],
 };
 

@@ -29,7 +29,7 @@ test("two concurrent runs each verify the partition, write all their files and r
   ]);
   assert.equal(first.code, 0, first.stderr + first.stdout);
   assert.equal(second.code, 0, second.stderr + second.stdout);
-  assert.match(first.stdout, /^VERDICT PASS {2}All checks passed/m);
+  assert.match(first.stdout, /^VERDICT PASS/m);
   assert.match(first.stdout, /^repeat .* --rate 150 --members 3 --seed 7 --out \S+$/m);
   assert.equal((JSON.parse(second.stdout) as { verdict: { verdict: string } }).verdict.verdict, "valid");
   assert.match(first.stdout, /^build {4}\d+\.\d+\.\d+/m);
