@@ -90,7 +90,8 @@ const MODULES = [
 type Module = (typeof MODULES)[number];
 
 const ETCD_MODEL: readonly Module[] = ["src/etcd/model.ts", "src/etcd/errors.ts", "src/etcd/knobs.ts"];
-const CLUSTER: readonly Module[] = [
+/** Hosting has three layers: a runtime may import the cluster, and both may import the targets. */
+const HOSTING: readonly Module[] = [
   "src/harness/plan",
   "src/mutants/names.ts",
   "src/harness/host",
@@ -100,9 +101,6 @@ const CLUSTER: readonly Module[] = [
   "src/proto",
   "src/client",
   "src/harness/model",
-  "src/harness/cluster",
-  "src/harness/targets",
-  "src/harness/runtimes",
 ];
 /** What a feature that is built on runs may import. */
 const FEATURE: readonly Module[] = [
@@ -298,9 +296,9 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
   "src/harness/stats": ["src/base", "src/harness/model"],
   "src/harness/host": ["src/base", "src/env", "src/env/node", "src/harness/model"],
   "src/harness/plan": ["src/harness/host", "src/base", "src/harness/model", "src/harness/metrics"],
-  "src/harness/cluster": CLUSTER,
-  "src/harness/targets": CLUSTER,
-  "src/harness/runtimes": CLUSTER,
+  "src/harness/targets": HOSTING,
+  "src/harness/cluster": [...HOSTING, "src/harness/targets"],
+  "src/harness/runtimes": [...HOSTING, "src/harness/targets", "src/harness/cluster"],
   "src/harness/faults": [
     "src/harness/host",
     "src/toxiproxy",

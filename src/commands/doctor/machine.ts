@@ -2,7 +2,8 @@
 import { existsSync, mkdtempSync, realpathSync, rmSync } from "node:fs";
 import { availableParallelism, cpus, totalmem } from "node:os";
 import { dirname, join, resolve } from "node:path";
-import { reserveAddresses } from "../../harness/cluster/proxies.ts";
+import { reserveInstances } from "../../harness/cluster/roles/layout.ts";
+import { serverRole } from "../../harness/cluster/roles/server-role.ts";
 import { filesystemOf, measureSyncs } from "../../harness/host/environment.ts";
 import { Ports } from "../../harness/host/ports.ts";
 import { formatDuration } from "../../harness/model/format.ts";
@@ -126,7 +127,7 @@ async function checkPorts(): Promise<Prerequisite> {
   const ports = new Ports();
   const about = { name: "ports", needed: true, enables: "members and proxies on 127.0.0.1" };
   try {
-    await reserveAddresses(QUICKSTART_MEMBERS, ports);
+    await reserveInstances([serverRole({ members: QUICKSTART_MEMBERS })], ports);
     await ports.reserve();
     return { ...about, state: "ok", found: "enough free ports on 127.0.0.1", remedy: null, figures: {} };
   } catch (error) {

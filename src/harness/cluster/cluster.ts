@@ -157,10 +157,7 @@ export interface LaunchedCluster extends Cluster {
   /** Absent unless one of the plan's faults has `usesFailpoints`. */
   readonly failpoints?: MemberFailpoints | undefined;
   readonly spares: readonly SpareMember[];
-  /**
-   * For a target file: the processes of each role as a cluster of their own, by the role's name. This cluster is one of
-   * them.
-   */
+  /** The processes of each role as a cluster of their own, by the role's name. This cluster is one of them. */
   readonly roles?: ReadonlyMap<string, LaunchedCluster>;
   /** What precedes n1, n2 and so on in the members' names, such as "database-". Default: nothing. */
   readonly namePrefix?: string;

@@ -1,18 +1,21 @@
-/** The launched cluster: its roster, member configurations and listeners, and the order of launch and shutdown. */
-import { setTimeout as delay } from "node:timers/promises";
+/** The processes of one role as a cluster of their own, so that every fault works on every role unchanged. */
+import { assert } from "../../base/assert.ts";
 import { Prng } from "../../base/prng.ts";
 import { type ProcessUsage, processUsage } from "../host/pid.ts";
-import type { LogLevel, Plan } from "../model/plan.ts";
-import { formatFlags } from "../targets/command-line.ts";
-import type { BuildName, MemberFlags, ServerBuild } from "../targets/target.ts";
 import type { ClusterBuilds, ClusterMember, LaunchedCluster, MemberExit, SpareMember } from "./cluster.ts";
 import type { Logins } from "./credentials.ts";
-import type { DiskNeeds } from "./disk-faults.ts";
 import { enableAuth } from "./enable-auth.ts";
-import type { Driver, DriverEvents, DriverMember, MemberConfig } from "./host.ts";
+import { type Host, throwIfExited } from "./host.ts";
+import { Member } from "./member.ts";
+import { MemberHttp } from "./member-http.ts";
+import type { ClusterOptions } from "./options.ts";
 import { memberDataDir, memberLogFile } from "./paths.ts";
 import { ProbedCluster } from "./probed-cluster.ts";
+import { authority } from "./proxies.ts";
 import { waitUntilReady } from "./ready.ts";
+import { proxiesFor } from "./roles/layout.ts";
+import type { LaunchRole } from "./roles/role.ts";
+import { parseScrape, type Scrape } from "./scrape.ts";
 
 /** The time between SIGTERM and SIGKILL when members are stopped at the end of the run. */
 const STOP_GRACE_MS = 3000;
@@ -20,134 +23,96 @@ const STOP_GRACE_MS = 3000;
  * The time between SIGTERM and SIGKILL during the run. Go etcd waits several seconds for clients with an open watch.
  */
 const TERMINATE_GRACE_MS = 15_000;
-const HEAL_TIMEOUT_MS = 2000;
 
-/** The launch options that all runtimes share. */
-export interface ClusterOptions<Server> extends Pick<Plan, "env" | "peerTls"> {
-  readonly members: number;
-  /** The number of additional members that faults may add. Default: 0. */
-  readonly spares?: number;
-  /** The run folder, which gets logs/ and data/. */
-  readonly runDir: string;
-  readonly target: Server;
-  /**
-   * The targets that faults switch members to, keyed as the plan writes them. They must dial peers as `target` does.
-   */
-  readonly others?: ReadonlyMap<string, Server>;
-  readonly seed: number;
-  /** The members' log level. Default: info. */
-  readonly logLevel?: LogLevel;
-  readonly flags?: MemberFlags;
-  readonly disks?: DiskNeeds;
-  /** Whether members serve their failpoints. Default: false. */
-  readonly failpoints?: boolean;
-  /** If given, authentication is enabled with these users. */
-  readonly logins?: Logins | undefined;
-  /** Keeps the members' data in the run folder. */
-  readonly keepData: boolean;
-  /** Aborts the launch. It has no effect once the cluster is up. */
-  readonly signal?: AbortSignal;
+type ByMember = Readonly<Record<string, number | null>>;
+
+/** What the clusters of all roles share. */
+export interface ClusterOwner<H extends Host>
+  extends Required<Pick<LaunchedCluster, "roles" | "proxyVersion" | "stop" | "killAll">> {
+  readonly host: H;
 }
 
-/** What a member is started with, before it is turned into a `MemberConfig`. */
-interface MemberState<Server> {
-  readonly server: Server;
-  readonly generation: number;
-  readonly peerUrls: readonly string[];
-}
-
-/** Passes a driver's events on to the cluster's listeners. It is created before the driver and the cluster. */
-export class ClusterEvents implements DriverEvents {
-  readonly exitListeners: ((exit: MemberExit) => void)[] = [];
-  readonly startListeners: ((member: string, pid: number) => void)[] = [];
-  /** Once the cluster is shutting down, a helper's exit is no longer a crash. */
-  isStopping = false;
-
-  started(member: string, pid: number): void {
-    for (const listener of this.startListeners) listener(member, pid);
-  }
-
-  exited(exit: MemberExit): void {
-    for (const listener of this.exitListeners) listener(exit);
-  }
-
-  helperExited(name: string, exit: Pick<MemberExit, "code" | "signal">): void {
-    this.exited({ member: name, ...exit, planned: this.isStopping, crashed: !this.isStopping });
-  }
-}
-
-/** A `LaunchedCluster` on any driver. It owns the driver. */
-export class DrivenCluster<Server extends ServerBuild & BuildName, D extends Driver<Server>>
-  extends ProbedCluster
-  implements LaunchedCluster
-{
+export class RoleCluster<H extends Host> extends ProbedCluster implements LaunchedCluster {
   readonly launched: this = this;
-  readonly driver: D;
+  readonly host: H;
+  readonly roleName: string;
+  readonly namePrefix: string;
+  readonly linkedMembers: readonly string[];
   readonly proxyUrl: string;
   readonly builds: ClusterBuilds;
   readonly logins: Logins | undefined;
-  readonly disks: D["disks"];
+  readonly disks: H["disks"];
   readonly failpoints: LaunchedCluster["failpoints"];
   readonly spares: readonly SpareMember[];
-  /** Describes the proxy for the report. Empty until the proxy has started. */
-  proxyVersion = "";
-  readonly #options: ClusterOptions<Server>;
-  readonly #events: ClusterEvents;
+  readonly #role: LaunchRole;
+  readonly #options: ClusterOptions;
+  readonly #owner: ClusterOwner<H>;
   readonly #prng: Prng;
+  /** The initial members, and then the spares. */
+  readonly #all: readonly Member[];
   /** The names of the current members. */
   readonly #roster: Set<string>;
-  readonly #states: Map<string, MemberState<Server>>;
-  #stopping: Promise<void> | null = null;
 
-  /** `driver` must report to `events`. Nothing runs until `launch`. */
-  constructor(options: ClusterOptions<Server>, driver: D, events: ClusterEvents) {
+  constructor(role: LaunchRole, options: ClusterOptions, owner: ClusterOwner<H>) {
+    const { host } = owner;
     const prng = new Prng(options.seed);
-    const endpoints = driver.members.map(({ name, directClientEndpoint }) => [name, directClientEndpoint] as const);
+    const all = host.instances.filter((each) => each.role === role).map((each) => new Member(each, host, options));
+    const endpoints = all.map(({ name, directClientEndpoint }) => [name, directClientEndpoint] as const);
     super(new Map(endpoints), prng, { login: options.logins?.operator });
     const { target, others = new Map() } = options;
-    const initial = driver.members.slice(0, options.members);
-    const state = { server: target, generation: 0, peerUrls: initial.map(({ peerUrl }) => peerUrl) };
-    this.driver = driver;
-    this.proxyUrl = driver.proxyUrl;
-    this.builds = { initial: target, others, whyNoDiskFault: (fault) => driver.whyNoDiskFault(fault) };
+    const initial = role.described === undefined ? target : { ...target, role: role.described };
+    this.host = host;
+    this.roleName = role.name;
+    this.namePrefix = role.namePrefix;
+    this.linkedMembers = host.instances.filter((each) => role.links.includes(each.role.name)).map(({ name }) => name);
+    this.proxyUrl = host.proxyUrl;
+    this.builds = { initial, others, whyNoDiskFault: (fault) => host.whyNoDiskFault(fault) };
     this.logins = options.logins;
-    this.disks = driver.disks;
-    this.failpoints = driver.failpoints;
-    this.spares = driver.members
-      .slice(options.members)
+    this.disks = host.disks;
+    this.failpoints = host.failpoints;
+    this.spares = all
+      .filter(({ isSpare }) => isSpare)
       .map((spare) => ({ ...addressesOf(spare), peerUrl: spare.peerUrl }));
+    this.#role = role;
     this.#options = options;
-    this.#events = events;
+    this.#owner = owner;
     this.#prng = prng;
-    this.#roster = new Set(initial.map(({ name }) => name));
-    this.#states = new Map(driver.members.map(({ name }) => [name, state]));
+    this.#all = all;
+    this.#roster = new Set(all.filter(({ isSpare }) => !isSpare).map(({ name }) => name));
   }
 
-  /**
-   * Starts the proxy and the initial members, and waits until the cluster serves through the proxies. If it rejects,
-   * usually with `LaunchError` or the signal's reason, nothing is left running.
-   */
-  async launch(): Promise<this> {
-    const { driver } = this;
-    const { logins } = this.#options;
-    try {
-      this.proxyVersion = await driver.start(new Map([...this.#roster].map((name) => [name, this.#configOf(name)])));
-      await this.waitUntilReady(this.#prng);
-      if (logins !== undefined) await enableAuth(this, logins, this.#prng);
-      return this;
-    } catch (error) {
-      if (driver.discard !== undefined) {
-        this.#abandonMembers();
-        this.closeProbes();
-        this.#stopping = driver.discard();
-      }
-      await this.stop();
-      throw error;
+  /** Peers need each other to become ready. Other processes start one by one, as the first may create a schema. */
+  async startMembers(): Promise<void> {
+    const role = this.#role;
+    for (const group of role.hasPeers || role.hasLeader ? [this.#all] : this.#all.map((member) => [member])) {
+      for (const member of group) await member.prepare();
+      const initial = group.filter(({ isSpare }) => !isSpare);
+      await Promise.all(initial.map((member) => member.restart()));
+      for (const member of initial) await role.waitUntilUp?.(member);
     }
   }
 
+  /** Waits for the first election, if the role has a leader, and enables authentication. */
+  async waitUntilServing(): Promise<void> {
+    const { host } = this;
+    const { signal, logins } = this.#options;
+    const watch = { logTail: (name: string) => host.logTail(name), throwIfExited: () => throwIfExited(host) };
+    if (this.#role.hasLeader) await waitUntilReady({ cluster: this, prng: this.#prng, signal, ...watch });
+    if (logins !== undefined) await enableAuth(this, logins, this.#prng);
+  }
+
+  async stopMembers(): Promise<void> {
+    await Promise.allSettled(this.#all.map(({ supervisor }) => supervisor.stop(STOP_GRACE_MS)));
+    this.closeProbes();
+  }
+
+  /** Gives up the members without waiting, for the host to end them. */
+  abandonMembers(): void {
+    for (const { supervisor } of this.#all) supervisor.abandon();
+  }
+
   get members(): readonly ClusterMember[] {
-    return this.driver.members
+    return this.#all
       .filter(({ name }) => this.#roster.has(name))
       .map((member) => ({
         ...addressesOf(member),
@@ -157,8 +122,47 @@ export class DrivenCluster<Server extends ServerBuild & BuildName, D extends Dri
       }));
   }
 
+  get roles(): ReadonlyMap<string, LaunchedCluster> {
+    return this.#owner.roles;
+  }
+
+  get proxyVersion(): string {
+    return this.#owner.proxyVersion;
+  }
+
   get helperPids(): readonly number[] | undefined {
-    return this.driver.helperPids;
+    return this.host.helperPids;
+  }
+
+  proxiesFor(proxy: string): readonly string[] {
+    return proxiesFor(proxy, this.host.instances);
+  }
+
+  /** A proxy passes on the Status of the member behind it, so only the role can say whether it has a leader. */
+  override async leader(): ReturnType<LaunchedCluster["leader"]> {
+    return this.#role.hasLeader ? await super.leader() : null;
+  }
+
+  override async appliedIndexes(): Promise<ByMember> {
+    return this.#role.hasLeader ? await super.appliedIndexes() : this.#unknown();
+  }
+
+  override async revisions(): Promise<ByMember> {
+    return this.#role.hasApi ? await super.revisions() : this.#unknown();
+  }
+
+  override async servesLinearizable(member: string, timeoutMs: number): Promise<boolean> {
+    if (this.#role.hasApi) return await super.servesLinearizable(member, timeoutMs);
+    return (await this.#role.responds?.(this.#member(member), timeoutMs)) ?? false;
+  }
+
+  override async scrape(member: string, timeoutMs: number, signal?: AbortSignal): Promise<Scrape | null> {
+    const { instance } = this.#member(member);
+    const metrics = this.#role.metricsAt?.(instance);
+    if (metrics === undefined) return await super.scrape(member, timeoutMs, signal);
+    const http = new MemberHttp(`http://${authority(instance.host, metrics.port)}`, {});
+    const response = await http.get(metrics.path, timeoutMs, signal).finally(() => http.close());
+    return response?.status === 200 ? parseScrape(response.body.toString("latin1")) : null;
   }
 
   processUsage(member: string): ProcessUsage | null {
@@ -167,11 +171,11 @@ export class DrivenCluster<Server extends ServerBuild & BuildName, D extends Dri
   }
 
   onExit(listener: (exit: MemberExit) => void): void {
-    this.#events.exitListeners.push(listener);
+    this.host.events.exitListeners.push(listener);
   }
 
   onStart(listener: (member: string, pid: number) => void): void {
-    this.#events.startListeners.push(listener);
+    this.host.events.startListeners.push(listener);
   }
 
   logFile(member: string): string {
@@ -205,17 +209,19 @@ export class DrivenCluster<Server extends ServerBuild & BuildName, D extends Dri
   async setTarget(member: string, target: string | null): Promise<string> {
     const server = target === null ? this.#options.target : this.#options.others?.get(target);
     if (server === undefined) throw new Error(`the cluster was launched without ${target}`);
-    await this.#reconfigure(member, () => ({ server }));
+    this.#member(member).server = server;
     return server.label;
   }
 
   async prepareToJoin(member: string, peerUrls: readonly string[]): Promise<void> {
-    await this.#reconfigure(member, ({ generation }) => ({ generation: generation + 1, peerUrls }));
+    await this.#member(member).prepareToJoin(peerUrls);
     this.#roster.add(member);
   }
 
-  async restart(member: string): Promise<void> {
-    await this.#member(member).restart();
+  async restart(name: string): Promise<void> {
+    const member = this.#member(name);
+    assert(!member.isSpare || member.joins !== null, "a spare is prepared to join before it is started", { name });
+    await member.restart();
   }
 
   async pause(member: string): Promise<void> {
@@ -231,62 +237,19 @@ export class DrivenCluster<Server extends ServerBuild & BuildName, D extends Dri
   }
 
   stop(): Promise<void> {
-    this.#stopping ??= this.#stop();
-    return this.#stopping;
+    return this.#owner.stop();
   }
 
   killAll(): void {
-    this.#abandonMembers();
-    this.driver.killAll();
+    this.#owner.killAll();
   }
 
-  protected async waitUntilReady(prng: Prng): Promise<void> {
-    const { signal } = this.#options;
-    await waitUntilReady({ cluster: this, prng, signal, logTail: (name) => this.driver.logTail(name) });
+  #unknown(): ByMember {
+    return Object.fromEntries(this.members.map(({ name }) => [name, null]));
   }
 
-  async #stop(): Promise<void> {
-    this.#events.isStopping = true;
-    // A proxy that hangs must not keep the members alive. Stopping the proxy ends the request.
-    const healed = this.driver.control.reset().catch(() => undefined);
-    await Promise.race([healed, delay(HEAL_TIMEOUT_MS, undefined, { ref: false })]);
-    await Promise.allSettled(this.driver.members.map(({ supervisor }) => supervisor.stop(STOP_GRACE_MS)));
-    this.closeProbes();
-    await this.driver.close();
-  }
-
-  #abandonMembers(): void {
-    this.#events.isStopping = true;
-    for (const { supervisor } of this.driver.members) supervisor.abandon();
-  }
-
-  async #reconfigure(
-    name: string,
-    change: (state: MemberState<Server>) => Partial<MemberState<Server>>,
-  ): Promise<void> {
-    const member = this.#member(name);
-    const state = this.#states.get(name) as MemberState<Server>;
-    this.#states.set(name, { ...state, ...change(state) });
-    await member.configure(this.#configOf(name));
-  }
-
-  #configOf(name: string): MemberConfig<Server> {
-    const { logLevel = "info", flags = {}, env = {} } = this.#options;
-    const { server, generation, peerUrls } = this.#states.get(name) as MemberState<Server>;
-    const peers = this.driver.members.filter(({ peerUrl }) => peerUrls.includes(peerUrl));
-    const settings = {
-      name,
-      initialCluster: new Map(peers.map((peer) => [peer.name, peer.peerUrl])),
-      initialClusterState: generation === 0 ? "new" : "existing",
-      logLevel,
-      extraFlags: formatFlags(server, flags),
-    } as const;
-    const environment = Object.fromEntries(Object.entries(env).map(([key, value]) => [key, String(value)]));
-    return { server, generation, settings, environment };
-  }
-
-  #member(name: string): DriverMember<Server> {
-    const member = this.driver.members.find((each) => each.name === name);
+  #member(name: string): Member {
+    const member = this.#all.find((each) => each.name === name);
     if (member === undefined) throw new Error(`the cluster has no member ${name}`);
     return member;
   }

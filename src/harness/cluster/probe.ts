@@ -7,6 +7,7 @@ import { compare, op } from "../../client/txn.ts";
 import type { TlsOptions } from "../../env/node/streams-tls.ts";
 import type { HashKVResponse, TxnRequest } from "../../proto/gen/etcdserverpb.ts";
 import type { Profile } from "../model/store-traits.ts";
+import type { MemberStatus } from "../targets/target.ts";
 import { clientOf } from "./client.ts";
 import { MemberHttp } from "./member-http.ts";
 import { parseScrape, SCRAPE_PATH, type Scrape } from "./scrape.ts";
@@ -27,18 +28,6 @@ export function noOpTxn(bytes: number): Partial<TxnRequest> {
   const { key } = PROBE_READ;
   const put = op.put({ key, value: new Uint8Array(bytes) });
   return { compare: [compare(key, { modRevision: 1 })], success: [put], failure: [op.range({ key })] };
-}
-
-export interface MemberStatus {
-  readonly memberId: bigint;
-  /** The leader's member ID; 0n if the member knows no leader. */
-  readonly leaderId: bigint;
-  readonly term: number;
-  readonly revision: number;
-  /** The applied Raft index. */
-  readonly applied: number;
-  /** The server version that the member reports, such as "3.7.3". */
-  readonly version: string;
 }
 
 export interface ProbeOptions {

@@ -1,7 +1,8 @@
 /** The queries of `Cluster`, which are the same for launched and external clusters. */
 import type { Prng } from "../../base/prng.ts";
+import type { MemberStatus } from "../targets/target.ts";
 import type { HttpResponse } from "./member-http.ts";
-import { MemberProbe, type MemberStatus, type ProbeOptions } from "./probe.ts";
+import { MemberProbe, type ProbeOptions } from "./probe.ts";
 import type { Scrape } from "./scrape.ts";
 
 type ByMember<T> = Readonly<Record<string, T>>;
@@ -54,7 +55,7 @@ export abstract class ProbedCluster {
     return this.probeOf(member).http.get(path, timeoutMs, signal);
   }
 
-  protected closeProbes(): void {
+  closeProbes(): void {
     for (const probe of this.#probes.values()) probe.close();
   }
 

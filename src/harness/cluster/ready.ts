@@ -10,24 +10,20 @@ const READY_TIMEOUT_MS = 30_000;
 const NOT_READY = `was not ready within ${READY_TIMEOUT_MS / 1000} s`;
 
 export interface ReadyOptions {
-  readonly cluster: Pick<LaunchedCluster, "members" | "builds" | "leader" | "onExit">;
+  readonly cluster: Pick<LaunchedCluster, "members" | "builds" | "leader">;
   readonly prng: Prng;
   readonly signal: AbortSignal | undefined;
   /** Returns the path and the last lines of a member's or a helper's log, for an error message. */
-  readonly logTail: (name: string) => string | Promise<string>;
+  readonly logTail: (name: string) => Promise<string>;
+  /** Rejects with `LaunchError` if a process has exited. */
+  readonly throwIfExited: () => Promise<void>;
 }
 
 /**
  * Waits until the target's `isReady` accepts the members' statuses, read through their proxies. Rejects with
  * `LaunchError` if a process exits or time runs out, or with the signal's reason.
  */
-export async function waitUntilReady({ cluster, prng, signal, logTail }: ReadyOptions): Promise<void> {
-  const failure = async (name: string, what: string): Promise<LaunchError> =>
-    new LaunchError(`${name} ${what}; ${await logTail(name)}`);
-  let ended: { readonly name: string; readonly what: string } | null = null;
-  cluster.onExit((exit) => {
-    ended ??= { name: exit.member, what: exitText(exit) };
-  });
+export async function waitUntilReady({ cluster, prng, signal, logTail, throwIfExited }: ReadyOptions): Promise<void> {
   const probes = cluster.members.map(({ name, clientEndpoint }) => ({
     name,
     probe: new MemberProbe(clientEndpoint, prng.fork()),
@@ -37,7 +33,7 @@ export async function waitUntilReady({ cluster, prng, signal, logTail }: ReadyOp
     const responses = await Promise.all(
       probes.map(async ({ name, probe }) => ({ name, status: await probe.status() })),
     );
-    if (ended !== null) throw await failure(ended.name, ended.what);
+    await throwIfExited();
     unready = (responses.find(({ status }) => status === null || status.leaderId === 0n) ?? responses[0])?.name ?? "";
     const statuses = responses.map(({ status }) => status);
     if (!cluster.builds.initial.isReady(statuses)) return false;
@@ -45,7 +41,8 @@ export async function waitUntilReady({ cluster, prng, signal, logTail }: ReadyOp
     return !statuses.some((status) => status?.leaderId) || (await cluster.leader()) !== null;
   };
   try {
-    if (!(await pollStartup(isReady, signal))) throw await failure(unready, NOT_READY);
+    if (!(await pollStartup(isReady, signal)))
+      throw new LaunchError(`${unready} ${NOT_READY}; ${await logTail(unready)}`);
   } finally {
     for (const { probe } of probes) probe.close();
   }

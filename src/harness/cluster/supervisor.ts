@@ -1,74 +1,104 @@
-/** Supervises one member whose process is not a child of the harness: in a container, or in a pod. */
+/** Supervises one member in any runtime: orders the operations on it, classifies its exits, and restarts it. */
 import type { Clock, Timer } from "../../env/clock.ts";
 import type { ProcessExit } from "../host/managed-process.ts";
 import { CrashReasons, foundNoCluster } from "../targets/crash-signature.ts";
 import type { MemberExit } from "./cluster.ts";
-import { isCrash, type MemberSupervisor, RESTART_DELAY_MS } from "./host.ts";
 
+/** The delay before a member is restarted after an exit that was neither planned nor a crash. */
+export const RESTART_DELAY_MS = 1000;
 const EXIT_EVENT_TIMEOUT_MS = 10_000;
-const LOG_FLUSH_TIMEOUT_MS = 1000;
 
-/** The requests that act on the member. A request to end, pause or resume it succeeds if it has already exited. */
-export interface RemoteProcess {
-  start(): Promise<unknown>;
-  /** Discards what `start` would reuse, but not the data. Default: there is nothing to discard. */
-  remove?(): Promise<unknown>;
+/** Signals that a process raises on itself. Any other comes from outside, including the OOM killer's SIGKILL. */
+const CRASH_SIGNALS: ReadonlySet<NodeJS.Signals> = new Set([
+  "SIGABRT",
+  "SIGSEGV",
+  "SIGBUS",
+  "SIGILL",
+  "SIGFPE",
+  "SIGTRAP",
+  "SIGSYS",
+]);
+/** Exit codes of a graceful shutdown: 0, or the shell's codes for SIGINT and SIGTERM. */
+const GRACEFUL_CODES: ReadonlySet<number> = new Set([0, 128 + 2, 128 + 15]);
+
+export function isCrash({ code, signal }: ProcessExit): boolean {
+  if (signal !== null) return CRASH_SIGNALS.has(signal);
+  return code === null || !GRACEFUL_CODES.has(code);
+}
+
+/** What a process is started with. */
+export interface Command {
+  readonly argv: readonly string[];
+  /** Added to the variables that the process inherits. */
+  readonly environment: Readonly<Record<string, string>>;
+  /** The image that has the program, for containers and pods. */
+  readonly image?: string | undefined;
+}
+
+/**
+ * A member's process across its restarts: a child of the harness, a container, or the child of a pod's agent. A request
+ * to end, pause or resume it succeeds if it has already exited, and one to end it also if it is paused.
+ */
+export interface ProcessHandle {
+  /** The local copy of the log. */
+  readonly logFile: string;
+  /** Called once, first. The handle reports each exit to `supervisor.exited`. */
+  attach(supervisor: Supervisor): void;
+  start(command: Command): Promise<void>;
+  /** The process ID where the member runs. Null if it has exited. */
+  pid(): Promise<number | null>;
+  /** Whether `pid` names the member on this host too. Default: it does not. */
+  isLocal?(pid: number): boolean;
   kill(): Promise<unknown>;
   /** Sends the stop signal, and SIGKILL after `graceMs`. */
   stop(graceMs: number): Promise<unknown>;
   pause(): Promise<unknown>;
   resume(): Promise<unknown>;
   isPaused(): Promise<boolean>;
-  /** Whether the last exit was a kill for exceeding the memory limit. */
-  ranOutOfMemory(): Promise<boolean>;
-  /** The process ID where the member runs. Null if it has exited. */
-  pid(): Promise<number | null>;
-  /** Whether `pid` names the member on this host too. Default: it does not. */
-  isLocal?(pid: number): boolean;
+  /** Waits briefly until `logFile` is complete up to the last exit. Default: it is complete when that is reported. */
+  flushLog?(): Promise<void>;
+  /** Whether the last exit was a kill for exceeding the memory limit. Must not reject. Default: there is no limit. */
+  ranOutOfMemory?(): Promise<boolean>;
 }
 
-/** The local copy of the member's log. */
-export interface RemoteLog {
-  readonly path: string;
-  /** Called after each start and each exit. */
-  follow(): void;
-  /** Resolves when the file is complete up to the member's exit. */
-  readonly ended: Promise<void>;
-}
-
-export interface RemoteSupervisorOptions {
+interface SupervisorOptions {
   readonly member: string;
-  readonly process: RemoteProcess;
-  readonly log: RemoteLog;
+  readonly process: ProcessHandle;
+  /** Called at each start. */
+  readonly command: () => Command;
   readonly clock: Clock;
+  /** Gets the crash signature at each exit, and returns true if a fault armed that panic. The exit is then planned. */
+  readonly acceptPanic?: ((signature: string | null) => boolean) | undefined;
   readonly started: (pid: number) => void;
   readonly exited: (exit: MemberExit) => void;
 }
 
 /**
- * The remote counterpart of `Supervisor`: restarts the member after a second if it was killed from outside, and
- * leaves it down after a crash. Operations run in the order in which they are called.
+ * Restarts the member after a second if it was killed from outside or found no cluster to join, and leaves it down
+ * after a crash. Operations run in the order in which they are called.
  */
-export class RemoteSupervisor implements MemberSupervisor {
-  readonly #options: RemoteSupervisorOptions;
+export class Supervisor {
+  /** While true, a crash counts as planned. See `LaunchedCluster.allowCrash`. */
+  crashAllowed = false;
+  /** While true, a clean exit counts as planned. See `LaunchedCluster.expectRemoval`. */
+  removalExpected = false;
+  readonly #options: SupervisorOptions;
   readonly #reasons = new CrashReasons();
   #pid: number | null = null;
   #up = false;
-  #paused = false;
   /** The harness has requested the next exit. */
   #exitRequested = false;
   #stopped = false;
   #crashed = false;
-  crashAllowed = false;
-  removalExpected = false;
   #restart: Timer | null = null;
-  /** Creates the container at the next start. Null if the existing container is to be started. */
-  #next: (() => Promise<unknown>) | null = null;
   #queue: Promise<unknown> = Promise.resolve();
-  #onDeath: () => void = () => undefined;
+  /** Resolves once the last exit has been reported. Operations wait for it, so that no restart undoes them. */
+  #reported: Promise<void> = Promise.resolve();
+  #onDown: () => void = () => undefined;
 
-  constructor(options: RemoteSupervisorOptions) {
+  constructor(options: SupervisorOptions) {
     this.#options = options;
+    options.process.attach(this);
   }
 
   /** The process ID where the member runs. Null while the member is down. */
@@ -76,189 +106,147 @@ export class RemoteSupervisor implements MemberSupervisor {
     return this.#pid;
   }
 
+  /** The same, but also null if the process is not on this host, as with a remote container engine. */
   get localPid(): number | null {
     return this.#pid !== null && this.#options.process.isLocal?.(this.#pid) === true ? this.#pid : null;
   }
 
+  /** The member has crashed since its last start, and stays down. */
   get hasCrashed(): boolean {
     return this.#crashed;
   }
 
-  /** Runs `start`, which starts the member for the first time. Rejects if that fails. */
-  async startFirst(start: () => Promise<void>): Promise<void> {
-    await this.#enqueue(() => this.#begin(start));
-  }
-
-  /** Starts the member. Has no effect while the member runs, or after `stop`. */
+  /** Starts the member, and rejects if that fails. Has no effect while the member runs, or after `stop`. */
   async start(): Promise<void> {
+    const { process, command, started } = this.#options;
     this.#cancelRestart();
     await this.#enqueue(async () => {
+      this.#cancelRestart();
       if (this.#up || this.#stopped) return;
-      await this.#begin(this.#next ?? (() => this.#options.process.start()));
-      this.#next = null;
+      this.#exitRequested = false;
+      this.#crashed = false;
+      this.#up = true;
+      try {
+        await process.start(command());
+      } catch (error) {
+        this.#up = false;
+        throw error;
+      }
+      const pid = await process.pid();
+      // The member may have exited meanwhile.
+      if (!this.#up || pid === null) return;
+      this.#pid = pid;
+      started(pid);
     });
   }
 
-  /** Removes a stopped member's container. At the next start, `make` creates and starts a new one. */
-  async replace(make: () => Promise<void>): Promise<void> {
-    await this.#enqueue(async () => {
-      await this.#remove();
-      this.#next = async () => {
-        // A container from an earlier failed start would block the name.
-        await this.#options.process.remove?.();
-        await make();
-      };
-    });
-  }
-
-  /** Removes a stopped member's container. It starts again only after `replace`. */
-  async remove(): Promise<void> {
-    await this.#enqueue(() => this.#remove());
-  }
-
+  /** Sends SIGKILL. The member stays down until it is started. */
   async kill(): Promise<void> {
-    this.#cancelRestart();
-    await this.#enqueue(() => this.#end(() => this.#options.process.kill()));
+    await this.#end(() => this.#options.process.kill());
   }
 
+  /** Sends the stop signal, and SIGKILL after `graceMs`. The member stays down until it is started. */
   async terminate(graceMs: number): Promise<void> {
-    this.#cancelRestart();
-    await this.#enqueue(() => this.#end(() => this.#options.process.stop(graceMs)));
+    await this.#end(() => this.#options.process.stop(graceMs));
   }
 
+  /** Like `terminate`, but the member cannot be started again. */
   async stop(graceMs: number): Promise<void> {
     this.abandon();
     await this.terminate(graceMs);
   }
 
+  /** Prevents any further start, without waiting. */
+  abandon(): void {
+    this.#stopped = true;
+    this.#cancelRestart();
+  }
+
   async pause(): Promise<void> {
-    await this.#enqueue(async () => {
-      if (!this.#up || this.#paused) return;
-      await this.#options.process.pause();
-      this.#paused = true;
-    });
+    await this.#enqueue(async () => this.#up && (await this.#options.process.pause()));
   }
 
   async resume(): Promise<void> {
-    await this.#enqueue(() => this.#unpause());
+    await this.#enqueue(async () => this.#up && (await this.#options.process.resume()));
   }
 
   async isPaused(): Promise<boolean> {
     return await this.#options.process.isPaused();
   }
 
-  abandon(): void {
-    this.#stopped = true;
-    this.#cancelRestart();
-  }
-
-  /** Call when the member has exited, for whatever reason. */
+  /** For the handle: the process has exited, for whatever reason. */
   exited(exit: ProcessExit): void {
     if (!this.#up) return;
-    const { log } = this.#options;
+    this.#markDown();
+    this.#reported = new Promise((resolve) => void this.#report(exit).finally(resolve));
+  }
+
+  /** For the handle: the process is out of reach for good, which is not its fault. No exit is reported. */
+  lost(): void {
+    this.abandon();
+    this.#markDown();
+  }
+
+  #markDown(): void {
     this.#up = false;
-    this.#paused = false;
     this.#pid = null;
-    this.#onDeath();
-    // Fetch the last lines, even if the container exited before its log was followed.
-    log.follow();
-    // Every exit after `stop` is planned. Before that, a crash is planned only while it is allowed.
-    const planned = this.#stopped || (isCrash(exit) ? this.crashAllowed : this.#exitRequested || this.removalExpected);
-    if (planned) this.#ended(exit, true, false);
-    // Handle the exit in the operation queue, so that an operation requested meanwhile runs afterwards and is not
-    // undone by the automatic restart.
-    else void this.#enqueue(async () => this.#ended(exit, false, await this.#hasCrashedWith(exit)));
+    this.#onDown();
   }
 
-  async #remove(): Promise<void> {
-    if (this.#up) throw new Error(`${this.#options.member} is running`);
-    await this.#options.log.ended;
-    await this.#options.process.remove?.();
-  }
-
-  async #hasCrashedWith(exit: ProcessExit): Promise<boolean> {
-    // Listeners look for the crash signature in the log, which arrives shortly after the event.
-    await this.#logFlushed();
-    const reason = this.#reasons.ended(this.#options.log.path, isCrash(exit));
-    // An OOM kill is a SIGKILL that we did not send: count it as a crash.
-    return exit.signal === "SIGKILL" ? await this.#ranOutOfMemory() : isCrash(exit) && !foundNoCluster(reason);
-  }
-
-  async #ranOutOfMemory(): Promise<boolean> {
-    try {
-      return await this.#options.process.ranOutOfMemory();
-    } catch {
-      // The container has been removed, or the engine is gone.
-      return false;
-    }
-  }
-
-  #ended(exit: ProcessExit, planned: boolean, crashed: boolean): void {
-    const { member, clock, exited } = this.#options;
+  async #report(exit: ProcessExit): Promise<void> {
+    const { member, process, clock, acceptPanic, exited } = this.#options;
+    // A crash during a requested shutdown still counts as a crash, except in the final `stop`.
+    const expected = this.#stopped || (isCrash(exit) ? this.crashAllowed : this.#exitRequested || this.removalExpected);
+    // The crash signature is read from the log, here and by the listeners.
+    if (!expected) await process.flushLog?.();
+    // etcd-ts ends a failpoint's panic with SIGKILL, so with failpoints every exit may have a signature.
+    const reason = this.#reasons.ended(process.logFile, isCrash(exit) || acceptPanic !== undefined);
+    const planned = acceptPanic?.(reason) === true || expected;
+    const crashed = !planned && (await this.#isFailure(exit, reason));
     this.#crashed = crashed;
     exited({ member, ...exit, planned, crashed });
-    if (planned || crashed || this.#stopped) return;
+    if (planned || crashed || this.#exitRequested || this.#stopped) return;
     this.#restart = clock.after(RESTART_DELAY_MS, () => {
       this.#restart = null;
       this.start().catch(() => exited({ member, code: null, signal: null, planned: false, crashed: true }));
     });
   }
 
-  /** Resolves when the log is complete, or after a timeout. */
-  #logFlushed(): Promise<void> {
-    const { clock, log } = this.#options;
-    return new Promise((resolve) => {
-      const late = clock.after(LOG_FLUSH_TIMEOUT_MS, resolve);
-      void log.ended.then(() => {
+  /** Whether an unplanned exit is the member's own failure. */
+  async #isFailure(exit: ProcessExit, reason: string | null): Promise<boolean> {
+    // An OOM kill is a SIGKILL that we did not send.
+    if (exit.signal === "SIGKILL") return (await this.#options.process.ranOutOfMemory?.()) === true;
+    return isCrash(exit) && !foundNoCluster(reason);
+  }
+
+  async #end(request: () => Promise<unknown>): Promise<void> {
+    this.#cancelRestart();
+    // The grace period of an earlier request must not delay this one, so it is also sent out of turn.
+    const hastened = this.#up && this.#exitRequested ? request() : undefined;
+    const ended = this.#enqueue(async () => {
+      this.#cancelRestart();
+      if (!this.#up) return;
+      this.#exitRequested = true;
+      await request();
+      if (this.#up) await this.#exitEvent();
+      await this.#reported;
+    });
+    await Promise.all([hastened, ended]);
+  }
+
+  /** A container engine responds to a request before it reports the exit. */
+  #exitEvent(): Promise<void> {
+    const { member, clock } = this.#options;
+    return new Promise((resolve, reject) => {
+      const late = clock.after(EXIT_EVENT_TIMEOUT_MS, () =>
+        reject(new Error(`timed out waiting for the engine to report the exit of ${member}`)),
+      );
+      this.#onDown = () => {
+        this.#onDown = () => undefined;
         late.cancel();
         resolve();
-      });
+      };
     });
-  }
-
-  async #begin(start: () => Promise<unknown>): Promise<void> {
-    const { process, log, started } = this.#options;
-    this.#exitRequested = false;
-    this.#crashed = false;
-    this.#up = true;
-    try {
-      await start();
-    } catch (error) {
-      this.#up = false;
-      throw error;
-    }
-    log.follow();
-    const pid = await process.pid();
-    // The member may have exited meanwhile.
-    if (!this.#up || pid === null) return;
-    this.#pid = pid;
-    started(pid);
-  }
-
-  async #end(end: () => Promise<unknown>): Promise<void> {
-    this.#cancelRestart();
-    if (!this.#up) return;
-    this.#exitRequested = true;
-    await this.#unpause();
-    const dead = new Promise<"dead">((resolve) => {
-      this.#onDeath = () => resolve("dead");
-    });
-    await end();
-    if (!this.#up) return;
-    let timer: Timer | null = null;
-    const late = new Promise<"late">((resolve) => {
-      timer = this.#options.clock.after(EXIT_EVENT_TIMEOUT_MS, () => resolve("late"));
-    });
-    const outcome = await Promise.race([dead, late]);
-    (timer as Timer | null)?.cancel();
-    if (outcome === "late")
-      throw new Error(`timed out waiting for the engine to report the exit of ${this.#options.member}`);
-  }
-
-  async #unpause(): Promise<void> {
-    if (!this.#paused) return;
-    await this.#options.process.resume();
-    this.#paused = false;
   }
 
   #cancelRestart(): void {
@@ -266,8 +254,8 @@ export class RemoteSupervisor implements MemberSupervisor {
     this.#restart = null;
   }
 
-  #enqueue<T>(task: () => Promise<T>): Promise<T> {
-    const done = this.#queue.then(task);
+  #enqueue(task: () => Promise<unknown>): Promise<unknown> {
+    const done = this.#queue.then(() => this.#reported).then(task);
     this.#queue = done.catch(() => undefined);
     return done;
   }

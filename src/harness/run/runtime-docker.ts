@@ -1,7 +1,6 @@
 /** The container runtime: connects to the Docker engine, and finds or builds the cluster's images. */
 import { join } from "node:path";
 import { ToxiproxyClient } from "../../toxiproxy/client.ts";
-import { launchRoles } from "../cluster/roles/launch.ts";
 import { proxyProgram } from "../faults/network/proxy-program.ts";
 import { RUN_FILES } from "../history/run-files.ts";
 import { inspectEnvironment, inspectMachine, storageEnvironment } from "../host/environment.ts";
@@ -13,7 +12,7 @@ import { whyNoDiskFault } from "../runtimes/docker/disks.ts";
 import { connectEngine } from "../runtimes/docker/engine/engine.ts";
 import { findMemberImage, findProxyImage, requireImage } from "../runtimes/docker/images/images.ts";
 import { launchInContainers } from "../runtimes/docker/launch.ts";
-import { ContainerRoles, whyNoRoleDiskFault } from "../runtimes/docker/local-host.ts";
+import { launchOnHostNetwork, whyNoRoleDiskFault } from "../runtimes/docker/local-host.ts";
 import { findRoles } from "../targets/file/programs.ts";
 import { describeFound, describeTarget, findServers } from "../targets/resolve.ts";
 import { TargetError } from "../targets/target.ts";
@@ -48,7 +47,7 @@ export async function findContainers(options: RuntimeOptions): Promise<Runtime> 
     builds: { initial: target, others, whyNoDiskFault: (fault) => whyNoDiskFault(target, fault) },
     launch: async (runDir, seed) => {
       const cluster = await launchInContainers({ ...launchOptions, runDir, seed });
-      const machine = { ...inspectMachine(), ...(await cluster.driver.storage()) };
+      const machine = { ...inspectMachine(), ...(await cluster.host.storage()) };
       return { cluster, machine, runsAs: `containers (Docker ${engine.version})` };
     },
   };
@@ -70,15 +69,14 @@ async function findRoleContainers(file: FileTarget, options: RuntimeOptions): Pr
   const needsOwnDisks = options.disks?.powerLoss === true || options.disks?.megabytes !== undefined;
   const hasOwnDisks = needsOwnDisks && whyNoRoleDiskFault(target, "power-loss") === null;
   const disks = hasOwnDisks ? { ...options.disks, powerLoss: true } : {};
-  const launchOptions = { ...options, target, others: new Map(), disks, proxy, keepData: options.keep };
+  const launchOptions = { ...options, engine, target, roles, others: new Map(), disks, proxy, keepData: options.keep };
   return {
     ...name,
     builds: { initial: target, others: new Map(), whyNoDiskFault: (fault) => whyNoRoleDiskFault(target, fault) },
     launch: async (runDir, seed) => {
       const mounted = hasOwnDisks ? storageEnvironment("ext4 on a loop device", null) : {};
       const machine = { ...inspectEnvironment(join(runDir, RUN_FILES.data)), ...mounted };
-      const runtime = new ContainerRoles({ engine, target, runDir, resources, log });
-      const cluster = await launchRoles({ ...launchOptions, runDir, seed }, roles, runtime);
+      const cluster = await launchOnHostNetwork({ ...launchOptions, runDir, seed });
       return { cluster, machine, runsAs: "containers on the host's network" };
     },
   };

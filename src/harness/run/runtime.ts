@@ -5,8 +5,6 @@ import type { ClusterBuilds, LaunchedCluster } from "../cluster/cluster.ts";
 import type { Logins } from "../cluster/credentials.ts";
 import type { DiskNeeds } from "../cluster/disk-faults.ts";
 import { whyNoDiskFault } from "../cluster/disks/process-disks.ts";
-import { launchRoles } from "../cluster/roles/launch.ts";
-import { processRuntime } from "../cluster/roles/processes.ts";
 import { proxyProgram } from "../faults/network/proxy-program.ts";
 import { RUN_FILES } from "../history/run-files.ts";
 import { inspectEnvironment, storageEnvironment } from "../host/environment.ts";
@@ -94,7 +92,7 @@ async function findProcesses(options: RuntimeOptions): Promise<Runtime> {
   const powerLoss = needs.powerLoss === true && whyNoDiskFault(target, "power-loss") === null;
   const disks = { ...needs, powerLoss, ...(isSmall ? { megabytes } : {}) };
   const proxy = proxyProgram(options.proxy, environment);
-  const launchOptions = { ...options, target, others, disks, proxy, keepData: options.keep };
+  const launchOptions = { ...options, target, roles: described?.roles, others, disks, proxy, keepData: options.keep };
   return {
     label: target.label,
     identity: target.identity,
@@ -103,10 +101,7 @@ async function findProcesses(options: RuntimeOptions): Promise<Runtime> {
       const mounted =
         powerLoss || isSmall ? storageEnvironment(powerLoss ? "ext4 on a loop device" : "tmpfs", null) : {};
       const machine = { ...inspectEnvironment(join(runDir, RUN_FILES.data)), ...mounted };
-      const launch = { ...launchOptions, runDir, seed };
-      const cluster = await (described === null
-        ? launchCluster(launch)
-        : launchRoles(launch, described.roles, processRuntime(target)));
+      const cluster = await launchCluster({ ...launchOptions, runDir, seed });
       return { cluster, machine, runsAs: "processes" };
     },
   };

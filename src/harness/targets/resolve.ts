@@ -1,13 +1,12 @@
 /** Turns a plan's target into the value that the harness works with, and fills in the defaults. */
 
 import { assert } from "../../base/assert.ts";
-import type { MemberStatus } from "../cluster/probe.ts";
 import type { BuildIdentity } from "../model/build.ts";
 import type { LaunchedTarget, Target } from "../model/plan.ts";
 import { formatTarget } from "../plan/target.ts";
 import { goEtcdFlags } from "./command-line.ts";
 import { crashSignature } from "./crash-signature.ts";
-import type { BuildName, Program, ResolveContext, ServerBuild, TargetKind } from "./target.ts";
+import type { BuildName, MemberStatus, Program, ResolveContext, ServerBuild, TargetKind } from "./target.ts";
 
 type Kinds = readonly TargetKind<Target>[];
 

@@ -4,7 +4,6 @@
  * takes etcd's flags.
  */
 
-import type { MemberStatus } from "../cluster/probe.ts";
 import type { BuildIdentity } from "../model/build.ts";
 import { EnvironmentError } from "../model/exit.ts";
 import type { LogLevel, PlanFlags, PluginTarget, Target } from "../model/plan.ts";
@@ -114,6 +113,19 @@ export interface ServerVariations {
   readonly flags: readonly (readonly PlanFlags[])[];
 }
 
+/** What a member reports through the Status RPC. */
+export interface MemberStatus {
+  readonly memberId: bigint;
+  /** The leader's member ID; 0n if the member knows no leader. */
+  readonly leaderId: bigint;
+  readonly term: number;
+  readonly revision: number;
+  /** The applied Raft index. */
+  readonly applied: number;
+  /** The server version that the member reports, such as "3.7.3". */
+  readonly version: string;
+}
+
 /** How a server is started and observed, and what it supports. */
 export interface ServerBuild extends HasTraits {
   /** Builds with the same format can take over each other's data in an upgrade. Default: the kind's name. */
@@ -145,8 +157,13 @@ export interface ServerBuild extends HasTraits {
   image?(context: ResolveContext, builder: ImageBuilder): ContainerImage | Promise<ContainerImage>;
 }
 
-/** A target that is ready to start as a process. */
-export type Program = ServerBuild & Required<Executable>;
+/** A target that is ready to start. */
+export interface Program extends ServerBuild, BuildName {
+  /** The program and its leading arguments. In a Docker container, the leading arguments of the entry point. */
+  readonly command: readonly string[];
+  /** The image, for containers and pods. */
+  readonly reference?: string;
+}
 
 /** Extra flags by name, with the dashes: "--quota-backend-bytes". */
 export type MemberFlags = Readonly<Record<string, string | number | boolean>>;

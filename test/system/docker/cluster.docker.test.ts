@@ -65,7 +65,7 @@ test("a cluster in containers: labels, ports, isolation, faults and cleanup", {
   });
 
   await t.test("storage and CPU are measured in the members", async () => {
-    const { filesystem, fsyncP99Ns } = await cluster.driver.storage();
+    const { filesystem, fsyncP99Ns } = await cluster.host.storage();
     assert.notEqual(filesystem, "unknown");
     assert.ok(fsyncP99Ns === null || fsyncP99Ns > 0);
     for (const { name } of cluster.members) assert.ok(((await cluster.scrape(name, 60_000))?.cpuSeconds ?? 0) > 0);
@@ -121,10 +121,10 @@ test("a cluster in containers: labels, ports, isolation, faults and cleanup", {
   });
 
   await t.test("a disconnected member is unreachable, and returns at the same address", async () => {
-    await cluster.driver.disconnect("n3");
+    await cluster.host.disconnect("n3");
     assert.equal(await served(cluster, "n3"), false);
     assert.equal(await putAt("n3", "lost"), null);
-    await cluster.driver.reconnect("n3");
+    await cluster.host.reconnect("n3");
     await eventually(() => cluster.servesLinearizable("n3", 1000));
     await eventually(async () => (await putAt("n3", "kept")) !== null);
   });
@@ -185,7 +185,7 @@ test("resource limits apply; a small disk keeps its data across a restart, and c
   assert.equal(HostConfig.NanoCpus, 750_000_000);
   assert.equal(HostConfig.Memory, 640 * 1024 * 1024);
   assert.equal(HostConfig.MemorySwap, HostConfig.Memory);
-  const { filesystem, warnings } = await cluster.driver.storage();
+  const { filesystem, warnings } = await cluster.host.storage();
   assert.equal(filesystem, "tmpfs");
   assert.match(warnings.join(), /the data is in memory/);
   const client = clientOf(t, (cluster.members[0] as Cluster["members"][number]).clientEndpoint);

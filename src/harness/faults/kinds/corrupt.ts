@@ -6,7 +6,7 @@ import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import { CORRUPTIBLE_FILES, type Corruption, DAMAGES } from "../../cluster/disk-faults.ts";
 import { panickedAt } from "../../cluster/failpoints.ts";
-import { isCrash } from "../../cluster/host.ts";
+import { isCrash } from "../../cluster/supervisor.ts";
 import { readLogEnd } from "../../host/managed-process.ts";
 import type { MemberChoice } from "../../model/plan.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";

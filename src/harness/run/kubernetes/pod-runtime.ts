@@ -3,7 +3,7 @@
 import { ToxiproxyClient } from "../../../toxiproxy/client.ts";
 import type { LaunchError } from "../../cluster/cluster.ts";
 import { plural } from "../../model/format.ts";
-import { launchInPods } from "../../runtimes/kubernetes/hosting/launch.ts";
+import { launchInPods } from "../../runtimes/kubernetes/hosting/host.ts";
 import { layoutOf, type MemberPod } from "../../runtimes/kubernetes/hosting/layout.ts";
 import { buildsOf } from "../../runtimes/kubernetes/hosting/servers.ts";
 import type { Runtime, RuntimeOptions } from "../runtime.ts";

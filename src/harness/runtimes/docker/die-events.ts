@@ -1,5 +1,6 @@
 /** Follows the engine's `die` events, to learn when a cluster's containers exit. */
 import type { Readable } from "node:stream";
+import type { ClusterEvents } from "../../cluster/host.ts";
 import type { Engine } from "./engine/engine.ts";
 import { LABEL } from "./labels.ts";
 
@@ -8,21 +9,21 @@ export interface DieEventWatch {
 }
 
 /**
- * Calls `died` with the container's `part` label (a member's name or the proxy's) and its exit code. Calls `lost` once
- * if the event stream breaks.
+ * Calls `died` with the container's `part` label (a member's name or the proxy's) and its exit code. A broken event
+ * stream is reported to `events`, as the exit of a helper.
  */
 export async function watchDieEvents(
   { dockerode }: Engine,
   cluster: string,
   died: (part: string, exitCode: number) => void,
-  lost: () => void,
+  events: ClusterEvents,
 ): Promise<DieEventWatch> {
   const end = new AbortController();
   const filters = { label: [`${LABEL.cluster}=${cluster}`], type: ["container" as const], event: ["die"] };
   const stream = (await dockerode.getEvents({ filters, abortSignal: end.signal })) as unknown as Readable;
   stream.on("error", () => undefined);
   stream.once("close", () => {
-    if (!end.signal.aborted) lost();
+    if (!end.signal.aborted) events.helperExited("docker engine", { code: null, signal: null });
   });
   let text = "";
   stream.setEncoding("utf8");

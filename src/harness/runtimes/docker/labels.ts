@@ -2,7 +2,11 @@
  * The labels that name the owner of each container, network and volume, so that they can be removed after faultline was
  * killed. Objects without the full set of labels are never touched.
  */
-import type { ProcessIdentity } from "../../host/pid.ts";
+import { randomBytes } from "node:crypto";
+import { hostname } from "node:os";
+import { basename } from "node:path";
+import { assert } from "../../../base/assert.ts";
+import { type ProcessIdentity, processStart } from "../../host/pid.ts";
 
 export type Labels = Readonly<Record<string, string>>;
 
@@ -24,6 +28,14 @@ export interface Owner {
   /** An engine may serve several hosts, and a process ID is only meaningful on one of them. */
   readonly host: string;
   readonly harness: ProcessIdentity;
+}
+
+/** This process as the owner of a new cluster. */
+export function newOwner(runDir: string): Owner {
+  const start = processStart(process.pid);
+  assert(start !== null, "a running process has a start time", { pid: process.pid });
+  const harness = { pid: process.pid, start };
+  return { cluster: randomBytes(6).toString("hex"), run: basename(runDir), host: hostname(), harness };
 }
 
 export function labelsOf({ cluster, run, host, harness }: Owner, part: string): Record<string, string> {

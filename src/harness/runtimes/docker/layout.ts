@@ -1,34 +1,34 @@
-/** Describes the networks, volumes and containers of one cluster, for the driver to create. */
-import { hostname } from "node:os";
-import { basename } from "node:path";
+/** Describes the networks, volumes and containers of one cluster, for the host to create. */
 import type Dockerode from "dockerode";
-import { assert } from "../../../base/assert.ts";
 import { DISK_HOOKS_VARIABLE, hookFileName } from "../../cluster/disks/disk-hooks.ts";
-import { type MemberConfig, PROXY_NAME } from "../../cluster/host.ts";
-import type { ClusterOptions } from "../../cluster/launched-cluster.ts";
-import type { ProxyControl } from "../../cluster/proxies.ts";
-import { processStart } from "../../host/pid.ts";
+import { PROXY_NAME } from "../../cluster/host.ts";
+import type { ClusterOptions } from "../../cluster/options.ts";
+import { authority, type ProxyControl } from "../../cluster/proxies.ts";
+import type { Instance } from "../../cluster/roles/role.ts";
+import type { Command } from "../../cluster/supervisor.ts";
 import type { Resources } from "../../model/plan.ts";
 import type { ContainerSpec } from "./container.ts";
 import { HOOKS_DIR, proxyMountPoint } from "./disks.ts";
 import type { Engine } from "./engine/engine.ts";
-import type { MemberImage, ProxyImage } from "./images/model.ts";
-import { labelsOf, type Owner } from "./labels.ts";
+import type { ProxyImage } from "./images/model.ts";
+import { labelsOf, newOwner, type Owner } from "./labels.ts";
 import {
   CLIENT_PORT,
   DATA_DIR,
   type MemberNode,
   memberAliases,
   PROXY_API_PORT,
+  peerUrl,
   proxyAliases,
   type Topology,
+  topologyOf,
 } from "./topology.ts";
 
 /** The user ID that our images run as, and that owns DATA_DIR in them. */
 const IMAGE_USER = 1000;
 const HOOKS_VOLUME_MEGABYTES = 1;
 
-export interface DockerLaunchOptions extends ClusterOptions<MemberImage> {
+export interface DockerLaunchOptions extends ClusterOptions {
   readonly engine: Engine;
   readonly proxy: ProxyImage;
   readonly connect: (url: string) => ProxyControl;
@@ -42,40 +42,37 @@ export interface DockerLaunchOptions extends ClusterOptions<MemberImage> {
   readonly signal: AbortSignal;
 }
 
-/** The ports that are published on the engine's host. */
-export interface PublishedPorts {
-  readonly proxyApi: number;
-  /** Each member's client port through the proxy. */
-  readonly client: ReadonlyMap<string, number>;
-  /** Each member's client port that bypasses the proxy. */
-  readonly direct: ReadonlyMap<string, number>;
-}
-
 export class ClusterLayout {
   readonly topology: Topology;
+  /** The members as the harness reaches them: their client ports are those published on the engine's host. */
+  readonly instances: readonly Instance[];
+  readonly proxyUrl: string;
   readonly #options: DockerLaunchOptions;
-  readonly #published: PublishedPorts;
+  readonly #proxyPort: number;
   readonly #owner: Owner;
   /** The disk hooks' volume and its mount point, if needed. It is separate because a member's own disk may be full. */
   readonly #sharedVolumes: readonly (readonly [string, string])[];
 
-  constructor(options: DockerLaunchOptions, topology: Topology, published: PublishedPorts) {
-    const start = processStart(process.pid);
-    assert(start !== null, "a running process has a start time", { pid: process.pid });
-    const harness = { pid: process.pid, start };
+  /** `proxyPort` is where the proxy's API is published. */
+  constructor(options: DockerLaunchOptions, reserved: readonly Instance[], proxyPort: number) {
+    const { address } = options.engine;
+    this.#owner = newOwner(options.runDir);
+    const topology = topologyOf(this.#owner.cluster, reserved.length);
     this.topology = topology;
+    this.instances = topology.members.map((node, i) => ({
+      ...(reserved[i] as Instance),
+      host: address,
+      proxyHost: address,
+      routedPeerUrl: peerUrl(node),
+      listenUrls: {
+        listenClientUrl: `http://0.0.0.0:${CLIENT_PORT}`,
+        listenPeerUrl: `http://0.0.0.0:${node.peerPort}`,
+      },
+    }));
+    this.proxyUrl = `http://${authority(address, proxyPort)}`;
     this.#options = options;
-    this.#published = published;
-    this.#owner = { cluster: topology.id, run: basename(options.runDir), host: hostname(), harness };
+    this.#proxyPort = proxyPort;
     this.#sharedVolumes = options.disks?.injectable === true ? [[`${topology.proxyContainer}-hooks`, HOOKS_DIR]] : [];
-  }
-
-  get proxyUrl(): string {
-    return this.#url(this.#published.proxyApi);
-  }
-
-  clientEndpoint(member: string, route: "client" | "direct"): string {
-    return this.#url(this.#published[route].get(member) as number);
   }
 
   networks(): readonly Dockerode.NetworkCreateOptions[] {
@@ -95,27 +92,16 @@ export class ClusterLayout {
     ];
   }
 
-  memberContainer(member: MemberNode, config: MemberConfig<MemberImage>): ContainerSpec {
-    const { server, generation, settings, environment } = config;
+  memberContainer(member: MemberNode, { argv, environment, image }: Command): ContainerSpec {
     const { name, objectName } = member;
-    const flags = server.flags({
-      ...settings,
-      token: this.topology.id,
-      // The volume outlives the container, so an empty data directory is a new folder in it.
-      dataDir: `${DATA_DIR}/${name}${generation === 0 ? "" : `-${generation}`}`,
-      listenPeerUrl: `http://0.0.0.0:${member.peerPort}`,
-      listenClientUrl: `http://0.0.0.0:${CLIENT_PORT}`,
-      advertiseClientUrl: this.clientEndpoint(name, "client"),
-      peerRoutes: [],
-    });
     const hasHooks = this.#sharedVolumes.length > 0;
     return {
       name: objectName,
-      image: server.reference,
-      command: [...server.args, ...flags],
+      image: image as string,
+      command: argv,
       labels: labelsOf(this.#owner, name),
       networks: [{ name: objectName, aliases: memberAliases(member) }],
-      ports: new Map([[CLIENT_PORT, this.#published.direct.get(name) as number]]),
+      ports: new Map([[CLIENT_PORT, this.#instanceOf(name).clientPort]]),
       volumes: new Map([[objectName, DATA_DIR], ...this.#sharedVolumes]),
       environment: { ...environment, ...(hasHooks && { [DISK_HOOKS_VARIABLE]: `${HOOKS_DIR}/${hookFileName(name)}` }) },
       limits: this.#options.resources,
@@ -125,9 +111,9 @@ export class ClusterLayout {
   proxyContainer(): ContainerSpec {
     const { proxy, seed, resources } = this.#options;
     const { members, proxyContainer } = this.topology;
-    const ports = new Map([[PROXY_API_PORT, this.#published.proxyApi]]);
+    const ports = new Map([[PROXY_API_PORT, this.#proxyPort]]);
     for (const { name, proxiedClientPort } of members)
-      ports.set(proxiedClientPort, this.#published.client.get(name) as number);
+      ports.set(proxiedClientPort, this.#instanceOf(name).proxiedClientPort);
     // The proxy's container also mounts each tmpfs volume: a tmpfs keeps its content only while it is mounted, and a
     // killed member must find its data again.
     const held = resources.dataMegabytes === null ? [] : members;
@@ -151,7 +137,7 @@ export class ClusterLayout {
     return { Name: name, Labels: labelsOf(this.#owner, part), Driver: "local", ...tmpfs };
   }
 
-  #url(port: number): string {
-    return `http://${this.#options.engine.address}:${port}`;
+  #instanceOf(member: string): Instance {
+    return this.instances.find(({ name }) => name === member) as Instance;
   }
 }

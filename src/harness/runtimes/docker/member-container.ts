@@ -1,10 +1,9 @@
-/** Supervises one member that runs as a container. */
-
-import { type RemoteProcess, RemoteSupervisor, type RemoteSupervisorOptions } from "../../cluster/supervisor.ts";
+/** The handle of a member that runs as a container. */
+import type { Command, ProcessHandle, Supervisor } from "../../cluster/supervisor.ts";
 import type { ProcessExit } from "../../host/managed-process.ts";
 import { isInContainer } from "../../host/pid.ts";
 import { type EngineContainer, isAlreadyDone, withTimeout } from "./engine/engine.ts";
-import type { LogFile } from "./log-file.ts";
+import { flushed, type LogFile } from "./log-file.ts";
 
 const SIGNAL_NAMES: Readonly<Record<number, NodeJS.Signals>> = {
   1: "SIGHUP",
@@ -27,45 +26,98 @@ export function exitOf(exitCode: number): ProcessExit {
   return signal === undefined ? { code: exitCode, signal: null } : { code: null, signal };
 }
 
-export interface MemberContainerOptions extends Omit<RemoteSupervisorOptions, "process"> {
-  readonly container: EngineContainer;
-  readonly log: LogFile;
-}
+export abstract class MemberContainer implements ProcessHandle {
+  readonly logFile: string;
+  protected supervisor: Supervisor | null = null;
+  readonly #container: EngineContainer;
+  readonly #log: LogFile;
+  #containerId = "";
+  #paused = false;
 
-export class MemberContainer extends RemoteSupervisor {
-  readonly log: LogFile;
+  /** `container` is a handle by name, which works before the container exists and after it is replaced. */
+  constructor(container: EngineContainer, log: LogFile) {
+    this.logFile = log.path;
+    this.#container = container;
+    this.#log = log;
+  }
 
-  constructor(options: MemberContainerOptions) {
-    super({ ...options, process: processIn(options.container) });
-    this.log = options.log;
+  /** Whether the existing container can be started again for `command`. */
+  protected abstract canReuse(command: Command): boolean;
+  /** Creates and starts the container. */
+  protected abstract create(command: Command): Promise<void>;
+
+  attach(supervisor: Supervisor): void {
+    this.supervisor = supervisor;
+  }
+
+  async start(command: Command): Promise<void> {
+    if (this.canReuse(command)) await this.#container.start(withTimeout());
+    else {
+      // The previous container, or one from a failed start, would block the name.
+      await this.remove();
+      await this.create(command);
+    }
+    this.#paused = false;
+    this.#log.follow();
   }
 
   /** Handles the engine's `die` event. */
   died(exitCode: number): void {
-    this.exited(exitOf(exitCode));
+    // Fetch the last lines, even if the container exited before its log was followed.
+    this.#log.follow();
+    this.supervisor?.exited(exitOf(exitCode));
   }
-}
 
-function processIn(container: EngineContainer): RemoteProcess {
-  let containerId = "";
-  return {
-    start: () => container.start(withTimeout()),
-    // The data survives: only anonymous volumes go with the container, and those merely mount a device.
-    remove: () => ignoreAlreadyDone(container.remove({ force: true, v: true, ...withTimeout() })),
-    kill: () => ignoreAlreadyDone(container.kill({ signal: "SIGKILL", ...withTimeout() })),
-    stop: (graceMs) => ignoreAlreadyDone(container.stop({ t: Math.ceil(graceMs / 1000), ...withTimeout() })),
-    // The cgroup freezer stops all processes in the container.
-    pause: () => ignoreAlreadyDone(container.pause(withTimeout())),
-    resume: () => ignoreAlreadyDone(container.unpause(withTimeout())),
-    isPaused: async () => (await container.inspect(withTimeout())).State.Paused,
-    ranOutOfMemory: async () => (await container.inspect(withTimeout())).State.OOMKilled,
-    async pid() {
-      const { Id, State } = await container.inspect(withTimeout());
-      containerId = Id;
-      return State.Running ? State.Pid : null;
-    },
-    isLocal: (pid) => isInContainer(pid, containerId),
-  };
+  async pid(): Promise<number | null> {
+    const { Id, State } = await this.#container.inspect(withTimeout());
+    this.#containerId = Id;
+    return State.Running ? State.Pid : null;
+  }
+
+  isLocal(pid: number): boolean {
+    return isInContainer(pid, this.#containerId);
+  }
+
+  async kill(): Promise<void> {
+    await this.resume();
+    await ignoreAlreadyDone(this.#container.kill({ signal: "SIGKILL", ...withTimeout() }));
+  }
+
+  async stop(graceMs: number): Promise<void> {
+    await this.resume();
+    await ignoreAlreadyDone(this.#container.stop({ t: Math.ceil(graceMs / 1000), ...withTimeout() }));
+  }
+
+  /** The cgroup freezer stops all processes in the container, which then take no signal. */
+  async pause(): Promise<void> {
+    if (!this.#paused) await ignoreAlreadyDone(this.#container.pause(withTimeout()));
+    this.#paused = true;
+  }
+
+  async resume(): Promise<void> {
+    if (this.#paused) await ignoreAlreadyDone(this.#container.unpause(withTimeout()));
+    this.#paused = false;
+  }
+
+  async isPaused(): Promise<boolean> {
+    return (await this.#container.inspect(withTimeout())).State.Paused;
+  }
+
+  async flushLog(): Promise<void> {
+    await flushed(this.#log);
+  }
+
+  async ranOutOfMemory(): Promise<boolean> {
+    // The request fails if the container has been removed, or the engine is gone.
+    const inspected = await this.#container.inspect(withTimeout()).catch(() => null);
+    return inspected?.State.OOMKilled === true;
+  }
+
+  /** Removes the stopped container. The data survives: only anonymous volumes go, and those merely mount a device. */
+  protected async remove(): Promise<void> {
+    await this.#log.ended;
+    await ignoreAlreadyDone(this.#container.remove({ force: true, v: true, ...withTimeout() }));
+  }
 }
 
 async function ignoreAlreadyDone(request: Promise<unknown>): Promise<void> {

@@ -1,75 +1,61 @@
-/** The driver that runs members and the proxy as containers, in the star of networks that topology.ts describes. */
+/** The host that runs members and the proxy as containers, in the star of networks that topology.ts describes. */
 import { createWriteStream } from "node:fs";
 import { dirname } from "node:path";
 import type { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
+import { isDeepStrictEqual } from "node:util";
 import { assert } from "../../../base/assert.ts";
-import { nodeClock } from "../../../env/node/clock.ts";
 import { makeDirectories } from "../../../env/node/directories.ts";
 import { LaunchError } from "../../cluster/cluster.ts";
 import type { DiskFaultType } from "../../cluster/disk-faults.ts";
-import {
-  type Driver,
-  type DriverEvents,
-  type DriverMember,
-  HELPER_GRACE_MS,
-  type MemberConfig,
-  PROXY_NAME,
-} from "../../cluster/host.ts";
+import { ClusterEvents, HELPER_GRACE_MS, type Host, PROXY_NAME, type Slot } from "../../cluster/host.ts";
 import { memberDataDir, memberLogFile } from "../../cluster/paths.ts";
 import type { ProxyControl } from "../../cluster/proxies.ts";
-import { exitText, firstResponse } from "../../cluster/ready.ts";
+import { firstResponse } from "../../cluster/ready.ts";
+import type { Instance } from "../../cluster/roles/role.ts";
+import type { Command } from "../../cluster/supervisor.ts";
 import type { StorageEnvironment } from "../../host/environment.ts";
-import { describeLogTail, type ProcessExit } from "../../host/managed-process.ts";
+import { describeLogTail } from "../../host/managed-process.ts";
 import type { Ports } from "../../host/ports.ts";
 import { removeCluster, removeLater } from "./cleanup.ts";
 import { type ContainerSpec, startContainer } from "./container.ts";
 import { type DieEventWatch, watchDieEvents } from "./die-events.ts";
 import { DockerDisks, whyNoDiskFault } from "./disks.ts";
 import { type EngineContainer, engineErrorText, withTimeout } from "./engine/engine.ts";
-import type { MemberImage } from "./images/model.ts";
 import type { ClusterLayout, DockerLaunchOptions } from "./layout.ts";
 import { flushed, LogFile } from "./log-file.ts";
 import { exitOf, MemberContainer } from "./member-container.ts";
 import { inspectStorage } from "./storage.ts";
-import { DATA_DIR, type MemberNode, memberAliases, peerUrl, proxySpecs } from "./topology.ts";
+import { DATA_DIR, type MemberNode, memberAliases, proxySpecs } from "./topology.ts";
 
-/** The name in the exit event that reports a lost connection to the engine. */
-const ENGINE_NAME = "docker engine";
-
-interface ContainerMember extends DriverMember<MemberImage> {
-  readonly node: MemberNode;
-  readonly supervisor: MemberContainer;
-}
+const SHUTTING_DOWN = "the cluster is shutting down";
 
 /** Owns the ports, and everything in the engine that is labelled with the cluster's ID. */
-export class DockerDriver implements Driver<MemberImage> {
-  readonly members: readonly ContainerMember[];
+export class StarHost implements Host {
+  readonly instances: readonly Instance[];
+  readonly events: ClusterEvents = new ClusterEvents();
   readonly proxyUrl: string;
   readonly control: ProxyControl;
   readonly disks: DockerDisks;
   readonly #options: DockerLaunchOptions;
   readonly #layout: ClusterLayout;
   readonly #ports: Ports;
-  readonly #events: DriverEvents;
   readonly #proxyLog: LogFile;
+  readonly #slots = new Map<string, StarSlot>();
   /** Members whose container has been created. A spare gets one only when it joins. */
   readonly #created = new Set<MemberNode>();
-  /** The launch's requests that create a container, network or volume. `discard` waits for them. */
-  readonly #creations: Promise<unknown>[] = [];
+  /** The requests in flight that create a container, network, volume or event stream. `discard` waits for them. */
+  readonly #creations = new Set<Promise<unknown>>();
   #dieEvents: DieEventWatch | null = null;
-  /** Fails the launch, if it is still in progress. */
-  #failLaunch: ((name: string, exit: ProcessExit) => void) | null = null;
-  /** Set once shutdown has begun, after which no container may start. */
+  /** Set once shutdown has begun, after which nothing may be created. */
   #isClosing = false;
 
-  constructor(options: DockerLaunchOptions, layout: ClusterLayout, ports: Ports, events: DriverEvents) {
+  constructor(options: DockerLaunchOptions, layout: ClusterLayout, ports: Ports) {
+    const { proxyContainer } = layout.topology;
     this.#options = options;
     this.#layout = layout;
     this.#ports = ports;
-    this.#events = events;
-    const { members, proxyContainer } = layout.topology;
-    this.members = members.map((node) => this.#createMember(node));
+    this.instances = layout.instances;
     this.proxyUrl = layout.proxyUrl;
     this.control = options.connect(this.proxyUrl);
     this.disks = new DockerDisks(options.engine, proxyContainer);
@@ -80,35 +66,41 @@ export class DockerDriver implements Driver<MemberImage> {
     return whyNoDiskFault(this.#options.target, fault);
   }
 
-  /** Rejects as soon as the signal aborts or a container exits. */
-  async start(configs: ReadonlyMap<string, MemberConfig<MemberImage>>): Promise<string> {
-    const { engine, signal } = this.#options;
-    this.#dieEvents = await watchDieEvents(
-      engine,
-      this.#layout.topology.id,
-      (part, exitCode) => this.#died(part, exitCode),
-      () => this.#helperExited(ENGINE_NAME, { code: null, signal: null }),
-    );
-    signal.throwIfAborted();
-    const done = new AbortController();
-    const failed = new Promise<never>((_, reject) => {
-      signal.addEventListener("abort", () => reject(signal.reason), { signal: done.signal });
-      this.#failLaunch = (name, exit) =>
-        void this.logTail(name).then((tail) => reject(new LaunchError(`${name} ${exitText(exit)}; ${tail}`)));
+  createSlot({ name }: Instance): Slot {
+    const node = this.#nodeOf(name);
+    const create = async (command: Command): Promise<void> => {
+      await this.#startContainer(this.#layout.memberContainer(node, command));
+      this.#created.add(node);
+    };
+    const slot = new StarSlot(name, this.#container(node.objectName), this.#logFile(name, node.objectName), create);
+    this.#slots.set(name, slot);
+    return slot;
+  }
+
+  async open(): Promise<string> {
+    const { engine } = this.#options;
+    const { dockerode } = engine;
+    await this.#create(async () => {
+      const died = (part: string, exitCode: number): void => this.#died(part, exitCode);
+      this.#dieEvents = await watchDieEvents(engine, this.#layout.topology.id, died, this.events);
     });
-    try {
-      await Promise.race([this.#createAll(configs), failed]);
-      return await Promise.race([this.#createProxies(), failed]);
-    } finally {
-      this.#failLaunch = null;
-      done.abort();
-    }
+    await Promise.all([
+      ...this.#layout
+        .networks()
+        .map((each) => this.#create(() => dockerode.createNetwork({ ...each, ...withTimeout() }))),
+      ...this.#layout
+        .volumes()
+        .map((each) => this.#create(() => dockerode.createVolume({ ...each, ...withTimeout() }))),
+    ]);
+    await this.#startContainer(this.#layout.proxyContainer());
+    this.#proxyLog.follow();
+    return await this.#createProxies();
   }
 
   async logTail(name: string): Promise<string> {
-    const log = this.members.find((member) => member.name === name)?.supervisor.log ?? this.#proxyLog;
-    await flushed(log);
-    return describeLogTail(log.path);
+    const slot = this.#slots.get(name);
+    await (slot?.flushLog() ?? flushed(this.#proxyLog));
+    return describeLogTail(slot?.logFile ?? this.#proxyLog.path);
   }
 
   /** Measures the file system of the members' data, inside the first member's container. */
@@ -134,7 +126,7 @@ export class DockerDriver implements Driver<MemberImage> {
     this.#isClosing = true;
     const proxy = this.#container(this.#layout.topology.proxyContainer);
     await proxy.stop({ t: Math.ceil(HELPER_GRACE_MS / 1000), ...withTimeout() }).catch(() => undefined);
-    await Promise.all([...this.members.map(({ supervisor }) => supervisor.log), this.#proxyLog].map(flushed));
+    await Promise.all([...[...this.#slots.values()].map((slot) => slot.flushLog()), flushed(this.#proxyLog)]);
     if (this.#options.keepData) await Promise.all([...this.#created].map((node) => this.#saveData(node)));
     await this.#removeAll();
     await this.#release();
@@ -154,25 +146,12 @@ export class DockerDriver implements Driver<MemberImage> {
     removeLater(this.#layout.topology.id);
   }
 
-  /** Creates the networks and volumes, and then the containers, each group concurrently. */
-  async #createAll(configs: ReadonlyMap<string, MemberConfig<MemberImage>>): Promise<void> {
-    const { dockerode } = this.#options.engine;
-    const all = (requests: readonly Promise<unknown>[]): Promise<unknown> => {
-      this.#creations.push(...requests);
-      return Promise.all(requests);
-    };
-    await all([
-      ...this.#layout.networks().map((network) => dockerode.createNetwork({ ...network, ...withTimeout() })),
-      ...this.#layout.volumes().map((volume) => dockerode.createVolume({ ...volume, ...withTimeout() })),
-    ]);
-    if (this.#isClosing) return;
-    await all([
-      this.#startContainer(this.#layout.proxyContainer()).then(() => this.#proxyLog.follow()),
-      ...this.members.flatMap(({ node, supervisor }) => {
-        const config = configs.get(node.name);
-        return config === undefined ? [] : [supervisor.startFirst(() => this.#startMember(node, config))];
-      }),
-    ]);
+  /** Sends a request that creates something in the engine, unless the cluster is shutting down. */
+  async #create(request: () => Promise<unknown>): Promise<void> {
+    if (this.#isClosing) throw new Error(SHUTTING_DOWN);
+    const creation = request();
+    this.#creations.add(creation);
+    await creation.finally(() => this.#creations.delete(creation));
   }
 
   /** Waits for the proxy's API, and creates a proxy for each link. Resolves with the proxy's description. */
@@ -199,31 +178,22 @@ export class DockerDriver implements Driver<MemberImage> {
     return `${proxy.name} ${version}, in a container`;
   }
 
-  async #startMember(node: MemberNode, config: MemberConfig<MemberImage>): Promise<void> {
-    await this.#startContainer(this.#layout.memberContainer(node, config));
-    this.#created.add(node);
-  }
-
   async #startContainer(spec: ContainerSpec): Promise<void> {
     // The ports stay reserved until just before the engine binds them.
-    await startContainer(this.#options.engine, spec, async () => {
-      if (this.#isClosing || this.#options.signal.aborted) throw new Error("the cluster is shutting down");
+    const releasePorts = async (): Promise<void> => {
+      if (this.#isClosing || this.#options.signal.aborted) throw new Error(SHUTTING_DOWN);
       for (const port of spec.ports.values()) await this.#ports.release(port);
-    });
+    };
+    await this.#create(() => startContainer(this.#options.engine, spec, releasePorts));
   }
 
   #died(part: string, exitCode: number): void {
-    const member = this.members.find(({ name }) => name === part);
-    if (member !== undefined) member.supervisor.died(exitCode);
+    const slot = this.#slots.get(part);
+    if (slot !== undefined) slot.died(exitCode);
     else {
       this.#proxyLog.follow();
-      this.#helperExited(part, exitOf(exitCode));
+      this.events.helperExited(part, exitOf(exitCode));
     }
-  }
-
-  #helperExited(name: string, exit: ProcessExit): void {
-    this.#failLaunch?.(name, exit);
-    this.#events.helperExited(name, exit);
   }
 
   async #removeAll(): Promise<void> {
@@ -253,35 +223,6 @@ export class DockerDriver implements Driver<MemberImage> {
     }
   }
 
-  #createMember(node: MemberNode): ContainerMember {
-    const { name, objectName } = node;
-    const supervisor = new MemberContainer({
-      member: name,
-      container: this.#container(objectName),
-      log: this.#logFile(name, objectName),
-      clock: nodeClock,
-      started: (pid) => this.#events.started(name, pid),
-      exited: (exit) => {
-        this.#failLaunch?.(name, exit);
-        this.#events.exited(exit);
-      },
-    });
-    return {
-      name,
-      clientEndpoint: this.#layout.clientEndpoint(name, "client"),
-      directClientEndpoint: this.#layout.clientEndpoint(name, "direct"),
-      peerUrl: peerUrl(node),
-      node,
-      supervisor,
-      configure: (config) => supervisor.replace(() => this.#startMember(node, config)),
-      async restart() {
-        await supervisor.kill();
-        await supervisor.start();
-      },
-    };
-  }
-
-  /** A handle by name, which works before the container exists and after it is replaced. */
   #container(name: string): EngineContainer {
     return this.#options.engine.dockerode.getContainer(name);
   }
@@ -291,9 +232,48 @@ export class DockerDriver implements Driver<MemberImage> {
     return new LogFile(memberLogFile(runDir, name), this.#container(container), engine.dockerode.modem);
   }
 
-  #nodeOf(name: string): MemberNode {
-    const member = this.members.find((each) => each.name === name);
-    if (member === undefined) throw new Error(`the cluster has no member ${name}`);
-    return member.node;
+  #nodeOf(member: string): MemberNode {
+    const node = this.#layout.topology.members.find(({ name }) => name === member);
+    if (node === undefined) throw new Error(`the cluster has no member ${member}`);
+    return node;
+  }
+}
+
+/** A member's container. It is replaced only when its command changes, as in an upgrade or a join. */
+class StarSlot extends MemberContainer implements Slot {
+  readonly #name: string;
+  readonly #create: (command: Command) => Promise<void>;
+  /** How often the data has been cleared. */
+  #generation = 0;
+  /** The command of the existing container, or null if there is none. */
+  #command: Command | null = null;
+
+  constructor(name: string, container: EngineContainer, log: LogFile, create: (command: Command) => Promise<void>) {
+    super(container, log);
+    this.#name = name;
+    this.#create = create;
+  }
+
+  /** The volume outlives the container, so an empty data directory is a new folder in it. */
+  get dataDir(): string {
+    return `${DATA_DIR}/${this.#name}${this.#generation === 0 ? "" : `-${this.#generation}`}`;
+  }
+
+  async clearData(): Promise<void> {
+    this.#generation++;
+  }
+
+  async run(): Promise<never> {
+    throw new Error("only containers on the host's network run commands beside a member");
+  }
+
+  protected canReuse(command: Command): boolean {
+    return isDeepStrictEqual(command, this.#command);
+  }
+
+  protected async create(command: Command): Promise<void> {
+    this.#command = null;
+    await this.#create(command);
+    this.#command = command;
   }
 }

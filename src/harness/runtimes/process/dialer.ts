@@ -8,11 +8,10 @@
  */
 import { connect } from "node:net";
 import { fileURLToPath } from "node:url";
-import type { MemberAddresses } from "../../cluster/proxies.ts";
-import { localUrl } from "../../cluster/proxies.ts";
+import { socksAuthority } from "../../cluster/roles/layout.ts";
+import type { Instance } from "../../cluster/roles/role.ts";
 import { ManagedProcess } from "../../host/managed-process.ts";
 import type { ProcessRegistry } from "../../host/pid-registry.ts";
-import type { ServerBuild } from "../../targets/target.ts";
 
 /** The configuration of one member's SOCKS5 server. */
 export interface DialerRoute {
@@ -23,27 +22,13 @@ export interface DialerRoute {
 
 const DIALER_NAME = "peer-dialer";
 
-/**
- * The "host:port" in a member's peer URL. The host is an IP address because etcd 3.5 resolves names at startup, and not
- * 127.0.0.1 because Go never proxies loopback. A member that bypassed its SOCKS5 server would reach its peer's, which
- * does not speak HTTP, so no traffic can avoid the proxies.
- */
-export function peerAuthority({ socksPort }: MemberAddresses): string {
-  return `0.0.0.0:${socksPort}`;
-}
-
-/** The peer URL that a process advertises. It is not a proxy's address, so member IDs do not depend on the proxies. */
-export function peerUrlOf({ peerDialing }: ServerBuild, member: MemberAddresses): string {
-  return peerDialing === "socks5" ? `http://${peerAuthority(member)}` : localUrl(member.peerPort);
-}
-
-export function dialerRoutes(members: readonly MemberAddresses[]): readonly DialerRoute[] {
+export function dialerRoutes(members: readonly Instance[]): readonly DialerRoute[] {
   return members.map(({ socksPort, dialPorts }) => ({
     socksPort,
     ports: Object.fromEntries(
       members.flatMap((peer) => {
         const dialPort = dialPorts.get(peer.name);
-        return dialPort === undefined ? [] : [[peerAuthority(peer), dialPort]];
+        return dialPort === undefined ? [] : [[socksAuthority(peer), dialPort]];
       }),
     ),
   }));
@@ -51,7 +36,7 @@ export function dialerRoutes(members: readonly MemberAddresses[]): readonly Dial
 
 /** Starts the SOCKS5 servers of all members in one process. Their ports must be free. */
 export function startDialer(
-  members: readonly MemberAddresses[],
+  members: readonly Instance[],
   logFileOf: (name: string) => string,
   registry: ProcessRegistry,
 ): ManagedProcess {
@@ -65,7 +50,7 @@ export function startDialer(
 }
 
 /** Rejects unless every member's SOCKS5 server accepts connections. */
-export async function pingDialer(members: readonly MemberAddresses[]): Promise<void> {
+export async function pingDialer(members: readonly Instance[]): Promise<void> {
   await Promise.all(members.map(({ socksPort }) => accepts(socksPort)));
 }
 
@@ -81,7 +66,7 @@ function accepts(port: number): Promise<void> {
 }
 
 /** Returns `environment` with the member's SOCKS5 server as the only proxy, for https peer URLs if `tls`. */
-export function dialerEnvironment(environment: NodeJS.ProcessEnv, socksPort: number, tls = false): NodeJS.ProcessEnv {
+export function dialerEnvironment(environment: NodeJS.ProcessEnv, socksPort: number, tls: boolean): NodeJS.ProcessEnv {
   const proxies = /^((HTTPS?|ALL|NO)_PROXY|REQUEST_METHOD)$/i;
   const kept = Object.entries(environment).filter(([name]) => !proxies.test(name));
   return { ...Object.fromEntries(kept), [tls ? "HTTPS_PROXY" : "HTTP_PROXY"]: `socks5://127.0.0.1:${socksPort}` };

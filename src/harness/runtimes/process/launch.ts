@@ -1,28 +1,107 @@
-/** Launches a cluster whose members are processes on 127.0.0.1. */
+/** The host whose members are processes on 127.0.0.1. */
+import { devNull } from "node:os";
+import { resolve } from "node:path";
+import { LaunchError } from "../../cluster/cluster.ts";
+import { launchOn } from "../../cluster/deployment.ts";
+import type { DiskFaultType } from "../../cluster/disk-faults.ts";
+import { DISK_HOOKS_VARIABLE } from "../../cluster/disks/disk-hooks.ts";
+import { hookFile, whyNoDiskFault } from "../../cluster/disks/process-disks.ts";
+import type { Slot } from "../../cluster/host.ts";
+import type { RoleCluster } from "../../cluster/launched-cluster.ts";
+import { memberDataDir, memberLogFile } from "../../cluster/paths.ts";
+import type { Instance } from "../../cluster/roles/role.ts";
+import type { Command } from "../../cluster/supervisor.ts";
+import { ManagedProcess, type ProcessExit } from "../../host/managed-process.ts";
+import { memberEnvironment } from "../../targets/command-line.ts";
+import { ChildHandle } from "./child.ts";
+import { type LaunchOptions, LocalHost, withLocalNetwork } from "./local-host.ts";
 
-import { MemberFailpoints } from "../../cluster/failpoints.ts";
-import { ClusterEvents, DrivenCluster } from "../../cluster/launched-cluster.ts";
-import { reserveAddresses } from "../../cluster/proxies.ts";
-import { Ports } from "../../host/ports.ts";
-import type { Program } from "../../targets/target.ts";
-import { ProcessDriver } from "./driver.ts";
-import type { LaunchOptions } from "./host.ts";
+const ACCESS_TIMEOUT_MS = 10_000;
 
-export type ProcessCluster = DrivenCluster<Program, ProcessDriver>;
+export type ProcessCluster = RoleCluster<ProcessHost>;
 
-/** Launches members n1 to nN behind their proxies. Rejects as `DrivenCluster.launch` does. */
+/** Launches the target's roles behind their proxies. Rejects as `launchOn` does. */
 export async function launchCluster(options: LaunchOptions): Promise<ProcessCluster> {
-  options.signal?.throwIfAborted();
-  const ports = new Ports();
-  const events = new ClusterEvents();
-  let driver: ProcessDriver;
-  try {
-    const addresses = await reserveAddresses(options.members + (options.spares ?? 0), ports);
-    const failpoints = options.failpoints === true ? await MemberFailpoints.reserve(addresses, ports) : undefined;
-    driver = new ProcessDriver(options, { ports, addresses, failpoints, proxyPort: await ports.reserve() }, events);
-  } catch (error) {
-    await ports.close();
-    throw error;
+  return await launchOn(await withLocalNetwork(options, (network) => new ProcessHost(options, network)), options);
+}
+
+class ProcessHost extends LocalHost<ProcessSlot> {
+  whyNoDiskFault(fault: DiskFaultType): string | null {
+    return whyNoDiskFault(this.options.target, fault);
   }
-  return await new DrivenCluster(options, driver, events).launch();
+
+  override killAll(): void {
+    for (const slot of this.slots.values()) void slot.kill();
+    super.killAll();
+  }
+
+  protected slotFor(instance: Instance): ProcessSlot {
+    return new ProcessSlot(instance, this);
+  }
+}
+
+class ProcessSlot extends ChildHandle implements Slot {
+  readonly dataDir: string;
+  readonly #instance: Instance;
+  readonly #host: ProcessHost;
+
+  constructor(instance: Instance, host: ProcessHost) {
+    super(memberLogFile(host.options.runDir, instance.name));
+    this.dataDir = resolve(memberDataDir(host.options.runDir, instance.name));
+    this.#instance = instance;
+    this.#host = host;
+  }
+
+  async prepare(): Promise<void> {
+    const { user } = this.#instance.role;
+    await this.#host.handOver(this.#instance);
+    if (user === undefined) return;
+    const isWritable = { argv: ["test", "-w", this.dataDir], environment: {} };
+    if ((await this.run(isWritable, AbortSignal.timeout(ACCESS_TIMEOUT_MS), true)).code === 0) return;
+    throw new LaunchError(
+      `the user ${user.name} cannot reach ${this.dataDir}; pass --out with a folder that all users may enter, such as /tmp/reports`,
+    );
+  }
+
+  async clearData(): Promise<void> {
+    await this.#host.disks.empty(this.#instance.name);
+  }
+
+  async holdData(restart: () => Promise<void>): Promise<void> {
+    await this.#host.disks.use(this.#instance.name, restart);
+  }
+
+  async run(command: Command, signal: AbortSignal, isLogged: boolean): Promise<ProcessExit> {
+    const process = this.#spawn(command, isLogged ? this.logFile : devNull);
+    const kill = (): void => void process.kill();
+    signal.addEventListener("abort", kill);
+    return await process.exited.finally(() => signal.removeEventListener("abort", kill));
+  }
+
+  protected spawn({ argv, environment: own }: Command): ManagedProcess {
+    const { name } = this.#instance;
+    const { failpoints, options } = this.#host;
+    const hooks = options.disks?.injectable === true && { [DISK_HOOKS_VARIABLE]: hookFile(options.runDir, name) };
+    return this.#spawn(
+      { argv, environment: { ...own, ...failpoints?.environmentAtStart(name), ...hooks } },
+      this.logFile,
+    );
+  }
+
+  #spawn({ argv, environment }: Command, logFile: string): ManagedProcess {
+    const { commandPrefix, registry } = this.#host;
+    const { user, stopSignal = "SIGTERM", withDescendants = false } = this.#instance.role;
+    // The user changes last, because entering the disks' namespace needs root.
+    const asUser =
+      user === undefined ? [] : ["setpriv", `--reuid=${user.uid}`, `--regid=${user.gid}`, "--clear-groups"];
+    return ManagedProcess.start({
+      name: this.#instance.name,
+      command: [...commandPrefix, ...asUser, ...argv],
+      environment: this.#host.withDialer(this.#instance, { ...memberEnvironment(), ...environment }),
+      logFile,
+      registry,
+      stopSignal,
+      withDescendants,
+    });
+  }
 }

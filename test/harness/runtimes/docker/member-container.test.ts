@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { type TestContext, test } from "node:test";
 import type { Timer } from "../../../../src/env/clock.ts";
+import { type Command, Supervisor } from "../../../../src/harness/cluster/supervisor.ts";
 import type { EngineContainer } from "../../../../src/harness/runtimes/docker/engine/engine.ts";
 import { LogFile } from "../../../../src/harness/runtimes/docker/log-file.ts";
 import { MemberContainer } from "../../../../src/harness/runtimes/docker/member-container.ts";
@@ -20,7 +21,10 @@ class FakeEngine {
   readonly timers: (() => void)[] = [];
   readonly events: string[] = [];
   #log: (readonly [string, string])[] = [];
-  readonly member: MemberContainer;
+  readonly member: Supervisor;
+  readonly container: MemberContainer;
+  /** Creates the container at the next start. Null: the existing one is started. */
+  make: (() => Promise<void>) | null = null;
   readonly log: LogFile;
 
   constructor(t: TestContext) {
@@ -29,10 +33,20 @@ class FakeEngine {
     };
     const container = this as unknown as EngineContainer;
     this.log = new LogFile(join(temporaryDirectory(t), "n1.log"), container, modem as never);
-    this.member = new MemberContainer({
+    const engine = this;
+    this.container = new (class extends MemberContainer {
+      protected canReuse(): boolean {
+        return engine.make === null;
+      }
+      protected async create(): Promise<void> {
+        await engine.make?.();
+        engine.make = null;
+      }
+    })(container, this.log);
+    this.member = new Supervisor({
       member: "n1",
-      container,
-      log: this.log,
+      process: this.container,
+      command: (): Command => ({ argv: [], environment: {} }),
       clock: { monotonicMs: () => 0, wallMs: () => 0, after: (_, action) => this.#after(action) },
       started: (pid) => this.events.push(`started ${pid}`),
       exited: ({ code, signal, planned, crashed }) =>
@@ -90,7 +104,7 @@ class FakeEngine {
   dies(exitCode: number): void {
     assert.equal(this.paused, false, "a frozen process cannot shut down");
     this.running = false;
-    setImmediate(() => this.member.died(exitCode));
+    setImmediate(() => this.container.died(exitCode));
   }
 
   #after(action: () => void): Timer {
@@ -105,7 +119,7 @@ async function turn(): Promise<void> {
 
 async function launched(t: TestContext): Promise<FakeEngine> {
   const engine = new FakeEngine(t);
-  await engine.member.startFirst(() => engine.start());
+  await engine.member.start();
   assert.equal(engine.member.pid, 101);
   return engine;
 }
@@ -135,7 +149,7 @@ test("a joining member that found no cluster is restarted, unless it is killed m
   await engine.member.start();
   engine.writesLog("2026-11-22T20:54:34.000000001Z", "etcd-ts: error validating peerURLs: member count is unequal\n");
   engine.running = false;
-  engine.member.died(69);
+  engine.container.died(69);
   await engine.member.kill();
   assert.deepEqual([engine.events.at(-1), engine.timers.length], ["exited 69", 0]);
 });
@@ -182,20 +196,20 @@ test("operations run in call order, also during a start, and a requested exit is
   assert.deepEqual(engine.timers, []);
 });
 
-test("a stopped member's container is replaced at its next start, and a running one's cannot be", async (t) => {
+test("a stopped member's container is replaced at its next start, and a running one's is not", async (t) => {
   const engine = await launched(t);
   const make = async (): Promise<void> => {
     engine.requests.push("make");
     await engine.start();
   };
-  await assert.rejects(engine.member.replace(make), /n1 is running/);
+  engine.make = make;
+  await engine.member.start();
   await engine.member.kill();
-  await engine.member.replace(make);
   assert.equal(engine.member.pid, null);
   await engine.member.start();
   await engine.member.kill();
   await engine.member.start();
-  const once = ["kill", "remove", "remove", "make", "start"];
+  const once = ["kill", "remove", "make", "start"];
   assert.deepEqual(engine.requests, ["start", ...once, "kill", "start"]);
   assert.equal(engine.member.pid, 103);
 });
@@ -216,12 +230,10 @@ test("kill cancels a pending restart, and nothing starts a member after stop", a
 
 test("a failed first start rejects and leaves the member down", async (t) => {
   const engine = new FakeEngine(t);
-  await assert.rejects(
-    engine.member.startFirst(() => Promise.reject(new Error("port is already allocated"))),
-    /already allocated/,
-  );
+  engine.make = () => Promise.reject(new Error("port is already allocated"));
+  await assert.rejects(engine.member.start(), /already allocated/);
   await engine.member.kill();
-  assert.deepEqual(engine.requests, []);
+  assert.deepEqual(engine.requests, ["remove"]);
   assert.deepEqual(engine.events, []);
 });
 
@@ -229,7 +241,7 @@ test("the log has every line once, across restarts and after the exit", async (t
   const engine = new FakeEngine(t);
   const second = "2026-11-22T20:54:33";
   engine.writesLog(`${second}.000000001Z`, "first\n");
-  await engine.member.startFirst(() => engine.start());
+  await engine.member.start();
   await engine.log.ended;
   engine.writesLog(`${second}.000000002Z`, "second, in the same second\n");
   await engine.member.kill();

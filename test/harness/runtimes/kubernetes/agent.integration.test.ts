@@ -3,12 +3,15 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { nodeClock } from "../../../../src/env/node/clock.ts";
+import { Supervisor } from "../../../../src/harness/cluster/supervisor.ts";
 import { processStart } from "../../../../src/harness/host/pid.ts";
 import { Ports } from "../../../../src/harness/host/ports.ts";
 import { AgentConnection } from "../../../../src/harness/runtimes/kubernetes/agent/connection.ts";
 import { hashOfToken } from "../../../../src/harness/runtimes/kubernetes/agent/protocol.ts";
 import { acceptHarness, serveHarness } from "../../../../src/harness/runtimes/kubernetes/agent/server.ts";
 import { AgentPod } from "../../../../src/harness/runtimes/kubernetes/hosting/pod.ts";
+import { PodSlot } from "../../../../src/harness/runtimes/kubernetes/hosting/slot.ts";
 import { eventually, temporaryDirectory } from "../../cluster/support.ts";
 
 async function memberOf(t: TestContext, script: string) {
@@ -29,11 +32,14 @@ async function memberOf(t: TestContext, script: string) {
   const onLost = (cause: string): void => void events.push(cause);
   const options = { name: "n1", address: address.host, token: "token", logFile, hasMemoryLimit: false, onLost };
   const pod = new AgentPod({ ...options, ports: new Map([["image", port]]) });
-  const supervisor = pod.supervise(() => pod.start({ command: ["sh", "-c", script], environment: { WORD: "boom" } }), {
+  const supervisor = new Supervisor({
+    member: "n1",
+    process: new PodSlot(pod, { environment: {} }),
+    command: () => ({ argv: ["sh", "-c", script], environment: { WORD: "boom" } }),
+    clock: nodeClock,
     started: () => events.push("started"),
     exited: ({ code, signal, planned, crashed }) =>
       events.push(`${signal ?? code} planned ${planned} crashed ${crashed}`),
-    helperExited: () => assert.fail(),
   });
   return { pod, supervisor, events, logFile, terminating, accepted, served, address };
 }

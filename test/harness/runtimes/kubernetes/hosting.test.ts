@@ -27,9 +27,9 @@ test("each Service port leads to the proxy of that one directed link", async () 
   assert.equal(proxies.size, 4 + 4 * 3);
   for (const from of pods) {
     const reached = routedPorts(from, pods).map(({ port, targetPort }) => {
-      const { proxy, upstreamPort } = proxies.get(targetPort) ?? assert.fail();
-      assert.equal(upstreamPort, port);
-      return proxy;
+      const { name, upstream } = proxies.get(targetPort) ?? assert.fail();
+      assert.equal(upstream, `127.0.0.1:${port}`);
+      return name;
     });
     const peers = pods.filter((pod) => pod !== from);
     assert.deepEqual(

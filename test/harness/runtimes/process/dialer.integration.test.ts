@@ -2,15 +2,16 @@
 import assert from "node:assert/strict";
 import { isIPv4 } from "node:net";
 import { test } from "node:test";
-import { reserveAddresses } from "../../../../src/harness/cluster/proxies.ts";
+import { reserveInstances, socksAuthority } from "../../../../src/harness/cluster/roles/layout.ts";
+import { serverRole } from "../../../../src/harness/cluster/roles/server-role.ts";
 import { Ports } from "../../../../src/harness/host/ports.ts";
-import { dialerRoutes, peerAuthority } from "../../../../src/harness/runtimes/process/dialer.ts";
+import { dialerRoutes } from "../../../../src/harness/runtimes/process/dialer.ts";
 
 test("Go etcd's peer URLs are IP addresses outside loopback, so Go dials them through SOCKS5", async () => {
   const ports = new Ports();
   try {
-    const members = await reserveAddresses(3, ports);
-    const authorities = members.map(peerAuthority);
+    const members = await reserveInstances([serverRole({ members: 3 }, "socks5")], ports);
+    const authorities = members.map(socksAuthority);
     assert.equal(new Set(authorities).size, 3);
     for (const authority of authorities) {
       const [host = ""] = authority.split(":");

@@ -3,10 +3,10 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import type { MemberExit } from "../../../../src/harness/cluster/cluster.ts";
-import { isCrash, RESTART_DELAY_MS } from "../../../../src/harness/cluster/host.ts";
+import { isCrash, RESTART_DELAY_MS, Supervisor } from "../../../../src/harness/cluster/supervisor.ts";
 import { logTail, ManagedProcess } from "../../../../src/harness/host/managed-process.ts";
 import { ProcessRegistry } from "../../../../src/harness/host/pid-registry.ts";
-import { Supervisor } from "../../../../src/harness/runtimes/process/supervisor.ts";
+import { ChildHandle } from "../../../../src/harness/runtimes/process/child.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { eventually, IDLE, temporaryDirectory } from "../../cluster/support.ts";
 
@@ -17,6 +17,7 @@ interface Supervised {
   readonly exits: MemberExit[];
   readonly pids: number[];
   readonly clock: ManualClock;
+  readonly logFile: string;
 }
 
 function supervise(t: TestContext, command: readonly string[]): Supervised {
@@ -25,29 +26,40 @@ function supervise(t: TestContext, command: readonly string[]): Supervised {
   const exits: MemberExit[] = [];
   const pids: number[] = [];
   const clock = new ManualClock();
+  const logFile = join(runDir, "logs", "n1.log");
+  class Child extends ChildHandle {
+    protected spawn(): ManagedProcess {
+      return ManagedProcess.start({ name: "n1", command, logFile, registry });
+    }
+  }
   const supervisor = new Supervisor({
     member: "n1",
-    start: () => ManagedProcess.start({ name: "n1", command, logFile: join(runDir, "logs", "n1.log"), registry }),
+    process: new Child(logFile),
+    command: () => ({ argv: command, environment: {} }),
     clock,
     started: (pid) => pids.push(pid),
     exited: (exit) => exits.push(exit),
   });
-  return { supervisor, exits, pids, clock };
+  return { supervisor, exits, pids, clock, logFile };
 }
+
+/** Operations run in order, so this one ends after any restart that has been triggered. */
+const settled = (supervisor: Supervisor): Promise<void> => supervisor.resume();
 
 test("a member killed from outside is reported as unplanned and restarted after a second", { timeout }, async (t) => {
   for (const signal of ["SIGKILL", "SIGTERM"] as const) {
     const { supervisor, exits, pids, clock } = supervise(t, IDLE);
-    supervisor.start();
+    await supervisor.start();
     process.kill(pids[0] as number, signal);
     await eventually(() => exits.length === 1);
     assert.deepEqual(exits, [{ member: "n1", code: null, signal, planned: false, crashed: false }]);
-    assert.equal(supervisor.process, null);
+    assert.equal(supervisor.pid, null);
     clock.advance(RESTART_DELAY_MS - 1);
+    await settled(supervisor);
     assert.equal(pids.length, 1);
     clock.advance(1);
-    assert.equal(pids.length, 2);
-    assert.notEqual(supervisor.process, null);
+    await eventually(() => pids.length === 2);
+    assert.notEqual(supervisor.pid, null);
     await supervisor.stop(20_000);
   }
 });
@@ -55,7 +67,7 @@ test("a member killed from outside is reported as unplanned and restarted after 
 test("a member that fails on its own has crashed and stays down", { timeout }, async (t) => {
   for (const code of ["process.exit(4)", "process.abort()"]) {
     const { supervisor, exits, clock } = supervise(t, [process.execPath, "-e", code]);
-    supervisor.start();
+    await supervisor.start();
     await eventually(() => exits.length === 1);
     assert.equal(exits[0]?.crashed, true, code);
     assert.equal(clock.started, 0, "no restart is scheduled");
@@ -66,7 +78,7 @@ test("a joining member that found no cluster is restarted, and a later crash sti
   const words = ["cannot fetch cluster info from peer urls", "out of range"];
   const code = `console.error("panic: " + ${JSON.stringify(words)}[Math.sign(fs.fstatSync(2).size)]); process.exit(1)`;
   const { supervisor, exits, clock } = supervise(t, [process.execPath, "-e", code]);
-  supervisor.start();
+  await supervisor.start();
   await eventually(() => exits.length === 1);
   clock.advance(RESTART_DELAY_MS);
   await eventually(() => exits.length === 2);
@@ -80,7 +92,7 @@ test("a member being removed may exit cleanly and stays down, but its crash stil
   for (const code of [0, 4]) {
     const { supervisor, exits, clock } = supervise(t, [process.execPath, "-e", `process.exit(${code})`]);
     supervisor.removalExpected = true;
-    supervisor.start();
+    await supervisor.start();
     await eventually(() => exits.length === 1);
     assert.deepEqual(exits, [{ member: "n1", code, signal: null, planned: code === 0, crashed: code !== 0 }]);
     assert.equal(clock.started, 0, "no restart is scheduled");
@@ -90,7 +102,7 @@ test("a member being removed may exit cleanly and stays down, but its crash stil
 test("an allowed crash counts as planned, and the member stays down", { timeout }, async (t) => {
   const { supervisor, exits, clock } = supervise(t, [process.execPath, "-e", "process.exit(4)"]);
   supervisor.crashAllowed = true;
-  supervisor.start();
+  await supervisor.start();
   await eventually(() => exits.length === 1);
   assert.deepEqual(exits, [{ member: "n1", code: 4, signal: null, planned: true, crashed: false }]);
   assert.equal(clock.started, 0, "no restart is scheduled");
@@ -98,28 +110,38 @@ test("an allowed crash counts as planned, and the member stays down", { timeout 
 
 test("a crash during a requested shutdown counts as a crash", { timeout }, async (t) => {
   const code = "process.on('SIGTERM', () => process.exit(4)); setTimeout(() => {}, 60_000); console.log('up')";
-  const { supervisor, exits } = supervise(t, [process.execPath, "-e", code]);
-  supervisor.start();
-  const { logFile } = supervisor.process as ManagedProcess;
+  const { supervisor, exits, logFile } = supervise(t, [process.execPath, "-e", code]);
+  await supervisor.start();
   await eventually(() => logTail(logFile) === "up");
   await supervisor.terminate(20_000);
   await eventually(() => exits.length === 1);
   assert.deepEqual(exits, [{ member: "n1", code: 4, signal: null, planned: false, crashed: true }]);
 });
 
+test("a kill does not wait for the grace period of an earlier stop", { timeout }, async (t) => {
+  const code = "process.on('SIGTERM', () => console.log('busy')); setTimeout(() => {}, 60_000); console.log('up')";
+  const { supervisor, exits, logFile } = supervise(t, [process.execPath, "-e", code]);
+  await supervisor.start();
+  await eventually(() => logTail(logFile) === "up");
+  const terminated = supervisor.terminate(2 * timeout);
+  await eventually(() => logTail(logFile) === "up\nbusy");
+  await Promise.all([supervisor.kill(), terminated]);
+  assert.deepEqual(exits, [{ member: "n1", code: null, signal: "SIGKILL", planned: true, crashed: false }]);
+});
+
 test("requested exits are planned: after kill a member can be started again, after stop it cannot", {
   timeout,
 }, async (t) => {
   const { supervisor, exits, pids, clock } = supervise(t, IDLE);
-  supervisor.start();
-  supervisor.start();
+  await supervisor.start();
+  await supervisor.start();
   assert.equal(pids.length, 1, "one process at a time");
   await supervisor.kill();
-  assert.equal(supervisor.process, null);
-  supervisor.start();
+  assert.equal(supervisor.pid, null);
+  await supervisor.start();
   assert.equal(pids.length, 2);
   await supervisor.stop(20_000);
-  supervisor.start();
+  await supervisor.start();
   assert.equal(pids.length, 2);
   assert.deepEqual(
     exits.map((exit) => [exit.signal, exit.planned, exit.crashed]),
@@ -133,11 +155,12 @@ test("requested exits are planned: after kill a member can be started again, aft
 
 test("stop during the wait for a restart cancels it", { timeout }, async (t) => {
   const { supervisor, exits, pids, clock } = supervise(t, IDLE);
-  supervisor.start();
+  await supervisor.start();
   process.kill(pids[0] as number, "SIGKILL");
   await eventually(() => exits.length === 1);
   await supervisor.stop(0);
   clock.advance(RESTART_DELAY_MS);
+  await settled(supervisor);
   assert.equal(pids.length, 1);
 });
 

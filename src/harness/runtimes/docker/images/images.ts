@@ -6,10 +6,10 @@ import { CommandFailure, runCommand } from "../../../host/exec.ts";
 import type { LaunchedTarget, ProxyChoice, Target } from "../../../model/plan.ts";
 import { OFFICIAL_PROGRAM, officialImage } from "../../../targets/go-etcd-image.ts";
 import { describeFound, describeTarget } from "../../../targets/resolve.ts";
-import type { TargetKind } from "../../../targets/target.ts";
+import type { Program, TargetKind } from "../../../targets/target.ts";
 import { DIST_DIR, packageRoot } from "../package-root.ts";
 import { buildImage, builtImage, inspectImage, pullImage } from "./build.ts";
-import { ImageError, type ImageOptions, type MemberImage, type ProxyImage } from "./model.ts";
+import { ImageError, type ImageOptions, type ProxyImage } from "./model.ts";
 import type { TarFile } from "./tar.ts";
 
 const BASE_IMAGE = "node:24-bookworm-slim";
@@ -35,7 +35,7 @@ export async function findMemberImage(
   target: LaunchedTarget,
   kinds: readonly TargetKind<Target>[],
   options: ImageOptions,
-): Promise<MemberImage> {
+): Promise<Program> {
   const found = await describeTarget(target, kinds).image?.(options, {
     fromBinary: (binary, version) => binaryImage(binary, version, options),
     fromRelease: (version) => releaseImage(version, options),
@@ -44,7 +44,7 @@ export async function findMemberImage(
   assert(found !== undefined, "targets without an image have been refused", { target: target.kind });
   const { image: reference, args = [] } = found;
   await requireImage(reference, options);
-  return { ...describeFound(target, kinds, found), reference, args };
+  return { ...describeFound(target, kinds, found), reference, command: args };
 }
 
 /** Pulls the image unless the engine has it. Rejects with `ImageError` if that fails. */

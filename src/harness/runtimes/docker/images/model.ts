@@ -1,7 +1,7 @@
 /** The types shared by the code that finds and builds images. */
 import type Dockerode from "dockerode";
 import { EnvironmentError } from "../../../model/exit.ts";
-import type { BuildName, ResolveContext, ServerBuild } from "../../../targets/target.ts";
+import type { ResolveContext } from "../../../targets/target.ts";
 
 export interface ImageOptions extends ResolveContext {
   readonly dockerode: Dockerode;
@@ -24,11 +24,4 @@ export interface ProxyImage {
 /** An image cannot be found or built. The message is one line with the cause and the remedy. Exit code 69. */
 export class ImageError extends EnvironmentError {
   override readonly name = "ImageError";
-}
-
-/** A target that is ready to start as a container. */
-export interface MemberImage extends ServerBuild, BuildName {
-  readonly reference: string;
-  /** Leading arguments for the entry point, before the member's flags. */
-  readonly args: readonly string[];
 }

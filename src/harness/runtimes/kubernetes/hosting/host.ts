@@ -1,31 +1,34 @@
-/** What the members of a run share in the cluster: their pods, the proxy and its links, and their volumes. */
+/** The host that runs members and the proxy in pods, from the load pod. layout.ts describes their network. */
 
-import { LaunchError } from "../../../cluster/cluster.ts";
-import type { RoleSite } from "../../../cluster/deployment.ts";
+import { LaunchError, type LaunchedCluster } from "../../../cluster/cluster.ts";
+import { launchOn } from "../../../cluster/deployment.ts";
 import type { DiskFaultType } from "../../../cluster/disk-faults.ts";
-import { HELPER_GRACE_MS, PROXY_NAME } from "../../../cluster/host.ts";
-import type { ClusterEvents, ClusterOptions } from "../../../cluster/launched-cluster.ts";
+import { DISK_HOOKS_VARIABLE, hookFileName } from "../../../cluster/disks/disk-hooks.ts";
+import { ClusterEvents, HELPER_GRACE_MS, type Host, PROXY_NAME, type Slot } from "../../../cluster/host.ts";
+import type { ClusterOptions } from "../../../cluster/options.ts";
 import { memberDataDir, memberLogFile } from "../../../cluster/paths.ts";
 import { authority, type ProxyControl } from "../../../cluster/proxies.ts";
 import { firstResponse, pollStartup } from "../../../cluster/ready.ts";
 import { routesOf } from "../../../cluster/roles/layout.ts";
+import type { Instance } from "../../../cluster/roles/role.ts";
 import { describeLogTail } from "../../../host/managed-process.ts";
 import type { Resources } from "../../../model/plan.ts";
 import type { MachineEnvironment } from "../../../model/samples.ts";
-import { hashOfToken } from "../agent/protocol.ts";
+import { AGENT_DIR, hashOfToken } from "../agent/protocol.ts";
 import { Unpacker } from "../pods/archive.ts";
 import { FETCH_MAX_BYTES } from "../pods/files.ts";
 import { IMAGE_ROOT } from "../pods/spec.ts";
 import { PodDisks } from "./disks.ts";
-import { AGENT_PORT, type MemberPod, type Placement, type PodLayout, PROXY_API_PORT, routedPorts } from "./layout.ts";
+import { AGENT_PORT, type MemberPod, type Placement, PROXY_API_PORT, routedPorts } from "./layout.ts";
 import { AgentPod } from "./pod.ts";
-import { type PodProgram, whyNoDiskFault } from "./servers.ts";
+import { whyNoDiskFault } from "./servers.ts";
+import { PodSlot } from "./slot.ts";
 
 const ROUTE_TIMEOUT_MS = 500;
 const PROXY_COMMAND = ["node", "--enable-source-maps", `${IMAGE_ROOT}/dist/src/toxiproxy/main.js`];
 
-export interface PodLaunchOptions extends ClusterOptions<PodProgram> {
-  readonly layout: PodLayout;
+interface PodLaunchOptions extends ClusterOptions {
+  readonly layout: { readonly pods: readonly MemberPod[] };
   /** By the pods' names, including the proxy's. */
   readonly placements: Readonly<Record<string, Placement>>;
   readonly token: string;
@@ -40,26 +43,44 @@ export interface PodLaunchOptions extends ClusterOptions<PodProgram> {
   readonly signal: AbortSignal;
 }
 
+/** Launches a cluster in pods that are already running. Rejects as `launchOn` does. */
+export async function launchInPods(
+  options: PodLaunchOptions,
+): Promise<{ readonly cluster: LaunchedCluster; readonly machine: MachineEnvironment }> {
+  const host = new PodHost(options);
+  const cluster = await launchOn(host, options).catch((error: unknown) => {
+    // A lost pod is the cause of whatever else went wrong.
+    options.signal.throwIfAborted();
+    throw error;
+  });
+  // A pod that was lost during the last step has not been reported to any listener.
+  if (options.signal.aborted) await cluster.stop();
+  options.signal.throwIfAborted();
+  return { cluster, machine: host.machine as MachineEnvironment };
+}
+
 /** Owns the connections to the agents. The pods themselves belong to the namespace, and so to the user's side. */
-export class PodSite implements RoleSite {
+class PodHost implements Host {
+  readonly instances: readonly Instance[];
+  readonly events: ClusterEvents = new ClusterEvents();
   readonly proxyUrl: string;
   readonly control: ProxyControl;
   readonly disks: PodDisks;
-  /** The node and the volume of the first pod that serves clients. Null until `start` has measured them. */
+  /** The node and the volume of the first pod that serves clients. Null until `open` has measured them. */
   machine: MachineEnvironment | null = null;
   readonly #options: PodLaunchOptions;
   readonly #proxyToken: string;
-  readonly #events: ClusterEvents;
   readonly #pods: ReadonlyMap<string, AgentPod>;
 
-  constructor(options: PodLaunchOptions, events: ClusterEvents) {
+  constructor(options: PodLaunchOptions) {
     this.#options = options;
-    this.#events = events;
     const all = [...options.layout.pods, { name: PROXY_NAME, images: [options.image] }];
     this.#pods = new Map(all.map((pod) => [pod.name, this.#createPod(pod)]));
+    const proxyHost = this.pod(PROXY_NAME).address;
+    this.instances = options.layout.pods.map((pod) => ({ ...pod, host: this.pod(pod.name).address, proxyHost }));
     // Plugins see the proxy's URL, so it must not give away the token that the agents accept.
     this.#proxyToken = hashOfToken(`${PROXY_NAME} ${options.token}`);
-    this.proxyUrl = `${this.urlOf(PROXY_NAME, PROXY_API_PORT)}/${this.#proxyToken}`;
+    this.proxyUrl = `http://${authority(proxyHost, PROXY_API_PORT)}/${this.#proxyToken}`;
     this.control = options.connect(this.proxyUrl);
     this.disks = new PodDisks((member) => this.pod(member).agent, options.resources.dataMegabytes !== null);
   }
@@ -70,19 +91,23 @@ export class PodSite implements RoleSite {
     return pod;
   }
 
-  urlOf(pod: string, port: number): string {
-    return `http://${authority(this.pod(pod).address, port)}`;
+  createSlot(instance: Instance): Slot {
+    const hooks = { [DISK_HOOKS_VARIABLE]: `${AGENT_DIR}/${hookFileName(instance.name)}` };
+    return new PodSlot(this.pod(instance.name), {
+      environment: this.#options.disks?.injectable === true ? hooks : {},
+      stopSignal: instance.role.stopSignal ?? "SIGTERM",
+    });
   }
 
   whyNoDiskFault(fault: DiskFaultType): string | null {
     return whyNoDiskFault(this.#options.target, fault);
   }
 
-  logTail(name: string): string {
+  async logTail(name: string): Promise<string> {
     return describeLogTail(memberLogFile(this.#options.runDir, name));
   }
 
-  async start(): Promise<string> {
+  async open(): Promise<string> {
     const { layout, signal } = this.#options;
     await Promise.all([...this.#pods.values()].map((pod) => pod.connect(signal)));
     const [version, machine] = await Promise.all([this.#startProxy(), this.pod("n1").agent.call("inspect")]);
@@ -109,12 +134,12 @@ export class PodSite implements RoleSite {
   }
 
   async #startProxy(): Promise<string> {
-    const { layout, seed, signal } = this.#options;
+    const { seed, signal } = this.#options;
     const proxy = this.pod(PROXY_NAME);
     let hasExited = false;
     proxy.onExit = (exit) => {
       hasExited = true;
-      this.#events.helperExited(PROXY_NAME, exit);
+      this.events.helperExited(PROXY_NAME, exit);
     };
     const flags = ["-host", proxy.address, "-port", String(PROXY_API_PORT), "-seed", String(seed)];
     await proxy.start({ command: [...PROXY_COMMAND, ...flags], environment: { TOXIPROXY_TOKEN: this.#proxyToken } });
@@ -122,17 +147,11 @@ export class PodSite implements RoleSite {
       () => this.control.version(),
       signal,
       () => hasExited,
-    ).catch((error: Error) => {
+    ).catch(async (error: Error) => {
       signal.throwIfAborted();
-      throw new LaunchError(`the proxy did not start: ${error.message}; ${this.logTail(PROXY_NAME)}`);
+      throw new LaunchError(`the proxy did not start: ${error.message}; ${await this.logTail(PROXY_NAME)}`);
     });
-    await this.control.populate(
-      routesOf(layout.pods).map(({ proxy: name, listenPort, upstream, upstreamPort }) => ({
-        name,
-        listen: authority(proxy.address, listenPort),
-        upstream: authority(this.pod(upstream).address, upstreamPort),
-      })),
-    );
+    await this.control.populate(routesOf(this.instances).map(({ listenPort, ...spec }) => spec));
     return version;
   }
 
@@ -158,7 +177,7 @@ export class PodSite implements RoleSite {
       hasMemoryLimit: resources.memoryMegabytes !== null && name !== PROXY_NAME,
       onLost: (cause) => {
         // Not a member's name, so it counts as a failure of the harness, even while the cluster is stopping.
-        this.#events.exited({ member: `pod ${name}`, code: null, signal: null, planned: false, crashed: true, cause });
+        this.events.exited({ member: `pod ${name}`, code: null, signal: null, planned: false, crashed: true, cause });
         onLost(new LaunchError(cause));
       },
     });

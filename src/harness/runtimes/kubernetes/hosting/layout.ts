@@ -5,8 +5,10 @@
  * Service `from-n1`, which maps n2's peer port to the proxy `peer-n1-n2`. So every link can be cut in either direction,
  * whatever the server, and no DNS is involved.
  */
-import { type MemberAddresses, reserveAddresses } from "../../../cluster/proxies.ts";
-import { type Instance, type LinkedAddresses, reserveInstances } from "../../../cluster/roles/layout.ts";
+import { fileRoles } from "../../../cluster/roles/file-roles.ts";
+import { reserveInstances } from "../../../cluster/roles/layout.ts";
+import type { Instance } from "../../../cluster/roles/role.ts";
+import { serverRole } from "../../../cluster/roles/server-role.ts";
 import { IMAGE_USER } from "../pods/spec.ts";
 import { type FoundServers, rolesOf } from "./servers.ts";
 
@@ -18,18 +20,12 @@ export const AGENT_PORT = 7700;
 const FIRST_PORT = 10_000;
 
 /** The pod of a member, of a spare, or of a process of a target file. It has the same name. */
-export interface MemberPod extends LinkedAddresses {
+export interface MemberPod extends Instance {
   /** The pods of one group are spread over the nodes. */
   readonly group: string;
   /** One container for each, because the image of a container cannot change without a restart by the kubelet. */
   readonly images: readonly string[];
   readonly user: number;
-}
-
-export interface PodLayout {
-  readonly pods: readonly MemberPod[];
-  /** The same pods as the processes of a target file, with local addresses. Empty for other targets. */
-  readonly instances: readonly Instance[];
 }
 
 /** Where the cluster has put a pod. */
@@ -40,46 +36,42 @@ export interface Placement {
   readonly route?: string | undefined;
 }
 
-export async function layoutOf(found: FoundServers, members: number, spares: number): Promise<PodLayout> {
+/** The pods have their ports, but get their addresses only when they are placed. */
+export async function layoutOf(
+  found: FoundServers,
+  members: number,
+  spares: number,
+): Promise<{ readonly pods: readonly MemberPod[] }> {
   let next = FIRST_PORT;
-  const ports = { reserve: async () => next++ };
-  if (found.roles.length > 0) {
-    const instances = await reserveInstances(rolesOf(found), members, ports);
-    const pods = instances.map(({ role, ...addresses }) => ({
-      ...addresses,
-      group: `role-${role.name}-pods`,
-      images: [role.image as string],
-      user: role.account?.uid ?? IMAGE_USER,
-    }));
-    return { pods, instances };
-  }
-  const images = [...new Set([found.target, ...found.others.map(([, server]) => server)].map(({ image }) => image))];
-  const pods = (await reserveAddresses(members + spares, ports)).map((addresses, index) => ({
-    ...addresses,
-    group: index < members ? "members" : "spares",
-    images,
-    user: IMAGE_USER,
-  }));
-  return { pods, instances: [] };
+  const roles = found.roles.length > 0 ? fileRoles(rolesOf(found), members) : [serverRole({ members, spares })];
+  const builds = [...new Set([found.target, ...found.others.map(([, server]) => server)].map(({ image }) => image))];
+  const pods = (await reserveInstances(roles, { reserve: async () => next++ })).map((instance) => {
+    const { role, index } = instance;
+    const group = role.described === undefined ? "members" : `role-${role.name}-pods`;
+    return {
+      ...instance,
+      routedPeerUrl: `http://${peerName(instance.name)}:${instance.peerPort}`,
+      group: index > role.count ? "spares" : group,
+      images: role.image === undefined ? builds : [role.image],
+      user: role.user?.uid ?? IMAGE_USER,
+    };
+  });
+  return { pods };
 }
 
 export function peerName(member: string): string {
   return `${member}.peer.test`;
 }
 
-export function peerUrl({ name, peerPort }: MemberAddresses): string {
-  return `http://${peerName(name)}:${peerPort}`;
-}
-
 /** The ports of a pod's Service: each peer's own port, and the port of the proxy for the link to that peer. */
-export function routedPorts(from: MemberAddresses, all: readonly MemberAddresses[]): readonly RoutedPort[] {
+export function routedPorts(from: Instance, all: readonly Instance[]): readonly RoutedPort[] {
   return all.flatMap(({ name, peerPort }) => {
     const targetPort = from.dialPorts.get(name);
     return targetPort === undefined ? [] : [{ name, port: peerPort, targetPort }];
   });
 }
 
-export interface RoutedPort {
+interface RoutedPort {
   /** The peer's name. */
   readonly name: string;
   readonly port: number;

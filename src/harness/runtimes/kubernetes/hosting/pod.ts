@@ -1,17 +1,14 @@
 /** One pod as the harness in the load pod sees it: its agents, its log, and the server that runs in it. */
 import { appendFileSync } from "node:fs";
 import { dirname } from "node:path";
-import { nodeClock } from "../../../../env/node/clock.ts";
 import { makeDirectories } from "../../../../env/node/directories.ts";
 import { LaunchError } from "../../../cluster/cluster.ts";
-import type { DriverEvents } from "../../../cluster/host.ts";
 import { firstResponse } from "../../../cluster/ready.ts";
-import { RemoteSupervisor } from "../../../cluster/supervisor.ts";
 import type { ProcessExit } from "../../../host/managed-process.ts";
 import { AgentConnection } from "../agent/connection.ts";
 import type { AgentExit, Invocation } from "../agent/protocol.ts";
 
-export interface AgentPodOptions {
+interface AgentPodOptions {
   readonly name: string;
   readonly address: string;
   /** The port of the agent in the container of each image. */
@@ -27,20 +24,22 @@ export interface AgentPodOptions {
 export class AgentPod {
   readonly name: string;
   readonly address: string;
+  readonly logFile: string;
   /** Called at each exit of the server. */
-  onExit: (exit: ProcessExit) => void = () => undefined;
+  onExit: (exit: ProcessExit, ranOutOfMemory: boolean) => void = () => undefined;
+  /** Called if the pod is lost, before `AgentPodOptions.onLost`. */
+  onLost: () => void = () => undefined;
   readonly #options: AgentPodOptions;
   readonly #agents = new Map<string, AgentConnection>();
   /** The image whose container ran the server last. */
   #image: string;
-  #supervisor: RemoteSupervisor | null = null;
-  #ranOutOfMemory = false;
   #isLost = false;
   #isClosed = false;
 
   constructor(options: AgentPodOptions) {
     this.name = options.name;
     this.address = options.address;
+    this.logFile = options.logFile;
     this.#options = options;
     this.#image = [...options.ports.keys()][0] as string;
   }
@@ -80,34 +79,6 @@ export class AgentPod {
     });
   }
 
-  /** Makes the pod's server a member. `start` must call this pod's `start`. */
-  supervise(start: () => Promise<number>, events: DriverEvents): RemoteSupervisor {
-    let pid: number | null = null;
-    const supervisor = new RemoteSupervisor({
-      member: this.name,
-      process: {
-        start: async () => {
-          pid = await start();
-        },
-        kill: () => this.agent.call("kill"),
-        stop: (graceMs) => this.agent.call("stop", graceMs),
-        pause: () => this.agent.call("pause"),
-        resume: () => this.agent.call("resume"),
-        isPaused: () => this.agent.call("isPaused"),
-        ranOutOfMemory: async () => this.#ranOutOfMemory,
-        pid: async () => pid,
-      },
-      // The agent sends the whole log before it reports an exit.
-      log: { path: this.#options.logFile, follow: () => undefined, ended: Promise.resolve() },
-      clock: nodeClock,
-      started: (started) => events.started(this.name, started),
-      exited: (exit) => void (this.#isLost || events.exited(exit)),
-    });
-    this.onExit = (exit) => supervisor.exited(exit);
-    this.#supervisor = supervisor;
-    return supervisor;
-  }
-
   /** Resolves once every agent has responded or is known to be lost. */
   async confirm(): Promise<void> {
     await Promise.allSettled([...this.#agents.values()].map((agent) => agent.call("ping")));
@@ -119,16 +90,14 @@ export class AgentPod {
   }
 
   #exited({ ranOutOfMemory, ...exit }: AgentExit): void {
-    this.#ranOutOfMemory = ranOutOfMemory;
     if (ranOutOfMemory && !this.#options.hasMemoryLimit) this.#lose("ran out of memory on its node");
-    else if (!this.#isLost) this.onExit(exit);
+    else if (!this.#isLost) this.onExit(exit, ranOutOfMemory);
   }
 
   #lose(how: string): void {
     if (this.#isLost) return;
     this.#isLost = true;
-    this.#supervisor?.abandon();
-    this.#supervisor?.exited({ code: null, signal: "SIGKILL" });
+    this.onLost();
     this.#options.onLost(`pod ${this.name} ${how}`);
   }
 }

@@ -47,12 +47,9 @@ export interface WantedServers {
   readonly proxy: ProxyChoice;
 }
 
-/** A target that is ready to start in a pod: `command` runs in the image `reference`. */
-export type PodProgram = Program & { readonly reference: string };
-
 export interface PodBuilds extends ClusterBuilds {
-  readonly initial: PodProgram;
-  readonly others: ReadonlyMap<string, PodProgram>;
+  readonly initial: Program;
+  readonly others: ReadonlyMap<string, Program>;
 }
 
 /** `ownImage` is faultline's. Rejects with `TargetError`, or with the signal's reason. */
@@ -113,7 +110,7 @@ export function rolesOf({ roles }: FoundServers): readonly FoundRole[] {
 
 /** Joins what was found with the targets' descriptions. */
 export function buildsOf(wanted: WantedServers, found: FoundServers): PodBuilds {
-  const describe = (target: LaunchedTarget, { image, command, ...name }: ImageServer): PodProgram => ({
+  const describe = (target: LaunchedTarget, { image, command, ...name }: ImageServer): Program => ({
     ...describeFound(target, wanted.registry.targets, name),
     reference: image,
     command,

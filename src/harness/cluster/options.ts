@@ -1,0 +1,35 @@
+/** What a cluster is launched with. */
+import type { LogLevel, Plan } from "../model/plan.ts";
+import type { FoundRole } from "../targets/file/programs.ts";
+import type { MemberFlags, Program } from "../targets/target.ts";
+import type { Logins } from "./credentials.ts";
+import type { DiskNeeds } from "./disk-faults.ts";
+
+/** The launch options that all runtimes share. */
+export interface ClusterOptions extends Pick<Plan, "env" | "peerTls"> {
+  readonly members: number;
+  /** The number of additional members that faults may add. Default: 0. */
+  readonly spares?: number;
+  /** The run folder, which gets logs/ and data/. */
+  readonly runDir: string;
+  readonly target: Program;
+  /** The roles of a target file, in the order in which they start. Absent for any other target. */
+  readonly roles?: readonly FoundRole[] | undefined;
+  /**
+   * The targets that faults switch members to, keyed as the plan writes them. They must dial peers as `target` does.
+   */
+  readonly others?: ReadonlyMap<string, Program>;
+  readonly seed: number;
+  /** The members' log level. Default: info. */
+  readonly logLevel?: LogLevel;
+  readonly flags?: MemberFlags;
+  readonly disks?: DiskNeeds;
+  /** Whether members serve their failpoints. Default: false. */
+  readonly failpoints?: boolean;
+  /** If given, authentication is enabled with these users. */
+  readonly logins?: Logins | undefined;
+  /** Keeps the members' data in the run folder. */
+  readonly keepData: boolean;
+  /** Aborts the launch. It has no effect once the cluster is up. */
+  readonly signal?: AbortSignal;
+}

@@ -1,0 +1,93 @@
+/** Every target is a list of roles, and each role a group of identical processes, its instances. */
+import type { ProcessExit } from "../../host/managed-process.ts";
+import type { Role } from "../../model/roles.ts";
+import type { UnixUser } from "../../targets/file/programs.ts";
+import type { Program } from "../../targets/target.ts";
+import type { ClusterOptions } from "../options.ts";
+import type { Command } from "../supervisor.ts";
+
+/** How a role's processes are started and observed, in any runtime. */
+export interface LaunchRole extends Role {
+  readonly count: number;
+  /** The number of further processes, which faults may add. */
+  readonly spares: number;
+  /** What precedes n1, n2 and so on in the processes' names. Empty for the one role that serves the clients. */
+  readonly namePrefix: string;
+  /** "socks5": all processes use the same peer URLs, which a dialer or the network routes through the proxies. */
+  readonly peerDialing: "direct" | "socks5";
+  readonly peerScheme: "http" | "https";
+  /** The role as plans name it. Absent for a built-in target. */
+  readonly described?: Role;
+  /** The image of all its commands, if that never changes. */
+  readonly image?: string | undefined;
+  /** The user to run as. Default: faultline's own, or the image's. */
+  readonly user?: (UnixUser & { readonly name: string }) | undefined;
+  /** A folder of this machine that the commands read. */
+  readonly folder?: string | undefined;
+  /** The signal for a graceful shutdown. Default: SIGTERM. */
+  readonly stopSignal?: NodeJS.Signals;
+  /** Whether a process may have descendants that leave its process group. Default: false. */
+  readonly withDescendants?: boolean;
+  /** Called at each start. */
+  command(member: RoleMember): Command;
+  /** Called before the first start. Rejects with `LaunchError` or the launch's signal, as does `waitUntilUp`. */
+  prepare?(member: RoleMember): Promise<void>;
+  /** Called after the first start. A role with a leader then also waits for the election. */
+  waitUntilUp?(member: RoleMember): Promise<void>;
+  /** For a role without etcd's API: whether the process is up. */
+  responds?(member: RoleMember, timeoutMs: number): Promise<boolean>;
+  /** Where a process serves its metrics. Default: /metrics on its client port. */
+  metricsAt?(instance: Instance): { readonly port: number; readonly path: string };
+}
+
+/** The addresses of one process of a role. */
+export interface Instance {
+  readonly name: string;
+  readonly role: LaunchRole;
+  /** Counts from 1 within the role. */
+  readonly index: number;
+  /** The address at which the process is reached, and the one at which the proxies are. */
+  readonly host: string;
+  readonly proxyHost: string;
+  readonly clientPort: number;
+  readonly peerPort: number;
+  readonly metricsPort: number;
+  /** The proxy's port for the process's clients. */
+  readonly proxiedClientPort: number;
+  /** The port of the process's own SOCKS5 server, if it needs one. */
+  readonly socksPort: number;
+  /** For each peer, the proxy port that this process dials to reach it. */
+  readonly dialPorts: ReadonlyMap<string, number>;
+  /** The same for the processes of other roles that it dials. */
+  readonly linkPorts: ReadonlyMap<string, number>;
+  /** The peer URL, if the network routes it through the caller's proxy. SOCKS5 is then not needed. */
+  readonly routedPeerUrl?: string;
+  /** Where the process listens, if its ports are published at other addresses. */
+  readonly listenUrls?: { readonly listenClientUrl: string; readonly listenPeerUrl: string };
+}
+
+/** One process as its role sees it. */
+export interface RoleMember {
+  readonly instance: Instance;
+  /** The instances of all roles. */
+  readonly instances: readonly Instance[];
+  readonly options: ClusterOptions;
+  /** The client URL through the member's proxy. */
+  readonly clientEndpoint: string;
+  /** The build that the member starts next. */
+  readonly server: Program;
+  /** The peer URLs of the running cluster that the member joins. Null for a member of the initial cluster. */
+  readonly joins: readonly string[] | null;
+  /** The data directory's path as the process sees it. */
+  readonly dataDir: string;
+  /** The plan's `flags` and those that its faults need, as `--name=value`. */
+  readonly extraFlags: readonly string[];
+  /** The plan's `env`. */
+  readonly environment: Readonly<Record<string, string>>;
+  /** See `Slot.run`. */
+  run(command: Command, signal: AbortSignal, isLogged: boolean): Promise<ProcessExit>;
+  /** The end of the member's log, for an error message. */
+  logTail(): Promise<string>;
+  /** Rejects with `LaunchError` if any process of the cluster has exited. */
+  throwIfExited(): Promise<void>;
+}
