@@ -10,10 +10,12 @@ import type { Scenario } from "../../src/sim/model.ts";
 import { scenarioOf } from "../../src/sim/scenario.ts";
 import { simulate } from "../../src/sim/simulation.ts";
 
+const ONE_KEY = { keys: 1, bytes: 1024, scannedKeys: 2 };
+
 /** A short run whose only faults are the crashes between slices. */
 function sliced(): Scenario {
   const scenario = applyEdit(scenarioOf(1), { ...NO_EDIT, faults: [], healMs: 10_000, calm: true, leaseless: true });
-  const knobs = { ...KNOBS, slice: { keys: 1, bytes: 1024, scannedKeys: 2 }, fragmentBytes: 1 };
+  const knobs = { ...KNOBS, slice: ONE_KEY, fragmentBytes: 1 };
   return {
     ...scenario,
     endMs: 16_000,
@@ -55,4 +57,19 @@ test("a server that does not publish large revisions is caught", async (t) => {
   t.mock.method(LiveWatchers.prototype, "overlapping", () => []);
   const { failure } = await simulate(sliced());
   assert.match(failure?.text ?? "", /^watcher \d+ on n\d was sent/);
+});
+
+test("a sole member may call a revision future while it applies that revision in slices", async () => {
+  const scenario = sliced();
+  const mix = { compact: 1, read: 10, txn: 0, hash: 0 };
+  const { failure, coverage } = await simulate({
+    ...scenario,
+    members: 1,
+    spares: 0,
+    clockRates: [1],
+    history: { everyMs: 20, mix, rewindProbability: 0, watchMs: 1000, retention: null },
+    slices: { knobs: { ...KNOBS, slice: ONE_KEY }, pauseMs: 20, crashProbability: 0, everyMs: 300 },
+  });
+  assert.equal(failure, null, failure?.text);
+  assert.ok((coverage["reads before a committed revision"] ?? 0) > 0, JSON.stringify(coverage));
 });

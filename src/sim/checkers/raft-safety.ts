@@ -69,6 +69,7 @@ export class RaftSafety {
   readonly #ledSinceUs = new Map<number, number>();
   /** The committed log, up to the highest commit index of any member. */
   readonly #committed: KnownLog;
+  #highestApplied = 0;
   readonly #changesSeen = new WeakSet<Entry>();
   readonly #listeners: ((before: Configuration, after: Configuration) => void)[] = [];
 
@@ -85,6 +86,15 @@ export class RaftSafety {
 
   get committedIndex(): number {
     return this.#committed.lastIndex;
+  }
+
+  /**
+   * The index up to which a linearizable read that starts now must see the log. That is the commit index, except that a
+   * sole member may serve reads before an entry that it is still applying, whose effects no client can have seen.
+   */
+  get visibleIndex(): number {
+    const { voters, learners } = this.configuration;
+    return voters.length + learners.length === 1 ? this.#highestApplied : this.committedIndex;
   }
 
   /** The configuration as of the last committed entry. */
@@ -185,6 +195,7 @@ export class RaftSafety {
     const { role, term, leader, identity, commitIndex, appliedIndex, revision } = status;
     const tracked = this.#tracked(machine);
     tracked.stored = Math.max(tracked.stored, storedIndex);
+    this.#highestApplied = Math.max(this.#highestApplied, appliedIndex);
     if (role === "leader") this.#leads(machine, identity.member, term);
     for (let index = Math.max(tracked.compared, tracked.written.base.index) + 1; index <= commitIndex; index++)
       this.#compare(machine, index);

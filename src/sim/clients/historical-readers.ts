@@ -192,9 +192,9 @@ export class HistoricalReaders {
    * Checks a successful read of `revision`: it is not above the header's revision `at`, and if the read is
    * linearizable, it was not compacted before the request.
    */
-  #expectReadable(text: string, revision: number, at: number, { first, isLinearizable }: Span & Consistency): void {
+  #expectReadable(text: string, revision: number, at: number, { visible, isLinearizable }: Span & Consistency): void {
     const { model, checker } = this.#parts;
-    const compacted = isLinearizable ? model.compactedAt(first) : 0;
+    const compacted = isLinearizable ? model.compactedAt(visible) : 0;
     checker.expect(revision >= compacted, text, () => `data that was compacted at ${compacted}`);
     checker.expect(revision <= at, text, () => `revision ${at}`);
   }
@@ -209,6 +209,7 @@ export class HistoricalReaders {
     revision: number,
     {
       first,
+      visible,
       last,
       isLinearizable,
       isCompacted,
@@ -222,7 +223,8 @@ export class HistoricalReaders {
     }
     if (error === ETCD_ERRORS.futureRevision) {
       world.count("answers: future revision");
-      const known = isLinearizable ? model.revisionAt(first) : 1;
+      const known = isLinearizable ? model.revisionAt(visible) : 1;
+      if (isLinearizable && revision <= model.revisionAt(first)) world.count("reads before a committed revision");
       checker.expect(revision > known, text, () => `"future revision", but the store had reached ${known}`);
     }
   }

@@ -282,21 +282,21 @@ export class LeaseHolders {
     });
   }
 
-  #expectExists(text: string, id: bigint, exists: boolean, { first, last }: Span): void {
+  #expectExists(text: string, id: bigint, exists: boolean, { visible, last }: Span): void {
     const { model, checker } = this.#parts;
-    checker.expect(model.leases.mayExist(id, exists, first, last), text, () => {
+    checker.expect(model.leases.mayExist(id, exists, visible, last), text, () => {
       const { granted, endedAt } = model.leases.get(id) ?? { granted: null, endedAt: ALIVE };
       const life = `granted by entry ${granted?.index ?? "none"} and ended by ${endedAt === ALIVE ? "none" : endedAt}`;
-      return `"${exists ? "found" : "not found"}" between entries ${first} and ${last}, but the lease was ${life}`;
+      return `"${exists ? "found" : "not found"}" between entries ${visible} and ${last}, but the lease was ${life}`;
     });
   }
 
-  #expectKeys(text: string, id: bigint, shown: readonly string[], { first, last }: Span): void {
+  #expectKeys(text: string, id: bigint, shown: readonly string[], { visible, last }: Span): void {
     const { model, checker } = this.#parts;
     const all = model.leases.get(id)?.keys ?? [];
     const list = shown.join();
     const isTrue = all.some(({ index, keys }, i) => {
-      return index <= last && (all[i + 1]?.index ?? ALIVE) > first && keys.join() === list;
+      return index <= last && (all[i + 1]?.index ?? ALIVE) > visible && keys.join() === list;
     });
     checker.expect(isTrue, text, () => `the keys ${list}, which the lease never had during the request`);
   }

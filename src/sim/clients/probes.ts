@@ -9,12 +9,13 @@ import type { Machine } from "../world/machine.ts";
 import type { World } from "../world/world.ts";
 import type { RequestTracker } from "./requests.ts";
 
-/**
- * The commit index when a request was sent and when its response arrived. The response must be correct at some index in
- * between.
- */
+/** The part of the log in which a request took effect. */
 export interface Span {
+  /** The commit index when the request was sent. A write's entry follows it. */
   readonly first: number;
+  /** The lowest index whose state a linearizable response may show (`RaftSafety.visibleIndex`). */
+  readonly visible: number;
+  /** The commit index when the response arrived. */
   readonly last: number;
   readonly startUs: number;
 }
@@ -47,7 +48,7 @@ export class Probes {
 
   issue<Response extends { readonly header: ResponseHeader | null }>(probe: Probe<Response>): void {
     const { machine, text, isLinearizable, send } = probe;
-    const first = this.#safety.committedIndex;
+    const { committedIndex: first, visibleIndex: visible } = this.#safety;
     const startUs = this.#world.scheduler.nowUs;
     const floor = this.#checker.newest;
     this.#tracker.issue<Response, { readonly kind: "ok"; readonly text: string }>({
@@ -56,7 +57,7 @@ export class Probes {
       send,
       take: (result) => {
         const received = classifyResult(result);
-        const span = { first, last: this.#safety.committedIndex, startUs };
+        const span = { first, visible, last: this.#safety.committedIndex, startUs };
         if (received.kind === "ok") {
           const { answer } = received;
           const revision = this.#checker.checkRevision({ text, floor }, answer.header?.revision ?? 0, isLinearizable);
