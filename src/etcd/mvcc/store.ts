@@ -12,13 +12,12 @@
  * transaction reads its own writes. Keys and values are copied on write.
  */
 import { assert } from "../../base/assert.ts";
-import { bytesAfter } from "../../base/bytes.ts";
 import type { Revision } from "../../base/ids.ts";
-import type { KeyValue } from "../backend/backend.ts";
 import { copyValues } from "../backend/copy-values.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
 import { KNOBS, type Knobs } from "../knobs.ts";
 import { DECODED_WEIGHT, heldEventsOf, type SliceLimits, type StoredKeyValue, type StoreEvent } from "../model.ts";
+import { ChangeLog, type ChangeSource } from "./change-log.ts";
 import { Compaction, type StepLimits } from "./compaction.ts";
 import { EncodedKeyValues } from "./encoded.ts";
 import { EMPTY_HASH, hashOf, type RevisionHash } from "./hash.ts";
@@ -28,7 +27,6 @@ import type { KeyTable, KeyVersion, Slot } from "./key-table.ts";
 import { IndexLoader, type LoadOptions } from "./load.ts";
 import { OpenRevision } from "./open-revision.ts";
 import { RecentCache } from "./recent-cache.ts";
-import { mainOf, revisionKey, subOf } from "./revision-key.ts";
 import {
   copyVersion,
   decodeVersion,
@@ -36,7 +34,6 @@ import {
   NO_STORAGE,
   peekVersion,
   prefetchVersions,
-  readChange,
   readVersion,
   type StoreStorage,
   writeChange,
@@ -88,6 +85,11 @@ export class MvccStore implements StoreView {
   readonly #knobs: Knobs;
   readonly #compaction: Compaction;
   readonly #open: OpenRevision;
+  readonly #source: ChangeSource = {
+    store: this,
+    loaded: () => ({ index: this.#loadedIndex(), storage: this.#storage }),
+    pin: (compacted) => this.#compaction.pin(compacted),
+  };
   #isSuspended = false;
   /** The number of live keys at `#revision`. */
   #keys = 0;
@@ -128,11 +130,8 @@ export class MvccStore implements StoreView {
    */
   async load(storage: StoreStorage, options: LoadOptions): Promise<void> {
     this.detach();
-    const { index, revision: last } = await (options.loader ?? new IndexLoader()).finish(
-      storage,
-      options,
-      this.#knobs.scan,
-    );
+    const loader = options.loader ?? new IndexLoader();
+    const { index, revision: last } = await loader.finish(storage, options, this.#knobs.scan);
     this.#index = index;
     this.#table = index.table;
     this.#storage = storage;
@@ -300,63 +299,23 @@ export class MvccStore implements StoreView {
   }
 
   changesFrom(revision: Revision, limit: SpanLimit): ChangeSpan {
-    return this.#changesFrom(revision, limit, this.compactedRevision);
-  }
-
-  #changesFrom(revision: Revision, limit: SpanLimit, compacted: Revision): ChangeSpan {
-    assert(revision >= compacted, "history goes back to the compacted revision", { revision });
-    assert(!this.#isDetached, "the store is loaded before it is used");
-    const end = (this.#revision + 1) as Revision;
-    const bounds = { limit: limit.changes, maxBytes: limit.bytes };
-    const to = revisionKey(end, 0, false);
-    const found = this.#storage.range(KEY_BUCKET, { from: revisionKey(revision, 0, false), to, ...bounds });
-    const last = found.at(-1);
-    if (last === undefined) return { changes: [], next: Math.max(revision, end) as Revision };
-    // The limit may have cut the last revision short. Read the rest of it, however large.
-    const next = (mainOf(last.key) + 1) as Revision;
-    const { changes = Number.POSITIVE_INFINITY, bytes = Number.POSITIVE_INFINITY } = limit.rest ?? {};
-    const after = { from: bytesAfter(last.key), to: revisionKey(next, 0, false) };
-    const rest = this.#storage.range(KEY_BUCKET, { ...after, limit: changes, maxBytes: bytes });
-    const restBytes = rest.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
-    if (rest.length < changes && restBytes < bytes)
-      return { changes: this.#decode(rest.length === 0 ? found : [...found, ...rest], compacted), next };
-    const before = found.filter(({ key }) => mainOf(key) < next - 1);
-    return { changes: this.#decode(before, compacted), next: (next - 1) as Revision };
+    return this.#history().changesFrom(revision, limit);
   }
 
   readRevision(revision: Revision): RevisionReader {
-    return this.#readRevision(revision, this.compactedRevision);
-  }
-
-  #readRevision(revision: Revision, compacted: Revision): RevisionReader {
-    assert(revision >= compacted && revision <= this.#revision, "history holds committed revisions", { revision });
-    const to = revisionKey(revision + 1, 0, false);
-    let from = revisionKey(revision, 0, false);
-    return {
-      next: ({ changes, bytes }) => {
-        const found = this.#storage.range(KEY_BUCKET, { from, to, limit: changes, maxBytes: bytes });
-        const last = found.at(-1);
-        if (last === undefined) return null;
-        from = bytesAfter(last.key);
-        return this.#decode(found, compacted);
-      },
-      previousOf: (change) => this.#previousOf(change, compacted),
-      close: this.#compaction.pin(compacted),
-    };
-  }
-
-  #decode(records: readonly KeyValue[], compacted: Revision): readonly StoredKeyValue[] {
-    return records.filter((each) => !this.#isRemovable(each, compacted)).map(readChange);
+    return this.#history().readRevision(revision);
   }
 
   previousOf(change: StoredKeyValue): StoredKeyValue | null {
-    return this.#previousOf(change, this.compactedRevision);
+    return this.#history().previousOf(change);
   }
 
-  #previousOf(change: StoredKeyValue, compacted: Revision): StoredKeyValue | null {
-    const at = (change.modRevision - 1) as Revision;
-    if (change.version === 1 || at < compacted) return null;
-    return this.get(change.key, at);
+  pinHistory(): PinnedHistory {
+    return Object.assign(this.#history(), { close: this.pin() });
+  }
+
+  #history(): ChangeLog {
+    return new ChangeLog(this.#source, this.compactedRevision);
   }
 
   async hashByRevision(requested: number, pause: () => Promise<void>): Promise<RevisionHash | EtcdError> {
@@ -387,21 +346,6 @@ export class MvccStore implements StoreView {
 
   pin(): () => void {
     return this.#compaction.pin();
-  }
-
-  pinHistory(): PinnedHistory {
-    const { compactedRevision } = this;
-    const current = (): Revision => this.#revision;
-    return {
-      get revision() {
-        return current();
-      },
-      compactedRevision,
-      changesFrom: (revision, limit) => this.#changesFrom(revision, limit, compactedRevision),
-      readRevision: (revision) => this.#readRevision(revision, compactedRevision),
-      previousOf: (change) => this.#previousOf(change, compactedRevision),
-      close: this.pin(),
-    };
   }
 
   /** Writes one key in the open revision. Returns the previous version, or null if the key is new. */
@@ -555,14 +499,6 @@ export class MvccStore implements StoreView {
     const main = this.#table.main(slot);
     const recent = version.main === main ? this.#recent.get(slot, main) : null;
     return recent ?? readVersion(this.#storage, version);
-  }
-
-  /** Whether the change was superseded within the compacted revision itself, so that compaction removes it. */
-  #isRemovable(change: KeyValue, compacted: Revision): boolean {
-    if (mainOf(change.key) !== compacted) return false;
-    const slot = this.#index.get(readChange(change).key);
-    const last = slot === null ? null : this.#table.changeAt(slot, compacted);
-    return last?.sub !== subOf(change.key);
   }
 
   #eachLive(range: KeyRange, at: Revision, visit: (slot: Slot, version: KeyVersion) => void): void {
