@@ -4,7 +4,8 @@
  * lease that the server may already have expired.
  *
  * If the user may not write one of a lease's keys, the server ends the whole stream, and does not name the lease. The
- * keeper finds it by bisection: it halves the number of keepalives in flight until a single one is denied.
+ * keeper finds it by bisection: it halves the number of keepalives in flight until a single one is denied. Then the
+ * number grows again with each response, so that the other leases are not renewed one round trip after another.
  */
 import type { Clock, Timer } from "../env/clock.ts";
 import { type GrpcError, StatusCode } from "../grpc/status.ts";
@@ -96,6 +97,8 @@ export class LeaseKeeper {
   readonly #unanswered = new Set<bigint>();
   /** Finite from a denial until no keepalive is due or unanswered. */
   #unansweredMax = Number.POSITIVE_INFINITY;
+  /** Whether the last denial was that of a single keepalive, which ends a bisection. */
+  #hasFoundDenied = false;
   #isBlocked = false;
   #reopenAtMs = Number.NEGATIVE_INFINITY;
   #timer: Timer | null = null;
@@ -181,6 +184,7 @@ export class LeaseKeeper {
       message: (response) => {
         if (this.#stream !== stream) return;
         this.#unanswered.delete(response.id);
+        if (this.#hasFoundDenied) this.#unansweredMax++;
         this.#onResponse(response);
         if (Number.isFinite(this.#unansweredMax)) this.#send(this.#options.clock.monotonicMs());
       },
@@ -227,9 +231,14 @@ export class LeaseKeeper {
     const [id, ...others] = this.#unanswered;
     this.#unansweredMax = Math.ceil(this.#unanswered.size / 2);
     this.#broken(false);
-    this.#reopenAtMs = Number.NEGATIVE_INFINITY;
-    const kept = others.length === 0 ? this.#kept.get(id as bigint) : undefined;
+    this.#hasFoundDenied = others.length === 0;
+    const kept = this.#hasFoundDenied ? this.#kept.get(id as bigint) : undefined;
     if (kept !== undefined) this.#lose(kept, new LeaseLost("refused", error.message));
+    // Each denial narrows the search or ends a lease, so the next step needs no pause.
+    this.#reopenAtMs = Number.NEGATIVE_INFINITY;
+    if (this.#isClosed) return;
+    this.#timer?.cancel();
+    this.#timer = this.#options.clock.after(0, this.#tick);
   }
 
   #refused(error: GrpcError): void {

@@ -178,6 +178,22 @@ for (const denied of [[0n], [999n], [17n, 18n, 500n]])
     );
   });
 
+test("after a denial, the other leases are not renewed one round trip after another", () => {
+  const fixture = new Fixture();
+  for (let id = 0n; id < 1000n; id++) fixture.keeper.keep(id, fixture.handler(`${id}`), 3);
+  // With round trips of 10 ms, one keepalive at a time would reach only 300 leases within their TTL.
+  for (let ms = 0; ms < 5000; ms += 10) {
+    fixture.pass(10);
+    const ids = fixture.stream.sent.splice(0);
+    if (ids.includes(0n)) fixture.stream.handler.closed(DENIED);
+    else for (const id of ids) fixture.answer(id, 3);
+  }
+  assert.deepEqual(
+    fixture.log.filter((line) => !line.includes("renewed")),
+    ["0 refused"],
+  );
+});
+
 test("the denial of a lease that is no longer kept is not blamed on another", () => {
   const fixture = new Fixture();
   const keeping = fixture.keeper.keep(1n, fixture.handler("a"), 30);
