@@ -3,7 +3,7 @@ import { Counter, Gauge, Registry } from "prom-client";
 import { hex, type MemberId, NO_MEMBER } from "../../base/ids.ts";
 import type { Interceptor } from "../../grpc/interceptors.ts";
 import type { MemberBackend } from "./backend-interfaces.ts";
-import { callMetrics } from "./interceptors/call-metrics.ts";
+import { type CallMetrics, callMetrics } from "./interceptors/call-metrics.ts";
 import type { LatencyHistograms } from "./latency-histograms.ts";
 import type { LeaseBackend, LeaseCounts } from "./lease.ts";
 import { CLUSTER_VERSION, minorOf, SERVER_VERSION } from "./version.ts";
@@ -68,6 +68,7 @@ const PEER_SERIES: readonly (readonly [keyof PeerStats, "To" | "From", string, s
 /** The registry behind `/metrics`. Values are read at scrape time. */
 export class Metrics {
   readonly #registry = new Registry();
+  #callCounters: CallMetrics["counters"] = new Map();
   #healthy = 0;
   #unhealthy = 0;
 
@@ -84,10 +85,12 @@ export class Metrics {
 
   /** The metrics with the given names, or all if there are none. Unknown names are ignored. */
   async text(names: readonly string[] = []): Promise<string> {
-    if (names.length === 0) return await this.#registry.metrics();
+    const counters = [...this.#callCounters].filter(([name]) => names.length === 0 || names.includes(name));
+    const calls = counters.map(([, text]) => text());
+    if (names.length === 0) return [await this.#registry.metrics(), ...calls].join("\n");
     const named = this.#registry.getMetricsAsArray().filter(({ name }) => names.includes(name));
     const texts = await Promise.all(named.map(({ name }) => this.#registry.getSingleMetricAsString(name)));
-    return texts.map((text) => `${text}\n`).join("");
+    return [...texts.map((text) => `${text}\n`), ...calls].join("");
   }
 
   /** Counts one `/health` request by its result. */
@@ -98,7 +101,9 @@ export class Metrics {
 
   /** Registers the gRPC call metrics, and returns the interceptor that feeds them. */
   addCalls(isExtensive: boolean): Interceptor {
-    return callMetrics(this.#registry, isExtensive);
+    const { interceptor, counters } = callMetrics(this.#registry, isExtensive);
+    this.#callCounters = counters;
+    return interceptor;
   }
 
   /** Registers the lease metrics. */

@@ -1,28 +1,55 @@
 /**
  * The interceptor for the go-grpc-prometheus metrics that etcd's dashboards and alerts use. Every method's series exist
- * from startup, with value 0.
+ * from startup, with value 0. That makes about a thousand series, for which prom-client would validate, hash and escape
+ * every label on each scrape, so the counters are written here. Their labels are identifiers, which need no escaping.
  */
-import { Counter, Histogram, type Registry } from "prom-client";
+import { Histogram, type Registry } from "prom-client";
 import type { Method } from "../../../base/codec.ts";
 import type { Interceptor } from "../../../grpc/interceptors.ts";
 
 /** One method's counters. Byte counts cover messages only, without frames and headers. */
 class MethodStats {
   readonly labels: CallLabels;
+  /** The labels in Prometheus's text format. */
+  readonly labelText: string;
   started = 0;
   receivedMessages = 0;
   receivedBytes = 0;
   sentMessages = 0;
   sentBytes = 0;
   /** Number of finished calls, indexed by status code. */
-  readonly ended: number[] = CODE_NAMES.map(() => 0);
+  readonly #ended: number[] = CODE_NAMES.map(() => 0);
+  /** Kept until another call ends, because most methods are rarely called. */
+  #endedText: string | null = null;
 
   constructor(method: Method<unknown, unknown>) {
     this.labels = labelsOf(method);
+    this.labelText = LABELS.map((label) => `${label}="${this.labels[label]}"`).join();
+  }
+
+  end(code: number): void {
+    this.#ended[code] = (this.#ended[code] ?? 0) + 1;
+    this.#endedText = null;
+  }
+
+  /** The samples of the counter `HANDLED`. */
+  endedText(): string {
+    this.#endedText ??= CODE_NAMES.map(
+      (code, i) => `${HANDLED}{grpc_code="${code}",${this.labelText}} ${this.#ended[i]}\n`,
+    ).join("");
+    return this.#endedText;
   }
 }
 
-type Count = Exclude<keyof MethodStats, "labels" | "ended">;
+type Count = Exclude<keyof MethodStats, "labels" | "labelText" | "end" | "endedText">;
+/** Returns the sample lines of the counter with this name. */
+type Samples = (name: string) => string;
+
+export interface CallMetrics {
+  readonly interceptor: Interceptor;
+  /** For each counter's name, a function that returns its current text. */
+  readonly counters: ReadonlyMap<string, () => string>;
+}
 
 /** grpc-go's names for the status codes, indexed by code. */
 export const CODE_NAMES: readonly string[] = [
@@ -46,6 +73,7 @@ export const CODE_NAMES: readonly string[] = [
 ];
 /** Label names in alphabetical order, as Go prints them, because scripts match whole metric lines. */
 const LABELS = ["grpc_method", "grpc_service", "grpc_type"] as const;
+const HANDLED = "grpc_server_handled_total";
 /** etcd's histogram bucket boundaries, in seconds. */
 const BUCKETS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 
@@ -58,12 +86,11 @@ function labelsOf({ path, requestStream, responseStream }: Method<unknown, unkno
   return { grpc_method: method, grpc_service: service, grpc_type: type };
 }
 
-/** Registers the call metrics. With `isExtensive`, calls are timed too, as with etcd's --metrics=extensive. */
-export function callMetrics(registry: Registry, isExtensive: boolean): Interceptor {
+/** With `isExtensive`, calls are also timed by a histogram in `registry`, as with etcd's --metrics=extensive. */
+export function callMetrics(registry: Registry, isExtensive: boolean): CallMetrics {
   const methods: MethodStats[] = [];
-  registerCounters(registry, methods);
   const durations = isExtensive ? durationHistogram(registry) : null;
-  return (method) => {
+  const interceptor: Interceptor = (method) => {
     const stats = new MethodStats(method);
     methods.push(stats);
     durations?.zero(stats.labels);
@@ -81,11 +108,12 @@ export function callMetrics(registry: Registry, isExtensive: boolean): Intercept
         stats.sentBytes += bytes;
       },
       ended(_, code, durationMs) {
-        stats.ended[code] = (stats.ended[code] ?? 0) + 1;
+        stats.end(code);
         durations?.observe(stats.labels, durationMs / 1000);
       },
     };
   };
+  return { interceptor, counters: countersOf(methods) };
 }
 
 function durationHistogram(registry: Registry): Histogram {
@@ -98,51 +126,44 @@ function durationHistogram(registry: Registry): Histogram {
   });
 }
 
-/** The counters are read from `methods` on each scrape, which keeps prom-client off the request path. */
-function registerCounters(registry: Registry, methods: readonly MethodStats[]): void {
-  const counted: readonly (readonly [Count, string, string])[] = [
-    ["started", "grpc_server_started_total", "Total number of RPCs started on the server."],
+function countersOf(methods: readonly MethodStats[]): CallMetrics["counters"] {
+  const perMethod =
+    (key: Count): Samples =>
+    (name) =>
+      methods.map((stats) => `${name}{${stats.labelText}} ${stats[key]}\n`).join("");
+  const perCode: Samples = () => methods.map((stats) => stats.endedText()).join("");
+  const summed =
+    (key: Count): Samples =>
+    (name) =>
+      `${name} ${methods.reduce((sum, stats) => sum + stats[key], 0)}\n`;
+  const counters: readonly (readonly [name: string, help: string, Samples])[] = [
+    ["grpc_server_started_total", "Total number of RPCs started on the server.", perMethod("started")],
     [
-      "receivedMessages",
       "grpc_server_msg_received_total",
       "Total number of RPC stream messages received on the server.",
+      perMethod("receivedMessages"),
     ],
-    ["sentMessages", "grpc_server_msg_sent_total", "Total number of gRPC stream messages sent by the server."],
-  ];
-  for (const [key, name, help] of counted)
-    counter(registry, name, help, [...LABELS], (add) => {
-      for (const calls of methods) add(calls.labels, calls[key]);
-    });
-  const handled = "Total number of RPCs completed on the server, regardless of success or failure.";
-  counter(registry, "grpc_server_handled_total", handled, [...LABELS, "grpc_code"], (add) => {
-    for (const { labels, ended } of methods)
-      for (const [number, code] of CODE_NAMES.entries()) add({ grpc_code: code, ...labels }, ended[number] ?? 0);
-  });
-  const summed: readonly (readonly [Count, string, string])[] = [
-    ["sentBytes", "etcd_network_client_grpc_sent_bytes_total", "The total number of bytes sent to grpc clients."],
     [
-      "receivedBytes",
+      "grpc_server_msg_sent_total",
+      "Total number of gRPC stream messages sent by the server.",
+      perMethod("sentMessages"),
+    ],
+    [HANDLED, "Total number of RPCs completed on the server, regardless of success or failure.", perCode],
+    [
+      "etcd_network_client_grpc_sent_bytes_total",
+      "The total number of bytes sent to grpc clients.",
+      summed("sentBytes"),
+    ],
+    [
       "etcd_network_client_grpc_received_bytes_total",
       "The total number of bytes received from grpc clients.",
+      summed("receivedBytes"),
     ],
   ];
-  for (const [key, name, help] of summed)
-    counter(registry, name, help, [], (add) => {
-      for (const calls of methods) add({}, calls[key]);
-    });
-}
-
-type Add = (labels: Readonly<Record<string, string>>, count: number) => void;
-
-function counter(registry: Registry, name: string, help: string, labelNames: string[], fill: (add: Add) => void): void {
-  new Counter({
-    name,
-    help,
-    labelNames,
-    registers: [registry],
-    collect() {
-      this.reset();
-      fill((labels, count) => this.inc(labels, count));
-    },
-  });
+  return new Map(
+    counters.map(([name, help, samples]) => [
+      name,
+      () => `# HELP ${name} ${help}\n# TYPE ${name} counter\n${samples(name)}`,
+    ]),
+  );
 }

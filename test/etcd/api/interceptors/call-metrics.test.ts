@@ -30,6 +30,7 @@ test("calls are counted by status code, and messages by number and size", async 
   const served = serve(context);
   const request = RangeRequest.create({ key: new Uint8Array(100) });
   await served.call(KV.Range, request);
+  assert.equal(await readSeries(served, `grpc_server_handled_total{grpc_code="OK",${RANGE}}`), 1);
   await served.call(KV.Range, request);
   served.fake.requests = { ...served.fake.requests, range: () => ETCD_ERRORS.noLeader };
   await assert.rejects(served.call(KV.Range, request));
@@ -47,4 +48,12 @@ test("calls are counted by status code, and messages by number and size", async 
   const bytes = 4 * RangeRequest.encode(request).length;
   assert.ok((await readSeries(served, "etcd_network_client_grpc_received_bytes_total")) >= bytes);
   assert.ok((await readSeries(served, "etcd_network_client_grpc_sent_bytes_total")) > 0);
+});
+
+test("a counter is selected by its name, with its help and type", async (context) => {
+  const name = "etcd_network_client_grpc_sent_bytes_total";
+  const text = await serve(context).http(`GET /metrics?name[]=${name}&name[]=etcd_server_has_leader`);
+  assert.match(text, new RegExp(`\n# HELP ${name} The .*\n# TYPE ${name} counter\n${name} 0\n`));
+  assert.match(text, /^etcd_server_has_leader \d$/m);
+  assert.doesNotMatch(text, /grpc_server_|received_bytes/);
 });
