@@ -139,6 +139,26 @@ export function isExternal(target: Target): target is ExternalTarget {
   return "endpoints" in target;
 }
 
+export function isFileTarget(target: Target): target is FileTarget {
+  return "roles" in target;
+}
+
+/** Whether the target is a running cluster whose file declares it disposable. The user must still confirm that. */
+export function isDeclaredDisposable(target: Target): target is ExternalFileTarget {
+  return isFileTarget(target) && "disposable" in target && target.disposable === true;
+}
+
+/** The role with this name, by default the last one, which serves the clients. Undefined if there is none. */
+export function roleOf(target: Target, name?: string): Role | undefined {
+  if (!isFileTarget(target)) return undefined;
+  return name === undefined ? target.roles.at(-1) : target.roles.find((role) => role.name === name);
+}
+
+/** The number of members that serve clients: `planned`, unless the target fixes it. */
+export function memberCount(target: Target, planned: number): number {
+  return roleOf(target)?.count ?? planned;
+}
+
 /** Where a Go etcd comes from: an existing binary, or a release that is found or built. */
 export type EtcdSource =
   /** A path, or a name looked up on the PATH. */

@@ -1,5 +1,4 @@
 /** The roles of a target that a file describes, as far as plans and faults need to know them. */
-import type { ExternalFileTarget, FileTarget, Target } from "./plan.ts";
 
 /** What a target file's commands can do to a member of a cluster that its users run themselves. */
 export const ACTIONS = ["kill", "stop", "start", "pause", "resume", "isolate", "rejoin"] as const;
@@ -28,24 +27,4 @@ export interface Role {
   readonly links: readonly string[];
   /** For a cluster that is already running: the actions that the file has commands for. */
   readonly actions?: readonly Action[];
-}
-
-export function isFileTarget(target: Target): target is FileTarget {
-  return "roles" in target;
-}
-
-/** Whether the target is a running cluster whose file declares it disposable. The user must still confirm that. */
-export function isDeclaredDisposable(target: Target): target is ExternalFileTarget {
-  return isFileTarget(target) && "disposable" in target && target.disposable === true;
-}
-
-/** The role with this name, by default the last one, which serves the clients. Undefined if there is none. */
-export function roleOf(target: Target, name?: string): Role | undefined {
-  if (!isFileTarget(target)) return undefined;
-  return name === undefined ? target.roles.at(-1) : target.roles.find((role) => role.name === name);
-}
-
-/** The number of members that serve clients: `planned`, unless the target fixes it. */
-export function memberCount(target: Target, planned: number): number {
-  return roleOf(target)?.count ?? planned;
 }

@@ -2,8 +2,16 @@
 
 import { z } from "zod";
 import { type MaybeNamed, withNames } from "../model/fault-names.ts";
-import { FAULT_TRIGGERS, LEADER_CHANGE, type Phase, type Plan, type PlannedFault, SNAPSHOT } from "../model/plan.ts";
-import { type Role, roleOf } from "../model/roles.ts";
+import {
+  FAULT_TRIGGERS,
+  LEADER_CHANGE,
+  type Phase,
+  type Plan,
+  type PlannedFault,
+  roleOf,
+  SNAPSHOT,
+} from "../model/plan.ts";
+import type { Role } from "../model/roles.ts";
 import { suggestion } from "./advice.ts";
 import { duration, durationOrZero } from "./duration.ts";
 import type { ValidationError } from "./text.ts";

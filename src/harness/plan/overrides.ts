@@ -3,8 +3,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { readThresholds } from "../metrics/thresholds.ts";
 import type { Plan, ProxyChoice, Runtime, Target } from "../model/plan.ts";
-import { isExternal } from "../model/plan.ts";
-import { memberCount, roleOf } from "../model/roles.ts";
+import { isExternal, memberCount, roleOf } from "../model/plan.ts";
 import { traitsOf } from "../model/store-traits.ts";
 import { defaultChecks } from "./checks.ts";
 import { PlanError } from "./error.ts";

@@ -1,6 +1,15 @@
 /** Decides which faults and settings of a plan are possible on the roles of a target file. */
-import { type Fault, LEADER_CHANGE, MEMBER_ROLES, type Plan, type PlannedFault, SNAPSHOT } from "../model/plan.ts";
-import { type Action, isFileTarget, type Role, roleOf } from "../model/roles.ts";
+import {
+  type Fault,
+  isFileTarget,
+  LEADER_CHANGE,
+  MEMBER_ROLES,
+  type Plan,
+  type PlannedFault,
+  roleOf,
+  SNAPSHOT,
+} from "../model/plan.ts";
+import type { Action, Role } from "../model/roles.ts";
 import { suggestion } from "./advice.ts";
 
 /** Faults that set etcd's flags or know its files, which a target file does not describe. */

@@ -5,7 +5,7 @@ import type { DiskNeeds } from "../cluster/disk-faults.ts";
 import type { FaultKind } from "../faults/fault.ts";
 import { mergeDiskNeeds, mergeFlags } from "../faults/members/requirements.ts";
 import type { LaunchedTarget, Plan } from "../model/plan.ts";
-import { roleOf } from "../model/roles.ts";
+import { roleOf } from "../model/plan.ts";
 import { whyNotOnRoles } from "../plan/roles.ts";
 import { formatTarget, readLaunchedTarget } from "../plan/target.ts";
 import type { Registry } from "../registry.ts";

@@ -5,7 +5,7 @@ import { basename, isAbsolute, join } from "node:path";
 import { parseDocument, stringify } from "yaml";
 import { RUN_FILES, readPlan } from "../history/run-files.ts";
 import type { Plan, Target } from "../model/plan.ts";
-import { isFileTarget } from "../model/roles.ts";
+import { isFileTarget } from "../model/plan.ts";
 import { planText } from "../plan/plan.ts";
 import { formatTarget } from "../plan/target.ts";
 import { BUILT_IN } from "../registry.ts";

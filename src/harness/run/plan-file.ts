@@ -8,7 +8,7 @@ import { TextError } from "../../base/text.ts";
 import { displayName, readTextFile, STANDARD_INPUT } from "../../env/node/text-files.ts";
 import { RUN_FILES } from "../history/run-files.ts";
 import type { Plan, Target } from "../model/plan.ts";
-import { isFileTarget } from "../model/roles.ts";
+import { isFileTarget } from "../model/plan.ts";
 import { PlanError } from "../plan/error.ts";
 import { refuseUntrustedEnv } from "../plan/member-env.ts";
 import { type PlanOverrides, withOverrides, withThresholds } from "../plan/overrides.ts";

@@ -5,7 +5,7 @@ import { proxyProgram } from "../faults/network/proxy-program.ts";
 import { RUN_FILES } from "../history/run-files.ts";
 import { inspectEnvironment, inspectMachine, storageEnvironment } from "../host/environment.ts";
 import type { FileTarget } from "../model/plan.ts";
-import { isFileTarget } from "../model/roles.ts";
+import { isFileTarget } from "../model/plan.ts";
 import { formatTarget } from "../plan/target.ts";
 import { sweepEngine } from "../runtimes/docker/cleanup.ts";
 import { whyNoDiskFault } from "../runtimes/docker/disks.ts";

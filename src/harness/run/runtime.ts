@@ -11,7 +11,7 @@ import { inspectEnvironment, storageEnvironment } from "../host/environment.ts";
 import { sweep } from "../host/sweep.ts";
 import type { BuildIdentity } from "../model/build.ts";
 import type { LaunchedTarget, Plan } from "../model/plan.ts";
-import { isFileTarget } from "../model/roles.ts";
+import { isFileTarget } from "../model/plan.ts";
 import type { MachineEnvironment } from "../model/samples.ts";
 import type { Registry } from "../registry.ts";
 import { launchCluster } from "../runtimes/process/launch.ts";

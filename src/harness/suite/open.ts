@@ -5,7 +5,7 @@ import { realpathSync } from "node:fs";
 import { join } from "node:path";
 import { readSuiteHistory } from "../history/suite-history.ts";
 import { filesystemOf, inspectMachine } from "../host/environment.ts";
-import { isFileTarget } from "../model/roles.ts";
+import { isFileTarget } from "../model/plan.ts";
 import type { Shard } from "../model/suite-run.ts";
 import { RunError } from "../run/error.ts";
 import { checkReportsDir, makeRunFolder } from "../run/folder.ts";

@@ -14,7 +14,7 @@ import type { RunEvent } from "../../model/events.ts";
 import type { Metric } from "../../model/metric.ts";
 import { ABOUT_RUN, type Evidence, statusOf } from "../../model/outcome.ts";
 import type { Phase, Plan } from "../../model/plan.ts";
-import { memberCount } from "../../model/roles.ts";
+import { memberCount } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";

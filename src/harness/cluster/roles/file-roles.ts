@@ -4,7 +4,7 @@ import { accepts } from "../../host/accepts.ts";
 import { uses } from "../../targets/file/parse.ts";
 import { expand } from "../../targets/file/placeholders.ts";
 import type { FoundRole } from "../../targets/file/programs.ts";
-import type { CommandLine } from "../../targets/file/schema.ts";
+import type { CommandTemplate } from "../../targets/file/schema.ts";
 import { LaunchError } from "../cluster.ts";
 import { MemberProbe } from "../probe.ts";
 import { authority } from "../proxies.ts";
@@ -43,7 +43,7 @@ export function fileRoles(roles: readonly FoundRole[], members: number): readonl
   }));
 }
 
-function commandOf(found: FoundRole, member: RoleMember, [program = "", ...args]: CommandLine): Command {
+function commandOf(found: FoundRole, member: RoleMember, [program = "", ...args]: CommandTemplate): Command {
   const values = new Map([...found.values, ...valuesOf(member)]);
   const own = Object.entries(found.environment).map(([name, value]) => [name, expand(value, values)]);
   return {
@@ -138,7 +138,7 @@ async function responds(found: FoundRole, member: RoleMember, timeoutMs: number)
 async function runAtLaunch(
   found: FoundRole,
   member: RoleMember,
-  line: CommandLine,
+  line: CommandTemplate,
   limit: Limit,
   isLogged: boolean,
 ): Promise<string | null> {

@@ -2,7 +2,7 @@
 import { rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { makeDirectories } from "../../../env/node/directories.ts";
-import { isFileTarget } from "../../model/roles.ts";
+import { isFileTarget } from "../../model/plan.ts";
 import { planText } from "../../plan/plan.ts";
 import { readLaunchedTarget } from "../../plan/target.ts";
 import { loadPlugins } from "../../plugins/load.ts";

@@ -5,7 +5,7 @@ import type { Action } from "../../model/roles.ts";
 import { descriptionOf } from "./kind.ts";
 import { expand } from "./placeholders.ts";
 import { findExecutable } from "./programs.ts";
-import type { CommandLine } from "./schema.ts";
+import type { CommandTemplate } from "./schema.ts";
 
 /** Returns the command line of an action for one member. Throws if the file has no such command. */
 export type FoundCommands = (action: Action, member: string) => readonly string[];
@@ -16,7 +16,7 @@ export function findCommands(target: ExternalFileTarget, environment: NodeJS.Pro
   const dir = dirname(file);
   const found = new Map(
     Object.entries(commands).map(([action, line]) => {
-      const [program = "", ...args]: CommandLine = line ?? [];
+      const [program = "", ...args]: CommandTemplate = line ?? [];
       const search = { owner: `the ${action} command`, folder: dir, path: [], environment };
       return [action, { program: findExecutable(expand(program, new Map([["dir", dir]])), search), args }];
     }),

@@ -12,7 +12,7 @@ import { readPlanText, type ValidationError } from "../../plan/text.ts";
 import { normalizedEndpoint, whyNotEndpoint } from "../endpoints.ts";
 import { placeholdersIn } from "./placeholders.ts";
 import {
-  type CommandLine,
+  type CommandTemplate,
   type RoleDescription,
   type TargetDescription,
   targetFileSchema,
@@ -62,7 +62,11 @@ export function uses(role: RoleDescription, address: string): boolean {
 }
 
 /** The role's commands, each with its key. */
-export function commandsOf({ prepare, command, ready }: RoleDescription): readonly (readonly [string, CommandLine])[] {
+export function commandsOf({
+  prepare,
+  command,
+  ready,
+}: RoleDescription): readonly (readonly [string, CommandTemplate])[] {
   return Object.entries({ prepare, command, ready }).flatMap(([key, line]) =>
     typeof line === "object" ? [[key, line] as const] : [],
   );
@@ -134,7 +138,7 @@ function roleErrors({ roles, version }: TargetDescription, index: number): reado
   return errors.map(({ path, message }) => ({ path: ["roles", index, ...path], message }));
 }
 
-function commandErrors(line: CommandLine, known: readonly string[], path: Path): readonly ValidationError[] {
+function commandErrors(line: CommandTemplate, known: readonly string[], path: Path): readonly ValidationError[] {
   const [program = ""] = line;
   if (program === "") return [{ path: [...path, 0], message: "the program's name is empty" }];
   if (/^[^/]*\s|\s-/.test(program))

@@ -16,18 +16,18 @@ const STOP_SIGNALS = ["SIGTERM", "SIGINT", "SIGQUIT", "SIGHUP"] as const;
 const READY_PROBES = ["range", "leader", "tcp"] as const;
 
 /** A program and its arguments, with placeholders. */
-export type CommandLine = readonly string[];
+export type CommandTemplate = readonly string[];
 
 export interface RoleDescription {
   readonly name: string;
   readonly count?: number | undefined;
-  readonly prepare?: CommandLine | undefined;
-  readonly command: CommandLine;
+  readonly prepare?: CommandTemplate | undefined;
+  readonly command: CommandTemplate;
   readonly environment: Readonly<Record<string, string>>;
   readonly path: readonly string[];
   readonly user?: string | undefined;
   readonly image?: string | undefined;
-  readonly ready: (typeof READY_PROBES)[number] | CommandLine;
+  readonly ready: (typeof READY_PROBES)[number] | CommandTemplate;
   /** In milliseconds, as is `startTimeout`. */
   readonly readyTimeout: number;
   readonly startTimeout: number;
@@ -47,7 +47,7 @@ export interface TargetDescription extends StoreTraits {
   readonly members?: readonly { readonly endpoint: string; readonly host?: string | undefined }[] | undefined;
   readonly leader?: boolean | undefined;
   readonly disposable?: boolean | undefined;
-  readonly commands?: Readonly<Partial<Record<Action, CommandLine | undefined>>> | undefined;
+  readonly commands?: Readonly<Partial<Record<Action, CommandTemplate | undefined>>> | undefined;
 }
 
 const name = z
