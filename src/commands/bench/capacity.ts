@@ -13,7 +13,7 @@ import { formatRate } from "../../harness/model/format.ts";
 import { headlineOf, withEvidence } from "../../harness/model/outcome.ts";
 import { isExternal, RATE_MAX } from "../../harness/model/plan.ts";
 import { withThresholds } from "../../harness/plan/overrides.ts";
-import { table } from "../../harness/report/ci/markdown.ts";
+import { table } from "../../harness/report/document/markdown.ts";
 import { findPlan, loadPlanFile, readInputFile, readThresholdFile } from "../../harness/run/plan-file.ts";
 import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
 import { argument, option, repeatable, type Values } from "../shared/option.ts";

@@ -3,7 +3,7 @@
 import { benchmarkDisk, type DiskResult } from "../../harness/bench/disk/benchmark.ts";
 import { formatBytes, formatCount, formatDuration } from "../../harness/model/format.ts";
 import { evidenceOf, headlineOf } from "../../harness/model/outcome.ts";
-import { table } from "../../harness/report/ci/markdown.ts";
+import { table } from "../../harness/report/document/markdown.ts";
 import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
 import { argument, option, type Values } from "../shared/option.ts";
 import { timeBetween } from "../shared/options.ts";

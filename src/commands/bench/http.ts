@@ -4,7 +4,7 @@ import { benchmarkHttp, type HttpMeasurement, type HttpResult } from "../../harn
 import { formatCount, formatDuration, formatMicros, formatRate } from "../../harness/model/format.ts";
 import { headlineOf } from "../../harness/model/outcome.ts";
 import { VALUE_MAX_BYTES } from "../../harness/plan/schema.ts";
-import { table } from "../../harness/report/ci/markdown.ts";
+import { table } from "../../harness/report/document/markdown.ts";
 import { clusterPlanText } from "../../harness/run/managed-cluster.ts";
 import { loadPlanText } from "../../harness/run/plan-file.ts";
 import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";

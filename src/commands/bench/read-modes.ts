@@ -9,7 +9,7 @@ import { withinBudget } from "../../harness/bench/read-modes/time.ts";
 import { headlineOf } from "../../harness/model/outcome.ts";
 import { MEMBERS_MAX } from "../../harness/model/plan.ts";
 import { readLaunchedTarget } from "../../harness/plan/target.ts";
-import { plain, table } from "../../harness/report/ci/markdown.ts";
+import { plain, table } from "../../harness/report/document/markdown.ts";
 import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
 import { type Option, option, type Values } from "../shared/option.ts";
 import { outOption } from "../shared/options.ts";

@@ -14,7 +14,7 @@ import { withTarget } from "../../harness/plan/overrides.ts";
 import { whyNotOnRoles } from "../../harness/plan/roles.ts";
 import { readLaunchedTarget } from "../../harness/plan/target.ts";
 import type { Registry } from "../../harness/registry.ts";
-import { codeBlock } from "../../harness/report/ci/markdown.ts";
+import { codeBlock } from "../../harness/report/document/markdown.ts";
 import { randomSeed } from "../../harness/run/plan-file.ts";
 import { TARGET_FORMS } from "../../harness/targets/catalogue.ts";
 import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";

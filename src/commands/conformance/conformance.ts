@@ -6,7 +6,7 @@ import { InvalidArgumentError } from "commander";
 import { completeRows, selectRows, tagsOf } from "../../harness/conformance/catalogue.ts";
 import { type ConformanceResult, testConformance } from "../../harness/conformance/conformance.ts";
 import { matrixMarkdown } from "../../harness/conformance/matrix.ts";
-import { conformanceReport } from "../../harness/conformance/page.ts";
+import { conformanceReport } from "../../harness/conformance/document.ts";
 import type { Row } from "../../harness/conformance/row.ts";
 import { subjectPlanText } from "../../harness/conformance/subject.ts";
 import { headlineOf, withEvidence } from "../../harness/model/outcome.ts";

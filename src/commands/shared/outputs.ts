@@ -14,7 +14,7 @@ import {
 } from "../../harness/model/outcome.ts";
 import { annotationsOf } from "../../harness/report/ci/github.ts";
 import { junitOf } from "../../harness/report/ci/junit.ts";
-import { codeBlock, markdownOf } from "../../harness/report/ci/markdown.ts";
+import { codeBlock, markdownOf } from "../../harness/report/document/markdown.ts";
 import { CommandError } from "./exit.ts";
 import { type Declared, option, section, toggle } from "./option.ts";
 import { jsonOption } from "./options.ts";

@@ -1,7 +1,7 @@
 /** The table with a line for each row and a column for each target, which every output shares. */
 
 import { formatCount } from "../model/format.ts";
-import { plain, table } from "../report/ci/markdown.ts";
+import { plain, table } from "../report/document/markdown.ts";
 import type { TargetConformance } from "./conformance.ts";
 import { ROW_STATUSES, statusText } from "./result.ts";
 import type { RowResult } from "./verdict.ts";

@@ -2,7 +2,7 @@
 import { buildText } from "../model/build.ts";
 import { formatMetric } from "../model/format.ts";
 import type { SuiteEntry, SuiteRun } from "../model/suite-run.ts";
-import { plain, table } from "../report/ci/markdown.ts";
+import { plain, table } from "../report/document/markdown.ts";
 import { hostNoiseText } from "./host-probes.ts";
 
 /** For example "ts: 0.1.0 (f09421d), etcd: 3.4.23, label rc1". Empty if no run recorded a build. */

@@ -8,7 +8,7 @@ import { compare, op } from "../../../src/client/txn.ts";
 import { GrpcError, StatusCode } from "../../../src/grpc/status.ts";
 import { completeRows, ROWS, selectRows } from "../../../src/harness/conformance/catalogue.ts";
 import { evidenceOfTarget, type TargetConformance } from "../../../src/harness/conformance/conformance.ts";
-import { conformanceReport } from "../../../src/harness/conformance/page.ts";
+import { conformanceReport } from "../../../src/harness/conformance/document.ts";
 import type { RowObservation, RowStatus } from "../../../src/harness/conformance/result.ts";
 import type { Row } from "../../../src/harness/conformance/row.ts";
 import { COMPACTED, FUTURE_REVISION } from "../../../src/harness/conformance/rows/errors.ts";

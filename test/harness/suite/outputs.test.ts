@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { suiteRunResult } from "../../../src/commands/suite/text.ts";
 import { annotationsOf } from "../../../src/harness/report/ci/github.ts";
 import { junitOf } from "../../../src/harness/report/ci/junit.ts";
-import { markdownOf } from "../../../src/harness/report/ci/markdown.ts";
+import { markdownOf } from "../../../src/harness/report/document/markdown.ts";
 import { fakeSuiteRunner, type ScriptedResult, suiteOf } from "./fake-runner.ts";
 
 const SUITE = `name: own

@@ -14,7 +14,7 @@ import { runPlan } from "../../run/run.ts";
 import type { SeriesContext } from "../../run/series.ts";
 import { conclude } from "./conclude.ts";
 import type { Prepared, SearchSubject } from "./prepare.ts";
-import { capacityPage } from "./report/page.ts";
+import { capacityPage } from "./report/document.ts";
 import { isGridded } from "./report/text.ts";
 import { ResourceMeter } from "./resources.ts";
 import { type RunStep, searchAll } from "./series.ts";

@@ -19,7 +19,7 @@ import { Duet } from "./duet.ts";
 import { capacityMetric } from "./limits.ts";
 import { fixedRate, measuredMs, metricScopeOf, pairPlan } from "./load.ts";
 import type { CompareOptions } from "./options.ts";
-import { comparisonPage } from "./page.ts";
+import { comparisonPage } from "./document.ts";
 import { failuresIn, findBuild, qualifyBuild, type ResolvedBuild, untestedBuild } from "./qualify.ts";
 import { PAIR_MS, plannedLooks } from "./schedule.ts";
 import { namesOf } from "./text.ts";

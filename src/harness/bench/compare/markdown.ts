@@ -1,5 +1,5 @@
 /** The Markdown tables that follow a comparison's outcome in its summary. */
-import { plain, table } from "../../report/ci/markdown.ts";
+import { plain, table } from "../../report/document/markdown.ts";
 import type { Change, Comparison } from "./comparison.ts";
 import { buildTexts, changeCells, mainOthers, namesOf } from "./text.ts";
 

@@ -9,7 +9,7 @@ import { randomSeed } from "../../run/plan-file.ts";
 import { type RunResult, runPlan } from "../../run/run.ts";
 import type { SeriesContext } from "../../run/series.ts";
 import type { BenchmarkConfig } from "./options.ts";
-import { readModesReport } from "./page.ts";
+import { readModesReport } from "./document.ts";
 import type { WrittenPlan } from "./plan.ts";
 import { measureReadModes, type ReadModesResult } from "./series.ts";
 

@@ -9,7 +9,7 @@ import type { Verdict } from "../../model/verdict.ts";
 import { intervalRows } from "../run/intervals.ts";
 import { latencyText, legendFor } from "../text/indicative.ts";
 import { formatTarget } from "../text/target.ts";
-import { plain, table } from "./markdown.ts";
+import { plain, table } from "../document/markdown.ts";
 
 /** The run's outcome with each check's findings and duration, and the duration of the load. */
 export function detailedOutcome({ outcome, checks }: Verdict, { durationNs }: Samples): Outcome {

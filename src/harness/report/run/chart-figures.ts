@@ -1,6 +1,6 @@
 /** Embeds rendered charts in a report: their `<figure>` elements and the scripts that make them interactive. */
 import { embeddedJson, type Html, html, raw } from "../document/html.ts";
-import type { RenderedChart } from "./render.ts";
+import type { RenderedChart } from "../document/chart.ts";
 import type { PageScripts } from "./scripts.ts";
 
 export function chartFigure({ chart, svg }: RenderedChart): Html {

@@ -8,7 +8,7 @@ import { comparisonText } from "../../../../src/commands/compare/text.ts";
 import type { Build, Comparison, Pair } from "../../../../src/harness/bench/compare/comparison.ts";
 import { type ComparisonFindings, conclude, isDecided } from "../../../../src/harness/bench/compare/conclude.ts";
 import { markdownOfComparison } from "../../../../src/harness/bench/compare/markdown.ts";
-import { comparisonPage } from "../../../../src/harness/bench/compare/page.ts";
+import { comparisonPage } from "../../../../src/harness/bench/compare/document.ts";
 import type { Threshold, ThresholdResult } from "../../../../src/harness/model/threshold.ts";
 import { HOSTILE } from "../../report/example.ts";
 import { fitsItsWindow, inBrowser, NO_BROWSER } from "../../report/in-browser.ts";

@@ -8,7 +8,7 @@ import { test } from "node:test";
 import { conclusionsOf } from "../../../../src/harness/bench/read-modes/conclusions.ts";
 import { metricsOfRun } from "../../../../src/harness/bench/read-modes/metrics.ts";
 import { type BenchmarkConfig, type ClusterSetup, setupsOf } from "../../../../src/harness/bench/read-modes/options.ts";
-import { readModesReport } from "../../../../src/harness/bench/read-modes/page.ts";
+import { readModesReport } from "../../../../src/harness/bench/read-modes/document.ts";
 import { planOf, type WrittenPlan } from "../../../../src/harness/bench/read-modes/plan.ts";
 import { measureReadModes, type ReadModesResult } from "../../../../src/harness/bench/read-modes/series.ts";
 import { tableOf } from "../../../../src/harness/bench/read-modes/table.ts";

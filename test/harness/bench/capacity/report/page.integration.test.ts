@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { curveOf } from "../../../../../src/harness/bench/capacity/report/curves.ts";
-import { capacityPage } from "../../../../../src/harness/bench/capacity/report/page.ts";
+import { capacityPage } from "../../../../../src/harness/bench/capacity/report/document.ts";
 import type { Capacity } from "../../../../../src/harness/model/capacity.ts";
 import { inBrowser, NO_BROWSER } from "../../../report/in-browser.ts";
 import { queue, simulate } from "../simulated.ts";

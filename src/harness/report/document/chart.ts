@@ -1,7 +1,7 @@
 /** Renders Vega-Lite charts to SVG without a browser. */
 import { Error as ErrorLevel, parse, type Spec, View } from "vega";
 import { type Config, compile } from "vega-lite";
-import type { Chart } from "./chart-parts.ts";
+import type { Chart } from "../run/chart-parts.ts";
 
 /** A chart as static SVG, plus the Vega specification from which the page's script makes it interactive. */
 export interface RenderedChart {

@@ -6,7 +6,7 @@ import { htmlDocument } from "../../report/document/document.ts";
 import { type Html, html } from "../../report/document/html.ts";
 import { STYLE } from "../../report/document/style.ts";
 import { chartFigure, chartScripts } from "../../report/run/chart-figures.ts";
-import { renderChart } from "../../report/run/render.ts";
+import { renderChart } from "../../report/document/chart.ts";
 import { pageScripts } from "../../report/run/scripts.ts";
 import { statusBadge } from "../../report/run/sections.ts";
 import { chartOf } from "./chart.ts";
