@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { shellLine } from "../base/shell-word.ts";
 import { headlineOf, type Outcome } from "../harness/model/outcome.ts";
 import { readLaunchedTarget } from "../harness/plan/target.ts";
+import type { ResultDocument } from "../harness/report/document/result.ts";
 import { huntInPods } from "../harness/reproduce/hunt/fan-out.ts";
 import type { FailureGroup } from "../harness/reproduce/hunt/hunt.ts";
 import { huntTarget, savedPlanFile, type TargetHuntResult } from "../harness/reproduce/hunt/hunt-target.ts";
@@ -15,8 +16,7 @@ import { withShards } from "../harness/worker/fan-out.ts";
 import { type Command, type CommandLine, defineCommand } from "./shared/command.ts";
 import { option, toggle, type Values } from "./shared/option.ts";
 import { countUpTo, longBudgetOption, outOption, seedOption } from "./shared/options.ts";
-import { evidenceLines, statusLine } from "./shared/outcome-text.ts";
-import { type CommandResult, outputOptions } from "./shared/outputs.ts";
+import { outputOptions } from "./shared/outputs.ts";
 import { fanOutRuntime, fansOut, PARALLEL_OPTIONS } from "./shared/parallel-options.ts";
 import { PLUGIN_OPTIONS, registryOf } from "./shared/plugin-options.ts";
 import { withSeriesContext } from "./shared/series-context.ts";
@@ -40,7 +40,7 @@ type Options = Values<typeof OPTIONS>;
 /** `faultline hunt`: runs random plans until the budget is spent, and shrinks those that fail. */
 export const HUNT: Command = defineCommand({ name: "hunt", options: OPTIONS, run: huntFor });
 
-async function huntFor(options: Options, line: CommandLine<typeof OPTIONS>): Promise<CommandResult> {
+async function huntFor(options: Options, line: CommandLine<typeof OPTIONS>): Promise<ResultDocument> {
   const isInPods = fansOut(options);
   const registry = await registryOf(options);
   const target = readLaunchedTarget(options.target, registry.targets, "faultline: --target");
@@ -71,25 +71,11 @@ async function huntFor(options: Options, line: CommandLine<typeof OPTIONS>): Pro
   });
 }
 
-export function huntResult(result: TargetHuntResult, outcome: Outcome, target: string, seed: number): CommandResult {
+export function huntResult(result: TargetHuntResult, outcome: Outcome, target: string, seed: number): ResultDocument {
   const tally = `${result.plans} plans on ${target} from seed ${seed}, ${result.passed} of them passed, ${result.states.length} states reached`;
   const headline = headlineOf(outcome, `Nothing found: ${tally}`);
-  return {
-    name: "hunt",
-    outcome,
-    headline,
-    text: huntText(outcome, headline, tally),
-    json: { seed, ...huntJson(result) },
-  };
-}
-
-function huntText(outcome: Outcome, headline: string, tally: string): string {
-  const warnings = outcome.notes.filter(({ kind }) => kind === "warning");
-  const reasons = [...outcome.reasons, ...warnings].flatMap((reason) => [
-    ...evidenceLines([reason]),
-    ...(reason.details ?? []).map((line) => `    ${line}`),
-  ]);
-  return [statusLine(outcome, headline), ...reasons, ...(reasons.length > 0 ? [tally] : [])].join("\n");
+  const sections = [{ blocks: [outcome.status === "PASS" ? null : tally] }];
+  return { name: "hunt", outcome, headline, json: { seed, ...huntJson(result) }, sections };
 }
 
 function reproductionLines(

@@ -1,19 +1,14 @@
 /** `faultline bench capacity`: its options and its output. */
 
-import { dirname, join } from "node:path";
 import { InvalidArgumentError } from "commander";
 import { displayName } from "../../env/node/text-files.ts";
-import { type Benchmarked, benchmarkCapacity } from "../../harness/bench/capacity/benchmark.ts";
+import { benchmarkCapacity } from "../../harness/bench/capacity/benchmark.ts";
 import { addVaried, PARAMETER_NAMES, type Varied } from "../../harness/bench/capacity/grid.ts";
 import { prepareCapacity, type SearchSubject } from "../../harness/bench/capacity/prepare.ts";
-import { isGridded, SUMMARY_COLUMNS, summaryRow } from "../../harness/bench/capacity/report/text.ts";
 import type { BenchTarget } from "../../harness/bench/target.ts";
-import type { Capacity } from "../../harness/model/capacity.ts";
-import { formatRate } from "../../harness/model/format.ts";
-import { headlineOf, withEvidence } from "../../harness/model/outcome.ts";
 import { isExternal, RATE_MAX } from "../../harness/model/plan.ts";
 import { withThresholds } from "../../harness/plan/overrides.ts";
-import { table } from "../../harness/report/document/markdown.ts";
+import type { ResultDocument } from "../../harness/report/document/result.ts";
 import { findPlan, loadPlanFile, readInputFile, readThresholdFile } from "../../harness/run/plan-file.ts";
 import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
 import { argument, option, repeatable, type Values } from "../shared/option.ts";
@@ -28,12 +23,10 @@ import {
   timeBetween,
   WORKERS,
 } from "../shared/options.ts";
-import { evidenceLines, statusLine } from "../shared/outcome-text.ts";
-import { type CommandResult, outputOptions } from "../shared/outputs.ts";
+import { outputOptions } from "../shared/outputs.ts";
 import { PLUGIN_OPTIONS } from "../shared/plugin-options.ts";
 import { commandText } from "../shared/program-text.ts";
 import { withSeriesContext } from "../shared/series-context.ts";
-import { formatTable } from "../shared/table.ts";
 import { budgetOption, targetsOf, targetsOption } from "./options.ts";
 
 const OPTIONS = {
@@ -75,7 +68,7 @@ function readVaried(text: string, before: Varied = {}): Varied {
   return varied;
 }
 
-async function capacity(options: Options, line: CommandLine<typeof OPTIONS>): Promise<CommandResult> {
+async function capacity(options: Options, line: CommandLine<typeof OPTIONS>): Promise<ResultDocument> {
   const { vary: varied = {}, phase, budget: budgetMs, step: stepMs, maxRate, out: reportsDir } = options;
   const file = findPlan(options.plan);
   // Read the plan once, because standard input cannot be read again for the next target.
@@ -92,8 +85,7 @@ async function capacity(options: Options, line: CommandLine<typeof OPTIONS>): Pr
       ...line.words(PLUGIN_OPTIONS),
     ]);
   return await withSeriesContext("stopping, and writing the results so far", async (context) => {
-    const benchmarked = await benchmarkCapacity(prepared, { reportsDir, command, runCommand }, context);
-    return capacityResult(benchmarked);
+    return await benchmarkCapacity(prepared, { reportsDir, command, runCommand }, context);
   });
 }
 
@@ -105,48 +97,4 @@ async function givenThresholds({ plan }: BenchTarget, options: Options): Promise
   const listed = await readThresholdFile(file);
   withThresholds(plan, listed, displayName(file));
   return [...texts, ...listed];
-}
-
-export function capacityResult({ result, reportPath, writeError }: Benchmarked): CommandResult {
-  const { command, searches } = result;
-  const outcome = withEvidence(
-    result.outcome,
-    writeError === null ? [] : [{ subject: "output", kind: "environment", summary: writeError }],
-  );
-  const headline = headlineOf(outcome, result.headline);
-  const rows = searches.map(summaryRow);
-  const failedRuns = searches.flatMap(({ steps }) =>
-    steps.flatMap(({ checks, run }) => (checks === "FAIL" ? `${run}` : [])),
-  );
-  const text = [
-    statusLine(outcome, headline),
-    ...evidenceLines([...outcome.reasons, ...outcome.notes.filter(({ kind }) => kind === "warning")]),
-    "",
-    formatTable([SUMMARY_COLUMNS, ...rows]),
-    "",
-    ...searches.flatMap((search) => (isGridded(search) ? [] : bottleneckLines(search))),
-    ...failedRuns.map((run) => `failed   ${join(dirname(reportPath), run)}`),
-    `report   ${reportPath}`,
-    `repeat   ${command}`,
-  ].join("\n");
-  const markdown = table(SUMMARY_COLUMNS, rows);
-  return {
-    name: "bench capacity",
-    outcome,
-    headline,
-    command,
-    markdown,
-    text,
-    json: { ...result, report: reportPath },
-  };
-}
-
-function bottleneckLines({ target, bottleneck }: Capacity): readonly string[] {
-  if (bottleneck === null) return [];
-  const { likely, rate, evidence } = bottleneck;
-  const width = Math.max(...evidence.map(({ resource }) => resource.length));
-  const lines = evidence.map(
-    ({ resource, text }) => `${resource === likely ? ">" : " "} ${resource.padEnd(width)}  ${text}`,
-  );
-  return [`${target} at ${formatRate(rate)}:`, ...lines, ""];
 }

@@ -3,14 +3,12 @@
 import { benchmarkDisk, type DiskResult } from "../../harness/bench/disk/benchmark.ts";
 import { formatBytes, formatCount, formatDuration } from "../../harness/model/format.ts";
 import { evidenceOf, headlineOf } from "../../harness/model/outcome.ts";
-import { table } from "../../harness/report/document/markdown.ts";
+import type { ResultDocument } from "../../harness/report/document/result.ts";
 import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
 import { argument, option, type Values } from "../shared/option.ts";
 import { timeBetween } from "../shared/options.ts";
-import { evidenceLines, statusLine } from "../shared/outcome-text.ts";
-import { type CommandResult, outputOptions } from "../shared/outputs.ts";
+import { outputOptions } from "../shared/outputs.ts";
 import { withSeriesContext } from "../shared/series-context.ts";
-import { formatTable } from "../shared/table.ts";
 
 const COLUMNS = ["test", "operations", "p50", "p90", "p99", "max", "p99 limit"];
 
@@ -28,7 +26,7 @@ export const DISK: Command = defineCommand({
   run: disk,
 });
 
-function disk({ directory, budget }: Options, line: CommandLine<typeof OPTIONS>): Promise<CommandResult> {
+function disk({ directory, budget }: Options, line: CommandLine<typeof OPTIONS>): Promise<ResultDocument> {
   const command = line.repeat();
   return withSeriesContext("stopping, and removing the test files", async (context) => {
     const result = await benchmarkDisk(directory, budget, context);
@@ -36,7 +34,7 @@ function disk({ directory, budget }: Options, line: CommandLine<typeof OPTIONS>)
   });
 }
 
-export function diskResult(result: DiskResult, command: string): CommandResult {
+export function diskResult(result: DiskResult, command: string): ResultDocument {
   const { outcome, directory, tests, filesystem, writtenBytes } = result;
   const warning = outcome.notes.find(({ kind }) => kind === "warning");
   const headline = headlineOf(
@@ -48,14 +46,15 @@ export function diskResult(result: DiskResult, command: string): CommandResult {
     formatCount(count),
     ...[p50Ns, percentilesNs?.["p90"] ?? null, p99Ns, maxNs, limitNs].map(formatDuration),
   ]);
-  const text = [
-    statusLine(outcome, headline),
-    ...evidenceLines(evidenceOf(outcome)),
-    "",
-    formatTable([COLUMNS, ...rows]),
-    "",
-    `wrote ${formatBytes(writtenBytes)} to ${directory} (${filesystem})`,
-  ].join("\n");
-  const [markdown, json] = [table(COLUMNS, rows), { command, ...result }];
-  return { name: "bench disk", outcome, headline, command, markdown, text, json };
+  const blocks = [{ columns: COLUMNS, rows }, `wrote ${formatBytes(writtenBytes)} to ${directory} (${filesystem})`];
+  const json = { command, ...result };
+  return {
+    name: "bench disk",
+    outcome,
+    headline,
+    command,
+    json,
+    evidence: evidenceOf(outcome),
+    sections: [{ blocks }],
+  };
 }

@@ -4,18 +4,16 @@ import { benchmarkHttp, type HttpMeasurement, type HttpResult } from "../../harn
 import { formatCount, formatDuration, formatMicros, formatRate } from "../../harness/model/format.ts";
 import { headlineOf } from "../../harness/model/outcome.ts";
 import { VALUE_MAX_BYTES } from "../../harness/plan/schema.ts";
-import { table } from "../../harness/report/document/markdown.ts";
+import type { ResultDocument } from "../../harness/report/document/result.ts";
 import { clusterPlanText } from "../../harness/run/managed-cluster.ts";
 import { loadPlanText } from "../../harness/run/plan-file.ts";
 import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
 import { CommandError } from "../shared/exit.ts";
 import { option, type Values } from "../shared/option.ts";
 import { ACCESS_OPTIONS, countUpTo, membersOption, outOption, RUNTIME, timeBetween } from "../shared/options.ts";
-import { evidenceLines, statusLine } from "../shared/outcome-text.ts";
-import { type CommandResult, outputOptions } from "../shared/outputs.ts";
+import { outputOptions } from "../shared/outputs.ts";
 import { PLUGIN_OPTIONS } from "../shared/plugin-options.ts";
 import { withSeriesContext } from "../shared/series-context.ts";
-import { formatTable } from "../shared/table.ts";
 import { targetsOf, targetsOption } from "./options.ts";
 
 const CONNECTIONS_MAX = 1000;
@@ -50,7 +48,7 @@ export const HTTP: Command = defineCommand({
   run: http,
 });
 
-async function http(options: Options, line: CommandLine<typeof OPTIONS>): Promise<CommandResult> {
+async function http(options: Options, line: CommandLine<typeof OPTIONS>): Promise<ResultDocument> {
   const { connections, valueBytes, duration: durationMs, out: reportsDir } = options;
   const targets = await targetsOf(options, (overrides) =>
     loadPlanText(clusterPlanText({}), "bench http", ".", overrides),
@@ -80,18 +78,13 @@ function rowOf(measurement: HttpMeasurement): readonly string[] {
 export function httpResult(
   result: HttpResult,
   request: { readonly command: string; readonly connections: number; readonly valueBytes: number },
-): CommandResult {
+): ResultDocument {
   const { command } = request;
   const { outcome, measurements } = result;
   const headline = headlineOf(outcome, outcome.notes.map(({ summary }) => summary).join("; "));
-  const rows = measurements.map(rowOf);
-  const text = [
-    statusLine(outcome, headline),
-    ...evidenceLines(outcome.reasons),
-    ...(rows.length === 0 ? [] : ["", formatTable([COLUMNS, ...rows]), ""]),
-    ...(measurements.some(({ generatorWasLimit }) => generatorWasLimit) ? ["≥: limited by the load generator"] : []),
-    `repeat   ${command}`,
-  ].join("\n");
-  const [markdown, json] = [table(COLUMNS, rows), { ...request, ...result }];
-  return { name: "bench http", outcome, headline, command, markdown, text, json };
+  const legend = measurements.some(({ generatorWasLimit }) => generatorWasLimit)
+    ? "≥: limited by the load generator"
+    : null;
+  const sections = [{ blocks: [{ columns: COLUMNS, rows: measurements.map(rowOf) }, legend] }];
+  return { name: "bench http", outcome, headline, command, json: { ...request, ...result }, sections };
 }

@@ -2,23 +2,17 @@
 
 import { InvalidArgumentError } from "commander";
 import { benchmarkReadModes } from "../../harness/bench/read-modes/benchmark.ts";
-import { conclusionsOf } from "../../harness/bench/read-modes/conclusions.ts";
-import type { ReadModesResult } from "../../harness/bench/read-modes/series.ts";
-import { PAIR_LEGEND, tableOf } from "../../harness/bench/read-modes/table.ts";
 import { withinBudget } from "../../harness/bench/read-modes/time.ts";
-import { headlineOf } from "../../harness/model/outcome.ts";
 import { MEMBERS_MAX } from "../../harness/model/plan.ts";
 import { readLaunchedTarget } from "../../harness/plan/target.ts";
-import { plain, table } from "../../harness/report/document/markdown.ts";
+import type { ResultDocument } from "../../harness/report/document/result.ts";
 import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
 import { type Option, option, type Values } from "../shared/option.ts";
 import { outOption } from "../shared/options.ts";
-import { evidenceLines, statusLine } from "../shared/outcome-text.ts";
-import { type CommandResult, outputOptions } from "../shared/outputs.ts";
+import { outputOptions } from "../shared/outputs.ts";
 import { registryOf } from "../shared/plugin-options.ts";
 import { commandText } from "../shared/program-text.ts";
 import { withSeriesContext } from "../shared/series-context.ts";
-import { formatTable, paint } from "../shared/table.ts";
 import { budgetOption } from "./options.ts";
 
 /** The largest delay that may be injected between members: well below the election timeout of one second. */
@@ -44,7 +38,7 @@ export const READ_MODES: Command = defineCommand({
   run: readModes,
 });
 
-async function readModes(options: Options, line: CommandLine<typeof OPTIONS>): Promise<CommandResult> {
+async function readModes(options: Options, line: CommandLine<typeof OPTIONS>): Promise<ResultDocument> {
   const { targets, members, delays: delaysMs, budget, out } = options;
   const registry = await registryOf({});
   for (const target of targets) readLaunchedTarget(target, registry.targets, "faultline: --targets");
@@ -53,22 +47,8 @@ async function readModes(options: Options, line: CommandLine<typeof OPTIONS>): P
   const runCommand = (folder: string): string => commandText(["run", folder]);
   return await withSeriesContext("stopping, and writing the results so far", async (context) => {
     const benchmark = { config, registry, reportsDir: out, command, runCommand };
-    const { result, reportPath: path } = await benchmarkReadModes(benchmark, context);
-    return readModesResult(result, path, command);
+    return await benchmarkReadModes(benchmark, context);
   });
-}
-
-function textOf(result: ReadModesResult, reportPath: string, command: string): string {
-  const parts = tableOf(result.figures).flatMap(({ title, columns, rows }) => [[""], [title], columns, ...rows]);
-  return [
-    ...conclusionsOf(result.figures),
-    formatTable(parts),
-    "",
-    ...(parts.length > 0 ? [`each pair is ${PAIR_LEGEND}; ≥: limited by the load generator`] : []),
-    ...(result.indicativeOnly === null ? [] : [paint(`indicative only: ${result.indicativeOnly}`, "yellow")]),
-    `report   ${reportPath}`,
-    `repeat   ${command}`,
-  ].join("\n");
 }
 
 function list<Item>(
@@ -99,17 +79,4 @@ function readNumbers(text: string, min: number, max: number, what: string): read
   if (!numbers.every((number) => number >= min && number <= max))
     throw new InvalidArgumentError(`expected a comma-separated list of ${what}, each from ${min} to ${max}.`);
   return [...new Set(numbers)].sort((a, b) => a - b);
-}
-
-export function readModesResult(result: ReadModesResult, path: string, command: string): CommandResult {
-  const json = { command, ...result };
-  const { outcome } = result;
-  const headline = headlineOf(outcome, `All ${result.runs.length} runs passed`);
-  const text = [statusLine(outcome, headline), ...evidenceLines(outcome.reasons), textOf(result, path, command)].join(
-    "\n",
-  );
-  const markdown = tableOf(result.figures)
-    .map(({ title, columns, rows }) => `${plain(title)}\n\n${table(columns, rows)}`)
-    .join("\n\n");
-  return { name: "bench read-modes", outcome, headline, markdown, text, json };
 }

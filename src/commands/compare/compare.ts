@@ -1,31 +1,27 @@
 /** `faultline compare`: its options, and the result that it publishes. */
 
-import { join } from "node:path";
 import { calibrate } from "../../harness/bench/compare/calibrate.ts";
-import { COMPARISON_FILES, compare } from "../../harness/bench/compare/compare.ts";
-import type { Comparison } from "../../harness/bench/compare/comparison.ts";
-import { markdownOfComparison } from "../../harness/bench/compare/markdown.ts";
+import { compare } from "../../harness/bench/compare/compare.ts";
+import { calibrationDocument, saveComparison } from "../../harness/bench/compare/document.ts";
 import type { NamedTarget } from "../../harness/bench/compare/options.ts";
 import { loadComparedPlan, prepareComparison } from "../../harness/bench/compare/prepare.ts";
 import { BUDGET_MAX_MS, BUDGET_MIN_MS, BUDGET_RANGE } from "../../harness/bench/compare/schedule.ts";
 import { faultlineVersion } from "../../harness/host/package.ts";
-import { decideOutcome, headlineOf, interruptEvidence } from "../../harness/model/outcome.ts";
 import { withTarget } from "../../harness/plan/overrides.ts";
 import { whyNotOnRoles } from "../../harness/plan/roles.ts";
 import { readLaunchedTarget } from "../../harness/plan/target.ts";
 import type { Registry } from "../../harness/registry.ts";
-import { codeBlock } from "../../harness/report/document/markdown.ts";
+import type { ResultDocument } from "../../harness/report/document/result.ts";
 import { randomSeed } from "../../harness/run/plan-file.ts";
 import { TARGET_FORMS } from "../../harness/targets/catalogue.ts";
 import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
 import { CommandError } from "../shared/exit.ts";
 import { argument, option, repeatable, toggle, type Values } from "../shared/option.ts";
 import { LABEL, outOption, seedOption, timeBetween } from "../shared/options.ts";
-import { type CommandResult, outputOptions } from "../shared/outputs.ts";
+import { outputOptions } from "../shared/outputs.ts";
 import { PLUGIN_OPTIONS, pluginsOf, registryOf } from "../shared/plugin-options.ts";
 import { commandText } from "../shared/program-text.ts";
 import { withSeriesContext } from "../shared/series-context.ts";
-import { calibrationText, comparisonText } from "./text.ts";
 
 const COMPARE_MS = 15 * 60_000;
 /** The default budget of `--calibrate`: enough for 40 rounds of two pairs. */
@@ -60,7 +56,7 @@ type Options = Values<typeof OPTIONS>;
 /** `faultline compare A B`: tests whether B regressed against A, after both have passed a safety run. */
 export const COMPARE: Command = defineCommand({ name: "compare", options: OPTIONS, run });
 
-async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise<CommandResult> {
+async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise<ResultDocument> {
   if (options.calibrate) return await runCalibration(options);
   const { a, b } = options;
   if (a === undefined || b === undefined)
@@ -89,12 +85,12 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
   }
   return await withSeriesContext("stopping", async (context) => {
     const comparison = await compare({ ...request, ...context });
-    return comparisonResult(comparison, options.out);
+    return await saveComparison(comparison, options.out);
   });
 }
 
 /** `faultline compare --calibrate`: measures how small a regression this host can detect. */
-async function runCalibration(options: Options): Promise<CommandResult> {
+async function runCalibration(options: Options): Promise<ResultDocument> {
   const seed = options.seed ?? randomSeed();
   const compared = await loadComparedPlan(options.plan, { seed, ...(await pluginsOf(options)) });
   return await withSeriesContext("stopping", async (context) => {
@@ -106,22 +102,10 @@ async function runCalibration(options: Options): Promise<CommandResult> {
       budgetMs: options.budget ?? CALIBRATE_MS,
       reportsDir: options.out,
     });
-    const [name, text] = ["calibration", calibrationText(calibration)];
-    const summary = `Calibrated over ${calibration.rounds} rounds`;
-    const evidence = { subject: name, kind: "pass", summary, durationMs: performance.now() } as const;
-    const outcome = decideOutcome([name], [evidence, ...interruptEvidence(name, context.interruption.by)]);
-    const headline = headlineOf(outcome, summary);
-    return { name, outcome, headline, markdown: codeBlock(text), text, json: calibration };
+    return calibrationDocument(calibration, context.interruption.by);
   });
 }
 
 function namedTarget(text: string, { targets }: Registry): NamedTarget {
   return { text, target: readLaunchedTarget(text, targets, "faultline compare") };
-}
-
-export function comparisonResult(comparison: Comparison, reportsDir: string): CommandResult {
-  const { run: name, outcome, headline, command } = comparison;
-  const text = comparisonText(comparison, join(reportsDir, name, COMPARISON_FILES.page));
-  const markdown = markdownOfComparison(comparison);
-  return { name, outcome, headline, command, markdown, text, json: comparison };
 }

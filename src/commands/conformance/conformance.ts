@@ -1,27 +1,23 @@
 /** `faultline conformance`: its options, and where its result goes. */
 
-import { writeFileSync } from "node:fs";
-import { join } from "node:path";
 import { InvalidArgumentError } from "commander";
 import { completeRows, selectRows, tagsOf } from "../../harness/conformance/catalogue.ts";
-import { type ConformanceResult, testConformance } from "../../harness/conformance/conformance.ts";
-import { matrixMarkdown } from "../../harness/conformance/matrix.ts";
-import { conformanceReport } from "../../harness/conformance/document.ts";
+import { testConformance } from "../../harness/conformance/conformance.ts";
+import { saveConformance } from "../../harness/conformance/document.ts";
 import type { Row } from "../../harness/conformance/row.ts";
 import { subjectPlanText } from "../../harness/conformance/subject.ts";
-import { headlineOf, withEvidence } from "../../harness/model/outcome.ts";
-import { checkReportsDir, makeRunFolder } from "../../harness/run/folder.ts";
+import type { ResultDocument } from "../../harness/report/document/result.ts";
+import { checkReportsDir } from "../../harness/run/folder.ts";
 import { clusterPlanText } from "../../harness/run/managed-cluster.ts";
 import { type LoadedPlan, loadPlanText, type PlanFileOptions } from "../../harness/run/plan-file.ts";
 import { targetsOf, targetsOption } from "../bench/options.ts";
 import { type Command, type CommandLine, defineCommand, type Printout } from "../shared/command.ts";
 import { choice, option, repeatable, toggle, type Values } from "../shared/option.ts";
 import { ACCESS_OPTIONS, membersOption, outOption, RUNTIME, timeBetween } from "../shared/options.ts";
-import { evidenceLines, statusLine } from "../shared/outcome-text.ts";
-import { type CommandResult, outputOptions } from "../shared/outputs.ts";
+import { outputOptions } from "../shared/outputs.ts";
 import { PLUGIN_OPTIONS } from "../shared/plugin-options.ts";
 import { withSeriesContext } from "../shared/series-context.ts";
-import { conformanceLines, listText } from "./text.ts";
+import { formatTable } from "../shared/table.ts";
 
 const OPTIONS = {
   targets: targetsOption("ts"),
@@ -64,7 +60,7 @@ function parsePrefix(text: string): string {
   throw new InvalidArgumentError("expected 1 to 100 printable ASCII characters, without spaces.");
 }
 
-async function conformance(options: Options, line: CommandLine<typeof OPTIONS>): Promise<CommandResult | Printout> {
+async function conformance(options: Options, line: CommandLine<typeof OPTIONS>): Promise<ResultDocument | Printout> {
   const rows = selectRows(options);
   if (options.list) {
     const listed = rows.map((row) => ({ id: row.id, title: row.title, tags: tagsOf(row) }));
@@ -83,35 +79,17 @@ async function conformance(options: Options, line: CommandLine<typeof OPTIONS>):
   };
   const command = line.repeat();
   return await withSeriesContext("stopping, and reporting the rows so far", async (context) => {
-    const { report, ...result } = withReport(await testConformance(settings, context), command, options.out);
-    return conformanceResult(result, report, command);
+    return await saveConformance(await testConformance(settings, context), command, options.out);
   });
 }
 
-function headlineFor({ outcome, targets }: ConformanceResult): string {
-  const profiles = [...new Set(targets.map(({ profile }) => profile))].join(" or ");
-  const known = outcome.notes.filter(({ kind }) => kind === "known").length;
-  const apart = known === 0 ? "" : `, apart from ${known} known or declared`;
-  return headlineOf(outcome, `All selected rows of the profile ${profiles} are supported${apart}`);
-}
-
-/** Writes the HTML report. If that fails, the result is kept, but cannot be a pass. */
-function withReport(
-  result: ConformanceResult,
-  command: string,
-  out: string,
-): ConformanceResult & { readonly report: string | null } {
-  if (result.targets.length === 0) return { ...result, report: null };
-  const page = conformanceReport(result, headlineFor(result), command);
-  try {
-    const report = join(out, makeRunFolder(out, "conformance", new Date()), "report.html");
-    writeFileSync(report, page);
-    return { ...result, report };
-  } catch (error) {
-    const summary = `cannot write the report: ${(error as Error).message}`;
-    const outcome = withEvidence(result.outcome, [{ subject: "report", kind: "environment", summary }]);
-    return { ...result, outcome, report: null };
-  }
+/** The rows as `--list` prints them. */
+function listText(rows: readonly Row[]): string {
+  const tags = (row: Row): string => (tagsOf(row).length === 0 ? "" : ` [${tagsOf(row).join(", ")}]`);
+  return formatTable(
+    rows.map((row) => [row.id, `${row.title}${tags(row)}`]),
+    () => true,
+  );
 }
 
 /** Loads the plan of one target's cluster, with the outages that the rows need. */
@@ -120,19 +98,4 @@ async function loadSubject(rows: readonly Row[], overrides: PlanFileOptions): Pr
   const load = (text: string) => loadPlanText(text, "conformance", ".", overrides);
   const { plan } = await load(clusterPlanText({}));
   return await load(subjectPlanText(plan, outages));
-}
-
-export function conformanceResult(result: ConformanceResult, report: string | null, command: string): CommandResult {
-  const { outcome, targets } = result;
-  const headline = headlineFor(result);
-  const text = [
-    ...conformanceLines(targets),
-    statusLine(outcome, headline),
-    // The table has shown the rows.
-    ...evidenceLines(outcome.reasons.slice(1).filter(({ source }) => source?.type !== "row")),
-    ...(report === null ? [] : [`report   ${report}`]),
-    `repeat   ${command}`,
-  ].join("\n");
-  const [markdown, json] = [matrixMarkdown(targets), { command, report, targets }];
-  return { name: "conformance", outcome, headline, command, markdown, text, json };
 }

@@ -1,15 +1,16 @@
 /** What `faultline run --repeat N` prints: a line for each run, then the outcome and the failure rate. */
+
 import { EXIT } from "../../harness/model/exit.ts";
 import { formatCount, formatDuration } from "../../harness/model/format.ts";
 import { headlineOf } from "../../harness/model/outcome.ts";
+import type { ResultDocument } from "../../harness/report/document/result.ts";
 import type { RepeatedRun, RepeatResult } from "../../harness/run/repeat.ts";
 import { statusLine } from "../shared/outcome-text.ts";
-import type { CommandResult } from "../shared/outputs.ts";
 import { paint } from "../shared/table.ts";
 import { leaseLines } from "./lease-text.ts";
 
 /** Builds the result of `run --repeat`. `name` is the plan's name, `times` the number of runs that were requested. */
-export function repeatResult(name: string, times: number, result: RepeatResult): CommandResult {
+export function repeatResult(name: string, times: number, result: RepeatResult): ResultDocument {
   const { outcome, runs, violations } = result;
   const headline = headlineOf(outcome, `All ${formatCount(times)} runs passed`);
   const rate = rateText(result);
@@ -17,8 +18,9 @@ export function repeatResult(name: string, times: number, result: RepeatResult):
     name,
     outcome,
     headline,
-    markdown: rate,
-    text: ["", statusLine(outcome, headline), rate].join("\n"),
+    sections: [{ blocks: [rate] }],
+    // The lines of the runs precede it, and have shown the evidence.
+    terminal: { text: ["", statusLine(outcome, headline), rate].join("\n") },
     json: { planned: times, exitCode: outcome.exitCode, broken: violations, runs },
   };
 }

@@ -1,8 +1,10 @@
 /** `faultline run <plan>`: parses the options, runs the plan once or repeatedly, and publishes the outcome. */
+
 import { InvalidArgumentError } from "commander";
 import { STANDARD_INPUT } from "../../env/node/text-files.ts";
 import { isExternal, RATE_MAX } from "../../harness/model/plan.ts";
 import { scaleOf } from "../../harness/plan/scale.ts";
+import type { ResultDocument } from "../../harness/report/document/result.ts";
 import { accessOf, targetOf } from "../../harness/run/access.ts";
 import { loadPlanFile } from "../../harness/run/plan-file.ts";
 import { repeatRuns } from "../../harness/run/repeat.ts";
@@ -23,7 +25,7 @@ import {
   timeBetween,
   WORKERS,
 } from "../shared/options.ts";
-import { type CommandResult, outputOptions } from "../shared/outputs.ts";
+import { outputOptions } from "../shared/outputs.ts";
 import { PLUGIN_OPTIONS, pluginsOf } from "../shared/plugin-options.ts";
 import { print } from "../shared/print.ts";
 import { Progress } from "../shared/progress.ts";
@@ -94,7 +96,7 @@ Examples:
 
 export const RUN: Command = defineCommand({ name: "run", options: OPTIONS, examples: EXAMPLES, run });
 
-async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise<CommandResult> {
+async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise<ResultDocument> {
   const target = options.target === undefined ? null : targetOf(options.target, options);
   const { plan, registry } = await loadPlanFile(options.plan ?? "", {
     ...(await pluginsOf(options)),

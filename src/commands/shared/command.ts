@@ -2,8 +2,9 @@
 
 import * as commander from "commander";
 import { EXIT } from "../../harness/model/exit.ts";
+import type { ResultDocument } from "../../harness/report/document/result.ts";
 import { type Declarations, flagOf, type Option, type Values } from "./option.ts";
-import { type CommandResult, publishResult, publishUnfinished } from "./outputs.ts";
+import { publishResult, publishUnfinished } from "./outputs.ts";
 import { print } from "./print.ts";
 import { commandText } from "./program-text.ts";
 
@@ -34,7 +35,7 @@ interface Definition<All extends Declarations> {
   /** Ends the help. */
   readonly examples?: string;
   /** Resolves with what to publish, or with the exit code if nothing is left to print. */
-  run(values: Values<All>, line: CommandLine<All>): Promise<CommandResult | Printout | number>;
+  run(values: Values<All>, line: CommandLine<All>): Promise<ResultDocument | Printout | number>;
 }
 
 /** The texts that were given for each option and argument. A switch has an empty one. */

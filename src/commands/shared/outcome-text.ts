@@ -1,8 +1,67 @@
-/** Formats an outcome for the terminal. */
+/** Renders a result document for the terminal. */
 import { type Evidence, type Outcome, type Status, statusOf } from "../../harness/model/outcome.ts";
-import { paint } from "./table.ts";
+import {
+  type Fact,
+  listedEvidence,
+  type ResultDocument,
+  sectionsFor,
+  styled,
+  type Text,
+  type TextBlock,
+} from "../../harness/report/document/result.ts";
+import { formatTable, paint } from "./table.ts";
 
 const COLOURS = { PASS: "green", FAIL: "red", INCONCLUSIVE: "yellow" } as const satisfies Record<Status, string>;
+
+const STYLE_COLOURS = { good: "green", bad: "red", warning: "yellow", soft: null, code: null } as const;
+/** The least width of a fact's name with its padding. Scripts match the line "report   PATH". */
+const NAME_WIDTH_MIN = 9;
+
+/** The headline with its evidence, the sections, and the footer, with an empty line between them. */
+export function terminalText(document: ResultDocument): string {
+  const { outcome, headline, sections, report, command, terminal = {} } = document;
+  if (terminal.text !== undefined) return terminal.text;
+  const evidence = listedEvidence(document);
+  const head = [
+    statusLine(outcome, terminal.label === undefined ? headline : `${terminal.label}: ${headline}`),
+    ...evidenceLines(evidence).flatMap((line, i) => [line, ...detailLines(evidence[i] as Evidence)]),
+  ];
+  const body = sectionsFor("terminal", sections).map(({ title, blocks }) => [
+    ...(title === undefined ? [] : [paint(title, "bold")]),
+    ...blocks.flatMap(blockLines),
+  ]);
+  const footer = factLines([
+    ...(report === undefined ? [] : [["report", report] as const]),
+    ...(terminal.footer ?? []),
+    ...(command === undefined ? [] : [["repeat", command] as const]),
+  ]);
+  return [...(terminal.headlineLast ? [...body, head] : [head, ...body]), footer]
+    .flatMap((lines) => (lines.length === 0 ? [] : lines.join("\n")))
+    .join("\n\n");
+}
+
+function detailLines({ kind, details = [] }: Evidence): readonly string[] {
+  return kind === "pass" || kind === "known" ? [] : details.map((detail) => `    ${detail}`);
+}
+
+function blockLines(block: TextBlock): readonly string[] {
+  if (typeof block === "string" || "text" in block) return [painted(block)];
+  if ("facts" in block) return factLines(block.facts).map((line) => `  ${line}`);
+  const columns = block.columns.map((column) => (typeof column === "string" ? { title: column } : column));
+  const rows = [columns.map(({ title }) => title), ...block.rows.map((row) => row.map(painted))];
+  return [formatTable(rows, (i) => i === 0 || columns[i]?.kind !== undefined)];
+}
+
+function factLines(facts: readonly Fact[]): readonly string[] {
+  const width = Math.max(NAME_WIDTH_MIN, ...facts.map(([name]) => name.length + 2));
+  return facts.map(([name, value]) => name.padEnd(width) + painted(value));
+}
+
+function painted(given: Text): string {
+  const { text, style = "soft" } = styled(given);
+  const colour = STYLE_COLOURS[style];
+  return colour === null ? text : paint(text, colour);
+}
 
 /** Returns the first line of a result, such as "FAIL  n2 crashed". */
 export function statusLine({ status }: Outcome, headline: string): string {

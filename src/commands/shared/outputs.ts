@@ -14,10 +14,12 @@ import {
 } from "../../harness/model/outcome.ts";
 import { annotationsOf } from "../../harness/report/ci/github.ts";
 import { junitOf } from "../../harness/report/ci/junit.ts";
-import { codeBlock, markdownOf } from "../../harness/report/document/markdown.ts";
+import { resultMarkdown } from "../../harness/report/document/markdown.ts";
+import type { ResultDocument } from "../../harness/report/document/result.ts";
 import { CommandError } from "./exit.ts";
 import { type Declared, option, section, toggle } from "./option.ts";
 import { jsonOption } from "./options.ts";
+import { terminalText } from "./outcome-text.ts";
 import { print } from "./print.ts";
 import { printable } from "./printable.ts";
 
@@ -27,26 +29,6 @@ interface OutputOptions {
   readonly markdown?: string;
   readonly github?: true;
   readonly json?: true;
-}
-
-/** The content of the JUnit and Markdown files and of the GitHub annotations. */
-export interface Summary {
-  /** The JUnit test suite's name: that of the run, the suite or the command. */
-  readonly name: string;
-  readonly outcome: Outcome;
-  /** One line that starts with the cause. The status is prepended to it. */
-  readonly headline: string;
-  /** The command line that reproduces the result. It is added to the details of each piece of evidence. */
-  readonly command?: string;
-  /** Markdown that follows the outcome: tables of metrics. */
-  readonly markdown?: string;
-}
-
-export interface CommandResult extends Summary {
-  /** The result as it is printed in the terminal. */
-  readonly text: string;
-  /** The object that `--json` prints, with `outcome` added. */
-  readonly json: object;
 }
 
 /** The options that `publishResult` follows. `jsonHelp` describes `--json`. */
@@ -85,11 +67,11 @@ export function outputOptionsIn(argv: readonly string[]): OutputOptions {
  * Writes the result everywhere and returns the exit code. An output that cannot be written is reported on stderr and
  * turns a pass into exit code 69, but never hides a failure.
  */
-export async function publishResult(result: CommandResult, options: OutputOptions): Promise<number> {
+export async function publishResult(result: ResultDocument, options: OutputOptions): Promise<number> {
   const errors = writeFiles(result, options);
   const outcome = (): Outcome => withEvidence(result.outcome, errors.map(outputError));
   try {
-    await print(options.json ? JSON.stringify({ ...result.json, outcome: outcome() }, null, 2) : result.text);
+    await print(options.json ? JSON.stringify({ ...result.json, outcome: outcome() }, null, 2) : terminalText(result));
   } catch (error) {
     errors.push((error as Error).message);
   }
@@ -115,10 +97,10 @@ export function publishError(name: string, kind: EvidenceKind, message: string, 
   if (options.json) console.log(printable(JSON.stringify({ exitCode: outcome.exitCode, headline, outcome }, null, 2)));
 }
 
-function summaryOfError(name: string, kind: EvidenceKind, message: string): Summary {
+function summaryOfError(name: string, kind: EvidenceKind, message: string): ResultDocument {
   const [headline = "", ...details] = message.split("\n");
   const evidence = { subject: name, kind, summary: headline, details, durationMs: performance.now() };
-  return { name, headline, outcome: decideOutcome([name], [evidence]) };
+  return { name, headline, outcome: decideOutcome([name], [evidence]), json: {}, sections: [] };
 }
 
 function outputError(summary: string): Evidence {
@@ -126,31 +108,26 @@ function outputError(summary: string): Evidence {
 }
 
 /** Writes the JUnit and Markdown files. Returns an error message for each file that could not be written. */
-function writeFiles(summary: Summary, { junit, markdown }: OutputOptions): string[] {
+function writeFiles(summary: ResultDocument, { junit, markdown }: OutputOptions): string[] {
   return [
     ...(junit === undefined ? [] : write(junit, junitOf(summary.name, withCommand(summary)))),
-    ...(markdown === undefined ? [] : write(markdown, markdownText(summary))),
+    ...(markdown === undefined ? [] : write(markdown, resultMarkdown(summary))),
   ];
 }
 
-function announce(summary: Summary, { github }: OutputOptions): void {
+function announce(summary: ResultDocument, { github }: OutputOptions): void {
   if (github !== true && process.env["GITHUB_ACTIONS"] !== "true") return;
   // Use stderr: the GitHub runner reads workflow commands from both streams, and stdout may carry JSON.
   for (const line of annotationsOf(withCommand(summary))) console.error(line);
   const file = process.env["GITHUB_STEP_SUMMARY"] ?? "";
   // The job summary is a convenience: losing it does not change the outcome that has just been published.
   if (file !== "")
-    for (const error of write(file, markdownText(summary), appendFileSync)) console.error(printable(error));
+    for (const error of write(file, resultMarkdown(summary), appendFileSync)) console.error(printable(error));
 }
 
-function withCommand({ outcome, command }: Summary): Outcome {
+function withCommand({ outcome, command }: ResultDocument): Outcome {
   if (command === undefined) return outcome;
   return mapEvidence(outcome, (one) => ({ ...one, details: [...(one.details ?? []), `repeat: ${command}`] }));
-}
-
-function markdownText({ headline, outcome, markdown, command }: Summary): string {
-  const parts = [markdownOf(headline, outcome), markdown, command === undefined ? undefined : codeBlock(command)];
-  return `${parts.filter((part) => part !== undefined && part !== "").join("\n\n")}\n`;
 }
 
 function write(file: string, text: string, how: (file: string, text: string) => void = writeFileSync): string[] {

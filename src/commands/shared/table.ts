@@ -1,19 +1,28 @@
 /** Tables and colours for terminal output. */
 
-/** Aligns the first column left and the others right. A row with a single cell is printed as a heading. */
-export function formatTable(rows: readonly (readonly string[])[]): string {
+import { stripVTControlCharacters } from "node:util";
+
+/** By default, aligns the first column left and the others right. A row with a single cell is printed as a heading. */
+export function formatTable(
+  rows: readonly (readonly string[])[],
+  isLeft = (column: number): boolean => column === 0,
+): string {
+  const widthOf = (cell: string): number => stripVTControlCharacters(cell).length;
   const widths: number[] = [];
   for (const row of rows)
     if (row.length > 1)
       row.forEach((cell, i) => {
-        widths[i] = Math.max(widths[i] ?? 0, cell.length);
+        widths[i] = Math.max(widths[i] ?? 0, widthOf(cell));
       });
   return rows
     .map((row) =>
       row.length === 1
         ? (row[0] as string)
         : row
-            .map((cell, i) => (i === 0 ? cell.padEnd(widths[i] as number) : cell.padStart(widths[i] as number)))
+            .map((cell, i) => {
+              const padding = " ".repeat((widths[i] as number) - widthOf(cell));
+              return isLeft(i) ? cell + padding : padding + cell;
+            })
             .join("  ")
             .trimEnd(),
     )

@@ -1,11 +1,11 @@
 /** `faultline merge`: its options, and the result that it publishes. */
 
 import { mergeFolders } from "../../harness/suite/merge-folders.ts";
+import { suiteRunResult } from "../../harness/suite/outputs.ts";
 import { type Command, defineCommand } from "../shared/command.ts";
 import { argument, option } from "../shared/option.ts";
 import { outOption, timeBetween } from "../shared/options.ts";
 import { outputOptions } from "../shared/outputs.ts";
-import { suiteRunResult } from "./text.ts";
 
 const MAX_AGE_MAX_MS = 8760 * 3_600_000;
 

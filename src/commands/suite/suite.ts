@@ -7,6 +7,7 @@ import { randomSeed } from "../../harness/run/plan-file.ts";
 import { runSuiteInPods } from "../../harness/suite/fan-out.ts";
 import { probeHost } from "../../harness/suite/host-probes.ts";
 import { loadSuite } from "../../harness/suite/load.ts";
+import { suiteRunResult } from "../../harness/suite/outputs.ts";
 import { runOnce } from "../../harness/suite/run-once.ts";
 import { shareOf, UNSHARDED } from "../../harness/suite/shard.ts";
 import { runSuite } from "../../harness/suite/suite-run.ts";
@@ -21,7 +22,6 @@ import { PLUGIN_OPTIONS, registryOf } from "../shared/plugin-options.ts";
 import { programText } from "../shared/program-text.ts";
 import { withSeriesContext } from "../shared/series-context.ts";
 import { parseShard } from "../shared/shard.ts";
-import { suiteRunResult } from "./text.ts";
 
 const SHARDS_MAX = 1000;
 

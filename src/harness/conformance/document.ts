@@ -1,11 +1,14 @@
-/** The HTML report of a conformance run. */
+/** The result of a conformance run, as a document. */
+import { join } from "node:path";
 import { groupBy } from "../../base/group-by.ts";
-import { reportPage, type Section } from "../report/document/frame.ts";
+import { headlineOf } from "../model/outcome.ts";
 import { type Html, html } from "../report/document/html.ts";
+import type { ResultDocument } from "../report/document/result.ts";
 import { dataTable } from "../report/document/table.ts";
-import { statusBadge } from "../report/run/sections.ts";
+import { makeRunFolder } from "../run/folder.ts";
+import { saveResult } from "../run/save-result.ts";
 import type { ConformanceResult, TargetConformance } from "./conformance.ts";
-import { cellText, countsText, isForKubernetes, linesOf } from "./matrix.ts";
+import { cellText, countsText, isForKubernetes, linesOf, matrixSections } from "./matrix.ts";
 import { type Exchange, type Json, type RowStatus, statusText } from "./result.ts";
 import { groupOf } from "./row.ts";
 import { noteOf, type ProfileVerdict, type RowResult } from "./verdict.ts";
@@ -16,7 +19,7 @@ const ANSWER_CLASSES = { yes: "valid", no: "invalid", unknown: "unknown" } as co
 const INLINE_MAX_CHARACTERS = 40;
 
 const STYLE = `
-header h1, h2, .store b, .row summary { overflow-wrap: anywhere; }
+.store b, .row summary { overflow-wrap: anywhere; }
 .store { margin: 12px 0; } .store p { margin: 6px 0 0; max-width: none; } .store b { font-size: 17px; }
 .store .badge { color: var(--badge-ink); }
 .is-supported { color: var(--valid); } .is-wrong { color: var(--invalid); font-weight: 600; }
@@ -31,24 +34,44 @@ header h1, h2, .store b, .row summary { overflow-wrap: anywhere; }
 .exchange > div { min-width: 0; } .exchange span { font-size: 12px; color: var(--soft); }
 .exchange pre { margin: 2px 0 4px; background: var(--page); font-size: 12px; white-space: pre-wrap; overflow-wrap: anywhere; }
 .exchange.failed > div:last-child pre { border-color: var(--invalid); }
-pre.command { white-space: pre-wrap; overflow-wrap: anywhere; }
 `;
 
-/** Renders the verdicts, the table of all rows, and each row's exchanges as one self-contained file. */
-export function conformanceReport({ outcome, targets }: ConformanceResult, headline: string, command: string): string {
-  const header = html`${statusBadge(outcome.status)}
-<h1>Conformance with etcd</h1>
-<p>${headline}</p>
-${targets.map(card)}
-${outcome.reasons
-  .filter(({ source }) => source?.type !== "row")
-  .map(({ summary }) => html`<p class="warning">${summary}</p>`)}`;
-  const sections: Section[] = [
-    { id: "rows", title: "All rows", body: targets.length > 1 ? matrix(targets) : null },
-    ...targets.map((one, i) => ({ id: `target-${i}`, title: one.target, body: details(one, i) })),
-    { id: "about", title: "About this report", body: about(command) },
-  ];
-  return reportPage({ title: `${outcome.status}: conformance`, header, sections, style: STYLE });
+/** Writes report.html into a new folder in `reportsDir`, unless no target could be tested. */
+export async function saveConformance(
+  result: ConformanceResult,
+  command: string,
+  reportsDir: string,
+): Promise<ResultDocument> {
+  const document = conformanceDocument(result, command);
+  if (result.targets.length === 0) return document;
+  const folder = (): string => join(reportsDir, makeRunFolder(reportsDir, "conformance", new Date()));
+  const saved = await saveResult(document, { folder, page: "report.html" });
+  return { ...saved, json: { ...saved.json, report: saved.report ?? null } };
+}
+
+export function conformanceDocument({ outcome, targets }: ConformanceResult, command: string): ResultDocument {
+  const profiles = [...new Set(targets.map(({ profile }) => profile))].join(" or ");
+  const known = outcome.notes.filter(({ kind }) => kind === "known").length;
+  const apart = known === 0 ? "" : `, apart from ${known} known or declared`;
+  const only = ["page"] as const;
+  return {
+    name: "conformance",
+    outcome,
+    headline: headlineOf(outcome, `All selected rows of the profile ${profiles} are supported${apart}`),
+    command,
+    json: { command, report: null, targets },
+    // The headline is the first reason, and the table shows the rows.
+    evidence: outcome.reasons.slice(1).filter(({ source }) => source?.type !== "row"),
+    terminal: { headlineLast: true },
+    page: { title: "Conformance with etcd", style: STYLE },
+    sections: [
+      ...matrixSections(targets),
+      { only, blocks: targets.map(card) },
+      { only, title: "All rows", blocks: [targets.length > 1 ? matrix(targets) : null] },
+      ...targets.map((one, i) => ({ only, title: one.target, blocks: [details(one, i)] })),
+      { only, title: "About this report", blocks: [about()] },
+    ],
+  };
 }
 
 function card(one: TargetConformance): Html {
@@ -125,7 +148,7 @@ function jsonText(value: Json, indent = ""): string {
   return `${open}\n${parts.map((part) => `${indent} ${part}`).join(",\n")}\n${indent}${close}`;
 }
 
-function about(command: string): Html {
+function about(): Html {
   return html`<ul>
 <li><b class="is-supported">supported</b>: every compared field was as etcd returns it.</li>
 <li><b class="is-unsupported">unsupported</b>: the store returned an error for a request that etcd accepts.</li>
@@ -133,6 +156,5 @@ function about(command: string): Html {
 <li><b class="is-not-tested">not tested</b>: the row did not run, or got no response. That is never a pass.</li>
 </ul>
 <p>An expected response lists only the fields that were compared. An actual one omits fields that have their default value.
-Rows under load can miss a rare race, and no row partitions the network.</p>
-<p>To repeat this run:</p><pre class="command">${command}</pre>`;
+Rows under load can miss a rare race, and no row partitions the network.</p>`;
 }

@@ -1,15 +1,18 @@
 /** The table with a line for each row and a column for each target, which every output shares. */
 
 import { formatCount } from "../model/format.ts";
-import { plain, table } from "../report/document/markdown.ts";
+import type { ResultSection, Text } from "../report/document/result.ts";
 import type { TargetConformance } from "./conformance.ts";
 import { ROW_STATUSES, statusText } from "./result.ts";
-import type { RowResult } from "./verdict.ts";
+import { noteOf, type RowResult } from "./verdict.ts";
 
 const EXEMPTION_TEXTS = { "known-bug": "known bug", "newer-call": "later release", deviation: "declared" } as const;
 
+const STYLES = { supported: "good", unsupported: "warning", wrong: "bad", "not-tested": "soft" } as const;
+const ANSWER_STYLES = { yes: "good", no: "bad", unknown: "warning" } as const;
+
 /** One row's results, in the order of the targets. Never empty. */
-export type Line = readonly [RowResult, ...RowResult[]];
+type Line = readonly [RowResult, ...RowResult[]];
 
 /** Every target has the same rows in the same order. */
 export function linesOf(targets: readonly TargetConformance[]): readonly Line[] {
@@ -34,14 +37,44 @@ export function countsText({ rows }: TargetConformance): string {
   }).join(", ");
 }
 
-/** The verdicts and the table as Markdown. */
-export function matrixMarkdown(targets: readonly TargetConformance[]): string {
-  if (targets.length === 0) return "";
-  const verdicts = targets.flatMap((one) => [
-    `- ${plain(`${one.target} (${one.description}): ${countsText(one)}`)}`,
-    ...one.verdicts.map(({ summary }) => `  - ${plain(summary)}`),
+/** The table, the wrong rows, and last the verdicts, which a terminal then still shows. */
+export function matrixSections(targets: readonly TargetConformance[]): readonly ResultSection[] {
+  const cell = (result: RowResult): Text => ({
+    text: result.status === "supported" ? "✓" : cellText(result),
+    style: STYLES[result.status],
+  });
+  // With one target, there is room to say why a row is as it is.
+  const notes = ([row]: Line): readonly string[] =>
+    targets.length > 1 ? [] : [row.status === "supported" ? row.title : noteOf(row)];
+  const titles = ["row", "Kubernetes", ...targets.map(({ target }) => target), ...(targets.length > 1 ? [] : [""])];
+  const columns = titles.map((title) => ({ title, kind: "name" }) as const);
+  const rows = linesOf(targets).map((line) => [
+    line[0].id,
+    isForKubernetes(line) ? "yes" : "",
+    ...line.map(cell),
+    ...notes(line),
   ]);
-  const cell = (result: RowResult): string => (result.status === "supported" ? "✓" : cellText(result));
-  const lines = linesOf(targets).map((line) => [line[0].id, isForKubernetes(line) ? "yes" : "", ...line.map(cell)]);
-  return `${verdicts.join("\n")}\n\n${table(["row", "Kubernetes", ...targets.map(({ target }) => target)], lines)}`;
+  const only = ["terminal", "markdown"] as const;
+  return [
+    { only, blocks: [{ columns, rows }] },
+    ...targets.flatMap(wrongRows),
+    ...targets.map((one) => ({
+      only,
+      title: `${one.target} (${one.description}): ${countsText(one)}`,
+      blocks: one.verdicts.map(({ answer, summary }) => ({ text: summary, style: ANSWER_STYLES[answer] })),
+    })),
+  ];
+}
+
+/** The request and both responses of each wrong row. Markdown has them in the details of its evidence. */
+function wrongRows({ target, rows }: TargetConformance): readonly ResultSection[] {
+  return rows.flatMap((row): ResultSection[] => {
+    const last = row.exchanges.at(-1);
+    if (row.status !== "wrong" || last === undefined) return [];
+    const facts = (["request", "expected", "actual"] as const).map(
+      (part) => [part, JSON.stringify(last[part])] as const,
+    );
+    const title = `wrong  ${row.id} on ${target}: ${row.title}`;
+    return [{ only: ["terminal"], title, blocks: [{ text: noteOf(row), style: "bad" }, { facts }] }];
+  });
 }

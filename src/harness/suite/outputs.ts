@@ -1,26 +1,52 @@
-/** The builds, host noise and metrics of a suite run, as the terminal and the Markdown summary show them. */
+/** The result of `suite` and `merge`, as a document. */
+import { join } from "node:path";
+import { SUITE_HISTORY_FILE } from "../history/suite-history.ts";
 import { buildText } from "../model/build.ts";
-import { formatMetric } from "../model/format.ts";
+import { formatDuration, formatMetric } from "../model/format.ts";
+import { evidenceOf } from "../model/outcome.ts";
 import type { SuiteEntry, SuiteRun } from "../model/suite-run.ts";
-import { plain, table } from "../report/document/markdown.ts";
+import { DASHBOARD_FILE } from "../report/dashboard/write.ts";
+import type { ResultDocument } from "../report/document/result.ts";
 import { hostNoiseText } from "./host-probes.ts";
+import type { DecidedSuiteRun } from "./outcome.ts";
+
+/** `reportsDir` is the directory that holds the suite history. */
+export function suiteRunResult(suiteRun: DecidedSuiteRun, reportsDir: string): ResultDocument {
+  const { suite, outcome, headline, runs, tookMs, night } = suiteRun;
+  const [columns = [], ...rows] = metricRows(runs);
+  const [builds, noise] = [buildsText(suiteRun), hostNoiseText(suiteRun)];
+  return {
+    name: suite,
+    outcome,
+    headline,
+    json: suiteRun,
+    evidence: evidenceOf(outcome),
+    terminal: {
+      label: `${suite}, ${formatDuration(tookMs * 1e6)}`,
+      footer: [
+        ["runs", join(reportsDir, night)],
+        ["history", join(reportsDir, SUITE_HISTORY_FILE)],
+        ["dashboard", join(reportsDir, DASHBOARD_FILE)],
+      ],
+    },
+    sections: [
+      {
+        blocks: [
+          builds === "" ? null : `Builds: ${builds}`,
+          noise === "" ? null : { text: `Noisy host: ${noise}`, style: "warning" },
+        ],
+      },
+      { blocks: [{ columns, rows }] },
+    ],
+  };
+}
 
 /** For example "ts: 0.1.0 (f09421d), etcd: 3.4.23, label rc1". Empty if no run recorded a build. */
-export function buildsText({ runs, label }: SuiteRun): string {
+function buildsText({ runs, label }: SuiteRun): string {
   const builds = runs.flatMap(({ target, build, part }) =>
     build === undefined || part === "mustFail" ? [] : [`${target}: ${buildText(build)}`],
   );
   return [...new Set(builds), ...(label === undefined ? [] : [`label ${label}`])].join(", ");
-}
-
-export function markdownOfSuiteRun(suiteRun: SuiteRun): string {
-  const [head = [], ...rows] = metricRows(suiteRun.runs);
-  const [builds, noise] = [buildsText(suiteRun), hostNoiseText(suiteRun)];
-  return [
-    ...(builds === "" ? [] : [plain(`Builds: ${builds}`)]),
-    ...(noise === "" ? [] : [plain(`Noisy host: ${noise}`)]),
-    ...(rows.length === 0 ? [] : [table(head, rows)]),
-  ].join("\n\n");
 }
 
 /** A table with a row for each metric and a column for each target. The first row is the header. */

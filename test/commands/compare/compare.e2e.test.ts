@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { COMPARISON_FILES } from "../../../src/harness/bench/compare/compare.ts";
 import type { Comparison } from "../../../src/harness/bench/compare/comparison.ts";
+import { COMPARISON_FILES } from "../../../src/harness/bench/compare/document.ts";
 import { countsFlushes } from "../../../src/harness/bench/compare/flushes.ts";
 import { Faultline, faultline, Workspace } from "../../support/faultline.ts";
 

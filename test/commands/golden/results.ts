@@ -1,24 +1,25 @@
 /** Fixed results of the commands that need a cluster, as each command publishes them. */
 
 import { readFileSync } from "node:fs";
-import { capacityResult } from "../../../src/commands/bench/capacity.ts";
 import { diskResult } from "../../../src/commands/bench/disk.ts";
 import { httpResult } from "../../../src/commands/bench/http.ts";
-import { readModesResult } from "../../../src/commands/bench/read-modes.ts";
-import { comparisonResult } from "../../../src/commands/compare/compare.ts";
-import { conformanceResult } from "../../../src/commands/conformance/conformance.ts";
 import { huntResult } from "../../../src/commands/hunt.ts";
 import { resultOf } from "../../../src/commands/run/result.ts";
-import type { CommandResult } from "../../../src/commands/shared/outputs.ts";
-import { suiteRunResult } from "../../../src/commands/suite/text.ts";
+import { capacityDocument } from "../../../src/harness/bench/capacity/report/document.ts";
 import type { Build } from "../../../src/harness/bench/compare/comparison.ts";
 import { conclude } from "../../../src/harness/bench/compare/conclude.ts";
+import { comparisonDocument } from "../../../src/harness/bench/compare/document.ts";
+import { readModesDocument } from "../../../src/harness/bench/read-modes/document.ts";
 import type { ModeMetrics } from "../../../src/harness/bench/read-modes/metrics.ts";
 import { READ_MODES } from "../../../src/harness/bench/read-modes/options.ts";
+import { conformanceDocument } from "../../../src/harness/conformance/document.ts";
 import { decideOutcome } from "../../../src/harness/model/outcome.ts";
+import type { ResultDocument } from "../../../src/harness/report/document/result.ts";
 import { outcomeOfHunt } from "../../../src/harness/reproduce/hunt/outcome.ts";
 import type { Failure } from "../../../src/harness/reproduce/trials/failure.ts";
 import type { RunResult } from "../../../src/harness/run/run.ts";
+import { saveResult } from "../../../src/harness/run/save-result.ts";
+import { suiteRunResult } from "../../../src/harness/suite/outputs.ts";
 import { queue, simulate } from "../../harness/bench/capacity/simulated.ts";
 import { CPU, findingsOf, pairOf } from "../../harness/bench/compare/simulated.ts";
 import { failedCheck, partitionedRun, STALE_READ } from "../../harness/report/partitioned-run.ts";
@@ -30,12 +31,12 @@ const PASSED = failedCheck("linearizable", [], { verdict: "valid", summary: "4,6
 /** What `--json` printed in short runs of these commands. */
 const RECORDED = JSON.parse(readFileSync("test/commands/golden/recorded.json", "utf8"));
 
-function run({ samples, verdict }: Pick<RunResult, "samples" | "verdict">): CommandResult {
+function run({ samples, verdict }: Pick<RunResult, "samples" | "verdict">): ResultDocument {
   const server = {} as RunResult["server"];
   return resultOf({ samples, verdict, server, leases: null, reportPath: "reports/run-1/report.html" }, null);
 }
 
-async function suite(results: Readonly<Record<string, ScriptedResult>>): Promise<CommandResult> {
+async function suite(results: Readonly<Record<string, ScriptedResult>>): Promise<ResultDocument> {
   const text = `{ name: own, budget: 10m, mustFail: null, targets: [ts, etcd], plans: [steady, short],
     known: [{ target: etcd, plan: steady, check: linearizable }] }`;
   const runner = new FakeSuiteRunner();
@@ -49,7 +50,7 @@ async function suite(results: Readonly<Record<string, ScriptedResult>>): Promise
 }
 
 /** `cpu` is the ratio of B's CPU per request to A's. */
-function comparison(cpu: number): CommandResult {
+function comparison(cpu: number): ResultDocument {
   const pairs = Array.from({ length: 10 }, (_, i) => pairOf((name) => (name === CPU ? cpu : 1) * (0.991 + i / 500)));
   const build = (target: string): Build => ({
     target,
@@ -61,10 +62,11 @@ function comparison(cpu: number): CommandResult {
   const about = { run: "compare-1", command: "faultline compare ts=old ts", plan: "steady", seed: 1, label: "rc1" };
   const load = { startedAt: "2026-01-01T00:00:00.000Z", ratePerSecond: 1000, looks: [10], tookMs: 480_000 };
   const measured = { interrupted: false, a: build("ts=old"), b: build("ts"), pairs };
-  return comparisonResult({ version: 1, ...about, ...load, ...measured, ...conclude(findingsOf(pairs)) }, "reports");
+  const document = comparisonDocument({ version: 1, ...about, ...load, ...measured, ...conclude(findingsOf(pairs)) });
+  return { ...document, report: "reports/compare-1/report.html" };
 }
 
-function hunt(failures: readonly Failure[]): CommandResult {
+function hunt(failures: readonly Failure[]): ResultDocument {
   const { plan } = partitionedRun([]);
   const kinds = failures.map((failure) => {
     const first = {
@@ -83,7 +85,7 @@ function hunt(failures: readonly Failure[]): CommandResult {
   return huntResult(result, outcomeOfHunt(result, { interruptedBy: null, durationMs: 60_000, detailsOf }), "ts", 7);
 }
 
-function readModes(): CommandResult {
+function readModes(): ResultDocument {
   const figures = [false, true].flatMap((cut) =>
     READ_MODES.map((mode): ModeMetrics => {
       const cost = mode === "serializable" ? 1 : 3;
@@ -97,43 +99,53 @@ function readModes(): CommandResult {
   const outcome = decideOutcome(["ts"], [{ subject: "ts", kind: "pass", summary: "All checks passed" }]);
   const runs = [{ target: "ts", members: 3, exitCode: 0, said: "All checks passed", report: null, command: null }];
   const result = { outcome, figures, runs, interrupted: false, machine: null, indicativeOnly: "the host was busy" };
-  return readModesResult(result, "reports/read-modes-1/read-modes.html", "faultline bench read-modes");
+  const document = readModesDocument(result, "faultline bench read-modes", "reports/read-modes-1");
+  return { ...document, report: "reports/read-modes-1/read-modes.html" };
 }
 
-async function capacity(writeError: string | null): Promise<CommandResult> {
-  const result = await simulate(queue(5000));
-  return capacityResult({ result, reportPath: "reports/capacity-1/capacity.html", writeError });
+async function capacity(isDiskFull: boolean): Promise<ResultDocument> {
+  const document = capacityDocument(await simulate(queue(5000)), "reports/capacity-1");
+  if (!isDiskFull) return { ...document, report: "reports/capacity-1/capacity.html" };
+  const folder = (): never => {
+    throw Object.assign(new Error("no space left on device"), { syscall: "write" });
+  };
+  return await saveResult(document, { folder, page: "capacity.html" });
+}
+
+function conformance(): ResultDocument {
+  const document = conformanceDocument(RECORDED.conformance, "faultline conformance");
+  const report = "reports/conformance-1/report.html";
+  return { ...document, report, json: { ...document.json, report } };
 }
 
 /** The cases of each golden file, by their titles. */
-export const RESULTS: Readonly<Record<string, Readonly<Record<string, () => CommandResult | Promise<CommandResult>>>>> =
-  {
-    run: {
-      "a run that passed": () => run(partitionedRun([PASSED])),
-      "a stale read": () => run(partitionedRun([failedCheck("linearizable", [STALE_READ])])),
-    },
-    suite: {
-      "a known failure, a new one and an inconclusive run": () =>
-        suite({
-          "steady on etcd": { exitCode: 2, headline: "a stale read", broken: ["linearizable"] },
-          "short on ts": { exitCode: 2, headline: "a lost event", broken: ["watch"] },
-          "short on etcd": { exitCode: 3, headline: "undecided" },
-        }),
-    },
-    compare: { "equal builds": () => comparison(1), "a regression": () => comparison(1.1) },
-    hunt: {
-      "nothing found": () => hunt([]),
-      "two failures": () => hunt([UNORDERED, { kind: "violation", check: "linearizable" }]),
-    },
-    conformance: {
-      "a store and its mutant": () =>
-        conformanceResult(RECORDED.conformance, "reports/conformance-1/report.html", "faultline conformance"),
-    },
-    "bench-capacity": { "one target": () => capacity(null), "a full disk": () => capacity("cannot write to reports") },
-    "bench-read-modes": { "one cluster": readModes },
-    "bench-http": {
-      "one target": () =>
-        httpResult(RECORDED.http, { command: "faultline bench http", connections: 2, valueBytes: 256 }),
-    },
-    "bench-disk": { "too few samples": () => diskResult(RECORDED.disk, "faultline bench disk .") },
-  };
+export const RESULTS: Readonly<
+  Record<string, Readonly<Record<string, () => ResultDocument | Promise<ResultDocument>>>>
+> = {
+  run: {
+    "a run that passed": () => run(partitionedRun([PASSED])),
+    "a stale read": () => run(partitionedRun([failedCheck("linearizable", [STALE_READ])])),
+  },
+  suite: {
+    "a known failure, a new one and an inconclusive run": () =>
+      suite({
+        "steady on etcd": { exitCode: 2, headline: "a stale read", broken: ["linearizable"] },
+        "short on ts": { exitCode: 2, headline: "a lost event", broken: ["watch"] },
+        "short on etcd": { exitCode: 3, headline: "undecided" },
+      }),
+  },
+  compare: { "equal builds": () => comparison(1), "a regression": () => comparison(1.1) },
+  hunt: {
+    "nothing found": () => hunt([]),
+    "two failures": () => hunt([UNORDERED, { kind: "violation", check: "linearizable" }]),
+  },
+  conformance: {
+    "a store and its mutant": () => conformance(),
+  },
+  "bench-capacity": { "one target": () => capacity(false), "a full disk": () => capacity(true) },
+  "bench-read-modes": { "one cluster": readModes },
+  "bench-http": {
+    "one target": () => httpResult(RECORDED.http, { command: "faultline bench http", connections: 2, valueBytes: 256 }),
+  },
+  "bench-disk": { "too few samples": () => diskResult(RECORDED.disk, "faultline bench disk .") },
+};

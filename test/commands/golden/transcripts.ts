@@ -2,11 +2,13 @@
  * What each command prints and writes for fixed results. The golden files in this folder hold that wording, so that
  * other tests need not quote it. `npm run generate:golden` rewrites them.
  */
+
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { runProgram } from "../../../src/commands/program.ts";
-import { type CommandResult, publishResult } from "../../../src/commands/shared/outputs.ts";
+import { publishResult } from "../../../src/commands/shared/outputs.ts";
+import type { ResultDocument } from "../../../src/harness/report/document/result.ts";
 import { RESULTS } from "./results.ts";
 
 /** The command lines that need no cluster, by golden file. */
@@ -39,7 +41,7 @@ export async function transcriptOf(name: string): Promise<string> {
   return parts.join("\n");
 }
 
-async function published(result: CommandResult): Promise<string> {
+async function published(result: ResultDocument): Promise<string> {
   const folder = mkdtempSync(join(tmpdir(), "faultline-golden-"));
   const [junit, markdown] = [join(folder, "junit.xml"), join(folder, "summary.md")];
   try {

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { repeatResult, runLines } from "../../../src/commands/run/repeat.ts";
+import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
 import { combine } from "../../../src/harness/checks/verdict.ts";
 import type { Verdict } from "../../../src/harness/model/verdict.ts";
 import { RunError } from "../../../src/harness/run/error.ts";
@@ -65,7 +66,8 @@ async function repeat(ends: readonly End[], json = false, interruptIn = -1): Pro
     },
     context,
   );
-  const { outcome, text, json: document } = repeatResult("p", times, repeated);
+  const result = repeatResult("p", times, repeated);
+  const [{ outcome, json: document }, text] = [result, terminalText(result)];
   return { exitCode: outcome.exitCode, printed: json ? [JSON.stringify(document)] : [...printed, text], seeds };
 }
 

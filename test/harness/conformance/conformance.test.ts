@@ -1,4 +1,5 @@
 /** Tests conformance without a server: the scope, missing responses, the verdicts and the report. */
+
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
@@ -8,7 +9,7 @@ import { compare, op } from "../../../src/client/txn.ts";
 import { GrpcError, StatusCode } from "../../../src/grpc/status.ts";
 import { completeRows, ROWS, selectRows } from "../../../src/harness/conformance/catalogue.ts";
 import { evidenceOfTarget, type TargetConformance } from "../../../src/harness/conformance/conformance.ts";
-import { conformanceReport } from "../../../src/harness/conformance/document.ts";
+import { conformanceDocument } from "../../../src/harness/conformance/document.ts";
 import type { RowObservation, RowStatus } from "../../../src/harness/conformance/result.ts";
 import type { Row } from "../../../src/harness/conformance/row.ts";
 import { COMPACTED, FUTURE_REVISION } from "../../../src/harness/conformance/rows/errors.ts";
@@ -19,6 +20,7 @@ import { resultOf, type StoreFacts, verdictOf } from "../../../src/harness/confo
 import { createRequest } from "../../../src/harness/conformance/watcher.ts";
 import { decideOutcome } from "../../../src/harness/model/outcome.ts";
 import { DEVIATIONS, type Profile } from "../../../src/harness/model/store-traits.ts";
+import { resultPage } from "../../../src/harness/report/document/page.ts";
 import { Auth, Cluster, Election, KV, Lease, Lock, Maintenance, Watch } from "../../../src/proto/gen/rpc.ts";
 
 /** A store whose every call ends with `error`. */
@@ -212,9 +214,9 @@ test("a deviation or a known bug excuses only its own difference in a row", () =
   );
 });
 
-test("a store's text stays text in the report", () => {
+test("a store's text stays text in the report", async () => {
   const { target, outcome } = targetWith({ "txn.update": "wrong" }, { text: '"><img src=x>' });
-  const page = conformanceReport({ outcome, targets: [target, target] }, target.target, target.target);
+  const page = await resultPage(conformanceDocument({ outcome, targets: [target, target] }, target.target));
   assert.ok(page.includes("&lt;img src=x&gt;") && !page.includes("<img"));
 });
 

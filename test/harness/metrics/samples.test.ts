@@ -1,4 +1,5 @@
 /** Computing samples, metrics and latency thresholds from a history. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Operations } from "../../../src/harness/history/operations.ts";
@@ -22,7 +23,8 @@ import {
 import type { Phase } from "../../../src/harness/model/plan.ts";
 import type { Samples } from "../../../src/harness/model/samples.ts";
 import type { Verdict } from "../../../src/harness/model/verdict.ts";
-import { metricsMarkdown } from "../../../src/harness/report/ci/run-result.ts";
+import { metricsSections } from "../../../src/harness/report/ci/run-result.ts";
+import { sectionsMarkdown } from "../../../src/harness/report/document/markdown.ts";
 import { comparisonTexts } from "../../../src/harness/report/text/comparison.ts";
 import { indicativeText } from "../../../src/harness/report/text/indicative.ts";
 
@@ -717,8 +719,8 @@ test("only the latencies of which the scheduling delay is a tenth are indicative
     indicativeText(samples) ?? "",
     /^indicative only \(scheduling delay p99 5\.0\d ms\): serializable get p99$/,
   );
-  assert.match(metricsMarkdown(samples), /1\.5\d ms \| \\~6\.0\d ms .*~ marks a latency/s);
+  assert.match(sectionsMarkdown(metricsSections(samples)), /1\.5\d ms \| \\~6\.0\d ms .*~ marks a latency/s);
   const slower = delayed(100 * MS);
   assert.deepEqual([slower.indicativeOnly, indicativeText(slower)], [false, null]);
-  assert.doesNotMatch(metricsMarkdown(slower), /~/);
+  assert.doesNotMatch(sectionsMarkdown(metricsSections(slower)), /~/);
 });

@@ -8,8 +8,8 @@ import type { ThresholdResult } from "../../../src/harness/model/threshold.ts";
 import type { CheckResult, VerdictKind } from "../../../src/harness/model/verdict.ts";
 import { annotationsOf } from "../../../src/harness/report/ci/github.ts";
 import { junitOf } from "../../../src/harness/report/ci/junit.ts";
-import { codeBlock, markdownOf, plain } from "../../../src/harness/report/document/markdown.ts";
 import { detailedOutcome } from "../../../src/harness/report/ci/run-result.ts";
+import { codeBlock, markdownOf, plain } from "../../../src/harness/report/document/markdown.ts";
 import { gate } from "../../../src/harness/run/gate.ts";
 import fc from "../../support/fast-check.ts";
 

@@ -8,7 +8,10 @@ import { createHash } from "node:crypto";
  */
 export function onlyOwnScripts(page: string): void {
   const policy = /<meta http-equiv="Content-Security-Policy" content="([^"]*)">/.exec(page)?.[1] ?? "";
-  assert.ok(policy.startsWith("default-src 'none'; script-src 'sha256-"), policy);
+  assert.ok(
+    policy.startsWith(`default-src 'none'; script-src '${page.includes("<script") ? "sha256-" : "none'"}`),
+    policy,
+  );
   assert.equal(/unsafe-eval|script-src[^;]*unsafe-inline/.test(policy), false);
   const scripts = [...page.matchAll(/<script([^>]*)>([\s\S]*?)<\/script>/g)];
   assert.equal(scripts.length, page.split("<script").length - 1, "every script element is closed");

@@ -1,9 +1,10 @@
 /** Regressions and baseline thresholds, over many suite runs in one reports directory. */
+
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { suiteRunResult } from "../../../src/commands/suite/text.ts";
+import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
 import { readSuiteHistory, SUITE_HISTORY_FILE } from "../../../src/harness/history/suite-history.ts";
 import { parseThreshold } from "../../../src/harness/metrics/thresholds.ts";
 import type { SuiteHost } from "../../../src/harness/model/suite-run.ts";
@@ -11,6 +12,7 @@ import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { annotationsOf } from "../../../src/harness/report/ci/github.ts";
 import { loadSuite } from "../../../src/harness/suite/load.ts";
 import type { DecidedSuiteRun } from "../../../src/harness/suite/outcome.ts";
+import { suiteRunResult } from "../../../src/harness/suite/outputs.ts";
 import type { Suite, SuitePlan } from "../../../src/harness/suite/suite.ts";
 import { type FakeSuiteRunner, fakeSuiteRunner, suiteOf } from "./fake-runner.ts";
 
@@ -57,7 +59,7 @@ test("a fivefold regression fails once it is confirmed, names its size and build
   const confirmed = slow[2] as DecidedSuiteRun;
   const sentence =
     "Regression in put.steady.p99 of steady on ts: 5.00 times (5.00 ms to 25.0 ms) since 2026-01-07, between 1.0 (aaaaaaa) and 1.0 (bbbbbbb)";
-  assert.ok(suiteRunResult(confirmed, "").text.split("\n")[0]?.includes(sentence), confirmed.headline);
+  assert.ok(terminalText(suiteRunResult(confirmed, "")).split("\n")[0]?.includes(sentence), confirmed.headline);
   assert.ok(annotationsOf(confirmed.outcome)[0]?.includes(sentence));
   assert.match(
     readFileSync(join(fake.reports, "index.html"), "utf8"),
@@ -148,7 +150,7 @@ test("an edited plan starts a new series and says so once, and a revert continue
   await runEach(fake, await atRate(100, FAILING), GOOD);
   const edited = await runEach(fake, await atRate(900, FAILING), [25]);
   const note = "steady: the plan changed (phases) after 2026-01-06, so its metrics start a new series";
-  assert.ok(suiteRunResult(edited[0] as DecidedSuiteRun, "").text.includes(note));
+  assert.ok(terminalText(suiteRunResult(edited[0] as DecidedSuiteRun, "")).includes(note));
   assert.ok(readFileSync(join(fake.reports, "index.html"), "utf8").includes(note));
   edited.push(...(await runEach(fake, await atRate(900, FAILING), [25, 25, 25])));
   assert.deepEqual(exitCodes(edited), [0, 0, 0, 0]);

@@ -1,10 +1,12 @@
 /** A suite run's JUnit, GitHub and Markdown outputs, with text from a store that would be markup in each of them. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { suiteRunResult } from "../../../src/commands/suite/text.ts";
+import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
 import { annotationsOf } from "../../../src/harness/report/ci/github.ts";
 import { junitOf } from "../../../src/harness/report/ci/junit.ts";
 import { markdownOf } from "../../../src/harness/report/document/markdown.ts";
+import { suiteRunResult } from "../../../src/harness/suite/outputs.ts";
 import { fakeSuiteRunner, type ScriptedResult, suiteOf } from "./fake-runner.ts";
 
 const SUITE = `name: own
@@ -24,8 +26,9 @@ const RESULTS: Readonly<Record<string, ScriptedResult>> = {
 test("in JUnit, FAIL is a failure, INCONCLUSIVE an error and a known failure skipped; all outputs escape text", async (t) => {
   const fake = fakeSuiteRunner(t);
   const suiteRun = await fake.run(await suiteOf(SUITE), (run) => RESULTS[run] ?? {});
-  const { name, outcome, headline, text } = suiteRunResult(suiteRun, fake.reports);
-  assert.match(text, /^FAIL {2}own, [^:]+: short on ts: gone: /);
+  const result = suiteRunResult(suiteRun, fake.reports);
+  const { name, outcome, headline } = result;
+  assert.match(terminalText(result), /^FAIL {2}own, [^:]+: short on ts: gone: /);
 
   const xml = junitOf(name, outcome);
   assert.match(xml, /tests="4" failures="1" errors="1" skipped="1"/);

@@ -1,38 +1,33 @@
 /** Runs the capacity search on real clusters, and writes its folder. */
-import { rmSync, writeFileSync } from "node:fs";
+import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { RUN_FILES } from "../../history/run-files.ts";
 import type { CapacityResult } from "../../model/capacity.ts";
 import { formatDuration, plural } from "../../model/format.ts";
 import { statusOf } from "../../model/outcome.ts";
 import { isExternal } from "../../model/plan.ts";
+import type { ResultDocument } from "../../report/document/result.ts";
 import { writeReport } from "../../report/run/write.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
 import { unlessInterrupted } from "../../run/hooks.ts";
 import { runtimeOfPlan } from "../../run/plan-runtime.ts";
 import { runPlan } from "../../run/run.ts";
+import { saveResult } from "../../run/save-result.ts";
 import type { SeriesContext } from "../../run/series.ts";
 import { conclude } from "./conclude.ts";
 import type { Prepared, SearchSubject } from "./prepare.ts";
-import { capacityPage } from "./report/document.ts";
+import { CAPACITY_PAGE, capacityDocument } from "./report/document.ts";
 import { isGridded } from "./report/text.ts";
 import { ResourceMeter } from "./resources.ts";
 import { type RunStep, searchAll } from "./series.ts";
 import { checkReasons } from "./step.ts";
 
-export interface BenchmarkOptions {
+interface BenchmarkOptions {
   readonly reportsDir: string;
   /** The command line that repeats the benchmark. */
   readonly command: string;
   /** The command line that repeats the run in `folder`. */
   readonly runCommand: (folder: string, subject: SearchSubject) => string;
-}
-
-export interface Benchmarked {
-  readonly result: CapacityResult;
-  readonly reportPath: string;
-  /** Why the files are incomplete; null if all were written. The result is valid either way. */
-  readonly writeError: string | null;
 }
 
 /**
@@ -43,7 +38,7 @@ export async function benchmarkCapacity(
   prepared: Prepared,
   { reportsDir, command, runCommand }: BenchmarkOptions,
   context: SeriesContext,
-): Promise<Benchmarked> {
+): Promise<ResultDocument> {
   const { subjects, varied, phase } = prepared;
   const [{ target, design }] = subjects as [SearchSubject];
   checkReportsDir(reportsDir);
@@ -84,18 +79,17 @@ export async function benchmarkCapacity(
     ...conclude(searched, context.interruption.by),
   };
   const kept = result.searches.flatMap(({ steps }) => steps.flatMap((step) => step.run ?? []));
-  const reportPath = join(folder, "capacity.html");
-  try {
-    for (const name of runs) if (!kept.includes(name)) remove(name);
-    writeFileSync(join(folder, "capacity.json"), `${JSON.stringify(result, null, 2)}\n`);
-    writeFileSync(reportPath, capacityPage(result));
-    for (const name of kept) await writeReport(join(folder, name));
-    return { result, reportPath, writeError: null };
-  } catch (error) {
-    const { syscall, message } = error as NodeJS.ErrnoException;
-    if (syscall === undefined) throw error;
-    return { result, reportPath, writeError: `cannot write to ${folder}: ${message}` };
-  }
+  return await saveResult(capacityDocument(result, folder), {
+    folder: () => {
+      for (const name of runs) if (!kept.includes(name)) remove(name);
+      return folder;
+    },
+    page: CAPACITY_PAGE,
+    json: ["capacity.json", result],
+    linked: async () => {
+      for (const name of kept) await writeReport(join(folder, name));
+    },
+  });
 }
 
 /** Finds or builds every target before the budget starts, so that a missing one is reported at once. */

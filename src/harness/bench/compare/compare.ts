@@ -1,6 +1,6 @@
-/** Executes a comparison: qualifies both builds, measures pairs of runs until it is decided, and writes its folder. */
+/** Executes a comparison: qualifies both builds, and measures pairs of runs until it is decided. */
 
-import { rmSync, writeFileSync } from "node:fs";
+import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { Prng } from "../../../base/prng.ts";
 import { evaluateRunThresholds, percentilesIn } from "../../metrics/thresholds.ts";
@@ -19,12 +19,9 @@ import { Duet } from "./duet.ts";
 import { capacityMetric } from "./limits.ts";
 import { fixedRate, measuredMs, metricScopeOf, pairPlan } from "./load.ts";
 import type { CompareOptions } from "./options.ts";
-import { comparisonPage } from "./document.ts";
 import { failuresIn, findBuild, qualifyBuild, type ResolvedBuild, untestedBuild } from "./qualify.ts";
 import { PAIR_MS, plannedLooks } from "./schedule.ts";
 import { namesOf } from "./text.ts";
-
-export const COMPARISON_FILES = { comparison: "comparison.json", page: "report.html" } as const;
 
 /**
  * The maximum number of inconclusive pairs of runs that may be discarded. More could hide a build that fails whenever
@@ -33,7 +30,7 @@ export const COMPARISON_FILES = { comparison: "comparison.json", page: "report.h
 const DISCARDED_MAX = 2;
 
 /**
- * Compares two builds and leaves a folder with comparison.json and a report. A crash, hang or violation in any run ends
+ * Compares two builds and leaves a folder, which `saveComparison` completes. A crash, hang or violation in any run ends
  * it with that outcome. Rejects with `RunError` when a build cannot be found, launched or connected to, and when it is
  * interrupted before the first pair.
  */
@@ -206,7 +203,7 @@ class ComparisonRunner {
   #end(builds: Pick<Comparison, "a" | "b">, ratePerSecond: number): Comparison {
     const { budgetMs, plan, seed, command, label, interruption } = this.#options;
     const looks = plannedLooks(budgetMs);
-    const comparison: Comparison = {
+    return {
       version: 1,
       run: this.#name,
       command,
@@ -222,9 +219,6 @@ class ComparisonRunner {
       ...conclude(this.#findings()),
       interrupted: interruption.by !== null,
     };
-    writeFileSync(join(this.#folder, COMPARISON_FILES.comparison), `${JSON.stringify(comparison, null, 2)}\n`);
-    writeFileSync(join(this.#folder, COMPARISON_FILES.page), comparisonPage(comparison));
-    return comparison;
   }
 
   #nextSeed(): number {

@@ -1,7 +1,6 @@
-/** The wording that the terminal, the report and Markdown share. */
+/** The wording that the evidence, the tables and the charts share. */
 import { buildText } from "../../model/build.ts";
 import { formatMetric } from "../../model/format.ts";
-import { standardName } from "../../model/metric.ts";
 import { LARGE } from "./changes.ts";
 import type { Build, Change, Comparison, LimitResult } from "./comparison.ts";
 
@@ -15,16 +14,6 @@ export function buildTexts({ a, b, label }: Pick<Comparison, "a" | "b" | "label"
   const text = ({ label: program, build }: Build): string =>
     program.includes(buildText(build)) ? program : `${program}, build ${buildText(build)}`;
   return [text(a), label === undefined ? text(b) : `${text(b)}, label ${label}`];
-}
-
-/** The metrics without a limit that the short tables show. */
-export function mainOthers({ others }: Comparison): readonly Change[] {
-  return others.filter(({ figure }) => figure === standardName(figure) && /\.(p50|p99|max|errors)$/.test(figure));
-}
-
-/** A table row: metric, A, B, change, interval. */
-export function changeCells(change: Change): readonly string[] {
-  return [change.figure, ...valuesText(change), signed(change.median), intervalText(change)];
 }
 
 /** Formats a relative change, such as "+10.2 %". */

@@ -1,6 +1,6 @@
 /** The chart of the read-modes report, as a Vega-Lite specification. */
 import type { TopLevelSpec } from "vega-lite";
-import type { Chart } from "../../report/run/chart-parts.ts";
+import type { Chart } from "../../report/document/chart.ts";
 import type { ModeMetrics } from "./metrics.ts";
 import { READ_MODES } from "./options.ts";
 import { readTargetText } from "./table.ts";
@@ -84,7 +84,6 @@ export function chartOf(metrics: readonly ModeMetrics[]): Chart {
     };
   });
   return {
-    id: "read-modes",
     title: "What each read mode costs",
     caption: "Without a partition, by the one-way delay between members. Colours are read modes, dashes are targets.",
     // The cast is needed because Vega-Lite's types cannot follow a specification that is assembled from parts.

@@ -7,14 +7,11 @@ import type { ModeMetrics } from "./metrics.ts";
 import { READ_MODES, type Scenario } from "./options.ts";
 
 /** One section of the table: either the healthy cluster, or the cluster with its leader partitioned. */
-export interface TablePart {
+interface TablePart {
   readonly title: string;
   readonly columns: readonly string[];
   readonly rows: readonly (readonly string[])[];
 }
-
-/** The legend for cells that hold a value for each read mode. */
-export const PAIR_LEGEND = "serializable / linearizable";
 
 /** Shows both read modes in each cell, with a row for each scenario and target. */
 export function tableOf(metrics: readonly ModeMetrics[]): readonly TablePart[] {

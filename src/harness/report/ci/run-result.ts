@@ -6,10 +6,10 @@ import { OPERATIONS } from "../../model/operations.ts";
 import { type Evidence, mapEvidence, type Outcome, sourceName } from "../../model/outcome.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
+import type { ResultSection } from "../document/result.ts";
 import { intervalRows } from "../run/intervals.ts";
 import { latencyText, legendFor } from "../text/indicative.ts";
 import { formatTarget } from "../text/target.ts";
-import { plain, table } from "../document/markdown.ts";
 
 /** The run's outcome with each check's findings and duration, and the duration of the load. */
 export function detailedOutcome({ outcome, checks }: Verdict, { durationNs }: Samples): Outcome {
@@ -22,8 +22,8 @@ export function detailedOutcome({ outcome, checks }: Verdict, { durationNs }: Sa
   });
 }
 
-/** The target and a collapsed table of metrics, as Markdown. */
-export function metricsMarkdown(samples: Samples): string {
+/** The target and a collapsed table of metrics, for Markdown. */
+export function metricsSections(samples: Samples): readonly ResultSection[] {
   const rows = intervalRows(samples).flatMap(({ name, classes }) =>
     classes.map((one) => [
       name,
@@ -36,6 +36,9 @@ export function metricsMarkdown(samples: Samples): string {
   );
   const build = labelledBuildText(samples.environment);
   const columns = ["interval", "request", "ok/s", "p50", "p99", "error rate"];
-  const metrics = [table(columns, rows), ...legendFor(rows).map(plain)].join("\n\n");
-  return `${plain(`${formatTarget(samples.environment.target)}${build === null ? "" : `, build ${build}`}, run ${samples.run}`)}\n\n<details><summary>Metrics</summary>\n\n${metrics}\n\n</details>`;
+  const target = `${formatTarget(samples.environment.target)}${build === null ? "" : `, build ${build}`}`;
+  return [
+    { blocks: [`${target}, run ${samples.run}`] },
+    { title: "Metrics", folded: true, blocks: [{ columns, rows }, ...legendFor(rows)] },
+  ];
 }

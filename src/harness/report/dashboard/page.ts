@@ -3,8 +3,8 @@ import { type Trend, trendsOf } from "../../metrics/trends/trends.ts";
 import { standardName } from "../../model/metric.ts";
 import type { SuiteRun } from "../../model/suite-run.ts";
 import { htmlDocument } from "../document/document.ts";
-import { embeddedJson, type Html, html, raw } from "../document/html.ts";
-import { packed, policyFor } from "../run/scripts.ts";
+import { embeddedJson, type Html, html } from "../document/html.ts";
+import { packed } from "../run/scripts.ts";
 import { stepsTable } from "./change-points.ts";
 import { chartId, chartsOf } from "./charts.ts";
 import { dashboardData } from "./data.ts";
@@ -47,7 +47,6 @@ export function dashboardPage({ folder, suiteRuns, history, missing }: Dashboard
   const headers = tables.map((table, i) =>
     latestSuiteRun(table, standings[i] as SuiteStanding, (open) => chartId(plotted, trendOf(table.suite, open)), links),
   );
-  const script = dashboardScript();
   const body = html`${tables.length === 0 ? html`<h1>No suite runs yet</h1>` : headers}
 <main>
 ${missing.map((text) => html`<p class="warning">${text}</p>`)}
@@ -63,11 +62,10 @@ ${stepsTable(trends)}
 ${suiteRunList([...suiteRuns].reverse(), links)}
 </main>
 <aside id="chosen" hidden aria-label="selected runs"><button type="button">Close</button><h2 role="status"></h2><div></div></aside>
-<script type="application/json" id="packed-runs">${embeddedJson(packed(JSON.stringify(dashboardData(folder, tables, links))))}</script>
-<script>${raw(script)}</script>`;
+<script type="application/json" id="packed-runs">${embeddedJson(packed(JSON.stringify(dashboardData(folder, tables, links))))}</script>`;
   return htmlDocument({
     title: "faultline: trend dashboard",
-    policy: policyFor([script]),
+    script: dashboardScript(),
     style: DASHBOARD_STYLE,
     body,
   });

@@ -1,13 +1,13 @@
-/** Renders Vega-Lite charts to SVG without a browser. */
-import { Error as ErrorLevel, parse, type Spec, View } from "vega";
-import { type Config, compile } from "vega-lite";
-import type { Chart } from "../run/chart-parts.ts";
+/** Renders the summary charts of benchmarks, which are Vega-Lite specifications, to SVG without a browser. */
+import { Error as ErrorLevel, parse, View } from "vega";
+import { type Config, compile, type TopLevelSpec } from "vega-lite";
+import { type Html, html, raw } from "./html.ts";
 
-/** A chart as static SVG, plus the Vega specification from which the page's script makes it interactive. */
-export interface RenderedChart {
-  readonly chart: Chart;
-  readonly svg: string;
-  readonly spec: Spec;
+export interface Chart {
+  readonly title: string;
+  readonly caption: string;
+  /** A mark's `description`, or else its encoded fields, becomes its tooltip. */
+  readonly spec: TopLevelSpec;
 }
 
 /** Text and axes inherit the page's colour, so that one SVG works in both the light and the dark theme. */
@@ -32,15 +32,19 @@ const CONFIG: Config = {
   text: { color: "currentColor" },
 };
 
-/** Matches the invisible hover targets. They are half of an SVG's size and useless without scripts. */
-const UNSEEN = /<path[^>]* opacity="0"\/>/g;
+/** Matches a mark with a description, which Vega has escaped. */
+const DESCRIBED = /<path aria-label="([^"]*)"[^>]*\/>/g;
 
-/** Compiles Vega-Lite to Vega, so that the page need not embed the compiler, and renders it to SVG. */
-export async function renderChart(chart: Chart): Promise<RenderedChart> {
-  const { spec } = compile(chart.spec, { config: CONFIG });
-  const view = new View(parse(spec), { renderer: "none", logLevel: ErrorLevel });
+/** The chart as a figure. It needs no script: the browser shows the `<title>` of a mark as its tooltip. */
+export async function chartFigure({ title, caption, spec }: Chart): Promise<Html> {
+  const view = new View(parse(compile(spec, { config: CONFIG }).spec), { renderer: "none", logLevel: ErrorLevel });
   try {
-    return { chart, svg: (await view.toSVG()).replace(UNSEEN, ""), spec };
+    const svg = (await view.toSVG()).replace(
+      DESCRIBED,
+      (mark, text) => `${mark.slice(0, -2)}><title>${text}</title></path>`,
+    );
+    return html`<figure><h3>${title}</h3><figcaption>${caption}</figcaption><div class="chart">${raw(svg)}</div></figure>
+`;
   } finally {
     view.finalize();
   }

@@ -1,16 +1,19 @@
 /** The HTML skeleton that all reports share. */
+import { createHash } from "node:crypto";
 import { type Html, html } from "./html.ts";
 
-export interface HtmlDocument {
+interface HtmlDocument {
   readonly title: string;
-  /** The Content Security Policy, from `policyFor`. */
-  readonly policy: string;
   readonly style: string;
   readonly body: Html;
+  /** The only script that the page may run. */
+  readonly script: string | null;
 }
 
-/** A complete, self-contained HTML document. */
-export function htmlDocument({ title, policy, style, body }: HtmlDocument): string {
+/** A complete, self-contained HTML document, whose Content Security Policy allows no network access. */
+export function htmlDocument({ title, style, body, script }: HtmlDocument): string {
+  const allowed = script === null ? "none" : `sha256-${createHash("sha256").update(script).digest("base64")}`;
+  const policy = `default-src 'none'; script-src '${allowed}'; style-src 'unsafe-inline'; base-uri 'none'; form-action 'none'`;
   return `<!doctype html>
 <html lang="en">
 <head>
@@ -20,7 +23,7 @@ export function htmlDocument({ title, policy, style, body }: HtmlDocument): stri
 ${html`<title>${title}</title>`.markup}
 <style>${style}</style>
 </head>
-<body>${body.markup}
+<body>${body.markup}${script === null ? "" : `\n<script>${script}</script>`}
 </body>
 </html>
 `;

@@ -2,9 +2,8 @@
 
 import { plotScript } from "../plot/script.ts";
 import { PLOT_STYLE } from "../plot/style.ts";
-import { policyFor } from "../run/scripts.ts";
 import { htmlDocument } from "./document.ts";
-import { type Html, html, raw } from "./html.ts";
+import { type Html, html } from "./html.ts";
 import { STYLE } from "./style.ts";
 
 export interface Section {
@@ -27,7 +26,6 @@ export interface Report {
 /** The complete HTML document, with the style and the script that `plotGroup` and `dataTable` need. */
 export function reportPage({ title, header, sections, style = "" }: Report): string {
   const shown = sections.filter(({ body }) => body !== null);
-  const script = plotScript();
   const body = html`
 <header>${header}</header>
 <nav class="contents" aria-label="Contents">${shown.map(({ id, title }) => html`<a href="#${id}">${title}</a> `)}</nav>
@@ -36,7 +34,7 @@ ${shown.map(
   ({ id, title, body }) => html`<section><h2 id="${id}">${title}</h2>
 ${body}</section>
 `,
-)}</main>
-<script>${raw(script)}</script>`;
-  return htmlDocument({ title, policy: policyFor([script]), style: STYLE + PLOT_STYLE + style, body });
+)}</main>`;
+  const script = body.markup.includes('data-plots="') ? plotScript() : null;
+  return htmlDocument({ title, style: STYLE + PLOT_STYLE + style, body, script });
 }

@@ -1,11 +1,49 @@
-/** An outcome as Markdown, for a pull request or a job summary. */
+/** Renders a result document as Markdown, for a pull request or a job summary. */
 import { type Evidence, evidenceOf, type Outcome, statusOf } from "../../model/outcome.ts";
 import { trimDetails } from "../run/details.ts";
+import { html } from "./html.ts";
+import { type ResultDocument, type ResultSection, sectionsFor, styled, type TextBlock } from "./result.ts";
 
 const MARKS = { PASS: "✅", FAIL: "❌", INCONCLUSIVE: "❔" } as const;
 /** Maximum table rows: a pull request comment should be short, and GitHub rejects one over 65,536 characters. */
 const ROWS_MAX = 60;
 const EXPLAINED_MAX = 3;
+
+export function resultMarkdown({ headline, outcome, sections, command }: ResultDocument): string {
+  const parts = [
+    markdownOf(headline, outcome),
+    sectionsMarkdown(sections),
+    command === undefined ? "" : codeBlock(command),
+  ];
+  return `${parts.filter((part) => part !== "").join("\n\n")}\n`;
+}
+
+export function sectionsMarkdown(sections: readonly ResultSection[]): string {
+  return sectionsFor("markdown", sections)
+    .map(({ title, folded, blocks }) => {
+      const body = blocks.map(blockMarkdown).join("\n\n");
+      if (title === undefined) return body;
+      // Within an HTML element, backslashes escape nothing.
+      if (folded) return `<details>${html`<summary>${unmentioned(title)}</summary>`.markup}\n\n${body}\n\n</details>`;
+      return `#### ${plain(title)}\n\n${body}`;
+    })
+    .join("\n\n");
+}
+
+function blockMarkdown(block: TextBlock): string {
+  if (typeof block === "string" || "text" in block) return lineStart(styled(block).text);
+  if ("facts" in block)
+    return block.facts.map(([name, value]) => `- ${lineStart(`${name}: ${styled(value).text}`)}`).join("\n");
+  return table(
+    block.columns.map((column) => (typeof column === "string" ? column : column.title)),
+    block.rows.map((row) => row.map((cell) => styled(cell).text)),
+  );
+}
+
+/** `plain` for the start of a line, where a dash, a plus sign or a number with a full stop would begin a list. */
+function lineStart(text: string): string {
+  return plain(text).replace(/^( ?\d*)([-+.)])(?=[ -]|$)/, "$1\\$2");
+}
 
 /** Status and headline, a row for each piece of evidence (worst first), and the details of the first reasons. */
 export function markdownOf(headline: string, outcome: Outcome): string {
@@ -28,7 +66,7 @@ function markOf({ kind }: Evidence): string {
 }
 
 /** A table whose cells are plain text. */
-export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
+function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
   const line = (cells: readonly string[]): string => `| ${cells.map(plain).join(" | ")} |`;
   return [line(head), line(head.map(() => "---")), ...rows.map(line)].join("\n");
 }
@@ -40,13 +78,15 @@ export function codeBlock(text: string): string {
   return `${fence}\n${text}\n${fence}`;
 }
 
-/**
- * Escapes untrusted text as one line without markup. A backslash does not prevent a mention, so a zero-width space
- * follows each `@` that could start one (the one in `etcd@3.7.3` cannot).
- */
+/** Escapes untrusted text as one line without markup. */
 export function plain(text: string): string {
-  return text
-    .replaceAll(/[\\`*_[\]<>|#~&]/g, (character) => `\\${character}`)
-    .replaceAll(/\s+/g, " ")
-    .replaceAll(/(?<![A-Za-z0-9])@/g, "@\u200b");
+  return unmentioned(text.replaceAll(/[\\`*_[\]<>|#~&]/g, (character) => `\\${character}`));
+}
+
+/**
+ * The text on one line, without mentions. A backslash does not prevent a mention, so a zero-width space follows each
+ * `@` that could start one (the one in `etcd@3.7.3` cannot).
+ */
+function unmentioned(text: string): string {
+  return text.replaceAll(/\s+/g, " ").replaceAll(/(?<![A-Za-z0-9])@/g, "@\u200b");
 }

@@ -1,16 +1,7 @@
 /** Data helpers that the charts of several reports share. */
-import type { TopLevelSpec } from "vega-lite";
 import type { RunEvent } from "../../model/events.ts";
 import { OPERATIONS } from "../../model/operations.ts";
 import type { Distribution, Samples, SeriesPoint } from "../../model/samples.ts";
-
-/** One chart of a report: its title, caption and Vega-Lite specification. */
-export interface Chart {
-  readonly id: string;
-  readonly title: string;
-  readonly caption: string;
-  readonly spec: TopLevelSpec;
-}
 
 /** The period in which a fault was active, in seconds since the start of the run. */
 export interface FaultSpan {

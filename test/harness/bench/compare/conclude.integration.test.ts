@@ -1,15 +1,17 @@
 /** The outcome and headline that follow from measured pairs, and how the report and Markdown show them. */
+
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { comparisonText } from "../../../../src/commands/compare/text.ts";
+import { terminalText } from "../../../../src/commands/shared/outcome-text.ts";
 import type { Build, Comparison, Pair } from "../../../../src/harness/bench/compare/comparison.ts";
 import { type ComparisonFindings, conclude, isDecided } from "../../../../src/harness/bench/compare/conclude.ts";
-import { markdownOfComparison } from "../../../../src/harness/bench/compare/markdown.ts";
-import { comparisonPage } from "../../../../src/harness/bench/compare/document.ts";
+import { comparisonDocument, saveComparison } from "../../../../src/harness/bench/compare/document.ts";
 import type { Threshold, ThresholdResult } from "../../../../src/harness/model/threshold.ts";
+import { sectionsMarkdown } from "../../../../src/harness/report/document/markdown.ts";
+import { resultPage } from "../../../../src/harness/report/document/page.ts";
 import { HOSTILE } from "../../report/example.ts";
 import { fitsItsWindow, inBrowser, NO_BROWSER } from "../../report/in-browser.ts";
 import { type ByMetric, CAPACITY, CPU, findingsOf, MEMORY, P50, P99, PUT_P50, pairOf } from "./simulated.ts";
@@ -23,6 +25,8 @@ function pairsWith(ratios: ByMetric, count = 10): readonly Pair[] {
 function noisy(metric: string): readonly Pair[] {
   return Array.from({ length: 10 }, (_, i) => pairOf((name) => (name !== metric ? 1 : i % 2 === 0 ? 2 : 0.5)));
 }
+
+const comparisonPage = (comparison: Comparison): Promise<string> => resultPage(comparisonDocument(comparison));
 
 function comparisonOf(findings: ComparisonFindings, targetOfB = "ts"): Comparison {
   const build = (target: string): Build => ({
@@ -139,19 +143,28 @@ test("a threshold applies to B's median run, or its worst for an outage, and a t
   assert.equal(verdictOf("put.steady.p99", []), "INCONCLUSIVE");
 });
 
-test("every output shows the outcome and the builds, and escapes user text", () => {
+test("every output shows the outcome and the builds, and escapes user text", async () => {
   const withoutP99 = pairsWith({ [CPU]: 1.1 }).map((pair) => ({ ...pair, b: { ...pair.b, [P99]: 0 } }));
   const slower = comparisonOf(findingsOf(withoutP99));
-  const text = comparisonText(slower, "report.html");
+  const text = terminalText(comparisonDocument(slower));
   assert.match(text, /^FAIL {2}Regression in ts against ts=<old>: request\.steady\.cpu \+10\.0 % \(/);
   assert.match(text, /^ts: etcd-ts, build 0\.1\.0 \(f09421d-dirty\), label <rc1>$/m);
-  assert.match(markdownOfComparison(slower), /label \\<rc1\\>/);
-  const page = comparisonPage(slower);
+  assert.match(sectionsMarkdown(comparisonDocument(slower).sections), /label \\<rc1\\>/);
+  const page = await comparisonPage(slower);
   assert.match(page, /<header><span class="badge invalid">FAIL<\/span>/);
-  assert.match(page, /aria-label="10 pairs, median \+10\.0 %"/);
+  assert.match(page, /<title>pair 10: \+11\.0 %<.*<title>median \+10\.0 %</);
   assert.ok(!/<old>|<rc1>|<script/.test(page), "user text is escaped");
   assert.ok(!page.includes("NaN") && !page.includes("undefined"));
-  assert.match(comparisonPage(comparisonOf(findingsOf([]))), /Performance was not compared/);
+  assert.match(await comparisonPage(comparisonOf(findingsOf([]))), /Performance was not compared/);
+});
+
+test("a comparison whose files cannot be written keeps its result, and is no pass", async () => {
+  const saved = (cpu: number) => saveComparison(comparisonOf(findingsOf(pairsWith({ [CPU]: cpu }))), "/dev/null");
+  const [equal, slower] = [await saved(1), await saved(1.1)];
+  const { exitCode, pairs } = equal.json as Comparison;
+  assert.deepEqual([equal.outcome.exitCode, exitCode, pairs.length, equal.report], [69, 69, 10, undefined]);
+  assert.match(terminalText(equal), /^INCONCLUSIVE {2}cannot write to \/dev\/null\/compare-1: .*request\.steady\.cpu/s);
+  assert.deepEqual([slower.outcome.exitCode, slower.outcome.reasons.at(-1)?.kind], [1, "environment"]);
 });
 
 test("Chromium renders the report without errors at a width of 400 pixels", { skip: NO_BROWSER }, async (t) => {
@@ -162,10 +175,10 @@ test("Chromium renders the report without errors at a width of 400 pixels", { sk
   const thresholds = [
     { text: "put.steady.outage < 1s", figure: "put.steady.outage", comparison: "<", limit: 1e9 } as const,
   ];
-  writeFileSync(page, comparisonPage(comparisonOf({ ...findings, thresholds }, HOSTILE)));
+  writeFileSync(page, await comparisonPage(comparisonOf({ ...findings, thresholds }, HOSTILE)));
   await inBrowser(page, { width: 400, dark: true }, async (opened) => {
     assert.equal(
-      await opened.evaluate("document.querySelectorAll('.chart circle').length"),
+      await opened.evaluate("document.querySelectorAll('.chart .mark-symbol path').length"),
       10 * findings.limits.length,
     );
     await fitsItsWindow(opened);

@@ -6,9 +6,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { conclusionsOf } from "../../../../src/harness/bench/read-modes/conclusions.ts";
+import { readModesDocument, saveReadModes } from "../../../../src/harness/bench/read-modes/document.ts";
 import { metricsOfRun } from "../../../../src/harness/bench/read-modes/metrics.ts";
 import { type BenchmarkConfig, type ClusterSetup, setupsOf } from "../../../../src/harness/bench/read-modes/options.ts";
-import { readModesReport } from "../../../../src/harness/bench/read-modes/document.ts";
 import { planOf, type WrittenPlan } from "../../../../src/harness/bench/read-modes/plan.ts";
 import { measureReadModes, type ReadModesResult } from "../../../../src/harness/bench/read-modes/series.ts";
 import { tableOf } from "../../../../src/harness/bench/read-modes/table.ts";
@@ -21,6 +21,7 @@ import type { ClassSummary, NamedIntervalSummary, Samples } from "../../../../sr
 import type { Verdict } from "../../../../src/harness/model/verdict.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
+import { resultPage } from "../../../../src/harness/report/document/page.ts";
 import { RunError } from "../../../../src/harness/run/error.ts";
 import type { RunResult } from "../../../../src/harness/run/run.ts";
 import { fitsItsWindow, inBrowser, NO_BROWSER } from "../../report/in-browser.ts";
@@ -190,28 +191,40 @@ test("a throughput that the load generator limited is shown as a lower bound", (
   assert.equal(tableOf(metrics)[0]?.rows[0]?.[4], "≥ 1,000 / 250");
 });
 
+test("a benchmark whose files cannot be written keeps its result, and is no pass", async () => {
+  const result = await measured([0, 0, 0, 0]);
+  const { outcome, json, report } = await saveReadModes(result, "faultline bench", "/dev/null");
+  assert.deepEqual([outcome.exitCode, report], [EXIT.environment, undefined]);
+  assert.deepEqual(json, { command: "faultline bench", ...result });
+});
+
+const readModesReport = (result: ReadModesResult): Promise<string> =>
+  resultPage(readModesDocument(result, "faultline bench", "out"));
+
 test("the report escapes user text, and renders even if nothing was measured", async () => {
   const nothing = await measured([new RunError("<b>no</b> Go", "environment")], { ...CONFIG, targets: ["ts"] });
-  const empty = await readModesReport(nothing, "faultline bench", (path) => path);
+  const empty = await readModesReport(nothing);
   assert.match(empty, /&lt;b&gt;no&lt;\/b&gt; Go/);
   assert.doesNotMatch(empty, /<figure/);
-  const full = await readModesReport(await measured([0, 0, 0, 0]), "faultline bench", (path) => `to/${path}`);
-  assert.match(full, /<a href="to\/out\/run\/report\.html">/);
+  const full = await readModesReport(await measured([0, 0, 0, 0]));
+  assert.match(full, /<a href="run\/report\.html">/);
   assert.match(full, /<svg/);
 });
 
-test("Chromium renders the report without errors at a width of 400 pixels, and its chart becomes interactive", {
+test("Chromium renders the report without errors at a width of 400 pixels, and its points have tooltips", {
   skip: NO_BROWSER,
 }, async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "faultline-read-modes-"));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
-  const text = await readModesReport(await measured([0, 0, 0, 0]), "faultline bench", (path) => path);
+  const text = await readModesReport(await measured([0, 0, 0, 0]));
   onlyOwnScripts(text);
   const page = join(folder, "read-modes.html");
   writeFileSync(page, text);
   await inBrowser(page, { width: 400, dark: false }, async (opened) => {
     await fitsItsWindow(opened);
-    await opened.evaluate("document.querySelector('.chart').dispatchEvent(new PointerEvent('pointerenter'))");
-    await opened.until("document.querySelector('[data-live=true] svg') !== null");
+    assert.match(
+      String(await opened.evaluate("document.querySelector('.chart path > title').textContent")),
+      /store: ts/,
+    );
   });
 });

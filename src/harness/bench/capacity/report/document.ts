@@ -1,20 +1,18 @@
-/** The HTML report of `bench capacity`. */
+/** The result of `bench capacity`, as a document. */
+import { join } from "node:path";
 import type { Capacity, CapacityResult, RateStep } from "../../../model/capacity.ts";
 import { formatDuration, formatMetric, formatRate, NO_VALUE } from "../../../model/format.ts";
-import { evidenceOf, statusOf } from "../../../model/outcome.ts";
-import { reportPage } from "../../../report/document/frame.ts";
 import { type Html, html } from "../../../report/document/html.ts";
+import type { Block, Fact, ResultDocument, ResultSection } from "../../../report/document/result.ts";
 import { type Column, dataTable, factTable } from "../../../report/document/table.ts";
-import { statusBadge } from "../../../report/run/sections.ts";
 import { latencyCurves } from "./curves.ts";
 import { groups, HEAT_STYLE, heatMaps } from "./heat-maps.ts";
 import { beyondText, bottleneckText, cellText, isGridded, rateText, searchName, stepText } from "./text.ts";
 
 const STYLE = `${HEAT_STYLE}
-header h1, header p { overflow-wrap: anywhere; }
 .tiles { grid-template-columns: repeat(auto-fit, minmax(min(100%, 260px), 1fr)); } .tile span { display: block; overflow-wrap: anywhere; }
 .plots.compact { grid-template-columns: repeat(auto-fit, minmax(min(100%, 420px), 1fr)); }
-.facts td:first-child { width: 22%; } .facts + p { margin-top: 16px; } header code { display: inline-block; }
+header code { display: inline-block; }
 details > summary + * { margin-top: 8px; }
 `;
 
@@ -30,8 +28,53 @@ const STEP_COLUMNS: readonly (Column | string)[] = [
   { title: "result", kind: "text" },
 ];
 
-/** One self-contained file. Its links to run reports are relative to the benchmark's folder. */
-export function capacityPage(result: CapacityResult): string {
+export const CAPACITY_PAGE = "capacity.html";
+
+/** `folder` is the benchmark's, which holds the page and the folders of the runs. */
+export function capacityDocument(result: CapacityResult, folder: string): ResultDocument {
+  const { outcome, headline, command, plan, startedAt, searches } = result;
+  const failed = failedSteps(searches).map(({ run }): Fact => ["failed", join(folder, run)]);
+  const bottlenecks = searches.flatMap((search) => (isGridded(search) ? [] : (bottleneckOf(search) ?? [])));
+  return {
+    name: "bench capacity",
+    outcome,
+    headline,
+    command,
+    json: { ...result, report: join(folder, CAPACITY_PAGE) },
+    terminal: { footer: failed },
+    page: { about: `capacity of plan ${plan} · ${startedAt}`, style: STYLE },
+    sections: [
+      { only: ["terminal", "markdown"], blocks: [{ columns: SUMMARY_COLUMNS, rows: searches.map(summaryRow) }] },
+      ...bottlenecks.map(({ title, facts }): ResultSection => ({ title, only: ["terminal"], blocks: [{ facts }] })),
+      ...pageSections(result).map((section): ResultSection => ({ ...section, only: ["page"] })),
+    ],
+  };
+}
+
+const SUMMARY_COLUMNS = ["target", "capacity", "missed at", "likely bottleneck", "checks", "steps"];
+
+function summaryRow(search: Capacity): readonly string[] {
+  const { missedAt, steps } = search;
+  const missed = missedAt === null ? NO_VALUE : formatRate(missedAt);
+  return [
+    searchName(search),
+    rateText(search),
+    missed,
+    bottleneckText(search),
+    beyondText(search),
+    String(steps.length),
+  ];
+}
+
+function failedSteps(searches: readonly Capacity[]): readonly { readonly run: string; readonly name: string }[] {
+  return searches.flatMap((search) =>
+    search.steps.flatMap(({ checks, run, rate }) =>
+      checks === "FAIL" && run !== null ? { run, name: `${searchName(search)} at ${formatRate(rate)}` } : [],
+    ),
+  );
+}
+
+function pageSections(result: CapacityResult): readonly ResultSection[] {
   const { searches } = result;
   const targets = [...new Set(searches.map(({ target }) => target))];
   const anchorOf = (search: Capacity): string => `search-${searches.indexOf(search) + 1}`;
@@ -41,52 +84,38 @@ export function capacityPage(result: CapacityResult): string {
       html`<details><summary>${name}</summary>${latencyCurves(`cell-${i + 1}`, own, targets)}</details>`,
   );
   const curves = hasGrid ? html`${cells}` : latencyCurves("latency", searches, targets);
-  const bottlenecks = hasGrid ? [] : searches.flatMap((search) => bottleneckPart(search) ?? []);
   const steps = searches.map(
     (
       search,
     ) => html`<details${hasGrid ? null : html` open`}><summary>${searchName(search)}: ${rateText(search)}</summary>
 <div id="${anchorOf(search)}">${hasGrid ? bottleneckPart(search) : null}${stepTable(search)}</div></details>`,
   );
-  const explanation = html`<p class="soft">Each point is a step at a constant rate with the plan's mix. Latency counts from a request's scheduled start. A p99 needs 1,000 requests of its type.</p>`;
-  return reportPage({
-    title: `Capacity: ${result.plan}`,
-    header: header(result),
-    style: STYLE,
-    sections: [
-      { id: "heat-maps", title: "Heat maps", body: heatMaps(result, anchorOf) },
-      {
-        id: "curves",
-        title: "Latency against throughput",
-        body: curves === null ? null : html`${explanation}${curves}`,
-      },
-      { id: "bottleneck", title: "Bottleneck", body: bottlenecks.length === 0 ? null : html`${bottlenecks}` },
-      { id: "steps", title: "Steps", body: html`${steps}` },
-      { id: "setup", title: "Setup", body: setup(result) },
-    ],
-  });
+  const explanation =
+    "Each point is a step at a constant rate with the plan's mix. Latency counts from a request's scheduled start. A p99 needs 1,000 requests of its type.";
+  return [
+    { blocks: overview(result) },
+    { title: "Heat maps", blocks: [heatMaps(result, anchorOf)] },
+    {
+      title: "Latency against throughput",
+      blocks: curves === null ? [] : [{ text: explanation, style: "soft" }, curves],
+    },
+    { title: "Bottleneck", blocks: hasGrid ? [] : searches.map(bottleneckPart) },
+    { title: "Steps", blocks: steps },
+    { title: "Setup", blocks: [setup(result)] },
+  ];
 }
 
-function header({ outcome, headline, plan, startedAt, thresholds, searches }: CapacityResult): Html {
-  const reasons = outcome.reasons.length > 1 ? outcome.reasons : [];
-  const warnings = [
-    ...evidenceOf(outcome).flatMap(({ kind, summary }) => (kind === "warning" ? summary : [])),
-    ...new Set(searches.flatMap(({ environment }) => environment?.warnings ?? [])),
+function overview({ thresholds, searches }: CapacityResult): readonly (Block | null)[] {
+  const warnings = new Set(searches.flatMap(({ environment }) => environment?.warnings ?? []));
+  return [
+    html`<p class="soft">The highest request rate at which these hold: ${thresholds.map((text, i) => html`${i === 0 ? "" : ", "}<code>${text}</code>`)}.</p>`,
+    ...failedSteps(searches).map(({ run, name }) => ({
+      text: `The report of the failed step: ${name}`,
+      link: `${run}/report.html`,
+    })),
+    ...[...warnings].map((text) => ({ text, style: "warning" }) as const),
+    searches.some(isGridded) ? null : html`<div class="tiles">${searches.map(tile)}</div>`,
   ];
-  const failures = searches.flatMap((search) =>
-    search.steps.flatMap(({ checks, run, rate }) =>
-      checks === "FAIL" && run !== null
-        ? html`<p>${runLink(run, `The report of the failed step: ${searchName(search)} at ${formatRate(rate)}`)}</p>`
-        : [],
-    ),
-  );
-  return html`${statusBadge(outcome.status)} <span class="soft">capacity of plan ${plan} · ${startedAt}</span>
-<h1>${headline}</h1>
-<p class="soft">The highest request rate at which these hold: ${thresholds.map((text, i) => html`${i === 0 ? "" : ", "}<code>${text}</code>`)}.</p>
-${reasons.map(({ kind, summary }) => html`<p>${statusBadge(statusOf(kind))} ${summary}</p>`)}
-${failures}
-${warnings.map((text) => html`<p class="warning">${text}</p>`)}
-${searches.some(isGridded) ? null : html`<div class="tiles">${searches.map(tile)}</div>`}`;
 }
 
 function tile(search: Capacity): Html {
@@ -103,14 +132,22 @@ function tile(search: Capacity): Html {
   return html`<div class="tile">${target}<b>${rateText(search)}</b>${lines.map((line) => html`<span>${line}</span>`)}</div>`;
 }
 
-function bottleneckPart({ target, bottleneck }: Capacity): Html | null {
+/** The use of each resource near the limit; null if it was not measured. */
+function bottleneckOf({
+  target,
+  bottleneck,
+}: Capacity): { title: string; facts: (readonly [string, string])[] } | null {
   if (bottleneck === null) return null;
   const { likely, rate, evidence } = bottleneck;
-  const facts = evidence.map(
-    ({ resource, text }) => [resource, resource === likely ? html`<b>${text}</b>` : text] as const,
-  );
-  return html`<h3>${target}: ${likely === null ? "no resource stands out" : `likely ${likely}`}</h3>
-<p class="soft">Measured in the step at ${formatRate(rate)}.</p>${factTable(facts)}`;
+  return {
+    title: `${target} at ${formatRate(rate)}: ${likely === null ? "no resource stands out" : `likely ${likely}`}`,
+    facts: evidence.map(({ resource, text }) => [resource, text]),
+  };
+}
+
+function bottleneckPart(search: Capacity): Html | null {
+  const part = bottleneckOf(search);
+  return part === null ? null : html`<h3>${part.title}</h3>${factTable(part.facts)}`;
 }
 
 function stepTable({ steps }: Capacity): Html {
@@ -145,7 +182,7 @@ function runLink(run: string, text: string): Html {
   return html`<a href="${encodeURIComponent(run)}/report.html">${text}</a>`;
 }
 
-function setup({ plan, phase, leftOut, tookMs, command, searches }: CapacityResult): Html {
+function setup({ plan, phase, leftOut, tookMs, searches }: CapacityResult): Block {
   const durationsMs = searches.flatMap(({ steps }) => steps.map(({ durationMs }) => durationMs));
   const lengths = new Set([Math.min(...durationsMs), Math.max(...durationsMs)].map((ms) => formatDuration(ms * 1e6)));
   const targets = groups(searches, ({ target }) => target).map(([name, own]) => {
@@ -167,5 +204,5 @@ function setup({ plan, phase, leftOut, tookMs, command, searches }: CapacityResu
       ],
       ["faultline", `${host.faultlineVersion} on Node ${host.node}`],
     );
-  return html`${factTable(facts)}<p>To repeat this benchmark:</p><pre>${command}</pre>`;
+  return { facts };
 }

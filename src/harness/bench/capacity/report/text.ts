@@ -1,4 +1,4 @@
-/** The words and the table of a capacity search, for the terminal, Markdown and the HTML report alike. */
+/** The wording of a capacity search, which its evidence, progress lines and result share. */
 import type { Capacity, Cell, RateStep } from "../../../model/capacity.ts";
 import { formatCount, formatDuration, formatRate, NO_VALUE } from "../../../model/format.ts";
 
@@ -76,26 +76,4 @@ export function bottleneckText({ bottleneck }: Capacity): string {
 export function beyondText({ steps, beyond }: Capacity): string {
   const step = steps.find(({ checks }) => checks === "FAIL") ?? steps[beyond ?? -1];
   return step === undefined ? NO_VALUE : `${step.checks} at ${formatRate(step.rate)}`;
-}
-
-export const SUMMARY_COLUMNS: readonly string[] = [
-  "target",
-  "capacity",
-  "missed at",
-  "likely bottleneck",
-  "checks",
-  "steps",
-];
-
-export function summaryRow(capacity: Capacity): readonly string[] {
-  const { missedAt, steps } = capacity;
-  const missed = missedAt === null ? NO_VALUE : formatRate(missedAt);
-  return [
-    searchName(capacity),
-    rateText(capacity),
-    missed,
-    bottleneckText(capacity),
-    beyondText(capacity),
-    String(steps.length),
-  ];
 }

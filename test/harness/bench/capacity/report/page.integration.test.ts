@@ -1,21 +1,24 @@
 /** Tests of the capacity report's content, which must be complete without scripts, and of its layout. */
+
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { curveOf } from "../../../../../src/harness/bench/capacity/report/curves.ts";
-import { capacityPage } from "../../../../../src/harness/bench/capacity/report/document.ts";
-import type { Capacity } from "../../../../../src/harness/model/capacity.ts";
+import { capacityDocument } from "../../../../../src/harness/bench/capacity/report/document.ts";
+import type { Capacity, CapacityResult } from "../../../../../src/harness/model/capacity.ts";
+import { resultPage } from "../../../../../src/harness/report/document/page.ts";
 import { inBrowser, NO_BROWSER } from "../../../report/in-browser.ts";
 import { queue, simulate } from "../simulated.ts";
 
+const capacityPage = (result: CapacityResult): Promise<string> => resultPage(capacityDocument(result, "."));
 const withoutScripts = (page: string): string => page.replace(/<script>.*?<\/script>/gs, "");
 
 test("each read mode has a curve for each target, and a target's name stays text", async () => {
   const names = ["ts", "etcd=<img src=x>"];
   const result = await simulate((rate, { target }) => queue(target === "ts" ? 10_000 : 4000)(rate), { names });
-  const page = withoutScripts(capacityPage(result));
+  const page = withoutScripts(await capacityPage(result));
   for (const mode of ["get-linearizable", "get-serializable"]) {
     const figure = new RegExp(`<figure[^>]* id="latency-${mode}">.*?</figure>`, "s").exec(page)?.[0] ?? "";
     assert.equal(figure.match(/<path class="curve"/g)?.length, 2);
@@ -39,7 +42,7 @@ test("a heat map has every cell's rate as text, marks lower bounds, and shades h
       plan.keys.valueBytes === 64 ? { p99Ms: rate > 16_000 ? 99 : 5, busy: 1 } : { p99Ms: rate > 2000 ? 99 : 5 },
     { varied },
   );
-  const rows = [...withoutScripts(capacityPage(result)).matchAll(/<th scope="row">(\w+)<\/th>(.*?)<\/tr>/gs)];
+  const rows = [...withoutScripts(await capacityPage(result)).matchAll(/<th scope="row">(\w+)<\/th>(.*?)<\/tr>/gs)];
   const cells = (row: string) => [...row.matchAll(/--shade:(\d+)%"><a [^>]*>(.*?)<\/a>/g)].map(([, ...cell]) => cell);
   const expected = [
     ["50", "≥ 16,000/s"],
@@ -56,7 +59,7 @@ test("a benchmark without a completed step still has a report", async () => {
     context.interruption.by = "SIGTERM";
     return { p99Ms: 1 };
   });
-  const page = withoutScripts(capacityPage(result));
+  const page = withoutScripts(await capacityPage(result));
   assert.match(page, /<h1>Interrupted by SIGTERM.*No step was completed/s);
   assert.doesNotMatch(page, /NaN|undefined|Infinity/);
 });
@@ -67,7 +70,7 @@ test("on a narrow screen, no value needs scrolling sideways", { skip: NO_BROWSER
   const varied = { "value-bytes": [64, 1024, 16_384], clients: [1] };
   const result = await simulate((rate) => ({ ...queue(60_000)(rate), busy: 1 }), { varied, budgetMs: 200_000 });
   const file = join(folder, "capacity.html");
-  writeFileSync(file, capacityPage(result));
+  writeFileSync(file, await capacityPage(result));
   await inBrowser(file, { width: 400, dark: true }, async (page) => {
     await page.evaluate("document.querySelectorAll('details').forEach((one) => { one.open = true; })");
     const overflowing = `[...document.querySelectorAll("html, .scroll, .map td")]

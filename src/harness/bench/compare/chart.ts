@@ -1,0 +1,62 @@
+/** The chart of a metric with a limit, as a Vega-Lite specification. */
+import type { Chart } from "../../report/document/chart.ts";
+import type { LimitResult, Pair } from "./comparison.ts";
+import { intervalText, neededText, signed, valuesText } from "./text.ts";
+
+const COLOUR = "var(--get-linearizable)";
+const [WIDTH, HEIGHT] = [860, 44];
+
+/** Shows each pair's change as a dot and the confidence interval as a bar, with lines at zero and at the limit. */
+export function limitChart(change: LimitResult, pairs: readonly Pair[]): Chart {
+  const { figure, median, low, high, limit, spread } = change;
+  const changes = pairs.flatMap(({ a, b }, i) => {
+    const [before, after] = [a[figure] ?? 0, b[figure] ?? 0];
+    return before > 0 && after > 0
+      ? { x: after / before - 1, text: `pair ${i + 1}: ${signed(after / before - 1)}` }
+      : [];
+  });
+  const lines = [
+    { x: 0, text: "no change", y: -6 },
+    // A large change squeezes the two lines together, so their labels are at different heights.
+    { x: limit.share, text: `limit ${signed(limit.share)}`, y: -19 },
+  ];
+  const interval = low === null || high === null ? [] : [{ x: low, x2: high, text: intervalText(change) }];
+  const [before, after] = valuesText(change);
+  const needed = neededText(change);
+  return {
+    title: `${figure} ${signed(median)}`,
+    caption: `${before} to ${after}; interval ${intervalText(change)}, limit ${signed(limit.share)}; standard deviation between pairs ${(spread * 100).toFixed(1)} %${needed === "" ? "" : `; ${needed} would decide it`}`,
+    spec: {
+      width: WIDTH,
+      height: HEIGHT,
+      encoding: {
+        x: {
+          field: "x",
+          type: "quantitative",
+          title: null,
+          scale: { padding: 40 },
+          axis: { format: "+~%", tickCount: 8 },
+        },
+        description: { field: "text" },
+      },
+      layer: [
+        { data: { values: lines }, mark: { type: "rule", color: "currentColor", opacity: 0.5, strokeDash: [3, 3] } },
+        {
+          data: { values: lines },
+          mark: { type: "text", y: { expr: "datum.y" } },
+          encoding: { text: { field: "text" } },
+        },
+        {
+          data: { values: interval },
+          mark: { type: "rule", color: COLOUR, opacity: 0.35, strokeWidth: 10 },
+          encoding: { x2: { field: "x2" } },
+        },
+        { data: { values: changes }, mark: { type: "circle", color: COLOUR, size: 60 } },
+        {
+          data: { values: [{ x: median, text: `median ${signed(median)}` }] },
+          mark: { type: "tick", color: "currentColor", opacity: 1, thickness: 2.5, size: 22 },
+        },
+      ],
+    },
+  };
+}

@@ -1,0 +1,110 @@
+/**
+ * A command's result as data. It is rendered for the terminal, as Markdown (markdown.ts) and as a page (page.ts), and
+ * each renderer escapes every string, so a document may hold any text of a user or a store.
+ *
+ *   { name: "bench disk", outcome, headline, json, sections: [{ blocks: [{ columns, rows }, "A remark."] }] }
+ */
+import type { Evidence, Outcome, Status } from "../../model/outcome.ts";
+import type { Chart } from "./chart.ts";
+import type { Html } from "./html.ts";
+import type { Column } from "./table.ts";
+
+export interface ResultDocument {
+  /** The name of the run, the suite or the command. It is also the JUnit test suite's. */
+  readonly name: string;
+  readonly outcome: Outcome;
+  /** One line that starts with the cause. The status is prepended to it. */
+  readonly headline: string;
+  /** The command line that reproduces the result. It is also added to the details of each piece of evidence. */
+  readonly command?: string;
+  /** The object that `--json` prints, with `outcome` added. */
+  readonly json: object;
+  readonly sections: readonly ResultSection[];
+  /** The evidence to list under the headline. Default: the reasons and the warnings. Markdown always lists all. */
+  readonly evidence?: readonly Evidence[];
+  /** The path of the page, once `saveResult` has written it. */
+  readonly report?: string;
+  readonly terminal?: {
+    /** Precedes the headline. */
+    readonly label?: string;
+    /** Puts the headline after sections that are longer than a screen, so that it stays in view. */
+    readonly headlineLast?: boolean;
+    /** The last lines: paths and commands, each after its name. */
+    readonly footer?: readonly Fact[];
+    /** Replaces the whole rendering, for a summary with a layout of its own. */
+    readonly text?: string;
+  };
+  readonly page?: {
+    /** The main heading. Default: the headline. */
+    readonly title?: string;
+    /** A few words beside the status. */
+    readonly about?: string;
+    /** The CSS of the `Html` blocks. */
+    readonly style?: string;
+  };
+}
+
+type Medium = "terminal" | "markdown" | "page";
+
+export interface ResultSection {
+  /** On a page, a section without a title is part of the header. */
+  readonly title?: string;
+  /** Null and empty blocks are left out, and so is a section without any other. */
+  readonly blocks: readonly (Block | null)[];
+  /** Where the section is shown. Default: everywhere. */
+  readonly only?: readonly Medium[];
+  /** In Markdown, collapses the section under its title. */
+  readonly folded?: boolean;
+}
+
+/** A block that every medium can show: a paragraph, a table, or a list of facts. */
+export type TextBlock =
+  | Text
+  | { readonly columns: readonly (Column | string)[]; readonly rows: readonly (readonly Text[])[] }
+  | { readonly facts: readonly Fact[] };
+
+/** Only a page shows a Vega-Lite `Chart`, and `Html` such as a `plotGroup`. */
+export type Block = TextBlock | Chart | Html;
+
+export type Fact = readonly [name: string, value: Text];
+
+export type Text = string | StyledText;
+
+interface StyledText {
+  readonly text: string;
+  readonly style?: "good" | "bad" | "warning" | "soft" | "code";
+  /** A file that a page links to, as a path relative to the page. */
+  readonly link?: string;
+}
+
+export function styled(text: Text): StyledText {
+  return typeof text === "string" ? { text } : text;
+}
+
+const STATUS_STYLES = { PASS: "good", FAIL: "bad", INCONCLUSIVE: "warning" } as const;
+
+export function statusText(status: Status): Text {
+  return { text: status, style: STATUS_STYLES[status] };
+}
+
+export function listedEvidence({ outcome, evidence }: ResultDocument): readonly Evidence[] {
+  return evidence ?? [...outcome.reasons, ...outcome.notes.filter(({ kind }) => kind === "warning")];
+}
+
+type Shown<Kind> = Omit<ResultSection, "blocks"> & { readonly blocks: readonly Kind[] };
+
+/** The sections and blocks that `medium` shows. */
+export function sectionsFor(medium: "page", sections: readonly ResultSection[]): readonly Shown<Block>[];
+export function sectionsFor(medium: Medium, sections: readonly ResultSection[]): readonly Shown<TextBlock>[];
+export function sectionsFor(medium: Medium, sections: readonly ResultSection[]): readonly Shown<Block>[] {
+  const isShown = (block: Block | null): block is Block => {
+    if (block === null || typeof block === "string") return block !== null && block !== "";
+    if ("rows" in block) return block.rows.length > 0;
+    if ("facts" in block) return block.facts.length > 0;
+    return "text" in block || medium === "page";
+  };
+  return sections
+    .filter(({ only }) => only === undefined || only.includes(medium))
+    .map((section) => ({ ...section, blocks: section.blocks.filter(isShown) }))
+    .filter(({ blocks }) => blocks.length > 0);
+}
