@@ -169,14 +169,13 @@ async function checkDocker(environment: NodeJS.ProcessEnv): Promise<Prerequisite
       figures: { host: endpoint.host, setting: endpoint.setting, version, apiVersion, clientVersion },
     };
   }
-  const closed = engine.reasons.some((reason) => reason.endsWith("is not accessible to this user"));
   const without =
     client.state === "missing" ? "no engine" : `a client (${clientVersion ?? "unknown"}) without an engine`;
   return {
     ...about,
     state: "missing",
     found: `${without}: ${engine.reasons.join("; ")}`,
-    remedy: closed
+    remedy: engine.isDenied
       ? "give this user access to the socket (add it to the docker group)"
       : clientVersion === null
         ? remedy

@@ -10,7 +10,7 @@ export type Status = "PASS" | "FAIL" | "INCONCLUSIVE";
 /** The store under test was shown to be wrong, dead, unavailable or too slow. */
 type FailureKind = "violation" | "crash" | "liveness" | "threshold" | "regression";
 /** The causes of an inconclusive outcome: a signal, an error of faultline or its environment, or too little data. */
-export type InconclusiveKind = StopSignal | "bug" | "usage" | "environment" | "inconclusive";
+type InconclusiveKind = StopSignal | "bug" | "usage" | "environment" | "inconclusive";
 /**
  * What a piece of evidence shows. `known` is a failure that the user has listed as expected. A `warning` is displayed,
  * but does not count as a result for its subject.

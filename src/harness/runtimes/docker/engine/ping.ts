@@ -17,8 +17,8 @@ export type PingResult =
       readonly version: string;
       readonly apiVersion: string;
     }
-  /** One reason for each host that was tried, or the configuration error. */
-  | { readonly kind: "none"; readonly reasons: readonly string[] };
+  /** One reason for each host that was tried, or the configuration error. `isDenied` if a socket refused this user. */
+  | { readonly kind: "none"; readonly reasons: readonly string[]; readonly isDenied: boolean };
 
 /**
  * Requests the version from each candidate engine in turn, with a timeout of 5 s (ssh: 15 s). Resolves with the first
@@ -29,10 +29,11 @@ export async function pingEngine(environment: NodeJS.ProcessEnv): Promise<PingRe
   try {
     endpoints = engineEndpoints(environment);
   } catch (error) {
-    if (error instanceof DockerConfigError) return { kind: "none", reasons: [error.message] };
+    if (error instanceof DockerConfigError) return { kind: "none", reasons: [error.message], isDenied: false };
     throw error;
   }
   const reasons: string[] = [];
+  let isDenied = false;
   for (const endpoint of endpoints) {
     const timeoutMs = endpoint.host.startsWith("ssh:") ? SSH_PING_TIMEOUT_MS : PING_TIMEOUT_MS;
     const signal = AbortSignal.timeout(timeoutMs);
@@ -40,10 +41,11 @@ export async function pingEngine(environment: NodeJS.ProcessEnv): Promise<PingRe
       return { kind: "engine", endpoint, ...readVersion(await fetchVersion(endpoint, signal)) };
     } catch (error) {
       const why = signal.aborted ? `does not respond within ${timeoutMs / 1000} s` : reason(error);
+      isDenied ||= (error as NodeJS.ErrnoException).code === "EACCES";
       reasons.push(`${endpoint.host} (${endpoint.setting}) ${why}`);
     }
   }
-  return { kind: "none", reasons };
+  return { kind: "none", reasons, isDenied };
 }
 
 async function fetchVersion(endpoint: EngineEndpoint, signal: AbortSignal): Promise<string> {
