@@ -1,0 +1,100 @@
+/** Files of earlier releases, which hold causes only as text, are read with the same typed causes as today's. */
+import assert from "node:assert/strict";
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { readEvents, readSamples, readVerdict } from "../../../src/harness/history/run-files.ts";
+import { evidenceOf } from "../../../src/harness/model/outcome.ts";
+import { BUILT_IN } from "../../../src/harness/registry.ts";
+import { type ShrinkRequest, shrinkRun } from "../../../src/harness/reproduce/shrink/shrink-run.ts";
+import { failureName } from "../../../src/harness/reproduce/trials/failure.ts";
+import { recordedFailures, type TrialRunner } from "../../../src/harness/reproduce/trials/runner.ts";
+import { JOURNAL_FILE, readJournals } from "../../../src/harness/suite/journal.ts";
+
+/** The verdict of release e8000bac on the recorded history of etcd issue 15247. */
+const VIOLATION = "test/harness/history/released-violation";
+/** A run that passed, from before verdicts had an outcome. */
+const PASSED = "test/harness/report/released-run";
+
+function folderWith(t: TestContext, name: string, ...lines: readonly unknown[]): string {
+  const folder = mkdtempSync(join(tmpdir(), "faultline-stored-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  writeFileSync(join(folder, name), lines.map((line) => JSON.stringify(line)).join("\n"));
+  return folder;
+}
+
+const stored = (folder: string, name: string) => JSON.parse(readFileSync(join(folder, name), "utf8"));
+const sourcesIn = (folder: string) => evidenceOf(readVerdict(folder).outcome).map(({ source }) => source);
+
+test("a released verdict gets the sources of its evidence, and the rule of its lease violation", () => {
+  const check = (name: string) => ({ type: "check", name });
+  assert.deepEqual(sourcesIn(VIOLATION), [check("lease"), { type: "run" }, check("linearizable")]);
+  assert.deepEqual(sourcesIn(PASSED), [{ type: "run" }]);
+  assert.deepEqual(recordedFailures(VIOLATION)?.map(failureName), ["lease (Expiry)"]);
+});
+
+test("--check selects a recorded failure by its check or by its rule", async () => {
+  // An interrupted series ends the command right after it has chosen the failure.
+  const trials = { series: { isInterrupted: true }, options: { registry: BUILT_IN } } as TrialRunner;
+  const choose = (wanted: string) => shrinkRun({ source: VIOLATION, wanted } as ShrinkRequest, trials);
+  assert.deepEqual([await choose("lease"), await choose("lease (Expiry)")], [null, null]);
+  await assert.rejects(choose("lease (TTL)"), /has no failure "lease \(TTL\)"; it has lease \(Expiry\)$/);
+});
+
+test("a finding without a rule has the one that starts its text, if any", (t) => {
+  const failing = (check: string, ...texts: readonly string[]) => ({
+    check,
+    verdict: "invalid",
+    findings: texts.map((text) => ({ text })),
+  });
+  const checks = [
+    failing("watch", "Ordered: watcher 1 on n1", "Unique: watcher 1 on n1", "Ordered: watcher 2 on n1"),
+    failing("lease", "lease a1 was gone"),
+    failing("linearizable", "client 7's put of k = v: no order allows that"),
+  ];
+  const folder = folderWith(t, "verdict.json", { ...stored(PASSED, "verdict.json"), exitCode: 2, checks });
+  assert.deepEqual(recordedFailures(folder)?.map(failureName), [
+    "watch (Ordered)",
+    "watch (Unique)",
+    "lease",
+    "linearizable",
+  ]);
+});
+
+test("an unverified fault gets the cause that its reason names", (t) => {
+  const causes = {
+    "n2 does not serve 60 s after its restart": "restart-timeout",
+    "it could not be injected: n4 could not be added within 60 s: unhealthy cluster": "membership-timeout",
+    "it could not be injected: there is no leader": "not-injected",
+    "the load ended before its trigger (after: kill)": "not-injected",
+    "n2 keeps no file in its {data} directory, which is the only one that the fault affects": "no-data",
+    "n4 could not be added: no member is running": "no-effect",
+  };
+  const events = Object.keys(causes).map((reason) => ({ atNs: 1, kind: "fault-unproven", fault: "f", reason }));
+  assert.deepEqual(
+    readEvents(folderWith(t, "events.jsonl", ...events)),
+    Object.values(causes).map((cause, i) => ({ ...events[i], cause })),
+  );
+});
+
+test("a warning about the load generator marks its phase as saturated", (t) => {
+  const samples = stored(PASSED, "samples.json");
+  samples.environment.warnings = [
+    "the disk is slow",
+    "a: b: the load generator was the bottleneck (98 % busy); the cluster may be faster than measured",
+  ];
+  const { environment } = readSamples(folderWith(t, "samples.json", samples));
+  assert.deepEqual(environment.saturated, [{ phase: "a: b", busyPercent: 98 }]);
+});
+
+test("a suite run that an earlier release began is resumed with the sources of its evidence", (t) => {
+  const evidence = ["threshold put.steady.p99 < 1ms", "check watch", "liveness"].map((subject) => ({ subject }));
+  const reports = folderWith(t, "history.jsonl");
+  const begun = folderWith(t, JOURNAL_FILE, { type: "night", suite: "own" }, { type: "run", evidence });
+  cpSync(begun, join(reports, "begun"), { recursive: true });
+  assert.deepEqual(
+    readJournals(reports, "own")[0]?.attempts[0]?.evidence.map(({ source }) => source),
+    [{ type: "threshold", name: "put.steady.p99 < 1ms" }, { type: "check", name: "watch" }, undefined],
+  );
+});
