@@ -72,7 +72,16 @@ test("a known failure does not hide a missed threshold, a liveness failure or an
   const entry = "check: watch, rule: Ordered";
   const slow = await runWithKnown(t, entry, { ...violating("Ordered"), missed: ["put.steady.p99 < 1ms"] });
   assert.equal(slow.exitCode, 1);
-  assert.match(slow.headline, /^steady on ts: put\.steady\.p99 < 1ms: missed in 3 of 3 runs/);
+  assert.deepEqual(
+    [slow.runs[0]?.times, slow.runs[0]?.evidence?.map(({ kind, source }) => [kind, source])],
+    [
+      3,
+      [
+        ["known", { type: "check", name: "watch" }],
+        ["threshold", { type: "threshold", name: "put.steady.p99 < 1ms" }],
+      ],
+    ],
+  );
   const violation = { ...about("check", "watch"), kind: "violation", summary: "" } as const;
   const crash = { ...ABOUT_RUN, kind: "crash", summary: "" } as const;
   const liveness = { subject: "liveness", kind: "liveness", summary: "" } as const;

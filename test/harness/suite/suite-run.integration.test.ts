@@ -116,7 +116,14 @@ test("plans that do not fit into the budget are listed as skipped, and the suite
   const suiteRun = await fake.run({ ...suite, budgetMs: 10_000 }, () => ({}));
   assert.equal(fake.ran.length, 0);
   assert.equal(suiteRun.exitCode, 3);
-  assert.match(suiteRun.headline, /^steady on ts: Not run: .* \(and 3 more\); 0 of 4 passed, 4 skipped$/);
+  assert.deepEqual(
+    suiteRun.runs.map(({ outcome }) => outcome),
+    Array(4).fill("skipped"),
+  );
+  assert.deepEqual(
+    suiteRun.outcome.reasons.map(({ kind }) => kind),
+    Array(4).fill("inconclusive"),
+  );
 });
 
 test("a known failure is reported but does not fail the suite; any other failure does", async (t) => {
@@ -266,11 +273,23 @@ test("a search tolerates one inconclusive run in three, with a warning, and no m
     }));
   const most = await search(99, 100);
   assert.equal(most.exitCode, 3);
-  assert.match(most.headline, /^short on ts: 99 of 100 search runs were inconclusive: The partition had no effect/);
+  const counts = ({ runs }: SuiteRun) =>
+    runs.map(({ outcome, times = 1, isTolerable }) => [outcome, times, isTolerable]);
+  assert.deepEqual(counts(most), [
+    ["inconclusive", 99, true],
+    ["passed", 1, undefined],
+  ]);
   assert.equal((await search(3, 8)).exitCode, 3);
   const few = await search(3, 9);
   assert.equal(few.exitCode, 0);
-  assert.match(few.outcome.notes.find(({ kind }) => kind === "warning")?.summary ?? "", /3 of 9 search runs/);
+  assert.deepEqual(counts(few), [
+    ["inconclusive", 3, true],
+    ["passed", 6, undefined],
+  ]);
+  assert.deepEqual(
+    few.outcome.notes.filter(({ kind }) => kind === "warning").map(({ subject }) => subject),
+    ["short on ts"],
+  );
 });
 
 test("a threshold that a search misses is measured again with the same seed, and fails in two of three runs", async (t) => {

@@ -87,7 +87,8 @@ test("thresholds that hold at every allowed rate give a lower bound", async () =
 
 test("thresholds that hold at no rate fail, unless the generator was to blame or time ran out", async () => {
   const slow = await simulate(() => ({ p99Ms: 300 }));
-  assert.match(slow.headline, /^ts: the thresholds hold at no rate down to 21\/s \(request\.run\.p99 < 50ms, measured/);
+  assert.deepEqual([first(slow).rate, slow.outcome.reasons[0]?.kind], [null, "threshold"]);
+  assert.equal(Math.round(Math.min(...first(slow).steps.map(({ rate }) => rate))), 21);
   assert.equal(slow.outcome.exitCode, 1);
   assert.ok(first(slow).steps.every(({ verdict }) => verdict === "missed"));
   const starved = await simulate(() => ({ p99Ms: 300, delayMs: 100 }));
@@ -122,7 +123,11 @@ test("a violation just beyond the limit gives exit code 2, ends that search only
   );
   const [broken, sound] = result.searches as [Capacity, Capacity];
   assert.deepEqual([result.outcome.exitCode, broken.hasFailed, sound.rate], [2, true, 4360]);
-  assert.match(result.headline, /^broken at 5,660\/s: Consistency violation \(watch\)$/);
+  assert.deepEqual(
+    result.outcome.reasons.map(({ subject, kind }) => [subject, kind]),
+    [["broken", "violation"]],
+  );
+  assert.deepEqual([broken.steps.at(-1)?.rate, broken.steps.at(-1)?.checks], [5660, "FAIL"]);
   assert.deepEqual(result.outcome.reasons[0]?.details, [`repeat: faultline run ${broken.steps.at(-1)?.run}`]);
 });
 

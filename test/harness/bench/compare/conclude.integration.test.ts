@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { terminalText } from "../../../../src/commands/shared/outcome-text.ts";
-import type { Build, Comparison, Pair } from "../../../../src/harness/bench/compare/comparison.ts";
+import type { Build, Comparison, LimitResult, Pair } from "../../../../src/harness/bench/compare/comparison.ts";
 import { type ComparisonFindings, conclude, isDecided } from "../../../../src/harness/bench/compare/conclude.ts";
 import { comparisonDocument, saveComparison } from "../../../../src/harness/bench/compare/document.ts";
 import type { Threshold, ThresholdResult } from "../../../../src/harness/model/threshold.ts";
@@ -67,21 +67,24 @@ test("a significant regression in any default metric fails, and leads the headli
 test("an equal or a much better build passes", () => {
   for (const ratios of [{}, { [CPU]: 0.1, [P50]: 0.1, [CAPACITY]: 10, [MEMORY]: 0.1 }]) {
     const findings = findingsOf(pairsWith(ratios));
-    const { exitCode, headline } = conclude(findings);
+    const { exitCode, judged } = conclude(findings);
     assert.equal(exitCode, 0);
-    assert.match(headline, /^No regression in ts against ts=<old>: request\.steady\.cpu /);
+    assert.deepEqual([judged[0]?.figure, new Set(judged.map(({ decision }) => decision))], [CPU, new Set(["pass"])]);
     assert.deepEqual([isDecided(findings, false), isDecided(findings, true)], [false, true]);
   }
 });
 
 test("an undecided CPU limit or --limit is inconclusive; any other undecided default is a warning", () => {
+  const undecided = (judged: readonly LimitResult[]): readonly string[] =>
+    judged.filter(({ decision }) => decision === "inconclusive").map(({ figure }) => figure);
   const open = conclude(findingsOf(noisy(CPU)));
   assert.equal(open.exitCode, 3);
-  assert.match(open.headline, /^Inconclusive: request\.steady\.cpu .*: (about \d+|more than 1,000) more pairs would/);
+  assert.deepEqual(undecided(open.judged), [CPU]);
+  assert.ok((open.judged.find(({ figure }) => figure === CPU)?.pairsNeeded ?? 0) > 0);
   for (const metric of [P50, PUT_P50, P99, CAPACITY, MEMORY]) {
-    const { exitCode, headline, outcome } = conclude(findingsOf(noisy(metric)));
+    const { exitCode, judged, outcome } = conclude(findingsOf(noisy(metric)));
     assert.equal(exitCode, 0);
-    assert.ok(headline.endsWith(`; inconclusive: ${metric}`), headline);
+    assert.deepEqual(undecided(judged), [metric]);
     assert.equal(outcome.notes.filter(({ kind }) => kind === "warning").length, 1);
     assert.equal(isDecided(findingsOf(noisy(metric)), true), false, "more pairs may still prove a regression");
     assert.equal(conclude(findingsOf(noisy(metric), [`${metric} ${metric === CAPACITY ? "-" : "+"}20%`])).exitCode, 3);
@@ -92,9 +95,12 @@ test("a large regression ends a comparison after three pairs, unless it is a tai
   for (const ratios of [{ [P50]: 100 }, { [CAPACITY]: 0.1 }]) {
     assert.equal(isDecided(findingsOf(pairsWith(ratios, 2)), false), false);
     assert.equal(isDecided(findingsOf(pairsWith(ratios, 3)), false), true);
-    const { exitCode, headline } = conclude(findingsOf(pairsWith(ratios, 3)));
+    const { exitCode, judged } = conclude(findingsOf(pairsWith(ratios, 3)));
     assert.equal(exitCode, 1);
-    assert.match(headline, /^Regression .*\(over 3 times worse in all 3 pairs, limit [+-]20 %\)$/);
+    assert.deepEqual(
+      judged.filter(({ decision }) => decision === "fail").map(({ figure, large, pairs }) => [figure, large, pairs]),
+      [[Object.keys(ratios)[0], true, 3]],
+    );
   }
   assert.equal(isDecided(findingsOf([...pairsWith({ [P50]: 100 }, 3), pairOf(() => 1)]), false), false);
   assert.equal(isDecided(findingsOf(pairsWith({ [P99]: 100 }, 3)), false), false);
