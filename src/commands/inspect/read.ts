@@ -24,7 +24,7 @@ export interface Inspection {
   readonly error: string | null;
 }
 
-export interface InspectedRecord {
+interface InspectedRecord {
   readonly segment: string;
   readonly offset: number;
   readonly batch: number;
@@ -37,7 +37,7 @@ export interface InspectedRecord {
   readonly what: string;
 }
 
-export interface InspectedSnapshot {
+interface InspectedSnapshot {
   readonly file: string;
   readonly kind: "store" | "made" | "received" | "unfinished";
   /** The snapshot's Raft index, from its file name; null if the name does not include one. */

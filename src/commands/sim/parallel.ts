@@ -44,7 +44,7 @@ export const SIM_TASK: Task<SimInput, SimBatch> = {
   },
 };
 
-export interface PodSimulation extends SimWork {
+interface PodSimulation extends SimWork {
   readonly base: number;
   readonly count: number;
   /** The part of the seeds that this command covers. It must not be empty. */

@@ -5,12 +5,12 @@ import type { ClusterMember } from "../../harness/cluster/cluster.ts";
 import { peerProxy } from "../../harness/cluster/proxies.ts";
 
 /** A description with the shell commands to run, in order. */
-export interface Hint {
+interface Hint {
   readonly about: string;
   readonly commands: readonly string[];
 }
 
-export interface HintOptions {
+interface HintOptions {
   readonly members: readonly Pick<ClusterMember, "name" | "clientEndpoint">[];
   /** The member that the examples query for health and partition from its peers. */
   readonly subject: string;
