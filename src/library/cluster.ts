@@ -14,7 +14,7 @@ import {
   spareCount,
   usesFailpoints,
 } from "../harness/run/extra-targets.ts";
-import { clusterPlanText, ManagedCluster } from "../harness/run/managed-cluster.ts";
+import { clusterPlanText, holdCluster, type ManagedCluster } from "../harness/run/managed-cluster.ts";
 import { type LoadedPlan, loadPlanText } from "../harness/run/plan-file.ts";
 import {
   CLUSTER_FIELDS,
@@ -111,13 +111,12 @@ export async function launchCluster(options: LaunchOptions = {}): Promise<TestCl
     });
   const launched = await planWith("launchCluster", prepareFor);
   const release = guardSignals();
-  const managed = await ManagedCluster.launch({
+  const { managed, stop } = await holdCluster({
     ...launched,
     reportsDir: options.out ?? "reports",
     keep: options.keep === true,
     environment: process.env,
     log,
-    signal: new AbortController().signal,
   }).catch((error: unknown) => {
     release();
     throw asRunError(error);
@@ -132,7 +131,7 @@ export async function launchCluster(options: LaunchOptions = {}): Promise<TestCl
     refuseBuilds(extended.plan, registry, managed.cluster.builds);
     return { ...planned, name: `${kind}-${++injections}` };
   };
-  return testCluster(managed, plan, release);
+  return testCluster(managed, plan, () => stop().finally(release));
 }
 
 function launchNeedsOf({ plan, registry }: LoadedPlan): readonly unknown[] {
@@ -142,12 +141,12 @@ function launchNeedsOf({ plan, registry }: LoadedPlan): readonly unknown[] {
 function testCluster(
   managed: ManagedCluster,
   plan: (fault: FaultRequest) => Promise<PlannedFault>,
-  release: () => void,
+  stopCluster: () => Promise<void>,
 ): TestCluster {
   const { cluster, folder } = managed;
   let stopped: Promise<void> | undefined;
   const stop = async (): Promise<void> => {
-    await managed.stop().finally(release);
+    await stopCluster();
     if (managed.crashed.length > 0)
       throw new RunError(`${managed.crashed.join(", ")} crashed; the logs are in ${folder}`, "gate");
   };

@@ -3,12 +3,13 @@
 import { once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
 import { EXIT } from "../../harness/model/exit.ts";
-import { clusterPlanText, ManagedCluster } from "../../harness/run/managed-cluster.ts";
+import { unlessForced } from "../../harness/run/hooks.ts";
+import { clusterPlanText, type ManagedCluster, withManagedCluster } from "../../harness/run/managed-cluster.ts";
 import { type LoadedPlan, loadPlanFile, loadPlanText } from "../../harness/run/plan-file.ts";
 import { TARGET_FORMS } from "../../harness/targets/catalogue.ts";
 import { type Command, defineCommand } from "../shared/command.ts";
 import { CommandError } from "../shared/exit.ts";
-import { Interrupt, stoppedBy } from "../shared/interrupt.ts";
+import { Interrupt } from "../shared/interrupt.ts";
 import { option, toggle, type Values } from "../shared/option.ts";
 import { membersOption, outOption, PROXY, RUNTIME, seedOption, timeBetween } from "../shared/options.ts";
 import { PLUGIN_OPTIONS, pluginsOf } from "../shared/plugin-options.ts";
@@ -46,34 +47,17 @@ async function up(options: Options): Promise<number> {
   const log = (text: string): void => progress.log(text);
   const interrupt = new Interrupt((signal) => log(`${signal}: healing and stopping`));
   const { signal } = interrupt;
-  let managed: ManagedCluster | undefined;
-  const session = async (): Promise<void> => {
-    const keep = options.keep === true;
-    managed = await ManagedCluster.launch({
-      ...loaded,
-      reportsDir: options.out,
-      keep,
-      environment: process.env,
-      log,
-      signal,
-    });
-    try {
-      console.log(overview(managed.cluster, managed.folder, (await managed.cluster.leader())?.member ?? null));
-      log(`${managed.label} is up: Ctrl-C stops it${keep ? "" : " and removes its data"}`);
-      if (options.plan !== undefined) await applyFaults(managed, loaded, options, log, signal);
-      if (!signal.aborted) await once(signal, "abort");
-    } finally {
-      await managed.stop();
-    }
-  };
+  const keep = options.keep === true;
+  const launch = { ...loaded, reportsDir: options.out, keep, environment: process.env, log, interruption: interrupt };
+  const session = withManagedCluster(launch, async (managed) => {
+    console.log(overview(managed.cluster, managed.folder, (await managed.cluster.leader())?.member ?? null));
+    log(`${managed.label} is up: Ctrl-C stops it${keep ? "" : " and removes its data"}`);
+    if (options.plan !== undefined) await applyFaults(managed, loaded, options, log, signal);
+    if (!signal.aborted) await once(signal, "abort");
+  });
   try {
-    const forcedBy = await Promise.race([session(), interrupt.again]);
-    if (forcedBy === undefined) return EXIT.pass;
-    managed?.cluster.killAll();
-    throw new CommandError("stopped immediately; the next start removes what is left", stoppedBy(forcedBy));
-  } catch (error) {
-    if (interrupt.by === null || managed !== undefined) throw error;
-    throw new CommandError("interrupted before the cluster was up", stoppedBy(interrupt.by));
+    await unlessForced(session, interrupt, { aftermath: "the next start removes what is left" });
+    return EXIT.pass;
   } finally {
     interrupt.close();
   }

@@ -3,11 +3,10 @@
 import type { BenchTarget } from "../bench/target.ts";
 import { decideOutcome, type Evidence, interruptEvidence, type Outcome } from "../model/outcome.ts";
 import { type Deviation, type Profile, traitsOf } from "../model/store-traits.ts";
-import { RunError } from "../run/error.ts";
 import { evidenceOfFailure, Series, type SeriesContext } from "../run/series.ts";
 import type { Row } from "./row.ts";
 import { runRows } from "./runner.ts";
-import { openSubject, type Subject, type SubjectOptions } from "./subject.ts";
+import { type Subject, type SubjectOptions, withSubject } from "./subject.ts";
 import { evidenceOfRow, type ProfileVerdict, type RowResult, resultOf, verdictOf } from "./verdict.ts";
 
 export interface ConformanceOptions extends SubjectOptions {
@@ -50,7 +49,9 @@ export async function testConformance(options: ConformanceOptions, context: Seri
   const evidence: Evidence[] = [];
   for (const index of series.steps(options.targets.length)) {
     const target = options.targets[index] as BenchTarget;
-    const { result, error } = await series.run(null, () => testTarget(target, options, context));
+    const { result, error } = await series.run(null, () =>
+      withSubject(target, options, context, (subject) => testSubject(subject, target, options, context)),
+    );
     if (error !== null) evidence.push(evidenceOfFailure(target.name, error));
     else {
       targets.push(result);
@@ -73,19 +74,6 @@ export function evidenceOfTarget(result: TargetConformance, isOneOfMany: boolean
   if (crashed.length > 0) return own("crash", `${crashed.join(", ")} crashed`);
   if (rows.some(({ profiles }) => profiles.includes(profile))) return own("pass", "no member was seen to crash");
   return own("inconclusive", `no selected row belongs to the profile ${profile}`);
-}
-
-async function testTarget(
-  target: BenchTarget,
-  options: ConformanceOptions,
-  context: SeriesContext,
-): Promise<TargetConformance> {
-  const subject = await openSubject(target, options, context);
-  const testing = testSubject(subject, target, options, context).finally(() => subject.close());
-  const ended = await Promise.race([testing, context.interruption.again]);
-  if (typeof ended !== "string") return ended;
-  subject.killAll();
-  throw new RunError("stopped immediately", ended);
 }
 
 async function testSubject(

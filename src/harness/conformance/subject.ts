@@ -8,7 +8,13 @@ import { plural } from "../model/format.ts";
 import { isExternal, isFileTarget, memberNames, type Plan, type PlannedFault } from "../model/plan.ts";
 import { traitsOf } from "../model/store-traits.ts";
 import { RunError } from "../run/error.ts";
-import { clusterPlanText, type InjectedFault, ManagedCluster } from "../run/managed-cluster.ts";
+import { unlessForced } from "../run/hooks.ts";
+import {
+  clusterPlanText,
+  type InjectedFault,
+  type ManagedCluster,
+  withManagedCluster,
+} from "../run/managed-cluster.ts";
 import type { SeriesContext } from "../run/series.ts";
 import { errorText } from "./exchange.ts";
 import { NO_QUORUM, type OutageKind, type ProbeContext } from "./probe.ts";
@@ -33,9 +39,6 @@ export interface Subject extends StoreFacts, Pick<ProbeContext, "store" | "outag
   readonly description: string;
   /** The members that have crashed so far. */
   crashed(): readonly string[];
-  /** Stops a launched cluster, or removes the run's keys from an external one. */
-  close(): Promise<void>;
-  killAll(): void;
 }
 
 /**
@@ -63,12 +66,16 @@ function faultsOf({ faults }: Plan, kind: NonNullable<Row["outage"]>): readonly 
   return faults.filter(({ name }) => name.startsWith(`${kind}-`));
 }
 
-/** Rejects with `RunError`, leaving nothing running. */
-export async function openSubject(
+/**
+ * `withCluster` for a store under test. An external one gets only raw requests, because it may lack the RPCs with which
+ * the harness connects to a cluster.
+ */
+export async function withSubject<Result>(
   target: BenchTarget,
   options: SubjectOptions,
   { progress, interruption, environment }: SeriesContext,
-): Promise<Subject> {
+  body: (subject: Subject) => Promise<Result>,
+): Promise<Result> {
   const { plan, registry, access } = target;
   const { reportsDir, timeoutMs } = options;
   const log = (text: string): void => progress.log(text);
@@ -79,7 +86,10 @@ export async function openSubject(
   if (isExternal(plan.target)) {
     const { endpoints } = plan.target;
     const store = storeAt(endpoints, access.disposable === true);
-    const version = await greet(store, endpoints, target, async () => store.close());
+    const version = await greet(store, endpoints, target).catch((error: unknown) => {
+      store.close();
+      throw error;
+    });
     log(`all keys of this run have the prefix ${scope.prefix}`);
     const warn = (reason: string): void => log(`keys with the prefix ${scope.prefix} remain (${reason})`);
     const close = async (): Promise<void> => {
@@ -87,43 +97,30 @@ export async function openSubject(
       if (reason !== null) warn(reason);
     };
     const description = `external cluster, version ${version ?? "unknown"}, ${store.isDisposable ? "" : "not "}disposable`;
-    const killAll = (): void => warn("there was no time to remove them");
-    return {
-      store,
-      description,
-      version,
-      knownIssues: [],
-      deviations,
-      outage: null,
-      crashed: () => [],
-      close,
-      killAll,
-    };
+    const subject = { store, description, version, knownIssues: [], deviations, outage: null, crashed: () => [] };
+    const kill = (): void => warn("there was no time to remove them");
+    return await unlessForced(body(subject).finally(close), interruption, { kill });
   }
-  const { signal } = interruption;
-  const launch = { plan, registry, reportsDir, keep: false, environment, log, signal };
-  const managed = await ManagedCluster.launch(launch).catch((error: unknown) => {
-    throw interruption.by === null ? error : new RunError("interrupted before the cluster was up", interruption.by);
+  const launch = { plan, registry, reportsDir, keep: false, environment, log, interruption };
+  return await withManagedCluster(launch, async (managed) => {
+    const endpoints = managed.cluster.members.map(({ directClientEndpoint }) => directClientEndpoint);
+    const store = storeAt(endpoints, true);
+    const kills = faultsOf(plan, NO_QUORUM);
+    try {
+      return await body({
+        store,
+        description: `${managed.label}, ${plural(endpoints.length, "endpoint")}`,
+        version: await greet(store, endpoints, target),
+        knownIssues: managed.cluster.builds.initial.knownIssues,
+        deviations,
+        outage: (kind, recovered) => outage(managed, target, kind, recovered),
+        withoutQuorum: kills.length === 0 ? undefined : (during) => whileInjected(managed, kills, during),
+        crashed: () => managed.crashed,
+      });
+    } finally {
+      store.close();
+    }
   });
-  const endpoints = managed.cluster.members.map(({ directClientEndpoint }) => directClientEndpoint);
-  const store = storeAt(endpoints, true);
-  const kills = faultsOf(plan, NO_QUORUM);
-  const close = (): Promise<void> => {
-    store.close();
-    return managed.stop();
-  };
-  return {
-    store,
-    description: `${managed.label}, ${plural(endpoints.length, "endpoint")}`,
-    version: await greet(store, endpoints, target, close),
-    knownIssues: managed.cluster.builds.initial.knownIssues,
-    deviations,
-    outage: (kind, recovered) => outage(managed, target, kind, recovered),
-    withoutQuorum: kills.length === 0 ? undefined : (during) => whileInjected(managed, kills, during),
-    crashed: () => managed.crashed,
-    close,
-    killAll: () => managed.cluster.killAll(),
-  };
 }
 
 async function outage(
@@ -167,13 +164,12 @@ async function whileInjected(
 
 /**
  * Logs in, and makes sure that the endpoints serve reads and belong to one cluster. Resolves with the version that
- * Status reports, if any. Otherwise calls `close`, and rejects with `RunError`.
+ * Status reports, if any. Otherwise rejects with `RunError`.
  */
 async function greet(
   store: Store,
   endpoints: readonly string[],
   { access: { user } }: BenchTarget,
-  close: () => Promise<void>,
 ): Promise<string | null> {
   let at = endpoints[0];
   try {
@@ -186,7 +182,6 @@ async function greet(
     }
     return (await store.unary(Maintenance.Status, {}).catch(() => null))?.version || null;
   } catch (error) {
-    await close();
     if (!(error instanceof GrpcError)) throw error;
     throw new RunError(`cannot read ${store.scope.prefix} from ${at}: ${errorText(error)}`, "environment");
   }

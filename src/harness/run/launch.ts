@@ -1,17 +1,16 @@
 /** Launches or connects to a run's cluster, and records its members' starts and exits. */
 
-import { randomBytes } from "node:crypto";
 import { assert } from "../../base/assert.ts";
 import type { Prng } from "../../base/prng.ts";
 import type { Credentials } from "../../client/credentials.ts";
 import { nodeStreams } from "../../env/node/streams.ts";
 import type { TlsOptions } from "../../env/node/streams-tls.ts";
 import type { StreamNetwork } from "../../env/streams.ts";
-import { allProcessNames, type Cluster } from "../cluster/cluster.ts";
+import { allProcessNames, type Cluster, type LaunchedCluster } from "../cluster/cluster.ts";
 import { connectDisposable } from "../cluster/commanded-cluster.ts";
 import { connectEndpoints } from "../cluster/external-cluster.ts";
 import { memberLogFile } from "../cluster/paths.ts";
-import { inspectEnvironment } from "../host/environment.ts";
+import { inspectMachine } from "../host/environment.ts";
 import { logTail } from "../host/managed-process.ts";
 import type { BuildIdentity } from "../model/build.ts";
 import type { Plan } from "../model/plan.ts";
@@ -29,6 +28,14 @@ export interface Access {
   readonly user?: Credentials | undefined;
   /** The target file declares the cluster disposable, and the user has confirmed that. Default: false. */
   readonly disposable?: boolean;
+}
+
+/** How to use an external cluster. */
+export interface Connection {
+  readonly access: Access;
+  /** The prefix of all keys that are written, which no other client uses. They are deleted afterwards. */
+  readonly keyPrefix: string;
+  readonly log: (text: string) => void;
 }
 
 /** The cluster under load, and what the report says about it. */
@@ -60,9 +67,15 @@ export async function launchMembers(
   plan: Plan,
   folder: string,
   prng: Prng,
-  journal: Journal,
+  journal?: Journal,
 ): Promise<SystemUnderTest> {
   const { cluster, machine, runsAs } = await runtime.launch(folder, prng.uint32());
+  if (journal !== undefined) recordMembers(cluster, folder, journal);
+  const description = `${runtime.label}, ${cluster.members.length} members, ${runsAs}`;
+  return { cluster, network: nodeStreams, plan, description, build: runtime.identity, machine };
+}
+
+function recordMembers(cluster: LaunchedCluster, folder: string, journal: Journal): void {
   for (const { name, pid } of cluster.members)
     if (pid !== null) journal.record({ atNs: 0, kind: "member-started", member: name, pid });
   cluster.onStart((member, pid) => journal.record({ atNs: journal.nowNs(), kind: "member-started", member, pid }));
@@ -83,41 +96,31 @@ export async function launchMembers(
         reason: cause ?? `${member} exited during the run (${signal ?? code ?? "connection lost"})`,
       });
   });
-  const description = `${runtime.label}, ${cluster.members.length} members, ${runsAs}`;
-  return { cluster, network: nodeStreams, plan, description, build: runtime.identity, machine };
 }
 
-/**
- * Connects to the plan's endpoints. The key prefix gets a random part, so that it differs even from that of a run
- * started elsewhere in the same second. Rejects with `TargetError`.
- */
+/** Connects to the plan's endpoints. Rejects with `TargetError`. */
 export async function connectMembers(
+  { access, keyPrefix, log }: Connection,
   plan: Plan,
-  access: Access,
-  run: string,
   folder: string,
   prng: Prng,
-  journal: Journal,
 ): Promise<SystemUnderTest> {
-  const prefix = `${plan.keys.prefix}${run}-${randomBytes(3).toString("hex")}/`;
-  const log = (text: string): void => journal.note(text);
   const disposable = access.disposable === true && isDeclaredDisposable(plan.target) ? plan.target : null;
   assert(isExternal(plan.target), "the target is external");
   const { endpoints, traits } = plan.target;
-  const options = { endpoints, traits, ...access, keyPrefix: prefix, prng: prng.fork(), log };
+  const options = { endpoints, traits, ...access, keyPrefix, prng: prng.fork(), log };
   const cluster = await (disposable === null
     ? connectEndpoints(options)
     : connectDisposable(disposable, folder, options));
-  journal.note(`all keys of this run have the prefix ${prefix}`);
   const description = `version ${cluster.version} at ${endpoints.join(", ")}, external cluster`;
-  const machine = { ...inspectEnvironment(folder), ...UNKNOWN_STORAGE };
+  const machine = { ...inspectMachine(), ...UNKNOWN_STORAGE };
   // The Status RPC reports a version and no commit.
   const build = { version: cluster.version, commit: null, dirty: false };
   return {
     cluster,
     network: cluster.network,
     tls: access.tls,
-    plan: { ...plan, keys: { ...plan.keys, prefix } },
+    plan: { ...plan, keys: { ...plan.keys, prefix: keyPrefix } },
     description,
     build,
     machine,

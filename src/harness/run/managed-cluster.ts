@@ -1,9 +1,9 @@
 /** A plan's cluster without faultline's load or checks: for `faultline up` and the library's `launchCluster`. */
 
+import { once } from "node:events";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { Prng } from "../../base/prng.ts";
 import { ToxiproxyClient } from "../../toxiproxy/client.ts";
 import type { LaunchedCluster, MemberExit } from "../cluster/cluster.ts";
 import { FaultController } from "../faults/controller.ts";
@@ -19,9 +19,13 @@ import { eventText } from "../report/text/event.ts";
 import { RunError } from "./error.ts";
 import { Filler } from "./filler.ts";
 import { checkReportsDir, makeRunFolder } from "./folder.ts";
+import { type Interruption, unlessInterrupted } from "./hooks.ts";
 import { type PlanRuntimeOptions, runtimeOfPlan } from "./plan-runtime.ts";
+import { withCluster } from "./with-cluster.ts";
 
-export type ManagedClusterOptions = Omit<PlanRuntimeOptions, "target">;
+interface ManagedClusterOptions extends Omit<PlanRuntimeOptions, "target" | "signal"> {
+  readonly interruption: Interruption;
+}
 
 /** A fault that stays active until it is healed. */
 export interface InjectedFault {
@@ -38,7 +42,58 @@ export function clusterPlanText(settings: object, faults: readonly object[] = []
   return JSON.stringify({ ...settings, name: "up", phases: [phase], faults: inPhase });
 }
 
-/** Owns a cluster and its folder from `launch` to `stop`. */
+/**
+ * `withCluster` in a folder of its own, with faults on demand. Afterwards all faults are healed and the folder is
+ * removed, except the logs after a crash or a failed launch.
+ */
+export async function withManagedCluster<Result>(
+  given: ManagedClusterOptions,
+  body: (managed: ManagedCluster) => Promise<Result>,
+): Promise<Result> {
+  const { reportsDir, interruption } = given;
+  const { target, members, seed } = given.plan;
+  if (isExternal(target))
+    throw new RunError("the target is an external cluster; expected a target that faultline can launch", "usage");
+  // Leave auth disabled: the plan's users exist for its own load, and the application has no passwords for them.
+  const plan = { ...given.plan, clients: { ...given.plan.clients, users: 0 } };
+  const options = { ...given, plan, target, signal: interruption.signal };
+  checkReportsDir(reportsDir);
+  const runtime = await unlessInterrupted(runtimeOfPlan(options), interruption, "the cluster was up");
+  const folder = join(reportsDir, makeRunFolder(reportsDir, `up-${seed}`, new Date()));
+  options.log(`launching ${plural(members, "member")} of ${runtime.label}`);
+  let managed: ManagedCluster | null = null;
+  const cleanUp = (): void =>
+    clear(folder, managed === null ? interruption.by === null : managed.crashed.length > 0, options);
+  return await withCluster({ plan, via: runtime, folder, cleanUp }, interruption, async ({ cluster }) => {
+    managed = new ManagedCluster(options, cluster as LaunchedCluster, folder, runtime.label);
+    try {
+      return await body(managed);
+    } finally {
+      await managed.close();
+    }
+  });
+}
+
+/** `withManagedCluster` for a caller whose use of the cluster is not one function: it lasts until `stop`. */
+export function holdCluster(
+  options: Omit<ManagedClusterOptions, "interruption">,
+): Promise<{ readonly managed: ManagedCluster; readonly stop: () => Promise<void> }> {
+  const interruption = { signal: new AbortController().signal, by: null, again: new Promise<never>(() => undefined) };
+  const released = new AbortController();
+  return new Promise((resolve, reject) => {
+    const stop = (): Promise<void> => {
+      released.abort();
+      return stopped;
+    };
+    const stopped = withManagedCluster({ ...options, interruption }, async (managed) => {
+      resolve({ managed, stop });
+      await once(released.signal, "abort");
+    });
+    stopped.catch(reject);
+  });
+}
+
+/** A running cluster whose leaders and exits are logged, and into which faults can be injected. */
 export class ManagedCluster {
   readonly cluster: LaunchedCluster;
   readonly folder: string;
@@ -53,33 +108,8 @@ export class ManagedCluster {
   readonly #active = new Set<Promise<InjectedFault>>();
   readonly #crashed: string[] = [];
   readonly #watching: Promise<unknown>;
-  #stopped: Promise<void> | null = null;
 
-  /**
-   * Resolves when every member serves requests. Rejects with `RunError` or the signal's reason, leaving nothing
-   * running.
-   */
-  static async launch(given: ManagedClusterOptions): Promise<ManagedCluster> {
-    const { target, members, seed } = given.plan;
-    if (isExternal(target))
-      throw new RunError("the target is an external cluster; expected a target that faultline can launch", "usage");
-    // Leave auth disabled: the plan's users exist for its own load, and the application has no passwords for them.
-    const options = { ...given, plan: { ...given.plan, clients: { ...given.plan.clients, users: 0 } } };
-    let folder: string | null = null;
-    try {
-      checkReportsDir(options.reportsDir);
-      const runtime = await runtimeOfPlan({ ...options, target });
-      folder = join(options.reportsDir, makeRunFolder(options.reportsDir, `up-${seed}`, new Date()));
-      options.log(`launching ${plural(members, "member")} of ${runtime.label}`);
-      const { cluster } = await runtime.launch(folder, new Prng(seed).uint32());
-      return new ManagedCluster(options, cluster, folder, runtime.label);
-    } catch (error) {
-      if (folder !== null) clear(folder, !options.signal.aborted, options);
-      throw error;
-    }
-  }
-
-  private constructor(options: ManagedClusterOptions, cluster: LaunchedCluster, folder: string, label: string) {
+  constructor(options: ManagedClusterOptions, cluster: LaunchedCluster, folder: string, label: string) {
     const { plan, registry, log } = options;
     this.cluster = cluster;
     this.folder = folder;
@@ -126,19 +156,21 @@ export class ManagedCluster {
     return results;
   }
 
-  /** Injects one fault, which `stop` heals at the latest. Rejects with `RunError` if it cannot be injected. */
+  /** Injects one fault, which `close` heals at the latest. Rejects with `RunError` if it cannot be injected. */
   async inject(planned: PlannedFault): Promise<InjectedFault> {
-    if (this.#stopped !== null) throw new RunError("the cluster has been stopped", "usage");
+    if (this.#stopping.signal.aborted) throw new RunError("the cluster has been stopped", "usage");
     const forget = (): boolean => this.#active.delete(injecting);
     const injecting: Promise<InjectedFault> = this.#inject(planned, forget);
     this.#active.add(injecting);
     return await injecting;
   }
 
-  /** Heals all faults, stops the cluster and removes its folder, except the logs after a crash. Idempotent. */
-  stop(): Promise<void> {
-    this.#stopped ??= this.#stop();
-    return this.#stopped;
+  /** Heals all faults and stops watching the cluster. */
+  async close(): Promise<void> {
+    this.#stopping.abort();
+    await Promise.allSettled([...this.#active].map(async (fault) => await (await fault).heal()));
+    await this.#watching;
+    this.#filler.close();
   }
 
   async #inject(planned: PlannedFault, forget: () => void): Promise<InjectedFault> {
@@ -151,15 +183,6 @@ export class ManagedCluster {
     const { active } = injection;
     if (active !== null) return { members: active.members, description: active.description, heal };
     throw new RunError(`fault ${planned.fault.kind}: ${(await heal()).unverified?.reason}`, "environment");
-  }
-
-  async #stop(): Promise<void> {
-    this.#stopping.abort();
-    await Promise.allSettled([...this.#active].map(async (fault) => await (await fault).heal()));
-    await this.#watching;
-    this.#filler.close();
-    await this.cluster.stop();
-    clear(this.folder, this.#crashed.length > 0, this.#options);
   }
 }
 

@@ -1,11 +1,11 @@
 /** Executes one plan from launch to report, and writes everything into one run folder. */
 
+import { randomBytes } from "node:crypto";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { assert } from "../../base/assert.ts";
 import { Prng } from "../../base/prng.ts";
 import { nodeClock } from "../../env/node/clock.ts";
-import type { Cluster } from "../cluster/cluster.ts";
 import { type MemberProfile, writeProfiles } from "../history/profiles/files.ts";
 import {
   RUN_FILES,
@@ -30,19 +30,18 @@ import type { Verdict } from "../model/verdict.ts";
 import { planText } from "../plan/plan.ts";
 import type { Registry } from "../registry.ts";
 import { type LeaseEvidence, readLeaseEvidence } from "../report/run/lease-evidence.ts";
-import { RunError } from "./error.ts";
 import { checkRecorded } from "./evaluate.ts";
 import { checkReportsDir, makeRunFolder } from "./folder.ts";
 import { HistoryLog } from "./history-log.ts";
-import type { Interruption, Progress } from "./hooks.ts";
+import { type Interruption, type Progress, throwIfInterrupted, unlessForced } from "./hooks.ts";
 import { Journal } from "./journal.ts";
-import type { RemoteRun } from "./kubernetes/remote-run.ts";
-import { type Access, connectMembers, launchMembers, type SystemUnderTest } from "./launch.ts";
+import type { Access, Connection, SystemUnderTest } from "./launch.ts";
 import { type LoadContext, type LoadResult, runLoad } from "./load.ts";
 import { runtimeOfPlan } from "./plan-runtime.ts";
 import { Profiler, requireProfiledPhase } from "./profiler.ts";
 import { partsRequiring, refuseOutsideProfile } from "./requirements.ts";
 import type { Runtime, RuntimeOptions } from "./runtime.ts";
+import { withCluster } from "./with-cluster.ts";
 import { headerOf, samplesOfRun } from "./write.ts";
 import { toWriteError } from "./write-error.ts";
 
@@ -89,34 +88,29 @@ export interface RunResult {
 
 /**
  * Launches the cluster, applies the load and faults, checks the history and writes the report. Rejects with `RunError`
- * if the run cannot start, if it is stopped by force, or if its files cannot be written.
+ * or `EnvironmentError` if the run cannot start, if it is stopped by force, or if its files cannot be written.
  */
 export async function runPlan(options: RunOptions): Promise<RunResult> {
-  const { plan, inPod, onEvent } = options;
+  const { plan, inPod, onEvent, interruption } = options;
   // A caller that observes the cluster cannot do so from another machine, and is refused by `findRuntime`.
   const isRemote = plan.runtime === "kubernetes" && inPod === undefined && onEvent === undefined;
-  const run = isRemote && !isExternal(plan.target) ? await remoteRun(options, plan.target) : new Run(options);
-  const outcome = await Promise.race([run.execute(), options.interruption.again]);
-  if (typeof outcome !== "string") return outcome;
-  await run.kill();
-  throw new RunError("stopped immediately; unsaved results are lost", outcome);
-}
-
-/** Imported lazily, because other runtimes need none of it. */
-async function remoteRun(options: RunOptions, target: LaunchedTarget): Promise<RemoteRun> {
+  const aftermath = "unsaved results are lost";
+  if (!isRemote || isExternal(plan.target))
+    return await unlessForced(new Run(options).execute(), interruption, { aftermath });
+  // Imported lazily, because other runtimes need none of it.
   const { RemoteRun } = await import("./kubernetes/remote-run.ts");
-  return new RemoteRun(options, target);
+  const run = new RemoteRun(options, plan.target);
+  return await unlessForced(run.execute(), interruption, { aftermath, kill: () => run.kill() });
 }
 
 /** Error codes of a disk that accepts no more writes. */
 const FULL_DISK = ["ENOSPC", "EDQUOT", "EFBIG", "EROFS", "EIO"];
 
-/** One execution of a plan. Owns the run folder and the cluster. */
+/** One execution of a plan. Owns the run folder. */
 class Run {
   readonly #options: RunOptions;
   readonly #journal: Journal;
   #folder = "";
-  #cluster: Cluster | null = null;
   #history: HistoryLog | null = null;
   #profiles: readonly MemberProfile[] = [];
 
@@ -138,17 +132,37 @@ class Run {
     progress.log(`${run}: ${runtime === null ? "connecting to" : "launching"} ${members}, seed ${plan.seed}`);
     let subject: SystemUnderTest;
     let load: LoadResult;
-    let profiler: Profiler | null = null;
     try {
       writePlan(this.#folder, plan);
       writePlanText(this.#folder, planText(plan, registry));
       const prng = new Prng(plan.seed);
-      subject = await this.#open(runtime, run, prng);
-      this.#cluster = subject.cluster;
+      const target = { plan, via: runtime ?? this.#connection(run), folder: this.#folder, prng, journal };
+      [subject, load] = await withCluster(
+        target,
+        interruption,
+        async (up) => [up, await this.#load(run, up, prng)] as const,
+      );
+    } catch (error) {
+      // Ignore errors from closing the history, so that the original error is reported.
+      await this.#history?.end().catch(() => undefined);
+      throw this.#toRunError(error);
+    }
+    if (interruption.by !== null)
+      journal.record({ atNs: journal.nowNs(), kind: "interrupted", signal: interruption.by });
+    progress.log("checking the history and writing the report");
+    return await this.#conclude(run, subject, load);
+  }
+
+  async #load(run: string, subject: SystemUnderTest, prng: Prng): Promise<LoadResult> {
+    const { plan, registry, progress, interruption, inPod, profile = false } = this.#options;
+    const journal = this.#journal;
+    if (isExternal(plan.target)) journal.note(`all keys of this run have the prefix ${subject.plan.keys.prefix}`);
+    let profiler: Profiler | null = null;
+    try {
       const note = (text: string): void => journal.note(text);
       if (profile)
         profiler = await Profiler.open({ cluster: subject.cluster, phases: plan.phases, clock: nodeClock, note });
-      load = await runLoad({
+      return await runLoad({
         ...subject,
         registry,
         prng,
@@ -156,7 +170,7 @@ class Run {
         signal: interruption.signal,
         progress,
         // The load pod's disk is not the members'.
-        diskFolder: runtime === null || inPod !== undefined ? undefined : this.#folder,
+        diskFolder: isExternal(plan.target) || inPod !== undefined ? undefined : this.#folder,
         isProfiled: profile,
         recordsSnapshots: this.#options.recordsSnapshots,
         onEvent: (event, cluster) => {
@@ -170,34 +184,20 @@ class Run {
           );
         },
       });
-    } catch (error) {
-      // Ignore errors from closing the history, so that the original error is reported.
-      await this.#history?.end().catch(() => undefined);
-      throw this.#toRunError(error);
     } finally {
       this.#profiles = (await profiler?.stop()) ?? [];
-      await this.#cluster?.stop();
     }
-    if (interruption.by !== null)
-      journal.record({ atNs: journal.nowNs(), kind: "interrupted", signal: interruption.by });
-    progress.log("checking the history and writing the report");
-    return await this.#conclude(run, subject, load);
   }
 
-  /** Kills every process immediately, for a forced stop. */
-  kill(): void {
-    this.#cluster?.killAll();
-  }
-
-  #open(runtime: Runtime | null, run: string, prng: Prng): Promise<SystemUnderTest> {
+  #connection(run: string): Connection {
     const { plan, registry, access = { tls: {} } } = this.#options;
     assert(
-      runtime !== null || access.disposable === true || partsRequiring("own-cluster", plan, registry).length === 0,
+      access.disposable === true || partsRequiring("own-cluster", plan, registry).length === 0,
       "unless an external cluster is disposable, a run touches only its own keys",
     );
-    return runtime === null
-      ? connectMembers(plan, access, run, this.#folder, prng, this.#journal)
-      : launchMembers(runtime, plan, this.#folder, prng, this.#journal);
+    // The random part makes the prefix differ even from that of a run started elsewhere in the same second.
+    const keyPrefix = `${plan.keys.prefix}${run}-${randomBytes(3).toString("hex")}/`;
+    return { access, keyPrefix, log: (text) => this.#journal.note(text) };
   }
 
   async #conclude(run: string, subject: SystemUnderTest, load: LoadResult): Promise<RunResult> {
@@ -276,11 +276,11 @@ class Run {
   }
 
   #toRunError(error: unknown): unknown {
-    const { by } = this.#options.interruption;
+    const { interruption } = this.#options;
     // Before the load starts, a signal ends every wait early. Report the interrupt, not the timeout that it caused.
-    if (by !== null && this.#history === null) {
+    if (interruption.by !== null && this.#history === null) {
       if (this.#folder !== "") this.#removeData();
-      return new RunError("interrupted before the load started", by);
+      throwIfInterrupted(interruption, "the load started");
     }
     return FULL_DISK.includes((error as NodeJS.ErrnoException).code ?? "")
       ? toWriteError(error, this.#folder, null)

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { whyNoPowerCut } from "../../../src/harness/cluster/disks/power-cut.ts";
 import { proxyProgram } from "../../../src/harness/faults/network/proxy-program.ts";
-import { clusterPlanText, ManagedCluster } from "../../../src/harness/run/managed-cluster.ts";
+import { clusterPlanText, holdCluster } from "../../../src/harness/run/managed-cluster.ts";
 import { loadPlanText } from "../../../src/harness/run/plan-file.ts";
 import { ensureBase } from "../../../src/harness/runtimes/docker/images/images.ts";
 import { LABEL } from "../../../src/harness/runtimes/docker/labels.ts";
@@ -20,7 +20,7 @@ test("a role is prepared in its image, and takes process and disk faults", { tim
   if (engine === null) return;
   const context = { environment: engine.environment, log: () => undefined, signal: new AbortController().signal };
   const { reference: image } = await ensureBase({ ...engine, ...context });
-  const folder = temporaryDirectory(t, () => Promise.all([managed.stop(), store.stop()]));
+  const folder = temporaryDirectory(t, () => Promise.all([stop(), store.stop()]));
   const proxy = proxyProgram("embedded", process.env);
   const runDir = join(folder, "store");
   const store = await launchCluster({ members: 1, runDir, target: ETCD_TS, seed: 1, keepData: false, proxy });
@@ -51,7 +51,7 @@ test("a role is prepared in its image, and takes process and disk faults", { tim
   }));
   const text = clusterPlanText({ runtime: "docker" }, faults);
   const loaded = await loadPlanText(text, "plan", ".", { target });
-  const managed = await ManagedCluster.launch({ ...loaded, ...context, reportsDir: folder, keep: false });
+  const { managed, stop } = await holdCluster({ ...loaded, ...context, reportsDir: folder, keep: false });
   const { cluster } = managed;
   const inContainer = (path: string): string => `/proc/${cluster.members[0]?.pid}/root/data/${path}`;
   assert.ok(existsSync(inContainer("child")));
@@ -76,6 +76,6 @@ test("a role is prepared in its image, and takes process and disk faults", { tim
     await engine.client.container.exec(engine.dockerode.getContainer(Id), write);
     assert.ok((cluster.disks.delayedWrites?.("n1") ?? 0) > 0);
   }
-  await managed.stop();
+  await stop();
   assert.deepEqual(await clustersOf(engine, process.pid), []);
 });

@@ -2,10 +2,8 @@
 
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import { assert } from "../../../base/assert.ts";
 import { Prng } from "../../../base/prng.ts";
 import { checkLiveness } from "../../checks/liveness/liveness.ts";
-import type { Cluster } from "../../cluster/cluster.ts";
 import { RUN_FILES } from "../../history/run-files.ts";
 import { measuredIntervals } from "../../metrics/intervals.ts";
 import { metricsOf } from "../../metrics/metrics.ts";
@@ -17,13 +15,13 @@ import type { Phase, Plan } from "../../model/plan.ts";
 import { memberCount } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { Registry } from "../../registry.ts";
-import { RunError } from "../../run/error.ts";
 import { livenessOptionsOf } from "../../run/evaluate.ts";
-import type { Interruption, Progress } from "../../run/hooks.ts";
+import { type Interruption, type Progress, throwIfInterrupted } from "../../run/hooks.ts";
 import { Journal } from "../../run/journal.ts";
-import { launchMembers, type SystemUnderTest } from "../../run/launch.ts";
+import type { SystemUnderTest } from "../../run/launch.ts";
 import { type LoadResult, runLoad } from "../../run/load.ts";
 import type { Runtime } from "../../run/runtime.ts";
+import type { ClusterTarget } from "../../run/with-cluster.ts";
 import { headerOf } from "../../run/write.ts";
 
 /** The metrics of a run without checks, which therefore has no staleness. */
@@ -46,57 +44,52 @@ export interface BenchOptions {
   readonly interruption: Interruption;
 }
 
-/** Runs one cluster at a time in a fixed folder, where a later start can clean up after a killed harness. */
-export class Bench {
+/** Throws `RunError` after the first signal. */
+export function stopComparingIfInterrupted({ interruption }: BenchOptions): void {
+  throwIfInterrupted(interruption, "there was anything to compare");
+}
+
+/** One run on a new cluster. Its folder is fixed, so that a later start can clean up after a killed harness. */
+export class Bench implements ClusterTarget {
   readonly folder: string;
-  readonly #interruption: Interruption;
-  readonly #registry: Registry;
-  #subject: SystemUnderTest | null = null;
-  #journal: Journal | null = null;
+  readonly via: Runtime;
+  readonly plan: Plan;
+  readonly journal: Journal = new Journal(statusOnly(() => {}));
+  readonly #options: BenchOptions;
 
-  constructor(folder: string, { interruption, registry }: BenchOptions) {
+  constructor(folder: string, runtime: Runtime, plan: Plan, options: BenchOptions) {
     this.folder = folder;
-    this.#interruption = interruption;
-    this.#registry = registry;
+    this.via = runtime;
+    this.plan = { ...plan, members: memberCount(plan.target, plan.members) };
+    this.#options = options;
   }
 
-  /**
-   * Launches a new cluster, which runs until `end`. Rejects as `Runtime.launch` does, and with `RunError` if
-   * interrupted.
-   */
-  async launch(runtime: Runtime, plan: Plan): Promise<Cluster> {
-    this.#journal = new Journal(statusOnly(() => {}));
-    try {
-      this.#subject = await launchMembers(
-        runtime,
-        { ...plan, members: memberCount(plan.target, plan.members) },
-        this.folder,
-        new Prng(plan.seed),
-        this.#journal,
-      );
-      return this.#subject.cluster;
-    } catch (error) {
-      this.throwIfInterrupted();
-      throw error;
-    }
-  }
+  /** Removes the cluster's data; the logs of a failed run stay. */
+  readonly cleanUp = (): void => {
+    this.#remove(RUN_FILES.data);
+    if (this.#options.interruption.by !== null) this.#remove(RUN_FILES.logs);
+  };
 
   /**
-   * Runs the plan's load on the launched cluster, and records `percentiles` in addition to the standard ones. Rejects
+   * Runs the plan's load on this bench's cluster, and records `percentiles` in addition to the standard ones. Rejects
    * as `runLoad` does unless a member crashed, and with `RunError` if interrupted.
    */
-  async load(status: (text: string) => void, percentiles: readonly number[] = []): Promise<BenchResult> {
-    const [subject, journal] = [this.#subject, this.#journal];
-    assert(subject !== null && journal !== null, "a cluster is launched before its load");
+  async load(
+    subject: SystemUnderTest,
+    status: (text: string) => void,
+    percentiles: readonly number[] = [],
+  ): Promise<BenchResult> {
+    const { journal } = this;
+    const { registry, interruption } = this.#options;
     const { plan, machine, description, cluster } = subject;
     const prng = new Prng(plan.seed);
     const context = {
       ...subject,
       prng,
       journal,
-      signal: this.#interruption.signal,
+      signal: interruption.signal,
       progress: statusOnly(status),
-      registry: this.#registry,
+      registry,
       diskFolder: this.folder,
       // Builds differ in what a scrape costs them, which must not show in their CPU per request.
       scrapeEveryMs: 10_000,
@@ -108,7 +101,7 @@ export class Bench {
       if (!journal.events.some(({ kind }) => kind === "member-exited")) throw error;
       return { ...this.#ended(journal, []), samples: null, capacityPerSecond: 0 };
     } finally {
-      this.throwIfInterrupted();
+      stopComparingIfInterrupted(this.#options);
     }
     const { operations, watchEvents } = load.driver.recorder;
     const measured = {
@@ -131,10 +124,10 @@ export class Bench {
     const open = samplesOf({ ...measured, phases: phasesOf("open") }, operations, watchEvents);
     const closed = samplesOf({ ...measured, phases: phasesOf("closed") }, operations, watchEvents);
     const capacityPerSecond = capacityIn(closed);
-    const run = { header: headerOf("", plan, this.#registry, load.driver, subject), operations, events };
+    const run = { header: headerOf("", plan, registry, load.driver, subject), operations, events };
     const options = livenessOptionsOf(
       plan,
-      this.#registry,
+      registry,
       measuredIntervals(plan.phases, events, measured.durationNs),
       load.starvation,
       measured.entries,
@@ -168,24 +161,6 @@ export class Bench {
     }));
     if (reasons.length === 0) this.#remove(RUN_FILES.logs);
     return { reasons, durationMs: journal.nowNs() / 1e6 };
-  }
-
-  /** Removes the cluster and its data; the logs of a failed run stay. */
-  async end(): Promise<void> {
-    await this.#subject?.cluster.stop();
-    this.#subject = null;
-    this.#remove(RUN_FILES.data);
-    if (this.#interruption.by !== null) this.#remove(RUN_FILES.logs);
-  }
-
-  throwIfInterrupted(): void {
-    const { by } = this.#interruption;
-    if (by !== null) throw new RunError("interrupted before there was anything to compare", by);
-  }
-
-  /** Kills every member immediately. */
-  kill(): void {
-    this.#subject?.cluster.killAll();
   }
 
   #remove(name: string): void {

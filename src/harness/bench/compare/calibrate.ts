@@ -8,9 +8,9 @@ import { RunError } from "../../run/error.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
 import type { Progress } from "../../run/hooks.ts";
 import { resultOf, Series } from "../../run/series.ts";
-import { Bench, type BenchResult, uncheckedMetrics } from "./bench.ts";
+import { type BenchResult, stopComparingIfInterrupted, uncheckedMetrics } from "./bench.ts";
 import { type Calibration, calibrationOf, type Round } from "./calibration.ts";
-import { Duet } from "./duet.ts";
+import { runDuet } from "./duet.ts";
 import { cpuMetric } from "./limits.ts";
 import { capacityPlan, fixedRate, MEASURED_MS, pairPlan } from "./load.ts";
 import type { CompareOptions } from "./options.ts";
@@ -50,20 +50,15 @@ export async function calibrate(options: CalibrateOptions): Promise<Calibration>
 }
 
 async function measureRounds(options: CalibrateOptions, folder: string, rounds: Round[]): Promise<void> {
-  const { plan, phase, seed, progress, interruption, durationMs = MEASURED_MS, budgetMs } = options;
+  const { plan, phase, seed, progress, durationMs = MEASURED_MS, budgetMs } = options;
   const figure = cpuMetric(phase);
   const series = new Series(options, { budgetMs });
   const find = (text: string, target: LaunchedTarget): Promise<ResolvedBuild> => findBuild({ text, target }, options);
   const ts = await find("ts", { kind: "ts" });
   const slower = await find("mutant:slower", { kind: "mutant", name: "slower" });
-  const duet = new Duet(folder, options);
-  const bench = new Bench(folder, options);
-  void interruption.again.then(() => {
-    for (const one of [bench, duet]) one.kill();
-  });
   progress.log(`${slower.text}: measuring its capacity`);
   const saturating = { ...capacityPlan(plan, phase, durationMs), target: slower.target, seed };
-  const solo = await runAlone(bench, slower.runtime, saturating, (state) => progress.status(state));
+  const solo = await runAlone(folder, slower.runtime, saturating, (state) => progress.status(state), options);
   const rate = fixedRate(phase, [unlessFailed(solo).capacityPerSecond]);
   const load = pairPlan(plan, phase, rate, durationMs);
   progress.log(`running rounds of two pairs at ${rate} requests per second`);
@@ -77,7 +72,10 @@ async function measureRounds(options: CalibrateOptions, folder: string, rounds: 
   const changeTo = async (b: ResolvedBuild, { status }: Progress): Promise<number> => {
     const plan = { ...load, seed: prng.below(1_000_000) };
     const first = prng.pick(["a", "b"] as const);
-    const pair = await duet.run({ a: ts, b }, plan, first, (state) => status(`${b.text}, ${state}`));
+    const pair = await runDuet(
+      { folder, builds: { a: ts, b }, load: plan, first, status: (state) => status(`${b.text}, ${state}`) },
+      options,
+    );
     return valueIn(pair.b) / valueIn(pair.a) - 1;
   };
   const roundMs = (): number => (series.runs === 0 ? ROUND_MS : series.runningMs / series.runs);
@@ -90,7 +88,7 @@ async function measureRounds(options: CalibrateOptions, folder: string, rounds: 
     rounds.push(resultOf(end));
     writeFileSync(join(folder, FILE), `${JSON.stringify({ version: 1, figure, rate, rounds }, null, 2)}\n`);
   }
-  bench.throwIfInterrupted();
+  stopComparingIfInterrupted(options);
 }
 
 function unlessFailed(run: BenchResult): BenchResult {

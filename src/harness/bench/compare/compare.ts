@@ -9,13 +9,13 @@ import { type Evidence, interruptEvidence } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
-import { RunError } from "../../run/error.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
+import { unlessForced } from "../../run/hooks.ts";
 import { resultOf, Series } from "../../run/series.ts";
-import { Bench, uncheckedMetrics } from "./bench.ts";
+import { stopComparingIfInterrupted, uncheckedMetrics } from "./bench.ts";
 import type { Build, Comparison, Measured, Pair } from "./comparison.ts";
 import { type ComparisonFindings, conclude, isDecided } from "./conclude.ts";
-import { Duet } from "./duet.ts";
+import { runDuet } from "./duet.ts";
 import { capacityMetric } from "./limits.ts";
 import { fixedRate, measuredMs, metricScopeOf, pairPlan } from "./load.ts";
 import type { CompareOptions } from "./options.ts";
@@ -31,15 +31,11 @@ const DISCARDED_MAX = 2;
 
 /**
  * Compares two builds and leaves a folder, which `saveComparison` completes. A crash, hang or violation in any run ends
- * it with that outcome. Rejects with `RunError` when a build cannot be found, launched or connected to, and when it is
- * interrupted before the first pair.
+ * it with that outcome. Rejects with `EnvironmentError` when a build cannot be found, launched or connected to, and
+ * with `RunError` when it is interrupted before the first pair.
  */
 export async function compare(options: CompareOptions): Promise<Comparison> {
-  const runner = new ComparisonRunner(options);
-  const outcome = await Promise.race([runner.run(), options.interruption.again]);
-  if (typeof outcome !== "string") return outcome;
-  runner.kill();
-  throw new RunError("stopped immediately", outcome);
+  return await unlessForced(new ComparisonRunner(options).run(), options.interruption);
 }
 
 class ComparisonRunner {
@@ -56,7 +52,6 @@ class ComparisonRunner {
   /** The unit of every metric that any run had. */
   readonly #units = new Map<string, MetricUnit>();
   #name = "";
-  #benches: readonly { kill(): void }[] = [];
 
   constructor(options: CompareOptions) {
     this.#options = options;
@@ -72,13 +67,10 @@ class ComparisonRunner {
       const options = this.#options;
       const [a, b] = [await findBuild(options.a, options), await findBuild(options.b, options)];
       this.#name = makeRunFolder(reportsDir, `compare-${plan.name}`, this.#startedAt);
-      const bench = new Bench(this.#folder, options);
-      const duet = new Duet(this.#folder, options);
-      this.#benches = [bench, duet];
       const qualify = async (found: ResolvedBuild, name: string, label?: string): Promise<Build> => {
         const { build, evidence } = await qualifyBuild(
           { ...found, name, label, seed: this.#nextSeed() },
-          bench,
+          this.#folder,
           options,
         );
         this.#evidence.push(...evidence);
@@ -93,9 +85,9 @@ class ComparisonRunner {
       if (builds.b.promises.verdict !== "kept") return this.#end(builds, 0);
       const capacities = [builds.a, builds.b].map(({ capacityPerSecond }) => capacityPerSecond as number);
       const rate = fixedRate(this.#options.phase, capacities);
-      await this.#measure(duet, { a, b }, rate);
+      await this.#measure({ a, b }, rate);
       // After an interrupt, there is something to report only if a pair failed or was measured.
-      if (this.#pairs.length === 0 && this.#series.runs === this.#discarded) bench.throwIfInterrupted();
+      if (this.#pairs.length === 0 && this.#series.runs === this.#discarded) stopComparingIfInterrupted(options);
       return this.#end(builds, rate);
     } catch (error) {
       if (this.#name !== "" && interruption.by !== null) rmSync(this.#folder, { recursive: true, force: true });
@@ -103,16 +95,12 @@ class ComparisonRunner {
     }
   }
 
-  kill(): void {
-    for (const bench of this.#benches) bench.kill();
-  }
-
   get #folder(): string {
     return join(this.#options.reportsDir, this.#name);
   }
 
   /** Runs pairs until the comparison is decided, a run fails or the budget is spent. */
-  async #measure(duet: Duet, builds: Readonly<Record<"a" | "b", ResolvedBuild>>, rate: number): Promise<void> {
+  async #measure(builds: Readonly<Record<"a" | "b", ResolvedBuild>>, rate: number): Promise<void> {
     const { plan, phase, limits, durationMs, budgetMs, progress } = this.#options;
     const series = this.#series;
     const looks = plannedLooks(budgetMs);
@@ -127,7 +115,7 @@ class ComparisonRunner {
       if (done === pairsMax) return;
       const leftMs = Math.max(pairMs(), Math.min((pairsMax - done) * pairMs(), series.leftMs));
       const label = `pair ${done + 1} of ${pairsMax}, ${Math.ceil(leftMs / 60_000)} min left`;
-      const end = await series.run(label, ({ status }) => this.#pair(duet, builds, load, `pair ${step + 1}`, status));
+      const end = await series.run(label, ({ status }) => this.#pair(builds, load, `pair ${step + 1}`, status));
       if (end.error !== null && series.isInterrupted && done > 0) return;
       const result = resultOf(end);
       if (result === "failed" || (result === "measured" && isDecided(this.#findings(), looks.includes(done + 1))))
@@ -137,7 +125,6 @@ class ComparisonRunner {
 
   /** Runs one pair. An inconclusive pair is discarded with a warning; a failure is never discarded. */
   async #pair(
-    duet: Duet,
     builds: Readonly<Record<"a" | "b", ResolvedBuild>>,
     load: Plan,
     subject: string,
@@ -147,13 +134,9 @@ class ComparisonRunner {
     // Both builds get the same seed, and so the same keys, values and arrival times.
     const seed = this.#nextSeed();
     const first = this.#prng.pick(["a", "b"] as const);
-    const { a, b } = await duet.run(
-      builds,
-      { ...load, seed },
-      first,
-      status,
-      percentilesIn([...limits, ...thresholds]),
-    );
+    const percentiles = percentilesIn([...limits, ...thresholds]);
+    const duet = { folder: this.#folder, builds, load: { ...load, seed }, first, status, percentiles };
+    const { a, b } = await runDuet(duet, this.#options);
     const failures = [a, b].flatMap((run, i) => failuresIn(run, `${subject}, run of ${this.#names[i]}`));
     this.#evidence.push(...failures);
     if (failures.length > 0 || a.samples === null || b.samples === null) return "failed";

@@ -9,7 +9,8 @@ import type { Progress } from "../../run/hooks.ts";
 import { refuseOutsideProfile } from "../../run/requirements.ts";
 import { type RunResult, runPlan } from "../../run/run.ts";
 import { findRuntime, type Runtime } from "../../run/runtime.ts";
-import type { Bench, BenchResult } from "./bench.ts";
+import { withCluster } from "../../run/with-cluster.ts";
+import { Bench, type BenchOptions, type BenchResult, stopComparingIfInterrupted } from "./bench.ts";
 import type { Build } from "./comparison.ts";
 import { capacityPlan, comparedPhase, MEASURED_MS, peakRate, sustainableRate } from "./load.ts";
 import type { CompareOptions, NamedTarget } from "./options.ts";
@@ -44,18 +45,24 @@ export async function findBuild(
 
 /**
  * Runs the sync probe, the capacity run and the safety run, and stops at the first failure. The build qualifies if
- * `build.promises.verdict` is "kept". Rejects as `Bench` does.
+ * `build.promises.verdict` is "kept". Rejects as `withCluster` and `Bench` do.
  */
 export async function qualifyBuild(
   candidate: ComparedBuild,
-  bench: Bench,
+  folder: string,
   options: CompareOptions,
 ): Promise<{ readonly build: Build; readonly evidence: readonly Evidence[] }> {
   const { name, text, label, target, runtime, seed } = candidate;
   const { plan, phase, durationMs = MEASURED_MS, progress } = options;
   const status = (state: string): void => progress.status(`${name}: ${state}`);
   progress.log(`${name} is ${runtime.label}: measuring its capacity and checking that it syncs`);
-  const solo = await runAlone(bench, runtime, { ...capacityPlan(plan, phase, durationMs), target, seed }, status);
+  const solo = await runAlone(
+    folder,
+    runtime,
+    { ...capacityPlan(plan, phase, durationMs), target, seed },
+    status,
+    options,
+  );
   const { flushed, capacityPerSecond } = solo;
   const build = { ...untestedBuild(candidate), capacityPerSecond };
   const cause = unsynced(flushed);
@@ -65,14 +72,14 @@ export async function qualifyBuild(
       : [{ subject: safetySubject(name), kind: "violation", summary: `${name} ${cause}` } as const]),
     ...failuresIn(solo, `capacity run of ${name}`),
   ];
-  const safety = failures.length > 0 ? failures : await withinCapacity(candidate, capacityPerSecond, bench, options);
+  const safety = failures.length > 0 ? failures : await withinCapacity(candidate, capacityPerSecond, folder, options);
   if (!("phases" in safety)) {
     const verdict = cause === null ? "unknown" : "broken";
     const promises = { ...build.promises, verdict, headline: cause ?? build.promises.headline, flushed } as const;
     return { build: { ...build, promises }, evidence: safety };
   }
   progress.log(`${name}: safety run (${safety.name}), to check consistency under a fault`);
-  const command = (folder: string): string => options.runCommand(folder, text);
+  const command = (runFolder: string): string => options.runCommand(runFolder, text);
   const attempt = (number: number, attemptProgress: Progress): Promise<RunResult> =>
     runPlan({
       ...options,
@@ -83,23 +90,23 @@ export async function qualifyBuild(
       progress: attemptProgress,
     });
   const { verdict, evidence } = await runSafety(name, attempt, options);
-  if (verdict.outcome.status !== "FAIL") bench.throwIfInterrupted();
+  if (verdict.outcome.status !== "FAIL") stopComparingIfInterrupted(options);
   return { build: { ...build, promises: safetyResultOf(verdict, flushed) }, evidence };
 }
 
 /** Runs one build alone: the sync probe, then the plan's load. */
-export async function runAlone(
-  bench: Bench,
+export function runAlone(
+  folder: string,
   runtime: Runtime,
   plan: Plan,
   status: (state: string) => void,
+  options: BenchOptions,
 ): Promise<BenchResult & { readonly flushed: number | null }> {
-  try {
-    const flushed = await syncsOf(await bench.launch(runtime, plan), bench.folder, plan);
-    return { ...(await bench.load(status)), flushed };
-  } finally {
-    await bench.end();
-  }
+  const bench = new Bench(folder, runtime, plan, options);
+  return withCluster(bench, options.interruption, async (subject) => {
+    const flushed = await syncsOf(subject.cluster, folder, plan);
+    return { ...(await bench.load(subject, status)), flushed };
+  });
 }
 
 /** The record of a build that has not been run. */
@@ -134,14 +141,14 @@ export function failuresIn(
 async function withinCapacity(
   { name, target, seed }: ComparedBuild,
   capacityPerSecond: number,
-  bench: Bench,
+  folder: string,
   { safety, durationMs = MEASURED_MS, progress, ...options }: CompareOptions,
 ): Promise<Plan | readonly Evidence[]> {
   const [phase, planned] = [comparedPhase(safety), peakRate(safety)];
   if (phase === null || 2 * planned <= sustainableRate(capacityPerSecond)) return safety;
   const own = await findBuild({ text: name, target }, { ...options, progress, plan: safety });
   const load = { ...capacityPlan(safety, phase, durationMs / 2), target, seed };
-  const solo = await runAlone(bench, own.runtime, load, (state) => progress.status(`${name}: ${state}`));
+  const solo = await runAlone(folder, own.runtime, load, (state) => progress.status(`${name}: ${state}`), options);
   const failures = failuresIn(solo, `capacity run of ${name}`);
   if (failures.length > 0) return failures;
   return scaled(safety, { ratePerSecond: Math.min(planned, sustainableRate(solo.capacityPerSecond)) }) ?? safety;

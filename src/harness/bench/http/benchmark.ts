@@ -7,11 +7,10 @@ import { formatCount, formatRate } from "../../model/format.ts";
 import { STANDARD_PERCENTILES } from "../../model/metric.ts";
 import { decideOutcome, type Evidence, interruptEvidence, type Outcome } from "../../model/outcome.ts";
 import type { RequestSummary } from "../../model/samples.ts";
-import { RunError } from "../../run/error.ts";
 import { evidenceOfFailure, Series, type SeriesContext } from "../../run/series.ts";
 import { READ_MODES, type ReadMode } from "../read-modes/options.ts";
 import type { BenchTarget } from "../target.ts";
-import { type OpenCluster, openCluster, writeKey } from "./connect.ts";
+import { type OpenCluster, withOpenCluster, writeKey } from "./connect.ts";
 import { Reads, runRound } from "./round.ts";
 
 const ROUND_MS = 2000;
@@ -69,23 +68,11 @@ interface TargetResult {
   readonly crashed: readonly string[];
 }
 
-async function measureTarget(target: BenchTarget, options: HttpOptions, context: SeriesContext): Promise<TargetResult> {
-  const open = await openCluster(target, options.reportsDir, context);
-  const measuring = (async (): Promise<TargetResult> => {
-    try {
-      const measurements = await measureModes(open, target, options, context);
-      return {
-        measurements,
-        crashed: open.cluster.members.flatMap(({ name, hasCrashed }) => (hasCrashed ? name : [])),
-      };
-    } finally {
-      await open.close();
-    }
-  })();
-  const ended = await Promise.race([measuring, context.interruption.again]);
-  if (typeof ended !== "string") return ended;
-  open.cluster.killAll();
-  throw new RunError("stopped immediately", ended);
+function measureTarget(target: BenchTarget, options: HttpOptions, context: SeriesContext): Promise<TargetResult> {
+  return withOpenCluster(target, options.reportsDir, context, async (open) => ({
+    measurements: await measureModes(open, target, options, context),
+    crashed: open.cluster.members.flatMap(({ name, hasCrashed }) => (hasCrashed ? name : [])),
+  }));
 }
 
 async function measureModes(

@@ -3,11 +3,11 @@ import { randomBytes } from "node:crypto";
 import { Prng } from "../../../base/prng.ts";
 import { clientOf } from "../../cluster/client.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
-import { connectEndpoints } from "../../cluster/external-cluster.ts";
 import { isExternal } from "../../model/plan.ts";
 import { RunError } from "../../run/error.ts";
-import { ManagedCluster } from "../../run/managed-cluster.ts";
+import { withManagedCluster } from "../../run/managed-cluster.ts";
 import type { SeriesContext } from "../../run/series.ts";
+import { withCluster } from "../../run/with-cluster.ts";
 import type { BenchTarget } from "../target.ts";
 
 const SETUP_TIMEOUT_MS = 5000;
@@ -16,33 +16,25 @@ export interface OpenCluster {
   readonly cluster: Cluster;
   /** A key under a prefix of this benchmark's own. */
   readonly key: Buffer;
-  /** Stops a launched cluster, or deletes the prefix from an external one. */
-  close(): Promise<void>;
 }
 
-/** Rejects with `RunError`, leaving nothing running. A launched cluster keeps its data under `reportsDir`. */
-export async function openCluster(
+/** `withCluster` for a benchmark's target. A launched cluster keeps its data under `reportsDir`. */
+export function withOpenCluster<Result>(
   { plan, registry, access }: BenchTarget,
   reportsDir: string,
   { progress, interruption, environment }: SeriesContext,
-): Promise<OpenCluster> {
+  body: (open: OpenCluster) => Promise<Result>,
+): Promise<Result> {
   const keyPrefix = `faultline/http-${randomBytes(6).toString("hex")}/`;
   const key = Buffer.from(`${keyPrefix}key`);
   const log = (text: string): void => progress.log(text);
-  try {
-    if (isExternal(plan.target)) {
-      const { endpoints } = plan.target;
-      const cluster = await connectEndpoints({ endpoints, ...access, keyPrefix, prng: new Prng(plan.seed), log });
-      log(`the benchmark's key has the prefix ${keyPrefix}`);
-      return { cluster, key, close: () => cluster.stop() };
-    }
-    const { signal } = interruption;
-    const managed = await ManagedCluster.launch({ plan, registry, reportsDir, keep: false, environment, log, signal });
-    return { cluster: managed.cluster, key, close: () => managed.stop() };
-  } catch (error) {
-    if (interruption.by !== null) throw new RunError("interrupted before the load started", interruption.by);
-    throw error;
-  }
+  const launch = { plan, registry, reportsDir, keep: false, environment, log, interruption };
+  if (!isExternal(plan.target)) return withManagedCluster(launch, ({ cluster }) => body({ cluster, key }));
+  const via = { access: { ...access, disposable: false }, keyPrefix, log };
+  return withCluster({ plan, via, folder: reportsDir }, interruption, ({ cluster }) => {
+    log(`the benchmark's key has the prefix ${keyPrefix}`);
+    return body({ cluster, key });
+  });
 }
 
 /**

@@ -9,7 +9,7 @@ import { fileURLToPath } from "node:url";
 import { nodeClock } from "../../../../src/env/node/clock.ts";
 import { whyNoData } from "../../../../src/harness/faults/members/data.ts";
 import { isStopped, processStart } from "../../../../src/harness/host/pid.ts";
-import { clusterPlanText, ManagedCluster } from "../../../../src/harness/run/managed-cluster.ts";
+import { clusterPlanText, holdCluster } from "../../../../src/harness/run/managed-cluster.ts";
 import { loadPlanText } from "../../../../src/harness/run/plan-file.ts";
 import { ServerMeter } from "../../../../src/harness/run/server-meter.ts";
 import { eventually } from "../../../support/etcd-server.ts";
@@ -29,13 +29,12 @@ async function launch(roles: readonly object[], faults: readonly object[] = []) 
     target,
   });
   const options = { reportsDir, keep: false, environment: process.env, log: () => undefined };
-  const managed = await ManagedCluster.launch({ ...loaded, ...options, signal: new AbortController().signal });
-  return { managed, faults: loaded.plan.faults };
+  return { ...(await holdCluster({ ...loaded, ...options })), faults: loaded.plan.faults };
 }
 
 test("faults reach each role's processes and each link between them", async (t) => {
   const urls = ["--listen-client-urls=http://{client}", "--advertise-client-urls=http://{client}"];
-  const { managed, faults } = await launch(
+  const { managed, stop, faults } = await launch(
     [
       {
         name: "db",
@@ -57,7 +56,7 @@ test("faults reach each role's processes and each link between them", async (t) 
       { kill: { member: "n1" }, role: "db" },
     ],
   );
-  t.after(() => managed.stop());
+  t.after(stop);
   const { cluster } = managed;
   // A run's meter hears of every start, also of those in a role that it does not sample.
   const meter = new ServerMeter({ cluster, clock: nodeClock, nowNs: () => 0 });
@@ -92,7 +91,7 @@ test("faults reach each role's processes and each link between them", async (t) 
   await during(3, ["n2"], async () => assert.equal(processStart(child), null));
   await during(4, ["db-n1"], async () => assert.equal(await serves("n1"), false));
   await bothServe();
-  await managed.stop();
+  await stop();
   assert.deepEqual(exits.slice(0, 4).sort(), ["db-n1 SIGKILL", "n1 0", "n2 0", "n2 SIGKILL"]);
   assert.match(exits[4] ?? "", /^db-n1 /);
   assert.deepEqual(readdirSync(reportsDir), []);
