@@ -363,6 +363,8 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
     "src/harness/registry.ts",
   ],
   "src/harness/run": [
+    // A run on Kubernetes is the task of a worker in its load pod.
+    "src/harness/worker",
     "src/harness/runtimes",
     "src/harness/plugins",
     "src/harness/registry.ts",

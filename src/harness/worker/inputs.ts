@@ -56,7 +56,12 @@ export function portablePlugins({ pluginFiles }: Registry): readonly string[] {
 export class InputCollector {
   readonly #files: Record<string, PodInputs["files"][string]> = {};
   readonly #targets = new Map<string, PodInputs["targets"][number]>();
+  readonly #bytesMax: number;
   #bytes = 0;
+
+  constructor(bytesMax: number = INPUTS_MAX_BYTES) {
+    this.#bytesMax = bytesMax;
+  }
 
   get inputs(): PodInputs {
     return { workingDirectory: process.cwd(), files: this.#files, targets: [...this.#targets.values()] };
@@ -79,7 +84,7 @@ export class InputCollector {
     if (isFileTarget(target) && isTargetPath(text)) this.#addTargetFile(target);
     else if (LOCAL_BUILD.test(text))
       throw refusal(`${text} is a build on this machine: add it to the image, and name it by its absolute path there`);
-    for (const file of registry.pluginFiles) this.#addModule(file);
+    this.addPlugins(registry);
     const needed = { text: portableTarget(text), plugins: portablePlugins(registry) };
     this.#targets.set(JSON.stringify(needed), needed);
   }
@@ -95,9 +100,9 @@ export class InputCollector {
     for (const path of beside) this.#addFile(resolve(dirname(file), path), `${file} uses `);
   }
 
-  /** Adds a plugin's file, and those that it names by relative paths. Packages must be in the image. */
-  #addModule(file: string): void {
-    for (const { path, text } of filesOfPlugin(file))
+  /** Adds each plugin's file, and those that it names by relative paths. Packages must be in the image. */
+  addPlugins({ pluginFiles }: Registry): void {
+    for (const { path, text } of pluginFiles.flatMap((file) => [...filesOfPlugin(file)]))
       if (text === undefined) this.#addFile(path);
       else this.#files[path] ??= { base64: Buffer.from(text).toString("base64"), mode: 0o644 };
   }
@@ -108,33 +113,38 @@ export class InputCollector {
       throw refusal(`${usedBy}${path}, which is not a regular file, so it cannot be copied to the pods`);
     const { size, mode } = statSync(path);
     this.#bytes += size;
-    if (this.#bytes > INPUTS_MAX_BYTES)
-      throw refusal(`with ${path}, the files for the pods exceed ${INPUTS_MAX_BYTES >> 20} MiB: add it to the image`);
+    if (this.#bytes > this.#bytesMax)
+      throw refusal(`with ${path}, the files for the pods exceed ${this.#bytesMax >> 20} MiB: add it to the image`);
     this.#files[resolve(path)] = { base64: readFileSync(path).toString("base64"), mode: (mode & 0o111) | 0o644 };
   }
 }
 
+/** In a pod: writes the files below the worker's `folder`, and changes to the copy of the working directory. */
+export function installInputs({ workingDirectory, files }: PodInputs, folder: string): void {
+  const mirror = join(folder, MIRROR);
+  for (const [path, { base64, mode }] of Object.entries(files)) {
+    mkdirSync(dirname(join(mirror, path)), { recursive: true });
+    writeFileSync(join(mirror, path), Buffer.from(base64, "base64"), { mode });
+  }
+  // Lets plugins import "faultline", and any package in the image's node_modules.
+  mkdirSync(join(mirror, "node_modules"), { recursive: true });
+  symlinkSync(PACKAGE_FOLDER, join(mirror, "node_modules", "faultline"));
+  symlinkSync(join(PACKAGE_FOLDER, "node_modules"), join(folder, "node_modules"));
+  mkdirSync(join(mirror, workingDirectory), { recursive: true });
+  process.chdir(join(mirror, workingDirectory));
+}
+
 /**
- * The first task of every pod: writes the files, and fails before any run if a plugin or a target is unusable. Its
- * result names the targets' builds.
+ * The first task of every shard: writes the files, and fails before any run if a plugin or a target is unusable.
+ * Its result names the targets' builds.
  */
 export const PREPARE_TASK: Task<PodInputs, string> = {
   name: "prepare",
-  async run({ workingDirectory, files, targets }, { folder, environment, progress, interruption, report }) {
-    const mirror = join(folder, MIRROR);
-    for (const [path, { base64, mode }] of Object.entries(files)) {
-      mkdirSync(dirname(join(mirror, path)), { recursive: true });
-      writeFileSync(join(mirror, path), Buffer.from(base64, "base64"), { mode });
-    }
-    // Lets plugins import "faultline", and any package in the image's node_modules.
-    mkdirSync(join(mirror, "node_modules"), { recursive: true });
-    symlinkSync(PACKAGE_FOLDER, join(mirror, "node_modules", "faultline"));
-    symlinkSync(join(PACKAGE_FOLDER, "node_modules"), join(folder, "node_modules"));
-    mkdirSync(join(mirror, workingDirectory), { recursive: true });
-    process.chdir(join(mirror, workingDirectory));
+  async run(inputs, { folder, environment, progress, interruption, report }) {
+    installInputs(inputs, folder);
     const context = { environment, log: (text: string) => progress.log(text), signal: interruption.signal };
     const builds = new Set<string>();
-    for (const { text, plugins } of targets) {
+    for (const { text, plugins } of inputs.targets) {
       const kinds = (await loadPlugins(BUILT_IN, plugins)).targets;
       const target = readLaunchedTarget(text, kinds, "in the image");
       const found = isFileTarget(target) ? findRoles(target, context, "process") : findProgram(target, kinds, context);

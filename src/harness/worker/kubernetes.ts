@@ -81,13 +81,23 @@ async function deleteJob(namespace: RunNamespace): Promise<void> {
   await namespace.api.call("DELETE", `${namespace.path("jobs")}/${JOB_NAME}`, call).catch(() => undefined);
 }
 
+/** Writes a message's file into the inbox of the worker in `pod`. Rejects as `sendFiles` does. */
+export function deliver(
+  namespace: RunNamespace,
+  pod: string,
+  file: string,
+  text: string,
+  signal: AbortSignal,
+): Promise<void> {
+  return sendFiles(namespace, pod, `${WORK_FOLDER}/${INBOX}`, new Map([[file, text]]), signal);
+}
+
 function jobIn(namespace: RunNamespace, shards: number): ShardJob {
   return {
     read: () => readState(namespace, shards),
     followLog: (pod, onLine, signal) => followLog(namespace, pod, onLine, signal),
     checkImage: (pod, signal) => requireSameBuild(namespace, pod, signal),
-    deliver: (pod, file, text, signal) =>
-      sendFiles(namespace, pod, `${WORK_FOLDER}/${INBOX}`, new Map([[file, text]]), signal),
+    deliver: (pod, file, text, signal) => deliver(namespace, pod, file, text, signal),
     download: (pod, from, to) => fetchFolder(namespace, pod, from, to),
   };
 }

@@ -1,8 +1,9 @@
 /**
- * What the coordinator of a fan-out and the worker in a pod tell each other. Messages reach the worker as numbered
- * files in its inbox. It responds with numbered records in its log, which can be read again after a broken connection
- * and outlives a killed container.
+ * What the coordinator on the user's machine and the worker in a pod tell each other. Messages reach the worker as
+ * numbered files in its inbox. It responds with numbered records in its log, which can be read again after a broken
+ * connection and outlives a killed container.
  */
+import type { StopSignal } from "../model/events.ts";
 import type { SuiteHost } from "../model/suite-run.ts";
 import type { SeriesContext } from "../run/series.ts";
 
@@ -31,8 +32,8 @@ export interface TaskContext<Result> extends SeriesContext {
 
 export type Message =
   | { readonly type: "task"; readonly name: string; readonly input: unknown }
-  /** Interrupts the current task, as SIGTERM does. */
-  | { readonly type: "stop" }
+  /** Interrupts the current task, as the signal does. Default: SIGTERM. */
+  | { readonly type: "stop"; readonly signal?: StopSignal }
   /** The coordinator has fetched all that it needs. */
   | { readonly type: "exit" };
 
@@ -45,6 +46,8 @@ export type WorkerRecord =
   | Hello
   | { readonly type: "alive"; readonly isIdle: boolean }
   | { readonly type: "log"; readonly text: string }
+  /** The task's status line, or null to clear it. Only a detached worker sends this. */
+  | { readonly type: "status"; readonly text: string | null }
   | { readonly type: "result"; readonly result: unknown }
   /** The task has ended. If `isStopped`, it may be incomplete, and the worker does no further one. */
   | { readonly type: "end"; readonly isStopped: boolean }

@@ -1,8 +1,9 @@
-/** The process in each pod of a fan-out: does the coordinator's tasks one at a time, and reports through its log. */
+/** The process in a shard's pod or a run's load pod: does the coordinator's tasks, and reports through its log. */
 import { mkdirSync, readFileSync, realpathSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { filesystemOf, inspectMachine } from "../host/environment.ts";
+import type { StopSignal } from "../model/events.ts";
 import { EXIT, SIGNAL_EXITS } from "../model/exit.ts";
 import type { Interruption } from "../run/hooks.ts";
 import { Series, type SeriesContext } from "../run/series.ts";
@@ -19,8 +20,10 @@ import {
 const INBOX_POLL_MS = 100;
 /** Without a task for this long, the coordinator is presumed dead. It must leave time to fetch a large run folder. */
 const IDLE_TIMEOUT_MS = 30 * 60_000;
+/** Every status is a line in the pod's log, which the kubelet stores. */
+const STATUS_INTERVAL_MS = 500;
 
-export interface WorkerOptions {
+interface WorkerOptions {
   /** The worker's volume. */
   readonly folder: string;
   readonly tasks: readonly Task<never, unknown>[];
@@ -29,6 +32,11 @@ export interface WorkerOptions {
   readonly environment: NodeJS.ProcessEnv;
   /** Writes a line to the pod's log. */
   readonly write: (line: string) => void;
+  /**
+   * For work that outlasts its coordinator: how long to wait for the task, and how long to keep its files afterwards.
+   * Such a worker relays its status line. It sends no heartbeats, which would rotate the result out of its log.
+   */
+  readonly detached?: { readonly waitMs: number; readonly keptMs: number };
 }
 
 export class Worker {
@@ -38,20 +46,24 @@ export class Worker {
   #records = 0;
   #messages = 0;
   #isIdle = true;
-  #idleSinceMs = performance.now();
+  #idleUntilMs: number;
+  #statusMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: WorkerOptions) {
     this.#options = options;
-    const signal = AbortSignal.any([this.#stop.signal, options.terminated]);
+    this.#idleUntilMs = performance.now() + (options.detached?.waitMs ?? IDLE_TIMEOUT_MS);
+    const stop = this.#stop.signal;
+    const signal = AbortSignal.any([stop, options.terminated]);
     const interruption: Interruption = {
       signal,
       get by() {
+        if (stop.aborted) return stop.reason as StopSignal;
         return signal.aborted ? "SIGTERM" : null;
       },
       again: new Promise(() => undefined),
     };
     const log = (text: string): void => this.#send({ type: "log", text });
-    const progress = { log, status: () => undefined, end: () => undefined };
+    const progress = { log, status: (text: string) => this.#showStatus(text), end: () => this.#showStatus(null) };
     this.#context = { progress, interruption, environment: options.environment };
   }
 
@@ -60,19 +72,20 @@ export class Worker {
    * for that too, because its files vanish with it; its exit code is not 0, so that the Job may replace it.
    */
   async run(): Promise<number> {
-    const { folder, terminated } = this.#options;
+    const { folder, terminated, detached } = this.#options;
     mkdirSync(join(folder, INBOX), { recursive: true });
     const { cpu, cores, node } = inspectMachine();
     this.#send({ type: "hello", machine: { cpu, cores, node, filesystem: filesystemOf(realpathSync(folder)) } });
-    const heartbeat = setInterval(() => this.#send({ type: "alive", isIdle: this.#isIdle }), HEARTBEAT_MS);
+    const beat = (): void => this.#send({ type: "alive", isIdle: this.#isIdle });
+    const heartbeat = detached === undefined ? setInterval(beat, HEARTBEAT_MS) : undefined;
     try {
       for (;;) {
         const message = this.#receive();
         if (message?.type === "exit") return terminated.aborted ? SIGNAL_EXITS.SIGTERM : EXIT.pass;
-        if (message?.type === "stop") this.#stop.abort();
+        if (message?.type === "stop") this.#stop.abort(message.signal ?? "SIGTERM");
         else if (message?.type === "task") void this.#work(message.name, message.input);
         else if (terminated.aborted && this.#messages === 0) return SIGNAL_EXITS.SIGTERM;
-        else if (this.#isIdle && performance.now() - this.#idleSinceMs > IDLE_TIMEOUT_MS) return EXIT.inconclusive;
+        else if (this.#isIdle && performance.now() > this.#idleUntilMs) return EXIT.inconclusive;
         else await sleep(INBOX_POLL_MS);
       }
     } finally {
@@ -95,7 +108,7 @@ export class Worker {
   }
 
   async #work(name: string, input: unknown): Promise<void> {
-    const { tasks, folder } = this.#options;
+    const { tasks, folder, detached } = this.#options;
     const series = new Series(this.#context);
     const report = (result: unknown): void => this.#send({ type: "result", result });
     this.#isIdle = false;
@@ -109,7 +122,14 @@ export class Worker {
       this.#send({ type: "end", isStopped: series.isInterrupted });
     else this.#send({ type: "error", exitCode: error.exitCode, text: error.text });
     this.#isIdle = true;
-    this.#idleSinceMs = performance.now();
+    this.#idleUntilMs = performance.now() + (detached?.keptMs ?? IDLE_TIMEOUT_MS);
+  }
+
+  #showStatus(text: string | null): void {
+    if (this.#options.detached === undefined) return;
+    if (text !== null && performance.now() - this.#statusMs < STATUS_INTERVAL_MS) return;
+    this.#statusMs = performance.now();
+    this.#send({ type: "status", text });
   }
 
   #send(record: WorkerRecord): void {

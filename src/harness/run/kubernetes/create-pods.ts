@@ -15,7 +15,7 @@ import type { RunNamespace } from "../../runtimes/kubernetes/namespace/run-names
 import { IMAGE_ADVICE, requireSameBuild } from "../../runtimes/kubernetes/pods/same-build.ts";
 import { imageCommand, MAIN_CONTAINER } from "../../runtimes/kubernetes/pods/spec.ts";
 import { waitUntilRunning } from "../../runtimes/kubernetes/pods/wait.ts";
-import { WORK_DIR } from "./messages.ts";
+import { WORK_FOLDER } from "../../worker/protocol.ts";
 
 const LOAD_PROGRAM = imageCommand(new URL("./load-pod-main.js", import.meta.url));
 const ROUTE_ATTEMPTS_MAX = 5;
@@ -39,7 +39,10 @@ export async function createPods(
     await admitter.create(memberPod(pod, route, options), signal);
   }
   await admitter.create(proxyPod(options), signal);
-  await admitter.create(loadPod([...LOAD_PROGRAM, String(options.waitSeconds)], WORK_DIR, options), signal);
+  await admitter.create(
+    loadPod([...LOAD_PROGRAM, WORK_FOLDER, String(options.waitSeconds)], WORK_FOLDER, options),
+    signal,
+  );
   const names = [...options.pods.map(({ name }) => name), PROXY_NAME, LOAD_POD];
   // A pod whose program is missing may be seen running for a moment, so either step can find that out.
   const explain = (error: Error): never => {

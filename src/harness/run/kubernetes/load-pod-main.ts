@@ -1,99 +1,82 @@
 /**
- * The load pod's program. It waits for its request, for as many seconds as its argument says, and runs the plan. It
+ * The load pod's program, `load-pod-main FOLDER SECONDS`: a worker that waits that long for its plan, and runs it. It
  * then stays for a day, or until the pod is deleted, so that the run folder can be fetched.
  */
-import { existsSync, mkdirSync, readFileSync, symlinkSync } from "node:fs";
+import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { nodeClock } from "../../../env/node/clock.ts";
-import { pollUntil } from "../../../env/poll.ts";
-import { PACKAGE_FOLDER } from "../../host/package.ts";
-import type { StopSignal } from "../../model/events.ts";
 import { EXIT } from "../../model/exit.ts";
 import { loadPlugins } from "../../plugins/load.ts";
 import { BUILT_IN } from "../../registry.ts";
+import { installInputs } from "../../worker/inputs.ts";
+import type { Task, TaskContext } from "../../worker/protocol.ts";
+import { Worker } from "../../worker/worker.ts";
 import { exitCodeOfError, RunError } from "../error.ts";
-import type { Progress } from "../hooks.ts";
 import { runPlan } from "../run.ts";
-import {
-  formatMessage,
-  POD_REPORTS_DIR,
-  type PodMessage,
-  REQUEST_FILE,
-  RESULTS_KEPT_HOURS,
-  type RunRequest,
-  STOP_FILE,
-  WORK_DIR,
-} from "./messages.ts";
+import { type Finished, PLAN_TASK, POD_REPORTS, RESULTS_KEPT_HOURS, type RunRequest } from "./plan-task.ts";
 import { podRuntime } from "./pod-runtime.ts";
 
-const POLL_INTERVAL_MS = 100;
-/** Every status is a line in the pod's log, which the kubelet stores. */
-const STATUS_INTERVAL_MS = 500;
+/** Ends the run early without an interrupt: after a lost pod, or an error that nothing caught. */
+const broken = new AbortController();
 
-const emit = (message: PodMessage): void => console.log(formatMessage(message));
-/** Ends the run early: after an interrupt, a lost pod, or an error that nothing caught. */
-const stopping = new AbortController();
-
-let statusMs = Number.NEGATIVE_INFINITY;
-const progress: Progress = {
-  log: (text) => emit({ kind: "log", text }),
-  status(text) {
-    if (performance.now() - statusMs < STATUS_INTERVAL_MS) return;
-    statusMs = performance.now();
-    emit({ kind: "status", text });
+/** An error is a result too, because the user's side must still fetch the folder, with the members' logs. */
+const task: Task<RunRequest, Finished> = {
+  name: PLAN_TASK,
+  async run(request, context) {
+    const fail = (error: unknown): void => {
+      context.report(failureOf(error));
+      broken.abort();
+    };
+    process.on("uncaughtException", fail);
+    await run(request, context).then(context.report, fail);
   },
-  end: () => emit({ kind: "end" }),
 };
 
-async function run(request: RunRequest): Promise<void> {
-  mkdirSync(join(POD_REPORTS_DIR, request.run), { recursive: true });
-  // Plugins import the package by its name.
-  mkdirSync(join(WORK_DIR, "node_modules"));
-  symlinkSync(PACKAGE_FOLDER, join(WORK_DIR, "node_modules", "faultline"));
-  const again = new Promise<never>(() => undefined);
-  const interruption = { signal: stopping.signal, by: null as StopSignal | null, again };
-  const stopFile = join(WORK_DIR, STOP_FILE);
-  setInterval(() => {
-    if (interruption.by !== null || !existsSync(stopFile)) return;
-    interruption.by = readFileSync(stopFile, "utf8") as StopSignal;
-    stopping.abort();
-  }, POLL_INTERVAL_MS).unref();
+async function run(
+  request: RunRequest,
+  { folder, interruption, ...context }: TaskContext<Finished>,
+): Promise<Finished> {
+  const reportsDir = join(folder, POD_REPORTS);
+  mkdirSync(join(reportsDir, request.run), { recursive: true });
+  installInputs(request.inputs, folder);
   const { verdict } = await runPlan({
     ...request,
+    ...context,
     registry: await loadPlugins(BUILT_IN, request.plugins),
     command: () => request.command,
-    reportsDir: POD_REPORTS_DIR,
+    reportsDir,
     // The user's side writes the report, whose commands must name the folder there.
     noPage: true,
-    inPod: { run: request.run, findRuntime: (options) => podRuntime(request, options, (lost) => stopping.abort(lost)) },
-    environment: process.env,
-    progress,
-    interruption,
+    inPod: { run: request.run, findRuntime: (options) => podRuntime(request, options, (lost) => broken.abort(lost)) },
+    interruption: {
+      signal: AbortSignal.any([interruption.signal, broken.signal]),
+      get by() {
+        return interruption.by;
+      },
+      again: interruption.again,
+    },
   });
   const { outcome, headline, exitCode } = verdict;
-  emit({ kind: "finished", verdict: `${outcome.status}, ${headline}`, isViolation: exitCode === EXIT.safety });
+  return { verdict: `${outcome.status}, ${headline}`, isViolation: exitCode === EXIT.safety };
 }
 
-function fail(error: unknown): void {
+function failureOf(error: unknown): Finished {
   const known = exitCodeOfError(error);
   const { message, stack = String(error) } = Object(error) as Error;
+  if (known === null)
+    return { error: { message: `faultline failed in the load pod, which is a bug: ${stack}`, kind: "bug" } };
   const other = known === EXIT.usage ? "usage" : "environment";
-  emit({
-    kind: "finished",
-    error:
-      known === null
-        ? { message: `faultline failed in the load pod, which is a bug: ${stack}`, kind: "bug" }
-        : { message, kind: error instanceof RunError ? error.kind : other },
-  });
-  stopping.abort();
+  return { error: { message, kind: error instanceof RunError ? error.kind : other } };
 }
 
 // As a container's first process, this one would ignore SIGTERM. Nothing can be saved once the pod is going away.
 process.on("SIGTERM", () => process.exit(0));
-process.on("uncaughtException", fail);
-const requestFile = join(WORK_DIR, REQUEST_FILE);
-const polling = { clock: nodeClock, intervalMs: POLL_INTERVAL_MS, timeoutMs: Number(process.argv[2]) * 1000 };
-if (await pollUntil(() => existsSync(requestFile), polling)) {
-  await run(JSON.parse(readFileSync(requestFile, "utf8")) as RunRequest).catch(fail);
-  setTimeout(() => process.exit(0), RESULTS_KEPT_HOURS * 3_600_000);
-}
+const [folder = "", waitSeconds] = process.argv.slice(2);
+await new Worker({
+  folder,
+  tasks: [task],
+  terminated: new AbortController().signal,
+  environment: process.env,
+  write: (line) => process.stdout.write(`${line}\n`),
+  detached: { waitMs: Number(waitSeconds) * 1000, keptMs: RESULTS_KEPT_HOURS * 3_600_000 },
+}).run();
+process.exit(0);

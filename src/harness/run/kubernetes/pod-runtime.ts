@@ -7,7 +7,7 @@ import { launchInPods } from "../../runtimes/kubernetes/hosting/host.ts";
 import { layoutOf, type MemberPod } from "../../runtimes/kubernetes/hosting/layout.ts";
 import { buildsOf } from "../../runtimes/kubernetes/hosting/servers.ts";
 import type { Runtime, RuntimeOptions } from "../runtime.ts";
-import { podResources, type RunRequest } from "./messages.ts";
+import { podResources, type RunRequest } from "./plan-task.ts";
 
 /** `onLost` must abort `options.signal` with its argument, which ends the run early. */
 export async function podRuntime(

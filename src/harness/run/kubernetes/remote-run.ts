@@ -3,11 +3,10 @@
  * and the checks, so that the history has one clock.
  */
 import { randomBytes } from "node:crypto";
-import { readFileSync, rmdirSync } from "node:fs";
+import { rmdirSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { LaunchedTarget } from "../../model/plan.ts";
-import { filesOfPlugin } from "../../plugins/files.ts";
 import { loadPlugins } from "../../plugins/load.ts";
 import { BUILT_IN, type Registry } from "../../registry.ts";
 import { hashOfToken } from "../../runtimes/kubernetes/agent/protocol.ts";
@@ -15,8 +14,10 @@ import type { Permission } from "../../runtimes/kubernetes/api/permissions.ts";
 import { LOAD_POD, layoutOf } from "../../runtimes/kubernetes/hosting/layout.ts";
 import { buildsOf, findImageServers } from "../../runtimes/kubernetes/hosting/servers.ts";
 import { RunNamespace } from "../../runtimes/kubernetes/namespace/run-namespace.ts";
-import { sendFiles } from "../../runtimes/kubernetes/pods/files.ts";
 import { kubernetesSettings } from "../../runtimes/kubernetes/settings.ts";
+import { InputCollector, type PodInputs, portablePlugins } from "../../worker/inputs.ts";
+import { deliver } from "../../worker/kubernetes.ts";
+import { type Message, messageFile } from "../../worker/protocol.ts";
 import { RunError } from "../error.ts";
 import { refuseBuilds } from "../extra-targets.ts";
 import { checkReportsDir, makeRunFolder } from "../folder.ts";
@@ -26,7 +27,7 @@ import { requireProfiledPhase } from "../profiler.ts";
 import { refuseOutsideProfile } from "../requirements.ts";
 import type { RunOptions, RunResult } from "../run.ts";
 import { createPods } from "./create-pods.ts";
-import { PLUGIN_DIR, podResources, REQUEST_FILE, type RunRequest, WORK_DIR } from "./messages.ts";
+import { PLAN_TASK, podResources, type RunRequest } from "./plan-task.ts";
 import { RemoteResults, type ResultsOptions } from "./results.ts";
 
 export const RUN_PERMISSIONS: readonly Permission[] = [
@@ -34,6 +35,8 @@ export const RUN_PERMISSIONS: readonly Permission[] = [
   { group: "", resource: "services", verbs: ["create"] },
 ];
 
+/** In base64, this many bytes still fit into one transfer to a pod. */
+const PLUGINS_MAX_BYTES = 47 * 2 ** 20;
 const KILL_TIMEOUT_MS = 3000;
 /** How much longer than the start timeout a pod waits for its run: the time to check the image and send the plan. */
 const HANDOVER_SECONDS = 300;
@@ -82,7 +85,7 @@ export class RemoteRun {
     const context = { environment, log, signal, diskHooks: wanted.disks?.injectable === true };
     const servers = await findImageServers(wanted, settings.image, context);
     refuseBuilds(plan, registry, buildsOf(wanted, servers));
-    const plugins = await pluginFiles(registry);
+    const inputs = await inputsOf(registry);
     const { pods } = await layoutOf(servers, plan.members, wanted.spares ?? 0);
 
     const name = `${plan.name}-${plan.seed}`;
@@ -106,7 +109,8 @@ export class RemoteRun {
     const request: RunRequest = {
       run,
       plan,
-      plugins: registry.pluginFiles.map((path) => `${WORK_DIR}/${PLUGIN_DIR}${path}`),
+      inputs,
+      plugins: portablePlugins(registry),
       command: options.command(this.#folder),
       label: options.label,
       keep: options.keep,
@@ -118,22 +122,21 @@ export class RemoteRun {
       image: settings.image,
       kubernetesVersion: namespace.version,
     };
-    const files = new Map<string, string | Buffer>([...plugins, [REQUEST_FILE, JSON.stringify(request)]]);
+    const message: Message = { type: "task", name: PLAN_TASK, input: request };
     await namespace.announce({ run, pod: LOAD_POD, image: settings.image }, signal);
-    await sendFiles(namespace, LOAD_POD, WORK_DIR, files, signal);
+    await deliver(namespace, LOAD_POD, messageFile(0), JSON.stringify(message), signal);
     return { namespace, run, pods: Object.keys(placements) };
   }
 }
 
-/** The registry's plugin files, by their paths in the load pod. Rejects with `RunError` if it has other plugins. */
-async function pluginFiles(registry: Registry): Promise<ReadonlyMap<string, string | Buffer>> {
+/** The registry's plugin files. Rejects with `RunError` if it has other plugins. */
+async function inputsOf(registry: Registry): Promise<PodInputs> {
   const fromFiles = await loadPlugins(BUILT_IN, registry.pluginFiles);
   if (
     (["targets", "faults", "workloads", "checks"] as const).some((key) => fromFiles[key].length < registry[key].length)
   )
     throw new RunError("a plugin object cannot be sent to a pod: pass the path of its file", "usage");
-  const files = new Map<string, string | Buffer>();
-  for (const { path, text } of registry.pluginFiles.flatMap((file) => [...filesOfPlugin(file)]))
-    if (text === undefined || !files.has(PLUGIN_DIR + path)) files.set(PLUGIN_DIR + path, text ?? readFileSync(path));
-  return files;
+  const collector = new InputCollector(PLUGINS_MAX_BYTES);
+  collector.addPlugins(registry);
+  return collector.inputs;
 }

@@ -13,15 +13,18 @@ import { KubernetesError, PodGoneError } from "../../runtimes/kubernetes/error.t
 import { LOAD_POD } from "../../runtimes/kubernetes/hosting/layout.ts";
 import type { RunNamespace } from "../../runtimes/kubernetes/namespace/run-namespace.ts";
 import { fetchCommand } from "../../runtimes/kubernetes/namespace/sweep.ts";
-import { fetchFolder, sendFiles } from "../../runtimes/kubernetes/pods/files.ts";
+import { fetchFolder } from "../../runtimes/kubernetes/pods/files.ts";
 import { followLog } from "../../runtimes/kubernetes/pods/log.ts";
 import { whyLost } from "../../runtimes/kubernetes/pods/status.ts";
+import { deliver } from "../../worker/kubernetes.ts";
+import { type Message, messageFile, parseRecordLine, WORK_FOLDER, type WorkerRecord } from "../../worker/protocol.ts";
 import { RunError } from "../error.ts";
 import type { RunOptions, RunResult } from "../run.ts";
 import { toWriteError } from "../write-error.ts";
-import { type Finished, POD_REPORTS_DIR, parseMessage, RESULTS_KEPT_HOURS, STOP_FILE, WORK_DIR } from "./messages.ts";
+import { type Finished, POD_REPORTS, RESULTS_KEPT_HOURS } from "./plan-task.ts";
 
 const WATCH_INTERVAL_MS = 2000;
+const POD_REPORTS_DIR = `${WORK_FOLDER}/${POD_REPORTS}`;
 
 export interface ResultsOptions extends Pick<RunOptions, "progress" | "interruption" | "noPage" | "noPageOfPass"> {
   readonly namespace: RunNamespace;
@@ -69,8 +72,8 @@ export class RemoteResults {
     const { namespace, pods: names, progress, interruption } = this.#options;
     const over = new AbortController();
     const passOn = (): void => {
-      const files = new Map([[STOP_FILE, interruption.by ?? "SIGINT"]]);
-      sendFiles(namespace, LOAD_POD, WORK_DIR, files, over.signal).catch((error: Error) => {
+      const stop: Message = { type: "stop", signal: interruption.by ?? "SIGINT" };
+      deliver(namespace, LOAD_POD, messageFile(1), JSON.stringify(stop), over.signal).catch((error: Error) => {
         if (!over.signal.aborted) progress.log(`the run cannot be told to stop: ${error.message}`);
       });
     };
@@ -95,12 +98,15 @@ export class RemoteResults {
     };
     let finished: Finished | null = null;
     const onLine = (line: string): void => {
-      const message = parseMessage(line);
-      if (message.kind === "finished") {
-        finished ??= message;
+      // Other output, such as a plugin's or Node's last error, counts as a line of progress.
+      const record: WorkerRecord = parseRecordLine(line)?.record ?? { type: "log", text: line };
+      if (record.type === "result") {
+        finished ??= record.result as Finished;
         over.abort();
-      } else if (message.kind === "end") progress.end();
-      else progress[message.kind](this.#withLocalPaths(message.text));
+      } else if (record.type === "log" || record.type === "status") {
+        if (record.text === null) progress.end();
+        else progress[record.type](this.#withLocalPaths(record.text));
+      }
     };
     await Promise.race([followLog(namespace, LOAD_POD, onLine, over.signal), watch()])
       .catch((error: unknown) => {

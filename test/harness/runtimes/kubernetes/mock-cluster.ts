@@ -12,12 +12,12 @@ import { join } from "node:path";
 import type { Duplex } from "node:stream";
 import { text } from "node:stream/consumers";
 import { RUN_FILES } from "../../../../src/harness/history/run-files.ts";
-import { formatMessage } from "../../../../src/harness/run/kubernetes/messages.ts";
 import type { Metadata, Pod } from "../../../../src/harness/runtimes/kubernetes/api/objects.ts";
 import { CHANNEL, type WebSocket } from "../../../../src/harness/runtimes/kubernetes/api/websocket.ts";
 import type { PodManifest } from "../../../../src/harness/runtimes/kubernetes/pods/admission.ts";
 import { packFiles } from "../../../../src/harness/runtimes/kubernetes/pods/archive.ts";
 import { buildOf } from "../../../../src/harness/runtimes/kubernetes/pods/same-build.ts";
+import { recordLine } from "../../../../src/harness/worker/protocol.ts";
 import type { Owner } from "../../../support/owner.ts";
 
 const { WebSocketServer } = createRequire(import.meta.url)("ws");
@@ -112,7 +112,7 @@ export class MockCluster {
     response.writeHead(status, { date: new Date(Date.now() + this.clockAheadMs).toUTCString() });
     if (resource !== "log" || isRefused) return void response.end(JSON.stringify(reply));
     const verdict = this.isViolation ? "FAIL, a stale read" : "PASS, no anomaly";
-    const line = formatMessage({ kind: "finished", verdict, isViolation: this.isViolation });
+    const line = recordLine(0, { type: "result", result: { verdict, isViolation: this.isViolation } });
     response.write(`2026-01-01T00:00:00.000000000Z ${line}\n`);
   }
 
