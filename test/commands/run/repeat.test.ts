@@ -66,8 +66,8 @@ async function repeat(ends: readonly End[], json = false, interruptIn = -1): Pro
     },
     context,
   );
-  const result = repeatResult("p", times, repeated);
-  const [{ outcome, json: document }, text] = [result, terminalText(result)];
+  const shown = repeatResult("p", times, repeated);
+  const [{ outcome, json: document }, text] = [shown, terminalText(shown)];
   return { exitCode: outcome.exitCode, printed: json ? [JSON.stringify(document)] : [...printed, text], seeds };
 }
 

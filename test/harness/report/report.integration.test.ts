@@ -9,7 +9,7 @@ import { evaluateRunThresholds, readThresholds } from "../../../src/harness/metr
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import { formatDuration, formatRate, formatShare } from "../../../src/harness/model/format.ts";
 import type { Samples } from "../../../src/harness/model/samples.ts";
-import { embeddedJson, html } from "../../../src/harness/report/document/html.ts";
+import { html } from "../../../src/harness/report/document/html.ts";
 import { exampleRun, HOSTILE } from "./example.ts";
 import { legendOf, pageOf, plotsOf, sectionOf, textOf } from "./pages.ts";
 import { failedCheck, partitionedRun, S } from "./partitioned-run.ts";
@@ -28,8 +28,6 @@ function headerOf(page: string): string {
 test("a template escapes every value that is not Html", () => {
   assert.equal(html`<p>${HOSTILE}</p>`.markup.includes("<script>"), false);
   assert.equal(html`<p>${"a&b"} ${3} ${null} ${html`<b>${"<"}</b>`}</p>`.markup, "<p>a&amp;b 3  <b>&lt;</b></p>");
-  assert.equal(embeddedJson({ a: HOSTILE }).markup.includes("<"), false);
-  assert.deepEqual(JSON.parse(embeddedJson({ a: `${HOSTILE}\u2028` }).markup), { a: `${HOSTILE}\u2028` });
 });
 
 test("hostile keys, values and log lines are escaped, and cannot add or close a script element", async () => {

@@ -15,13 +15,8 @@ export function onlyOwnScripts(page: string): void {
   assert.equal(/unsafe-eval|script-src[^;]*unsafe-inline/.test(policy), false);
   const scripts = [...page.matchAll(/<script([^>]*)>([\s\S]*?)<\/script>/g)];
   assert.equal(scripts.length, page.split("<script").length - 1, "every script element is closed");
-  for (const [, attributes, text = ""] of scripts) {
-    if (attributes?.includes("application/json")) {
-      JSON.parse(text);
-      assert.equal(text.includes("<"), false);
-    } else {
-      const hash = createHash("sha256").update(text).digest("base64");
-      assert.ok(policy.includes(`'sha256-${hash}'`), "an executable script without its hash in the policy");
-    }
+  for (const [, , text = ""] of scripts) {
+    const hash = createHash("sha256").update(text).digest("base64");
+    assert.ok(policy.includes(`'sha256-${hash}'`), "a script without its hash in the policy");
   }
 }

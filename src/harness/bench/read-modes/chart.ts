@@ -59,7 +59,7 @@ export function chartOf(metrics: readonly ModeMetrics[]): Chart {
             type: "quantitative",
             title,
             scale: { type: scale },
-            axis: { tickCount: 3, format: "~s" },
+            axis: { tickCount: 3, format: ",.3~r" },
           },
           color: {
             field: "mode",

@@ -61,7 +61,7 @@ function titleOf({ target, step }: Located): string {
   return step.host?.isCause === true ? causeOf(step) : `${target}, ${causeOf(step)}`;
 }
 
-export function causeOf({ versions, host }: TrendChange): string {
+function causeOf({ versions, host }: TrendChange): string {
   if (host?.isCause === true) return `noisy host: its ${host.probe} probe changed too`;
   return versions === null ? "no version change" : `between ${versions.before} and ${versions.after}`;
 }

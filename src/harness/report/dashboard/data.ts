@@ -1,8 +1,9 @@
-/** The data that the dashboard embeds for its script. */
+/** Collects the data of the dashboard's script. */
 import { planVersionsOf } from "../../metrics/trends/plan-versions.ts";
 import { type SuiteEntry, type SuiteMetric, type SuiteRun, testedBuild } from "../../model/suite-run.ts";
 import { median } from "../../stats/median.ts";
 import type { ReportLinks } from "./links.ts";
+import type { DashboardData, RowData } from "./model.ts";
 import type { RunRow, SuiteTable } from "./table.ts";
 import { startTimeOf } from "./text.ts";
 
@@ -11,34 +12,6 @@ const DIGITS = 4;
 const NOISE_VALUES_MIN = 6;
 /** The median difference of two normal values, times this, is three standard deviations of their difference. */
 const NOISE_DIFFERENCES = 3 / 0.6745;
-
-/**
- * All runs, so that the script can compare any two. Stored as one list per field, in suite-run order, which compresses
- * well.
- */
-export interface DashboardData {
-  /** The reports folder, as it was given on the command line. */
-  readonly folder: string;
-  readonly suites: readonly { readonly suiteRuns: readonly string[]; readonly rows: readonly RowData[] }[];
-}
-
-interface RowData {
-  readonly label: string;
-  readonly versions: readonly (string | null)[];
-  /** The id of the plan's version. */
-  readonly plans: readonly (string | null)[];
-  readonly headlines: readonly (string | null)[];
-  readonly commands: readonly (string | null)[];
-  /** Report paths; null if the report no longer exists. */
-  readonly reports: readonly (string | null)[];
-  readonly metrics: readonly MetricData[];
-}
-
-interface MetricData extends Omit<SuiteMetric, "value"> {
-  readonly values: readonly (number | null)[];
-  /** The largest logarithmic ratio of two values that counts as noise. Null if there are too few values to tell. */
-  readonly noise: number | null;
-}
 
 export function dashboardData(folder: string, tables: readonly SuiteTable[], links: ReportLinks): DashboardData {
   return {

@@ -1,7 +1,6 @@
 /** Links from the dashboard to run reports. */
 import type { SuiteEntry } from "../../model/suite-run.ts";
-import { hrefOf } from "../document/document.ts";
-import { type Html, html } from "../document/html.ts";
+import { type Html, hrefOf, html } from "../document/html.ts";
 
 /** The run reports that still exist, as paths relative to the dashboard. */
 export type ReportLinks = ReadonlySet<string>;

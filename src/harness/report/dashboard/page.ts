@@ -3,8 +3,8 @@ import { type Trend, trendsOf } from "../../metrics/trends/trends.ts";
 import { standardName } from "../../model/metric.ts";
 import type { SuiteRun } from "../../model/suite-run.ts";
 import { htmlDocument } from "../document/document.ts";
-import { embeddedJson, type Html, html } from "../document/html.ts";
-import { packed } from "../run/scripts.ts";
+import { type Html, html } from "../document/html.ts";
+import { packed, plotScript } from "../plot/script.ts";
 import { stepsTable } from "./change-points.ts";
 import { chartId, chartsOf } from "./charts.ts";
 import { dashboardData } from "./data.ts";
@@ -14,7 +14,6 @@ import type { ReportLinks } from "./links.ts";
 import { suiteRunList } from "./list.ts";
 import { plottedTrends } from "./plotted.ts";
 import { type OpenRegression, type SuiteStanding, suiteStanding } from "./regressions.ts";
-import { dashboardScript } from "./script.ts";
 import { DASHBOARD_STYLE } from "./style.ts";
 import { suiteTables } from "./table.ts";
 
@@ -55,17 +54,17 @@ ${missing.map((text) => html`<p class="warning">${text}</p>`)}
 <p class="hint">Select a run to see its result, and a second one to compare them.</p>
 ${tables.map((table, i) => html`${suiteHeading(tables.length, table.suite)}${runsGrid(table, i)}`)}
 <h2 id="metrics">Metrics over time</h2>
+<p class="soft">A red line marks a regression. A dashed one marks an improvement, a noisy host or an edit of the plan.</p>
 ${chartsOf(trends, plotted)}
 <h2 id="changes">Change points</h2>
 ${stepsTable(trends)}
 <h2 id="suite-runs">All suite runs</h2>
 ${suiteRunList([...suiteRuns].reverse(), links)}
 </main>
-<aside id="chosen" hidden aria-label="selected runs"><button type="button">Close</button><h2 role="status"></h2><div></div></aside>
-<script type="application/json" id="packed-runs">${embeddedJson(packed(JSON.stringify(dashboardData(folder, tables, links))))}</script>`;
+<aside id="chosen" hidden aria-label="selected runs" data-runs="${packed(dashboardData(folder, tables, links))}"><button type="button">Close</button><h2 role="status"></h2><div></div></aside>`;
   return htmlDocument({
     title: "faultline: trend dashboard",
-    script: dashboardScript(),
+    script: plotScript(new URL("./browser/main.js", import.meta.url)),
     style: DASHBOARD_STYLE,
     body,
   });

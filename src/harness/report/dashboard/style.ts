@@ -1,14 +1,14 @@
 /** The dashboard's style sheet. */
 import { STYLE } from "../document/style.ts";
+import { PLOT_STYLE } from "../plot/style.ts";
 
-/** The run report's styles, plus line colours, the grid of runs and the comparison panel. */
-export const DASHBOARD_STYLE: string = `${STYLE}
-:root { --line-0: #1f6fd1; --line-1: #c2610a; --line-2: #22845a; --line-3: #8a4fb8; --line-4: #0b7a83; --line-5: #a8438f; --pass: #e3f2e9; --fail-ink: #ffffff; }
+/** The run report's styles, plus the grid of runs and the comparison panel. */
+export const DASHBOARD_STYLE: string = `${STYLE}${PLOT_STYLE}
+:root { --pass: #e3f2e9; --fail-ink: #ffffff; }
 @media (prefers-color-scheme: dark) {
-  :root { --line-0: #6aa9f7; --line-1: #f2a154; --line-2: #5ccb96; --line-3: #c79bec; --line-4: #58c6cf; --line-5: #ee97d8; --pass: #1d3428; --fail-ink: #101215; }
+  :root { --pass: #1d3428; --fail-ink: #101215; }
 }
 body { max-width: 1320px; }
-a { color: var(--line-0); }
 header + header { border-top: 1px solid var(--line); margin-top: 32px; padding-top: 16px; }
 .run { border-left: 4px solid var(--unknown); background: var(--card); padding: 10px 14px; margin: 12px 0; }
 .run.failed { border-color: var(--invalid); } .run.known { border-color: var(--line); }
@@ -21,31 +21,24 @@ pre { white-space: pre-wrap; overflow-wrap: anywhere; }
 .grid td { border: 1px solid var(--card); } .scripted .grid tbody td:not(:empty) { cursor: pointer; }
 .p { background: var(--pass); color: var(--valid); } .f { background: var(--invalid); color: var(--fail-ink); font-weight: 700; }
 .k, .i { color: var(--unknown); box-shadow: inset 0 0 0 1px var(--unknown); } .s { color: var(--soft); }
-.grid td:focus-visible, .grid td.chosen { outline: 3px solid var(--line-0); outline-offset: -2px; }
+.grid td:focus-visible, .grid td.chosen { outline: 3px solid var(--get-linearizable); outline-offset: -2px; }
 .legend { display: flex; flex-wrap: wrap; gap: 2px 14px; max-width: none; } .legend b { display: inline-block; width: 20px; text-align: center; margin-right: 4px; }
 .regressions { border-left: 4px solid var(--invalid); background: var(--card); padding: 10px 14px 4px; margin: 12px 0; }
 .regressions h2 { margin: 0 0 6px; } .regressions .data, .regressions p, .no-regression { max-width: none; }
 .data { max-width: 900px; } .data .name code { margin-right: 6px; } .data .heading th { overflow-wrap: anywhere; }
-header, .suite-runs { overflow-wrap: anywhere; } figure:target { outline: 3px solid var(--line-0); }
+header, .suite-runs { overflow-wrap: anywhere; } figure:target { outline: 3px solid var(--get-linearizable); }
 .charts { display: grid; grid-template-columns: repeat(auto-fill, minmax(min(100%, 380px), 1fr)); gap: 12px; }
-.charts figure { margin: 0; } .charts svg { display: block; width: 100%; height: auto; } .charts text { fill: currentColor; font-size: 20px; }
-.charts figcaption span { margin-right: 12px; white-space: nowrap; } .charts b { color: var(--ink); }
-.charts i { display: inline-block; width: 10px; height: 10px; border-radius: 50%; margin-right: 5px; }
-.charts .soft { font-size: 13px; font-weight: 400; margin-left: 6px; }
-.rule { stroke: currentColor; opacity: .14; } .line { fill: none; stroke-width: 2; stroke-linejoin: round; stroke-linecap: round; opacity: .75; }
-.edit path { stroke: currentColor; stroke-width: 2; stroke-dasharray: 6 5; opacity: .5; }
-.step path { fill: none; stroke: currentColor; stroke-width: 4; } .step.host path { stroke-width: 2; } .charts :is(.step, .edit) text { font-weight: 600; paint-order: stroke; stroke: var(--card); stroke-width: 6px; }
+.charts .plots { margin: 0; align-content: end; } .charts figcaption { overflow-wrap: anywhere; }
 .host { color: var(--soft); }
 .suite-runs { list-style: none; padding: 0; } .suite-runs li { border-top: 1px solid var(--line); padding: 8px 0; } .suite-runs p { margin: 6px 0 2px; } .suite-runs pre { margin: 2px 0 8px; }
 #chosen { position: sticky; bottom: 0; z-index: 2; max-height: 70vh; overflow: auto; background: var(--card); border: 1px solid var(--line);
-  border-top: 4px solid var(--line-0); border-radius: 8px 8px 0 0; padding: 8px 16px 16px; box-shadow: 0 -6px 24px rgb(0 0 0 / 18%); }
+  border-top: 4px solid var(--get-linearizable); border-radius: 8px 8px 0 0; padding: 8px 16px 16px; box-shadow: 0 -6px 24px rgb(0 0 0 / 18%); }
 #chosen[hidden] { display: none; } #chosen h2 { margin: 4px 0; } #chosen button { float: right; font: inherit; padding: 4px 12px; }
 #chosen table { font-size: 13px; } #chosen th { text-align: left; white-space: normal; }
 #chosen td { padding: 4px 6px; } #chosen td.text { min-width: 8em; overflow-wrap: anywhere; }
 @media screen and (max-width: 500px) {
   .regressions, .run { padding: 8px; } .data td.name { font-weight: 400; }
   .grid th:first-child { min-width: 40vw; white-space: normal; overflow-wrap: anywhere; line-height: 1.2; padding: 4px 6px; }
-  .charts figcaption span { white-space: normal; display: inline-block; } .charts h3 { overflow-wrap: anywhere; }
   #chosen { padding: 8px; } #chosen table, #chosen tbody { display: block; }
   #chosen tr { display: flex; flex-wrap: wrap; padding: 4px 0; border-bottom: 1px solid var(--line); }
   #chosen th, #chosen td { border: 0; padding: 0 6px; text-align: left; white-space: normal; overflow-wrap: anywhere; }

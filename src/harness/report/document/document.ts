@@ -28,8 +28,3 @@ ${html`<title>${title}</title>`.markup}
 </html>
 `;
 }
-
-/** Percent-encodes the path of a file beside the report, so that "?" or "#" does not start a query or a fragment. */
-export function hrefOf(path: string): string {
-  return path.split("/").map(encodeURIComponent).join("/");
-}

@@ -21,12 +21,6 @@ export function raw(markup: string): Html {
   return { markup };
 }
 
-/** JSON that is safe inside a script element: every "<" is escaped, so it contains neither "</script" nor "<!--". */
-export function embeddedJson(value: unknown): Html {
-  const text = JSON.stringify(value) ?? "null";
-  return raw(text.replaceAll("<", "\\u003c").replaceAll("\u2028", "\\u2028").replaceAll("\u2029", "\\u2029"));
-}
-
 function render(value: Part): string {
   if (value === null) return "";
   if (typeof value === "string") return escapeText(value);
@@ -45,4 +39,9 @@ const ESCAPES: Readonly<Record<string, string>> = {
 
 function escapeText(text: string): string {
   return text.replace(/[&<>"']/g, (character) => ESCAPES[character] as string);
+}
+
+/** Percent-encodes the path of a file beside the report, so that "?" or "#" does not start a query or a fragment. */
+export function hrefOf(path: string): string {
+  return path.split("/").map(encodeURIComponent).join("/");
 }

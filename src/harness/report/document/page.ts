@@ -1,9 +1,8 @@
 /** Renders a result document as one self-contained page. */
 import { statusOf } from "../../model/outcome.ts";
 import { statusBadge } from "../run/sections.ts";
-import { hrefOf } from "./document.ts";
 import { reportPage } from "./frame.ts";
-import { type Html, html } from "./html.ts";
+import { type Html, hrefOf, html } from "./html.ts";
 import { type Block, listedEvidence, type ResultDocument, sectionsFor, styled, type Text } from "./result.ts";
 import { dataTable, factTable } from "./table.ts";
 

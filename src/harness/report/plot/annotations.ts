@@ -22,7 +22,7 @@ interface Label {
 
 /** `above` precedes the plot's area. `behind` goes into it, and reaches up to its labels. */
 export function annotations(
-  axis: Pick<Axis, "bands" | "marks">,
+  axis: Partial<Pick<Axis, "unit" | "bands" | "marks">>,
   view: Scale,
 ): { readonly above: readonly Html[]; readonly behind: readonly Html[] } {
   const bands = (axis.bands ?? []).filter((band) => overlaps(band, view));
@@ -34,7 +34,9 @@ export function annotations(
   ];
   const notes = labelRow(
     "of-notes",
-    noteCount > LABELS_MAX ? counted(noteCount, "leader changes") : markLabels(marks, "note", view),
+    noteCount > LABELS_MAX
+      ? counted(noteCount, axis.unit === "date" ? "changes" : "leader changes")
+      : markLabels(marks, "note", view),
   );
   const faults = (bands.length > LABELS_MAX ? [counted(bands.length, "faults")] : bandRows(bands, view)).flatMap(
     (row) => labelRow("of-bands", row),

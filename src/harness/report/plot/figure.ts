@@ -1,9 +1,9 @@
 /** Embeds plots in a page as static HTML, with the data from which the page's script redraws them. */
 import { type Html, html } from "../document/html.ts";
-import { packed } from "../run/scripts.ts";
 import { drawPlot, keysOf, layerOf, viewOf } from "./draw.ts";
 import type { Axis, Plot, PlotData } from "./model.ts";
 import { rangeText } from "./scale.ts";
+import { packed } from "./script.ts";
 
 export interface GroupOptions {
   /** Places the plots side by side if there is room, and omits the zoom buttons. */
@@ -17,7 +17,7 @@ export interface GroupOptions {
 export function plotGroup(axis: Axis, plots: readonly Plot[], { compact = false }: GroupOptions = {}): Html | null {
   const data: PlotData = { axis: sorted(axis), plots: plots.filter((plot) => keysOf(plot).length > 0) };
   if (data.plots.length === 0 || !(axis.to > axis.from)) return null;
-  return html`<div class="plots${compact ? " compact" : ""}" data-plots="${packed(JSON.stringify(data))}">
+  return html`<div class="plots${compact ? " compact" : ""}" data-plots="${packed(data)}">
 ${compact ? null : zoomBar(axis)}${data.plots.map((plot) => figure(plot, data.axis))}</div>`;
 }
 

@@ -28,6 +28,7 @@ export function lineLayer(plot: LinePlot, view: Scale, hidden: ReadonlySet<strin
   const scale = fittedScale(
     [...values, ...(plot.covers ?? []), ...limits.map(({ value }) => value)],
     plot.log === true,
+    plot.tight,
   );
   const axis = verticalAxis(scale, unit, height);
   const paths = series.flatMap(({ points, colour, dashed }) => {

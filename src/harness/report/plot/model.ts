@@ -11,8 +11,8 @@ export type Unit = MetricUnit | "count";
 /** The horizontal axis. All plots on a page whose axes have the same `id` share one zoom and one cursor. */
 export interface Axis {
   readonly id: string;
-  /** `time` is nanoseconds since the start of the run. */
-  readonly unit: Unit | "time";
+  /** `time` is nanoseconds since the start of the run, and `date` is days since 1970 in UTC. */
+  readonly unit: Unit | "time" | "date";
   readonly from: number;
   readonly to: number;
   /** A logarithmic scale, which needs `from` above 0. */
@@ -38,7 +38,7 @@ export interface Band extends Range {
 /** A vertical line through every plot. */
 export interface Mark {
   readonly at: number;
-  /** A `note` is a leader change, drawn dashed. An `alert`, such as a violation or a crash, is red. */
+  /** A `note`, such as a leader change, is dashed. An `alert`, such as a violation or a crash, is red. */
   readonly kind: "note" | "alert";
   readonly label: string;
   /** The id of the element that an alert links to. */
@@ -67,6 +67,8 @@ export interface LinePlot extends Titled {
   readonly unit: Unit;
   /** A logarithmic scale, which omits values of 0. */
   readonly log?: boolean;
+  /** Fits a logarithmic scale closely to the values instead of to powers of ten, so that small changes show. */
+  readonly tight?: boolean;
   /** Values that the vertical axis always covers, so that adjacent plots can share a scale. */
   readonly covers?: readonly number[];
   /** In pixels. Default: 150. */

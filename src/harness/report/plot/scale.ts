@@ -2,6 +2,10 @@
 import { formatCount, formatMetric, formatTimestamp } from "../../model/format.ts";
 import type { Axis, Range, Unit } from "./model.ts";
 
+export const DAY_MS = 86_400_000;
+/** The room above and below the values of a tight scale, as a factor. */
+const TIGHT_MARGIN = 1.04;
+
 export interface Scale extends Range {
   readonly log: boolean;
 }
@@ -25,14 +29,15 @@ export function percent(position: number): string {
   return `${Number((100 * position).toFixed(2))}%`;
 }
 
-/** A vertical scale with round ends that holds all `values`. A linear one starts at 0. */
-export function fittedScale(values: readonly number[], log: boolean): Scale {
+/** A vertical scale that holds all `values`, with round ends unless it is `tight`. A linear one starts at 0. */
+export function fittedScale(values: readonly number[], log: boolean, tight = false): Scale {
   const max = values.reduce((a, b) => Math.max(a, b), 0);
   if (!log) {
     const step = roundStep((max || 1) / 4);
     return { from: 0, to: Math.ceil((max || 1) / step) * step, log };
   }
   const min = values.reduce((a, b) => (b > 0 ? Math.min(a, b) : a), max || 1);
+  if (tight) return { from: min / TIGHT_MARGIN, to: (max || 1) * TIGHT_MARGIN, log };
   const from = 10 ** Math.floor(Math.log10(min));
   return { from, to: Math.max(10 * from, 10 ** Math.ceil(Math.log10(max || 1))), log };
 }
@@ -70,6 +75,10 @@ const SUFFIXES: Readonly<Record<Exclude<Unit, "share">, readonly string[]>> = {
 export function tickText(unit: Axis["unit"], value: number): string {
   const short = (number: number): number => Number(number.toPrecision(12));
   if (unit === "time") return `${short(value / 1e9)} s`;
+  if (unit === "date")
+    return Number.isInteger(short(value))
+      ? utcText(value).slice(5, 11).replace(/^0/, "")
+      : utcText(value).slice(17, 22);
   if (unit === "share") return `${short(100 * value)} %`;
   if (value === 0) return "0";
   const suffixes = SUFFIXES[unit];
@@ -80,7 +89,13 @@ export function tickText(unit: Axis["unit"], value: number): string {
 /** A measured value, as the tables show it. */
 export function valueText(unit: Axis["unit"], value: number): string {
   if (unit === "time") return formatTimestamp(value);
+  if (unit === "date") return `${utcText(value).slice(5, 22)} UTC`;
   return unit === "count" ? formatCount(Number(value.toFixed(2))) : formatMetric({ value, unit });
+}
+
+/** "Fri, 18 Dec 2026 02:00:00 GMT", to the nearest minute. */
+function utcText(days: number): string {
+  return new Date(Math.round((days * DAY_MS) / 60_000) * 60_000).toUTCString();
 }
 
 export function rangeText(unit: Axis["unit"], { from, to }: Range): string {

@@ -1,12 +1,21 @@
-/** Bundles the page's script from the compiled modules of browser/main.ts. */
+/** Bundles a page's script from compiled modules, and packs its data. */
 import { readFileSync } from "node:fs";
+import { gzipSync } from "node:zlib";
 
 const IMPORT = /^import \{([^}]*)\} from "([^"]+)";$/gm;
 const EXPORT = /^export (?=(?:const|function|class) (\w+))/gm;
 const COMMENT_OR_INDENT = /^ *(?:\/\*\*[\s\S]*?\*\/|\/\/.*)\n?|^ +/gm;
 
-/** The script that makes plots interactive. Its modules may use only named imports and exported declarations. */
-export function plotScript(): string {
+/** A value as compressed JSON in base64, which `unpack` reverses in the page. */
+export function packed(value: object): string {
+  return gzipSync(JSON.stringify(value), { level: 9 }).toString("base64");
+}
+
+/**
+ * The script that makes plots interactive, or one whose `entry` module imports it. The modules may use only named
+ * imports and exported declarations.
+ */
+export function plotScript(entry: URL = new URL("./browser/main.js", import.meta.url)): string {
   const names = new Map<string, string>();
   let script = "";
   const add = (url: URL): string => {
@@ -23,6 +32,6 @@ export function plotScript(): string {
     script += `const ${name} = (() => {\n${body}return { ${exported.join(", ")} };\n})();\n`;
     return name;
   };
-  add(new URL("./browser/main.js", import.meta.url));
+  add(entry);
   return `"use strict";\n(() => {\n${script}})();\n`;
 }

@@ -101,3 +101,16 @@ test("in a 400-pixel window only the grid scrolls sideways, to its older suite r
     assert.deepEqual(await page.evaluate(`${scrolling}.map((one) => one.firstElementChild?.className)`), ["grid"]);
   });
 });
+
+test("a chart's tooltip has the date and each target's value", { skip }, async () => {
+  await withDashboard({ width: 1280, dark: false }, async (page) => {
+    await page.until(`document.querySelector("#chart-1 .canvas").tabIndex === 0`);
+    await page.evaluate(
+      `document.querySelector("#chart-1 .canvas").dispatchEvent(new KeyboardEvent("keydown", { key: "ArrowLeft" }))`,
+    );
+    assert.match(
+      String(await page.evaluate(`document.querySelector(".tip").textContent`)),
+      /^18 Dec 2026 02:00 UTC ts \d.*etcd@3\.7\.3 \d/,
+    );
+  });
+});

@@ -36,9 +36,9 @@ test("a year of 30 runs per day with 30 metrics each is shown in full, in under 
   const year = generatedHistory({ length: 365, plans: 10, metrics: 30, seed: 7, failures: 0.01 });
   const page = indexOf(year);
   assert.ok(page.length < 2_000_000, `${page.length} bytes`);
-  assert.equal(page.split("<li>").length - 1, 365);
+  assert.equal(page.slice(page.indexOf('id="suite-runs"'), page.indexOf('id="chosen"')).split("<li>").length - 1, 365);
   assert.equal(page.split("<td class=f>").length - 1, failedRuns(year).length);
-  assert.equal(page.split('class="line"').length - 1, 30 * 3, "30 charts of 3 targets");
+  assert.equal(page.split('<path class="curve" ').length - 1, 30 * 3, "30 charts of 3 targets");
   onlyOwnScripts(page);
 });
 
@@ -93,6 +93,7 @@ test("the dashboard leads with a regression, and with its chart, until it is fix
   const headOf = (history: readonly SuiteRun[]): string => indexOf(history).split("<main>")[0] as string;
   const page = indexOf(historyOf(regressed));
   assert.match(page, /<h2>1 open regression<.*Since Wed 16 Dec, on the same build.*href="#chart-1".*<main>/s);
+  assert.match(page, /id="chart-1".*class="labels of-alerts"><span[^>]*>3\.00 times ts</s);
   assert.match(page, /steady on ts<.*>2\.00 ms<.*>6\.00 ms<.*class="worse">3\.00 times</);
   assert.match(page, /`accepted`: \{ plan: steady, target: ts, metric: put\.steady\.p50, since: 2026-12-16T/);
   assert.match(headOf(historyOf([...regressed, "skipped"])), /1 open regression/);
@@ -160,5 +161,5 @@ test("the dashboard handles an empty history, a torn line and a single suite run
   appendSuiteRun(folder, MONTH[0] as SuiteRun);
   const page = readFileSync(writeDashboard(folder), "utf8");
   assert.match(page, /Skipped lines of history.jsonl \(corrupt, or written by a newer faultline\): 1\./);
-  assert.equal(page.split("<li>").length - 1, 1);
+  assert.equal(page.slice(page.indexOf('id="suite-runs"'), page.indexOf('id="chosen"')).split("<li>").length - 1, 1);
 });

@@ -1,20 +1,21 @@
 /**
  * The entry point of the page's script, which makes the static plots interactive. This folder has its own
- * tsconfig.json, so that only it sees the DOM's types.
+ * tsconfig.json, so that only browser code sees the DOM's types.
  */
 import type { PlotData } from "../model.ts";
 import { LivePlot } from "./live-plot.ts";
 import { Tooltip } from "./tooltip.ts";
 import { Zoom, type ZoomAction } from "./zoom.ts";
 
-async function unpack(base64: string): Promise<PlotData> {
+/** Reverses `packed`. */
+export function unpack<Value>(base64: string): Promise<Value> {
   const bytes = Uint8Array.from(atob(base64), (character) => character.charCodeAt(0));
-  return await new Response(new Blob([bytes]).stream().pipeThrough(new DecompressionStream("gzip"))).json();
+  return new Response(new Blob([bytes]).stream().pipeThrough(new DecompressionStream("gzip"))).json();
 }
 
 async function start(): Promise<void> {
   const groups = [...document.querySelectorAll<HTMLElement>("[data-plots]")];
-  const all = await Promise.all(groups.map((group) => unpack(group.dataset["plots"] ?? "")));
+  const all = await Promise.all(groups.map((group) => unpack<PlotData>(group.dataset["plots"] ?? "")));
   const zooms = new Map<string, Zoom>();
   const tooltip = new Tooltip();
   for (const [i, { axis, plots }] of all.entries()) {

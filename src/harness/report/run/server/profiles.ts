@@ -10,8 +10,7 @@ import { profileFolders, topFunctions } from "../../../metrics/profiles.ts";
 import { clip, formatCount, formatDuration } from "../../../model/format.ts";
 import type { Phase } from "../../../model/plan.ts";
 import type { MemberSamples } from "../../../model/server.ts";
-import { hrefOf } from "../../document/document.ts";
-import { type Html, html } from "../../document/html.ts";
+import { type Html, hrefOf, html } from "../../document/html.ts";
 import { dataTable } from "../../document/table.ts";
 
 const FUNCTIONS_MAX = 15;

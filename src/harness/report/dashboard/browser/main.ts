@@ -1,0 +1,150 @@
+/**
+ * The dashboard's script. It lets the user select one run in the grid to see its details, and a second one to compare
+ * them. Arrow keys move, Enter selects, Escape clears. The rest of the dashboard works without scripts.
+ */
+import { shellWord } from "../../../../base/shell-word.ts";
+import { changeKind, formatChange, formatMetric, NO_VALUE } from "../../../model/format.ts";
+import { type Html, hrefOf, html } from "../../document/html.ts";
+import { unpack } from "../../plot/browser/main.ts";
+import type { DashboardData, MetricData, RowData } from "../model.ts";
+
+type Cell = HTMLTableCellElement;
+
+/** A run is a column of a row. */
+interface ChosenRun {
+  readonly row: RowData;
+  readonly at: number;
+  readonly suiteRun: string;
+  readonly outcome: string;
+}
+
+const OUTCOMES: Readonly<Record<string, string>> = {
+  "✓": "passed",
+  "✗": "failed",
+  k: "known failure",
+  "?": "inconclusive",
+  "–": "skipped",
+};
+const MOVES: Readonly<Record<string, readonly [down: number, right: number]>> = {
+  ArrowLeft: [0, -1],
+  ArrowRight: [0, 1],
+  ArrowUp: [-1, 0],
+  ArrowDown: [1, 0],
+};
+
+const panel = document.getElementById("chosen") as HTMLElement;
+let unpacked: Promise<DashboardData> | null = null;
+let chosen: readonly Cell[] = [];
+
+function rowIndexOf(cell: Cell): number {
+  return (cell.parentElement as HTMLTableRowElement).sectionRowIndex;
+}
+
+function runOf({ suites }: DashboardData, cell: Cell): ChosenRun {
+  const suite = suites[Number(cell.closest("table")?.dataset["suite"])];
+  const at = cell.cellIndex - 1;
+  const outcome = OUTCOMES[cell.textContent ?? ""] ?? "";
+  return { row: suite?.rows[rowIndexOf(cell)] as RowData, at, suiteRun: suite?.suiteRuns[at] ?? "", outcome };
+}
+
+function metricsOf({ row, at }: ChosenRun): readonly (MetricData & { readonly value: number })[] {
+  return row.metrics.flatMap((metric) => {
+    const value = metric.values[at] ?? null;
+    return value === null ? [] : { ...metric, value };
+  });
+}
+
+/** A metric's values, and their change, which is coloured only if the runs are comparable and it exceeds the noise. */
+function metricRow(name: string, runs: readonly ChosenRun[], isComparable: boolean): Html {
+  const values = runs.map((run) => metricsOf(run).find((metric) => metric.name === name));
+  const [a, b] = values;
+  let change = runs.length > 1 ? html`<td></td>` : null;
+  if (a !== undefined && b !== undefined) {
+    const ratio = b.value / a.value;
+    const isNoise = a.noise === null || b.noise === null || Math.abs(Math.log(ratio)) <= Math.max(a.noise, b.noise);
+    change = html`<td class="${isComparable && !isNoise ? changeKind(ratio, a.better) : ""}">${formatChange(ratio)}</td>`;
+  }
+  const breakable = name.split(/(?<=\.)/).map((part) => html`${part}<wbr>`);
+  return html`<tr><th scope="row">${breakable}</th>${values.map((one) => html`<td>${one === undefined ? NO_VALUE : formatMetric(one)}</td>`)}${change}</tr>`;
+}
+
+function advice(folder: string, runs: readonly ChosenRun[]): Html | string {
+  if (runs.length === 1) return "Select a second run to compare it with this one.";
+  const reports = runs.flatMap(({ row, at }) => row.reports[at] ?? []);
+  if (reports.length < runs.length) return "Their charts cannot be compared: a run folder is no longer kept.";
+  const folders = reports.map((report) => shellWord(`${folder}/${report.replace(/\/[^/]*$/, "")}`));
+  return html`To compare their charts: <code>faultline report ${folders.join(" ")}</code>`;
+}
+
+function details(folder: string, runs: readonly ChosenRun[]): Html {
+  const [a, b] = runs as [ChosenRun, ChosenRun?];
+  const isEdited = b?.row.label === a.row.label && a.row.plans[a.at] !== b.row.plans[b.at];
+  const line = (name: string, of: (run: ChosenRun) => Html | string): Html =>
+    html`<tr><th scope="row">${name}</th>${runs.map((run) => html`<td class="text">${of(run)}</td>`)}${b === undefined ? null : html`<td></td>`}</tr>`;
+  const link = (report: string | null = null): Html | string =>
+    report === null ? "not kept" : html`<a href="${hrefOf(report)}">open</a>`;
+  const rows = [
+    line("run", ({ row }) => html`<b>${row.label}</b>`),
+    line("suite run", ({ suiteRun }) => suiteRun),
+    line("outcome", ({ row, at, outcome }) => `${outcome}: ${row.headlines[at]}`),
+    line("build", ({ row, at }) => row.versions[at] ?? "unknown"),
+    line("reproduce", ({ row, at }) => html`<code>${row.commands[at] ?? null}</code>`),
+    line("report", ({ row, at }) => link(row.reports[at])),
+    ...[...new Set(runs.flatMap(metricsOf).map(({ name }) => name))].map((name) => metricRow(name, runs, !isEdited)),
+  ];
+  const warning = html`<p class="warning">The plan changed between these runs, so their metrics are not comparable.</p>`;
+  return html`<p class="soft">${advice(folder, runs)}</p>${isEdited ? warning : null}<div class="scroll"><table><tbody>${rows}</tbody></table></div>`;
+}
+
+function select(cells: readonly Cell[]): void {
+  for (const cell of chosen) cell.classList.remove("chosen");
+  chosen = cells;
+  for (const cell of chosen) cell.classList.add("chosen");
+  panel.hidden = chosen.length === 0;
+}
+
+async function choose(cell: Cell): Promise<void> {
+  if (cell.textContent === "") return;
+  unpacked ??= unpack<DashboardData>(panel.dataset["runs"] ?? "");
+  const data = await unpacked;
+  select(chosen.includes(cell) ? chosen.filter((one) => one !== cell) : [...chosen.slice(-1), cell]);
+  const runs = chosen.map((one) => runOf(data, one));
+  if (runs[0] === undefined) return;
+  (panel.querySelector("h2") as HTMLElement).textContent =
+    runs.length > 1 ? "Two runs side by side" : runs[0].row.label;
+  (panel.querySelector("div") as HTMLElement).innerHTML = details(data.folder, runs).markup;
+}
+
+function clear(): void {
+  chosen.at(-1)?.focus();
+  select([]);
+}
+
+function connect(table: HTMLTableElement): void {
+  const body = table.tBodies[0] as HTMLTableSectionElement;
+  table.setAttribute("role", "grid");
+  body.rows[0]?.cells[1]?.setAttribute("tabindex", "0");
+  body.addEventListener("click", ({ target }) => {
+    const cell = (target as Element).closest("td");
+    if (cell !== null) choose(cell).catch(console.error);
+  });
+  body.addEventListener("keydown", (event) => {
+    const cell = (event.target as Element).closest("td");
+    if (cell === null) return;
+    if (event.key === "Enter" || event.key === " ") {
+      event.preventDefault();
+      cell.click();
+    }
+    const move = MOVES[event.key];
+    const next = move && body.rows[rowIndexOf(cell) + move[0]]?.cells[cell.cellIndex + move[1]];
+    if (next?.tagName !== "TD") return;
+    event.preventDefault();
+    cell.tabIndex = -1;
+    next.tabIndex = 0;
+    next.focus();
+  });
+}
+
+for (const table of document.querySelectorAll<HTMLTableElement>(".grid")) connect(table);
+panel.querySelector("button")?.addEventListener("click", clear);
+document.addEventListener("keydown", ({ key }) => key === "Escape" && clear());

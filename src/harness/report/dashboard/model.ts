@@ -1,0 +1,30 @@
+/** The data that the dashboard embeds for its script. The script imports these types, so they must not need Node's. */
+import type { Metric } from "../../model/metric.ts";
+
+/**
+ * All runs, so that the script can compare any two. Stored as one list per field, in suite-run order, which compresses
+ * well.
+ */
+export interface DashboardData {
+  /** The reports folder, as it was given on the command line. */
+  readonly folder: string;
+  readonly suites: readonly { readonly suiteRuns: readonly string[]; readonly rows: readonly RowData[] }[];
+}
+
+export interface RowData {
+  readonly label: string;
+  readonly versions: readonly (string | null)[];
+  /** The id of the plan's version. */
+  readonly plans: readonly (string | null)[];
+  readonly headlines: readonly (string | null)[];
+  readonly commands: readonly (string | null)[];
+  /** Report paths; null if the report no longer exists. */
+  readonly reports: readonly (string | null)[];
+  readonly metrics: readonly MetricData[];
+}
+
+export interface MetricData extends Pick<Metric, "name" | "unit" | "better"> {
+  readonly values: readonly (number | null)[];
+  /** The largest logarithmic ratio of two values that counts as noise. Null if there are too few values to tell. */
+  readonly noise: number | null;
+}
