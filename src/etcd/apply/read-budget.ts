@@ -72,7 +72,7 @@ export class ReadBudget implements RangeSource {
 
   count(range: KeyRange, at: Revision): number {
     if (this.isExceeded) return 0;
-    const { count, visited } = this.view.countSlice(range, at, Math.floor(this.#leftBytes / VISIT_BYTES) + 1);
+    const { count, visited } = this.view.countSlice(range, at, Math.floor(this.#leftBytes() / VISIT_BYTES) + 1);
     this.visit(visited);
     return count;
   }
@@ -100,13 +100,13 @@ export class ReadBudget implements RangeSource {
 
   #scan(range: KeyRange, options: RangeOptions, visit: (kv: StoredKeyValue) => void): void {
     if (this.isExceeded || options.limit === 0) return;
-    this.view.scan(range, { ...options, maxBytes: this.#leftBytes + 1 }, (kv) => {
+    this.view.scan(range, { ...options, maxBytes: this.#leftBytes() + 1 }, (kv) => {
       this.#spentBytes += sizeOf(kv);
       visit(kv);
     });
   }
 
-  get #leftBytes(): number {
+  #leftBytes(): number {
     return this.#maxBytes - this.#spentBytes;
   }
 }

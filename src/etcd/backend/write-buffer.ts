@@ -152,10 +152,10 @@ export class WriteBuffer implements BucketReader {
 
   /** The index of the last applied entry, committed to the backend or not; 0 initially. */
   get appliedIndex(): LogIndex {
-    return this.#appliedBase?.index ?? (0 as LogIndex);
+    return this.#appliedBase()?.index ?? (0 as LogIndex);
   }
 
-  get #appliedBase(): LogBase | null {
+  #appliedBase(): LogBase | null {
     return this.#pending.base ?? this.#committing?.base ?? this.#options.backend.base;
   }
 
@@ -211,7 +211,7 @@ export class WriteBuffer implements BucketReader {
    */
   endUnloggedBatch(): void {
     if (!this.#pending.isOpen) return;
-    const base = this.#appliedBase;
+    const base = this.#appliedBase();
     assert(base !== null, "unlogged changes require an applied entry");
     this.#closeEntry(base);
   }
@@ -296,7 +296,7 @@ export class WriteBuffer implements BucketReader {
   /** Resolves when everything applied so far is visible in the backend. Never rejects: errors go to `failed`. */
   async commit(): Promise<void> {
     // Wait for the commit in flight; everything pending by then goes into the next one.
-    while (this.#isBusy) await (this.#defragmenting ?? this.#commit);
+    while (this.#isBusy()) await (this.#defragmenting ?? this.#commit);
     if (this.#error !== null || this.#pending.base === null) return;
     this.#commit = this.#commitPending(this.#pending.base);
     await this.#commit;
@@ -338,7 +338,7 @@ export class WriteBuffer implements BucketReader {
   async #defragment(): Promise<void> {
     this.#isDefragmentDue = true;
     await this.commit();
-    while (this.#isBusy) await this.#commit;
+    while (this.#isBusy()) await this.#commit;
     this.#isDefragmentDue = false;
     if (this.#error !== null) throw this.#error;
     const running = this.#options.backend.defragment();
@@ -363,7 +363,7 @@ export class WriteBuffer implements BucketReader {
     if (this.#error === null) await this.#options.backend.close();
   }
 
-  get #isBusy(): boolean {
+  #isBusy(): boolean {
     return this.#committing !== null || this.#defragmenting !== null;
   }
 

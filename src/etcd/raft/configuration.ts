@@ -120,12 +120,12 @@ export class ConfigurationHistory {
   }
 
   get latest(): Configuration {
-    return this.#last.configuration;
+    return this.#last().configuration;
   }
 
   /** The index of the latest config entry, or of the log base if there is none. */
   get latestIndex(): LogIndex {
-    return this.#last.index;
+    return this.#last().index;
   }
 
   /** The configuration before the latest, or null if it was compacted. */
@@ -133,7 +133,7 @@ export class ConfigurationHistory {
     return this.#items.at(-2)?.configuration ?? null;
   }
 
-  get #last(): HistoryItem {
+  #last(): HistoryItem {
     const last = this.#items.at(-1);
     assert(last !== undefined, "some configuration is always in effect");
     return last;

@@ -87,7 +87,7 @@ export class ReadIndex {
       this.#answer(reader, null);
       return;
     }
-    if (this.#mayConfirm && this.#isMajority(new Set<MemberId>().add(self).add(from))) {
+    if (this.#mayConfirm() && this.#isMajority(new Set<MemberId>().add(self).add(from))) {
       this.#answer(reader, log.committed);
       return;
     }
@@ -117,7 +117,7 @@ export class ReadIndex {
     assert(role === "leader", "only a leader confirms reads");
     // After a membership change, the acknowledgements so far may already form a majority.
     this.#finish();
-    if (this.#rounds.length >= IN_FLIGHT_MAX || this.#gathering.length === 0 || !this.#mayConfirm) return false;
+    if (this.#rounds.length >= IN_FLIGHT_MAX || this.#gathering.length === 0 || !this.#mayConfirm()) return false;
     this.#newestRound++;
     const round = { number: this.#newestRound, index: log.committed, readers: this.#gathering };
     this.#rounds.push(round);
@@ -130,7 +130,7 @@ export class ReadIndex {
    * False until the leader commits an entry of its own term: its commit index may trail what an earlier leader
    * acknowledged.
    */
-  get #mayConfirm(): boolean {
+  #mayConfirm(): boolean {
     const { log, term } = this.#state;
     return log.termAt(log.committed) === term;
   }

@@ -130,7 +130,7 @@ export class WatchHub {
     this.#published = revision;
     const watchers = this.#live.overlapping(keys, revision);
     if (watchers.length === 0) return;
-    const wasIdle = !this.#hasWork;
+    const wasIdle = !this.#hasWork();
     if (this.#shielded.size === 0) this.#history.pin();
     for (const watcher of watchers) this.#shielded.add(watcher);
     this.#collect(revision, watchers);
@@ -161,7 +161,7 @@ export class WatchHub {
     this.#large.push(delivery);
   }
 
-  get #hasWork(): boolean {
+  #hasWork(): boolean {
     return this.#queue.size > 0 || this.#large.length > 0;
   }
 
@@ -199,7 +199,7 @@ export class WatchHub {
     this.#working = false;
     if (this.#queue.size === 0) this.#history.forget();
     this.#advancePin();
-    return this.#hasWork;
+    return this.#hasWork();
   }
 
   /** Releases the compacted history that no shielded watcher needs any more. */
