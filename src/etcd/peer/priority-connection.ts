@@ -41,7 +41,7 @@ export class PriorityConnection {
   }
 
   /**
-   * Call once per heartbeat interval, which also limits the dial rate. The connection stays open after congestion ends.
+   * Call with each ping, which also limits the dial rate. The connection stays open after congestion ends.
    */
   tick(isCongested: boolean): void {
     this.#isNeeded = isCongested;

@@ -4,9 +4,9 @@
  *   idle -> dialling -> hello sent, messages follow -> broken -> backoff -> dialling ...
  *
  * Messages wait in a bounded queue, and only while a connection is up or being established. Overflow is dropped, since
- * Raft retransmits. A ping is sent every heartbeat interval, and a peer that receives bytes but no ping sends a receipt
- * unprompted. So no data for a whole election timeout means that the link is down, not merely slow, whatever TCP
- * reports.
+ * Raft retransmits. A ping is sent every one or two heartbeat intervals, and a peer that receives bytes but no ping
+ * sends a receipt unprompted. So no data for a whole election timeout means that the link is down, not merely slow,
+ * whatever TCP reports.
  */
 import { hex, type MemberId } from "../../base/ids.ts";
 import type { Prng } from "../../base/prng.ts";
@@ -60,8 +60,14 @@ const REASONS_MAX = 16;
  * are not held up.
  */
 const BACKOFF_MAX_SHARE = 1 / 4;
-/** A connection counts as congested after this many heartbeat intervals without a ping acknowledgement. */
-export const CONGESTED_HEARTBEATS = 2;
+
+/**
+ * Heartbeat intervals between the pings of an uncongested link. Pings cause most of an idle member's wake-ups, but
+ * congestion must be noticed well within an election timeout.
+ */
+export function pingIntervals({ heartbeatMs, electionMs }: PeerTiming): number {
+  return electionMs >= 10 * heartbeatMs ? 2 : 1;
+}
 
 export class PeerSender {
   readonly #options: SenderOptions;
@@ -224,8 +230,8 @@ class Link {
    * the peer.
    */
   #silentIntervals = 0;
-  /** Pings sent since the last acknowledgement. */
-  #unansweredPings = 0;
+  /** Whether a ping was sent since the last acknowledgement. */
+  #awaitsAck = false;
 
   constructor(options: SenderOptions, address: StreamAddress, events: LinkEvents) {
     this.#options = options;
@@ -324,19 +330,23 @@ class Link {
   /** Pings the peer and breaks an unresponsive link. This also times out the dial, since a partition drops SYNs too. */
   #schedulePing(): void {
     const { clock, heartbeatMs, electionMs } = this.#options;
-    this.#timer = clock.after(heartbeatMs, () => {
-      this.#silentIntervals = this.#connection.takeReceived() ? 1 : this.#silentIntervals + 1;
+    const isReady = this.#connection.state === "ready";
+    // Pings bypass HTTP/2 flow control, so data queued on the stream also counts as congestion.
+    const isCongested = this.#awaitsAck || this.#stream.queuedBytes > 0;
+    const intervals = isReady && !isCongested ? pingIntervals(this.#options) : 1;
+    this.#timer = clock.after(intervals * heartbeatMs, () => {
+      this.#silentIntervals = this.#connection.takeReceived() ? 1 : this.#silentIntervals + intervals;
       if (this.#silentIntervals * heartbeatMs > electionMs) this.break("ping unanswered");
       else this.#schedulePing();
     });
-    if (this.#connection.state !== "ready") return;
-    // Pings bypass HTTP/2 flow control, so data queued on the stream also counts as congestion.
-    this.#priority.tick(++this.#unansweredPings >= CONGESTED_HEARTBEATS || this.#stream.queuedBytes > 0);
+    if (!isReady) return;
+    this.#priority.tick(isCongested);
+    this.#awaitsAck = true;
     const { answered, peer } = this.#options;
     const sentMs = clock.monotonicMs();
     this.#connection.ping((error) => {
       if (error !== null) return;
-      this.#unansweredPings = 0;
+      this.#awaitsAck = false;
       answered?.(peer, (clock.monotonicMs() - sentMs) / 1000);
     });
   }

@@ -24,7 +24,7 @@ import type { Knobs } from "../knobs.ts";
 import type { Message, V2Support } from "../model.ts";
 import { PeerCounts } from "./counts.ts";
 import { type HelloSender, initialStateMismatch, makeHello, OLDEST_NESTING_MAX, whyRejected } from "./hello.ts";
-import { CONGESTED_HEARTBEATS, PeerSender, type PeerTiming } from "./sender.ts";
+import { PeerSender, type PeerTiming, pingIntervals } from "./sender.ts";
 import { ipOf, isIp } from "./sightings.ts";
 import { SnapshotReceiver } from "./snapshot-receiver.ts";
 import { SnapshotSender } from "./snapshot-sender.ts";
@@ -105,7 +105,7 @@ export class PeerTransport implements ClusterTransport<Message> {
   /** Creates the gRPC server for the peer port. The caller feeds it connections and closes it. */
   makeServer(): GrpcServer {
     const { trace, clock, heartbeatMs } = this.#options;
-    const receiptEveryMs = CONGESTED_HEARTBEATS * heartbeatMs;
+    const receiptEveryMs = (pingIntervals(this.#options) + 1) * heartbeatMs;
     const server = new GrpcServer({
       trace,
       clock,

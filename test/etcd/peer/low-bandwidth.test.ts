@@ -7,6 +7,7 @@ import { setImmediate as turn } from "node:timers/promises";
 import type { LogIndex, Term } from "../../../src/base/ids.ts";
 import type { ByteStream, StreamAddress } from "../../../src/env/streams.ts";
 import type { Message } from "../../../src/etcd/model.ts";
+import { Output } from "../../../src/grpc/output.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { MemoryNetwork } from "../../support/streams.ts";
 import { A, B, contentOf, HEARTBEAT_MS, heartbeat, MemorySink, MemorySource, startPeer } from "./peers.ts";
@@ -89,6 +90,13 @@ test("an uncongested link opens no priority connection", async (t) => {
   const { network, beats } = await pair(t, 1000);
   assert.equal(await beats(3 * ELECTION_BEATS), 0);
   assert.equal(network.dials, 1);
+});
+
+test("an uncongested link is pinged in every second interval, and needs no receipts", async (t) => {
+  const { beats } = await pair(t, 1000);
+  const ping = t.mock.method(Output.prototype, "ping");
+  await beats(2 * ELECTION_BEATS);
+  assert.equal(ping.mock.calls.filter(({ arguments: [isAck] }) => !isAck).length, ELECTION_BEATS);
 });
 
 test("a dead main connection is closed even though the priority connection works", async (t) => {
