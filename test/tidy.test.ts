@@ -508,6 +508,24 @@ test("every import between modules is allowed by MAY_IMPORT", () => {
   assert.deepEqual(wrong, []);
 });
 
+test("no imports form a cycle, not even those of types", () => {
+  // A program that is started by its URL may import the file that starts it.
+  const imported = (file: SourceFile): string[] =>
+    file.imports.filter((one) => one.startsWith(".") && !one.endsWith(".js")).map((one) => target(file, one));
+  const graph = new Map(files.map((file) => [file.path, imported(file)]));
+  const cycles: string[] = [];
+  const done = new Set<string>();
+  const visit = (path: string, importers: readonly string[]): void => {
+    if (importers.includes(path)) cycles.push([...importers.slice(importers.indexOf(path)), path].join(" -> "));
+    else if (!done.has(path)) {
+      for (const next of graph.get(path) ?? []) visit(next, [...importers, path]);
+      done.add(path);
+    }
+  };
+  for (const path of graph.keys()) visit(path, []);
+  assert.deepEqual(cycles, []);
+});
+
 /** The layers of the checker, lowest first. docs/internals/checker.md explains them. */
 const CHECKER_LAYERS = ["model", "index", "gaps", "search", "replay"];
 
