@@ -40,16 +40,16 @@ export interface CheckReport {
 }
 
 /** The queries that `observe` can send to the members. The result is null for a member that does not respond. */
-export interface ObservedMembers {
+interface ObservedMembers {
   revisions(): Promise<Readonly<Record<string, number | null>>>;
   servesUnauthenticated(): Promise<Readonly<Record<string, boolean | null>>>;
   hashes(revision: number): Promise<Readonly<Record<string, string | null>>>;
 }
 
 /** Each member's response, and one sentence for the report. */
-export type Observation = Pick<Extract<RunEvent, { kind: "observed" }>, "members" | "text">;
+type Observation = Pick<Extract<RunEvent, { kind: "observed" }>, "members" | "text">;
 
-export interface CheckOptions {
+interface CheckOptions {
   /** Limits the steps and time of a linearization search. */
   readonly budget: Budget;
   /** The number of leases that the plan holds. */

@@ -51,7 +51,7 @@ export const LEASE: CheckKind = {
   },
 };
 
-export interface LeaseCheckOptions {
+interface LeaseCheckOptions {
   readonly planned: number;
   readonly terms?: Terms;
   readonly events?: readonly RunEvent[];

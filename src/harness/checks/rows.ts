@@ -26,7 +26,7 @@ export function numbersOf(rows: Rows, numberOf: (row: number) => number): Float6
 }
 
 /** The half-open range [first, end) of positions in a list. */
-export interface Positions {
+interface Positions {
   readonly first: number;
   readonly end: number;
 }
@@ -35,7 +35,7 @@ export interface Positions {
  * Reorders the rows so that those with the same number are adjacent, and returns each group's range. Stable: groups are
  * in order of first appearance, and rows keep their order within a group.
  */
-export function gatheredBy(
+function gatheredBy(
   rows: Rows,
   numberOf: (row: number) => number,
 ): { readonly rows: Rows; readonly positions: ReadonlyMap<number, Positions> } {

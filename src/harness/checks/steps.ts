@@ -15,7 +15,7 @@ import type { CounterexampleStep } from "../model/verdict.ts";
 import { callOfRecord, executedCalls, simpleCalls } from "./index/calls.ts";
 import { inRange, type KeyState, stateOf, UNKNOWN } from "./model/store.ts";
 
-export type StepRecord = Exclude<HistoryRecord, CustomRecord>;
+type StepRecord = Exclude<HistoryRecord, CustomRecord>;
 
 const TEXT_MAX_CHARACTERS = 240;
 const VALUE_MAX_CHARACTERS = 80;

@@ -14,7 +14,7 @@ const REQUEST_TIMEOUT_MS = 2000;
 const RAFT_LOOP_ENDED = "transport stopped";
 
 /** What a member does when it reaches an armed failpoint. */
-export interface Arming {
+interface Arming {
   readonly point: string;
   /** Sleep for this long, once. Null: panic. */
   readonly sleepMs: number | null;

@@ -9,7 +9,7 @@ import { MemberProbe } from "./probe.ts";
 const READY_TIMEOUT_MS = 30_000;
 const NOT_READY = `was not ready within ${READY_TIMEOUT_MS / 1000} s`;
 
-export interface ReadyOptions {
+interface ReadyOptions {
   readonly cluster: Pick<LaunchedCluster, "members" | "builds" | "leader">;
   readonly prng: Prng;
   readonly signal: AbortSignal | undefined;

@@ -37,7 +37,7 @@ export const ROWS: readonly Row[] = [
   ...DURABILITY_ROWS,
 ];
 
-export interface Selection {
+interface Selection {
   /** Row IDs, groups, "kubernetes", "cluster-wide" or "slow". Default: all rows. */
   readonly only?: readonly string[] | undefined;
   readonly skip?: readonly string[] | undefined;

@@ -9,7 +9,7 @@ import { runRows } from "./runner.ts";
 import { type Subject, type SubjectOptions, withSubject } from "./subject.ts";
 import { evidenceOfRow, type ProfileVerdict, type RowResult, resultOf, verdictOf } from "./verdict.ts";
 
-export interface ConformanceOptions extends SubjectOptions {
+interface ConformanceOptions extends SubjectOptions {
   readonly targets: readonly BenchTarget[];
   /** The rows to run, and those of a complete run. */
   readonly rows: readonly Row[];

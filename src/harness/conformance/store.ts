@@ -35,7 +35,7 @@ export interface OpenStream<Request> {
   cancel(): void;
 }
 
-export interface StoreOptions {
+interface StoreOptions {
   /** One channel for each endpoint. The store closes them. */
   readonly channels: readonly Channel[];
   readonly scope: Scope;

@@ -15,7 +15,7 @@ export interface StoreFacts {
 }
 
 /** Why a row that is not supported was expected not to be. */
-export interface Exemption {
+interface Exemption {
   readonly kind: "known-bug" | "newer-call" | "deviation";
   readonly text: string;
 }

@@ -5,7 +5,7 @@
 import type { LaunchedCluster } from "../cluster/cluster.ts";
 
 /** A state of a member or, for "closed", of a proxy. */
-export type State = "down" | "paused" | "full" | "slow" | "lossy" | "closed";
+type State = "down" | "paused" | "full" | "slow" | "lossy" | "closed";
 
 /** Releases a hold. May be called more than once; a call after a failure retries. */
 export type Release = () => Promise<void>;

@@ -27,7 +27,7 @@ export interface Reservation {
 export type OtherRecord = CallRecord | IdentityRecord | ListRecord | CompactionRecord | LockRecord | CustomRecord;
 
 /** The records of a run so far. */
-export interface RecordedTables {
+interface RecordedTables {
   readonly operations: Operations;
   readonly watchEvents: WatchEvents;
   readonly watchers: readonly WatcherRecord[];

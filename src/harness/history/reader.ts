@@ -19,7 +19,7 @@ export class HistoryError extends Error {
   }
 }
 
-export interface HistoryFile {
+interface HistoryFile {
   readonly header: HistoryHeader;
   /**
    * The records in file order; can be iterated once. Throws `HistoryError` at the first invalid line, after yielding

@@ -72,7 +72,7 @@ export interface Responder {
 }
 
 /** The names of a run's members, phases and keys, so that rows need to store only numbers. */
-export interface RecorderNames {
+interface RecorderNames {
   readonly members: readonly string[];
   /** The member index of each client and, in `watchers`, of each watcher. */
   readonly clients: readonly number[];

@@ -9,7 +9,7 @@ export const SUITE_HISTORY_FILE = "history.jsonl";
 
 const NEWLINE = 0x0a;
 
-export interface SuiteHistory {
+interface SuiteHistory {
   /** Oldest first. */
   readonly suiteRuns: readonly SuiteRun[];
   /** Line numbers of unreadable lines: torn by a crash, or in a newer format. They stay in the file. */

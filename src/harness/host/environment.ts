@@ -115,7 +115,7 @@ export function filesystemOf(path: string): string {
   }
 }
 
-export interface Mount {
+interface Mount {
   readonly point: string;
   readonly type: string;
 }

@@ -19,11 +19,11 @@ const DESCENDANTS_TIMEOUT_MS = 10_000;
 const FORCED_SIGNALS: readonly NodeJS.Signals[] = ["SIGKILL", "SIGSTOP", "SIGCONT"];
 
 /** The program does not exist, or is not executable. */
-export class SpawnError extends EnvironmentError {
+class SpawnError extends EnvironmentError {
   override readonly name = "SpawnError";
 }
 
-export interface ProcessOptions {
+interface ProcessOptions {
   readonly name: string;
   /** The program and its arguments. */
   readonly command: readonly string[];

@@ -48,7 +48,7 @@ export interface KubernetesPlan {
   readonly keysPerLease: number;
 }
 
-export interface ApiServerOptions {
+interface ApiServerOptions {
   readonly plan: KubernetesPlan;
   /** Default: etcd. */
   readonly profile?: Profile | undefined;

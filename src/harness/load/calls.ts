@@ -18,7 +18,7 @@ const NEEDS_SPACE = OPERATION_CLASSES.map((name) => OPERATIONS[name].request ===
 const IS_CONDITIONAL = OPERATION_CLASSES.map((name) => OPERATIONS[name].conditional);
 
 /** Called when an operation has finished. `sent` is false if it was never sent because there was no connection. */
-export type CallEnded = (lane: number, endNs: number, sent: boolean) => void;
+type CallEnded = (lane: number, endNs: number, sent: boolean) => void;
 
 /**
  * The lane number of an operation outside a closed loop's lanes (its concurrent workers): nothing is started when it
@@ -50,7 +50,7 @@ interface Call {
   newer: Call | null;
 }
 
-export interface CallsOptions {
+interface CallsOptions {
   readonly links: readonly (Link | undefined)[];
   /** The name of each client's member. */
   readonly members: readonly string[];

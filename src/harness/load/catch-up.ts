@@ -16,7 +16,7 @@ export interface CatchUpOptions {
   readonly fenceAfterMs?: number;
 }
 
-export interface CatchUp extends CatchUpOptions {
+interface CatchUp extends CatchUpOptions {
   /** The wait is abandoned after this long without an event. */
   readonly idleMs: number;
   readonly clock: Clock;

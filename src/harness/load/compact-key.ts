@@ -11,7 +11,7 @@ import { outcomeOf, reasonOf } from "./outcomes.ts";
 const KEY = "compact_rev_key";
 const encoder = new TextEncoder();
 
-export interface CompactKeyOptions {
+interface CompactKeyOptions {
   readonly member: string;
   readonly client: number;
   readonly recorder: Recorder;

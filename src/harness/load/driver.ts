@@ -79,7 +79,7 @@ export interface LoadOptions {
   readonly openMs?: number;
 }
 
-export interface LoadProgress extends Readonly<OutcomeCounts> {
+interface LoadProgress extends Readonly<OutcomeCounts> {
   /** The running phase, or null between phases. */
   readonly phase: string | null;
   readonly elapsedMs: number;

@@ -11,7 +11,7 @@ import { outcomeOf, reasonOf } from "./outcomes.ts";
 /** Delay before reopening a stream that ended while its connection stayed up. */
 const REOPEN_MS = 100;
 
-export interface KeepAliveOptions {
+interface KeepAliveOptions {
   readonly link: Omit<LinkOptions, "opened">;
   readonly clock: Clock;
   readonly nowNs: () => number;

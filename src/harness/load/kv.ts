@@ -52,7 +52,7 @@ const PER_RANGE = 1000;
 
 export type KvResponse = RangeResponse | PutResponse | DeleteRangeResponse | TxnResponse;
 
-export interface KvOptions {
+interface KvOptions {
   readonly perRange?: number | undefined;
   /** Default: etcd. */
   readonly profile?: Profile | undefined;

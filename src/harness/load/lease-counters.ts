@@ -4,7 +4,7 @@ import { readMetrics } from "../../client/metrics.ts";
 const REVOKED = "etcd_debugging_server_lease_expired_total";
 
 /** Counter values by member. Null if the member does not report one. */
-export type LeaseCounters = ReadonlyMap<string, number | null>;
+type LeaseCounters = ReadonlyMap<string, number | null>;
 
 /**
  * Reads how many expired leases each member has revoked. Go etcd counts a revocation on the member that proposed it,

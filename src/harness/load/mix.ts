@@ -41,7 +41,7 @@ export interface MixPlan extends Pick<Plan, "keys" | "phases"> {
   readonly phaseSeeds: readonly number[];
 }
 
-export interface MixOptions {
+interface MixOptions {
   readonly plan: MixPlan;
   readonly share: Share;
   /** Whether this thread connects the clients with this `turn`. */

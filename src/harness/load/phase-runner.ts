@@ -17,7 +17,7 @@ const LEADER_TIMEOUT_MS = 5000;
 
 type Order = Pick<PhaseOrder, "phase" | "leader" | "partMs">;
 
-export interface PhaseRunnerOptions extends Pick<SequenceContext, "isOver"> {
+interface PhaseRunnerOptions extends Pick<SequenceContext, "isOver"> {
   readonly phases: readonly Phase[];
   /** The members that have clients. */
   readonly members: readonly string[];

@@ -6,7 +6,7 @@ import type { Keys } from "./keys.ts";
 import type { Values } from "./values.ts";
 
 /** What the history keeps of a range response. */
-export interface RangeSummary {
+interface RangeSummary {
   /** The key that represents the response. */
   readonly key: number;
   /** Null if the response did not contain the key. */

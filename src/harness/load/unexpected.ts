@@ -112,7 +112,7 @@ export function watchNumber(watchId: bigint): number {
 }
 
 /** What a client knows about the watch that a response is meant for. */
-export interface ExpectedWatch {
+interface ExpectedWatch {
   /** Null until the member has confirmed the watch. */
   readonly watchId: bigint | null;
   readonly prevKv: boolean;

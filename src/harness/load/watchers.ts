@@ -8,7 +8,7 @@ import { Accountant } from "./account/accountant.ts";
 import type { LoadMember } from "./kind.ts";
 import { type WatchedKeys, Watcher, type WatcherOptions } from "./watch.ts";
 
-export interface WatchersOptions
+interface WatchersOptions
   extends Pick<WatcherOptions, "clock" | "nowNs" | "keys" | "workload" | "recorder" | "fromRevision" | "profile"> {
   readonly members: readonly LoadMember[];
   readonly clients: Plan["clients"];

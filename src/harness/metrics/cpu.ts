@@ -19,7 +19,7 @@ export interface CpuReading {
   readonly clientMicros: number;
 }
 
-export interface CpuUsed {
+interface CpuUsed {
   /** The CPU time of all members. Null if a member reported none, or if one was started or removed during the span. */
   readonly serverMicros: number | null;
   readonly clientMicros: number;

@@ -53,7 +53,7 @@ export function isIndicativeOnly(samples: Pick<Samples, "startLag" | "overview">
 }
 
 /** How much busier the host was during one run than during another, going by the load generator's scheduling delay. */
-export interface BusyHost {
+interface BusyHost {
   /** At least 1. Delays that are too short to affect latencies count as equal. */
   readonly ratio: number;
   /** The percentile that gives the ratio, and its value in each run. */

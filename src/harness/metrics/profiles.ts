@@ -17,12 +17,12 @@ export function profileFolders(phases: readonly Phase[]): ReadonlyMap<string, st
 }
 
 /** Shares of a profile's samples, from 0 to 1: in the function itself, and in it or anything that it called. */
-export interface CpuShare {
+interface CpuShare {
   readonly self: number;
   readonly total: number;
 }
 
-export interface TopFunction {
+interface TopFunction {
   readonly frame: Frame;
   /** The share in all profiles together. */
   readonly share: CpuShare;

@@ -24,7 +24,7 @@ const RATE = /^(\d+(?:[_,]\d{3})*(?:\.\d+)?)\s*(?:\/\s*s)?$/;
 const SIZE = /^(\d+(?:\.\d+)?)\s*(?:([kKMG])(i?))?B$/;
 
 /** The unit of each metric that a plan's run can produce, by name. */
-export type KnownMetrics = ReadonlyMap<string, MetricUnit>;
+type KnownMetrics = ReadonlyMap<string, MetricUnit>;
 
 /** Parses a plan's thresholds. Each error carries the threshold's index in the plan's list. */
 export function readThresholds(plan: Pick<Plan, "phases" | "faults" | "thresholds">): {

@@ -5,7 +5,7 @@
 import type { OperationClass } from "./operations.ts";
 
 /** The shapes of request besides the classes of the operation mix. A store can serve one and fail another. */
-export const API_SHAPES = [
+const API_SHAPES = [
   "put-with-lease",
   "range-delete",
   "count",

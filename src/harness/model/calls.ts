@@ -9,7 +9,7 @@ export interface KeyRange {
   readonly rangeEnd?: string;
 }
 
-export type SortTarget = "key" | "version" | "create" | "mod" | "value";
+type SortTarget = "key" | "version" | "create" | "mod" | "value";
 
 export interface RangeCall extends KeyRange {
   readonly kind: "range";

@@ -181,7 +181,7 @@ export interface KeySpace {
 
 export const DEFAULT_KEYS = { prefix: "faultline/", count: 64, distribution: "uniform", valueBytes: 64 } as const;
 
-export interface ClientPlan {
+interface ClientPlan {
   /**
    * Number of client connections to each member. Clients are pinned to their member, without failover, so a partitioned
    * member keeps receiving requests.
@@ -223,7 +223,7 @@ export type WatchStart = (typeof WATCH_STARTS)[number] | number;
 
 /** The members to which a phase can send its requests. */
 export const RECIPIENTS = ["any", "leader", "follower"] as const;
-export type Recipient = (typeof RECIPIENTS)[number];
+type Recipient = (typeof RECIPIENTS)[number];
 
 export interface Phase {
   readonly name: string;

@@ -3,7 +3,7 @@
 export const RECIPES_ENTRY = "recipes";
 
 /** From the acquisition of a lock or a leadership until its signal aborted. */
-export interface HoldEntry {
+interface HoldEntry {
   readonly kind: "hold";
   readonly client: number;
   /** Such as "locks/0" or "elections/0". */
@@ -14,7 +14,7 @@ export interface HoldEntry {
 }
 
 /** A transaction, guarded by a lock or a leadership, that replaced the stored fencing token with its own. */
-export interface FencedWriteEntry {
+interface FencedWriteEntry {
   readonly kind: "fenced-write";
   readonly client: number;
   readonly name: string;
@@ -34,7 +34,7 @@ export interface IncrementEntry {
 }
 
 /** An observer was told of this leader. */
-export interface LeaderEntry {
+interface LeaderEntry {
   readonly kind: "leader";
   readonly client: number;
   readonly name: string;
@@ -42,14 +42,14 @@ export interface LeaderEntry {
 }
 
 /** From the registration of an address until its signal aborted. No address is registered twice. */
-export interface RegistrationEntry {
+interface RegistrationEntry {
   readonly kind: "registration";
   readonly client: number;
   readonly address: string;
 }
 
 /** A client's view of the service dropped this address. */
-export interface RemovalEntry {
+interface RemovalEntry {
   readonly kind: "removal";
   readonly client: number;
   readonly address: string;

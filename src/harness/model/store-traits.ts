@@ -1,14 +1,14 @@
 /** What a target declares about its store: the API that it offers, and where it departs from etcd by design. */
 
 /** The APIs that a store may offer. The harness sends nothing outside the target's profile. */
-export const PROFILE_MEANINGS = {
+const PROFILE_MEANINGS = {
   etcd: "The whole etcd v3 API.",
   kubernetes: "Only the requests that kube-apiserver sends.",
 } as const;
 export type Profile = keyof typeof PROFILE_MEANINGS;
 
 /** The departures from etcd that a target may declare. Each switches off one rule of the checks. */
-export const DEVIATION_MEANINGS = {
+const DEVIATION_MEANINGS = {
   "no-key-version": "A key's version may be reported as 0.",
   "revision-gaps": "A revision may be skipped, without a write.",
   "cached-serializable-reads": "A serializable read may be older than an earlier response to the same client.",

@@ -43,7 +43,7 @@ function aliasesOf(released: Spellings): { "x-aliases": Record<string, string> }
   return { "x-aliases": Object.fromEntries(renamed.map(([standard, alias]) => [alias, standard])) };
 }
 
-export interface Standardized {
+interface Standardized {
   readonly value: unknown;
   /** One error for each key that is given in both spellings. */
   readonly errors: readonly ValidationError[];

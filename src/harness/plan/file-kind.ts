@@ -2,7 +2,7 @@
 import { PlanError } from "./error.ts";
 import { isFields } from "./json-schema.ts";
 
-export type FileKind = "plan" | "suite" | "target file";
+type FileKind = "plan" | "suite" | "target file";
 
 /** Top-level keys that only one kind has. Any one suffices, so that a file with a misspelt key is still recognized. */
 const SUITE_KEYS = ["budget", "targets", "upgrades", "plans", "compare", "search"];

@@ -280,13 +280,13 @@ const planSchema = (kinds: PlanKinds) =>
   });
 
 /** A plan file as parsed, before the seed, the checks and the faults' names and times are filled in. */
-export type WrittenPlan = { [Key in keyof Plan as Exclude<Key, "seed" | "checks" | "faults">]: Plan[Key] } & {
+type WrittenPlan = { [Key in keyof Plan as Exclude<Key, "seed" | "checks" | "faults">]: Plan[Key] } & {
   readonly seed?: number | undefined;
   readonly checks?: readonly string[] | undefined;
   readonly faults: readonly WrittenFault[];
 };
 
-export interface PlanSchemas {
+interface PlanSchemas {
   readonly parser: z.ZodType<WrittenPlan>;
   /** The plan's JSON schema in standard spellings, including faultline's own `x-` keywords. */
   readonly json: JsonSchema;

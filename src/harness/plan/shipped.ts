@@ -11,7 +11,7 @@ const RENAMED: ReadonlyMap<string, string> = new Map([["promises", "safety"]]);
 const EXTENSION = /\.(ya?ml|json)$/i;
 
 /** A plan that comes with the package. */
-export interface ShippedPlan {
+interface ShippedPlan {
   /** The name that `faultline run` takes, such as "quickstart" or "bugs/etcd-15247". */
   readonly name: string;
   readonly description: string;

@@ -6,7 +6,7 @@ import { dirname, join, resolve } from "node:path";
 const RELATIVE_LITERAL = /["'`](\.\.?\/[^"'`\n]+)["'`]/g;
 const SCRIPT = /\.[cm]?[jt]s$/;
 
-export interface PluginFile {
+interface PluginFile {
   /** An absolute path. */
   readonly path: string;
   /** What to copy in place of the file's content, if not all of that is needed. */

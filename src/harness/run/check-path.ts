@@ -16,7 +16,7 @@ import { RunError } from "./error.ts";
 import { checkHistory, checkRunFolder } from "./evaluate.ts";
 
 /** What the user says about a history. */
-export interface HistoryOptions {
+interface HistoryOptions {
   /** Default: guessed from the content. */
   readonly format?: HistoryFormat | undefined;
   /** The initial value of the registers in a Jepsen history, in EDN or JSON. Default: nil. */

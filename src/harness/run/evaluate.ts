@@ -34,7 +34,7 @@ import { electionTimeoutMsOf, hasQuota } from "./recovery.ts";
 import { currentSamples, starvationOf } from "./released-samples.ts";
 
 /** The inputs of a run's verdict other than its history. */
-export interface RunFacts {
+interface RunFacts {
   readonly plan: Plan;
   readonly registry: Registry;
   readonly events: readonly RunEvent[];

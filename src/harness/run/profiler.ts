@@ -22,7 +22,7 @@ const RETRY_MS = 200;
 /** Merging a segment stalls the load generator, so it is put off until the end unless the segments exceed this. */
 const HELD_MAX_BYTES: number = 64 * 1024 * 1024;
 
-export interface ProfilerOptions {
+interface ProfilerOptions {
   readonly cluster: Pick<Cluster, "members" | "httpGet"> & { readonly launched: object | null };
   readonly phases: readonly Phase[];
   readonly clock: Clock;

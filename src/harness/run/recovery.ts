@@ -49,7 +49,7 @@ export function toleranceOf(plan: Plan, registry: Registry): ProbeSettings["tole
     lacksSpace(error) ? hasQuota(plan, registry) && attempt.isStoreFull() : isTooManyRequests(error) && isLimited;
 }
 
-export interface RecoveryContext {
+interface RecoveryContext {
   readonly plan: Plan;
   readonly registry: Registry;
   readonly journal: Journal;

@@ -6,7 +6,7 @@ import type { LeaseEvidence } from "../report/run/lease-evidence.ts";
 import type { RunResult } from "./run.ts";
 import { evidenceOfRun, Series, type SeriesContext } from "./series.ts";
 
-export interface RepeatOptions {
+interface RepeatOptions {
   readonly times: number;
   readonly firstSeed: number;
   /** Runs the plan once with this seed. Rejects as `runPlan` does. */

@@ -57,7 +57,7 @@ export interface Runtime {
   launch(runDir: string, seed: number): Promise<Launched>;
 }
 
-export interface Launched {
+interface Launched {
   readonly cluster: LaunchedCluster;
   readonly machine: MachineEnvironment;
   /** How the members run, for the report, such as "processes". */

@@ -17,7 +17,7 @@ export interface SeriesContext {
   readonly nowMs?: () => number;
 }
 
-export interface SeriesLimits {
+interface SeriesLimits {
   /** The time budget of the whole series. Default: unlimited. */
   readonly budgetMs?: number;
   /** The part of the budget that was used before this series began. Default: 0. */
@@ -29,14 +29,14 @@ export interface SeriesLimits {
 }
 
 /** Why a run has no result. */
-export interface RunFailure {
+interface RunFailure {
   readonly cause: unknown;
   readonly exitCode: number;
   /** The error's message, or its whole stack if it is a bug in faultline. */
   readonly text: string;
 }
 
-export type RunEnd<Result> = { readonly tookMs: number } & (
+type RunEnd<Result> = { readonly tookMs: number } & (
   | { readonly result: Result; readonly error: null }
   | { readonly result: null; readonly error: RunFailure }
 );

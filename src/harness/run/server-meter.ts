@@ -22,7 +22,7 @@ const STALLED_NS = 1e9;
 /** A reading that is at most this much later than its boundary counts as taken at the boundary. */
 const LATE_MAX_NS = 100e6;
 
-export interface ServerMeterOptions {
+interface ServerMeterOptions {
   readonly cluster: Pick<Cluster, "members" | "scrape" | "processUsage" | "onStart">;
   readonly clock: Clock;
   /** Nanoseconds since the run began. */

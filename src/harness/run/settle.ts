@@ -44,7 +44,7 @@ const FINAL_READS_IDLE_MS = 10_000;
 /** How long etcd keeps working on a request that its client has abandoned: 5 s plus two election timeouts. */
 const LATE_WRITES_MS = 7000;
 
-export interface Settling {
+interface Settling {
   readonly cluster: Cluster;
   readonly registry: Pick<Registry, "checks">;
   /** The plan's checks. Some of them query the members after the load. */
@@ -56,7 +56,7 @@ export interface Settling {
   readonly signal: AbortSignal;
 }
 
-export interface Settled {
+interface Settled {
   readonly finalReads: PhaseRun;
   /** The members that must serve, if each has served a read and a write. Otherwise none, as probing adds nothing. */
   readonly recovered: readonly string[];

@@ -16,7 +16,7 @@ import { type LoadResult, sharesStore } from "./load.ts";
 
 const PROFILED = "the members ran under a CPU profiler, which adds to their CPU time and latency";
 
-export interface Recorded {
+interface Recorded {
   readonly plan: Plan;
   readonly command: string;
   readonly version: string;

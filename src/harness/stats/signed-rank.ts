@@ -5,7 +5,7 @@ import { median } from "./median.ts";
 /** The maximum sample size. The null distribution is counted exactly, and up to this size its counts fit a double. */
 const VALUES_MAX = 50;
 
-export interface Estimate {
+interface Estimate {
   /** The median of the means of all pairs of values (Hodges and Lehmann 1963). */
   readonly median: number;
   /** The confidence interval. An end is infinite if there are too few values to bound it. */

@@ -19,11 +19,11 @@ export interface RunReport {
 }
 
 /** What any command prints with `--json` when it ends without a result. */
-export interface ErrorReport {
+interface ErrorReport {
   readonly outcome: Outcome;
 }
 
-export interface ChildOptions {
+interface ChildOptions {
   /** Node, its flags, and faultline's main file. */
   readonly program: readonly [string, ...string[]];
   readonly args: readonly string[];

@@ -35,7 +35,7 @@ export interface RunInput extends Omit<RunRequest, "status" | "interruption"> {
 }
 
 /** `folder` is the absolute path of the run's folder in the pod. */
-export interface RunReport {
+interface RunReport {
   readonly attempt: Attempt;
   readonly folder: string | null;
 }
@@ -67,7 +67,7 @@ export const PROBE_TASK: Task<null, ProbeTimes> = {
   run: async (_, { folder, report }) => report(probeHost(folder)),
 };
 
-export interface PodSuiteOptions extends Omit<SuiteRunOptions, "run" | "probe" | "pods"> {
+interface PodSuiteOptions extends Omit<SuiteRunOptions, "run" | "probe" | "pods"> {
   /** Lets the pods share their nodes although the suite has timed runs, which are then marked as noisy. */
   readonly sharesNodes: boolean;
 }

@@ -14,7 +14,7 @@ import { detectedBug, type Job, jobsOf, MEASUREMENTS_MAX, trialsOf } from "./sch
 import type { Suite } from "./suite.ts";
 import { trackedMetrics } from "./thresholds.ts";
 
-export interface SuiteRunFacts {
+interface SuiteRunFacts {
   readonly suite: Suite;
   readonly seed: number;
   readonly shard: Shard;

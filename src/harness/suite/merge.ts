@@ -7,7 +7,7 @@ import { mergeSimilarEntries } from "./history-entries.ts";
 import { type DecidedSuiteRun, decideSuiteRun } from "./outcome.ts";
 
 /** The last suite run in one shard's reports directory. */
-export interface ShardResult {
+interface ShardResult {
   /** The directory as the user wrote it. */
   readonly folder: string;
   readonly suiteRun: SuiteRun;
@@ -15,7 +15,7 @@ export interface ShardResult {
   readonly unfinished: string | null;
 }
 
-export interface MergeContext {
+interface MergeContext {
   /** The name of the merged suite run. */
   readonly name: string;
   readonly now: Date;

@@ -21,7 +21,7 @@ export type PlanFinder = (
 ) => Promise<Pick<SuitePlan, "plan" | "fingerprints" | "registry" | "argument"> | string>;
 
 /** The folder that a suite's paths are relative to, and whether the user allows its target files to run. */
-export interface SuiteSource {
+interface SuiteSource {
   readonly folder: string;
   readonly trust: boolean;
 }

@@ -32,7 +32,7 @@ export function pruneSuiteRuns(reportsDir: string, suite: string, keep: Retentio
   for (const path of runsToDelete(runs, keep)) remove(path);
 }
 
-export interface KeptRun {
+interface KeptRun {
   readonly path: string;
   readonly bytes: number;
   /** Identifies how the run failed. Null if it passed. */

@@ -26,7 +26,7 @@ export interface RunRequest {
   readonly interruption: Interruption;
 }
 
-export interface Launcher {
+interface Launcher {
   /** Node, its flags, and faultline's main file. */
   readonly program: readonly [string, ...string[]];
   readonly environment: NodeJS.ProcessEnv;

@@ -13,7 +13,7 @@ import type { PlanText } from "../plan/text.ts";
 import type { KnownFailure, Part, Retention } from "./suite.ts";
 
 /** The parts that a suite file writes as lists of plans. */
-export type ListPart = Extract<Part, "upgrades" | "plans" | "compare" | "search">;
+type ListPart = Extract<Part, "upgrades" | "plans" | "compare" | "search">;
 export const LISTS: readonly ListPart[] = ["upgrades", "plans", "compare", "search"];
 
 /** One entry in a suite's list of plans. A bare name is short for `{ plan: NAME }`. */

@@ -12,7 +12,7 @@ import type { Registry } from "../registry.ts";
  * - `compare`: performance comparisons of each target with the previous build.
  * - `search`: runs with new seeds that look for consistency violations until the budget is spent.
  */
-export const PARTS = ["before", "mustFail", "upgrades", "plans", "compare", "search", "after"] as const;
+const PARTS = ["before", "mustFail", "upgrades", "plans", "compare", "search", "after"] as const;
 export type Part = (typeof PARTS)[number];
 
 /** The parts that check the host and the harness rather than a target. */
@@ -68,7 +68,7 @@ export interface SuitePlan {
 export type PlanSettings = Omit<SuitePlan, "registry">;
 
 /** Options that are passed on as flags: `budget` to `faultline compare`, the others to `faultline run`. */
-export interface ScaleFlags {
+interface ScaleFlags {
   readonly rate?: number;
   readonly duration?: string;
   readonly members?: number;

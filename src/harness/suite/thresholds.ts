@@ -8,7 +8,7 @@ import type { BaselineThreshold } from "../model/suite-run.ts";
 import type { Part, PlanSettings, Suite, SuitePlan } from "./suite.ts";
 
 /** A threshold that does not parse, or whose metric no plan has, with its index in the list. */
-export interface ThresholdError {
+interface ThresholdError {
   readonly index: number;
   readonly message: string;
 }

@@ -26,7 +26,7 @@ import (
 func main() { etcdmain.Main(os.Args) }
 `;
 
-export interface BuildOptions {
+interface BuildOptions {
   readonly environment: NodeJS.ProcessEnv;
   readonly log: (text: string) => void;
   readonly signal: AbortSignal;
@@ -43,7 +43,7 @@ export function cacheFolder(environment: NodeJS.ProcessEnv): string {
 }
 
 /** A program in one of etcd's Go modules. */
-export interface GoProgram {
+interface GoProgram {
   /** The executable's file name. */
   readonly name: string;
   readonly module: string;

@@ -29,7 +29,7 @@ export interface FanOutRuntime {
   withJob<Result>(needs: JobNeeds, body: (job: ShardJob) => Promise<Result>): Promise<Result>;
 }
 
-export interface FanOutPlan extends JobNeeds {
+interface FanOutPlan extends JobNeeds {
   readonly inputs: PodInputs;
   /** Aborted once the result is certain, to stop the shards that still work. */
   readonly enough?: AbortSignal;

@@ -26,13 +26,13 @@ import {
 } from "./manifest.ts";
 import { INBOX, WORK_FOLDER } from "./protocol.ts";
 
-export const JOB_PERMISSIONS: readonly Permission[] = [
+const JOB_PERMISSIONS: readonly Permission[] = [
   { group: "batch", resource: "jobs", verbs: ["create", "list", "delete"] },
 ];
 
 const DELETE_TIMEOUT_MS = 10_000;
 
-export interface KubernetesFanOut {
+interface KubernetesFanOut {
   /** The command, for messages. */
   readonly name: string;
   readonly parallel: number;

@@ -41,7 +41,7 @@ export class ShardEnded extends Error {
 }
 
 /** Why a shard was lost. */
-export interface ShardLoss {
+interface ShardLoss {
   readonly kind: EvidenceKind;
   readonly reason: string;
   readonly details: readonly string[];

@@ -9,7 +9,7 @@ const ONE_THREAD_CORES_MAX = 1.5;
 /** A delay stands out if it takes this share of the latency that the thresholds allow. */
 const LATENCY_SHARE = 0.4;
 
-export interface Setting extends Host {
+interface Setting extends Host {
   /** The CPU limit of each member's container, in cores. */
   readonly memberCpus: number | null;
   /** Whether a fault delays the traffic or limits its bandwidth. */

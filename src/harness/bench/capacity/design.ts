@@ -29,7 +29,7 @@ const START_BYTES_PER_SECOND_MAX = 20e6;
 const RAMP_PHASE = "capacity ramp-up";
 const RAMP_MAX_MS = 3000;
 
-export interface StepLimits {
+interface StepLimits {
   /** The measured time of a step, and the most that it may be lengthened to for lack of samples. */
   readonly stepMs: number;
   readonly stepMaxMs: number;

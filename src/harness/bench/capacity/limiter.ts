@@ -23,7 +23,7 @@ export interface Host {
   readonly sharesHost: boolean;
 }
 
-export interface Miss {
+interface Miss {
   readonly phase: string;
   /** The request timeout. */
   readonly timeoutNs: number;

@@ -16,7 +16,7 @@ import { capacityPlan, fixedRate, MEASURED_MS, pairPlan } from "./load.ts";
 import type { CompareOptions } from "./options.ts";
 import { findBuild, type ResolvedBuild, runAlone } from "./qualify.ts";
 
-export interface CalibrateOptions
+interface CalibrateOptions
   extends Pick<
     CompareOptions,
     "plan" | "registry" | "phase" | "durationMs" | "seed" | "reportsDir" | "environment" | "progress" | "interruption"

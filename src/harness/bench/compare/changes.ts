@@ -17,7 +17,7 @@ const ERROR_PROBABILITY = 0.01;
 export const LARGE = { factor: 3, pairs: 3, metrics: /\.(cpu|p50|capacity|memory)$/ as RegExp } as const;
 
 /** The error probability at each end of a confidence interval. */
-export interface Tails {
+interface Tails {
   readonly low: number;
   readonly high: number;
 }

@@ -32,7 +32,7 @@ export interface ComparisonFindings {
   readonly pairsMs: number;
 }
 
-export type Conclusion = Pick<Comparison, "judged" | "others" | "thresholds" | "outcome" | "headline" | "exitCode">;
+type Conclusion = Pick<Comparison, "judged" | "others" | "thresholds" | "outcome" | "headline" | "exitCode">;
 
 /** The error probability at each end of the interval of a metric without a limit. */
 const OTHERS_TAILS = { low: 0.01, high: 0.01 } as const;

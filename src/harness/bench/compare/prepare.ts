@@ -7,7 +7,7 @@ import { comparedPhase, NO_COMPARED_PHASE, steadyPlan } from "./load.ts";
 import type { CompareOptions } from "./options.ts";
 
 /** The inputs as named on the command line. Plans are named as `loadPlanFile` expects. */
-export interface ComparisonSources {
+interface ComparisonSources {
   readonly plan: string;
   readonly safetyPlan: string;
   readonly limit?: readonly string[];

@@ -22,7 +22,7 @@ export interface ResolvedBuild extends NamedTarget {
 }
 
 /** A resolved build in its role as A or B. */
-export interface ComparedBuild extends ResolvedBuild {
+interface ComparedBuild extends ResolvedBuild {
   /** The display name, from `namesOf`. */
   readonly name: string;
   /** The user's label, which is recorded with the safety run. */

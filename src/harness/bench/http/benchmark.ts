@@ -16,7 +16,7 @@ import { Reads, runRound } from "./round.ts";
 const ROUND_MS = 2000;
 const TIMEOUT_MS = 2000;
 
-export interface HttpOptions {
+interface HttpOptions {
   readonly targets: readonly BenchTarget[];
   readonly connections: number;
   readonly valueBytes: number;

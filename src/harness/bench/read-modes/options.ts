@@ -23,7 +23,7 @@ export interface ClusterSetup {
 export const READ_MODES = ["serializable", "linearizable"] as const;
 export type ReadMode = (typeof READ_MODES)[number];
 /** The member that reads are sent to. During a partition, "leader" means the isolated old leader. */
-export type ReadTarget = "leader" | "follower";
+type ReadTarget = "leader" | "follower";
 
 /** The conditions under which both read modes are measured: one row of the table. */
 export interface Scenario {

@@ -11,7 +11,7 @@ import { planOf, type WrittenPlan } from "./plan.ts";
 import { totalMs } from "./time.ts";
 
 /** How the run of one cluster ended. */
-export interface RunOutcome extends Pick<ClusterSetup, "target" | "members"> {
+interface RunOutcome extends Pick<ClusterSetup, "target" | "members"> {
   readonly exitCode: number;
   /** The verdict's headline, or the error if there is no verdict. */
   readonly said: string;

@@ -22,7 +22,7 @@ export interface Need {
 
 const NO_NEED: Need = { count: 0, isDelete: false, isExact: false, from: 0, to: Number.POSITIVE_INFINITY };
 
-export interface TimelineLimits {
+interface TimelineLimits {
   /** Whether one request may delete the key and put it again. */
   readonly mayRecreate: boolean;
   /** The most unobserved writes of the key that fit above `from` and up to `to`. */

@@ -36,7 +36,7 @@ export interface Entry {
  * What a response's revision means for real-time order. `write`: the request created it. `read`: it was the newest at
  * some instant of the request. `witness`: it exists, but may be old.
  */
-export type RevisionClaim = "witness" | "read" | "write";
+type RevisionClaim = "witness" | "read" | "write";
 
 const CLAIMS: readonly RevisionClaim[] = ["witness", "read", "write"];
 const [READ, WRITE] = [1, 2];

@@ -18,7 +18,7 @@ const QUEUED_MIN = 10;
 const UNAVAILABLE = /^(unavailable|cancell?ed):|^not connected$|^unknown: (raft proposal dropped|context canceled)$/;
 const NO_SPACE = /database space exceeded/;
 
-export interface ErrorContext {
+interface ErrorContext {
   /** The measured intervals, sorted by time. */
   readonly intervals: readonly Interval[];
   readonly disruptions: Disruptions;

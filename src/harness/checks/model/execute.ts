@@ -19,7 +19,7 @@ export type Expected = { readonly revision: number } & (
 );
 
 /** The errors of etcd that depend only on the keys and the revision. */
-export type ModelError = "key not found" | "future revision" | "duplicate key";
+type ModelError = "key not found" | "future revision" | "duplicate key";
 
 /** One request, executed on the store at a revision. The store is not modified. */
 export class Execution {
@@ -133,7 +133,7 @@ function order<Field extends number | string | bigint>(a: Field, b: Field): numb
 const ABSENT: KeyState = { value: "", createRevision: 0, modRevision: 0, version: 0, lease: "" };
 
 /** Whether a comparison holds for every key in its range; null if that depends on an unknown field. */
-export function compares(store: ModelStore, revision: number, comparison: TxnCompare): boolean | null {
+function compares(store: ModelStore, revision: number, comparison: TxnCompare): boolean | null {
   const kvs: KeyState[] = store.keysIn(comparison).flatMap((key) => key.at(revision) ?? []);
   // Without a key, a comparison of values fails, and all others see zeros.
   if (kvs.length === 0 && comparison.target === "value") return false;

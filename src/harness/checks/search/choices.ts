@@ -14,7 +14,7 @@ export interface Choice {
   readonly isLastResort?: boolean;
 }
 
-export const OTHER_CLIENT: Choice = { candidate: null, changes: [] };
+const OTHER_CLIENT: Choice = { candidate: null, changes: [] };
 
 /** How many later needs are considered when the order is chosen. */
 const LOOKAHEAD = 256;

@@ -21,7 +21,7 @@ export interface Constraint {
   isMet(): boolean;
 }
 
-export interface SearchOptions {
+interface SearchOptions {
   /** In order of revision. */
   readonly constraints: readonly Constraint[];
   readonly budget: Budget;

@@ -33,7 +33,7 @@ export const registerModel: Model<string | null, RegisterInput> = {
 };
 
 /** An operation on a string value that is initially empty. */
-export type AppendInput =
+type AppendInput =
   | { readonly kind: "get"; readonly value: string }
   | { readonly kind: "put"; readonly value: string }
   | { readonly kind: "append"; readonly value: string };

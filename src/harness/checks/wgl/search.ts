@@ -39,7 +39,7 @@ export interface SearchHistory<Input> {
 }
 
 /** A counterexample: everything that returned before `operation` can be linearized, but not together with it. */
-export interface Unlinearizable<State> {
+interface Unlinearizable<State> {
   readonly operation: number;
   /** Other operations that were in flight when it returned. */
   readonly concurrent: readonly number[];

@@ -46,7 +46,7 @@ export async function preparePowerCut(): Promise<void> {
 }
 
 /** A mount point, and the image file behind its loop device. */
-export interface Mounted {
+interface Mounted {
   readonly folder: string;
   readonly image: string;
 }

@@ -28,7 +28,7 @@ export interface DiskWriter {
   kill(): Promise<void>;
 }
 
-export interface ProcessDisksOptions {
+interface ProcessDisksOptions {
   readonly runDir: string;
   readonly target: ServerBuild;
   /** Returns the members' dedicated file systems, or null if they write to the host's own. */

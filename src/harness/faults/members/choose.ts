@@ -30,7 +30,7 @@ export const oneOrAllMembers: z.ZodType<MemberChoice | "all"> = wordOrMember([..
   "The affected member: its role when the fault starts, its name, or `all`.",
 );
 
-export function isMemberName(choice: string): choice is MemberName {
+function isMemberName(choice: string): choice is MemberName {
   return /^n\d+$/.test(choice);
 }
 

@@ -3,7 +3,7 @@
 /** "load": the plan's own writes suffice. "batches": a compaction of more revisions than one batch holds. */
 export type FailpointTrigger = "load" | "compaction" | "batches" | "defragmentation" | "snapshot" | "replay";
 
-export interface PointFacts {
+interface PointFacts {
   readonly trigger: FailpointTrigger;
   /** The only role that reaches the point. Default: any. */
   readonly role?: "leader" | "follower";

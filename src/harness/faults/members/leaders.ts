@@ -9,7 +9,7 @@ const LEADER_INTERVAL_MS = 100;
 /** Maximum wait for a leader. After a split vote, an election takes several election timeouts (1 s each by default). */
 const ELECTION_WAIT_MS = 5000;
 
-export interface LeaderWatchOptions {
+interface LeaderWatchOptions {
   readonly cluster: Pick<Cluster, "leader">;
   /** Nanoseconds since the run began. */
   readonly nowNs: () => number;

@@ -15,7 +15,7 @@ const CHUNK_BYTES = 64 * 1024;
  */
 const SENDS = /\b(?:start to send|sending) database snapshot\b(?! to client)/;
 
-export interface SnapshotWatchOptions {
+interface SnapshotWatchOptions {
   readonly cluster: Pick<LaunchedCluster, "members" | "spares" | "logFile">;
   /** Nanoseconds since the run began. */
   readonly nowNs: () => number;

@@ -11,7 +11,7 @@ import { ImportError, type LineParser, OPERATION_MAX_CHARACTERS } from "./input.
  */
 export type Edn = string | EdnCollection;
 
-export interface EdnCollection {
+interface EdnCollection {
   /** Lists count as vectors, as in Clojure's equality. */
   readonly kind: "vector" | "map" | "set";
   /** For a map, keys and values alternate. */

@@ -53,7 +53,7 @@ export function jepsenFileIn(
   return files.find(({ file }) => existsSync(file)) ?? null;
 }
 
-export interface HistorySource {
+interface HistorySource {
   readonly format: HistoryFormat;
   /** The whole content, decompressed. It must be iterated, once, for the file to be closed. */
   readonly bytes: AsyncIterable<Uint8Array>;

@@ -7,7 +7,7 @@ import { newRingMemory, Ring } from "./ring.ts";
 
 const GET = OPERATION_CLASSES.indexOf("get-linearizable");
 
-export interface MergerOptions {
+interface MergerOptions {
   readonly recorder: Recorder;
   readonly workers: number;
   /** Receives the changes that the workers pass to `RelayedLog.change`. */

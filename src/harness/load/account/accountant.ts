@@ -9,7 +9,7 @@ import { isExpectedError, isRejection, mayBeSilent, shapeOf } from "./shapes.ts"
 
 const ABANDONED_REASON = "the client stopped waiting";
 
-export interface AccountantOptions {
+interface AccountantOptions {
   readonly account: Account;
   readonly workload: string;
   readonly members: readonly { readonly name: string; readonly address: StreamAddress }[];

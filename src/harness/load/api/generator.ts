@@ -6,7 +6,7 @@ import type { ApiSpace } from "./space.ts";
 import type { WatchSpec } from "./watch-stream.ts";
 
 /** The kinds of step that are one KV request. */
-export type CallKind = Exclude<StepKind, "append" | "transfer" | "watch" | "watch-past" | "watch-progress">;
+type CallKind = Exclude<StepKind, "append" | "transfer" | "watch" | "watch-past" | "watch-progress">;
 
 /** The probability that a request also uses an enabled feature other than that of its step. */
 const FEATURE_SHARE = 0.2;

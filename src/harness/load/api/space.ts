@@ -2,7 +2,7 @@
 import type { CallResult, RecordedKeyValue } from "../../model/calls.ts";
 
 /** The keys from `key` up to, but not including, `rangeEnd`. */
-export interface KeySpan {
+interface KeySpan {
   readonly key: string;
   readonly rangeEnd: string;
 }

@@ -21,7 +21,7 @@ export interface WatchSpec extends KeyRange {
   readonly startRevision: number;
 }
 
-export interface WatchStreamOptions extends Pick<ApiContext, "recorder" | "nowNs" | "login"> {
+interface WatchStreamOptions extends Pick<ApiContext, "recorder" | "nowNs" | "login"> {
   readonly connection: Connection;
   readonly member: string;
   /** The stream's number in the history. */

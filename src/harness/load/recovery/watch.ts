@@ -19,7 +19,7 @@ export async function withWatchStream(
 }
 
 /** Every method rejects with `ProbeError`. Only one may be in progress. */
-export class ProbeWatches {
+class ProbeWatches {
   readonly #attempt: ProbeAttempt;
   readonly #shape: string;
   readonly #stream: ClientStream<WatchRequest>;

@@ -14,8 +14,7 @@ import type { FromWorker, ToWorker, WorkerSetup } from "./messages.ts";
 const MERGE_EVERY_MS = 5;
 const ABANDONED_REASON = "a load worker crashed";
 
-export interface PoolOptions
-  extends Pick<WorkerSetup, "plan" | "users" | "tls" | "originMs" | "connectMs" | "largePuts"> {
+interface PoolOptions extends Pick<WorkerSetup, "plan" | "users" | "tls" | "originMs" | "connectMs" | "largePuts"> {
   readonly count: number;
   readonly recorder: Recorder;
   /** The main thread's workload, which learns of the changes that the workers observe. */

@@ -2,7 +2,7 @@
 import { type PlanFingerprint, runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
 
 /** The fingerprint of the plan that each entry ran. Entries with the same `id` measured the same thing. */
-export type PlanVersions = (run: SuiteEntry) => PlanFingerprint;
+type PlanVersions = (run: SuiteEntry) => PlanFingerprint;
 
 const UNRECORDED: PlanFingerprint = { id: "", keys: {} };
 

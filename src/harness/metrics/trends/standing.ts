@@ -50,7 +50,7 @@ export interface Regression {
 }
 
 /** A plan that is not the one with which its metrics were last measured. */
-export interface PlanChange {
+interface PlanChange {
   /** The top-level keys that differ. Empty if they are not known. */
   readonly keys: readonly string[];
   /** The last suite run with the previous version. */
@@ -59,7 +59,7 @@ export interface PlanChange {
   readonly revertsTo: SeriesRun | null;
 }
 
-export interface Standing {
+interface Standing {
   /** The baseline's values from earlier suite runs, oldest first. */
   readonly baseline: readonly number[];
   /** The open regression, taking into account this suite run's value if it has one. */
@@ -187,7 +187,7 @@ function replay(
 }
 
 /** The result of a threshold that refers to the baseline, in the metric's unit. */
-export interface BaselineResult {
+interface BaselineResult {
   readonly baseline: number;
   readonly limit: number;
   readonly status: Status;

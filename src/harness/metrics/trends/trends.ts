@@ -43,7 +43,7 @@ export interface TrendChange extends Omit<ChangePoint, "index"> {
   readonly host: HostChange | null;
 }
 
-export interface VersionChange {
+interface VersionChange {
   readonly before: string;
   readonly after: string;
 }

@@ -19,7 +19,7 @@ import { suiteTables } from "./table.ts";
 
 const CHARTS_MAX = 30;
 
-export interface DashboardInput {
+interface DashboardInput {
   /** The reports folder, for use in displayed commands. */
   readonly folder: string;
   /** The suite runs to show, oldest first. */

@@ -16,7 +16,7 @@ export interface RunRow {
 }
 
 /** The latest consecutive failures of one plan on one target. Columns count back from the newest suite run. */
-export interface Streak {
+interface Streak {
   /** Number of failures since the last pass. */
   readonly failures: number;
   readonly firstFailed: number;

@@ -14,7 +14,7 @@ export interface Section {
   readonly body: Html | null;
 }
 
-export interface Report {
+interface Report {
   readonly title: string;
   /** The first screen, with the page's `<h1>`. */
   readonly header: Html;

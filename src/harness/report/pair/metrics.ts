@@ -32,7 +32,7 @@ interface Cell {
 }
 
 /** One request type in one interval, with a cell for each measure. */
-export interface ComparedRow {
+interface ComparedRow {
   readonly what: string;
   readonly where: string;
   readonly cells: Map<string, Cell>;

@@ -5,7 +5,7 @@ import type { Axis, Plot, PlotData } from "./model.ts";
 import { rangeText } from "./scale.ts";
 import { packed } from "./script.ts";
 
-export interface GroupOptions {
+interface GroupOptions {
   /** Places the plots side by side if there is room, and omits the zoom buttons. */
   readonly compact?: boolean;
 }

@@ -139,7 +139,7 @@ export interface PlotData {
   readonly plots: readonly Plot[];
 }
 
-export const SERIES_COLOURS = 7;
+const SERIES_COLOURS = 7;
 
 /** The colour of the i-th member, or of any other series without a colour of its own. */
 export function seriesColour(i: number): string {

@@ -46,7 +46,7 @@ export interface LostLease {
   readonly toldBy: string;
 }
 
-export interface Excerpt {
+interface Excerpt {
   readonly member: string;
   readonly lines: readonly LogLine[];
   /** Number of lines omitted as repetitive or over the limit. */
@@ -79,7 +79,7 @@ export interface LeaseFault {
   readonly toNs: number | null;
 }
 
-export interface Leadership {
+interface Leadership {
   readonly atNs: number;
   readonly member: string;
   readonly term: number;
@@ -105,7 +105,7 @@ export interface LeaseEvidence {
 }
 
 /** The part of a history that the evidence needs. */
-export interface LeaseHistory {
+interface LeaseHistory {
   readonly members: readonly string[];
   readonly leases: readonly LeaseRecord[];
   readonly identities: readonly IdentityRecord[];

@@ -25,7 +25,7 @@ import { serverSection } from "./server/section.ts";
 import { timeAxis } from "./time-axis.ts";
 
 /** The contents of a run folder that the report displays. */
-export interface RunFiles extends OptionalServer {
+interface RunFiles extends OptionalServer {
   readonly plan: Plan;
   readonly events: readonly RunEvent[];
   readonly samples: Samples;

@@ -26,7 +26,7 @@ interface PlottedRun {
 }
 
 /** One line of a chart, and where to find its requests in a bucket. */
-export interface ChartLine extends LegendKey {
+interface ChartLine extends LegendKey {
   readonly summaryIn: (bucket: TimeBucket) => BucketSummary | undefined;
 }
 

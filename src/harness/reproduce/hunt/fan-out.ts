@@ -47,7 +47,7 @@ interface ShrunkRun {
   readonly text: string;
 }
 
-export type HuntReport = RanPlan | ShrunkRun;
+type HuntReport = RanPlan | ShrunkRun;
 
 export const HUNT_TASK: Task<HuntInput, HuntReport> = {
   name: "hunt",

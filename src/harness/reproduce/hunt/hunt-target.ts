@@ -46,7 +46,7 @@ export interface HuntRequest {
   readonly observer?: HuntObserver;
 }
 
-export interface HuntObserver {
+interface HuntObserver {
   /** `states` are those that no earlier run reached. */
   ran(run: TrialRecord, states: readonly string[]): void;
   /** `text` is the shrunk plan's file. */

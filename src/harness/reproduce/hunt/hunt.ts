@@ -4,7 +4,7 @@ import type { ShrunkPlan } from "../shrink/shrink.ts";
 import { type Anomaly, type Failure, failureName, failureText } from "../trials/failure.ts";
 import type { TrialRecord } from "../trials/trial.ts";
 
-export interface HuntOptions {
+interface HuntOptions {
   readonly plansMax: number;
   /** Generates and runs the plan with this index, counted from 0. */
   readonly run: (index: number) => Promise<TrialRecord>;

@@ -6,7 +6,7 @@ import type { FailureGroup, HuntResult } from "./hunt.ts";
 
 const SUBJECT = "hunt";
 
-export interface HuntFacts {
+interface HuntFacts {
   readonly interruptedBy: StopSignal | null;
   readonly durationMs: number;
   /** The lines that say how to reproduce a group's failure. */

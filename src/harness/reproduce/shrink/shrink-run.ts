@@ -29,7 +29,7 @@ export interface ShrinkRequest {
 }
 
 /** What `shrink --json` prints. `text` is the smaller plan as YAML. */
-export type ShrinkResult = ShrunkPlan & { readonly failure: string; readonly text: string };
+type ShrinkResult = ShrunkPlan & { readonly failure: string; readonly text: string };
 
 /**
  * Returns null if it is interrupted before the search begins. Rejects with `RunError` if the plan does not fail in the

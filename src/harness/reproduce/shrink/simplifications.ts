@@ -14,7 +14,7 @@ export interface Amount {
 }
 
 /** Returns the plan with one feature removed or reset. */
-export type Simplify = (plan: Plan) => Plan;
+type Simplify = (plan: Plan) => Plan;
 
 interface WithMix {
   readonly mix: Readonly<Record<string, number | undefined>>;

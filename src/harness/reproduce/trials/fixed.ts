@@ -8,7 +8,7 @@ import { type Failure, failureName, includesFailure } from "./failure.ts";
 import type { TrialRunner } from "./runner.ts";
 import { INCONCLUSIVE_MAX, type Trial } from "./trial.ts";
 
-export interface FixedOptions {
+interface FixedOptions {
   /** Runs the plan once on the old build, with a new seed. `new` does the same on the new build. */
   readonly old: () => Promise<Trial>;
   readonly new: () => Promise<Trial>;

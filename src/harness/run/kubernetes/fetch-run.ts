@@ -8,7 +8,7 @@ import { unlessForced, unlessInterrupted } from "../hooks.ts";
 import type { RunOptions, RunResult } from "../run.ts";
 import { RemoteResults } from "./results.ts";
 
-export type FetchOptions = Pick<
+type FetchOptions = Pick<
   RunOptions,
   "kubernetes" | "reportsDir" | "environment" | "progress" | "interruption" | "noPage"
 >;

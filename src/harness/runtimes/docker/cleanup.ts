@@ -11,7 +11,7 @@ import { abandoned, LABEL, type Labels } from "./labels.ts";
 const REMOVE_TIMEOUT_MS = 20_000;
 
 /** The number of objects removed. */
-export interface Removed {
+interface Removed {
   readonly containers: number;
   readonly networks: number;
   readonly volumes: number;

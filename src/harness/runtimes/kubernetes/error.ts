@@ -1,7 +1,7 @@
 /** The error of everything that talks to Kubernetes. */
 import { EnvironmentError } from "../../model/exit.ts";
 
-export interface FailureDetails {
+interface FailureDetails {
   /** The API server's HTTP status, if a request was refused. */
   readonly status?: number | null;
   /** The `reason` of the API server's Status object, such as "AlreadyExists". */

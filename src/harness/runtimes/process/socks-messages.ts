@@ -6,7 +6,7 @@ export type Parsed<T> =
   | { readonly kind: "incomplete" }
   | { readonly kind: "invalid" };
 
-export type SocksRequest =
+type SocksRequest =
   /** `destination` is "host:port". */
   | { readonly kind: "connect"; readonly destination: string }
   | { readonly kind: "unsupported"; readonly reason: "command" | "address-type" };

@@ -91,7 +91,7 @@ async function findProgram(
   });
 }
 
-export interface ProgramSearch {
+interface ProgramSearch {
   /** Names what needs the program, in errors. */
   readonly owner: string;
   /** The target file's folder. */

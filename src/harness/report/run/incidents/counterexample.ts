@@ -20,7 +20,7 @@ export const REASON_MAX_CHARACTERS = 600;
 const VIEW = { from: 0, to: 1, log: false };
 
 export type Backdrop = Pick<Axis, "bands" | "marks">;
-export type StepEmphasis = "wrong" | "against" | "other";
+type StepEmphasis = "wrong" | "against" | "other";
 
 export function roleOf({ conflict }: Proof, index: number): StepEmphasis {
   return index === conflict?.wrong ? "wrong" : index === conflict?.against ? "against" : "other";

@@ -1,6 +1,6 @@
 /** Selects the items of a stream that are nearest to something, in bounded memory. */
 
-export interface Near<Item> {
+interface Near<Item> {
   readonly distance: number;
   readonly item: Item;
 }

@@ -6,7 +6,7 @@ import { execFile } from "node:child_process";
 import { type DockerConfig, readDockerConfig, type StoredCredentials } from "./config.ts";
 
 /** The content of the X-Registry-Auth header. */
-export interface RegistryCredentials {
+interface RegistryCredentials {
   readonly serveraddress: string;
   readonly username?: string;
   readonly password?: string;

@@ -15,7 +15,7 @@ const SSH_CONNECT_SECONDS = 10;
 /** How much of ssh's stderr is kept for the error message. */
 const STDERR_MAX_CHARACTERS = 1000;
 
-export type EngineAddress =
+type EngineAddress =
   | { readonly kind: "socket"; readonly path: string }
   | { readonly kind: "tcp"; readonly host: string; readonly port: number; readonly tls: Tls }
   | {

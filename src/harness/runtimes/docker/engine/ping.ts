@@ -10,7 +10,7 @@ const PING_TIMEOUT_MS = 5000;
 const SSH_PING_TIMEOUT_MS = 15_000;
 const RESPONSE_MAX_CHARACTERS = 256 * 1024;
 
-export type PingResult =
+type PingResult =
   | {
       readonly kind: "engine";
       readonly endpoint: EngineEndpoint;

@@ -19,13 +19,13 @@ export interface RuntimeClient {
   };
 }
 
-export interface ExecResult {
+interface ExecResult {
   readonly exitCode: number;
   readonly stdout: string;
   readonly output: string;
 }
 
-export interface GenericContainer {
+interface GenericContainer {
   readonly createOpts: ContainerCreateOptions;
   readonly hostConfig: HostConfig;
   withName(name: string): this;

@@ -61,7 +61,7 @@ export async function pullImage(reference: string, options: ImageOptions): Promi
   }
 }
 
-export interface Recipe {
+interface Recipe {
   /** Part of the image's name: the kind "etcd-ts" gives faultline-etcd-ts:HASH. */
   readonly kind: string;
   readonly version: string;

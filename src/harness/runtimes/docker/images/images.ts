@@ -114,7 +114,7 @@ async function makeLocalBase(wanted: string, pullError: string, options: ImageOp
  * Builds an image whose entry point is `binary`, and whose user 1000 can write to /data. Images are cached by content.
  * Rejects with `ImageError`, or with the signal's reason.
  */
-export async function binaryImage(binary: string, version: string, options: ImageOptions): Promise<string> {
+async function binaryImage(binary: string, version: string, options: ImageOptions): Promise<string> {
   const files = await etcdFiles(binary, options);
   const base = await ensureBase(options);
   return await buildImage({ kind: "etcd", version, files, dockerfile: "Dockerfile", target: null, base }, options);
@@ -124,7 +124,7 @@ export async function binaryImage(binary: string, version: string, options: Imag
  * Like `binaryImage`, but based on etcd's official image. Resolves with null if that cannot be pulled, or if it is not
  * in the engine and an image of that version was already built from a binary.
  */
-export async function releaseImage(version: string, options: ImageOptions): Promise<string | null> {
+async function releaseImage(version: string, options: ImageOptions): Promise<string | null> {
   const official = officialImage(version, options.environment);
   let found = await inspectImage(official, options);
   if (found === null) {
@@ -150,7 +150,7 @@ export async function embeddedProxyImage(options: ImageOptions): Promise<ProxyIm
 }
 
 /** Shopify's Toxiproxy, or null if the engine does not have it and cannot pull it. It does not use the run's seed. */
-export async function shopifyProxyImage(options: ImageOptions): Promise<ProxyImage | null> {
+async function shopifyProxyImage(options: ImageOptions): Promise<ProxyImage | null> {
   const image = setting(options.environment["FAULTLINE_TOXIPROXY_IMAGE"], TOXIPROXY_IMAGE);
   if (!(await ensurePulled(image, options))) return null;
   return { image, name: "toxiproxy", command: (port) => ["-host=0.0.0.0", `-port=${port}`] };

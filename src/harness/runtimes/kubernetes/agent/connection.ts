@@ -7,7 +7,7 @@ const CONNECT_TIMEOUT_MS = 2000;
 /** Beats are counted, not timed, so that a stall of the harness itself does not look like a lost pod. */
 const MISSED_BEATS_MAX = 15;
 
-export interface AgentListener {
+interface AgentListener {
   log(bytes: Buffer): void;
   exited(exit: AgentExit): void;
   /** Called at most once, before any request fails for it, and not after `close`. `how` follows the pod's name. */

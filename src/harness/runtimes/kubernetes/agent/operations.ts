@@ -23,7 +23,7 @@ const OOM_COUNTERS = ["/sys/fs/cgroup/memory.events", "/sys/fs/cgroup/memory/mem
 /** A pod's processes end with it, so there is nothing to record for a later cleanup. */
 const NO_REGISTRY = { add: () => undefined, remove: () => undefined };
 
-export type Handlers = {
+type Handlers = {
   readonly [Name in keyof AgentOperations]: (
     ...args: Parameters<AgentOperations[Name]>
   ) => ReturnType<AgentOperations[Name]> | Promise<ReturnType<AgentOperations[Name]>>;

@@ -15,7 +15,7 @@ const FIRST_CONTACT_RETRY_MS = 10_000;
 /** An outage hits all concurrent calls, and gets one line in this time. */
 const OUTAGE_LOG_INTERVAL_MS = 30_000;
 
-export type Method = "GET" | "POST" | "PATCH" | "DELETE";
+type Method = "GET" | "POST" | "PATCH" | "DELETE";
 
 export interface RetryLimits {
   readonly signal?: AbortSignal | undefined;
@@ -23,7 +23,7 @@ export interface RetryLimits {
   readonly retryMs?: number;
 }
 
-export interface CallOptions extends RetryLimits {
+interface CallOptions extends RetryLimits {
   /** Sent as JSON; with PATCH, as a merge patch. */
   readonly body?: object;
 }

@@ -10,7 +10,7 @@ const NOT_SET_UP_YET =
 /** Node's codes for a certificate or key that is not accepted. */
 const TLS_REJECTED = /CERT|^UNABLE_TO_|^ERR_OSSL/;
 
-export interface Refusal {
+interface Refusal {
   readonly method: string;
   readonly status: number;
   /** Usually a Status object. */

@@ -48,7 +48,7 @@ export interface UserConfig {
   readonly exec?: PluginConfig;
 }
 
-export interface ContextConfig {
+interface ContextConfig {
   readonly cluster: ClusterConfig;
   readonly user: UserConfig;
 }

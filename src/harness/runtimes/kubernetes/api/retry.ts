@@ -9,7 +9,7 @@ const BACKOFF_MAX_MS = 5000;
 /** Shorter outages are not worth a line of progress. */
 const QUIET_MS = 2000;
 
-export interface RetryOptions {
+interface RetryOptions {
   readonly clock: Clock;
   /** How long after the first failure an attempt may still begin, in milliseconds. With 0 there is one attempt. */
   readonly timeoutMs: number;

@@ -23,7 +23,7 @@ import { IMAGE_ROOT } from "../pods/spec.ts";
 const STAGE_PROGRAMS: Readonly<Record<string, string>> = { "etcd-ts": "etcd", "etcd-ts-mutant": "mutants" };
 
 /** A server in an image. For a target file, whose roles have the images and commands, both are empty. */
-export interface ImageServer extends Partial<BuildName> {
+interface ImageServer extends Partial<BuildName> {
   readonly image: string;
   readonly command: readonly string[];
 }
@@ -40,14 +40,14 @@ export interface FoundServers {
   readonly roles: readonly StoredRole[];
 }
 
-export interface WantedServers {
+interface WantedServers {
   readonly registry: { readonly targets: readonly TargetKind<Target>[] };
   readonly target: LaunchedTarget;
   readonly others?: ReadonlyMap<string, LaunchedTarget>;
   readonly proxy: ProxyChoice;
 }
 
-export interface PodBuilds extends ClusterBuilds {
+interface PodBuilds extends ClusterBuilds {
   readonly initial: Program;
   readonly others: ReadonlyMap<string, Program>;
 }

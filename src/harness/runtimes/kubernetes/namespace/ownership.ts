@@ -35,7 +35,7 @@ export interface Results {
 }
 
 /** What can be told about one namespace. `exited`: its process is gone, and it is dead in `waitMs` unless it beats. */
-export type NamespaceState =
+type NamespaceState =
   | { readonly kind: "foreign" | "alive" }
   | { readonly kind: "dead"; readonly run: string }
   | { readonly kind: "exited"; readonly run: string; readonly waitMs: number };

@@ -39,7 +39,7 @@ const API_PATHS = {
   networkpolicies: "/apis/networking.k8s.io/v1",
 } as const;
 
-export type ApiResource = keyof typeof API_PATHS;
+type ApiResource = keyof typeof API_PATHS;
 
 /** Stores have no authentication, so only the run's own pods may connect to them. */
 const OWN_PODS_ONLY = {
@@ -50,7 +50,7 @@ const OWN_PODS_ONLY = {
 /** docker/kubernetes-rbac.yaml requires this label, which makes the API server refuse privileged pods. */
 const RESTRICTED = { "pod-security.kubernetes.io/enforce": "restricted" };
 
-export interface NamespaceOptions {
+interface NamespaceOptions {
   readonly settings: KubernetesSettings;
   /** Names what runs in the namespace, such as "quickstart", in the message of the run that cleans up after a kill. */
   readonly run: string;

@@ -13,7 +13,7 @@ const INPUT_PIECE_BYTES = 32 * 1024;
 const OWN_EXIT_CODE_MAX = 125;
 const SUCCESS = Symbol("the command has succeeded");
 
-export interface ExecOptions {
+interface ExecOptions {
   /** The command's input. It is never closed, which older API servers cannot do, so it must show where it ends. */
   readonly input?: Uint8Array;
   /** Receives the output. If it throws, the command is abandoned and `execOnce` rejects with that error. */

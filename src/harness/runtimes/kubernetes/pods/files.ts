@@ -29,7 +29,7 @@ export async function sendFiles(
   await execInPod(namespace, pod, [...PROGRAM, "unpack", folder], { input, signal });
 }
 
-export interface TransferOptions {
+interface TransferOptions {
   /** The limit on the sum of the files' sizes. Default: 16 GiB. */
   readonly bytesMax?: number;
   readonly signal?: AbortSignal | undefined;

@@ -48,7 +48,7 @@ export async function waitUntilRunning(
 }
 
 /** The line for a pod that has not started within the start timeout. */
-export async function pendingText(namespace: RunNamespace, pod: Pod, signal?: AbortSignal): Promise<string> {
+async function pendingText(namespace: RunNamespace, pod: Pod, signal?: AbortSignal): Promise<string> {
   const { name } = pod.metadata;
   const reason = whyPending(pod) ?? (await namespace.lastWarning(name, signal)) ?? "its node has not started it";
   return `pod ${name} is still pending after ${namespace.settings.startTimeoutMs / 1000} s (--kube-start-timeout): ${reason}`;
