@@ -636,6 +636,23 @@ test("no file is dead: each is an entry point or imported by another", () => {
   assert.deepEqual(dead, []);
 });
 
+test("the harness and the commands export only names that an importing file mentions", () => {
+  const mentioned = new Map<string, Set<string>[]>();
+  for (const file of [...files, ...sourceFiles("test")]) {
+    const words = new Set(file.text.match(/\w+/g));
+    for (const path of file.imports.map((specifier) => target(file, specifier)))
+      mentioned.set(path, [...(mentioned.get(path) ?? []), words]);
+  }
+  const unused = files
+    .filter(({ path }) => /^src\/(harness|commands)\//.test(path))
+    .flatMap(({ path, text }) =>
+      [...text.matchAll(/^export (?:async |abstract )?(?:interface|type|class|const|function\*?) (\w+)/gm)]
+        .filter(([, name]) => !mentioned.get(path)?.some((words) => words.has(name as string)))
+        .map(([, name]) => `${path}: remove "export" from ${name}`),
+    );
+  assert.deepEqual(unused, []);
+});
+
 test("property tests import fast-check through test/support, which configures it to generate long lists", () => {
   const bare = sourceFiles("test").filter((file) => file.imports.includes("fast-check"));
   assert.deepEqual(
