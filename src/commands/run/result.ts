@@ -6,7 +6,7 @@ import type { StopSignal } from "../../harness/model/events.ts";
 import { ABOUT_RUN, interruptEvidence } from "../../harness/model/outcome.ts";
 import { detailedOutcome, metricsSections } from "../../harness/report/ci/run-result.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
-import type { RunResult } from "../../harness/run/run.ts";
+import type { RunResult } from "../../harness/run/options.ts";
 import { summaryText } from "./summary.ts";
 
 export function resultOf(

@@ -18,7 +18,7 @@ import { isDeclaredDisposable, isExternal } from "../model/plan.ts";
 import type { MachineEnvironment } from "../model/samples.ts";
 import { CrashReasons } from "../targets/crash-signature.ts";
 import type { Journal } from "./journal.ts";
-import type { Runtime } from "./runtime.ts";
+import type { Runtime } from "./runtime-options.ts";
 
 /** Credentials for an external cluster. */
 export interface Access {

@@ -12,7 +12,8 @@ import {
   usesFailpoints,
 } from "./extra-targets.ts";
 import type { LoadedPlan } from "./plan-file.ts";
-import { findRuntime, type Runtime, type RuntimeOptions } from "./runtime.ts";
+import { findRuntime } from "./runtime.ts";
+import type { Runtime, RuntimeOptions } from "./runtime-options.ts";
 
 export interface PlanRuntimeOptions
   extends LoadedPlan,

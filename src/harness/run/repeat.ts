@@ -3,7 +3,7 @@ import { decideOutcome, type Evidence, interruptEvidence, type Outcome } from ".
 import type { CheckName } from "../model/plan.ts";
 import type { Verdict } from "../model/verdict.ts";
 import type { LeaseEvidence } from "../report/run/lease-evidence.ts";
-import type { RunResult } from "./run.ts";
+import type { RunResult } from "./options.ts";
 import { evidenceOfRun, Series, type SeriesContext } from "./series.ts";
 
 interface RepeatOptions {

@@ -21,70 +21,26 @@ import { faultlineVersion } from "../host/package.ts";
 import { sweep } from "../host/sweep.ts";
 import { EXIT } from "../model/exit.ts";
 import { plural } from "../model/format.ts";
-import type { KubernetesOptions } from "../model/kubernetes.ts";
-import type { LaunchedTarget, Plan } from "../model/plan.ts";
+import type { LaunchedTarget } from "../model/plan.ts";
 import { isExternal } from "../model/plan.ts";
-import type { Samples } from "../model/samples.ts";
-import type { ServerSamples } from "../model/server.ts";
 import type { Verdict } from "../model/verdict.ts";
 import { planText } from "../plan/plan.ts";
-import type { Registry } from "../registry.ts";
 import { type LeaseEvidence, readLeaseEvidence } from "../report/run/lease-evidence.ts";
 import { checkRecorded } from "./evaluate.ts";
 import { checkReportsDir, makeRunFolder } from "./folder.ts";
 import { HistoryLog } from "./history-log.ts";
-import { type Interruption, type Progress, throwIfInterrupted, unlessForced } from "./hooks.ts";
+import { throwIfInterrupted, unlessForced } from "./hooks.ts";
 import { Journal } from "./journal.ts";
-import type { Access, Connection, SystemUnderTest } from "./launch.ts";
-import { type LoadContext, type LoadResult, runLoad } from "./load.ts";
+import type { Connection, SystemUnderTest } from "./launch.ts";
+import { type LoadResult, runLoad } from "./load.ts";
+import type { RunOptions, RunResult } from "./options.ts";
 import { runtimeOfPlan } from "./plan-runtime.ts";
 import { Profiler, requireProfiledPhase } from "./profiler.ts";
 import { partsRequiring, refuseOutsideProfile } from "./requirements.ts";
-import type { Runtime, RuntimeOptions } from "./runtime.ts";
+import type { Runtime } from "./runtime-options.ts";
 import { withCluster } from "./with-cluster.ts";
 import { headerOf, samplesOfRun } from "./write.ts";
 import { toWriteError } from "./write-error.ts";
-
-export interface RunOptions {
-  readonly plan: Plan;
-  /** The registry that the plan was parsed with. */
-  readonly registry: Registry;
-  /** TLS settings and credentials for an external cluster. */
-  readonly access?: Access;
-  /** Returns the command line that reproduces the run in `folder`, for its report. */
-  readonly command: (folder: string) => string;
-  /** The user's name for the build, recorded with it. */
-  readonly label?: string | undefined;
-  readonly reportsDir: string;
-  /** Whether to keep the members' data directories after a pass. */
-  readonly keep: boolean;
-  /** Whether to keep the members' CPU profiles. Default: false. */
-  readonly profile?: boolean | undefined;
-  /**
-   * Skip the HTML report if the run passes. Writing it takes as long as everything else after the load. Default: false.
-   */
-  readonly noPageOfPass?: boolean;
-  /** Skip the HTML report whatever the outcome; `writeReport` can write it later. Default: false. */
-  readonly noPage?: boolean;
-  readonly onEvent?: LoadContext["onEvent"];
-  readonly recordsSnapshots?: LoadContext["recordsSnapshots"];
-  /** Where a plan with the runtime "kubernetes" runs. Default: what the environment names. */
-  readonly kubernetes?: KubernetesOptions | undefined;
-  /** Given in the load pod of such a run: the folder that the user's side has named, and the pods that it has made. */
-  readonly inPod?: { readonly run: string; readonly findRuntime: (options: RuntimeOptions) => Promise<Runtime> };
-  readonly environment: NodeJS.ProcessEnv;
-  readonly progress: Progress;
-  readonly interruption: Interruption;
-}
-
-export interface RunResult {
-  readonly samples: Samples;
-  readonly server: ServerSamples;
-  readonly verdict: Verdict;
-  /** Evidence of prematurely expired leases, or null if there were none. */
-  readonly leases: LeaseEvidence | null;
-  readonly reportPath: string;
-}
 
 /**
  * Launches the cluster, applies the load and faults, checks the history and writes the report. Rejects with `RunError`

@@ -16,7 +16,7 @@ import { launchOnHostNetwork, whyNoRoleDiskFault } from "../runtimes/docker/loca
 import { findRoles } from "../targets/file/programs.ts";
 import { describeFound, describeTarget, findServers } from "../targets/resolve.ts";
 import { TargetError } from "../targets/target.ts";
-import type { Runtime, RuntimeOptions } from "./runtime.ts";
+import type { Runtime, RuntimeOptions } from "./runtime-options.ts";
 
 /** Prepares a launch in containers, on the engine that the Docker CLI would use. */
 export async function findContainers(options: RuntimeOptions): Promise<Runtime> {

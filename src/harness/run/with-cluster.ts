@@ -4,7 +4,7 @@ import type { Plan } from "../model/plan.ts";
 import { type Interruption, unlessForced, unlessInterrupted } from "./hooks.ts";
 import type { Journal } from "./journal.ts";
 import { type Connection, connectMembers, launchMembers, type SystemUnderTest } from "./launch.ts";
-import type { Runtime } from "./runtime.ts";
+import type { Runtime } from "./runtime-options.ts";
 
 export interface ClusterTarget {
   readonly plan: Plan;

@@ -17,7 +17,7 @@ import { decideOutcome } from "../../../src/harness/model/outcome.ts";
 import type { ResultDocument } from "../../../src/harness/report/document/result.ts";
 import { outcomeOfHunt } from "../../../src/harness/reproduce/hunt/outcome.ts";
 import type { Failure } from "../../../src/harness/reproduce/trials/failure.ts";
-import type { RunResult } from "../../../src/harness/run/run.ts";
+import type { RunResult } from "../../../src/harness/run/options.ts";
 import { saveResult } from "../../../src/harness/run/save-result.ts";
 import { suiteRunResult } from "../../../src/harness/suite/outputs.ts";
 import { queue, simulate } from "../../harness/bench/capacity/simulated.ts";

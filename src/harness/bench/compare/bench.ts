@@ -20,7 +20,7 @@ import { type Interruption, type Progress, throwIfInterrupted } from "../../run/
 import { Journal } from "../../run/journal.ts";
 import type { SystemUnderTest } from "../../run/launch.ts";
 import { type LoadResult, runLoad } from "../../run/load.ts";
-import type { Runtime } from "../../run/runtime.ts";
+import type { Runtime } from "../../run/runtime-options.ts";
 import type { ClusterTarget } from "../../run/with-cluster.ts";
 import { headerOf } from "../../run/write.ts";
 

@@ -4,7 +4,7 @@ import { type Evidence, evidenceOfPart } from "../../model/outcome.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { detailedOutcome } from "../../report/ci/run-result.ts";
 import type { Progress } from "../../run/hooks.ts";
-import type { RunResult } from "../../run/run.ts";
+import type { RunResult } from "../../run/options.ts";
 import { resultOf, Series, type SeriesContext } from "../../run/series.ts";
 import type { SafetyResult } from "./comparison.ts";
 

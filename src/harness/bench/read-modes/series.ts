@@ -3,7 +3,7 @@ import { EXIT, SIGNAL_EXITS } from "../../model/exit.ts";
 import { decideOutcome, type Evidence, interruptEvidence, type Outcome } from "../../model/outcome.ts";
 import { MARK_LEGEND } from "../../report/text/indicative.ts";
 import type { Progress } from "../../run/hooks.ts";
-import type { RunResult } from "../../run/run.ts";
+import type { RunResult } from "../../run/options.ts";
 import { evidenceOfRun, Series, type SeriesContext } from "../../run/series.ts";
 import { type ModeMetrics, metricsOfRun } from "./metrics.ts";
 import { type BenchmarkConfig, type ClusterSetup, clusterText, setupsOf } from "./options.ts";

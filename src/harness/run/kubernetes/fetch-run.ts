@@ -5,7 +5,7 @@ import { RunNamespace } from "../../runtimes/kubernetes/namespace/run-namespace.
 import { connectionSettings } from "../../runtimes/kubernetes/settings.ts";
 import { checkReportsDir, makeFolder } from "../folder.ts";
 import { unlessForced, unlessInterrupted } from "../hooks.ts";
-import type { RunOptions, RunResult } from "../run.ts";
+import type { RunOptions, RunResult } from "../options.ts";
 import { RemoteResults } from "./results.ts";
 
 type FetchOptions = Pick<

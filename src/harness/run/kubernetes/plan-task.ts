@@ -5,7 +5,7 @@ import type { Placement } from "../../runtimes/kubernetes/hosting/layout.ts";
 import type { FoundServers } from "../../runtimes/kubernetes/hosting/servers.ts";
 import type { PodInputs } from "../../worker/inputs.ts";
 import type { RunError } from "../error.ts";
-import type { RuntimeOptions } from "../runtime.ts";
+import type { RuntimeOptions } from "../runtime-options.ts";
 
 /** The task's name. It is the load pod's first message, so a stop is the second, whichever command sends that. */
 export const PLAN_TASK = "plan";

@@ -6,7 +6,7 @@ import { plural } from "../../model/format.ts";
 import { launchInPods } from "../../runtimes/kubernetes/hosting/host.ts";
 import { layoutOf, type MemberPod } from "../../runtimes/kubernetes/hosting/layout.ts";
 import { buildsOf } from "../../runtimes/kubernetes/hosting/servers.ts";
-import type { Runtime, RuntimeOptions } from "../runtime.ts";
+import type { Runtime, RuntimeOptions } from "../runtime-options.ts";
 import { podResources, type RunRequest } from "./plan-task.ts";
 
 /** `onLost` must abort `options.signal` with its argument, which ends the run early. */

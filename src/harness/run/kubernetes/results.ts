@@ -19,7 +19,7 @@ import { whyLost } from "../../runtimes/kubernetes/pods/status.ts";
 import { deliver } from "../../worker/kubernetes.ts";
 import { type Message, messageFile, parseRecordLine, WORK_FOLDER, type WorkerRecord } from "../../worker/protocol.ts";
 import { RunError } from "../error.ts";
-import type { RunOptions, RunResult } from "../run.ts";
+import type { RunOptions, RunResult } from "../options.ts";
 import { toWriteError } from "../write-error.ts";
 import { type Finished, POD_REPORTS, RESULTS_KEPT_HOURS } from "./plan-task.ts";
 

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runSafety } from "../../../../src/harness/bench/compare/safety.ts";
 import { combine, type VerdictInput } from "../../../../src/harness/checks/verdict.ts";
-import type { RunResult } from "../../../../src/harness/run/run.ts";
+import type { RunResult } from "../../../../src/harness/run/options.ts";
 import { FakeContext } from "../../run/series-context.ts";
 
 function result(input: Partial<VerdictInput>): RunResult {

@@ -23,7 +23,7 @@ import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { resultPage } from "../../../../src/harness/report/document/page.ts";
 import { RunError } from "../../../../src/harness/run/error.ts";
-import type { RunResult } from "../../../../src/harness/run/run.ts";
+import type { RunResult } from "../../../../src/harness/run/options.ts";
 import { fitsItsWindow, inBrowser, NO_BROWSER } from "../../report/in-browser.ts";
 import { onlyOwnScripts } from "../../report/scripts-of-page.ts";
 import { FakeContext } from "../../run/series-context.ts";

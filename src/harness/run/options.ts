@@ -1,0 +1,53 @@
+/** What a run takes and returns, whether it executes here or in a pod. */
+import type { KubernetesOptions } from "../model/kubernetes.ts";
+import type { Plan } from "../model/plan.ts";
+import type { Samples } from "../model/samples.ts";
+import type { ServerSamples } from "../model/server.ts";
+import type { Verdict } from "../model/verdict.ts";
+import type { Registry } from "../registry.ts";
+import type { LeaseEvidence } from "../report/run/lease-evidence.ts";
+import type { Interruption, Progress } from "./hooks.ts";
+import type { Access } from "./launch.ts";
+import type { LoadContext } from "./load.ts";
+import type { Runtime, RuntimeOptions } from "./runtime-options.ts";
+
+export interface RunOptions {
+  readonly plan: Plan;
+  /** The registry that the plan was parsed with. */
+  readonly registry: Registry;
+  /** TLS settings and credentials for an external cluster. */
+  readonly access?: Access;
+  /** Returns the command line that reproduces the run in `folder`, for its report. */
+  readonly command: (folder: string) => string;
+  /** The user's name for the build, recorded with it. */
+  readonly label?: string | undefined;
+  readonly reportsDir: string;
+  /** Whether to keep the members' data directories after a pass. */
+  readonly keep: boolean;
+  /** Whether to keep the members' CPU profiles. Default: false. */
+  readonly profile?: boolean | undefined;
+  /**
+   * Skip the HTML report if the run passes. Writing it takes as long as everything else after the load. Default: false.
+   */
+  readonly noPageOfPass?: boolean;
+  /** Skip the HTML report whatever the outcome; `writeReport` can write it later. Default: false. */
+  readonly noPage?: boolean;
+  readonly onEvent?: LoadContext["onEvent"];
+  readonly recordsSnapshots?: LoadContext["recordsSnapshots"];
+  /** Where a plan with the runtime "kubernetes" runs. Default: what the environment names. */
+  readonly kubernetes?: KubernetesOptions | undefined;
+  /** Given in the load pod of such a run: the folder that the user's side has named, and the pods that it has made. */
+  readonly inPod?: { readonly run: string; readonly findRuntime: (options: RuntimeOptions) => Promise<Runtime> };
+  readonly environment: NodeJS.ProcessEnv;
+  readonly progress: Progress;
+  readonly interruption: Interruption;
+}
+
+export interface RunResult {
+  readonly samples: Samples;
+  readonly server: ServerSamples;
+  readonly verdict: Verdict;
+  /** Evidence of prematurely expired leases, or null if there were none. */
+  readonly leases: LeaseEvidence | null;
+  readonly reportPath: string;
+}
