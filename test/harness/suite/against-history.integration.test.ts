@@ -207,7 +207,7 @@ test("a metric keeps its baseline and chart when its alias is replaced, and a le
   for (let i = 0; i < 2; i++) await runWith("put.steady.errors", 0.04);
   assert.match((await runWith("put.steady.errors", 0.04)).headline, /^Regression .* \(at most 0\.1 % to 4 %\)/);
   const page = readFileSync(join(fake.reports, "index.html"), "utf8");
-  assert.deepEqual(page.match(/(?<=<figure id="chart-\d+"><h3><code>)[^<]+/g), ["put.steady.errors"]);
+  assert.deepEqual(page.match(/(?<=id="chart-\d+"><figcaption><h3>)[^<]+/g), ["put.steady.errors"]);
 });
 
 test("a suite that fails on regressions warns while it has no baseline", async (t) => {
