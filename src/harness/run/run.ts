@@ -17,6 +17,7 @@ import {
   writeServer,
   writeVerdict,
 } from "../history/run-files.ts";
+import { inspectEnvironment } from "../host/environment.ts";
 import { faultlineVersion } from "../host/package.ts";
 import { sweep } from "../host/sweep.ts";
 import { EXIT } from "../model/exit.ts";
@@ -91,6 +92,8 @@ class Run {
     try {
       writePlan(this.#folder, plan);
       writePlanText(this.#folder, planText(plan, registry));
+      // The probe's writes reveal a full disk before the load starts. A launch makes that probe too.
+      if (runtime === null) inspectEnvironment(this.#folder);
       const prng = new Prng(plan.seed);
       const target = { plan, via: runtime ?? this.#connection(run), folder: this.#folder, prng, journal };
       [subject, load] = await withCluster(
