@@ -79,7 +79,7 @@ export type ServerCapability =
   | "disk-hooks"
   /** The server accepts `--snapshot-catchup-entries`. */
   | "catch-up-entries"
-  /** The server has etcd's failpoints, and serves gofail's endpoint at GOFAIL_HTTP (../failpoints.ts). */
+  /** The server has etcd's failpoints, and serves gofail's endpoint at GOFAIL_HTTP (cluster/failpoints.ts). */
   | "failpoints"
   /** The server accepts `--peer-auto-tls`. */
   | "peer-tls"

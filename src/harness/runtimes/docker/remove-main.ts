@@ -1,5 +1,5 @@
 /**
- * Removes the cluster whose ID is the one argument. `DockerDriver.killAll` runs this as a process that outlives
+ * Removes the cluster whose ID is the one argument. `Host.killAll` runs this as a process that outlives
  * faultline.
  */
 
