@@ -4,7 +4,13 @@ import { test } from "node:test";
 import { Job as JobModel } from "kubernetes-models/batch/v1/Job";
 import type { Pod } from "../../../src/harness/runtimes/kubernetes/api/objects.ts";
 import { kubernetesSettings } from "../../../src/harness/runtimes/kubernetes/settings.ts";
-import { failedShardsOf, type Job, jobManifest, podStateOf, shardPod } from "../../../src/harness/worker/manifest.ts";
+import {
+  failedShardsOf,
+  jobManifest,
+  type KubernetesJob,
+  podStateOf,
+  shardPod,
+} from "../../../src/harness/worker/manifest.ts";
 
 const settings = kubernetesSettings({ context: "c", image: "i" }, {});
 const metadata = {
@@ -59,7 +65,7 @@ test("only an eviction is not fatal, and a pod on a deleted node does not count 
 });
 
 test("a shard has failed if its index has, or if the whole Job has failed or is gone", () => {
-  const failed = (reason: string): Job => ({
+  const failed = (reason: string): KubernetesJob => ({
     metadata,
     status: { failedIndexes: "0,2-3", conditions: [{ type: "Failed", status: "True", reason }] },
   });
