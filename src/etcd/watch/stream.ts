@@ -8,10 +8,8 @@ import { Queue } from "../../base/queue.ts";
 import type { ResponseHeader, WatchCreateRequest, WatchResponse } from "../../proto/gen/etcdserverpb.ts";
 import { WATCH_CANCEL_REASONS } from "../errors.ts";
 import { isEmptyRange } from "../mvcc/key.ts";
-import type { EventList } from "./responses.ts";
-import { type OutgoingResponse, plainResponse } from "./responses.ts";
-import type { WatchFilter } from "./watcher.ts";
-import { isCurrent, makeWatcher, type Watcher, watchRange } from "./watcher.ts";
+import { type EventList, type OutgoingResponse, plainResponse } from "./responses.ts";
+import { isCurrent, makeWatcher, type Watcher, type WatchFilter, watchRange } from "./watcher.ts";
 
 /** The destination of a stream's responses, usually a gRPC stream. */
 export interface WatchSink {
