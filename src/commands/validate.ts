@@ -5,8 +5,7 @@ import { comparedMetrics, readLimits, withDefaultLimits } from "../harness/bench
 import { comparedPhase } from "../harness/bench/compare/load.ts";
 import { planMetrics } from "../harness/metrics/known.ts";
 import { type MetricUnit, splitMetricName } from "../harness/model/metric.ts";
-import type { Plan } from "../harness/model/plan.ts";
-import { isDeclaredDisposable, isExternal } from "../harness/model/plan.ts";
+import { isDeclaredDisposable, isExternal, type Plan } from "../harness/model/plan.ts";
 import { fileKindsOf } from "../harness/plan/file-kind.ts";
 import { noSuchPlan } from "../harness/plan/shipped.ts";
 import { readPlanText } from "../harness/plan/text.ts";

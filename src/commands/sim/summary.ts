@@ -109,7 +109,7 @@ export function summaryText(summary: SimSummary, base: number): string {
     ...summary.undecided,
     `${summary.seeds} seeds from ${base}: ${summary.failures.length} failed${undecided}`,
     `${(totals.simulatedSeconds / 3600).toFixed(1)} simulated hours in ${totals.wallSeconds.toFixed(1)} s, ${totals.seedsPerMinute.toFixed(0)} seeds per minute, ${formatCount(totals.events)} events`,
-    `${(ok + failed + unknown).toLocaleString("en")} operations (${formatCount(ok)} ok, ${formatCount(failed)} failed, ${formatCount(unknown)} unknown); per seed: mean ${mean}, min ${totals.operationsMin}`,
+    `${formatCount(ok + failed + unknown)} operations (${formatCount(ok)} ok, ${formatCount(failed)} failed, ${formatCount(unknown)} unknown); per seed: mean ${mean}, min ${totals.operationsMin}`,
   ].join("\n");
 }
 

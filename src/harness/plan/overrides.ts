@@ -2,8 +2,15 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { readThresholds } from "../metrics/thresholds.ts";
-import type { Plan, ProxyChoice, Runtime, Target } from "../model/plan.ts";
-import { isExternal, memberCount, roleOf } from "../model/plan.ts";
+import {
+  isExternal,
+  memberCount,
+  type Plan,
+  type ProxyChoice,
+  type Runtime,
+  roleOf,
+  type Target,
+} from "../model/plan.ts";
 import { traitsOf } from "../model/store-traits.ts";
 import { defaultChecks } from "./checks.ts";
 import { PlanError } from "./error.ts";

@@ -1,7 +1,6 @@
 /** The statistical test behind `faultline fixed`: whether a new build no longer shows a failure of an old one. */
 
-import type { Plan, Target } from "../../model/plan.ts";
-import { memberCount } from "../../model/plan.ts";
+import { memberCount, type Plan, type Target } from "../../model/plan.ts";
 import { throwIfInterrupted } from "../../run/hooks.ts";
 import { CLEAN_RUNS_MAX, cleanRunsNeeded, failureRateBound, type Rate, runsToReproduce } from "../../stats/binomial.ts";
 import { type Failure, failureName, includesFailure } from "./failure.ts";

@@ -2,8 +2,7 @@
 import { MEMBER_NODE_OPTIONS } from "../../../../base/node-options.ts";
 import type { ClusterBuilds } from "../../../cluster/cluster.ts";
 import { type DiskFaultType, whyUnsupported } from "../../../cluster/disk-faults.ts";
-import type { LaunchedTarget, ProxyChoice, Target } from "../../../model/plan.ts";
-import { isFileTarget } from "../../../model/plan.ts";
+import { isFileTarget, type LaunchedTarget, type ProxyChoice, type Target } from "../../../model/plan.ts";
 import { formatTarget } from "../../../plan/target.ts";
 import { uses } from "../../../targets/file/parse.ts";
 import { type FoundRole, findRoles } from "../../../targets/file/programs.ts";
