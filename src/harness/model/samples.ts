@@ -240,6 +240,8 @@ export interface Environment extends MachineEnvironment {
   readonly target: string;
   /** The build that the members started with. Absent in runs of earlier versions. */
   readonly build?: BuildIdentity;
+  /** Such as "etcd 3.7.3 (go1.26.8)". Absent for an external cluster, and in runs of earlier versions. */
+  readonly buildName?: string;
   /** The user's name for the build, from `--label`. */
   readonly label?: string;
   readonly proxy: string;

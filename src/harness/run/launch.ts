@@ -49,6 +49,8 @@ export interface SystemUnderTest {
   /** Describes the cluster for the report. */
   readonly description: string;
   readonly build: BuildIdentity;
+  /** The build's display name. Absent for an external cluster. */
+  readonly buildName?: string;
   readonly machine: MachineEnvironment;
 }
 
@@ -71,7 +73,15 @@ export async function launchMembers(
   const { cluster, machine, runsAs } = await runtime.launch(folder, prng.uint32());
   if (journal !== undefined) recordMembers(cluster, folder, journal);
   const description = `${runtime.label}, ${cluster.members.length} members, ${runsAs}`;
-  return { cluster, network: nodeStreams, plan, description, build: runtime.identity, machine };
+  return {
+    cluster,
+    network: nodeStreams,
+    plan,
+    description,
+    build: runtime.identity,
+    buildName: runtime.label,
+    machine,
+  };
 }
 
 function recordMembers(cluster: LaunchedCluster, folder: string, journal: Journal): void {

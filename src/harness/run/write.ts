@@ -53,7 +53,7 @@ export function headerOf(
 /** Computes the metrics of a run that has just ended. */
 export function samplesOfRun(run: string, recorded: Recorded): Samples {
   const { plan, command, version, label, subject, load, journal } = recorded;
-  const { cluster, machine, description, build } = subject;
+  const { cluster, machine, description, build, buildName } = subject;
   const { operations, watchEvents } = load.driver.recorder;
   const { events } = journal;
   const samples = samplesOf(
@@ -73,6 +73,7 @@ export function samplesOfRun(run: string, recorded: Recorded): Samples {
         faultlineVersion: version,
         target: description,
         build,
+        ...(buildName === undefined ? {} : { buildName }),
         ...(label === undefined ? {} : { label }),
         proxy: cluster.proxyVersion,
       },

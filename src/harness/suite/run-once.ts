@@ -100,14 +100,14 @@ function outcomeIn(report: ChildEnd["report"]): Outcome | undefined {
 }
 
 function factsOf({ samples, verdict, figures }: RunReport, { job, folder }: RunRequest): Partial<Attempt> {
-  const { target, build = null } = samples.environment;
+  const { target, build = null, buildName = target } = samples.environment;
   const violated = verdict.checks.filter((one) => one.verdict === "invalid");
   const beyondTiming = (verdict.thresholds ?? []).flatMap((one) => (one.beyondTiming ? [one.text] : []));
   // An upgrade runs two builds.
   const isOneBuild = job.part !== "upgrades";
   return {
     headline: verdict.headline,
-    version: isOneBuild ? versionOf(target) : null,
+    version: isOneBuild ? buildName : null,
     build: isOneBuild ? build : null,
     folder: verdict.run,
     broken: violated.map(({ check }) => check),
@@ -124,9 +124,4 @@ function crashesIn(runFolder: string): Attempt["crashes"] {
   return readEvents(runFolder).flatMap((event) =>
     event.kind === "member-exited" && event.crashed ? [event.reason ?? null] : [],
   );
-}
-
-/** Extracts "etcd 3.7.3 (go1.26.8)" from "etcd 3.7.3 (go1.26.8), 3 members, processes". */
-function versionOf(target: string): string {
-  return target.replace(/, \d+ members.*$/, "");
 }

@@ -38,6 +38,7 @@ test("a missed --thresholds entry shows in every output, and gives exit code 1",
   const { runs, exitCode, outcome, label } = JSON.parse(stdout) as SuiteRun;
   assert.deepEqual([exitCode, outcome?.status, label], [1, "FAIL", "rc1"]);
   assert.equal(runs[0]?.build?.version, faultlineVersion());
+  assert.match(runs[0]?.version ?? "", /^etcd-ts[^,]*$/);
   assert.deepEqual(
     runs.map(({ plan, target, outcome, times, headline }) => [plan, target, outcome, times, headline]),
     [["tiny.yaml", "ts", "failed", 3, "put.steady.p50 < 1us: missed in 3 of 3 runs"]],
