@@ -208,7 +208,10 @@ export class Supervisor {
     if (planned || crashed || this.#exitRequested || this.#stopped) return;
     this.#restart = clock.after(RESTART_DELAY_MS, () => {
       this.#restart = null;
-      this.start().catch(() => exited({ member, code: null, signal: null, planned: false, crashed: true }));
+      // A start also fails when its pod is lost, which is no crash of the member.
+      this.start().catch(
+        () => this.#stopped || exited({ member, code: null, signal: null, planned: false, crashed: true }),
+      );
     });
   }
 

@@ -154,6 +154,22 @@ test("a joining member that found no cluster is restarted, unless it is killed m
   assert.deepEqual([engine.events.at(-1), engine.timers.length], ["exited 69", 0]);
 });
 
+test("a failed restart is a crash, unless the member was lost meanwhile", async (t) => {
+  for (const isLost of [false, true]) {
+    const engine = await launched(t);
+    engine.dies(137);
+    await turn();
+    engine.make = async () => {
+      if (isLost) engine.member.lost();
+      throw new Error("the connection was closed");
+    };
+    engine.timers.pop()?.();
+    await eventually(() => engine.requests.filter((request) => request === "start" || request === "remove").length > 1);
+    await turn();
+    assert.deepEqual(engine.events.slice(2), isLost ? [] : ["exited null (crashed)"]);
+  }
+});
+
 test("an allowed crash counts as planned, and the member stays down", async (t) => {
   const engine = await launched(t);
   engine.member.crashAllowed = true;
