@@ -1,6 +1,6 @@
 /** An outcome as GitHub Actions annotations: workflow commands that the runner reads from a step's output. */
 import type { Evidence, Outcome } from "../../model/outcome.ts";
-import { trimDetails } from "../run/details.ts";
+import { trimDetails } from "../document/details.ts";
 
 /** Maximum number of annotations per level that GitHub shows for a step. */
 const ANNOTATIONS_MAX = 10;

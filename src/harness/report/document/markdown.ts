@@ -1,6 +1,6 @@
 /** Renders a result document as Markdown, for a pull request or a job summary. */
 import { type Evidence, evidenceOf, type Outcome, statusOf } from "../../model/outcome.ts";
-import { trimDetails } from "../run/details.ts";
+import { trimDetails } from "./details.ts";
 import { html } from "./html.ts";
 import { type ResultDocument, type ResultSection, sectionsFor, styled, type TextBlock } from "./result.ts";
 
