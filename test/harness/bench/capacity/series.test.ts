@@ -92,7 +92,7 @@ test("thresholds that hold at no rate fail, unless the generator was to blame or
   assert.equal(slow.outcome.exitCode, 1);
   assert.ok(first(slow).steps.every(({ verdict }) => verdict === "missed"));
   const starved = await simulate(() => ({ p99Ms: 300, delayMs: 100 }));
-  assert.match(starved.headline, /^ts: the load generator was the limit even at/);
+  assert.deepEqual([first(starved).rate, first(starved).steps.at(-1)?.limiter], [null, "generator"]);
   const short = await simulate((_, { context }) => {
     context.clockMs += 200_000;
     return { p99Ms: 300 };
@@ -110,7 +110,7 @@ test("a slow store gets steps that are long enough for the percentile", async ()
 test("a threshold that is never measured is inconclusive after three steps", async () => {
   const result = await simulate(() => FAST, { thresholds: ["member.steady.memory < 1GB"] });
   assert.deepEqual([result.outcome.exitCode, first(result).rate, first(result).steps.length], [3, null, 3]);
-  assert.match(result.headline, /could not be evaluated \(member\.steady\.memory < 1GB, measured: not measured\)/);
+  assert.ok(first(result).steps.every(({ verdict }) => verdict === "undecided"));
 });
 
 test("a violation just beyond the limit gives exit code 2, ends that search only, and keeps its run", async () => {

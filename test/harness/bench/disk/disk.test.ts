@@ -22,7 +22,13 @@ async function measure(one: DiskTest, syncMs: (index: number, context: FakeConte
     },
   };
   const result = resultOfTest(one, await timeOperations(one, file, new Series(context, { budgetMs: 30_000 }), 0));
-  return { ...written, ...evidenceOfTest(result), count: result.latency.count, tookMs: context.clockMs };
+  return {
+    ...written,
+    ...evidenceOfTest(result),
+    count: result.latency.count,
+    p99Ns: result.latency.p99Ns,
+    tookMs: context.clockMs,
+  };
 }
 
 test("a fast disk passes, and the tests write a bounded amount inside their files", async () => {
@@ -34,9 +40,8 @@ test("a fast disk passes, and the tests write a bounded amount inside their file
 
 test("the p99 decides: one slow sync in a hundred passes, and one more fails", async () => {
   assert.equal((await measure(WAL, (i) => (i < 100 ? 10 : 1))).kind, "pass");
-  const { kind, summary } = await measure(WAL, (i) => (i < 101 ? 12 : 1));
-  assert.equal(kind, "threshold");
-  assert.match(summary, /^WAL fsync p99 is 1[12]\.\d ms \(n = 10,000\); etcd needs less than 10\.0 ms$/);
+  const { kind, count, p99Ns } = await measure(WAL, (i) => (i < 101 ? 12 : 1));
+  assert.deepEqual([kind, count, Math.round((p99Ns ?? 0) / 1e6)], ["threshold", 10_000, 12]);
   assert.equal((await measure(COMMIT, () => 12)).kind, "pass");
   assert.equal((await measure(COMMIT, () => 13)).kind, "threshold");
 });
@@ -49,7 +54,7 @@ test("a disk too slow to finish enough syncs fails within the budget", async () 
 
 test("too few samples are inconclusive, whether a stall or an interrupt cut the test short", async () => {
   const stalled = await measure(WAL, (i) => (i === 500 ? 60_000 : 1));
-  assert.match(stalled.summary, /too few samples for a p99 \(501 of 1,000\)/);
+  assert.deepEqual([stalled.count, stalled.p99Ns], [501, null]);
   const interrupted = await measure(WAL, (i, { interruption }) => {
     if (i === 9) interruption.by = "SIGINT";
     return 1;
