@@ -27,7 +27,7 @@ export function terminalText(document: ResultDocument): string {
     ...evidenceLines(evidence).flatMap((line, i) => [line, ...detailLines(evidence[i] as Evidence)]),
   ];
   const body = sectionsFor("terminal", sections).map(({ title, blocks }) => [
-    ...(title === undefined ? [] : [paint(title, "bold")]),
+    ...(title === undefined ? [] : [paint(oneLine(title), "bold")]),
     ...blocks.flatMap(blockLines),
   ]);
   const footer = factLines([
@@ -46,10 +46,17 @@ function detailLines({ kind, details = [] }: Evidence): readonly string[] {
 
 function blockLines(block: TextBlock): readonly string[] {
   if (typeof block === "string" || "text" in block) return [painted(block)];
-  if ("facts" in block) return factLines(block.facts).map((line) => `  ${line}`);
+  if ("facts" in block) return factLines(block.facts).map((line) => `  ${oneLine(line)}`);
   const columns = block.columns.map((column) => (typeof column === "string" ? { title: column } : column));
-  const rows = [columns.map(({ title }) => title), ...block.rows.map((row) => row.map(painted))];
+  const rows = [columns.map(({ title }) => title), ...block.rows.map((row) => row.map(painted))].map((row) =>
+    row.map(oneLine),
+  );
   return [formatTable(rows, (i) => i === 0 || columns[i]?.kind !== undefined)];
+}
+
+/** A line break or a tab in a user's text would break a table, or pass for a line of ours. */
+function oneLine(text: string): string {
+  return text.replaceAll(/[\n\t]/g, " ");
 }
 
 function factLines(facts: readonly Fact[]): readonly string[] {

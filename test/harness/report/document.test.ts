@@ -14,7 +14,7 @@ function documentOf(sections: readonly ResultSection[], text = "fine"): ResultDo
 }
 
 test("a user's text stays text in every kind of block", async () => {
-  const text = '- "><img src=x>\n@team';
+  const text = '- "><img src=x>\n@team $x$';
   const blocks = [text, { text, link: text }, { columns: [text], rows: [[text]] }, { facts: [[text, text] as const] }];
   const document = documentOf(
     [
@@ -25,6 +25,8 @@ test("a user's text stays text in every kind of block", async () => {
   );
   assert.doesNotMatch(await resultPage(document), /<img/);
   assert.doesNotMatch(resultMarkdown(document), /(?<!\\)<img|@team|^(- )?- "/m);
+  assert.doesNotMatch(resultMarkdown(documentOf([{ blocks }])), /(?<!\\)\$/);
+  assert.doesNotMatch(terminalText(documentOf([{ title: text, blocks: blocks.slice(2) }])), /^@team/m);
 });
 
 test("each medium leaves out empty sections and those of other media", async () => {

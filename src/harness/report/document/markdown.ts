@@ -80,7 +80,7 @@ export function codeBlock(text: string): string {
 
 /** Escapes untrusted text as one line without markup. */
 export function plain(text: string): string {
-  return unmentioned(text.replaceAll(/[\\`*_[\]<>|#~&]/g, (character) => `\\${character}`));
+  return unmentioned(text.replaceAll(/[\\`*_[\]<>|#~&$]/g, (character) => `\\${character}`));
 }
 
 /**
