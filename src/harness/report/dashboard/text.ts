@@ -3,8 +3,8 @@
 import { formatChange, isLarge } from "../../model/format.ts";
 import { kindOfExitCode, statusOf } from "../../model/outcome.ts";
 import type { SuiteEntry, SuiteRun } from "../../model/suite-run.ts";
+import { statusBadge } from "../document/badge.ts";
 import type { Html } from "../document/html.ts";
-import { statusBadge } from "../run/sections.ts";
 
 const DAYS = ["Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"];
 export const MONTHS: readonly string[] = [

@@ -1,6 +1,6 @@
 /** Renders a result document as one self-contained page. */
 import { statusOf } from "../../model/outcome.ts";
-import { statusBadge } from "../run/sections.ts";
+import { statusBadge } from "./badge.ts";
 import { reportPage } from "./frame.ts";
 import { type Html, hrefOf, html } from "./html.ts";
 import { type Block, listedEvidence, type ResultDocument, sectionsFor, styled, type Text } from "./result.ts";

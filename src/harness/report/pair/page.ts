@@ -1,9 +1,10 @@
 /** Assembles the pair report, which compares two runs. */
 import { busyHost } from "../../metrics/indicative.ts";
 import { formatDuration } from "../../model/format.ts";
+import { statusBadge } from "../document/badge.ts";
 import { reportPage } from "../document/frame.ts";
 import { type Html, html } from "../document/html.ts";
-import { indicativeBadge, statusBadge } from "../run/sections.ts";
+import { indicativeBadge } from "../run/sections.ts";
 import { formatTarget } from "../text/target.ts";
 import { distributionCharts, timeCharts } from "./charts.ts";
 import { changesTable, comparedRows, metricsTable } from "./metrics.ts";

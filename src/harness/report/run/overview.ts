@@ -5,6 +5,7 @@ import { OPERATIONS, type OperationClass } from "../../model/operations.ts";
 import { sourceName, statusOf } from "../../model/outcome.ts";
 import type { ClassSummary, RequestSummary, Samples } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
+import { statusBadge } from "../document/badge.ts";
 import { type Html, html } from "../document/html.ts";
 import { comparisonTexts, onlyClassOf } from "../text/comparison.ts";
 import { indicativeText, latencyText } from "../text/indicative.ts";
@@ -13,7 +14,7 @@ import { unresponsiveText } from "../text/unresponsive.ts";
 import { incidentLinks } from "./incidents/finding-text.ts";
 import type { Incident } from "./incidents/incidents.ts";
 import { classDot, type IntervalRow, intervalRows } from "./intervals.ts";
-import { indicativeBadge, statusBadge } from "./sections.ts";
+import { indicativeBadge } from "./sections.ts";
 
 const READ_MODES = ["get-linearizable", "get-serializable"] as const;
 

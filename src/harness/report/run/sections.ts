@@ -6,11 +6,11 @@ import { labelledBuildText } from "../../model/build.ts";
 import { isSliceEvent, type RunEvent } from "../../model/events.ts";
 import { formatCount, formatDuration, formatMetric, formatShare, formatTimestamp } from "../../model/format.ts";
 import { standardName } from "../../model/metric.ts";
-import type { Status } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
 import { THRESHOLD_STATUS, type ThresholdResult } from "../../model/threshold.ts";
 import { CHECK_STATUS, type Verdict, type VerdictKind } from "../../model/verdict.ts";
+import { statusBadge } from "../document/badge.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable, factTable, folded } from "../document/table.ts";
 import { eventText } from "../text/event.ts";
@@ -20,12 +20,6 @@ import { measuredText } from "../text/threshold.ts";
 /** A badge for a run with an unreliable headline latency; otherwise null. */
 export function indicativeBadge(samples: Samples): Html | null {
   return isIndicativeOnly(samples) ? html`<span class="badge unknown">indicative only</span> ` : null;
-}
-
-const BADGE_CLASSES = { PASS: "valid", FAIL: "invalid", INCONCLUSIVE: "unknown" } as const;
-
-export function statusBadge(status: Status): Html {
-  return html`<span class="badge ${BADGE_CLASSES[status]}">${status}</span>`;
 }
 
 /** The badge of one check. */
