@@ -4,7 +4,7 @@ import { groupBy } from "../../base/group-by.ts";
 import { partitionPoint } from "../../base/partition-point.ts";
 import type { RunEvent } from "../model/events.ts";
 import { formatTimestamp, plural } from "../model/format.ts";
-import type { LeaseRecord, LockRecord, QueueHead } from "../model/history.ts";
+import { type LeaseRecord, type LockRecord, NOT_CONNECTED_REASON, type QueueHead } from "../model/history.ts";
 import type { CheckResult, Finding } from "../model/verdict.ts";
 import { lacksWorkload } from "../plan/checks.ts";
 import { Findings } from "./findings.ts";
@@ -160,7 +160,11 @@ function* proclaimedValues(attempts: Attempts, queue: readonly LockRecord[]): It
  */
 function mayHaveWritten({ action, outcome }: LockRecord): boolean {
   if (outcome.kind !== "failed") return true;
-  return action === "campaign" && !/^not connected$|requested lease not found$/.test(outcome.reason);
+  return (
+    action === "campaign" &&
+    outcome.reason !== NOT_CONNECTED_REASON &&
+    !outcome.reason.endsWith("requested lease not found")
+  );
 }
 
 /**

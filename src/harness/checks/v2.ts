@@ -49,8 +49,7 @@ export function checkV2(records: readonly CustomRecord[], budget: Budget): Check
     summary += ` With ${plural(reads("plain"), "plain read")}: ${RESULTS[verdict]}.`;
   }
   const checked = writes === 0 || reads("quorum") + reads("plain") === 0 ? 0 : completed.length;
-  const result = findings.result(V2_LINEARIZABLE, checked, verdicts.includes("unknown") ? "unknown" : "valid", summary);
-  return findings.total === 0 ? result : { ...result, rules: [verdicts[0] === "valid" ? RULES.plain : RULES.quorum] };
+  return findings.result(V2_LINEARIZABLE, checked, verdicts.includes("unknown") ? "unknown" : "valid", summary);
 }
 
 function modeOf({ request }: Operation): V2ReadMode | null {
