@@ -3,7 +3,7 @@
 import { type RunChecksOptions, runChecks } from "../../../src/harness/checks/run-checks.ts";
 import type { RunRecords } from "../../../src/harness/history/run-history.ts";
 import type { HistoryHeader } from "../../../src/harness/model/history.ts";
-import type { CheckResult, Verdict } from "../../../src/harness/model/verdict.ts";
+import type { CheckResult, Finding, Verdict } from "../../../src/harness/model/verdict.ts";
 
 export type PartialHistory = Partial<Omit<RunRecords, "header">> & { readonly header?: Partial<HistoryHeader> };
 
@@ -22,4 +22,16 @@ export function checkSome(
 
 export function checkOne(name: string, history: PartialHistory, options: Partial<RunChecksOptions> = {}): CheckResult {
   return checkSome([name], history, options).checks[0] as CheckResult;
+}
+
+/** A finding's class, and the reason that its counterexample gives. */
+export type Anomaly = readonly [name: string | undefined, reason: string | undefined];
+export type RuleAnomaly = readonly [rule: string | undefined, ...Anomaly];
+
+export function anomalyOf(finding: Finding | undefined): Anomaly {
+  return [finding?.class, finding?.counterexample?.conflict.reason];
+}
+
+export function ruleAnomalyOf(finding: Finding | undefined): RuleAnomaly {
+  return [finding?.rule, ...anomalyOf(finding)];
 }

@@ -6,7 +6,7 @@ import type { OperationRecord, OperationResponse } from "../../../src/harness/mo
 import type { CheckResult } from "../../../src/harness/model/verdict.ts";
 import fc from "../../support/fast-check.ts";
 import { HistoryBuilder, kv } from "./builder.ts";
-import { checkOne, checkSome } from "./check-one.ts";
+import { type Anomaly, anomalyOf, checkOne, checkSome } from "./check-one.ts";
 import { type Shape, simulate } from "./simulated.ts";
 import { storeLinearizable } from "./store-model.ts";
 
@@ -14,7 +14,7 @@ function check(history: HistoryBuilder): CheckResult {
   return checkOne("linearizable", history);
 }
 
-function expect(history: HistoryBuilder, verdict: string, finding?: RegExp): void {
+function expect(history: HistoryBuilder, verdict: string, finding?: Anomaly): void {
   const result = check(history);
   equal(result.verdict, verdict, JSON.stringify(result, null, 1));
   // The brute-force reference model confirms every expected verdict.
@@ -23,7 +23,7 @@ function expect(history: HistoryBuilder, verdict: string, finding?: RegExp): voi
     verdict === "valid",
     "the reference model disagrees with the expected verdict",
   );
-  if (finding !== undefined) match(result.findings[0]?.text ?? "", finding);
+  if (finding !== undefined) deepEqual(anomalyOf(result.findings[0]), finding);
 }
 
 const history = (): HistoryBuilder => new HistoryBuilder();
@@ -50,11 +50,10 @@ test("a write that was read once stays visible, even while it is still in flight
   const flicker = history()
     .put("a", "1", 2, { at: [0, 100] })
     .get("a", kv("1", 2), 2, { at: [20, 30] });
-  expect(
-    flicker.get("a", null, 1, { at: [40, 50] }),
-    "invalid",
-    /^stale read: .*, but revision 2 was known 10 ms before the request/,
-  );
+  expect(flicker.get("a", null, 1, { at: [40, 50] }), "invalid", [
+    "stale read",
+    "revision 2 was known 10 ms before the request",
+  ]);
 });
 
 test("intervals are closed: a response and a request at the same instant are concurrent", () => {
@@ -71,7 +70,7 @@ test("a stale read's finding names both revisions and the time between them", ()
     .put("a", "1", 2, { at: [0, 10] })
     .put("a", "2", 3, { at: [20, 1_000], client: 3, member: "n2" })
     .get("a", kv("1", 2), 2, { at: [4_100, 4_110], client: 7 });
-  expect(stale, "invalid", /^stale read: .*, but revision 3 was known 3\.1 s before the request/);
+  expect(stale, "invalid", ["stale read", "revision 3 was known 3.1 s before the request"]);
 });
 
 test("a read that returns an old value at a new revision is a violation", () => {
@@ -79,43 +78,38 @@ test("a read that returns an old value at a new revision is a violation", () => 
     .put("a", "1", 2, { at: [0, 10] })
     .put("a", "2", 3, { at: [20, 30] })
     .put("b", "3", 4, { at: [40, 50] });
-  expect(
-    lost.get("a", kv("1", 2), 4, { at: [60, 70] }),
-    "invalid",
-    /^lost write: .*, but revision 3 wrote a = 2 \(mod revision 3, version 2\)/,
-  );
+  expect(lost.get("a", kv("1", 2), 4, { at: [60, 70] }), "invalid", [
+    "lost write",
+    "revision 3 wrote a = 2 (mod revision 3, version 2)",
+  ]);
 });
 
 test("a lost write: acknowledged, then absent", () => {
   const lost = history()
     .put("a", "1", 2, { at: [0, 10] })
     .get("a", null, 2, { at: [20, 30] });
-  expect(lost, "invalid", /^lost write: .*, but revision 2 wrote a = 1 \(mod revision 2, version 1\)/);
+  expect(lost, "invalid", ["lost write", "revision 2 wrote a = 1 (mod revision 2, version 1)"]);
 });
 
 test("one revision given to two writes", () => {
   const twice = history()
     .put("a", "1", 2, { at: [0, 10] })
     .put("b", "2", 2, { at: [0, 10] });
-  expect(twice, "invalid", /^duplicate revision: .*, but revision 2 had been assigned already/);
+  expect(twice, "invalid", ["duplicate revision", "revision 2 had been assigned already"]);
 });
 
 test("a revision gap that no write explains", () => {
   const skipped = history()
     .put("a", "1", 2, { at: [0, 10] })
     .put("a", "2", 4, { at: [20, 30] });
-  expect(
-    skipped,
-    "invalid",
-    /^unexplained revision: .*, but no write that had started by then can have created revision 3/,
-  );
+  expect(skipped, "invalid", ["unexplained revision", "no write that had started by then can have created revision 3"]);
 });
 
 test("a write that got a revision not above one acknowledged before its call", () => {
   const low = history()
     .put("a", "1", 3, { at: [0, 10] })
     .put("b", "2", 2, { at: [20, 30] });
-  expect(low, "invalid", /^future revision: .*, but revision 2 was written by a request that had not started yet/);
+  expect(low, "invalid", ["future revision", "revision 2 was written by a request that had not started yet"]);
 });
 
 test("a read of a value that was never written, whose write failed, or that has another revision", () => {
@@ -124,28 +118,22 @@ test("a read of a value that was never written, whose write failed, or that has 
       .put("a", "1", 2, { at: [0, 10] })
       .put("b", "1", 3, { at: [20, 30] });
   const at = { at: [40, 50] } as const;
-  expect(written().get("c", kv("9", 3), 3, at), "invalid", /^wrong value: .*, but revision 3 did not write that/);
+  expect(written().get("c", kv("9", 3), 3, at), "invalid", ["wrong value", "revision 3 did not write that"]);
   const failed = history()
     .put("a", "1", "failed", { at: [0, 10] })
     .get("a", kv("1", 2), 2, at);
-  expect(failed, "invalid");
-  match(
-    check(failed)
-      .findings.map((each) => each.text)
-      .join("\n"),
-    /^failed write applied: .*, but that write had failed/,
-  );
+  expect(failed, "invalid", ["failed write applied", "that write had failed"]);
   const phantom = history()
     .put("b", "x", "unknown", { at: [0, 10] })
     .get("a", kv("1", 2), 2, at);
-  expect(phantom, "invalid", /^phantom write: .*, but no request wrote that/);
+  expect(phantom, "invalid", ["phantom write", "no request wrote that"]);
 });
 
 test("a read of a write that had not begun", () => {
   const early = history()
     .get("a", kv("1", 2), 2, { at: [0, 10] })
     .put("a", "1", 2, { at: [20, 30] });
-  expect(early, "invalid", /^future revision: .*, but revision 2 was written by a request that had not started yet/);
+  expect(early, "invalid", ["future revision", "revision 2 was written by a request that had not started yet"]);
   const unknown = history()
     .get("a", kv("1", 2), 2, { at: [0, 10] })
     .put("a", "1", "unknown", { at: [20, 30] });
@@ -158,11 +146,10 @@ test("a version that was skipped or repeated", () => {
       .put("a", "1", 2, { at: [0, 10] })
       .put("a", "2", 3, { at: [20, 30] });
   expect(two().get("a", kv("2", 3, 2, 2), 3, { at: [40, 50] }), "valid");
-  expect(
-    two().get("a", kv("2", 3, 3, 2), 3, { at: [40, 50] }),
-    "invalid",
-    /^duplicate write: .*, but its version should be 2, not 3/,
-  );
+  expect(two().get("a", kv("2", 3, 3, 2), 3, { at: [40, 50] }), "invalid", [
+    "duplicate write",
+    "its version should be 2, not 3",
+  ]);
   expect(two().get("a", kv("2", 3), 3, { at: [40, 50] }), "invalid");
 });
 
@@ -186,7 +173,7 @@ test("deletes of an existing key, of an absent key, and with the wrong count", (
       .put("b", "1", 2, { at: [0, 10] })
       .delete("a", 1, 3, { at: [20, 30] }),
     "invalid",
-    /^wrong result: .*, but deleted is 1 and should be 0, since the store had no a/,
+    ["wrong result", "deleted is 1 and should be 0, since the store had no a"],
   );
 });
 
@@ -213,7 +200,7 @@ test("an unknown write cannot have a revision that was acknowledged before its c
     .put("a", "1", "unknown", { at: [40, 50] })
     .put("c", "1", "unknown", { at: [0, 5] });
   const read = backwards.get("a", kv("1", 3), 4, { at: [60, 70] });
-  expect(read, "invalid", /^future read: .*, but revision 3 existed before that write started/);
+  expect(read, "invalid", ["future read", "revision 3 existed before that write started"]);
 });
 
 test("an unobserved unknown write explains a revision and a version, but only once", () => {
@@ -223,11 +210,10 @@ test("an unobserved unknown write explains a revision and a version, but only on
       .put("a", "2", "unknown", { at: [20, 30] })
       .put("a", "3", 4, { at: [40, 50] });
   expect(hidden().get("a", kv("3", 4, 3, 2), 4, { at: [60, 70] }), "valid");
-  expect(
-    hidden().get("a", kv("3", 4, 4, 2), 4, { at: [60, 70] }),
-    "invalid",
-    /^duplicate write: .*, but its version should be 3, not 4/,
-  );
+  expect(hidden().get("a", kv("3", 4, 4, 2), 4, { at: [60, 70] }), "invalid", [
+    "duplicate write",
+    "its version should be 3, not 4",
+  ]);
   const crowded = history()
     .put("a", "1", 2, { at: [0, 10] })
     .put("a", "2", "unknown", { at: [20, 30] })

@@ -1,12 +1,12 @@
 /** The check of serializable reads, and the measurement of their staleness. */
-import { deepEqual, equal, match } from "node:assert/strict";
+import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
 import { staleness, stalenessIn } from "../../../src/harness/checks/staleness.ts";
 import type { OperationRecord } from "../../../src/harness/model/history.ts";
 import fc from "../../support/fast-check.ts";
 import { type Fate, HistoryBuilder, kv, type Where } from "./builder.ts";
-import { checkOne } from "./check-one.ts";
+import { type Anomaly, anomalyOf, checkOne } from "./check-one.ts";
 import { simulate } from "./simulated.ts";
 
 const MS = 1e6;
@@ -18,10 +18,10 @@ class Serializable extends HistoryBuilder {
   }
 }
 
-function expect(history: HistoryBuilder, verdict: string, finding?: RegExp): void {
+function expect(history: HistoryBuilder, verdict: string, finding?: Anomaly): void {
   const result = checkOne("serializable", history);
   equal(result.verdict, verdict, JSON.stringify(result, null, 1));
-  if (finding !== undefined) match(result.findings[0]?.text ?? "", finding);
+  if (finding !== undefined) deepEqual(anomalyOf(result.findings[0]), finding);
 }
 
 const written = (): Serializable =>
@@ -33,41 +33,35 @@ test("a serializable read may be arbitrarily stale", () => {
 });
 
 test("a serializable read must return its key as of its own revision", () => {
-  expect(
-    written().read("a", kv("1", 2), 3, { at: [40, 50] }),
-    "invalid",
-    /^lost write: .*, but revision 3 wrote a = 2 \(mod revision 3, version 2\)/,
-  );
-  expect(
-    written().read("a", null, 2, { at: [40, 50] }),
-    "invalid",
-    /^lost write: .*, but revision 2 wrote a = 1 \(mod revision 2, version 1\)/,
-  );
-  expect(
-    written().read("a", kv("2", 3, 2, 2), 2, { at: [40, 50] }),
-    "invalid",
-    /^future read: .*, but revision 3 is later than the revision 2 that it read/,
-  );
-  expect(
-    written().read("a", kv("x", 3, 2, 2), 3, { at: [40, 50] }),
-    "invalid",
-    /^wrong value: .*, but revision 3 did not write that/,
-  );
-  expect(
-    written().read("a", kv("2", 3, 1, 2), 3, { at: [40, 50] }),
-    "invalid",
-    /^lost write: .*, but its version should be 2, not 1/,
-  );
+  expect(written().read("a", kv("1", 2), 3, { at: [40, 50] }), "invalid", [
+    "lost write",
+    "revision 3 wrote a = 2 (mod revision 3, version 2)",
+  ]);
+  expect(written().read("a", null, 2, { at: [40, 50] }), "invalid", [
+    "lost write",
+    "revision 2 wrote a = 1 (mod revision 2, version 1)",
+  ]);
+  expect(written().read("a", kv("2", 3, 2, 2), 2, { at: [40, 50] }), "invalid", [
+    "future read",
+    "revision 3 is later than the revision 2 that it read",
+  ]);
+  expect(written().read("a", kv("x", 3, 2, 2), 3, { at: [40, 50] }), "invalid", [
+    "wrong value",
+    "revision 3 did not write that",
+  ]);
+  expect(written().read("a", kv("2", 3, 1, 2), 3, { at: [40, 50] }), "invalid", [
+    "lost write",
+    "its version should be 2, not 1",
+  ]);
 });
 
 test("a serializable read must not return a revision whose write had not started", () => {
   const early = new Serializable().read("b", null, 2, { at: [0, 10] }).put("a", "1", 2, { at: [20, 30] });
-  expect(early, "invalid", /^future revision: .*, but revision 2 was written by a request that had not started yet/);
-  expect(
-    written().read("b", null, 9, { at: [40, 50] }),
-    "invalid",
-    /^unexplained revision: .*, but no write that had started by then can have created revisions 4 to 9/,
-  );
+  expect(early, "invalid", ["future revision", "revision 2 was written by a request that had not started yet"]);
+  expect(written().read("b", null, 9, { at: [40, 50] }), "invalid", [
+    "unexplained revision",
+    "no write that had started by then can have created revisions 4 to 9",
+  ]);
   const possible = written()
     .put("b", "x", "unknown", { at: [40, 50] })
     .read("c", null, 4, { at: [60, 70] });
@@ -81,11 +75,10 @@ test("two reads of one mod revision must agree", () => {
   const same = unknown().read("a", kv("1", 3, 2, 2), 3, { at: [40, 50] });
   expect(same.read("a", kv("1", 3, 2, 2), 4, { at: [40, 50] }), "valid");
   const other = unknown().read("a", kv("1", 3, 2, 2), 3, { at: [40, 50] });
-  expect(
-    other.read("a", kv("1", 3, 3, 2), 4, { at: [40, 50] }),
-    "invalid",
-    /^wrong metadata: .*, but its version should be 2, not 3/,
-  );
+  expect(other.read("a", kv("1", 3, 3, 2), 4, { at: [40, 50] }), "invalid", [
+    "wrong metadata",
+    "its version should be 2, not 3",
+  ]);
 });
 
 test("reads must be monotonic per client and member, but not across them", () => {
@@ -95,7 +88,7 @@ test("reads must be monotonic per client and member, but not across them", () =>
   expect(forward().read("a", kv("1", 2), 2, { at: [60, 70], client: 7, member: "n3" }), "valid");
   expect(forward().read("a", kv("1", 2), 2, { at: [45, 70], client: 7, member: "n2" }), "valid");
   const back = forward().read("a", kv("1", 2), 2, { at: [60, 70], client: 7, member: "n2" });
-  expect(back, "invalid", /^non-monotonic read: .*, but the client had seen revision 3 from this member/);
+  expect(back, "invalid", ["non-monotonic read", "the client had seen revision 3 from this member"]);
 });
 
 test("the check is inconclusive without serializable reads", () => {

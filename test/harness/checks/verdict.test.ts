@@ -11,7 +11,7 @@ import type { CheckName } from "../../../src/harness/model/plan.ts";
 import type { CheckResult, VerdictKind } from "../../../src/harness/model/verdict.ts";
 import fc from "../../support/fast-check.ts";
 import { HistoryBuilder, kv } from "./builder.ts";
-import { checkOne } from "./check-one.ts";
+import { type Anomaly, anomalyOf, checkOne } from "./check-one.ts";
 import { simulate } from "./simulated.ts";
 
 const MEMBERS = ["n1", "n2", "n3"];
@@ -20,10 +20,16 @@ function together(revision: number, converged = true): RunEvent {
   return { atNs: 9e9, kind: "converged", converged, revisions: { n1: revision, n2: revision, n3: revision } };
 }
 
-function converged(history: HistoryBuilder, events: readonly RunEvent[], verdict: string, text?: RegExp): void {
+function converged(
+  history: HistoryBuilder,
+  events: readonly RunEvent[],
+  verdict: string,
+  cause?: Anomaly | RegExp,
+): void {
   const result = checkOne("converged", { ...history, events, header: { members: MEMBERS } });
   equal(result.verdict, verdict, JSON.stringify(result, null, 1));
-  if (text !== undefined) match(`${result.findings[0]?.text} ${result.summary}`, text);
+  if (cause instanceof RegExp) match(`${result.findings[0]?.text} ${result.summary}`, cause);
+  else if (cause !== undefined) deepEqual(anomalyOf(result.findings[0]), cause);
 }
 
 const final = { at: [900, 910], phase: "final" } as const;
@@ -47,34 +53,25 @@ test("acknowledged writes that are present at the end, or overwritten, have surv
 });
 
 test("an acknowledged write that is missing at the end is reported as lost", () => {
-  converged(
-    written().get("a", kv("1", 2), 3, final),
-    [together(3)],
-    "invalid",
-    /^lost write: .*, but revision 3 wrote a = 2 \(mod revision 3, version 2\)/,
-  );
-  converged(
-    written().get("a", null, 3, final),
-    [together(3)],
-    "invalid",
-    /^lost write: .*, but revision 3 wrote a = 2 \(mod revision 3, version 2\)/,
-  );
+  converged(written().get("a", kv("1", 2), 3, final), [together(3)], "invalid", [
+    "lost write",
+    "revision 3 wrote a = 2 (mod revision 3, version 2)",
+  ]);
+  converged(written().get("a", null, 3, final), [together(3)], "invalid", [
+    "lost write",
+    "revision 3 wrote a = 2 (mod revision 3, version 2)",
+  ]);
   const undone = written()
     .delete("a", 1, 4, { at: [40, 50] })
     .get("a", kv("2", 3, 2, 2), 4, final);
-  converged(undone, [together(4)], "invalid", /^lost write: .*, but revision 4 deleted a/);
+  converged(undone, [together(4)], "invalid", ["lost write", "revision 4 deleted a"]);
 });
 
 test("members that return different values at one revision have diverged", () => {
   const split = written()
     .get("a", kv("2", 3, 2, 2), 5, final)
     .get("a", kv("x", 4, 3, 2), 5, { ...final, member: "n2" });
-  converged(
-    split,
-    [together(5)],
-    "invalid",
-    /^stale read: .*, but revision 4 wrote a = x \(mod revision 4, version 3\)/,
-  );
+  converged(split, [together(5)], "invalid", ["stale read", "revision 4 wrote a = x (mod revision 4, version 3)"]);
 });
 
 test("members at different revisions are a violation; a member that was down, or no final read, is inconclusive", () => {

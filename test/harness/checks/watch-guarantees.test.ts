@@ -5,7 +5,7 @@ import { WATCH } from "../../../src/harness/checks/watch.ts";
 import type { ObservedKeyValue, WatchSelection } from "../../../src/harness/model/history.ts";
 import type { CheckResult } from "../../../src/harness/model/verdict.ts";
 import { HistoryBuilder, kv } from "./builder.ts";
-import { checkOne } from "./check-one.ts";
+import { checkOne, type RuleAnomaly, ruleAnomalyOf } from "./check-one.ts";
 
 type Make = (history: HistoryBuilder) => HistoryBuilder;
 
@@ -52,8 +52,8 @@ const bareDelete: Make = (to) => to.event(0, "a", null, 5, 0, 71);
 
 interface Cases {
   readonly upheld: readonly HistoryBuilder[];
-  /** Each history with a pattern for its first finding. */
-  readonly violated: readonly (readonly [HistoryBuilder, RegExp])[];
+  /** Each history with its first finding. */
+  readonly violated: readonly (readonly [HistoryBuilder, RuleAnomaly])[];
 }
 
 const CASES: Readonly<Record<string, Cases>> = {
@@ -65,12 +65,12 @@ const CASES: Readonly<Record<string, Cases>> = {
       sent({ 2: null, 3: null, 4: null, 6: null }, only("", null, "deletes")),
     ],
     violated: [
-      [sent({}, only("a", "b", "all")), /^Filter: unrequested event: .*, but the watch does not select that/],
-      [sent({ 2: null }, only("b", null, "all")), /^Filter: unrequested event: .*, but the watch does not select that/],
-      [sent({}, only("a", null, "puts")), /^Filter: unrequested event: .*, but the watch does not select that/],
+      [sent({}, only("a", "b", "all")), ["Filter", "unrequested event", "the watch does not select that"]],
+      [sent({ 2: null }, only("b", null, "all")), ["Filter", "unrequested event", "the watch does not select that"]],
+      [sent({}, only("a", null, "puts")), ["Filter", "unrequested event", "the watch does not select that"]],
       [
         sent({ 2: null, 3: null, 4: null }, only("", null, "deletes")),
-        /^Filter: unrequested event: .*, but the watch does not select that/,
+        ["Filter", "unrequested event", "the watch does not select that"],
       ],
     ],
   },
@@ -79,26 +79,26 @@ const CASES: Readonly<Record<string, Cases>> = {
     violated: [
       [
         sent({ 3: null }).event(0, "a", "2", 3, 2, 92),
-        /^Ordered: reordered event: .*, but a later change had been delivered/,
+        ["Ordered", "reordered event", "a later change had been delivered"],
       ],
       [
         sent({ 4: null, 6: (to) => to.event(0, "b", "3", 4, 1, 91) }),
-        /^Ordered: reordered event: .*, but a later change had been delivered/,
+        ["Ordered", "reordered event", "a later change had been delivered"],
       ],
     ],
   },
   Unique: {
     upheld: [sent(), sent().opened(0, 6, 95).event(0, "a", "4", 6, 1, 96)],
     violated: [
-      [sent().event(0, "a", "4", 6, 1, 92), /^Unique: duplicate event: .*, but it had been delivered already/],
-      [sent({ 4: (to) => event(4)(event(4)(to)) }), /^Unique: duplicate event: .*, but it had been delivered already/],
+      [sent().event(0, "a", "4", 6, 1, 92), ["Unique", "duplicate event", "it had been delivered already"]],
+      [sent({ 4: (to) => event(4)(event(4)(to)) }), ["Unique", "duplicate event", "it had been delivered already"]],
     ],
   },
   Atomic: {
     upheld: [transaction({ 7: 6, 8: 6 }), transaction({ 7: 6, 8: 6 }).progress(0, 7, 99, 8)],
     violated: [
-      [transaction({ 7: 6, 8: 7 }), /^Atomic: split revision: .*, but the rest of revision 7 came in another response/],
-      [transaction({ 7: 6, 8: 9 }), /^Atomic: split revision: .*, but the rest of revision 7 came in another response/],
+      [transaction({ 7: 6, 8: 7 }), ["Atomic", "split revision", "the rest of revision 7 came in another response"]],
+      [transaction({ 7: 6, 8: 9 }), ["Atomic", "split revision", "the rest of revision 7 came in another response"]],
     ],
   },
   Bookmarkable: {
@@ -111,20 +111,17 @@ const CASES: Readonly<Record<string, Cases>> = {
     violated: [
       [
         sent({ 6: (to) => event(6)(to.progress(0, 6, 85)) }),
-        /^Bookmarkable: premature progress notification: .*, but a progress notification had covered revision 6/,
+        ["Bookmarkable", "premature progress notification", "a progress notification had covered revision 6"],
       ],
-      [sent().progress(0, 5, 92), /^Bookmarkable: stale progress notification: .*, but revision 6 had been delivered/],
+      [sent().progress(0, 5, 92), ["Bookmarkable", "stale progress notification", "revision 6 had been delivered"]],
       [
         sent({ 4: null }, only("a", "b", "all"))
           .put("b", "8", 7, { at: [91, 92] })
           .progress(0, 7, 92)
           .progress(0, 6, 93),
-        /^Bookmarkable: stale progress notification: .*, but revision 7 had been delivered/,
+        ["Bookmarkable", "stale progress notification", "revision 7 had been delivered"],
       ],
-      [
-        sent().progress(0, 5, 91, 6),
-        /^Bookmarkable: stale progress notification: .*, but revision 6 had been delivered/,
-      ],
+      [sent().progress(0, 5, 91, 6), ["Bookmarkable", "stale progress notification", "revision 6 had been delivered"]],
     ],
   },
   Resumable: {
@@ -135,12 +132,12 @@ const CASES: Readonly<Record<string, Cases>> = {
       written().opened(0, 2, 0).opened(1, 2, 0).event(1, "a", "1", 2, 1, 11),
     ],
     violated: [
-      [sent({ 2: null }), /^Resumable: missed event: .*, but it never received a = 1 \(mod revision 2, version 1\)/],
-      [sent({}, written().opened(0, 4, 0)), /^Resumable: early event: .*, but the watch starts at revision 4/],
+      [sent({ 2: null }), ["Resumable", "missed event", "it never received a = 1 (mod revision 2, version 1)"]],
+      [sent({}, written().opened(0, 4, 0)), ["Resumable", "early event", "the watch starts at revision 4"]],
       // A dropped delete at the start revision, as in etcd issue 18089.
       [
         sent({ 2: null, 3: null, 4: null, 5: null }, written().opened(0, 5, 75)),
-        /^Resumable: missed event: .*, but it never received the delete of a \(revision 5\)/,
+        ["Resumable", "missed event", "it never received the delete of a (revision 5)"],
       ],
       [
         written()
@@ -150,31 +147,31 @@ const CASES: Readonly<Record<string, Cases>> = {
           .put("b", "10", 8, { at: [100, 110] })
           .event(0, "b", "9", 7, 2, 99)
           .event(1, "b", "10", 8, 3, 111),
-        /^Resumable: missed event: .*, but it never received b = 9 \(mod revision 7, version 2\)/,
+        ["Resumable", "missed event", "it never received b = 9 (mod revision 7, version 2)"],
       ],
     ],
   },
   Reliable: {
     upheld: [sent(), sent({ 5: null, 6: null }), sent({ 4: null }, only("a", "b", "all")).progress(0, 6, 99)],
     violated: [
-      [sent({ 4: null }), /^Reliable: missed event: .*, but it never received b = 3 \(mod revision 4, version 1\)/],
+      [sent({ 4: null }), ["Reliable", "missed event", "it never received b = 3 (mod revision 4, version 1)"]],
       [
         sent({ 6: null }).progress(0, 6, 99),
-        /^Reliable: missed event: .*, but it never received a = 4 \(mod revision 6, version 1\)/,
+        ["Reliable", "missed event", "it never received a = 4 (mod revision 6, version 1)"],
       ],
       [
         written().opened(0, 4, 0).progress(0, 4, 99).event(1, "b", "3", 4, 1, 51),
-        /^Reliable: missed event: .*, but it never received b = 3 \(mod revision 4, version 1\)/,
+        ["Reliable", "missed event", "it never received b = 3 (mod revision 4, version 1)"],
       ],
       [
         sent({ 4: (to) => to.event(0, "b", "x", 4, 1, 51) }),
-        /^Reliable: wrong event: .*, but its value should be 3, not x/,
+        ["Reliable", "wrong event", "its value should be 3, not x"],
       ],
       [
         sent({ 5: bareDelete, 3: (to) => to.event(0, "a", "2", 3, 3, 31) }),
-        /^Reliable: wrong event: .*, but its version should be 2, not 3/,
+        ["Reliable", "wrong event", "its version should be 2, not 3"],
       ],
-      [sent().event(0, "c", "z", 7, 1, 95), /^Reliable: phantom write: .*, but no request wrote that/],
+      [sent().event(0, "c", "z", 7, 1, 95), ["Reliable", "phantom write", "no request wrote that"]],
     ],
   },
   IsCreate: {
@@ -197,7 +194,7 @@ const CASES: Readonly<Record<string, Cases>> = {
           .put("a", "y", 7, { at: [92, 93] })
           .opened(0, 7, 0)
           .event(0, "a", "y", 7, 1, 95, { createRevision: 7 }),
-        /^IsCreate: wrong event: .*, but its version should be 2, not 1/,
+        ["IsCreate", "wrong event", "its version should be 2, not 1"],
       ],
       [
         written()
@@ -205,28 +202,28 @@ const CASES: Readonly<Record<string, Cases>> = {
           .opened(0, 6, 0)
           .event(0, "a", "4", 6, 1, 94)
           .event(0, "a", "y", 7, 1, 95, { createRevision: 7 }),
-        /^IsCreate: wrong event: .*, but the key existed, and its delete was not delivered/,
+        ["IsCreate", "wrong event", "the key existed, and its delete was not delivered"],
       ],
       [
         sent({ 5: bareDelete, 3: (to) => to.event(0, "a", "2", 3, 1, 31, { createRevision: 3 }) }),
-        /^IsCreate: wrong event: .*, but its version should be 2, not 1/,
+        ["IsCreate", "wrong event", "its version should be 2, not 1"],
       ],
-      [sent().event(1, "b", "3", 4, 2, 51), /watcher 1 .* its version should be 1, not 2/],
+      [sent().event(1, "b", "3", 4, 2, 51), ["IsCreate", "wrong event", "its version should be 1, not 2"]],
       [
         sent({ 6: (to) => to.event(0, "a", "4", 6, 3, 91) }),
-        /^IsCreate: wrong event: .*, but its version should be 1, not 3/,
+        ["IsCreate", "wrong event", "its version should be 1, not 3"],
       ],
       [
         sent({ 2: (to) => to.event(0, "a", "1", 2, 2, 11), 3: null, 4: null, 5: null, 6: null }),
-        /^IsCreate: wrong event: .*, but its version should be 1, not 2/,
+        ["IsCreate", "wrong event", "its version should be 1, not 2"],
       ],
       [
         sent({ 5: bareDelete, 3: (to) => to.event(0, "a", "2", 3, 2, 31, { createRevision: 3 }) }),
-        /^IsCreate: wrong event: .*, but its create revision should be 2, not 3/,
+        ["IsCreate", "wrong event", "its create revision should be 2, not 3"],
       ],
       [
         sent({ 5: bareDelete, 3: (to) => to.event(0, "a", "2", 3, 2, 31, { createRevision: 1 }) }),
-        /^IsCreate: wrong event: .*, but its create revision should be 2, not 1/,
+        ["IsCreate", "wrong event", "its create revision should be 2, not 1"],
       ],
     ],
   },
@@ -237,13 +234,16 @@ const CASES: Readonly<Record<string, Cases>> = {
       sent({ 3: (to) => to.event(0, "a", "2", 3, 2, 31, { createRevision: 2, previous: null }) }),
     ],
     violated: [
-      [sent({ 3: (to) => to.event(0, "a", "2", 3, 2, 31, { previous: null }) }), /the store had a = 1 .* before/],
-      [previous(3, kv("2", 2)), /^PrevKV: wrong prev_kv: .*, but prev_kv's value should be 1, not 2/],
-      [previous(3, kv("2", 3, 1, 2)), /^PrevKV: wrong prev_kv: .*, but prev_kv's value should be 1, not 2/],
-      [previous(3, kv("1", 2, 2, 2)), /^PrevKV: wrong prev_kv: .*, but prev_kv's version should be 1, not 2/],
-      [previous(5, kv("1", 2, 1, 2)), /^PrevKV: wrong prev_kv: .*, but prev_kv's value should be 2, not 1/],
-      [previous(5, kv("2", 3, 3, 2)), /^PrevKV: wrong prev_kv: .*, but prev_kv's version should be 2, not 3/],
-      [previous(6, kv("2", 3, 2, 2)), /^PrevKV: wrong prev_kv: .*, but the store had no a before/],
+      [
+        sent({ 3: (to) => to.event(0, "a", "2", 3, 2, 31, { previous: null }) }),
+        ["PrevKV", "wrong prev_kv", "the store had a = 1 (mod revision 2, version 1) before"],
+      ],
+      [previous(3, kv("2", 2)), ["PrevKV", "wrong prev_kv", "prev_kv's value should be 1, not 2"]],
+      [previous(3, kv("2", 3, 1, 2)), ["PrevKV", "wrong prev_kv", "prev_kv's value should be 1, not 2"]],
+      [previous(3, kv("1", 2, 2, 2)), ["PrevKV", "wrong prev_kv", "prev_kv's version should be 1, not 2"]],
+      [previous(5, kv("1", 2, 1, 2)), ["PrevKV", "wrong prev_kv", "prev_kv's value should be 2, not 1"]],
+      [previous(5, kv("2", 3, 3, 2)), ["PrevKV", "wrong prev_kv", "prev_kv's version should be 2, not 3"]],
+      [previous(6, kv("2", 3, 2, 2)), ["PrevKV", "wrong prev_kv", "the store had no a before"]],
     ],
   },
 };
@@ -284,8 +284,8 @@ for (const name of WATCH.rules!) {
     test(`${name}: violated in isolation, case ${index + 1}`, () => {
       const result = check(history);
       equal(result.verdict, "invalid");
-      match(result.findings[0]?.text ?? "", evidence);
-      const names = new Set(result.findings.map(({ text }) => text.slice(0, text.indexOf(":"))));
+      deepEqual(ruleAnomalyOf(result.findings[0]), evidence);
+      const names = new Set(result.findings.map(({ rule }) => rule));
       deepEqual([...names], [name], JSON.stringify(result.findings, null, 1));
       deepEqual(result.rules, [name]);
       match(result.summary, new RegExp(` against ${name}\\.$`));
@@ -304,13 +304,18 @@ test("a delete-and-put delivers the delete too, and only if the key existed", ()
   const whole = rewritten((to) => to.event(0, "a", "2", 3, 1, 31, { ...detail, ...before, anew: true }));
   equal(whole.verdict, "valid", JSON.stringify(whole.findings));
   const half = rewritten((to) => to.event(0, "a", "2", 3, 1, 31, detail));
-  match(
-    half.findings[0]?.text ?? "",
-    /^IsCreate: wrong event: .*, but the key existed, and its delete was not delivered/,
-  );
+  deepEqual(ruleAnomalyOf(half.findings[0]), [
+    "IsCreate",
+    "wrong event",
+    "the key existed, and its delete was not delivered",
+  ]);
   const history = new HistoryBuilder().rewrite("a", "1", 2, { at: [0, 10] }).opened(0, 2, 0);
   const invented = check(history.event(0, "a", "1", 2, 1, 11, { createRevision: 2, anew: true }));
-  match(invented.findings[0]?.text ?? "", /^IsCreate: wrong event: .*, but that revision did not delete the key first/);
+  deepEqual(ruleAnomalyOf(invented.findings[0]), [
+    "IsCreate",
+    "wrong event",
+    "that revision did not delete the key first",
+  ]);
 });
 
 test("the result lists the rules that were not exercised", () => {
@@ -321,4 +326,11 @@ test("the result lists the rules that were not exercised", () => {
     check(sent().progress(0, 6, 92)).summary,
     /in order, no duplicates, none missing up to each watcher's last event\.$/,
   );
+});
+
+test("a finding is charged to the watcher that received the event, and its text starts with the rule", () => {
+  const [finding] = check(sent().event(1, "b", "3", 4, 2, 51)).findings;
+  const { steps = [], conflict } = finding?.counterexample ?? {};
+  equal(steps[conflict?.wrong ?? -1]?.actor, "watcher 1");
+  match(finding?.text ?? "", /^IsCreate: wrong event: watcher 1 .*, but its version should be 1, not 2/);
 });

@@ -6,7 +6,7 @@ import type { WatchEventRecord } from "../../../src/harness/model/history.ts";
 import type { CheckResult } from "../../../src/harness/model/verdict.ts";
 import fc from "../../support/fast-check.ts";
 import { HistoryBuilder, kv } from "./builder.ts";
-import { checkOne } from "./check-one.ts";
+import { checkOne, type RuleAnomaly, ruleAnomalyOf } from "./check-one.ts";
 import { type Simulated, simulate } from "./simulated.ts";
 
 /**
@@ -20,10 +20,10 @@ function check(
   return checkOne("watch", { operations, watchEvents, watchers, header }, { hasUnrecordedCompactions: true });
 }
 
-function expect(history: HistoryBuilder, verdict: string, finding?: RegExp): void {
+function expect(history: HistoryBuilder, verdict: string, finding?: RuleAnomaly): void {
   const result = check(history);
   equal(result.verdict, verdict, JSON.stringify(result, null, 1));
-  if (finding !== undefined) match(result.findings.map((each) => each.text).join("\n"), finding);
+  if (finding !== undefined) deepEqual(ruleAnomalyOf(result.findings[0]), finding);
 }
 
 /** Three acknowledged writes: revisions 2 and 3 put a, 4 deletes it. */
@@ -46,11 +46,11 @@ test("a complete, ordered event stream is valid, and a late watcher need not see
 
 test("an acknowledged write missing between two events, or before a progress notification, is reported", () => {
   const gap = written().opened(1, 2, 0).event(1, "a", "1", 2, 1, 11).event(1, "a", null, 4, 0, 51);
-  expect(gap, "invalid", /^Reliable: missed event: .*, but it never received a = 2 \(mod revision 3, version 2\)/);
+  expect(gap, "invalid", ["Reliable", "missed event", "it never received a = 2 (mod revision 3, version 2)"]);
   const first = written().opened(1, 2, 0).event(1, "a", "2", 3, 2, 31);
-  expect(first, "invalid", /^Resumable: missed event: .*, but it never received a = 1 \(mod revision 2, version 1\)/);
+  expect(first, "invalid", ["Resumable", "missed event", "it never received a = 1 (mod revision 2, version 1)"]);
   const progress = written().opened(1, 2, 0).event(1, "a", "1", 2, 1, 11).progress(1, 3, 60);
-  expect(progress, "invalid", /^Reliable: missed event: .*, but it never received a = 2 \(mod revision 3, version 2\)/);
+  expect(progress, "invalid", ["Reliable", "missed event", "it never received a = 2 (mod revision 3, version 2)"]);
 });
 
 test("a missing write of unknown outcome is reported if another watcher received it", () => {
@@ -62,11 +62,11 @@ test("a missing write of unknown outcome is reported if another watcher received
     .event(1, "a", "1", 2, 1, 11)
     .event(1, "b", "2", 3, 1, 31);
   expect(history, "valid");
-  expect(
-    history.event(2, "b", "2", 3, 1, 32),
-    "invalid",
-    /^Resumable: missed event: .*, but it never received a = 1 \(mod revision 2, version 1\)/,
-  );
+  expect(history.event(2, "b", "2", 3, 1, 32), "invalid", [
+    "Resumable",
+    "missed event",
+    "it never received a = 1 (mod revision 2, version 1)",
+  ]);
 });
 
 /** Revision 3 is a put of b with an unknown outcome, which `sentTheRest` does not deliver. */
@@ -82,14 +82,14 @@ test("a missing write of unknown outcome is reported if a read or a prev_kv obse
   const read = unacknowledged()
     .get("b", kv("2", 3), 4, { at: [60, 70], client: 7 })
     .opened(1, 2, 0);
-  const shown = /^Reliable: missed event: .*, but it never received b = 2 \(mod revision 3, version 1\)/;
+  const shown: RuleAnomaly = ["Reliable", "missed event", "it never received b = 2 (mod revision 3, version 1)"];
   expect(sentTheRest(read), "invalid", shown);
   const withPrevKv = unacknowledged()
     .delete("b", 1, 5, { at: [60, 70] })
     .opened(1, 2, 0)
     .opened(2, 5, 0)
     .event(2, "b", null, 5, 0, 71, { previous: kv("2", 3) });
-  const before = /^Reliable: missed event: .*, but it never received b = 2 \(mod revision 3, version 1\)/;
+  const before: RuleAnomaly = ["Reliable", "missed event", "it never received b = 2 (mod revision 3, version 1)"];
   expect(sentTheRest(withPrevKv), "invalid", before);
   // An impossible value is the read's anomaly, not the watcher's.
   const phantom = unacknowledged()
@@ -99,11 +99,15 @@ test("a missing write of unknown outcome is reported if a read or a prev_kv obse
 });
 
 test("a gap in the revisions is reported if the store is exclusive and the watch covers every key", () => {
-  const gap = /^Reliable: missed event: .* it never received b = 2 \(mod revision 3, version 1\)/;
+  const gap: RuleAnomaly = ["Reliable", "missed event", "it never received b = 2 (mod revision 3, version 1)"];
   expect(sentTheRest(unacknowledged().opened(1, 2, 0)), "invalid", gap);
   expect(sentTheRest(unacknowledged().opened(1, 2, 0, { from: "", to: null, kinds: "all" })), "invalid", gap);
   // The only write that can have made revision 3 is a put of b.
-  expect(sentTheRest(unacknowledged().opened(1, 2, 0, { from: "", to: null, kinds: "puts" })), "invalid", gap);
+  expect(sentTheRest(unacknowledged().opened(1, 2, 0, { from: "", to: null, kinds: "puts" })), "invalid", [
+    "Reliable",
+    "missed event",
+    `no order of the writes of unknown outcome explains it; in the closest, ${gap[2]}`,
+  ]);
   expect(sentTheRest(unacknowledged().opened(1, 2, 0, { from: "", to: "b", kinds: "all" })), "valid");
   const upper = unacknowledged()
     .put("c", "4", 5, { at: [60, 70] })
@@ -112,76 +116,68 @@ test("a gap in the revisions is reported if the store is exclusive and the watch
   const { operations, watchEvents, watchers } = sentTheRest(unacknowledged().opened(1, 2, 0));
   equal(check({ operations, watchEvents, watchers }, { exclusive: false }).verdict, "valid");
   const late = unacknowledged().opened(1, 2, 0).event(1, "a", "3", 4, 2, 51);
-  expect(late, "invalid", /^Resumable: missed event: .* it never received b = 2 \(mod revision 3, version 1\)/);
+  expect(late, "invalid", ["Resumable", "missed event", "it never received b = 2 (mod revision 3, version 1)"]);
   const progress = unacknowledged().opened(1, 5, 0).progress(1, 7, 60).opened(2, 4, 0).event(2, "a", "3", 4, 2, 51);
-  expect(
-    progress,
-    "invalid",
-    /^Reliable: unexplained revision: .*, but no write that had started by then can have created revisions 5 to 6/,
-  );
+  expect(progress, "invalid", [
+    "Reliable",
+    "unexplained revision",
+    "no write that had started by then can have created revisions 5 to 6",
+  ]);
 });
 
 test("an event out of order, twice, below the start or after a progress notification", () => {
   const base = (): HistoryBuilder =>
     written().opened(1, 2, 0).event(1, "a", "1", 2, 1, 11).event(1, "a", "2", 3, 2, 31);
-  expect(
-    base().event(1, "a", "2", 3, 2, 32),
-    "invalid",
-    /^Unique: duplicate event: .*, but it had been delivered already/,
-  );
-  expect(
-    base().event(1, "a", "1", 2, 1, 32),
-    "invalid",
-    /^Unique: duplicate event: .*, but it had been delivered already/,
-  );
+  expect(base().event(1, "a", "2", 3, 2, 32), "invalid", [
+    "Unique",
+    "duplicate event",
+    "it had been delivered already",
+  ]);
+  expect(base().event(1, "a", "1", 2, 1, 32), "invalid", [
+    "Unique",
+    "duplicate event",
+    "it had been delivered already",
+  ]);
   const below = written().opened(1, 3, 0).event(1, "a", "1", 2, 1, 11);
-  expect(below, "invalid", /^Resumable: early event: .*, but the watch starts at revision 3/);
+  expect(below, "invalid", ["Resumable", "early event", "the watch starts at revision 3"]);
   const behind = base().progress(1, 4, 52).event(1, "a", null, 4, 0, 53);
-  expect(
-    behind,
-    "invalid",
-    /^Bookmarkable: premature progress notification: .*, but a progress notification had covered revision 4/,
-  );
-  expect(
-    base().progress(1, 2, 52),
-    "invalid",
-    /^Bookmarkable: stale progress notification: .*, but revision 3 had been delivered/,
-  );
+  expect(behind, "invalid", [
+    "Bookmarkable",
+    "premature progress notification",
+    "a progress notification had covered revision 4",
+  ]);
+  expect(base().progress(1, 2, 52), "invalid", [
+    "Bookmarkable",
+    "stale progress notification",
+    "revision 3 had been delivered",
+  ]);
 });
 
 test("an event that was never written, differs from its write, or precedes it", () => {
   const one = (): HistoryBuilder => new HistoryBuilder().put("a", "1", 2, { at: [100, 110] }).opened(1, 2, 0);
   expect(one().event(1, "a", "1", 2, 1, 105), "valid");
-  expect(
-    one().event(1, "a", "x", 2, 1, 105),
-    "invalid",
-    /^Reliable: wrong event: .*, but its value should be 1, not x/,
-  );
-  expect(
-    one().event(1, "b", "1", 2, 1, 105),
-    "invalid",
-    /^Reliable: wrong event: .*, but revision 2 made no such change/,
-  );
-  expect(
-    one().event(1, "a", null, 2, 0, 105),
-    "invalid",
-    /^Reliable: wrong event: .*, but revision 2 made no such change/,
-  );
-  expect(
-    one().event(1, "a", "1", 2, 1, 99),
-    "invalid",
-    /^Reliable: future revision: .*, but revision 2 was written by a request that had not started yet/,
-  );
-  expect(
-    one().event(1, "a", "1", 2, 1, 105).event(1, "c", "z", 3, 1, 106),
-    "invalid",
-    /^Reliable: phantom write: .*, but no request wrote that/,
-  );
-  expect(
-    one().event(1, "a", "1", 2, 1, 105).event(1, "a", null, 3, 0, 106),
-    "invalid",
-    /^Reliable: phantom write: .*, but no request can have deleted a at revision 3/,
-  );
+  expect(one().event(1, "a", "x", 2, 1, 105), "invalid", ["Reliable", "wrong event", "its value should be 1, not x"]);
+  expect(one().event(1, "b", "1", 2, 1, 105), "invalid", ["Reliable", "wrong event", "revision 2 made no such change"]);
+  expect(one().event(1, "a", null, 2, 0, 105), "invalid", [
+    "Reliable",
+    "wrong event",
+    "revision 2 made no such change",
+  ]);
+  expect(one().event(1, "a", "1", 2, 1, 99), "invalid", [
+    "Reliable",
+    "future revision",
+    "revision 2 was written by a request that had not started yet",
+  ]);
+  expect(one().event(1, "a", "1", 2, 1, 105).event(1, "c", "z", 3, 1, 106), "invalid", [
+    "Reliable",
+    "phantom write",
+    "no request wrote that",
+  ]);
+  expect(one().event(1, "a", "1", 2, 1, 105).event(1, "a", null, 3, 0, 106), "invalid", [
+    "Reliable",
+    "phantom write",
+    "no request can have deleted a at revision 3",
+  ]);
 });
 
 test("watchers and reads agree on each revision", () => {
@@ -192,21 +188,17 @@ test("watchers and reads agree on each revision", () => {
     .opened(2, 2, 0)
     .event(1, "a", "1", 2, 1, 11);
   expect(history, "valid");
-  expect(
-    history.event(2, "a", "2", 2, 1, 12),
-    "invalid",
-    /^Reliable: wrong event: .*, but its value should be 1, not 2/,
-  );
+  expect(history.event(2, "a", "2", 2, 1, 12), "invalid", ["Reliable", "wrong event", "its value should be 1, not 2"]);
   const read = written()
     .opened(1, 2, 0)
     .event(1, "a", "1", 2, 5, 11)
     .get("a", kv("1", 2), 2, { at: [12, 13] });
-  expect(read, "invalid", /^IsCreate: wrong event: .*, but its version should be 1, not 5/);
+  expect(read, "invalid", ["IsCreate", "wrong event", "its version should be 1, not 5"]);
 });
 
 test("a key's versions must be consecutive in a watcher's events", () => {
   const jump = written().opened(1, 2, 0).event(1, "a", "1", 2, 1, 11).event(1, "a", "2", 3, 3, 31);
-  expect(jump, "invalid", /^Reliable: wrong event: .*, but its version should be 2, not 3/);
+  expect(jump, "invalid", ["Reliable", "wrong event", "its version should be 2, not 3"]);
 });
 
 test("a reopened watcher is checked from its new start revision", () => {
@@ -235,10 +227,11 @@ test("after the final wait every watcher must have every acknowledged write, unl
   equal(resultOf(whole, {}).verdict, "valid");
   const short = resultOf(tail, {});
   equal(short.verdict, "invalid");
-  match(
-    short.findings[0]?.text ?? "",
-    /^Reliable: stalled watch: .*, but it never received the delete of a \(revision 4\)/,
-  );
+  deepEqual(ruleAnomalyOf(short.findings[0]), [
+    "Reliable",
+    "stalled watch",
+    "it never received the delete of a (revision 4)",
+  ]);
   equal(resultOf(tail, { revision: -1 }).verdict, "unknown");
   equal(resultOf(tail, { waited: false }).verdict, "valid");
   match(resultOf(tail, { waited: false }).summary, /none missing up to each watcher's last/);
@@ -322,10 +315,10 @@ for (const [name, mutate] of Object.entries(MUTATIONS)) {
 
 test("a watch from a future revision must receive nothing below it", () => {
   expect(written().opened(1, 1000, 0), "valid");
-  expect(
-    written().opened(1, 1000, 0).event(1, "a", "2", 3, 2, 31),
-    "invalid",
-    /^Resumable: early event: .*, but the watch starts at revision 1000/,
-  );
+  expect(written().opened(1, 1000, 0).event(1, "a", "2", 3, 2, 31), "invalid", [
+    "Resumable",
+    "early event",
+    "the watch starts at revision 1000",
+  ]);
   expect(written().opened(1, 5, 60), "unknown");
 });
