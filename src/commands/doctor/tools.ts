@@ -1,11 +1,10 @@
 /** The checks of `faultline doctor` for optional tools: Docker, Go etcd, etcdctl, Go, Toxiproxy and a browser. */
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import { CommandFailure, runCommand } from "../../harness/host/exec.ts";
+import { CommandFailure, onPath, runCommand } from "../../harness/host/exec.ts";
 import { pingEngine } from "../../harness/runtimes/docker/engine/ping.ts";
 import { cacheFolder } from "../../harness/targets/go-etcd-build.ts";
 import type { Prerequisite } from "./finding.ts";
-import { onPath } from "./on-path.ts";
 
 /** Timeout for a tool to print its version. It is generous, because a browser's first start is slow. */
 const VERSION_TIMEOUT_MS = 10_000;

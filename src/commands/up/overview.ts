@@ -1,6 +1,6 @@
 /** Formats the endpoints and example commands that `faultline up` prints once the cluster is ready. */
 import type { LaunchedCluster } from "../../harness/cluster/cluster.ts";
-import { onPath } from "../doctor/on-path.ts";
+import { onPath } from "../../harness/host/exec.ts";
 import { formatTable } from "../shared/table.ts";
 import { hints } from "./hints.ts";
 

@@ -25,5 +25,3 @@ export const CHECK_KINDS: readonly CheckKind[] = [
   V2_LINEARIZABLE,
   RECIPES,
 ];
-
-export const CHECK_NAMES: readonly string[] = CHECK_KINDS.map(({ name }) => name);

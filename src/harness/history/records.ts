@@ -2,29 +2,28 @@
  * Validates the parsed JSON lines of a history. Hand-written rather than schema-driven, because it runs on millions of
  * records.
  */
-
-import type {
-  CompactionRecord,
-  Condition,
-  HistoryHeader,
-  HistoryRecord,
-  IdentityRecord,
-  LeaseRecord,
-  ListRecord,
-  LockRecord,
-  ObservedKeyValue,
-  OperationOutcome,
-  OperationRecord,
-  OperationRequest,
-  OperationResponse,
-  QueueHead,
-  ResponseDetails,
-  UnexpectedField,
-  WatchEventRecord,
-  WatcherRecord,
-  WatchSelection,
+import {
+  type CompactionRecord,
+  type Condition,
+  type HistoryHeader,
+  type HistoryRecord,
+  type IdentityRecord,
+  type LeaseRecord,
+  type ListRecord,
+  LOCK_ACTIONS,
+  type LockRecord,
+  type ObservedKeyValue,
+  type OperationOutcome,
+  type OperationRecord,
+  type OperationRequest,
+  type OperationResponse,
+  type QueueHead,
+  type ResponseDetails,
+  type UnexpectedField,
+  type WatchEventRecord,
+  type WatcherRecord,
+  type WatchSelection,
 } from "../model/history.ts";
-import { LOCK_ACTIONS } from "../model/history.ts";
 import { GET_FORMS, PUT_FORMS } from "../model/operations.ts";
 import {
   DEFAULT_TRAITS,

@@ -101,14 +101,3 @@ function writeHeader(output: WriteStream, header: HistoryHeader): number {
   output.write(bytes);
   return bytes.length;
 }
-
-/** Writes a complete history. Rejects with the write error, if any. */
-export async function writeHistory(
-  file: string,
-  header: HistoryHeader,
-  records: Iterable<HistoryRecord>,
-): Promise<void> {
-  const writer = new HistoryWriter(file, header);
-  await writer.write(records);
-  await writer.end();
-}

@@ -1,5 +1,7 @@
-/** Runs a short-lived external command with a timeout. */
+/** Finds external programs, and runs short-lived ones with a timeout. */
 import { spawn } from "node:child_process";
+import { accessSync, constants, statSync } from "node:fs";
+import { delimiter, resolve } from "node:path";
 
 const OUTPUT_KEPT_CHARACTERS = 64 * 1024;
 
@@ -78,4 +80,24 @@ function collect(stream: NodeJS.ReadableStream): () => string {
 
 function lastLine(text: string): string {
   return text.trimEnd().split("\n").at(-1)?.trim() ?? "";
+}
+
+/** The absolute path of the executable `name` on the PATH, or null if it is not found. */
+export function onPath(name: string, environment: NodeJS.ProcessEnv): string | null {
+  const folders = (environment["PATH"] ?? "").split(delimiter).filter((folder) => folder !== "");
+  return programIn(folders, name);
+}
+
+/** The absolute path of the executable `name` in the first of `folders` that has it, or null. */
+export function programIn(folders: readonly string[], name: string): string | null {
+  return folders.map((folder) => resolve(folder, name)).find(isProgram) ?? null;
+}
+
+function isProgram(path: string): boolean {
+  try {
+    accessSync(path, constants.X_OK);
+    return statSync(path).isFile();
+  } catch {
+    return false;
+  }
 }

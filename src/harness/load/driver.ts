@@ -1,5 +1,4 @@
 /** The load generator: owns the clients, watchers and workloads of a run, and drives them through its phases. */
-
 import { assert } from "../../base/assert.ts";
 import type { Prng } from "../../base/prng.ts";
 import { ProgressDeadline } from "../../base/progress-deadline.ts";
@@ -14,8 +13,7 @@ import { CUSTOM_LIMIT_TEXT, Recorder } from "../history/recorder.ts";
 import type { RecoveryFailure } from "../model/account.ts";
 import type { PhaseGroup } from "../model/alternation.ts";
 import type { RunEvent } from "../model/events.ts";
-import type { RecordCustom } from "../model/history.ts";
-import { FINAL_PHASE } from "../model/history.ts";
+import { FINAL_PHASE, type RecordCustom } from "../model/history.ts";
 import type { Phase, Plan } from "../model/plan.ts";
 import type { Starvation } from "../model/samples.ts";
 import type { Profile } from "../model/store-traits.ts";
@@ -24,8 +22,7 @@ import { type Calls, NO_LANE, type OutcomeCounts } from "./calls.ts";
 import { type CatchUpOptions, waitForWatchers } from "./catch-up.ts";
 import { finalReadSource } from "./final-reads.ts";
 import { Keys } from "./keys.ts";
-import type { WorkloadKind } from "./kind.ts";
-import { LoadError, type LoadMember } from "./kind.ts";
+import { LoadError, type LoadMember, type WorkloadKind } from "./kind.ts";
 import { KUBERNETES } from "./kinds/kubernetes.ts";
 import { KvWorkload, PUT_KIND, UPDATE } from "./kv.ts";
 import { runLanes } from "./loops.ts";

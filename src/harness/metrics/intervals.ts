@@ -128,3 +128,8 @@ export function slugOf(name: string): string {
   const words = name.toLowerCase().match(/[\p{L}\p{N}]+/gu) ?? [];
   return words.join("-") || "phase";
 }
+
+/** The total duration of the spans, in nanoseconds. */
+export function lengthOf(spans: readonly Span[]): number {
+  return spans.reduce((sum, { startNs, endNs }) => sum + endNs - startNs, 0);
+}

@@ -1,4 +1,5 @@
 /** Computes a run's `Samples` (throughput, latency, outages and time series) from its history. */
+
 import { assert } from "../../base/assert.ts";
 import { shapeTotals } from "../history/account.ts";
 import type { Operations } from "../history/operations.ts";
@@ -22,7 +23,15 @@ import type {
 import { comparisonsOf } from "./comparisons.ts";
 import { type CpuReading, cpuIn, memoryIn } from "./cpu.ts";
 import { isIndicativeOnly, withIndicative } from "./indicative.ts";
-import { type Interval, idleNs, type Span, splitIntoIntervals, type TimedPhase, timedPhases } from "./intervals.ts";
+import {
+  type Interval,
+  idleNs,
+  lengthOf,
+  type Span,
+  splitIntoIntervals,
+  type TimedPhase,
+  timedPhases,
+} from "./intervals.ts";
 import { Acknowledgements } from "./outages.ts";
 import { summaryOf } from "./percentiles.ts";
 import { recoveryNsOf } from "./recovery.ts";
@@ -363,10 +372,6 @@ function addsFault(interval: Interval, next: Interval | undefined): boolean {
 
 function phasesIn(spans: readonly TimedPhase[]): readonly Phase[] {
   return [...new Set(spans.map(({ phase }) => phase))];
-}
-
-function lengthOf(spans: readonly Span[]): number {
-  return spans.reduce((sum, { startNs, endNs }) => sum + endNs - startNs, 0);
 }
 
 /** CPU time per successful operation. Returns null if the CPU time is unknown or no operation succeeded. */

@@ -1,6 +1,7 @@
 /** Summarizes the members' samples over a part of a run. */
+
 import type { Durations, MemberSamples, RaftState, SampleSpan, ServerSamples } from "../model/server.ts";
-import type { Span } from "./intervals.ts";
+import { lengthOf, type Span } from "./intervals.ts";
 
 /** Disk latencies. A histogram only bounds its percentiles: a bound is Infinity if it lies beyond the last bucket. */
 export interface DiskLatency {
@@ -40,12 +41,12 @@ function memberUsageIn(samples: MemberSamples, spans: readonly Span[]): MemberUs
   const metrics = samples.metrics.filter(isInside);
   const latency = (name: "walFsync" | "backendCommit"): DiskLatency | null => {
     const all = metrics.reduce<Durations | undefined>((sum, sample) => addDurations(sum, sample[name]), undefined);
-    return diskLatency(all, secondsOf(metrics));
+    return diskLatency(all, lengthOf(metrics) / 1e9);
   };
   const cpuSeconds = process.reduce((sum, sample) => sum + sample.cpuSeconds, 0);
   return {
     member: samples.member,
-    cpuCores: process.length === 0 ? null : cpuSeconds / secondsOf(process),
+    cpuCores: process.length === 0 ? null : cpuSeconds / (lengthOf(process) / 1e9),
     peakResidentBytes: largest(process.map(({ residentBytes }) => residentBytes)) ?? null,
     peakDbBytes: largest(metrics.map(({ dbBytes }) => dbBytes)) ?? null,
     peakPendingProposals: largest(metrics.map(({ pendingProposals }) => pendingProposals)) ?? null,
@@ -90,8 +91,4 @@ export function addDurations(a: Durations | undefined, b: Durations | undefined)
 export function largest(values: readonly (number | undefined)[]): number | undefined {
   const present = values.filter((value) => value !== undefined);
   return present.length === 0 ? undefined : Math.max(...present);
-}
-
-function secondsOf(samples: readonly SampleSpan[]): number {
-  return samples.reduce((sum, { startNs, endNs }) => sum + endNs - startNs, 0) / 1e9;
 }

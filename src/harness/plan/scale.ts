@@ -1,6 +1,6 @@
 /** Scales a plan's rate, duration, cluster size and load workers. */
 import { parseDurationMs } from "../../base/duration.ts";
-import type { Phase, Plan } from "../model/plan.ts";
+import type { Plan } from "../model/plan.ts";
 
 /** Overrides of a plan's size. An absent field keeps the plan's value. */
 export interface PlanScale {
@@ -23,7 +23,7 @@ export function scaled(
 ): Plan | null {
   const open = plan.phases.filter(({ loop }) => loop.kind === "open");
   if (open.length === 0 && (ratePerSecond !== undefined || durationMs !== undefined)) return null;
-  const busiest = Math.max(...open.map(({ loop }) => highestRate(loop)));
+  const busiest = peakRate(plan);
   const totalMs = open.reduce((sum, phase) => sum + phase.durationMs, 0);
   // Multiply before dividing, so that the requested value comes out exactly.
   const scaleRate = (rate: number): number => (rate * (ratePerSecond ?? busiest)) / busiest;
@@ -52,10 +52,6 @@ export function scaled(
   };
 }
 
-function highestRate(loop: Phase["loop"]): number {
-  return loop.kind === "open" ? Math.max(loop.ratePerSecond, loop.to ?? 0) : 0;
-}
-
 /**
  * The scale that `--rate`, `--duration`, `--members` and `--workers`, or a suite's keys of those names, ask for.
  * Undefined if none is set.
@@ -74,4 +70,9 @@ export function scaleOf({
   if ((rate ?? duration ?? members ?? workers) === undefined) return undefined;
   const durationMs = duration === undefined ? undefined : (parseDurationMs(duration) ?? undefined);
   return { ratePerSecond: rate, durationMs, members, workers };
+}
+
+/** The highest rate of any open-loop phase, per second; 0 if there is none. */
+export function peakRate({ phases }: Plan): number {
+  return Math.max(0, ...phases.flatMap(({ loop }) => (loop.kind === "open" ? [loop.ratePerSecond, loop.to ?? 0] : [])));
 }

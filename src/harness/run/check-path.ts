@@ -1,7 +1,10 @@
 /** Checks a run folder or a history file again, with the plugins that its run had, or checks another tool's history. */
 import { existsSync, statSync } from "node:fs";
 import { join } from "node:path";
+import { getHeapStatistics } from "node:v8";
 import { displayName, STANDARD_INPUT } from "../../env/node/text-files.ts";
+import { DEFAULT_STEPS } from "../checks/budget.ts";
+import { checkImported } from "../checks/imported/check.ts";
 import { scalarOf } from "../history/import/edn.ts";
 import { type HistoryFormat, importFile, jepsenFileIn, openSource } from "../history/import/formats.ts";
 import { excerpt, type ImportedHistory } from "../history/import/imported.ts";
@@ -11,9 +14,14 @@ import { historyOf, RUN_FILES, readPlan } from "../history/run-files.ts";
 import type { Verdict } from "../model/verdict.ts";
 import { loadNamedPlugins } from "../plugins/load.ts";
 import type { Registry } from "../registry.ts";
-import { checkWithinLimits } from "./check-imported.ts";
 import { RunError } from "./error.ts";
 import { checkHistory, checkRunFolder } from "./evaluate.ts";
+
+const SEARCH_TIMEOUT_MS = 60_000;
+const MEMORY_POLL_MS = 10;
+const HEAP_SHARE_MAX = 0.75;
+/** Maximum memory outside the heap, where the searches keep their visited configurations. */
+const EXTERNAL_MAX_BYTES = 2 ** 30;
 
 /** What the user says about a history. */
 interface HistoryOptions {
@@ -99,4 +107,25 @@ async function registryOfRun(folder: string, given: Registry, trust: boolean): P
   const unknown = checks.find((check) => !registry.checks.some(({ name }) => name === check));
   if (unknown === undefined) return registry;
   throw new RunError(`${folder}: unknown check ${unknown}; pass the plugin that defines it with --plugin`, "usage");
+}
+
+/** `initial` is as for `checkImported`. */
+function checkWithinLimits(history: ImportedHistory, initial: string | null): Verdict {
+  const nowMs = (): number => performance.now();
+  const deadlineMs = nowMs() + SEARCH_TIMEOUT_MS;
+  const externalBefore = getHeapStatistics().external_memory;
+  let nextPollMs = 0;
+  let isExpired = false;
+  const expired = (): boolean => {
+    const atMs = nowMs();
+    if (isExpired || atMs < nextPollMs) return isExpired;
+    nextPollMs = atMs + MEMORY_POLL_MS;
+    const heap = getHeapStatistics();
+    isExpired =
+      atMs > deadlineMs ||
+      heap.used_heap_size > HEAP_SHARE_MAX * heap.heap_size_limit ||
+      heap.external_memory - externalBefore > EXTERNAL_MAX_BYTES;
+    return isExpired;
+  };
+  return checkImported(history, { steps: DEFAULT_STEPS, expired }, nowMs, initial);
 }

@@ -1,4 +1,4 @@
-/** The median, for every part of the harness. */
+/** The median, and the line fit that is built on it. A minority of outliers moves neither. */
 import { assert } from "../../base/assert.ts";
 
 /** The middle value, or the mean of the two middle values. `values` must not be empty, and is left unchanged. */
@@ -6,4 +6,9 @@ export function median(values: ArrayLike<number>): number {
   assert(values.length > 0, "a median needs at least one value");
   const sorted = Float64Array.from(values).sort();
   return ((sorted[(sorted.length - 1) >> 1] as number) + (sorted[sorted.length >> 1] as number)) / 2;
+}
+
+/** The Theil-Sen slope per step of two or more evenly spaced values: the median over all pairs, in quadratic time. */
+export function theilSenSlope(values: readonly number[]): number {
+  return median(values.flatMap((from, i) => values.slice(i + 1).map((to, gap) => (to - from) / (gap + 1))));
 }

@@ -1,6 +1,5 @@
 /** Finds and reads a suite file, loads its plans, and applies the command line's overrides. */
 
-import { existsSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { displayName, STANDARD_INPUT } from "../../env/node/text-files.ts";
 import { EXIT } from "../model/exit.ts";
@@ -8,6 +7,7 @@ import { PlanError } from "../plan/error.ts";
 import { scaleOf } from "../plan/scale.ts";
 import { noSuchSuite, shippedFile } from "../plan/shipped.ts";
 import { readTarget } from "../plan/target.ts";
+import { isFile } from "../plugins/files.ts";
 import type { Registry } from "../registry.ts";
 import { accessOf } from "../run/access.ts";
 import { exitCodeOfError } from "../run/error.ts";
@@ -112,8 +112,4 @@ async function load(
   accessOf(loaded, {});
   refuseOutsideProfile(loaded.plan, loaded.registry);
   return loaded;
-}
-
-function isFile(path: string): boolean {
-  return existsSync(path) && statSync(path).isFile();
 }

@@ -1,7 +1,6 @@
 /**
  * The targets `ts`, `ts=DIR` and `mutant:NAME`: this package's etcd-ts, another package's, and one with a seeded bug.
  */
-
 import { existsSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { nearest } from "../../base/nearest.ts";
@@ -12,12 +11,12 @@ import { buildText } from "../model/build.ts";
 import type { EtcdTsTarget, MutantTarget } from "../model/plan.ts";
 import { etcdFlags } from "./command-line.ts";
 import { OWN_ROOT, packageIdentity } from "./package-identity.ts";
-import type { ServerBuild } from "./target.ts";
 import {
   type BuildName,
   type Executable,
   type MemberSettings,
   type ResolveContext,
+  type ServerBuild,
   TargetError,
   type TargetKind,
 } from "./target.ts";

@@ -1,5 +1,6 @@
 /** Runs a single check on part of a history, with defaults for the rest. */
 
+import { CHECK_KINDS } from "../../../src/harness/checks/catalogue.ts";
 import { type RunChecksOptions, runChecks } from "../../../src/harness/checks/run-checks.ts";
 import type { RunRecords } from "../../../src/harness/history/run-history.ts";
 import type { HistoryHeader } from "../../../src/harness/model/history.ts";
@@ -35,3 +36,5 @@ export function anomalyOf(finding: Finding | undefined): Anomaly {
 export function ruleAnomalyOf(finding: Finding | undefined): RuleAnomaly {
   return [finding?.rule, ...anomalyOf(finding)];
 }
+
+export const CHECK_NAMES = CHECK_KINDS.map(({ name }) => name);

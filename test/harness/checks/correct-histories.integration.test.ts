@@ -2,15 +2,16 @@
  * No false positives: no check reports a violation for any history of a correct store. Set FAULTLINE_SEED=new
  * FAULTLINE_RUNS=100 to try many more.
  */
+
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
-import { CHECK_NAMES } from "../../../src/harness/checks/catalogue.ts";
 import { runChecks } from "../../../src/harness/checks/run-checks.ts";
 import type { RunRecords } from "../../../src/harness/history/run-history.ts";
 import type { OperationRecord } from "../../../src/harness/model/history.ts";
 import type { Finding, VerdictKind } from "../../../src/harness/model/verdict.ts";
 import fc, { runs } from "../../support/fast-check.ts";
+import { CHECK_NAMES } from "./check-one.ts";
 import { type Shape, simulate } from "./simulated.ts";
 import { leaseScene, simulateLease } from "./simulated-leases.ts";
 

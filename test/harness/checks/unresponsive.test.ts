@@ -1,11 +1,12 @@
 /** A run whose load got no successful response is inconclusive, even if the harness's final reads succeed. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
-import { CHECK_NAMES } from "../../../src/harness/checks/catalogue.ts";
 import { runChecks } from "../../../src/harness/checks/run-checks.ts";
 import type { RunRecords } from "../../../src/harness/history/run-history.ts";
 import { FINAL_PHASE } from "../../../src/harness/model/history.ts";
+import { CHECK_NAMES } from "./check-one.ts";
 import { simulate } from "./simulated.ts";
 
 const SHAPE = {

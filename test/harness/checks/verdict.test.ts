@@ -1,8 +1,8 @@
 /** The convergence check, and how check results combine into a verdict and an exit code. */
+
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
-import { CHECK_NAMES } from "../../../src/harness/checks/catalogue.ts";
 import { FINDINGS_SHOWN_MAX, Findings } from "../../../src/harness/checks/findings.ts";
 import { runChecks } from "../../../src/harness/checks/run-checks.ts";
 import { combine, guarded } from "../../../src/harness/checks/verdict.ts";
@@ -11,7 +11,7 @@ import type { CheckName } from "../../../src/harness/model/plan.ts";
 import type { CheckResult, VerdictKind } from "../../../src/harness/model/verdict.ts";
 import fc from "../../support/fast-check.ts";
 import { HistoryBuilder, kv } from "./builder.ts";
-import { type Anomaly, anomalyOf, checkOne } from "./check-one.ts";
+import { type Anomaly, anomalyOf, CHECK_NAMES, checkOne } from "./check-one.ts";
 import { simulate } from "./simulated.ts";
 
 const MEMBERS = ["n1", "n2", "n3"];

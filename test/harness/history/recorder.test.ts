@@ -9,10 +9,10 @@ import { Lines } from "../../../src/harness/history/lines.ts";
 import { openHistory } from "../../../src/harness/history/reader.ts";
 import { Recorder, type WatcherDetail } from "../../../src/harness/history/recorder.ts";
 import { TextTable } from "../../../src/harness/history/texts.ts";
-import { writeHistory } from "../../../src/harness/history/writer.ts";
 import type { HistoryRecord, LeaseRecord, OperationRequest } from "../../../src/harness/model/history.ts";
 import { OPERATION_CLASSES } from "../../../src/harness/model/operations.ts";
 import fc from "../../support/fast-check.ts";
+import { writeHistory } from "./write-history.ts";
 
 const HEADER = {
   type: "history",

@@ -11,13 +11,13 @@ import {
   writeVerdict,
 } from "../../../src/harness/history/run-files.ts";
 import { WatchEvents } from "../../../src/harness/history/watch-events.ts";
-import { writeHistory } from "../../../src/harness/history/writer.ts";
 import { samplesOf } from "../../../src/harness/metrics/samples.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import { DEADLINE_REASON, type HistoryRecord, type OperationRecord } from "../../../src/harness/model/history.ts";
 import type { Phase, Plan } from "../../../src/harness/model/plan.ts";
 import type { Samples } from "../../../src/harness/model/samples.ts";
 import type { CheckResult, CounterexampleStep, Finding, Verdict } from "../../../src/harness/model/verdict.ts";
+import { writeHistory } from "../history/write-history.ts";
 import { exampleRun } from "./example.ts";
 
 export const S = 1e9;

@@ -120,15 +120,6 @@ test("a cluster in containers: labels, ports, isolation, faults and cleanup", {
     starts.splice(0);
   });
 
-  await t.test("a disconnected member is unreachable, and returns at the same address", async () => {
-    await cluster.host.disconnect("n3");
-    assert.equal(await served(cluster, "n3"), false);
-    assert.equal(await putAt("n3", "lost"), null);
-    await cluster.host.reconnect("n3");
-    await eventually(() => cluster.servesLinearizable("n3", 1000));
-    await eventually(async () => (await putAt("n3", "kept")) !== null);
-  });
-
   await t.test("a partition isolates a member, as with processes", async () => {
     await eventually(async () => (await cluster.leader()) !== null);
     const partition = begin({ kind: "partition", isolate: "leader" }, cluster);

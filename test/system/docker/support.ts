@@ -10,8 +10,8 @@ import { connectEngine, type Engine } from "../../../src/harness/runtimes/docker
 import { pingEngine } from "../../../src/harness/runtimes/docker/engine/ping.ts";
 import { embeddedProxyImage, findMemberImage } from "../../../src/harness/runtimes/docker/images/images.ts";
 import { LABEL } from "../../../src/harness/runtimes/docker/labels.ts";
-import { type DockerCluster, launchInContainers } from "../../../src/harness/runtimes/docker/launch.ts";
 import type { DockerLaunchOptions } from "../../../src/harness/runtimes/docker/layout.ts";
+import { type DockerCluster, launchInContainers } from "../../../src/harness/runtimes/docker/star-host.ts";
 import { TARGET_KINDS } from "../../../src/harness/targets/catalogue.ts";
 import { ToxiproxyClient } from "../../../src/toxiproxy/client.ts";
 import { temporaryDirectory } from "../../harness/cluster/support.ts";

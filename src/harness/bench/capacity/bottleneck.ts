@@ -1,4 +1,5 @@
 /** Names the likely bottleneck from the resources that a step beyond the limit used. */
+import { sum } from "../../../base/sum.ts";
 import type { Bottleneck, DiskUse, RateStep, Resource } from "../../model/capacity.ts";
 import { formatDuration, formatRate } from "../../model/format.ts";
 import { OPERATIONS } from "../../model/operations.ts";
@@ -120,8 +121,4 @@ function hostText(step: RateStep, setting: Setting): string {
 
 function cores(used: number): string {
   return `${used.toFixed(2)} cores`;
-}
-
-function sum(values: readonly number[]): number {
-  return values.reduce((total, value) => total + value, 0);
 }

@@ -61,14 +61,6 @@ export function fixedRate({ loop }: Phase, capacities: readonly number[]): numbe
   return Math.max(1, Math.floor(Math.min(planned, ...capacities.map((one) => (one * UTILIZATION_MAX) / 2))));
 }
 
-/** The highest rate of any open-loop phase; 0 if there is none. */
-export function peakRate({ phases }: Plan): number {
-  return Math.max(
-    0,
-    ...phases.map(({ loop }) => (loop.kind === "open" ? Math.max(loop.ratePerSecond, loop.to ?? 0) : 0)),
-  );
-}
-
 /** The highest rate at which one build of this capacity is not overloaded. */
 export function sustainableRate(capacityPerSecond: number): number {
   return Math.max(1, Math.floor(capacityPerSecond * UTILIZATION_MAX));

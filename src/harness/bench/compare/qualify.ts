@@ -3,7 +3,7 @@
 import { type Evidence, statusOf } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import { withTarget } from "../../plan/overrides.ts";
-import { scaled } from "../../plan/scale.ts";
+import { peakRate, scaled } from "../../plan/scale.ts";
 import { memberFlags } from "../../run/extra-targets.ts";
 import type { Progress } from "../../run/hooks.ts";
 import type { RunResult } from "../../run/options.ts";
@@ -14,7 +14,7 @@ import type { Runtime } from "../../run/runtime-options.ts";
 import { withCluster } from "../../run/with-cluster.ts";
 import { Bench, type BenchOptions, type BenchResult, stopComparingIfInterrupted } from "./bench.ts";
 import type { Build } from "./comparison.ts";
-import { capacityPlan, comparedPhase, MEASURED_MS, peakRate, sustainableRate } from "./load.ts";
+import { capacityPlan, comparedPhase, MEASURED_MS, sustainableRate } from "./load.ts";
 import type { CompareOptions, NamedTarget } from "./options.ts";
 import { runSafety, safetyResultOf, safetySubject } from "./safety.ts";
 import { syncsOf, unsynced } from "./syncs.ts";

@@ -5,8 +5,13 @@ import { join } from "node:path";
 import type { Prng } from "../../../base/prng.ts";
 import { type Throttle, throttleContainer, throttleProcess, whyNoThrottle } from "../../host/cgroup-io.ts";
 import type { ServerBuild } from "../../targets/target.ts";
-import type { Corruption, CorruptionSite, DiskFaultType, MemberDisks } from "../disk-faults.ts";
-import { whyUnsupported } from "../disk-faults.ts";
+import {
+  type Corruption,
+  type CorruptionSite,
+  type DiskFaultType,
+  type MemberDisks,
+  whyUnsupported,
+} from "../disk-faults.ts";
 import { memberDataDir } from "../paths.ts";
 import { corruptFile } from "./corrupt-file.ts";
 import { DiskHooks, hookFileName, type SharedFiles } from "./disk-hooks.ts";

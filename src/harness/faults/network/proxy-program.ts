@@ -1,10 +1,10 @@
 /** Chooses the Toxiproxy server for the process runtime: the embedded one or Shopify's. */
-import { accessSync, constants, readFileSync, statSync } from "node:fs";
-import { delimiter, resolve } from "node:path";
+import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { ToxiproxyClient } from "../../../toxiproxy/client.ts";
 import { LaunchError } from "../../cluster/cluster.ts";
 import type { ProxyProgram } from "../../cluster/proxies.ts";
+import { onPath, programIn } from "../../host/exec.ts";
 import type { ProxyChoice } from "../../model/plan.ts";
 
 /**
@@ -37,12 +37,8 @@ const REAL_NAME = "toxiproxy-server";
 export function proxyProgram(choice: ProxyChoice, environment: NodeJS.ProcessEnv): ProxyProgram {
   if (choice !== "toxiproxy") return EMBEDDED_TOXIPROXY;
   const named = environment["TOXIPROXY_SERVER"] ?? "";
-  const candidates =
-    named !== ""
-      ? [resolve(named)]
-      : (environment["PATH"] ?? "").split(delimiter).map((folder) => resolve(folder, REAL_NAME));
-  const binary = candidates.find(isProgram);
-  if (binary === undefined)
+  const binary = named === "" ? onPath(REAL_NAME, environment) : programIn(["."], named);
+  if (binary === null)
     throw new LaunchError(
       `cannot find ${named === "" ? `${REAL_NAME} on the PATH` : `program ${named}`}: install Shopify's Toxiproxy, set TOXIPROXY_SERVER to its path, or use --proxy embedded`,
     );
@@ -59,13 +55,4 @@ export function proxyProgram(choice: ProxyChoice, environment: NodeJS.ProcessEnv
  */
 function moduleVersion(binary: string): string | null {
   return /\bmod\tgithub\.com\/Shopify\/toxiproxy\/v2\tv(\d[\w.-]*)/.exec(readFileSync(binary, "latin1"))?.[1] ?? null;
-}
-
-function isProgram(path: string): boolean {
-  try {
-    accessSync(path, constants.X_OK);
-    return statSync(path).isFile();
-  } catch {
-    return false;
-  }
 }

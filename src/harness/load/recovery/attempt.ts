@@ -4,12 +4,13 @@ import type { Method } from "../../../base/codec.ts";
 import { compare, op } from "../../../client/txn.ts";
 import type { Clock } from "../../../env/clock.ts";
 import type { GrpcError } from "../../../grpc/status.ts";
-import type { RangeResponse, RequestOp } from "../../../proto/gen/etcdserverpb.ts";
 import {
   LeaseGrantRequest,
   LeaseRevokeRequest,
   PutRequest,
   RangeRequest,
+  type RangeResponse,
+  type RequestOp,
   StatusRequest,
   TxnRequest,
 } from "../../../proto/gen/etcdserverpb.ts";

@@ -2,8 +2,7 @@
  * Tracks one metric across suite runs: maintains its baseline and confirms regressions against it. The test is
  * sequential, so the result for one suite run never changes with later ones.
  */
-import { median } from "../../stats/median.ts";
-import { theilSenSlope } from "../../stats/theil-sen.ts";
+import { median, theilSenSlope } from "../../stats/median.ts";
 
 /**
  * Maximum baseline size. The baseline is the first values at a level, not a sliding window, which would absorb a

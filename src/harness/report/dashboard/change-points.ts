@@ -1,8 +1,10 @@
 /** The dashboard's table of regressions and improvements. */
+
 import type { Trend, TrendChange } from "../../metrics/trends/trends.ts";
 import { formatChange, formatMetric } from "../../model/format.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable, type Row } from "../document/table.ts";
+import { regressionSize } from "../text/regression.ts";
 import { dayOf } from "./text.ts";
 
 /** Number of changes that are shown expanded; the rest, up to CHANGES_MAX, are collapsed. */
@@ -68,7 +70,7 @@ function causeOf({ versions, host }: TrendChange): string {
 
 function table(changes: readonly (readonly [Located, ...Located[]])[]): Html {
   const rows = changes.flatMap((located): Row[] => {
-    const largest = [...located].sort((a, b) => sizeOf(b) - sizeOf(a)).slice(0, METRICS_MAX);
+    const largest = [...located].sort((a, b) => regressionSize(b.step) - regressionSize(a.step)).slice(0, METRICS_MAX);
     const hidden = located.length - largest.length;
     const more =
       hidden === 0 ? null : html` <span class="soft">(the ${largest.length} largest of ${located.length})</span>`;
@@ -78,10 +80,6 @@ function table(changes: readonly (readonly [Located, ...Located[]])[]): Html {
     ];
   });
   return dataTable([{ title: "metric", kind: "name" }, "before", "after", "change"], rows);
-}
-
-function sizeOf({ step }: Located): number {
-  return Math.abs(Math.log(step.after / step.before));
 }
 
 function row({ trend, target, step }: Located): Row {

@@ -3,6 +3,7 @@
  * noise is estimated by the method of batch means: from how the ratio of B to A varies between consecutive parts of an
  * interval. Pairing the parts cancels what both runs have in common, such as a ramp or the warm-up of a JIT compiler.
  */
+import { sum } from "../../../base/sum.ts";
 import { busyHost } from "../../metrics/indicative.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import { largest } from "../../metrics/server.ts";
@@ -141,8 +142,4 @@ function valueIn({ server }: PairedRun, batch: Batch, what: string, measure: str
 
 function overlapNs(a: Span, b: Span): number {
   return Math.max(0, Math.min(a.endNs, b.endNs) - Math.max(a.startNs, b.startNs));
-}
-
-function sum(values: readonly number[]): number {
-  return values.reduce((total, value) => total + value, 0);
 }

@@ -5,7 +5,7 @@ import { formatChange, formatMetric } from "../../model/format.ts";
 import { testedBuild } from "../../model/suite-run.ts";
 
 /** The logarithmic size, for sorting. */
-export function regressionSize({ before, after }: Regression): number {
+export function regressionSize({ before, after }: Pick<Regression, "before" | "after">): number {
   return Math.abs(Math.log(after / before));
 }
 

@@ -1,6 +1,5 @@
 /** Disk faults for members that run as containers. */
-import type { DiskFaultType, MemberDisks } from "../../cluster/disk-faults.ts";
-import { whyUnsupported } from "../../cluster/disk-faults.ts";
+import { type DiskFaultType, type MemberDisks, whyUnsupported } from "../../cluster/disk-faults.ts";
 import { DiskHooks } from "../../cluster/disks/disk-hooks.ts";
 import type { ServerBuild } from "../../targets/target.ts";
 import { type Engine, engineErrorText } from "./engine/engine.ts";

@@ -7,26 +7,32 @@ import { isDeepStrictEqual } from "node:util";
 import { assert } from "../../../base/assert.ts";
 import { makeDirectories } from "../../../env/node/directories.ts";
 import { LaunchError } from "../../cluster/cluster.ts";
+import { launchOn } from "../../cluster/deployment.ts";
 import type { DiskFaultType } from "../../cluster/disk-faults.ts";
 import { ClusterEvents, HELPER_GRACE_MS, type Host, PROXY_NAME, type Slot } from "../../cluster/host.ts";
+import type { RoleCluster } from "../../cluster/launched-cluster.ts";
 import { memberDataDir, memberLogFile } from "../../cluster/paths.ts";
 import type { ProxyControl } from "../../cluster/proxies.ts";
 import { firstResponse } from "../../cluster/ready.ts";
+import { reserveInstances } from "../../cluster/roles/layout.ts";
 import type { Instance } from "../../cluster/roles/role.ts";
+import { serverRole } from "../../cluster/roles/server-role.ts";
 import type { Command } from "../../cluster/supervisor.ts";
 import type { StorageEnvironment } from "../../host/environment.ts";
 import { describeLogTail } from "../../host/managed-process.ts";
-import type { Ports } from "../../host/ports.ts";
+import { Ports } from "../../host/ports.ts";
 import { removeCluster, removeLater } from "./cleanup.ts";
 import { type ContainerSpec, startContainer } from "./container.ts";
 import { type DieEventWatch, watchDieEvents } from "./die-events.ts";
 import { DockerDisks, whyNoDiskFault } from "./disks.ts";
-import { type EngineContainer, engineErrorText, withTimeout } from "./engine/engine.ts";
-import type { ClusterLayout, DockerLaunchOptions } from "./layout.ts";
+import { type EngineContainer, engineErrorText, isLocal, withTimeout } from "./engine/engine.ts";
+import { ClusterLayout, type DockerLaunchOptions } from "./layout.ts";
 import { flushed, LogFile } from "./log-file.ts";
 import { exitOf, MemberContainer } from "./member-container.ts";
 import { inspectStorage } from "./storage.ts";
-import { DATA_DIR, type MemberNode, memberAliases, proxySpecs } from "./topology.ts";
+import { DATA_DIR, type MemberNode, proxySpecs } from "./topology.ts";
+
+export type DockerCluster = RoleCluster<StarHost>;
 
 const SHUTTING_DOWN = "the cluster is shutting down";
 
@@ -106,20 +112,6 @@ export class StarHost implements Host {
   /** Measures the file system of the members' data, inside the first member's container. */
   async storage(): Promise<StorageEnvironment> {
     return await inspectStorage(this.#options.engine, this.#nodeOf("n1").objectName, DATA_DIR);
-  }
-
-  /** Detaches a member from its network, like a pulled cable: peers, clients and probes all lose it. */
-  async disconnect(member: string): Promise<void> {
-    const { objectName } = this.#nodeOf(member);
-    const request = { Container: objectName, Force: true, ...withTimeout() };
-    await this.#options.engine.dockerode.getNetwork(objectName).disconnect(request);
-  }
-
-  async reconnect(member: string): Promise<void> {
-    const node = this.#nodeOf(member);
-    // A disconnect drops the aliases and the published ports. Docker restores only the ports.
-    const request = { Container: node.objectName, EndpointConfig: { Aliases: [...memberAliases(node)] } };
-    await this.#options.engine.dockerode.getNetwork(node.objectName).connect({ ...request, ...withTimeout() });
   }
 
   async close(): Promise<void> {
@@ -275,5 +267,29 @@ class StarSlot extends MemberContainer implements Slot {
     this.#command = null;
     await this.#create(command);
     this.#command = command;
+  }
+}
+
+/**
+ * Launches members n1 to nN behind their proxies. If it rejects, with `LaunchError` or the signal's reason, nothing is
+ * left in the engine.
+ */
+export async function launchInContainers(options: DockerLaunchOptions): Promise<DockerCluster> {
+  const { engine, signal, log } = options;
+  signal.throwIfAborted();
+  if (!isLocal(engine))
+    log(`the engine is not on this machine: the cluster's ports at ${engine.address} are open without authentication`);
+  const ports = new Ports();
+  const layout = new ClusterLayout(
+    options,
+    await reserveInstances([serverRole(options)], ports),
+    await ports.reserve(),
+  );
+  const host = new StarHost(options, layout, ports);
+  try {
+    return await launchOn(host, options);
+  } catch (error) {
+    if (signal.aborted || error instanceof LaunchError) throw error;
+    throw new LaunchError(`cannot create the cluster in ${engine.url}: ${engineErrorText(error)}`);
   }
 }

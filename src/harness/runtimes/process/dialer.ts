@@ -6,12 +6,15 @@
  * SOCKS5 server through HTTP_PROXY, which identifies the caller: n1's server sends a connection for n2 to the proxy
  * `peer-n1-n2`.
  */
-import { connect } from "node:net";
+
 import { fileURLToPath } from "node:url";
 import { socksAuthority } from "../../cluster/roles/layout.ts";
 import type { Instance } from "../../cluster/roles/role.ts";
+import { accepts } from "../../host/accepts.ts";
 import { ManagedProcess } from "../../host/managed-process.ts";
 import type { ProcessRegistry } from "../../host/pid-registry.ts";
+
+const PING_TIMEOUT_MS = 1000;
 
 /** The configuration of one member's SOCKS5 server. */
 export interface DialerRoute {
@@ -51,18 +54,8 @@ export function startDialer(
 
 /** Rejects unless every member's SOCKS5 server accepts connections. */
 export async function pingDialer(members: readonly Instance[]): Promise<void> {
-  await Promise.all(members.map(({ socksPort }) => accepts(socksPort)));
-}
-
-function accepts(port: number): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const socket = connect({ host: "127.0.0.1", port });
-    socket.once("error", reject);
-    socket.once("connect", () => {
-      socket.destroy();
-      resolve();
-    });
-  });
+  const accepted = await Promise.all(members.map(({ socksPort }) => accepts("127.0.0.1", socksPort, PING_TIMEOUT_MS)));
+  if (accepted.includes(false)) throw new Error("a SOCKS5 server does not accept connections");
 }
 
 /** Returns `environment` with the member's SOCKS5 server as the only proxy, for https peer URLs if `tls`. */

@@ -1,7 +1,7 @@
 /** Finds the programs and the users that a target file names, before anything is launched. */
-import { accessSync, constants, readdirSync, statSync } from "node:fs";
-import { delimiter, dirname, resolve } from "node:path";
-import { runCommand } from "../../host/exec.ts";
+import { readdirSync } from "node:fs";
+import { dirname, resolve } from "node:path";
+import { onPath, programIn, runCommand } from "../../host/exec.ts";
 import type { FileTarget, Runtime } from "../../model/plan.ts";
 import type { Role } from "../../model/roles.ts";
 import { findGoEtcd } from "../go-etcd.ts";
@@ -103,10 +103,11 @@ interface ProgramSearch {
 
 /** The absolute path of a program that is given by name, or relative to the target file. Throws `TargetError`. */
 export function findExecutable(program: string, { owner, folder, path, environment }: ProgramSearch): string {
-  const onPath = (environment["PATH"] ?? "").split(delimiter).filter((each) => each !== "");
-  const folders = program.includes("/") ? [folder] : [...onPath, ...path.flatMap((each) => matching(each, folder))];
-  const found = folders.map((each) => resolve(each, program)).find(isExecutable);
-  if (found !== undefined) return found;
+  const folders = path.flatMap((each) => matching(each, folder));
+  const found = program.includes("/")
+    ? programIn([folder], program)
+    : (onPath(program, environment) ?? programIn(folders, program));
+  if (found !== null) return found;
   const where = ["on the PATH", ...path.map((each) => `in ${each}`)].join(" or ");
   const problem = program.includes("/") ? `${resolve(folder, program)} is not` : `${program} is not ${where} as`;
   throw new TargetError(`${owner}: ${problem} an executable program`);
@@ -122,15 +123,6 @@ function matching(pattern: string, folder: string): readonly string[] {
       .map((name) => resolve(folder, `${parent}${name}${rest}`));
   } catch {
     return [];
-  }
-}
-
-function isExecutable(path: string): boolean {
-  try {
-    accessSync(path, constants.X_OK);
-    return statSync(path).isFile();
-  } catch {
-    return false;
   }
 }
 

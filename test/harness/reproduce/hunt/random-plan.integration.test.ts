@@ -3,7 +3,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { z } from "zod";
-import { CHECK_NAMES } from "../../../../src/harness/checks/catalogue.ts";
 import { hasStep } from "../../../../src/harness/load/api/plan.ts";
 import { WORKLOAD_KINDS } from "../../../../src/harness/load/catalogue.ts";
 import { API } from "../../../../src/harness/load/kinds/api.ts";
@@ -15,6 +14,7 @@ import { settingsOf } from "../../../../src/harness/plan/workloads.ts";
 import { withPlugin } from "../../../../src/harness/plugins/plugin.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { type Avoided, randomKinds, randomPlan } from "../../../../src/harness/reproduce/hunt/random-plan.ts";
+import { CHECK_NAMES } from "../../checks/check-one.ts";
 
 const KINDS = randomKinds(BUILT_IN);
 

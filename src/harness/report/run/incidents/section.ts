@@ -1,14 +1,15 @@
 /** The report's section on violations and crashes: each with its counterexample, the logs and the next commands. */
+import { join } from "node:path";
+import { shellLine } from "../../../../base/shell-word.ts";
 import { RUN_FILES } from "../../../history/run-files.ts";
 import type { RunEvent } from "../../../model/events.ts";
 import { clip, formatCount, formatTimestamp } from "../../../model/format.ts";
-import type { Plan } from "../../../model/plan.ts";
+import { isExternal, type Plan } from "../../../model/plan.ts";
 import type { Samples } from "../../../model/samples.ts";
 import type { Finding } from "../../../model/verdict.ts";
 import type { Section } from "../../document/frame.ts";
 import { type Html, html } from "../../document/html.ts";
 import { faultBands, leaderMarks } from "../time-axis.ts";
-import { commandsFor } from "./commands.ts";
 import { counterexampleFigure, REASON_MAX_CHARACTERS } from "./counterexample.ts";
 import type { IncidentDetails, Incidents } from "./details.ts";
 import { findingText } from "./finding-text.ts";
@@ -153,4 +154,27 @@ function listed(rest: readonly Incident[]): Html | null {
   });
   const more = rest.length - LISTED_MAX;
   return html`<ol>${items}</ol>${more > 0 ? html`<p class="soft">and ${formatCount(more)} more in verdict.json</p>` : null}`;
+}
+
+/** Pairs of a purpose and its command. `command` is the one that repeats the run. */
+function commandsFor(
+  { check, finding }: Incident,
+  run: { readonly plan: Plan; readonly command: string; readonly folder: string },
+  operations: readonly number[],
+): readonly (readonly [purpose: string, command: string])[] {
+  const { plan, command, folder } = run;
+  // Start faultline in the same way as the run was started.
+  const program = /^(.+?) run /.exec(command)?.[1] ?? "faultline";
+  const line = (...words: string[]): string => shellLine(program, words);
+  const rule = finding.rule !== undefined && check?.rules?.includes(finding.rule) ? ` (${finding.rule})` : "";
+  const plugins = (plan.plugins ?? []).flatMap((file) => ["--plugin", file]);
+  const shrink = line("shrink", folder, "--check", check === null ? "crash" : check.check + rule, ...plugins);
+  const pattern = `"type":"operation","id":(${operations.join("|")}),`;
+  const records = shellLine("zgrep", ["-E", pattern, join(folder, RUN_FILES.history)]);
+  return [
+    ["Repeat the run", command],
+    ...(isExternal(plan.target) ? [] : [["Shrink it", shrink] as const]),
+    ["Pack it for a bug report", `${line("pack", folder)} > run.yaml`],
+    ...(operations.length === 0 ? [] : [["Print the operations", records] as const]),
+  ];
 }

@@ -1,13 +1,13 @@
 /** Finds or builds the images for members and for the proxy, and the base image under them. */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { basename, delimiter, join, resolve } from "node:path";
+import { basename, join, resolve } from "node:path";
 import { assert } from "../../../../base/assert.ts";
-import { CommandFailure, runCommand } from "../../../host/exec.ts";
+import { CommandFailure, onPath, runCommand } from "../../../host/exec.ts";
+import { faultlineVersion, PACKAGE_FOLDER } from "../../../host/package.ts";
 import type { LaunchedTarget, ProxyChoice, Target } from "../../../model/plan.ts";
 import { OFFICIAL_PROGRAM, officialImage } from "../../../targets/go-etcd-image.ts";
 import { describeFound, describeTarget } from "../../../targets/resolve.ts";
 import type { Program, TargetKind } from "../../../targets/target.ts";
-import { DIST_DIR, packageRoot } from "../package-root.ts";
 import { buildImage, builtImage, inspectImage, pullImage } from "./build.ts";
 import { ImageError, type ImageOptions, type ProxyImage } from "./model.ts";
 import type { TarFile } from "./tar.ts";
@@ -159,8 +159,8 @@ async function shopifyProxyImage(options: ImageOptions): Promise<ProxyImage | nu
 async function serverImage(target: string, options: ImageOptions): Promise<string> {
   const root = packageRoot();
   const dockerfile = readFileSync(join(root, DOCKERFILE), "utf8");
-  const files = contextFiles(dockerfile, root, DIST_DIR);
-  const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as { readonly version: string };
+  const files = contextFiles(dockerfile, root, join(root, "dist"));
+  const version = faultlineVersion();
   const base = await ensureBase(options);
   return await buildImage({ kind: target, version, files, dockerfile: DOCKERFILE, target, base }, options);
 }
@@ -204,7 +204,7 @@ function filesUnder(path: string): readonly string[] {
  * the base image's may be too old.
  */
 async function etcdFiles(binary: string, options: ImageOptions): Promise<readonly TarFile[]> {
-  const path = onPath(binary, options.environment);
+  const path = locate(binary, options.environment);
   const libraries = await librariesOf(path, options);
   const loader = libraries.find((library) => basename(library).startsWith("ld-"));
   const folder = `${ETCD_ROOT}/lib`;
@@ -260,11 +260,9 @@ async function librariesOf(path: string, { environment, signal }: ImageOptions):
   }
 }
 
-function onPath(program: string, environment: NodeJS.ProcessEnv): string {
-  if (program.includes("/")) return resolve(program);
-  const folders = (environment["PATH"] ?? "").split(delimiter);
-  const found = folders.map((folder) => join(folder, program)).find((path) => existsSync(path));
-  if (found === undefined) throw new ImageError(`${program} is not on the PATH: name it with --target etcd=BINARY`);
+function locate(program: string, environment: NodeJS.ProcessEnv): string {
+  const found = program.includes("/") ? resolve(program) : onPath(program, environment);
+  if (found === null) throw new ImageError(`${program} is not on the PATH: name it with --target etcd=BINARY`);
   return found;
 }
 
@@ -278,4 +276,10 @@ function text(name: string, content: string): TarFile {
 
 function file(name: string, path: string, executable: boolean): TarFile {
   return { name, bytes: readFileSync(path), executable };
+}
+
+/** The checkout or the installed package. Throws `ImageError` if it has no Dockerfile. */
+function packageRoot(): string {
+  if (existsSync(join(PACKAGE_FOLDER, "docker", "Dockerfile"))) return PACKAGE_FOLDER;
+  throw new ImageError("docker/Dockerfile is missing: reinstall faultline");
 }
