@@ -1,11 +1,8 @@
 /** Formats the evidence of prematurely expired leases for the terminal. */
+
 import { formatCount, formatCounts, formatDuration, formatTimestamp } from "../../harness/model/format.ts";
-import {
-  type LeaseEvidence,
-  type LeaseFault,
-  type LossEpisode,
-  whenLost,
-} from "../../harness/report/run/lease-evidence.ts";
+import type { FaultSpan } from "../../harness/report/run/chart-parts.ts";
+import { type LeaseEvidence, type LossEpisode, whenLost } from "../../harness/report/run/lease-evidence.ts";
 import { formatTable } from "../shared/table.ts";
 
 const LOST_SHOWN = 8;
@@ -36,7 +33,7 @@ export function leaseLines(evidence: LeaseEvidence): string[] {
   ];
 }
 
-function faultText({ name, members, fromNs, toNs }: LeaseFault): string {
+function faultText({ name, members, fromNs, toNs }: FaultSpan): string {
   return `${name} (${members.join(", ")}) ${formatTimestamp(fromNs)} to ${toNs === null ? "the end" : formatTimestamp(toNs)}`;
 }
 

@@ -1,5 +1,7 @@
 /** The processes of one role as a cluster of their own, so that every fault works on every role unchanged. */
+
 import { assert } from "../../base/assert.ts";
+import { authority } from "../../base/authority.ts";
 import { Prng } from "../../base/prng.ts";
 import { type ProcessUsage, processUsage } from "../host/pid.ts";
 import type { ClusterBuilds, ClusterMember, LaunchedCluster, MemberExit, SpareMember } from "./cluster.ts";
@@ -11,7 +13,6 @@ import { MemberHttp } from "./member-http.ts";
 import type { ClusterOptions } from "./options.ts";
 import { memberDataDir, memberLogFile } from "./paths.ts";
 import { ProbedCluster } from "./probed-cluster.ts";
-import { authority } from "./proxies.ts";
 import { waitUntilReady } from "./ready.ts";
 import { proxiesFor } from "./roles/layout.ts";
 import type { LaunchRole } from "./roles/role.ts";

@@ -1,4 +1,5 @@
 /** One process of a launched cluster: its role says what to run, and its host's slot runs that. */
+import { authority } from "../../base/authority.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import type { ProcessExit } from "../host/managed-process.ts";
 import { formatFlags } from "../targets/command-line.ts";
@@ -6,7 +7,6 @@ import type { Program } from "../targets/target.ts";
 import type { SpareMember } from "./cluster.ts";
 import { type Host, type Slot, throwIfExited } from "./host.ts";
 import type { ClusterOptions } from "./options.ts";
-import { authority } from "./proxies.ts";
 import { peerUrlOf } from "./roles/layout.ts";
 import type { Instance, RoleMember } from "./roles/role.ts";
 import { type Command, Supervisor } from "./supervisor.ts";

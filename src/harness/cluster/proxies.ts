@@ -37,9 +37,4 @@ export function peerProxy(from: string, to: string): string {
   return `peer-${from}-${to}`;
 }
 
-/** "HOST:PORT", with brackets around an IPv6 address. */
-export function authority(host: string, port: number): string {
-  return `${host.includes(":") ? `[${host}]` : host}:${port}`;
-}
-
 export const localUrl = (port: number): string => `http://127.0.0.1:${port}`;

@@ -1,5 +1,6 @@
 /** Opens, runs and closes the workloads that a plan enables, and owns the clients that they request. */
 
+import { authority } from "../../base/authority.ts";
 import { prefixEnd } from "../../base/bytes.ts";
 import { EtcdClient } from "../../client/client.ts";
 import type { RecoveryFailure } from "../model/account.ts";
@@ -91,7 +92,7 @@ export class Workloads {
       throw new Error(`no member is named ${name}; the members are ${members.map((each) => each.name).join(", ")}`);
     const { host, port } = member.address;
     const client = new EtcdClient({
-      endpoints: [`${member.scheme ?? "http"}://${host.includes(":") ? `[${host}]` : host}:${port}`],
+      endpoints: [`${member.scheme ?? "http"}://${authority(host, port)}`],
       network,
       secureNetwork: network,
       clock,

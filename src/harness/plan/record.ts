@@ -1,9 +1,18 @@
 /** Converts a parsed plan, as plan.json stores it, back to the syntax of a plan file, as the schema directs. */
 import { isDeepStrictEqual } from "node:util";
 import type { z } from "zod";
+import { parseDurationMs } from "../../base/duration.ts";
 import type { Target } from "../model/plan.ts";
 import { standardize } from "./aliases.ts";
-import { isDuration, isFields, itemsOf, type JsonSchema, propertyOf, type SchemaNode } from "./json-schema.ts";
+import {
+  isDuration,
+  isFields,
+  itemsOf,
+  type JsonSchema,
+  propertyOf,
+  type SchemaNode,
+  standardWord,
+} from "./json-schema.ts";
 import { formatTarget, type TargetSpecs } from "./target.ts";
 
 /**
@@ -74,13 +83,17 @@ function durationText(ms: number): string {
   return `${ms / size}${unit}`;
 }
 
-/** Returns a value in plan syntax without the settings that equal their default. */
+/** Returns a value in plan syntax without the settings that equal their default, in any spelling or unit. */
 export function withoutDefaults(value: unknown, schema: JsonSchema | undefined): unknown {
   if (Array.isArray(value)) return value.map((item) => withoutDefaults(item, itemsOf(schema)));
   if (!isFields(value)) return value;
   const entries = Object.entries(value).flatMap(([key, field]) => {
     const setting = propertyOf(schema, key);
-    const isDefault = field === undefined || isDeepStrictEqual(field, setting?.default);
+    const meaning = (one: unknown): unknown => {
+      if (typeof one !== "string") return withoutDefaults(one, setting);
+      return isDuration(setting) ? parseDurationMs(one) : standardWord(setting, one);
+    };
+    const isDefault = field === undefined || isDeepStrictEqual(meaning(field), meaning(setting?.default));
     return isDefault ? [] : [[key, withoutDefaults(field, setting)]];
   });
   return Object.fromEntries(entries);

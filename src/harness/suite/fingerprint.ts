@@ -1,21 +1,12 @@
 /** Fingerprints what a plan measures, so that a suite's history compares only values of the same benchmark. */
+
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { isDeepStrictEqual } from "node:util";
-import { parseDurationMs } from "../../base/duration.ts";
 import type { Phase, Plan } from "../model/plan.ts";
 import type { PlanFingerprint } from "../model/suite-run.ts";
-import {
-  isDuration,
-  isFields,
-  itemsOf,
-  type JsonSchema,
-  propertyOf,
-  type SchemaNode,
-  standardWord,
-} from "../plan/json-schema.ts";
+import { isFields, type SchemaNode } from "../plan/json-schema.ts";
 import { parsePlan } from "../plan/plan.ts";
-import { fromStoredPlan } from "../plan/record.ts";
+import { fromStoredPlan, withoutDefaults } from "../plan/record.ts";
 import { type PlanKinds, planSchemas } from "../plan/schema.ts";
 import { BUILT_IN } from "../registry.ts";
 
@@ -37,7 +28,7 @@ const RELEASED_IDS = `
  */
 export function fingerprintOf(plan: Plan, kinds: PlanKinds): PlanFingerprint {
   const { json } = planSchemas(kinds);
-  const settings = changedSettings(fromStoredPlan(normalized(plan), json, kinds.targets), json) as SchemaNode;
+  const settings = withoutDefaults(fromStoredPlan(normalized(plan), json, kinds.targets), json) as SchemaNode;
   const measured = Object.entries(settings).filter(([key]) => !UNMEASURED_KEYS.includes(key));
   const keys = Object.fromEntries(measured.map(([key, value]) => [key, hashOf(value)]));
   return { id: hashOf(keys), keys };
@@ -67,22 +58,6 @@ function normalizedPhase({ ask = "any", mix, ...phase }: Phase): Phase {
   const total = weights.reduce((sum, [, weight]) => sum + weight, 0);
   const shares = weights.map(([name, weight]) => [name, Number((weight / total).toPrecision(9))]);
   return { ...phase, ...(ask === "any" ? {} : { ask }), mix: Object.fromEntries(shares) };
-}
-
-/** Removes every setting that is at its default, in whichever spelling or unit the schema gives that. */
-function changedSettings(value: unknown, schema: JsonSchema | undefined): unknown {
-  if (Array.isArray(value)) return value.map((item) => changedSettings(item, itemsOf(schema)));
-  if (!isFields(value)) return value;
-  const entries = Object.entries(value).flatMap(([key, field]) => {
-    const setting = propertyOf(schema, key);
-    const meaning = (one: unknown): unknown => {
-      if (typeof one !== "string") return changedSettings(one, setting);
-      return isDuration(setting) ? parseDurationMs(one) : standardWord(setting, one);
-    };
-    const isDefault = field === undefined || isDeepStrictEqual(meaning(field), meaning(setting?.default));
-    return isDefault ? [] : [[key, changedSettings(field, setting)]];
-  });
-  return Object.fromEntries(entries);
 }
 
 function hashOf(value: unknown): string {

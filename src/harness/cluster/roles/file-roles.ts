@@ -1,4 +1,5 @@
 /** The roles of a target file: their commands with the placeholders replaced, and when their processes are up. */
+import { authority } from "../../../base/authority.ts";
 import { Prng } from "../../../base/prng.ts";
 import { accepts } from "../../host/accepts.ts";
 import { uses } from "../../targets/file/parse.ts";
@@ -7,7 +8,6 @@ import type { FoundRole } from "../../targets/file/programs.ts";
 import type { CommandTemplate } from "../../targets/file/schema.ts";
 import { LaunchError } from "../cluster.ts";
 import { MemberProbe } from "../probe.ts";
-import { authority } from "../proxies.ts";
 import { exitText, pollStartup } from "../ready.ts";
 import type { Command } from "../supervisor.ts";
 import { peerUrlOf } from "./layout.ts";

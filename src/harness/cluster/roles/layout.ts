@@ -1,7 +1,8 @@
 /** The addresses of a cluster's processes, and the proxies between them. */
+import { authority } from "../../../base/authority.ts";
 import type { Ports } from "../../host/ports.ts";
 import { memberNames } from "../../model/plan.ts";
-import { authority, clientProxy, type ProxySpec, peerProxy } from "../proxies.ts";
+import { clientProxy, type ProxySpec, peerProxy } from "../proxies.ts";
 import type { Instance, LaunchRole } from "./role.ts";
 
 const HOST = "127.0.0.1";

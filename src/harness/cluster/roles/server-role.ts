@@ -1,8 +1,9 @@
 /** The only role of a built-in or a plugin's target. Its command is the build's `flags` function. */
+
 import { basename } from "node:path";
+import { authority } from "../../../base/authority.ts";
 import type { ServerBuild } from "../../targets/target.ts";
 import type { ClusterOptions } from "../options.ts";
-import { authority } from "../proxies.ts";
 import type { Command } from "../supervisor.ts";
 import { peerUrlOf } from "./layout.ts";
 import type { LaunchRole, RoleMember } from "./role.ts";

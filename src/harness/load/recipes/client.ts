@@ -1,6 +1,7 @@
 /**
  * One application of the workload `recipes`. It uses the client library as a user would, and records what it is told.
  */
+import { authority } from "../../../base/authority.ts";
 import type { Prng } from "../../../base/prng.ts";
 import { OutcomeUnknown, OwnershipLost, TransactionConflict } from "../../../client/app/errors.ts";
 import { Etcd } from "../../../client/app/etcd.ts";
@@ -268,5 +269,5 @@ export function isExpected(error: unknown, signal: AbortSignal): boolean {
 }
 
 function urlOf({ scheme = "http", address: { host, port } }: LoadMember): string {
-  return `${scheme}://${host.includes(":") ? `[${host}]` : host}:${port}`;
+  return `${scheme}://${authority(host, port)}`;
 }

@@ -3,21 +3,21 @@ import type { RunEvent } from "../../model/events.ts";
 import { OPERATIONS } from "../../model/operations.ts";
 import type { Distribution, Samples, SeriesPoint } from "../../model/samples.ts";
 
-/** The period in which a fault was active, in seconds since the start of the run. */
+/** The period in which a fault was active. */
 export interface FaultSpan {
-  readonly fault: string;
-  readonly start: number;
-  readonly end: number;
+  readonly name: string;
+  readonly members: readonly string[];
+  readonly fromNs: number;
+  /** When the fault healed; null if it never did. */
+  readonly toNs: number | null;
 }
 
-/** Each fault from injection to heal, or to `endNs` if it never healed. */
-export function faultSpans(events: readonly RunEvent[], endNs: number): readonly FaultSpan[] {
+export function faultSpans(events: readonly RunEvent[]): readonly FaultSpan[] {
   return events.flatMap((event) => {
     if (event.kind !== "fault-injected") return [];
-    const healed = events.find(
-      (other) => other.kind === "fault-healed" && other.fault === event.fault && other.atNs >= event.atNs,
-    );
-    return [{ fault: event.fault, start: event.atNs / 1e9, end: (healed?.atNs ?? endNs) / 1e9 }];
+    const { fault, members, atNs } = event;
+    const healed = events.find((each) => each.kind === "fault-healed" && each.fault === fault && each.atNs >= atNs);
+    return [{ name: fault, members, fromNs: atNs, toNs: healed?.atNs ?? null }];
   });
 }
 

@@ -12,13 +12,13 @@ const OUTAGE_METRIC = "longest without a write";
 
 /** The table of faults and their measured effects, or null if the run had no fault. */
 export function faultEffects(events: readonly RunEvent[], samples: Samples): Html | null {
-  const spans = faultSpans(events, samples.durationNs);
+  const spans = faultSpans(events);
   if (spans.length === 0) return null;
   const rows = spans.map((span) => [
-    span.fault,
-    formatTimestamp(span.start * 1e9),
-    formatDuration((span.end - span.start) * 1e9),
-    effect(span.fault, events, outageDuring(span, samples)),
+    span.name,
+    formatTimestamp(span.fromNs),
+    formatDuration((span.toNs ?? samples.durationNs) - span.fromNs),
+    effect(span.name, events, outageDuring(span, samples)),
   ]);
   return folded(rows, 12, "faults", (some) =>
     dataTable([{ title: "fault", kind: "name" }, "start", "duration", { title: "effect", kind: "text" }], some),
@@ -26,9 +26,9 @@ export function faultEffects(events: readonly RunEvent[], samples: Samples): Htm
 }
 
 /** The fault's write outage according to the history. For earlier releases, only the run's longest is known. */
-function outageDuring({ fault, start, end }: FaultSpan, { overview, outage }: Samples): Outage | null {
-  const own = overview?.faultOutages.find((one) => one.fault === fault);
-  return own ?? (outage !== null && outage.startNs < end * 1e9 && outage.endNs > start * 1e9 ? outage : null);
+function outageDuring({ name, fromNs, toNs }: FaultSpan, { overview, outage }: Samples): Outage | null {
+  const own = overview?.faultOutages.find((one) => one.fault === name);
+  return own ?? (outage !== null && outage.startNs < (toNs ?? Infinity) && outage.endNs > fromNs ? outage : null);
 }
 
 function effect(fault: string, events: readonly RunEvent[], outage: Outage | null): Html {

@@ -1,6 +1,7 @@
 /**
  * Gathers the evidence for leases that expired early: which ones, under which fault and leader, and who revoked them.
  */
+
 import { join } from "node:path";
 import { type EarlyExpiry, earlyExpiries, untilNs } from "../../checks/lease.ts";
 import { Terms } from "../../checks/terms.ts";
@@ -9,6 +10,7 @@ import { historyOf, RUN_FILES, readEvents, readSamples, readVerdict } from "../.
 import type { RunEvent } from "../../model/events.ts";
 import type { IdentityRecord, LeaseRecord } from "../../model/history.ts";
 import { shapeOf } from "../document/text-shape.ts";
+import { type FaultSpan, faultSpans } from "./chart-parts.ts";
 import { type LogLine, type MemberLog, readMemberLog } from "./member-log.ts";
 
 const LOST_MAX = 1000;
@@ -55,7 +57,7 @@ interface Excerpt {
 
 /** The leases lost from the start of one fault to the start of the next. `fault` is null for those before any fault. */
 export interface LossEpisode {
-  readonly fault: LeaseFault | null;
+  readonly fault: FaultSpan | null;
   readonly lost: number;
   readonly firstNs: number;
   readonly lastNs: number;
@@ -71,14 +73,6 @@ export interface LossEpisode {
   readonly excerpts: readonly Excerpt[];
 }
 
-export interface LeaseFault {
-  readonly name: string;
-  readonly members: readonly string[];
-  readonly fromNs: number;
-  /** When the fault healed; null if it never did. */
-  readonly toNs: number | null;
-}
-
 interface Leadership {
   readonly atNs: number;
   readonly member: string;
@@ -92,7 +86,7 @@ export interface LeaseEvidence {
   readonly lostTotal: number;
   /** The earliest losses, in order. */
   readonly lost: readonly LostLease[];
-  readonly faults: readonly LeaseFault[];
+  readonly faults: readonly FaultSpan[];
   readonly leaders: readonly Leadership[];
   /**
    * Each member's counter of expired leases that it revoked, or -1 if it reported none. Null if the counters were not
@@ -183,21 +177,13 @@ function lostLease({ lease, acknowledged, gone }: EarlyExpiry): LostLease {
   };
 }
 
-function faultSpans(events: readonly RunEvent[]): readonly LeaseFault[] {
-  return events.flatMap((event) => {
-    if (event.kind !== "fault-injected") return [];
-    const healed = events.find((each) => each.kind === "fault-healed" && each.fault === event.fault);
-    return [{ name: event.fault, members: event.members, fromNs: event.atNs, toNs: healed?.atNs ?? null }];
-  });
-}
-
 function episodesOf(
   expiries: readonly EarlyExpiry[],
-  faults: readonly LeaseFault[],
+  faults: readonly FaultSpan[],
   logs: ReadonlyMap<string, MemberLog>,
   counted: Readonly<Record<string, number>>,
 ): readonly LossEpisode[] {
-  const byFault = new Map<LeaseFault | null, EarlyExpiry[]>();
+  const byFault = new Map<FaultSpan | null, EarlyExpiry[]>();
   for (const each of expiries) {
     const fault = faults.findLast(({ fromNs }) => fromNs <= each.gone.endNs) ?? null;
     byFault.set(fault, [...(byFault.get(fault) ?? []), each]);
@@ -206,7 +192,7 @@ function episodesOf(
 }
 
 function episode(
-  fault: LeaseFault | null,
+  fault: FaultSpan | null,
   losses: readonly EarlyExpiry[],
   logs: ReadonlyMap<string, MemberLog>,
   counted: Readonly<Record<string, number>>,

@@ -37,11 +37,9 @@ export function timeAxis({ events, samples, verdict }: TimedRun): Axis {
 
 /** Each fault from its injection to its heal, or to `endNs`, named with the members that it hit. */
 export function faultBands(events: readonly RunEvent[], endNs: number): readonly Band[] {
-  const injections = events.filter((event) => event.kind === "fault-injected");
-  return faultSpans(events, endNs).map(({ fault, start, end }, i) => {
-    const members = injections[i]?.members ?? [];
-    const label = members.length === 0 ? fault : `${fault} (${members.join(", ")})`;
-    return { from: Math.round(start * 1e9), to: Math.round(end * 1e9), label };
+  return faultSpans(events).map(({ name, members, fromNs, toNs }) => {
+    const label = members.length === 0 ? name : `${name} (${members.join(", ")})`;
+    return { from: Math.round(fromNs), to: Math.round(toNs ?? endNs), label };
   });
 }
 

@@ -1,9 +1,11 @@
 /** Describes the networks, volumes and containers of one cluster, for the host to create. */
+
 import type Dockerode from "dockerode";
+import { authority } from "../../../base/authority.ts";
 import { DISK_HOOKS_VARIABLE, hookFileName } from "../../cluster/disks/disk-hooks.ts";
 import { PROXY_NAME } from "../../cluster/host.ts";
 import type { ClusterOptions } from "../../cluster/options.ts";
-import { authority, type ProxyControl } from "../../cluster/proxies.ts";
+import type { ProxyControl } from "../../cluster/proxies.ts";
 import type { Instance } from "../../cluster/roles/role.ts";
 import type { Command } from "../../cluster/supervisor.ts";
 import type { Resources } from "../../model/plan.ts";

@@ -1,5 +1,6 @@
 /** The host that runs members and the proxy in pods, from the load pod. layout.ts describes their network. */
 
+import { authority } from "../../../../base/authority.ts";
 import { LaunchError, type LaunchedCluster } from "../../../cluster/cluster.ts";
 import { launchOn } from "../../../cluster/deployment.ts";
 import type { DiskFaultType } from "../../../cluster/disk-faults.ts";
@@ -7,7 +8,7 @@ import { DISK_HOOKS_VARIABLE, hookFileName } from "../../../cluster/disks/disk-h
 import { ClusterEvents, HELPER_GRACE_MS, type Host, PROXY_NAME, type Slot } from "../../../cluster/host.ts";
 import type { ClusterOptions } from "../../../cluster/options.ts";
 import { memberDataDir, memberLogFile } from "../../../cluster/paths.ts";
-import { authority, type ProxyControl } from "../../../cluster/proxies.ts";
+import type { ProxyControl } from "../../../cluster/proxies.ts";
 import { firstResponse, pollStartup } from "../../../cluster/ready.ts";
 import { routesOf } from "../../../cluster/roles/layout.ts";
 import type { Instance } from "../../../cluster/roles/role.ts";
