@@ -37,7 +37,7 @@ export type DockerCluster = RoleCluster<StarHost>;
 const SHUTTING_DOWN = "the cluster is shutting down";
 
 /** Owns the ports, and everything in the engine that is labelled with the cluster's ID. */
-export class StarHost implements Host {
+class StarHost implements Host {
   readonly instances: readonly Instance[];
   readonly events: ClusterEvents = new ClusterEvents();
   readonly proxyUrl: string;
