@@ -18,7 +18,7 @@ import { proxiesFor } from "./roles/layout.ts";
 import type { LaunchRole } from "./roles/role.ts";
 import { parseScrape, type Scrape } from "./scrape.ts";
 
-/** The time between SIGTERM and SIGKILL when members are stopped at the end of the run. */
+/** The time between SIGTERM and SIGKILL when members are stopped gracefully at the end of the run. */
 const STOP_GRACE_MS = 3000;
 /**
  * The time between SIGTERM and SIGKILL during the run. Go etcd waits several seconds for clients with an open watch.
@@ -102,8 +102,17 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
     if (logins !== undefined) await enableAuth(this, logins, this.#prng);
   }
 
+  /**
+   * Kills the members, because Go etcd's leader would spend the whole grace period on a transfer to peers that are
+   * stopping too. They stop gracefully if their data is to be kept, and if a target file describes them: a killed
+   * PostgreSQL, for one, leaves its shared memory behind.
+   */
   async stopMembers(): Promise<void> {
-    await Promise.allSettled(this.#all.map(({ supervisor }) => supervisor.stop(STOP_GRACE_MS)));
+    const isGraceful = this.#options.keepData || this.#role.described !== undefined;
+    this.abandonMembers();
+    await Promise.allSettled(
+      this.#all.map(({ supervisor }) => (isGraceful ? supervisor.stop(STOP_GRACE_MS) : supervisor.kill())),
+    );
     this.closeProbes();
   }
 
