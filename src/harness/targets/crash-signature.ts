@@ -12,6 +12,10 @@ const REASON_MAX_CHARACTERS = 200;
 const NO_CLUSTER = /cannot fetch cluster info from peer urls|error validating peerURLs/;
 /** etcd's scheduler recovers a panic of the apply loop or of a compaction, and panics again with this message. */
 const JOB_PANICKED = "execute job failed";
+/** With ETCD_VERIFY, etcd verifies its data directory even after a failed start, and exits over the missing WAL. */
+const VERIFIED_WITHOUT_WAL = /^Verification failed: .*\/wal: no such file/;
+/** The cause of such an exit in 3.5, which does not log it. */
+const FAILED_START = "the start failed before the WAL was created";
 /** A function in a Go stack trace, as the runtime prints it (with arguments) or zap (without). */
 const GO_FRAME = /^(?:[\w.-]+\/)*([\w-]+\.\S+?)(?:\([^()]*\))?$/;
 
@@ -42,7 +46,7 @@ export class CrashReasons {
  * supervisor to retry, so this is not a crash.
  */
 export function foundNoCluster(reason: string | null): boolean {
-  return reason !== null && NO_CLUSTER.test(reason);
+  return reason !== null && (NO_CLUSTER.test(reason) || reason === FAILED_START);
 }
 
 /**
@@ -61,10 +65,17 @@ export function crashSignature(log: string): string | null {
     else if (found !== null && isEntry(line) && ++between > LINES_BETWEEN_MAX) break;
   }
   if (found === null) return null;
-  const { message, stack = lines.slice(found.index + 1) } = found;
+  const cause = VERIFIED_WITHOUT_WAL.test(found.message) ? bootstrapError(lines.slice(0, found.index)) : null;
+  const { message, stack = lines.slice(found.index + 1) } = cause ?? found;
   const origin = message.startsWith("runtime error: ") ? panickingFunction(stack) : null;
   const plain = (origin === null ? message : `${message} in ${origin}`).replace(/[\p{Cc}\s]+/gu, " ").trim();
   return plain.length > REASON_MAX_CHARACTERS ? `${plain.slice(0, REASON_MAX_CHARACTERS)}...` : plain;
+}
+
+/** The error that ended the start of the process, as etcd would have reported it without the verification. */
+function bootstrapError(lines: readonly string[]): Fatal | null {
+  const line = lines.findLast((one) => /^\{"level":"error".*"msg":"bootstrap failed"/.test(one));
+  return line === undefined ? { message: FAILED_START } : entryIn(line);
 }
 
 interface Fatal {
@@ -77,7 +88,11 @@ interface Fatal {
 function fatalIn(line: string): Fatal | null {
   const plain = /^(?:panic|fatal error|FATAL ERROR|etcd-ts): (.+)|^[-\d]+ [\d:.]+ C \| (.+)/.exec(line);
   if (plain !== null) return { message: (plain[1] ?? plain[2] ?? "").replace(/ \[recovered(?:, repanicked)?\]$/, "") };
-  if (!/^\{"level":"(?:d?panic|fatal)"/.test(line)) return null;
+  return /^\{"level":"(?:d?panic|fatal)"/.test(line) ? entryIn(line) : null;
+}
+
+/** Parses an entry of etcd's JSON log. */
+function entryIn(line: string): Fatal | null {
   try {
     const { msg, error, panic, stacktrace } = JSON.parse(line) as Readonly<Record<string, unknown>>;
     const parts = msg === JOB_PANICKED && typeof panic === "string" ? [panic] : [msg, error, panic];

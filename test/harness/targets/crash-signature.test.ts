@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { appendFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { CrashReasons, crashSignature } from "../../../src/harness/targets/crash-signature.ts";
+import { CrashReasons, crashSignature, foundNoCluster } from "../../../src/harness/targets/crash-signature.ts";
 import { temporaryDirectory } from "../cluster/support.ts";
 
 const info = (msg: string): string => JSON.stringify({ level: "info", ts: "2026-12-24T02:55:27.9Z", msg });
@@ -113,4 +113,16 @@ test("only the end of a large log is read, and a missing log has no signature", 
   assert.equal(new CrashReasons().ended(file, true), null);
   writeFileSync(file, `${`${info("\u{e9}".repeat(1000))}\n`.repeat(5000)}panic: at last\n`);
   assert.equal(new CrashReasons().ended(file, true), "at last");
+});
+
+test("ETCD_VERIFY's exit after a failed start has the cause of that start, and any other is a crash", () => {
+  const noWal = fatal("fatal", "Verification failed", `open /${"d".repeat(300)}/member/wal: no such file or directory`);
+  const after = (error: string): string =>
+    [fatal("error", "bootstrap failed", error), info("closed"), noWal].join("\n");
+  const isExpected = (log: string): boolean => foundNoCluster(crashSignature(log));
+  assert.ok(isExpected(after("error validating peerURLs {ClusterID:1}: member count is unequal")));
+  assert.ok(isExpected(noWal), "3.5 logs no cause");
+  assert.equal(crashSignature(after("too many learners")), "bootstrap failed: too many learners");
+  assert.ok(!isExpected(after("too many learners")));
+  assert.ok(!isExpected(fatal("fatal", "Verification failed", "backend.Term (3) must be <= WAL.HardState.term, (2)")));
 });
