@@ -3,9 +3,11 @@ import { InvalidArgumentError } from "commander";
 import { durationError, parseDurationMs } from "../../base/duration.ts";
 import { MEMBERS_MAX, type ProxyChoice, type Runtime, WORKERS_MAX } from "../../harness/model/plan.ts";
 import type { AccessOptions } from "../../harness/run/access.ts";
+import { TRIAL_LANES_MAX } from "../../harness/run/lanes.ts";
 import { choice, type Declared, type Option, option, section, toggle } from "./option.ts";
 
 const LABEL_MAX_CHARACTERS = 100;
+const JOBS_MAX = 64;
 
 /** The options for an external cluster. */
 export const ACCESS_OPTIONS: Declared<Omit<AccessOptions, "runtime" | "proxy">> = section("External cluster:", {
@@ -37,6 +39,13 @@ export const WORKERS: Option<number | undefined> = option(
   "threads that send the load (overrides the plan)",
   countUpTo(WORKERS_MAX, "workers"),
 );
+
+/** `--jobs` of the commands that run trials. */
+export const JOBS: Option<number> = option(
+  "<n>",
+  "the most runs at a time; fewer unless cores are free",
+  countUpTo(JOBS_MAX, "jobs"),
+).default(`${TRIAL_LANES_MAX}`);
 
 export const LABEL: Option<string | undefined> = option(
   "<text>",

@@ -1,12 +1,14 @@
 /**
  * The series runner, shared by everything that runs plans more than once. It owns the seeds, the time budget, stopping
- * on an interrupt, the progress label, and what becomes of a run that ends in an error.
+ * on an interrupt, how many runs execute at a time, the progress label, and what becomes of a run that ends in an
+ * error.
  */
 import { EXIT } from "../model/exit.ts";
 import { type Evidence, evidenceOfPart, kindOfExitCode } from "../model/outcome.ts";
 import type { Verdict } from "../model/verdict.ts";
 import { exitCodeOfError } from "./error.ts";
 import type { Interruption, Progress } from "./hooks.ts";
+import { Lanes } from "./lanes.ts";
 
 /** What the caller of a series provides. */
 export interface SeriesContext {
@@ -15,6 +17,8 @@ export interface SeriesContext {
   readonly environment: NodeJS.ProcessEnv;
   /** A monotonic clock. Default: `performance.now`. */
   readonly nowMs?: () => number;
+  /** The cores that were free since the previous call. Default: measured on this host. */
+  readonly spareCores?: () => number;
 }
 
 interface SeriesLimits {
@@ -26,6 +30,8 @@ interface SeriesLimits {
   readonly firstSeed?: number;
   /** The difference between the seeds of consecutive runs. Default: 1. */
   readonly seedStep?: number;
+  /** The most tasks that `sideBySide` runs at a time, where cores are free. Default: 1. */
+  readonly lanesMax?: number | undefined;
 }
 
 /** Why a run has no result. */
@@ -51,18 +57,20 @@ export class Series {
   readonly #nowMs: () => number;
   readonly #startMs: number;
   readonly #seedStep: number;
+  readonly #lanes: Lanes;
   #seed: number;
   #runs = 0;
   #runningMs = 0;
 
   constructor(context: SeriesContext, limits: SeriesLimits = {}) {
-    const { budgetMs = Infinity, spentMs = 0, firstSeed = 0, seedStep = 1 } = limits;
+    const { budgetMs = Infinity, spentMs = 0, firstSeed = 0, seedStep = 1, lanesMax = 1 } = limits;
     this.context = context;
     this.budgetMs = budgetMs;
     this.#nowMs = context.nowMs ?? (() => performance.now());
     this.#startMs = this.#nowMs() - spentMs;
     this.#seed = firstSeed;
     this.#seedStep = seedStep;
+    this.#lanes = new Lanes(lanesMax, context.spareCores);
   }
 
   /** The number of runs that have ended. */
@@ -97,6 +105,30 @@ export class Series {
   /** Yields 0, 1, ... below `count`. Stops early on an interrupt, or when at most `reserveMs` of the budget is left. */
   *steps(count: number = Infinity, reserveMs: () => number = () => 0): Generator<number> {
     for (let step = 0; step < count && !this.isInterrupted && this.leftMs > reserveMs(); step++) yield step;
+  }
+
+  /**
+   * Calls `next` for a task whenever a lane is free, until it returns null while no task is running. After a task has
+   * rejected, it starts no more, waits for the others, and rejects.
+   */
+  async sideBySide(next: () => Promise<unknown> | null): Promise<void> {
+    const running = new Set<Promise<unknown>>();
+    try {
+      for (;;) {
+        const task = running.size < this.#lanes.count ? next() : null;
+        if (task !== null) {
+          const tracked: Promise<unknown> = task.then(() => running.delete(tracked));
+          running.add(tracked);
+          continue;
+        }
+        if (running.size === 0) return;
+        const areAllInUse = running.size >= this.#lanes.count;
+        await Promise.race(running);
+        this.#lanes.adapt(this.elapsedMs, areAllInUse);
+      }
+    } finally {
+      await Promise.allSettled(running);
+    }
   }
 
   /**

@@ -57,3 +57,31 @@ test("an error becomes a run without a result; only a bug keeps its stack", asyn
   assert.equal(error?.exitCode, 70);
   assert.match(error?.text ?? "", /^TypeError: oops\n +at /);
 });
+
+test("lanes open one by one while cores are free, up to the limit, and close when the host is busy", async () => {
+  const context = new FakeContext();
+  const series = new Series(context, { lanesMax: 3 });
+  const atStart: number[] = [];
+  let running = 0;
+  context.spare = 1;
+  await series.sideBySide(() => {
+    if (atStart.length === 16) return null;
+    if (atStart.length === 8) context.spare = 0;
+    atStart.push(++running);
+    return context.sleep(5000).then(() => running--);
+  });
+  assert.deepEqual([atStart.slice(0, 3), Math.max(...atStart), atStart.at(-1), running], [[1, 1, 2], 3, 1, 0]);
+});
+
+test("after a task has rejected, no other starts, and those under way are awaited", async () => {
+  const context = new FakeContext();
+  context.spare = 1;
+  let [started, ended] = [0, 0];
+  const all = new Series(context, { lanesMax: 2 }).sideBySide(async () => {
+    if (++started === 3) throw new Error("broken");
+    await context.sleep(5000);
+    ended++;
+  });
+  await assert.rejects(all, /broken/);
+  assert.deepEqual([started, ended], [3, 2]);
+});
