@@ -4,7 +4,7 @@ import { InvalidArgumentError } from "commander";
 import { EXIT } from "../harness/model/exit.ts";
 import { readLaunchedTarget } from "../harness/plan/target.ts";
 import { type FixedResult, verifyFix } from "../harness/reproduce/trials/fixed.ts";
-import { recordedFailures, TrialRunner } from "../harness/reproduce/trials/runner.ts";
+import { endingAt, recordedFailures, TrialRunner } from "../harness/reproduce/trials/runner.ts";
 import { loadPlanFile } from "../harness/run/plan-file.ts";
 import { Series } from "../harness/run/series.ts";
 import type { Rate } from "../harness/stats/binomial.ts";
@@ -45,9 +45,11 @@ async function fixed(options: Options, line: CommandLine<typeof OPTIONS>): Promi
     readLaunchedTarget(options[flag], plugins.registry.targets, `faultline: --${flag}`);
   const targets = { old: read("old"), new: read("new") };
   const { plan, registry } = await loadPlanFile(options.plan, { ...plugins, target: targets.old, seed: null });
-  const trials = { registry, reportsDir: options.out, pluginArguments: line.words(PLUGIN_OPTIONS) };
   const known = { failure: recordedFailures(options.plan)?.[0] ?? null, oldRate: options.oldRate ?? null };
+  const pluginArguments = line.words(PLUGIN_OPTIONS);
+  const trials = { registry, reportsDir: options.out, pluginArguments, endsAt: endingAt(known.failure) };
   return await withSeriesContext("stopping", async (context) => {
+    // One run at a time: a failure rate depends on the load of the host, which must be the same for both builds.
     const series = new Series(context, { firstSeed: plan.seed });
     const result = await verifyFix(plan, targets, known, new TrialRunner(series, trials));
     return { text: result.text, json: result, exitCode: EXITS[result.kind] };

@@ -11,10 +11,11 @@ import { type Command, type CommandLine, defineCommand, type Printout } from "./
 import { CommandError } from "./shared/exit.ts";
 import { stoppedBy } from "./shared/interrupt.ts";
 import { argument, option, type Values } from "./shared/option.ts";
-import { countUpTo, jsonOption, outOption } from "./shared/options.ts";
+import { countUpTo, JOBS, jsonOption, longBudgetOption } from "./shared/options.ts";
 import { PLUGIN_OPTIONS, pluginsOf } from "./shared/plugin-options.ts";
 import { withSeriesContext } from "./shared/series-context.ts";
 
+const RUNS_DEFAULT = 200;
 const RUNS_MAX = 10_000;
 
 const OPTIONS = {
@@ -23,8 +24,14 @@ const OPTIONS = {
   check: option("<name>", "the failure to preserve, if there are several: linearizable, 'watch (Ordered)', crash").with(
     { formerly: "promise" },
   ),
-  runs: option("<n>", "maximum number of runs", countUpTo(RUNS_MAX, "runs")).default("200"),
-  out: outOption("directory for the folders of failed runs"),
+  budget: longBudgetOption("time limit, such as 10m; the best plan so far is then printed (default: none)"),
+  runs: option(
+    "<n>",
+    `maximum number of runs (default: ${RUNS_DEFAULT}, unless --budget is given)`,
+    countUpTo(RUNS_MAX, "runs"),
+  ),
+  jobs: JOBS,
+  out: option("<dir>", "directory for the folder of its runs (default: beside the run, or reports)"),
   json: jsonOption("print the plan and its failure rates as JSON"),
   ...PLUGIN_OPTIONS,
 };
@@ -40,12 +47,14 @@ async function shrink(options: Options, line: CommandLine<typeof OPTIONS>): Prom
     throw new CommandError("shrink starts a new cluster for each run: pass a --target that faultline can launch");
   return await withSeriesContext("stopping", async (context) => {
     const { interruption } = context;
-    const trials = new TrialRunner(new Series(context, { firstSeed: plan.seed }), {
+    const { run: source, check: wanted, budget: budgetMs = Infinity, out } = options;
+    const trials = new TrialRunner(new Series(context, { firstSeed: plan.seed, budgetMs, lanesMax: options.jobs }), {
       registry,
-      reportsDir: options.out,
+      reportsDir: out ?? "reports",
       pluginArguments: line.words(PLUGIN_OPTIONS),
     });
-    const shrunk = await shrinkRun({ source: options.run, plan, wanted: options.check, runsMax: options.runs }, trials);
+    const runsMax = options.runs ?? (options.budget === undefined ? RUNS_DEFAULT : RUNS_MAX);
+    const shrunk = await shrinkRun({ source, plan, wanted, runsMax, out }, trials);
     const exitCode = interruption.by === null ? EXIT.pass : stoppedBy(interruption.by);
     return shrunk === null ? exitCode : { text: shrunk.text.trimEnd(), json: shrunk, exitCode };
   });

@@ -2,7 +2,9 @@
  * Measures trials per hour. A trial launches three members, injects one fault, runs the checks and cleans up; it is the
  * unit of work of `hunt`, `shrink` and `fixed`.
  *
- *   npm run bench:trials [-- --smoke] [-- --target etcd] [-- --trials 20] [-- --side-by-side 2]
+ *   npm run bench:trials [-- --smoke] [-- --target etcd] [-- --trials 20] [-- --jobs 4] [-- --plan trial]
+ *
+ * A trial's overhead is its time outside the load and the recovery check, which follows the load.
  */
 
 import { mkdtempSync, rmSync } from "node:fs";
@@ -13,6 +15,7 @@ import { Interrupt } from "../../src/commands/shared/interrupt.ts";
 import { Progress } from "../../src/commands/shared/progress.ts";
 import { BUILT_IN } from "../../src/harness/registry.ts";
 import { TrialRunner } from "../../src/harness/reproduce/trials/runner.ts";
+import { TRIAL_LANES_MAX } from "../../src/harness/run/lanes.ts";
 import { loadPlanFile } from "../../src/harness/run/plan-file.ts";
 import { Series } from "../../src/harness/run/series.ts";
 import { median } from "../../src/harness/stats/median.ts";
@@ -22,47 +25,48 @@ const { values } = parseArgs({
     smoke: { type: "boolean", default: false },
     target: { type: "string", default: "ts" },
     trials: { type: "string", default: "20" },
-    "side-by-side": { type: "string", default: "1" },
+    jobs: { type: "string", default: `${TRIAL_LANES_MAX}` },
+    plan: { type: "string", default: "trial" },
   },
 });
 
 const trials = values.smoke ? 2 : Number(values.trials);
-const { plan } = await loadPlanFile("trial", { target: values.target, seed: 1 });
+const { plan } = await loadPlanFile(values.plan, { target: values.target, seed: 1 });
 const reportsDir = mkdtempSync(join(tmpdir(), "faultline-trials-"));
 const progress = new Progress();
 const interrupt = new Interrupt(() => progress.log("interrupted: stopping after the current trials"));
-const seconds: number[] = [];
+const context = { progress, interruption: interrupt, environment: process.env };
+const series = new Series(context, { firstSeed: 1, lanesMax: Number(values.jobs) });
+const runner = new TrialRunner(series, { registry: BUILT_IN, reportsDir });
+const [seconds, launches, overheads]: [number[], number[], number[]] = [[], [], []];
 let notPassed = 0;
-let started = 0;
 
-async function worker(number: number): Promise<void> {
-  const context = { progress, interruption: interrupt, environment: process.env };
-  const runs = new TrialRunner(new Series(context, { firstSeed: 1 + number * trials }), {
-    registry: BUILT_IN,
-    reportsDir,
+async function trial(): Promise<void> {
+  const startMs = performance.now();
+  let [fromNs, toNs] = [0, 0];
+  const { status } = await runner.run(plan, undefined, (events) => {
+    fromNs = events.find(({ kind }) => kind === "phase-started")?.atNs ?? 0;
+    toNs = events.findLast(({ kind }) => kind === "recovery-probed" || kind === "phase-ended")?.atNs ?? 0;
   });
-  while (started < trials && interrupt.by === null) {
-    started++;
-    const startMs = performance.now();
-    const { status } = await runs.run(plan);
-    seconds.push((performance.now() - startMs) / 1000);
-    if (status !== "PASS") notPassed++;
-  }
+  const took = (performance.now() - startMs) / 1000;
+  seconds.push(took);
+  launches.push(fromNs / 1e9);
+  overheads.push(took - (toNs - fromNs) / 1e9);
+  if (status !== "PASS") notPassed++;
 }
 
-const startMs = performance.now();
 try {
-  await Promise.all(Array.from({ length: Number(values["side-by-side"]) }, (_, number) => worker(number)));
+  const steps = series.steps(trials);
+  await series.sideBySide(() => (steps.next().done ? null : trial()));
 } finally {
   interrupt.close();
   rmSync(reportsDir, { recursive: true, force: true });
 }
 progress.end();
-const tookSeconds = (performance.now() - startMs) / 1000;
-const sorted = seconds.toSorted((a, b) => a - b);
-const medianSeconds = seconds.length === 0 ? Number.NaN : median(seconds);
+const medianOf = (all: readonly number[]): string => `${(all.length === 0 ? Number.NaN : median(all)).toFixed(1)} s`;
 console.log(
-  `${seconds.length} trials on ${values.target}: ${((seconds.length * 3600) / tookSeconds).toFixed(0)} per hour; ` +
-    `median ${medianSeconds.toFixed(1)} s, max ${(sorted.at(-1) ?? Number.NaN).toFixed(1)} s; ${notPassed} did not pass`,
+  `${seconds.length} trials on ${values.target}: ${((seconds.length * 3.6e6) / series.elapsedMs).toFixed(0)} per hour; ` +
+    `median ${medianOf(seconds)}, max ${Math.max(...seconds).toFixed(1)} s; ` +
+    `overhead ${medianOf(overheads)}, of which launch ${medianOf(launches)}; ${notPassed} did not pass`,
 );
 process.exitCode = notPassed > 0 ? 1 : 0;

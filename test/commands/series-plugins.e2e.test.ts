@@ -85,8 +85,8 @@ test("a hunt enables a plugin's workload, and names the plugin in its plan and i
 test("shrink needs consent for a plan's plugin, drops an unneeded fault, and names the plugin in the result", async (t) => {
   const { place, plugin, flags } = setUp(t, `${PLAN}faults: [{ hiccup: {}, phase: rush }]\n`);
   assert.equal((await faultline("shrink", place.plan, ...flags)).code, 64);
-  // Of the ten runs, seven measure the failure rate, and three test whether the plan still fails without the fault.
-  const { code, stdout, stderr } = await faultline("shrink", place.plan, "--trust", "--runs", "10", ...flags);
+  // One run reproduces the failure, and one shows that it does not need the fault.
+  const { code, stdout, stderr } = await faultline("shrink", place.plan, "--trust", "--runs", "2", ...flags);
   assert.equal(code, 0, stdout + stderr);
   const { failure, text } = JSON.parse(stdout);
   const { plugins, alarm, faults } = parse(text);

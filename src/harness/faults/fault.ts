@@ -3,7 +3,7 @@ import type { Prng } from "../../base/prng.ts";
 import type { ToxiproxyClient } from "../../toxiproxy/client.ts";
 import type { ClusterBuilds, LaunchedCluster } from "../cluster/cluster.ts";
 import type { DiskNeeds } from "../cluster/disk-faults.ts";
-import type { FaultMetric, Unverified } from "../model/events.ts";
+import type { FaultMetric, RunEvent, Unverified } from "../model/events.ts";
 import type { MemberHashes } from "../model/hashes.ts";
 import type { RecordCustom } from "../model/history.ts";
 import type { Fault, PlannedFault } from "../model/plan.ts";
@@ -28,6 +28,11 @@ export interface FaultKind<Settings = unknown> extends FaultSpec<Settings> {
   usesFailpoints?(settings: Partial<Settings>): boolean;
   /** Called before the run. Returns why the fault is impossible with these builds, or null if it is possible. */
   refuse?(settings: Settings, builds: ClusterBuilds): string | null;
+  /**
+   * For `shrink`: settings that name what the fault chose at random, from its own events in a failed run, or null if
+   * there are none. Any list in them is then narrowed to what the failure needs.
+   */
+  pinned?(settings: Settings, events: readonly RunEvent[]): Settings | null;
   /** Injects the fault. A rejection makes the run inconclusive; the registered undo steps run either way. */
   inject(settings: Settings, context: FaultContext): Promise<ActiveFault>;
 }

@@ -19,10 +19,10 @@ export type StorageEnvironment = Pick<MachineEnvironment, "filesystem" | "fsyncP
  * Describes the host, and measures sync latency in `dataDir`, which it creates. Blocks for up to a second, so call it
  * before the load.
  */
-export function inspectEnvironment(dataDir: string): MachineEnvironment {
+export function inspectEnvironment(dataDir: string, measuresSyncs = true): MachineEnvironment {
   makeDirectories(dataDir);
   const filesystem = filesystemOf(fs.realpathSync(dataDir));
-  return { ...inspectMachine(), ...storageEnvironment(filesystem, measureSyncs(dataDir).p99Ns) };
+  return { ...inspectMachine(), ...storageEnvironment(filesystem, measuresSyncs ? measureSyncs(dataDir).p99Ns : null) };
 }
 
 /** Describes the host without its storage. */

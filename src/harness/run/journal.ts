@@ -10,9 +10,11 @@ export class Journal {
   readonly originMs: number = nodeClock.monotonicMs();
   readonly #events: RunEvent[] = [];
   readonly #progress: Progress;
+  readonly #onRecord: (event: RunEvent) => void;
 
-  constructor(progress: Progress) {
+  constructor(progress: Progress, onRecord: (event: RunEvent) => void = () => undefined) {
     this.#progress = progress;
+    this.#onRecord = onRecord;
   }
 
   /** Nanoseconds since the run began. */
@@ -20,6 +22,7 @@ export class Journal {
 
   readonly record = (event: RunEvent): void => {
     this.#events.push(event);
+    this.#onRecord(event);
     if (event.kind === "member-started" && event.atNs === 0) return;
     if (event.kind === "phase-ended" || event.kind === "interrupted" || isSliceEvent(event)) return;
     this.#progress.log(eventText(event));

@@ -1,4 +1,5 @@
 /** What a run takes and returns, whether it executes here or in a pod. */
+import type { RunEvent } from "../model/events.ts";
 import type { KubernetesOptions } from "../model/kubernetes.ts";
 import type { Plan } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";
@@ -32,6 +33,11 @@ export interface RunOptions {
   readonly noPageOfPass?: boolean;
   /** Skip the HTML report whatever the outcome; `writeReport` can write it later. Default: false. */
   readonly noPage?: boolean;
+  /**
+   * For a run that only asks whether the plan fails. The disk's latency is not measured, and the run ends without
+   * settling at the first event that `endsAt`.
+   */
+  readonly trial?: { readonly endsAt: (event: RunEvent) => boolean };
   readonly onEvent?: LoadContext["onEvent"];
   readonly recordsSnapshots?: LoadContext["recordsSnapshots"];
   /** Where a plan with the runtime "kubernetes" runs. Default: what the environment names. */

@@ -17,7 +17,7 @@ import type { Runtime, RuntimeOptions } from "./runtime-options.ts";
 
 export interface PlanRuntimeOptions
   extends LoadedPlan,
-    Pick<RuntimeOptions, "target" | "keep" | "environment" | "log" | "signal"> {
+    Pick<RuntimeOptions, "target" | "keep" | "environment" | "log" | "signal" | "measuresSyncs"> {
   /** The parent of the run folders. Leftovers of killed runs in it are cleaned up first. */
   readonly reportsDir: string;
   /** Makes the members serve CPU profiles. Default: false. */
@@ -57,6 +57,7 @@ export function runtimeOptionsOf(options: PlanRuntimeOptions): RuntimeOptions {
     spares: spareCount(plan, registry),
     logins: users > 0 ? makeLogins(users) : undefined,
     keep,
+    measuresSyncs: options.measuresSyncs,
     environment,
     log,
     signal,

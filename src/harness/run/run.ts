@@ -66,13 +66,19 @@ const FULL_DISK = ["ENOSPC", "EDQUOT", "EFBIG", "EROFS", "EIO"];
 class Run {
   readonly #options: RunOptions;
   readonly #journal: Journal;
+  /** Ends a trial as an interrupt would, once its result is certain. */
+  readonly #decided = new AbortController();
   #folder = "";
   #history: HistoryLog | null = null;
   #profiles: readonly MemberProfile[] = [];
 
   constructor(options: RunOptions) {
     this.#options = options;
-    this.#journal = new Journal(options.progress);
+    this.#journal = new Journal(options.progress, (event) => {
+      if (this.#decided.signal.aborted || options.trial?.endsAt(event) !== true) return;
+      this.#decided.abort();
+      this.#journal.note("the trial ends here, so its checks are incomplete");
+    });
   }
 
   async execute(): Promise<RunResult> {
@@ -125,7 +131,7 @@ class Run {
         registry,
         prng,
         journal,
-        signal: interruption.signal,
+        signal: AbortSignal.any([interruption.signal, this.#decided.signal]),
         progress,
         // The load pod's disk is not the members'.
         diskFolder: isExternal(plan.target) || inPod !== undefined ? undefined : this.#folder,
@@ -220,6 +226,7 @@ class Run {
         target,
         log,
         signal: interruption.signal,
+        measuresSyncs: this.#options.trial === undefined,
         findRuntime: inPod?.findRuntime,
       });
     } catch (error) {

@@ -26,6 +26,8 @@ export interface RuntimeOptions
   readonly logins?: Logins | undefined;
   /** Keeps the members' data after the run. */
   readonly keep: boolean;
+  /** Whether a launch of processes measures the disk, which blocks this thread for up to a second. Default: true. */
+  readonly measuresSyncs?: boolean | undefined;
   readonly environment: NodeJS.ProcessEnv;
   /** Shows progress: slow steps, and the cleanup of earlier runs. */
   readonly log: (text: string) => void;

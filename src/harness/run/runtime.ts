@@ -49,7 +49,7 @@ async function findProcesses(options: RuntimeOptions): Promise<Runtime> {
     launch: async (runDir, seed) => {
       const mounted =
         powerLoss || isSmall ? storageEnvironment(powerLoss ? "ext4 on a loop device" : "tmpfs", null) : {};
-      const machine = { ...inspectEnvironment(join(runDir, RUN_FILES.data)), ...mounted };
+      const machine = { ...inspectEnvironment(join(runDir, RUN_FILES.data), options.measuresSyncs), ...mounted };
       const cluster = await launchCluster({ ...launchOptions, runDir, seed });
       return { cluster, machine, runsAs: "processes" };
     },

@@ -1,7 +1,6 @@
-/** Statistics of failure rates: how many runs a conclusion needs, and a sequential test. */
+/** Statistics of failure rates: how many runs a conclusion needs. */
 
 import { assert } from "../../base/assert.ts";
-import type { Status } from "../model/outcome.ts";
 
 /** An observed failure rate: `failed` out of `runs`. */
 export interface Rate {
@@ -37,18 +36,4 @@ export function runsToReproduce({ failed, runs }: Rate, error: number): number {
 /** The 95 % upper confidence bound on the failure rate after `clean` runs without a failure. */
 export function failureRateBound(clean: number): number {
   return 1 - 0.05 ** (1 / clean);
-}
-
-/**
- * Wald's sequential test between two rates that are symmetric around 50 % ends when either result leads by this much.
- */
-const DECIDING_LEAD = 3;
-/** A plan that is still undecided after this many runs counts as failing too rarely. */
-export const DECIDING_RUNS_MAX = 15;
-
-/** Decides from the runs so far whether a plan fails in most runs. It is never inconclusive after `runsMax` runs. */
-export function decide({ failed, runs }: Rate, runsMax: number = DECIDING_RUNS_MAX): Status {
-  const ahead = failed - (runs - failed);
-  if (ahead >= DECIDING_LEAD) return "FAIL";
-  return ahead <= -DECIDING_LEAD || runs >= runsMax ? "PASS" : "INCONCLUSIVE";
 }

@@ -1,7 +1,7 @@
 /** The statistics of failure rates. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { cleanRunsNeeded, decide, failureRateBound, runsToReproduce } from "../../../src/harness/stats/binomial.ts";
+import { cleanRunsNeeded, failureRateBound, runsToReproduce } from "../../../src/harness/stats/binomial.ts";
 
 test("the clean runs that Fisher's exact test needs at a significance level of 1 %", () => {
   assert.equal(cleanRunsNeeded({ failed: 8, runs: 15 }, 0.01), 9);
@@ -16,12 +16,4 @@ test("the runs needed to reproduce a failure, and the bound on the failure rate 
   assert.equal(runsToReproduce({ failed: 8, runs: 15 }, 0.01), 7);
   assert.equal(Math.ceil(failureRateBound(9) * 100), 29);
   assert.equal(Math.ceil(failureRateBound(1) * 100), 95);
-});
-
-test("the sequential test ends at a lead of three, or at the run limit", () => {
-  assert.equal(decide({ failed: 3, runs: 3 }), "FAIL");
-  assert.equal(decide({ failed: 0, runs: 3 }), "PASS");
-  assert.equal(decide({ failed: 8, runs: 14 }), "INCONCLUSIVE");
-  assert.equal(decide({ failed: 8, runs: 15 }), "PASS");
-  assert.equal(decide({ failed: 4, runs: 7 }, 7), "PASS");
 });

@@ -100,13 +100,11 @@ export async function huntTarget(
         writeFileSync(savedPlanFile(options.reportsDir, plan), planText(plan, registry));
       return record;
     },
-    shrink: async (found, failure, stopped) => {
+    shrink: async (found, failure, budgetMs) => {
       const { plan, folder } = found;
       context.progress.log(`shrinking ${plan.name}: ${failureName(failure)}`);
-      const runCandidate = (candidate: Plan): Promise<TrialRecord> => run(candidate, plan.name);
-      const shrunk = await shrinkWith(trials, { plan, failure, runsMax: SHRINK_RUNS_MAX, stopped, run: runCandidate });
-      // If time ran out before the original failure rate was measured, nothing has been shrunk.
-      if (shrunk === null || shrunk.before.runs === 0) return null;
+      const shrunk = await shrinkWith(trials, { plan, failure, source: folder, runsMax: SHRINK_RUNS_MAX, budgetMs });
+      if (shrunk === null) return null;
       const text = shrunkText(shrunk, failure, registry);
       writeFileSync(join(folder, SHRUNK_FILE), text);
       observer?.shrank(found, failure, shrunk, text);

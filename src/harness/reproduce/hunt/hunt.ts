@@ -8,8 +8,8 @@ interface HuntOptions {
   readonly plansMax: number;
   /** Generates and runs the plan with this index, counted from 0. */
   readonly run: (index: number) => Promise<TrialRecord>;
-  /** Shrinks a violation or a crash, and returns soon after `stopped` is true. Returns null if it did not recur. */
-  readonly shrink: (found: TrialRecord, failure: Failure, stopped: () => boolean) => Promise<ShrunkPlan | null>;
+  /** Shrinks a violation or a crash, and starts no run after `budgetMs`. Returns null if it did not recur. */
+  readonly shrink: (found: TrialRecord, failure: Failure, budgetMs: number) => Promise<ShrunkPlan | null>;
   /** Deletes the folder of a run, once enough runs with the same failure have been kept. */
   readonly discard: (found: TrialRecord) => void;
   /** Whether to leave the runs' results out of the progress log. Default: false. */
@@ -111,11 +111,10 @@ export async function hunt(series: Series, options: HuntOptions): Promise<HuntRe
   const kinds: FailureGroup[] = [];
   let toShrink = shrinkable();
   for (const { failure, first, count } of tally.groups.values()) {
-    const { leftMs, elapsedMs } = series;
-    const untilMs = elapsedMs + leftMs / toShrink;
+    const budgetMs = series.leftMs / toShrink;
     if (isShrinkable(failure)) toShrink--;
-    const stopped = (): boolean => series.isInterrupted || series.elapsedMs >= untilMs;
-    const shrunk = isShrinkable(failure) && !stopped() ? await options.shrink(first, failure, stopped) : null;
+    const hasTime = !series.isInterrupted && budgetMs > 0;
+    const shrunk = isShrinkable(failure) && hasTime ? await options.shrink(first, failure, budgetMs) : null;
     kinds.push({ failure, count, first, shrunk });
   }
   return { plans: tally.plans, passed: tally.passed, kinds, idle: tally.idle };

@@ -1,6 +1,56 @@
-/** Removes or repeats a plan's faults, and keeps their generated names and `after` references consistent. */
+/** Changes a plan's timeline, and keeps the generated names and the `after` references of its faults consistent. */
 import { type MaybeNamed, withNames } from "../../model/fault-names.ts";
 import type { Phase, Plan, PlannedFault } from "../../model/plan.ts";
+
+/** A point in a run's load. */
+export interface Moment {
+  readonly phase: string;
+  /** Since the phase started. */
+  readonly afterMs: number;
+  /** The faults that had been injected by then. */
+  readonly faults: readonly string[];
+}
+
+/** Another run is not as quick to fail, so a cut leaves this much more time. */
+const MARGIN = { factor: 1.25, ms: 500 } as const;
+
+/** Ends the plan just after the moment, without the faults that come later. A moment after the load changes nothing. */
+export function cutAfter(moment: Moment, plan: Plan): Plan {
+  const index = plan.phases.findIndex(({ name }) => name === moment.phase);
+  const phase = plan.phases[index];
+  if (phase === undefined) return plan;
+  const durationMs = Math.min(phase.durationMs, 100 * Math.ceil((moment.afterMs * MARGIN.factor + MARGIN.ms) / 100));
+  const kept = withFaults(
+    plan,
+    plan.faults.filter(({ name }) => moment.faults.includes(name)),
+  );
+  return {
+    ...plan,
+    phases: [...plan.phases.slice(0, index), { ...phase, durationMs }],
+    faults: kept.faults.map((fault) =>
+      fault.phase === phase.name
+        ? { ...fault, durationMs: Math.min(fault.durationMs, durationMs - fault.atMs) }
+        : fault,
+    ),
+  };
+}
+
+/** Makes the phases `times` as long. Faults start in proportion, and only one that spans its phase lasts longer. */
+export function stretched(plan: Plan, times: number): Plan {
+  return {
+    ...plan,
+    phases: plan.phases.map((phase) => ({ ...phase, durationMs: phase.durationMs * times })),
+    faults: plan.faults.map((fault) =>
+      spansPhase(fault, plan)
+        ? { ...fault, durationMs: fault.durationMs * times }
+        : { ...fault, atMs: fault.atMs * times },
+    ),
+  };
+}
+
+export function spansPhase({ phase, atMs, durationMs }: PlannedFault, { phases }: Plan): boolean {
+  return atMs === 0 && durationMs === phases.find(({ name }) => name === phase)?.durationMs;
+}
 
 /**
  * Keeps only these faults, and regenerates names that were generated. A fault that followed a removed one keeps its

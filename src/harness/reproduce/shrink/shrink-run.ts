@@ -1,95 +1,159 @@
 /** Shrinks a plan on real clusters: picks the failure to preserve, runs the search, and writes the smaller plan. */
 
-import { existsSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
-import { RUN_FILES } from "../../history/run-files.ts";
+import { readdirSync, rmdirSync, rmSync, writeFileSync } from "node:fs";
+import { basename, join, resolve } from "node:path";
+import { plural } from "../../model/format.ts";
 import type { Plan } from "../../model/plan.ts";
 import { defaultChecks } from "../../plan/checks.ts";
 import { PlanError } from "../../plan/error.ts";
 import { parsePlan, planText, validatePlan } from "../../plan/plan.ts";
 import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
-import { type Failure, failureName } from "../trials/failure.ts";
-import { recordedFailures, type TrialRunner } from "../trials/runner.ts";
+import { makeFolder } from "../../run/folder.ts";
+import { type Failure, failureName, includesFailure } from "../trials/failure.ts";
+import { endingAt, recordedFailures, TrialRunner } from "../trials/runner.ts";
+import type { TrialRecord } from "../trials/trial.ts";
 import { rateText, type ShrinkOptions, type ShrunkPlan, shrinkPlan } from "./shrink.ts";
+import { readSighting } from "./sighting.ts";
 
 /** The name of the smaller plan in the folder of the original run. */
 export const SHRUNK_FILE = "shrunk.yaml";
 
 /** A plan without a recorded verdict must fail within this many runs. */
 const FIRST_RUNS = 20;
+const PLAN_OF_DEFAULTS = "name: a\nphases: [{ name: a, open: { ratePerSecond: 1 }, duration: 1s, mix: { put: 1 } }]";
 
-export interface ShrinkRequest {
-  /** The run folder or plan file that `plan` was loaded from. */
+export interface ShrinkRequest extends Pick<ShrinkOptions, "plan" | "runsMax" | "budgetMs"> {
+  /** The folder of a run of `plan` that has the failure. */
   readonly source: string;
-  readonly plan: Plan;
-  /** Selects which of several failures to preserve; see `isWanted`. Default: the first one. */
-  readonly wanted: string | undefined;
-  readonly runsMax: number;
+  readonly failure: Failure;
+  /** The parent of the folder for the search's runs. Default: that of `source`. */
+  readonly out?: string | undefined;
 }
 
 /** What `shrink --json` prints. `text` is the smaller plan as YAML. */
 type ShrinkResult = ShrunkPlan & { readonly failure: string; readonly text: string };
 
 /**
- * Returns null if it is interrupted before the search begins. Rejects with `RunError` if the plan does not fail in the
- * wanted way.
+ * Shrinks the run in `source`, or else the first failed run of the plan in that file. `wanted` selects one of several
+ * failures; see `isWanted`. Returns null if it is interrupted before any new run has failed. Rejects with `RunError` if
+ * the plan does not fail in the wanted way.
  */
-export async function shrinkRun(request: ShrinkRequest, trials: TrialRunner): Promise<ShrinkResult | null> {
-  const { source, plan, wanted, runsMax } = request;
+export async function shrinkRun(
+  request: Omit<ShrinkRequest, "failure"> & { readonly wanted?: string | undefined },
+  trials: TrialRunner,
+): Promise<ShrinkResult | null> {
+  const { source, plan, wanted } = request;
   const { series, options } = trials;
   if (wanted !== undefined) validateWanted(wanted, options.registry);
-  const failure = recordedFailure(source, wanted) ?? (await firstFailure(plan, trials, wanted));
+  const original = recordedFailure(source, wanted) ?? (await firstFailure(plan, trials, wanted));
   if (series.isInterrupted) return null;
-  if (failure === null) throw new RunError(`${source}: nothing failed in ${FIRST_RUNS} runs`, "inconclusive");
-  const name = failureName(failure);
+  if (original === null)
+    throw new RunError(`${source}: nothing failed in ${plural(series.runs, "run")}`, "inconclusive");
+  const name = failureName(original.failure);
   series.context.progress.log(`looking for the smallest plan with this failure: ${name}`);
-  const shrunk = await shrinkWith(trials, { plan, failure, runsMax });
+  const shrunk = await shrinkWith(trials, { ...request, ...original });
+  if (shrunk === null && series.isInterrupted) return null;
   if (shrunk === null)
     throw new RunError(`${source}: ${name}: not reproduced by any new run of this plan`, "inconclusive");
-  const text = shrunkText(shrunk, failure, options.registry);
+  const text = shrunkText(shrunk, original.failure, options.registry);
   // The search may have taken hours, so its result should outlive the terminal.
-  if (existsSync(join(source, RUN_FILES.plan))) writeFileSync(join(source, SHRUNK_FILE), text);
+  writeFileSync(join(original.source, SHRUNK_FILE), text);
   return { failure: name, ...shrunk, text };
 }
 
-/** Runs `shrinkPlan` on real clusters. By default only an interrupt stops it early. */
-export function shrinkWith(
-  trials: TrialRunner,
-  options: Pick<ShrinkOptions, "plan" | "failure" | "runsMax"> & Partial<Pick<ShrinkOptions, "run" | "stopped">>,
-): Promise<ShrunkPlan | null> {
-  const { series } = trials;
-  const { registry } = trials.options;
-  return shrinkPlan({
-    run: (candidate) => trials.run(candidate),
-    stopped: () => series.isInterrupted,
-    log: (text) => series.context.progress.log(text),
-    isValid: (candidate) => isValid(candidate, registry),
-    workloads: registry.workloads.map(({ name }) => name),
-    checksOf: (candidate) => defaultChecks(candidate, registry),
-    ...options,
-  });
-}
-
-function isValid(plan: Plan, registry: Registry): boolean {
-  if (validatePlan(plan, registry).length > 0) return false;
-  if (plan.plugins === undefined) return true;
-  // The search knows the limits of built-in settings only. Parsing applies those in a plugin's schema.
+/** Runs `shrinkPlan` on real clusters, in a new folder that keeps one run of each failure that they show. */
+export async function shrinkWith({ series, options }: TrialRunner, request: ShrinkRequest): Promise<ShrunkPlan | null> {
+  const { plan, failure, source, out = join(source, "..") } = request;
+  const { registry } = options;
+  const seen = readSighting(source, plan, failure, registry);
+  const folder = join(out, makeFolder(out, `${basename(resolve(source))}-shrink`));
+  const trials = new TrialRunner(series, { ...options, reportsDir: folder, endsAt: endingAt(failure), noPage: true });
+  const kept = new KeptRuns(failure);
   try {
-    parsePlan(planText(plan, registry), plan.name, () => plan.seed, registry);
-    return true;
-  } catch (error) {
-    if (error instanceof PlanError) return false;
-    throw error;
+    const shrunk = await shrinkPlan(series, {
+      ...request,
+      ...searchOptionsOf(registry),
+      // A crash needs no check, but a plan needs one.
+      check: failure.kind === "crash" ? "converged" : failure.check,
+      seen,
+      async run(candidate, label) {
+        const record = await trials.run(candidate, label);
+        const hasFailed = includesFailure(record.failures, failure);
+        const sighting = hasFailed ? readSighting(record.folder, candidate, failure, registry) : null;
+        for (const other of kept.add(record))
+          series.context.progress.log(`another failure: ${other}: ${record.folder}`);
+        return sighting;
+      },
+    });
+    const { writeReport } = await import("../../report/run/write.ts");
+    for (const run of kept.folders) await writeReport(run);
+    if (kept.folders.size > 0) series.context.progress.log(`the last run with the failure is in ${folder}`);
+    return shrunk;
+  } finally {
+    if (readdirSync(folder).length === 0) rmdirSync(folder);
   }
 }
 
+/** Keeps the latest run with the wanted failure and the first with each other one, and deletes the rest. */
+class KeptRuns {
+  readonly #wanted: Failure;
+  /** By the failure's name. */
+  readonly #folders = new Map<string, string>();
+
+  constructor(wanted: Failure) {
+    this.#wanted = wanted;
+  }
+
+  get folders(): ReadonlySet<string> {
+    return new Set(this.#folders.values());
+  }
+
+  /** Returns the names of the other failures that no earlier run had. */
+  add({ failures, folder }: TrialRecord): readonly string[] {
+    const before = this.folders;
+    const others = failures.filter((one) => !includesFailure([one], this.#wanted)).map(failureName);
+    const fresh = [...new Set(others)].filter((name) => !this.#folders.has(name));
+    for (const name of fresh) this.#folders.set(name, folder);
+    if (others.length < failures.length) this.#folders.set("", folder);
+    for (const one of [...before, folder])
+      if (one !== "" && !this.folders.has(one)) rmSync(one, { recursive: true, force: true });
+    return fresh;
+  }
+}
+
+/** What the search needs to know about plans with the kinds of this registry. */
+export function searchOptionsOf(
+  registry: Registry,
+): Pick<ShrinkOptions, "defaults" | "workloads" | "checksOf" | "linesOf"> {
+  return {
+    defaults: parsePlan(PLAN_OF_DEFAULTS, "defaults", () => 0, registry),
+    workloads: registry.workloads.map(({ name }) => name),
+    checksOf: (plan) => defaultChecks(plan, registry),
+    linesOf(plan) {
+      if (plan.phases.length === 0 || validatePlan(plan, registry).length > 0) return null;
+      const text = planText(plan, registry, { comment: "", seeded: false });
+      // The search does not know the limits of each setting. Parsing applies them.
+      try {
+        parsePlan(text, plan.name, () => plan.seed, registry);
+      } catch (error) {
+        if (error instanceof PlanError) return null;
+        throw error;
+      }
+      return text.split("\n").filter((line) => line !== "" && !line.startsWith("#")).length;
+    },
+  };
+}
+
+type FailedRun = Pick<ShrinkRequest, "source" | "failure">;
+
 /** Runs the plan until it fails in the wanted way. Returns null if it does not within `FIRST_RUNS` runs. */
-export async function firstFailure(plan: Plan, trials: TrialRunner, wanted?: string): Promise<Failure | null> {
-  for (const _ of trials.series.steps(FIRST_RUNS)) {
-    const { failures } = await trials.run(plan);
+async function firstFailure(plan: Plan, { series, options }: TrialRunner, wanted?: string): Promise<FailedRun | null> {
+  const trials = new TrialRunner(series, { ...options, endsAt: (crash) => isWanted(crash, wanted) });
+  for (const _ of series.steps(FIRST_RUNS)) {
+    const { failures, folder } = await trials.run(plan);
     const failure = failures.find((each) => isWanted(each, wanted));
-    if (failure !== undefined) return failure;
+    if (failure !== undefined) return { source: folder, failure };
   }
   return null;
 }
@@ -98,13 +162,13 @@ export async function firstFailure(plan: Plan, trials: TrialRunner, wanted?: str
  * The failure to preserve, from the verdict in `source`; null if there is no verdict. Throws `RunError` if the verdict
  * lacks the wanted failure.
  */
-function recordedFailure(source: string, wanted: string | undefined): Failure | null {
+function recordedFailure(source: string, wanted: string | undefined): FailedRun | null {
   const failures = recordedFailures(source);
   if (failures === null) return null;
   if (failures.length === 0)
     throw new RunError(`${source} has no consistency violation and no crash: there is nothing to shrink`, "usage");
-  const found = failures.find((failure) => isWanted(failure, wanted));
-  if (found !== undefined) return found;
+  const failure = failures.find((each) => isWanted(each, wanted));
+  if (failure !== undefined) return { source, failure };
   throw new RunError(`${source} has no failure "${wanted}"; it has ${failures.map(failureName).join(", ")}`, "usage");
 }
 
@@ -127,16 +191,13 @@ function validateWanted(wanted: string, { checks }: Registry): void {
 
 /** The shrunk plan as YAML, with its failure rates in a leading comment. */
 export function shrunkText(shrunk: ShrunkPlan, failure: Failure, registry: Registry): string {
-  const { plan, runs, before, after, without, stoppedBy } = shrunk;
+  const { plan, runs, after, without, stoppedBy } = shrunk;
   const lines = [
     `${failure.kind === "crash" ? "A member crashes" : "Consistency violation"}: ${failureName(failure)}.`,
-    after === null
-      ? // The search stopped before the result's failure rate was measured.
-        `Original plan: ${before.runs === 0 ? "failure rate not measured yet" : rateText(before)}.`
-      : `This plan ${rateText(after)}; the original ${rateText(before)}.`,
+    after === null ? "This plan failed, but its failure rate was not measured." : `This plan ${rateText(after)}.`,
     ...without.map(({ fault, rate }) => `Without ${fault}: ${rateText(rate)}.`),
     ...(stoppedBy === null ? [] : [`It may not be minimal: ${stoppedBy}.`]),
-    `Found with ${runs} runs.`,
+    `Found with ${plural(runs, "run")}.`,
   ];
   return planText(plan, registry, { comment: lines.join("\n"), seeded: false });
 }

@@ -1,40 +1,39 @@
 /**
- * The search for the smallest plan that still fails. Failures are probabilistic, so each candidate is run several
- * times.
+ * The search for the smallest plan that still fails. Failures are probabilistic: one failure accepts a candidate, the
+ * number of runs that rejects one follows the failure rate, and only the result's rate is measured.
  */
 
-import { deltaDebug } from "../../../base/delta-debug.ts";
-import { plural } from "../../model/format.ts";
-import type { Phase, Plan, PlannedFault } from "../../model/plan.ts";
-import { DECIDING_RUNS_MAX, type Rate } from "../../stats/binomial.ts";
-import type { Failure } from "../trials/failure.ts";
-import { countFailures, type RunTrial, stillFails, type Trial } from "../trials/trial.ts";
-import { repeated, withFaults } from "./schedule.ts";
-import { type Amount, amountsOf, simplificationsOf, simplified, withOnlyCheck } from "./simplifications.ts";
+import { formatDuration, plural } from "../../model/format.ts";
+import type { Plan, PlannedFault } from "../../model/plan.ts";
+import type { Series } from "../../run/series.ts";
+import type { Rate } from "../../stats/binomial.ts";
+import { cutAfter, repeated, stretched } from "./schedule.ts";
+import { type PlanBasics, withOnlyCheck } from "./simplifications.ts";
+import { type Sighting, STAGES, type Stage, type Step, single, without } from "./steps.ts";
 
-export interface ShrinkOptions {
+export interface ShrinkOptions extends PlanBasics {
   readonly plan: Plan;
-  /** The failure that the smaller plan must still show. */
-  readonly failure: Failure;
-  readonly run: RunTrial;
-  /** Whether a candidate passes plan validation. */
-  readonly isValid: (plan: Plan) => boolean;
-  /** The names of the workloads, which the search tries to remove. */
-  readonly workloads: readonly string[];
+  /** The only check that candidates need. */
+  readonly check: string;
+  /** What the original run has shown; null without one. */
+  readonly seen: Sighting | null;
+  /** Runs a plan once with a new seed. Resolves with null unless the run has the failure. */
+  readonly run: (plan: Plan, label: string) => Promise<Sighting | null>;
+  /** The number of lines of a plan's file. Null if the plan is not valid. */
+  readonly linesOf: (plan: Plan) => number | null;
   /** The checks that a plan gets by default. */
   readonly checksOf: (plan: Plan) => readonly string[];
   readonly runsMax: number;
-  /** Polled before each run. Once it is true, the search returns its best plan so far. */
-  readonly stopped: () => boolean;
-  /** Receives a progress line for each step. */
-  readonly log: (text: string) => void;
+  /** No run starts after this time, nor after the series' own budget. Default: unlimited. */
+  readonly budgetMs?: number | undefined;
 }
 
 export interface ShrunkPlan {
   readonly plan: Plan;
   readonly runs: number;
-  /** The failure rates of the original and of the shrunk plan. `after` is null if it was not measured. */
+  /** The new runs of the original plan. It has none if it failed again when it was cut short. */
   readonly before: Rate;
+  /** The failure rate of the shrunk plan. Null if it was not measured. */
   readonly after: Rate | null;
   /** The failure rate of the shrunk plan without each of its remaining faults. */
   readonly without: readonly { readonly fault: string; readonly rate: Rate }[];
@@ -42,269 +41,322 @@ export interface ShrunkPlan {
   readonly stoppedBy: string | null;
 }
 
-/** A plan fails often if it fails in at least 14 of 20 new runs. */
-const OFTEN = { runs: 20, failed: 14 };
-/**
- * The number of failures in a row after which the original plan, whose runs are the longest, counts as failing often.
- * At a failure rate of 50 % that happens once in 128 tries.
- */
-const FAILURES_IN_A_ROW = 7;
-/** If a plan fails rarely, its faults are repeated this many times within one run. */
+/** The runs in which the failure must show again: of the plan cut short, as it is, and with its faults repeated. */
+const FIRST_RUNS = { cut: 3, whole: 20, repeated: 5 } as const;
 const REPETITIONS = [2, 4, 8];
-/**
- * The number of bisection steps for each numeric setting. A shorter duration speeds up all later runs, so times get
- * more steps.
- */
-const BISECTIONS = { time: 3, other: 1 };
+/** The probability of rejecting a candidate that fails as often as the accepted ones, in the last chance for a step. */
+const MISS_PROBABILITY = 0.1;
+const TRIES_MAX = 12;
+/** A measurement ends at this many failures, which gives rates of any size the same relative error. */
+const MEASURED_FAILURES = 5;
+/** A result with fewer failures is not kept. */
+const CONFIRMED_FAILURES = 2;
+/** A plan fails often if it gets `MEASURED_FAILURES` before this many passes, which is a rate of 70 %. */
+const OFTEN_PASSES = 3;
+/** A result that does not is tried with phases that are up to this many times as long. */
+const STRETCH_MAX = 4;
+/** The share of the runs and of the time after which no further step is tried, so that the result can be confirmed. */
+const REDUCING_SHARE = 0.85;
+
+/** What is known about one plan. */
+interface Candidate {
+  readonly plan: Plan;
+  readonly lines: number | null;
+  rate: Rate;
+  running: number;
+  /** From its latest run with the failure. */
+  seen: Sighting | null;
+  /** It was accepted by luck, and must not be again. */
+  isUndone?: true;
+}
+
+/** A step without a result yet. Its misses outlive the acceptance of other steps, which only make the plan smaller. */
+interface OpenStep {
+  readonly step: Step;
+  misses: number;
+  running: number;
+}
 
 /**
- * The maximum number of runs to decide on one setting. A candidate then needs 5 failures of 7, which matches the 70 %
- * that the result must reach.
+ * Shrinks a failing plan as far as it still fails in the same way, with as many runs at a time as `series` allows.
+ * Returns null if no run has the failure. Rejects as `options.run` does.
  */
-const SETTING_RUNS_MAX = 7;
-
-/** Thrown to end the search when `runsMax` is reached or `stopped` is true. */
-class SearchStopped extends Error {}
-
-/**
- * Shrinks a failing plan as far as it still fails in the same way: fewer faults (delta debugging), fewer phases and
- * members, and smaller settings. Each candidate is run until failures or passes lead by three (Wald's sequential test).
- * Returns null if the plan does not fail at all. Rejects as `options.run` does.
- */
-export async function shrinkPlan(options: ShrinkOptions): Promise<ShrunkPlan | null> {
-  return await new Shrinker(options).shrink();
+export async function shrinkPlan(series: Series, options: ShrinkOptions): Promise<ShrunkPlan | null> {
+  return await new Shrinker(series, options).shrink();
 }
 
 class Shrinker {
+  readonly #series: Series;
   readonly #options: ShrinkOptions;
+  readonly #startMs: number;
+  readonly #budgetMs: number;
+  /** By their JSON. Different steps can lead to the same plan. */
+  readonly #candidates = new Map<string, Candidate>();
+  /** Oldest first, each with the runs that it took to fail. */
+  readonly #accepted: { readonly candidate: Candidate; readonly rate: Rate }[] = [];
   #runs = 0;
-  /** The measured failure rate of the current plan. Null if it was not measured since the last accepted step. */
-  #after: Rate | null = null;
-  /** The accepted candidates, oldest first. Each failed often enough when it was tried. */
-  readonly #steps: Plan[] = [];
-  /** The failure rates of rejected candidates, by their JSON. Different steps can lead to the same candidate. */
-  readonly #rejected = new Map<string, Rate>();
+  #endedRuns = 0;
+  #stage = "reproducing";
+  /** The failure rate of a result that does not fail often. */
+  #measuredRate: Rate | null = null;
+  #stoppedBy: string | null = null;
 
-  constructor(options: ShrinkOptions) {
-    this.#options = options;
-  }
-
-  get #plan(): Plan {
-    return this.#steps.at(-1) as Plan;
+  constructor(series: Series, options: ShrinkOptions) {
+    [this.#series, this.#options] = [series, options];
+    this.#startMs = series.elapsedMs;
+    this.#budgetMs = Math.min(options.budgetMs ?? Infinity, series.leftMs);
   }
 
   async shrink(): Promise<ShrunkPlan | null> {
-    const { failure, log, runsMax } = this.#options;
-    // When shrinking a crash, keep one check, so that a run without the crash can still pass.
-    const plan = withOnlyCheck(this.#options.plan, failure.kind === "crash" ? "converged" : failure.check);
-    let before: Rate = { failed: 0, runs: 0 };
-    let without: ShrunkPlan["without"] | null = null;
-    let stoppedBy: string | null = null;
-    try {
-      before = await this.#measure(plan, isFirstRateKnown);
-      if (before.runs === 0) return null;
-      const often = isOften(before) ? plan : await this.#withRepeatedFaults(plan);
-      if (often === null && before.failed === 0) return null;
-      if (often === null)
-        return {
-          plan: this.#options.plan,
-          runs: this.#runs,
-          before,
-          after: null,
-          without: [],
-          stoppedBy: "it fails too rarely",
-        };
-      this.#steps.push(often);
-      await this.#reduce();
-      while (without === null) {
-        await this.#confirm();
-        without = await this.#withoutEach();
-      }
-    } catch (error) {
-      if (!(error instanceof SearchStopped)) throw error;
-      stoppedBy = this.#options.stopped() ? "the search was stopped early" : `the limit of ${runsMax} runs was reached`;
-      log(`stopped: ${stoppedBy}`);
+    const original = withOnlyCheck(this.#options.plan, this.#options.check);
+    if (!(await this.#reproduce(original))) return null;
+    const before = this.#candidateOf(original).rate;
+    await this.#reduce(STAGES.slice(0, -1));
+    const fullSize = this.#current;
+    await this.#reduce(STAGES.slice(-1));
+    let result = await this.#confirm(fullSize);
+    if (!isOften(result.rate) && result.rate.failed > 0) {
+      // The failure is rarer than it seemed, so steps were rejected too early.
+      this.#measuredRate = result.rate;
+      await this.#reduce(STAGES.filter(({ savesLines }) => savesLines));
+      result = await this.#confirm(null);
     }
+    // The other steps may have made a fault unnecessary.
+    while (await this.#dropsFault()) result = await this.#confirm(null);
+    const { plan } = this.#current;
+    const rates = plan.faults.map((one) => ({ fault: one.name, rate: this.#candidateOf(without(plan, [one])).rate }));
     return {
-      plan: this.#steps.at(-1) ?? plan,
+      plan: result.plan,
       runs: this.#runs,
       before,
-      after: this.#after,
-      without: without ?? [],
-      stoppedBy,
+      after: result.rate.runs === 0 ? null : result.rate,
+      without: rates.filter(({ rate }) => rate.runs > 0),
+      stoppedBy: this.#stoppedBy,
     };
   }
 
-  async #run(plan: Plan): Promise<Trial> {
-    if (this.#runs >= this.#options.runsMax || this.#options.stopped()) throw new SearchStopped();
-    this.#runs++;
-    return await this.#options.run(plan);
+  get #current(): Candidate {
+    return this.#accepted.at(-1)?.candidate ?? this.#candidateOf(this.#options.plan);
   }
 
-  /** Runs the plan until it is clear whether it fails often. */
-  #measure(plan: Plan, isKnown: (rate: Rate) => boolean = isOftenKnown): Promise<Rate> {
-    return countFailures(() => this.#run(plan), this.#options.failure, isKnown);
+  #candidateOf(plan: Plan): Candidate {
+    const key = JSON.stringify(plan);
+    const known = this.#candidates.get(key);
+    if (known !== undefined) return known;
+    const candidate = {
+      plan,
+      lines: this.#options.linesOf(plan),
+      rate: { failed: 0, runs: 0 },
+      running: 0,
+      seen: null,
+    };
+    this.#candidates.set(key, candidate);
+    return candidate;
   }
 
-  async #withRepeatedFaults(plan: Plan): Promise<Plan | null> {
-    const { log, isValid } = this.#options;
-    for (const times of REPETITIONS) {
-      const candidate = repeated(plan, times);
-      if (!isValid(candidate)) return null;
-      const rate = await this.#measure(candidate);
-      log(`with its faults repeated ${times} times: ${rateText(rate)}`);
-      if (isOften(rate)) return candidate;
+  /** Finds the first plan with the failure, and returns whether there is one. */
+  async #reproduce(original: Plan): Promise<boolean> {
+    const moment = this.#options.seen?.moment;
+    const attempts = [
+      ...(moment ? [["cut just after the failure", cutAfter(moment, original), FIRST_RUNS.cut] as const] : []),
+      ["the whole plan", original, FIRST_RUNS.whole] as const,
+      ...REPETITIONS.map(
+        (times) => [`repeated ${times} times`, repeated(original, times), FIRST_RUNS.repeated] as const,
+      ),
+    ];
+    for (const [what, plan, runsMax] of attempts) {
+      const candidate = this.#candidateOf(plan);
+      if (candidate.lines === null) continue;
+      await this.#measure(candidate, ({ failed, runs }) => failed > 0 || runs >= runsMax, REDUCING_SHARE);
+      if (this.#decide(what, candidate, candidate.rate.failed > 0)) return true;
     }
-    return null;
+    return false;
   }
 
-  async #reduce(): Promise<void> {
-    const { workloads } = this.#options;
-    const all = this.#plan;
-    await deltaDebug(all.faults, (faults) =>
-      this.#try(`${faults.length} of ${all.faults.length} faults`, withFaults(all, faults), DECIDING_RUNS_MAX),
-    );
-    await this.#dropPhases();
-    for (const members of [1, 3])
-      if (members < this.#plan.members) await this.#try(`members: ${members}`, { ...this.#plan, members });
-    await this.#shorten();
-    const whole = this.#plan;
-    const simplifications = simplificationsOf(whole, workloads);
-    await deltaDebug(simplifications, (spared) => {
-      const taken = simplifications.filter((each) => !spared.includes(each));
-      return this.#try(`${taken.length} of ${simplifications.length} simplifications`, simplified(whole, taken));
+  async #reduce(stages: readonly Stage[]): Promise<void> {
+    for (const stage of stages) {
+      this.#stage = `step ${STAGES.indexOf(stage) + 1} of ${STAGES.length}, ${stage.name}`;
+      await this.#take(stage.steps(this.#current.plan, this.#current.seen, this.#options), REDUCING_SHARE);
+    }
+  }
+
+  /** Tries the plan without each of its faults, and returns whether one of them could go. */
+  async #dropsFault(): Promise<boolean> {
+    const before = this.#current;
+    const { plan } = before;
+    const stepOf = (fault: PlannedFault): Step =>
+      single(`without ${fault.name}`, (current) => (current === plan ? without(plan, [fault]) : current));
+    await this.#take(plan.faults.map(stepOf), 1);
+    return this.#current !== before;
+  }
+
+  /** Tries the steps and those that follow from them, until `share` of the runs or of the time is spent. */
+  async #take(steps: readonly Step[], share: number): Promise<void> {
+    const open = steps.map(opened);
+    await this.#series.sideBySide(() => {
+      this.#close(open);
+      const candidateOf = ({ step }: OpenStep): Candidate => this.#candidateOf(step.candidate(this.#current.plan));
+      const isIdle = (one: OpenStep): boolean => one.running + candidateOf(one).running === 0;
+      const needsRun = (one: OpenStep): boolean => {
+        const { lines, rate, running } = candidateOf(one);
+        const started = Math.max(one.misses + one.running, rate.runs + running);
+        return lines !== null && rate.failed === 0 && started < this.#triesFor(one.step);
+      };
+      // Spare lanes assume that the runs under way will pass, and start what would come next.
+      const ahead = (from: readonly OpenStep[]): OpenStep[] => from.flatMap(({ step }) => step.next(false).map(opened));
+      const next = open.find(isIdle) ?? [...open, ...ahead(open), ...ahead(ahead(open))].find(needsRun);
+      if (next === undefined || this.#isSpent(share)) return null;
+      next.running++;
+      return this.#run(candidateOf(next)).then((hasFailed) => {
+        next.running--;
+        if (!hasFailed) next.misses++;
+      });
     });
-    await this.#reduceAll(undefined);
   }
 
-  /**
-   * Reduces start times and durations first, because that speeds up every later run. Phases are shortened again once
-   * their faults are shorter.
-   */
-  async #shorten(): Promise<void> {
-    await this.#reduceAll("start");
-    await this.#reduceAll("phase");
-    const before = this.#plan;
-    await this.#reduceAll("fault");
-    if (this.#plan !== before) await this.#reduceAll("phase");
-  }
-
-  async #reduceAll(wanted: Amount["time"]): Promise<void> {
-    for (const { name, time } of amountsOf(this.#plan, this.#options.workloads))
-      if (time === wanted) await this.#reduceAmount(name);
-  }
-
-  async #dropPhases(): Promise<void> {
-    const all = this.#plan;
-    const isNeeded = ({ name }: Phase): boolean => all.faults.some(({ phase }: PlannedFault) => phase === name);
-    await deltaDebug(
-      all.phases.filter((phase) => !isNeeded(phase)),
-      (kept) => {
-        const phases = all.phases.filter((phase) => isNeeded(phase) || kept.includes(phase));
-        // A plan needs at least one phase.
-        if (phases.length === 0) return Promise.resolve(false);
-        return this.#try(`${phases.length} of ${all.phases.length} phases`, { ...all, phases });
-      },
-    );
-  }
-
-  /**
-   * Reduces one numeric setting by bisection. For a time it first tries the minimum, which an earlier step has already
-   * tried for other settings.
-   */
-  async #reduceAmount(name: string): Promise<void> {
-    const amount = amountsOf(this.#plan, this.#options.workloads).find((each) => each.name === name);
-    if (amount === undefined) return;
-    let [tooSmall, enough] = [amount.min, amount.read(this.#plan)];
-    if (enough <= tooSmall) return;
-    if (amount.time !== undefined && (await this.#try(`${name}: ${tooSmall}`, amount.write(this.#plan, tooSmall))))
-      return;
-    const guessesMax = amount.time !== undefined ? BISECTIONS.time : BISECTIONS.other;
-    for (let guesses = 0; guesses < guessesMax && enough > 1.5 * Math.max(1, tooSmall); guesses++) {
-      const guess = between(tooSmall, enough, amount);
-      if (await this.#try(`${name}: ${guess}`, amount.write(this.#plan, guess))) enough = guess;
-      else tooSmall = guess;
+  /** Replaces each step that has a result with those that follow it. */
+  #close(open: OpenStep[]): void {
+    for (let i = 0; i < open.length; i++) {
+      const { step, misses } = open[i] as OpenStep;
+      // A step that failed on an earlier plan has a new candidate here, which must fail too.
+      const candidate = this.#candidateOf(step.candidate(this.#current.plan));
+      const isAccepted = candidate === this.#current || (candidate.rate.failed > 0 && !candidate.isUndone);
+      const isRejected =
+        candidate.lines === null || candidate.isUndone || Math.max(misses, candidate.rate.runs) >= this.#triesFor(step);
+      if (!isAccepted && !isRejected) continue;
+      if (candidate !== this.#current) this.#decide(step.what, candidate, isAccepted);
+      open.splice(i, 1, ...step.next(isAccepted).map(opened));
+      i = -1;
     }
   }
 
-  /** Accepts the candidate as the current plan if it still fails often enough. */
-  async #try(what: string, candidate: Plan, deciding: number = SETTING_RUNS_MAX): Promise<boolean> {
-    const { isValid, failure, log, runsMax } = this.#options;
-    const text = JSON.stringify(candidate);
-    if (text === JSON.stringify(this.#plan)) return true;
-    if (this.#rejected.has(text) || !isValid(candidate)) return false;
-    const { fails, rate } = await stillFails(() => this.#run(candidate), failure, deciding);
-    if (fails) {
-      this.#steps.push(candidate);
-      this.#after = null;
-    } else this.#rejected.set(text, rate);
-    log(`${this.#runs} of at most ${runsMax} runs: ${what}: ${rateText(rate)}, ${fails ? "accepted" : "rejected"}`);
-    return fails;
+  #decide(what: string, candidate: Candidate, isAccepted: boolean): boolean {
+    if (isAccepted) this.#accepted.push({ candidate, rate: candidate.rate });
+    if (isAccepted || candidate.rate.runs > 0) this.#log(`${what}: ${isAccepted ? "accepted" : "rejected"}`);
+    return isAccepted;
   }
 
-  /** Measures the result again. If it fails too rarely, undoes the last step, then two more, then four, and so on. */
-  async #confirm(): Promise<void> {
+  /**
+   * The number of runs without the failure that reject a step. Until a rate has been measured, it follows that of the
+   * accepted candidates, which is too high, because the others are not counted.
+   */
+  #triesFor({ isLastChance }: Pick<Step, "isLastChance">): number {
+    const rates = this.#measuredRate === null ? this.#accepted.map(({ rate }) => rate) : [this.#measuredRate];
+    const sum = (field: keyof Rate): number => rates.reduce((all, rate) => all + rate[field], 0);
+    // Laplace's rule of succession.
+    const needed = Math.round(runsToFail((sum("failed") + 1) / (sum("runs") + 2)));
+    const tries = Math.min(TRIES_MAX, Math.max(2, needed));
+    return isLastChance ? tries : Math.ceil(tries / 2);
+  }
+
+  /**
+   * Measures the result. If it does not fail often, prefers a plan that does: `fullSize`, or else that stretched in
+   * time. If it hardly fails at all, steps were accepted by luck: undoes the last one, then two more, and so on.
+   */
+  async #confirm(fullSize: Candidate | null): Promise<Candidate> {
+    this.#stage = "confirming";
     for (let back = 1; ; back *= 2) {
-      const steps = this.#steps.length;
-      // Restore the default checks, so that the result also shows other violations. They cost time and do not affect
-      // the cluster, so they come last, and do not count as a step to undo.
-      await this.#try("all checks", { ...this.#plan, checks: this.#options.checksOf(this.#plan) });
-      const rate = await this.#measure(this.#plan);
-      this.#options.log(`confirming the result: ${rateText(rate)}`);
-      if (isOften(rate) || steps === 1) {
-        this.#after = rate;
-        return;
+      const tries = this.#triesFor({ isLastChance: true });
+      const result = await this.#measureResult(this.#current.plan, (failed) => (failed === 0 ? 2 : 3) * tries);
+      const { failed, runs } = result.rate;
+      if (isOften(result.rate) || this.#isSpent(1)) return result;
+      if (fullSize !== null && back === 1) {
+        const times = Math.min(STRETCH_MAX, Math.ceil(runsToFail((failed + 1) / (runs + 2))));
+        for (const plan of [fullSize.plan, stretched(fullSize.plan, times)]) {
+          const larger = await this.#measureResult(plan, () => OFTEN_PASSES);
+          if (isOften(larger.rate) && this.#decide("a larger plan", this.#candidateOf(plan), true)) return larger;
+        }
       }
-      for (const step of this.#steps.splice(Math.max(1, steps - back))) this.#rejected.set(JSON.stringify(step), rate);
+      if (failed >= CONFIRMED_FAILURES || this.#accepted.length === 1 || this.#isSpent(1)) return result;
+      const undone = this.#accepted.splice(Math.max(1, this.#accepted.length - back));
+      for (const { candidate } of undone) candidate.isUndone = true;
+      this.#log(`undid ${plural(undone.length, "step")}`);
     }
   }
 
-  /**
-   * Measures the failure rate without each remaining fault. Returns null if one of them has become unnecessary through
-   * the other steps, and was removed.
-   */
-  async #withoutEach(): Promise<ShrunkPlan["without"] | null> {
-    const { faults } = this.#plan;
-    const rates: { fault: string; rate: Rate }[] = [];
-    for (const fault of faults) {
-      const left = withFaults(
-        this.#plan,
-        faults.filter((other) => other !== fault),
-      );
-      if (await this.#try(`without ${fault.name}`, left, DECIDING_RUNS_MAX)) return null;
-      rates.push({ fault: fault.name, rate: this.#rejected.get(JSON.stringify(left)) ?? { failed: 0, runs: 0 } });
-    }
-    return rates;
+  /** Restores the default checks, so that the result also shows other violations. They do not affect the cluster. */
+  async #measureResult(plan: Plan, passesMax: (failed: number) => number): Promise<Candidate> {
+    const { checksOf, check } = this.#options;
+    const result = this.#candidateOf({
+      ...plan,
+      checks: checksOf(plan).includes(check) ? checksOf(plan) : plan.checks,
+    });
+    const isKnown = ({ failed, runs }: Rate): boolean =>
+      failed >= MEASURED_FAILURES || runs - failed >= passesMax(failed);
+    const before = result.rate;
+    if (result.lines !== null) await this.#measure(result, isKnown, 1);
+    if (result.rate !== before) this.#log(rateText(result.rate));
+    return result;
+  }
+
+  /** Runs a plan until its rate `isKnown`. Starts no run that those under way could make unnecessary. */
+  async #measure(candidate: Candidate, isKnown: (rate: Rate) => boolean, share: number): Promise<void> {
+    await this.#series.sideBySide(() => {
+      const { rate, running } = candidate;
+      const runs = rate.runs + running;
+      const ifAllFail = rate.failed > 0 && isKnown({ failed: rate.failed + running, runs });
+      return isKnown({ ...rate, runs }) || ifAllFail || this.#isSpent(share) ? null : this.#run(candidate);
+    });
+  }
+
+  /** Resolves with whether the run has the failure. */
+  async #run(candidate: Candidate): Promise<boolean> {
+    this.#runs++;
+    candidate.running++;
+    const seen = await this.#options.run(candidate.plan, this.#progressText());
+    this.#endedRuns++;
+    candidate.running--;
+    if (seen === null && this.#series.isInterrupted) return false;
+    const { failed, runs } = candidate.rate;
+    candidate.rate = { failed: failed + (seen === null ? 0 : 1), runs: runs + 1 };
+    candidate.seen = seen ?? candidate.seen;
+    return seen !== null;
+  }
+
+  /** Call only when there is a run to start: if it may not, the result is marked as incomplete. */
+  #isSpent(share: number): boolean {
+    const { runsMax } = this.#options;
+    const reason = this.#series.isInterrupted
+      ? "the search was stopped early"
+      : this.#runs >= share * runsMax
+        ? `the limit of ${plural(runsMax, "run")} was reached`
+        : this.#series.elapsedMs - this.#startMs >= share * this.#budgetMs
+          ? "the time ran out"
+          : null;
+    this.#stoppedBy ??= reason;
+    return reason !== null;
+  }
+
+  #log(text: string): void {
+    this.#series.context.progress.log(`${this.#progressText()}: ${text}`);
+  }
+
+  /** Such as "step 2 of 13, faults (14 lines, 6.00 s of load; run 9, at most 12 min left)". */
+  #progressText(): string {
+    const { plan, lines } = this.#current;
+    const loadMs = plan.phases.reduce((sum, { durationMs }) => sum + durationMs, 0);
+    const spentMs = this.#series.elapsedMs - this.#startMs;
+    const runMs = this.#endedRuns === 0 ? loadMs : spentMs / this.#endedRuns;
+    const leftMs = Math.min(this.#budgetMs - spentMs, (this.#options.runsMax - this.#runs) * runMs);
+    const size = `${plural(lines ?? 0, "line")}, ${formatDuration(loadMs * 1e6)} of load`;
+    return `${this.#stage} (${size}; run ${this.#runs}, at most ${Math.max(1, Math.ceil(leftMs / 60_000))} min left)`;
   }
 }
 
-/**
- * The next value to try: the geometric mean, since the right magnitude is unknown. A start time is halved instead,
- * because its geometric mean with 0 is a few milliseconds, which would retry the plan that was just rejected.
- */
-function between(tooSmall: number, enough: number, { time }: Amount): number {
-  return Math.round(time === "start" ? (tooSmall + enough) / 2 : Math.sqrt(Math.max(1, tooSmall) * enough));
-}
-
-function isOftenKnown({ failed, runs }: Rate): boolean {
-  return failed >= OFTEN.failed || runs - failed > OFTEN.runs - OFTEN.failed;
-}
-
-/**
- * The stopping rule for the original plan. Without any failure it gets all 20 runs, because seven runs miss a failure
- * rate of 10 % about half of the time.
- */
-function isFirstRateKnown(rate: Rate): boolean {
-  if (rate.failed === 0) return rate.runs >= OFTEN.runs;
-  return (rate.failed === rate.runs && rate.runs >= FAILURES_IN_A_ROW) || isOftenKnown(rate);
+function opened(step: Step): OpenStep {
+  return { step, misses: 0, running: 0 };
 }
 
 function isOften({ failed, runs }: Rate): boolean {
-  return runs > 0 && failed / runs >= OFTEN.failed / OFTEN.runs;
+  return failed >= MEASURED_FAILURES && runs - failed < OFTEN_PASSES;
+}
+
+/** The number of runs that miss a failure of this rate with `MISS_PROBABILITY`. */
+function runsToFail(rate: number): number {
+  return Math.log(MISS_PROBABILITY) / Math.log(1 - rate);
 }
 
 /** For example "failed in 3 of 4 runs". */
 export function rateText({ failed, runs }: Rate): string {
-  if (runs === 0) return "had no conclusive run";
   return `failed in ${failed} of ${plural(runs, "run")}`;
 }

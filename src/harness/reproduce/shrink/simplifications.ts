@@ -1,6 +1,7 @@
 /** The candidate simplifications of a plan. The caller checks whether a result is still valid and still fails. */
 import { isDeepStrictEqual } from "node:util";
 import { DEFAULT_KEYS, type Phase, type Plan, type PlannedFault } from "../../model/plan.ts";
+import { spansPhase } from "./schedule.ts";
 
 /** A numeric setting of a plan that shrinking can reduce. */
 export interface Amount {
@@ -13,6 +14,21 @@ export interface Amount {
   write(plan: Plan, value: number): Plan;
 }
 
+/** A list in a plan from which shrinking can remove items. */
+export interface List {
+  readonly name: string;
+  readonly items: readonly unknown[];
+  write(plan: Plan, items: readonly unknown[]): Plan;
+}
+
+/** What the plan's registry knows. */
+export interface PlanBasics {
+  /** A plan that sets nothing but what is required. */
+  readonly defaults: Plan;
+  /** The names of the workloads. */
+  readonly workloads: readonly string[];
+}
+
 /** Returns the plan with one feature removed or reset. */
 type Simplify = (plan: Plan) => Plan;
 
@@ -20,6 +36,20 @@ interface WithMix {
   readonly mix: Readonly<Record<string, number | undefined>>;
 }
 
+/** The keys that are never reset: they say what is tested and where, or other steps reduce them. */
+const KEPT_KEYS = [
+  "name",
+  "target",
+  "runtime",
+  "plugins",
+  "seed",
+  "members",
+  "phases",
+  "faults",
+  "checks",
+  "thresholds",
+];
+const SECTIONS = ["keys", "clients", "resources", "flags", "env"];
 /** The settings that say how large a workload is. */
 const WORKLOAD_SIZES = ["count", "clients", "ratePerSecond", "keys"];
 /** The time that is left after the last fault for a failure to show. */
@@ -36,11 +66,11 @@ export function withOnlyCheck(plan: Plan, check: string): Plan {
 }
 
 /**
- * The simplifications that apply to this plan, with the features that are least likely to matter first. That keeps the
- * necessary ones adjacent, which delta debugging handles best. All can be applied together, in this order.
+ * The simplifications that apply to this plan. Related ones are adjacent, which delta debugging handles best. All can
+ * be applied together, in this order.
  */
-export function simplificationsOf(plan: Plan, workloads: readonly string[]): readonly Simplify[] {
-  const all = everySimplification(plan, workloads);
+export function simplificationsOf(plan: Plan, basics: PlanBasics): readonly Simplify[] {
+  const all = everySimplification(plan, basics);
   const simplest = simplified(plan, all);
   // Keep a simplification if it changes the plan either on its own or after all the others have been applied.
   return all.filter((each) => {
@@ -54,26 +84,10 @@ export function simplified(plan: Plan, simplifications: readonly Simplify[]): Pl
 }
 
 /** Lists all simplifications. One whose feature the plan does not use leaves the plan unchanged. */
-function everySimplification(plan: Plan, workloads: readonly string[]): readonly Simplify[] {
+function everySimplification(plan: Plan, { defaults, workloads }: PlanBasics): readonly Simplify[] {
   return [
-    (from) => ({ ...from, logLevel: "info" }),
-    (from) => ({ ...from, proxy: "auto" }),
-    (from) => ({ ...from, resources: { cpus: null, memoryMegabytes: null, dataMegabytes: null } }),
-    (from) => ({ ...from, keys: { ...from.keys, prefix: DEFAULT_KEYS.prefix } }),
-    (from) => ({ ...from, keys: { ...from.keys, distribution: DEFAULT_KEYS.distribution } }),
-    ...workloads.map(
-      (name): Simplify =>
-        (from) => ({ ...from, [name]: null }),
-    ),
+    ...Object.keys(plan).flatMap((key) => (KEPT_KEYS.includes(key) ? [] : resets(plan, key, defaults))),
     ...workloads.flatMap((name) => simplerMixes(plan, name)),
-    (from) => ({ ...from, clients: { ...from.clients, users: 0 } }),
-    (from) => ({ ...from, clients: { ...from.clients, progressEveryMs: null } }),
-    (from) => ({ ...from, clients: { ...from.clients, watchedKeys: null } }),
-    (from) => ({ ...from, clients: { ...from.clients, watchAgainEveryMs: null } }),
-    (from) => ({ ...from, clients: { ...from.clients, watchFrom: "next" } }),
-    (from) => ({ ...from, flags: {} }),
-    ({ env: _, ...from }) => from,
-    ({ peerTls: _, ...from }) => from,
     (from) => ({ ...from, phases: from.phases.map(({ slices: _, untilSteadyMs: __, ...phase }) => phase) }),
     ...plan.phases.flatMap((phase, i) =>
       simplerPhases(phase).map(
@@ -82,15 +96,47 @@ function everySimplification(plan: Plan, workloads: readonly string[]): readonly
             withPhase(from, i, simplify(from.phases[i] as Phase)),
       ),
     ),
-    ...amountsOf(plan, workloads)
-      .filter(({ time }) => time === undefined)
-      .toReversed()
-      .map(
-        ({ name }): Simplify =>
-          (from) =>
-            withMinimum(from, name, workloads),
-      ),
   ];
+}
+
+/** Resets a key of the plan to its default. The settings in a section are reset one by one. */
+function resets(plan: Plan, key: string, defaults: Plan): readonly Simplify[] {
+  if (!SECTIONS.includes(key)) return [(from) => withValue(from, key, defaults[key])];
+  const sectionOf = (from: Plan) => (from[key] ?? {}) as Readonly<Record<string, unknown>>;
+  return Object.keys(sectionOf(plan)).map((name) => (from) => ({
+    ...from,
+    [key]: withValue(sectionOf(from), name, sectionOf(defaults)[name]),
+  }));
+}
+
+function withValue<Owner extends object>(owner: Owner, key: string, value: unknown): Owner {
+  const entries = Object.entries({ ...owner, [key]: value }).filter(([name]) => name !== key || value !== undefined);
+  return Object.fromEntries(entries) as Owner;
+}
+
+/** The lists that may be longer than the failure needs: in the plan, in its faults, and the kinds of a nemesis. */
+export function listsOf(plan: Plan): readonly List[] {
+  const ofPlan = Object.entries(plan).flatMap(([name, items]): List[] =>
+    Array.isArray(items) && !KEPT_KEYS.includes(name)
+      ? [{ name, items, write: (from, kept) => withValue(from, name, kept.length === 0 ? undefined : kept) }]
+      : [],
+  );
+  const ofFaults = plan.faults.flatMap(({ name, fault }, index) =>
+    Object.entries(fault).flatMap(([key, value]): List[] => {
+      const isWeights = key === "kinds" && typeof value === "object" && value !== null && !Array.isArray(value);
+      const items = isWeights ? Object.entries(value) : value;
+      const write: List["write"] = (from, kept) => {
+        const planned = from.faults[index] as PlannedFault;
+        const setting = isWeights ? Object.fromEntries(kept as [string, number][]) : kept;
+        return {
+          ...from,
+          faults: from.faults.with(index, { ...planned, fault: { ...planned.fault, [key]: setting } }),
+        };
+      };
+      return Array.isArray(items) ? [{ name: `${key} of ${name}`, items, write }] : [];
+    }),
+  );
+  return [...ofPlan, ...ofFaults].filter(({ items }) => items.length > 1);
 }
 
 /** Removes a phase's choice of member, its rate ramp, or one of its operations. The last operation is never removed. */
@@ -128,12 +174,6 @@ function withoutRamp({ to = 0, steps: _, ...loop }: Extract<Phase["loop"], { kin
   return { ...loop, ratePerSecond: loop.ratePerSecond || to };
 }
 
-/** Sets the named amount to its minimum, which is looked up again because it depends on the rest of the plan. */
-function withMinimum(plan: Plan, name: string, workloads: readonly string[]): Plan {
-  const amount = amountsOf(plan, workloads).find((each) => each.name === name);
-  return amount === undefined || amount.read(plan) === amount.min ? plan : amount.write(plan, amount.min);
-}
-
 /** Every number that can be reduced. Faults come first, because a phase's minimum duration depends on them. */
 export function amountsOf(plan: Plan, workloads: readonly string[]): readonly Amount[] {
   const ofPhases = plan.phases.flatMap((phase, i): Amount[] => [
@@ -151,10 +191,15 @@ export function amountsOf(plan: Plan, workloads: readonly string[]): readonly Am
       write: (from, value) => withPhase(from, i, { loop: withLoad((from.phases[i] as Phase).loop, value) }),
     },
   ]);
-  const ofFaults = plan.faults.flatMap(({ name }, i) => [
-    { ...ofFault(`start of ${name}`, i, "atMs"), time: "start" as const, min: 0 },
-    { ...ofFault(`duration of ${name}`, i, "durationMs"), time: "fault" as const, min: FAULT_MIN_MS },
-  ]);
+  // A fault that spans its phase becomes shorter with it.
+  const ofFaults = plan.faults.flatMap((fault, i): Amount[] =>
+    spansPhase(fault, plan)
+      ? []
+      : [
+          { ...ofFault(`start of ${fault.name}`, i, "atMs"), time: "start", min: 0 },
+          { ...ofFault(`duration of ${fault.name}`, i, "durationMs"), time: "fault", min: FAULT_MIN_MS },
+        ],
+  );
   return [
     ...ofFaults,
     ...ofPhases,
@@ -184,10 +229,15 @@ function ofFault(name: string, index: number, setting: "atMs" | "durationMs"): O
   return {
     name,
     read: ({ faults }) => (faults[index] as PlannedFault)[setting],
-    write: (from, value) => ({
-      ...from,
-      faults: from.faults.map((fault, i) => (i === index ? { ...fault, [setting]: value } : fault)),
-    }),
+    write(from, value) {
+      const fault = from.faults[index] as PlannedFault;
+      const changed = { ...from, faults: from.faults.with(index, { ...fault, [setting]: value }) };
+      // The time after the phase's last fault stays the same.
+      const i = from.phases.findIndex((phase) => phase.name === fault.phase);
+      const phase = from.phases[i] as Phase;
+      const savedMs = endOfFaults(from, phase) - endOfFaults(changed, phase);
+      return withDuration(changed, i, Math.max(Math.min(PHASE_MIN_MS, phase.durationMs), phase.durationMs - savedMs));
+    },
   };
 }
 
@@ -214,19 +264,17 @@ function ofClients(name: string, setting: "connectionsPerMember" | "watchersPerM
   };
 }
 
-function lastsWhole(fault: PlannedFault, phase: Phase): boolean {
-  return fault.phase === phase.name && fault.atMs === 0 && fault.durationMs === phase.durationMs;
-}
-
-function endOfFaults({ faults }: Plan, phase: Phase): number {
-  const parts = faults.filter((fault) => fault.phase === phase.name && !lastsWhole(fault, phase));
+function endOfFaults(plan: Plan, phase: Phase): number {
+  const parts = plan.faults.filter((fault) => fault.phase === phase.name && !spansPhase(fault, plan));
   return Math.max(0, ...parts.map(({ atMs, durationMs }) => atMs + durationMs));
 }
 
 /** Changes a phase's duration. A fault that lasted for the whole phase still does. */
 function withDuration(plan: Plan, index: number, durationMs: number): Plan {
   const phase = plan.phases[index] as Phase;
-  const faults = plan.faults.map((fault) => (lastsWhole(fault, phase) ? { ...fault, durationMs } : fault));
+  const faults = plan.faults.map((fault) =>
+    fault.phase === phase.name && spansPhase(fault, plan) ? { ...fault, durationMs } : fault,
+  );
   return { ...withPhase(plan, index, { durationMs }), faults };
 }
 

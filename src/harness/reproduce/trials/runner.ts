@@ -10,7 +10,7 @@ import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
 import { runPlan } from "../../run/run.ts";
 import type { Series } from "../../run/series.ts";
-import { anomaliesOf, type Failure, failuresOf, idleChecksOf } from "./failure.ts";
+import { anomaliesOf, type Failure, failuresOf, idleChecksOf, includesFailure } from "./failure.ts";
 import type { TrialRecord } from "./trial.ts";
 
 export interface TrialOptions {
@@ -19,6 +19,10 @@ export interface TrialOptions {
   readonly reportsDir: string;
   /** The flags that the command in a run's report needs in order to load the plugins. Default: none. */
   readonly pluginArguments?: readonly string[];
+  /** Whether this crash decides a trial, which then ends at once. Default: every crash does. */
+  readonly endsAt?: (crash: Failure) => boolean;
+  /** Skips the HTML reports of failed runs too. Default: false. */
+  readonly noPage?: boolean;
 }
 
 /** Gives each run the next seed of the series, and keeps only the folders of runs with a failure or an anomaly. */
@@ -48,10 +52,11 @@ export class TrialRunner {
     observe?: (events: readonly RunEvent[]) => void,
   ): Promise<TrialRecord> {
     const { series } = this;
-    const { registry, reportsDir, pluginArguments = [] } = this.options;
+    const { registry, reportsDir, pluginArguments = [], endsAt = () => true, noPage = false } = this.options;
     const plan = { ...planned, seed: series.nextSeed() };
     const command = (folder: string): string => shellLine("faultline", ["run", folder, ...pluginArguments]);
-    const options = { plan, registry, command, reportsDir, recordsSnapshots: observe !== undefined };
+    const trial = { endsAt: (event: RunEvent): boolean => crashOf(event).some(endsAt) };
+    const options = { plan, registry, command, reportsDir, trial, noPage, recordsSnapshots: observe !== undefined };
     const { result, error } = await series.run(label, (progress) =>
       runPlan({ ...series.context, ...options, progress, keep: false, noPageOfPass: true }),
     );
@@ -71,10 +76,23 @@ export class TrialRunner {
     const unverified = events.filter((event) => event.kind === "fault-unproven");
     const unproven = unverified.map(({ fault, reason }) => `fault ${fault} could not be verified: ${reason}`);
     const failures = failuresOf(verdict);
-    const anomalies = series.isInterrupted ? [] : anomaliesOf(verdict, unverified);
+    const isCutShort = series.isInterrupted || events.some(trial.endsAt);
+    const anomalies = isCutShort ? [] : anomaliesOf(verdict, unverified);
     if (failures.length + anomalies.length === 0) rmSync(folder, { recursive: true, force: true });
     return { plan, folder, status: verdict.outcome.status, failures, anomalies, unproven, idle: idleChecksOf(verdict) };
   }
+}
+
+/** The crash that the event reports, or nothing. */
+export function crashOf(event: RunEvent): readonly Failure[] {
+  if (event.kind !== "member-exited" || !event.crashed) return [];
+  const { member, reason } = event;
+  return failuresOf({ checks: [], crashed: [member], crashReasons: reason === undefined ? [] : [reason] });
+}
+
+/** Ends a trial only at this failure: after another crash, it may still show. Without one, at any crash. */
+export function endingAt(wanted: Failure | null): NonNullable<TrialOptions["endsAt"]> {
+  return (crash) => wanted === null || includesFailure([crash], wanted);
 }
 
 /** The failures in a run folder's verdict. Returns null if `path` has no verdict, as a plan file has none. */

@@ -54,8 +54,8 @@ async function runHunt(
         ...ends[number],
       };
     },
-    shrink: async ({ folder }, failure, stopped) => {
-      while (!stopped()) context.clockMs += 1000;
+    shrink: async ({ folder }, failure, budgetMs) => {
+      context.clockMs += budgetMs;
       shrunk.push([failure, folder, context.clockMs]);
       return null;
     },

@@ -1,10 +1,10 @@
-/** Removing and repeating faults that refer to each other with `after`. */
+/** Removing, cutting and repeating faults that refer to each other with `after`. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Plan } from "../../../../src/harness/model/plan.ts";
 import { parsePlan, validatePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
-import { repeated, withFaults } from "../../../../src/harness/reproduce/shrink/schedule.ts";
+import { cutAfter, repeated, withFaults } from "../../../../src/harness/reproduce/shrink/schedule.ts";
 
 const TEXT = `
 name: chain
@@ -43,4 +43,11 @@ test("repeated faults follow the faults of their own repetition", () => {
 
 test("a plan without faults has its phases repeated", () => {
   assert.equal(repeated(only(), 4).phases.length, 4);
+});
+
+test("a cut drops the faults that had not begun, and ends the others with the phase", () => {
+  const cut = cutAfter({ phase: "p", afterMs: 1100, faults: ["kill-all"] }, plan);
+  assert.deepEqual([times(cut), cut.phases[0]?.durationMs], [["kill-all: start + 1000"], 1900]);
+  assert.equal(cut.faults[0]?.durationMs, 900);
+  assert.equal(cutAfter({ phase: "final", afterMs: 0, faults: [] }, plan), plan);
 });

@@ -2,23 +2,22 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Prng } from "../../../../src/base/prng.ts";
 import { hasStep } from "../../../../src/harness/load/api/plan.ts";
 import { API } from "../../../../src/harness/load/kinds/api.ts";
 import { DEFAULT_KEYS, type Plan } from "../../../../src/harness/model/plan.ts";
-import { defaultChecks } from "../../../../src/harness/plan/checks.ts";
-import { parsePlan, validatePlan } from "../../../../src/harness/plan/plan.ts";
+import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { settingsOf } from "../../../../src/harness/plan/workloads.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
-import { type ShrunkPlan, shrinkPlan } from "../../../../src/harness/reproduce/shrink/shrink.ts";
 import { shrunkText } from "../../../../src/harness/reproduce/shrink/shrink-run.ts";
-import { EXPIRY, WRONG_TTL } from "../failures.ts";
+import { EXPIRY } from "../failures.ts";
+import { loadMsOf, SEARCH, simulateShrinking } from "./simulated.ts";
 
 const TEXT = `
 name: hurt
 description: Five faults, of which only the pause causes the failure.
 members: 5
 logLevel: debug
+flags: { snapshot-count: 10, election-timeout: 500 }
 keys: { prefix: x/, count: 512, distribution: zipfian, valueBytes: 256 }
 clients: { connectionsPerMember: 4, deadline: 2s, watchersPerMember: 3 }
 leases: { count: 64, ttl: 3s, keepAliveEvery: 300ms }
@@ -38,98 +37,142 @@ thresholds: ["put.steady.p99 < 50ms"]
 const plan = parsePlan(TEXT, "hurt", () => 1, BUILT_IN);
 const pauses = ({ faults }: Plan): number => faults.filter(({ fault }) => fault.kind === "pause").length;
 
-async function shrunkOn(probability: (plan: Plan) => number, runsMax = 200, from = plan): Promise<ShrunkPlan | null> {
-  const prng = new Prng(3);
-  return await shrinkPlan({
-    plan: from,
-    failure: EXPIRY,
-    run: async (candidate) => {
-      const fails = prng.float() < probability(candidate);
-      return { status: fails ? "FAIL" : "PASS", failures: fails ? [EXPIRY] : prng.below(10) === 0 ? [WRONG_TTL] : [] };
-    },
-    isValid: (candidate) => validatePlan(candidate, BUILT_IN).length === 0,
-    workloads: ["kubernetes", "leases", "api"],
-    checksOf: (candidate) => defaultChecks(candidate, BUILT_IN),
-    runsMax,
-    stopped: () => false,
-    log: () => {},
-  });
+const leasesOf = (candidate: Plan): number => ((candidate["leases"] ?? {}) as { readonly count?: number }).count ?? 0;
+const PHASES = "phases: [{ name: p, open: { ratePerSecond: 1 }, duration: 1s, mix: { put: 1 } }]";
+const planOf = (text: string): Plan => parsePlan(`name: a\n${text}`, "a", () => 1, BUILT_IN);
+
+/** The failure needs a leader that is paused for 3 s, at least 8 leases, and one of the flags. */
+function isHurt(candidate: Plan): number {
+  const isPaused = candidate.faults.some(({ fault, durationMs }) => fault.kind === "pause" && durationMs >= 3000);
+  return Number(isPaused && leasesOf(candidate) >= 8 && candidate.flags?.["election-timeout"] === 500);
 }
 
+async function shrunkOn(...[probability, options]: Simulated) {
+  const { shrunk, ...rest } = await simulateShrinking(probability, { plan, check: "lease", ...options });
+  assert.ok(shrunk !== null);
+  return { ...shrunk, ...rest };
+}
+type Simulated = [Parameters<typeof simulateShrinking>[0], Partial<Parameters<typeof simulateShrinking>[1]>?];
+
 test("the result keeps what the failure needs, and nothing else", async () => {
-  // The failure needs a leader that is paused for 3 s, and at least 8 leases.
-  const shrunk = await shrunkOn((candidate) => {
-    const { count = 0 } = (candidate["leases"] ?? {}) as { readonly count?: number };
-    const hurts = candidate.faults.some(({ fault, durationMs }) => fault.kind === "pause" && durationMs >= 3000);
-    return hurts && count >= 8 ? 0.95 : 0;
-  });
-  assert.ok(shrunk !== null && shrunk.after !== null && shrunk.stoppedBy === null, JSON.stringify(shrunk));
+  const shrunk = await shrunkOn(isHurt);
   const small = shrunk.plan;
+  assert.deepEqual([shrunk.after, shrunk.stoppedBy], [{ failed: 5, runs: 5 }, null]);
   assert.deepEqual([pauses(small), small.faults.length, small.phases.length, small.members], [1, 1, 1, 1]);
-  assert.ok((small.faults[0]?.durationMs ?? 0) < 5000);
-  assert.deepEqual(small.keys, DEFAULT_KEYS);
-  assert.equal(shrunk.without.length, 1);
-  assert.deepEqual(shrunk.without[0]?.rate, { failed: 0, runs: 3 });
-  assert.ok(shrunk.runs <= 200, `${shrunk.runs} runs`);
+  assert.ok(loadMsOf(small) < 5000);
+  assert.deepEqual([small.keys, small.flags], [DEFAULT_KEYS, { "election-timeout": 500 }]);
+  assert.deepEqual(shrunk.without, [{ fault: "pause-leader", rate: { failed: 0, runs: 2 } }]);
+  assert.ok(shrunk.runs <= 60, `${shrunk.runs} runs`);
   const text = shrunkText(shrunk, EXPIRY, BUILT_IN);
-  assert.ok(text.split("\n").filter((line) => line !== "" && !line.startsWith("#")).length <= 10, text);
+  assert.ok((SEARCH.linesOf(small) ?? 11) <= 10, text);
+  assert.doesNotMatch(text, /checks:/);
   assert.deepEqual({ ...parsePlan(text, "small", () => 1, BUILT_IN), seed: 1 }, { ...small, seed: 1 });
 });
 
+test("the first candidate ends just after the failure, and one failure accepts it", async () => {
+  const moment = { phase: "steady", afterMs: 15_200, faults: plan.faults.slice(0, 3).map(({ name }) => name) };
+  const { tried, before } = await shrunkOn(isHurt, { seen: { moment, pinned: plan } });
+  assert.deepEqual([loadMsOf(tried[0] as Plan), tried[0]?.faults.length, before.runs], [5000 + 19_500, 3, 0]);
+  assert.notDeepEqual(tried[1], tried[0]);
+  assert.ok(tried.every((one) => loadMsOf(one) < loadMsOf(plan)));
+});
+
+test("a cut that loses the failure is not kept", async () => {
+  const moment = { phase: "steady", afterMs: 100, faults: [] };
+  const shrunk = await shrunkOn(isHurt, { seen: { moment, pinned: plan } });
+  assert.deepEqual([shrunk.before, pauses(shrunk.plan)], [{ failed: 1, runs: 1 }, 1]);
+});
+
+test("lanes shorten the search, and two removals that each keep the failure are not both taken", async () => {
+  const isEither = ({ faults }: Plan): number =>
+    Number(faults.some(({ fault }) => fault["isolate"] === "follower" || fault["member"] === "leader"));
+  const either = await shrunkOn(isEither, { lanesMax: 4 });
+  assert.deepEqual([isEither(either.plan), either.plan.faults.length], [1, 1]);
+  const [alone, together] = [await shrunkOn(isHurt), await shrunkOn(isHurt, { lanesMax: 4 })];
+  assert.deepEqual(together.plan, alone.plan);
+  assert.ok(together.context.clockMs < 0.9 * alone.context.clockMs);
+});
+
+test("a failure in a third of the runs is shrunk, and its rate is reported", async () => {
+  for (const seed of [1, 2, 3]) {
+    const { plan: small, after, stoppedBy } = await shrunkOn((one) => isHurt(one) / 3, { seed, runsMax: 400 });
+    assert.deepEqual([isHurt(small), stoppedBy], [1, null]);
+    assert.ok((SEARCH.linesOf(small) ?? 11) <= 10 && after !== null && after.failed < after.runs, `seed ${seed}`);
+  }
+});
+
+test("a result that is too short to fail often is stretched", async () => {
+  const seen = new Map<string, number>();
+  const shrunk = await shrunkOn((candidate) => {
+    const runs = seen.get(JSON.stringify(candidate)) ?? 0;
+    seen.set(JSON.stringify(candidate), runs + 1);
+    return Number(loadMsOf(candidate) >= 3000 || runs % 3 === 0);
+  });
+  assert.deepEqual([loadMsOf(shrunk.plan), shrunk.after], [4000, { failed: 5, runs: 5 }]);
+});
+
+test("steps that were accepted by luck are undone", async () => {
+  // Every candidate without the flag fails once, and never with the default checks that the confirmation has.
+  const shrunk = await shrunkOn((one) => Number(one.flags?.["snapshot-count"] === 10 || one.checks.length === 1));
+  assert.deepEqual([shrunk.plan.flags?.["snapshot-count"], shrunk.after], [10, { failed: 5, runs: 5 }]);
+  assert.deepEqual(shrunk.plan.faults, []);
+});
+
 test("a workload's mix and size are reduced to what the failure needs", async () => {
-  const phases = "phases: [{ name: p, open: { ratePerSecond: 1 }, duration: 1s, mix: { put: 1 } }]";
-  const from = parsePlan(`name: a\napi: {}\n${phases}`, "a", () => 1, BUILT_IN);
   const fails = (candidate: Plan): number => Number(hasStep(settingsOf(candidate, API)?.mix ?? {}, "lease"));
-  const { mix, clients, keys } = settingsOf((await shrunkOn(fails, 200, from))?.plan ?? {}, API) ?? {};
+  const shrunk = await shrunkOn(fails, { plan: planOf(`api: {}\n${PHASES}`), check: "converged" });
+  const { mix, clients, keys } = settingsOf(shrunk.plan, API) ?? {};
   assert.deepEqual([mix, clients, keys], [{ lease: 6 }, 1, 1]);
 });
 
-test("a fault that must not start at 0 has its start time halved, not reduced to a few milliseconds", async () => {
-  const pauseOf = ({ faults }: Plan) => faults.find(({ fault }) => fault.kind === "pause");
-  const shrunk = await shrunkOn((candidate) => ((pauseOf(candidate)?.atMs ?? 0) > 0 ? 1 : 0));
-  assert.ok(shrunk !== null);
-  assert.equal(pauseOf(shrunk.plan)?.atMs, 1250);
-});
-
-test("the faults of a rare failure are repeated within one run", async () => {
-  const shrunk = await shrunkOn((candidate) => (pauses(candidate) > 1 ? 0.95 : 0.3 * pauses(candidate)), 400);
-  assert.ok(shrunk !== null && shrunk.after !== null);
-  assert.deepEqual([pauses(shrunk.plan), shrunk.plan.faults.length], [2, 2]);
-});
-
-test("a plan that never fails gives null, and one that fails too rarely is returned unchanged", async () => {
-  assert.equal(await shrunkOn(() => 0), null);
-  const seldom = await shrunkOn((candidate) => (pauses(candidate) > 0 ? 0.1 : 0));
-  assert.deepEqual([seldom?.stoppedBy, seldom?.plan], ["it fails too rarely", plan]);
-});
-
-test("when the run limit is reached, the best plan so far is returned", async () => {
-  const shrunk = await shrunkOn((candidate) => (pauses(candidate) > 0 ? 1 : 0), 30);
-  assert.ok(shrunk !== null);
-  assert.equal(shrunk.runs, 30);
-  assert.ok(shrunk.plan.faults.length < plan.faults.length);
-  assert.equal(shrunk.stoppedBy, "the limit of 30 runs was reached");
-});
-
-test("a failure that the first seven runs miss is still found", async () => {
-  let runs = 0;
-  const rare = await shrunkOn(() => (++runs === 12 ? 1 : 0));
-  assert.deepEqual([rare?.stoppedBy, rare?.before], ["it fails too rarely", { failed: 1, runs: 12 }]);
-});
-
-test("a failure that shows only when the faults are repeated is shrunk", async () => {
-  const shrunk = await shrunkOn((candidate) => (pauses(candidate) > 1 ? 1 : 0), 400);
-  assert.deepEqual([shrunk?.before, shrunk?.plan.faults.length], [{ failed: 0, runs: 20 }, 2]);
-});
-
-test("a step that was accepted by luck is undone, and the plan keeps its default checks", async () => {
-  // The last step reduces the leases. That candidate fails three times by luck, and never again.
-  let lucky = 3;
-  const shrunk = await shrunkOn((candidate) => {
-    const { count = 0 } = (candidate["leases"] ?? {}) as { readonly count?: number };
-    return count === 64 || (count === 8 && lucky-- > 0) ? 1 : 0;
+test("what a fault chose at random is named, and narrowed to the items that the failure needs", async () => {
+  const from = planOf(`${PHASES}\nfaults: [{ nemesis: {}, phase: p }]`);
+  const kinds = { kill: 1, pause: 1, partition: 1, latency: 1, compact: 1, defragment: 1 };
+  const pinned = (one: Plan): Plan => ({
+    ...one,
+    faults: one.faults.map((planned) => ({ ...planned, fault: { kinds, ...planned.fault } })),
   });
-  assert.ok(shrunk !== null && lucky < 0);
-  assert.match(shrunkText(shrunk, EXPIRY, BUILT_IN), /count: 64/);
-  assert.doesNotMatch(shrunkText(shrunk, EXPIRY, BUILT_IN), /checks:/);
+  const kindsOf = ({ faults: [first] }: Plan) =>
+    Object.keys(first === undefined ? {} : (first.fault["kinds"] ?? kinds));
+  const fails = (one: Plan): number => Number(["pause", "compact"].every((kind) => kindsOf(one).includes(kind)));
+  const shrunk = await shrunkOn(fails, {
+    plan: from,
+    check: "converged",
+    sighting: (one) => ({ pinned: pinned(one) }),
+  });
+  assert.deepEqual(kindsOf(shrunk.plan), ["pause", "compact"]);
+});
+
+test("a fault that must not start at 0 has its start time halved, and its phase ends that much earlier", async () => {
+  const pauseOf = ({ faults }: Plan) => faults.find(({ fault }) => fault.kind === "pause");
+  const { plan: small, tried } = await shrunkOn((candidate) => ((pauseOf(candidate)?.atMs ?? 0) > 0 ? 1 : 0));
+  assert.equal(pauseOf(small)?.atMs, 1300);
+  assert.equal(loadMsOf(tried.find((one) => pauseOf(one)?.atMs === 5000) as Plan), 5000 + 5000 + 1000);
+});
+
+test("a plan that never fails gives null, and one that fails only when its faults are repeated is shrunk", async () => {
+  assert.equal((await simulateShrinking(() => 0, { plan })).shrunk, null);
+  const shrunk = await shrunkOn((candidate) => Number(pauses(candidate) > 1));
+  assert.deepEqual([shrunk.before, shrunk.plan.faults.length], [{ failed: 0, runs: 20 }, 2]);
+});
+
+test("the limits on runs and on time leave room to confirm the best plan so far", async () => {
+  const byRuns = await shrunkOn(isHurt, { runsMax: 20 });
+  assert.deepEqual([byRuns.runs, byRuns.stoppedBy], [20, "the limit of 20 runs was reached"]);
+  const byTime = await shrunkOn(isHurt, { budgetMs: 9 * 60_000 });
+  assert.equal(byTime.stoppedBy, "the time ran out");
+  assert.ok(byTime.context.clockMs < 10 * 60_000);
+  for (const { plan: small, after } of [byRuns, byTime])
+    assert.ok(small.faults.length === 1 && after !== null && after.failed > 0);
+  assert.match(byTime.context.logged[1] ?? "", /^step 1 of 13, .* \(17 lines, .* of load; run 2, at most 7 min left\)/);
+});
+
+test("an interrupt ends the search with the last plan that failed, and its run is not counted", async () => {
+  let runs = 0;
+  const shrunk = await shrunkOn((candidate, context) => {
+    if (++runs === 8) context.interruption.by = "SIGINT";
+    return runs < 8 ? isHurt(candidate) : 0;
+  });
+  assert.deepEqual([shrunk.runs, shrunk.after, shrunk.stoppedBy], [8, null, "the search was stopped early"]);
+  assert.equal(isHurt(shrunk.plan), 1);
 });

@@ -1,0 +1,40 @@
+/** Reads from a run folder when a failure first showed, and what the faults chose at random. */
+import { readEvents, readVerdict } from "../../history/run-files.ts";
+import type { RunEvent } from "../../model/events.ts";
+import type { Plan } from "../../model/plan.ts";
+import type { Verdict } from "../../model/verdict.ts";
+import type { Registry } from "../../registry.ts";
+import { type Failure, failuresOf, includesFailure } from "../trials/failure.ts";
+import { crashOf } from "../trials/runner.ts";
+import type { Moment } from "./schedule.ts";
+import type { Sighting } from "./steps.ts";
+
+/** `folder` is that of a run of `plan` with this failure. Throws `RunFileError` if its files cannot be read. */
+export function readSighting(folder: string, plan: Plan, failure: Failure, { faults: kinds }: Registry): Sighting {
+  const events = readEvents(folder);
+  const faults = plan.faults.map((planned) => {
+    const { kind, ...settings } = planned.fault;
+    const own = events.filter((event) => "fault" in event && event.fault === planned.name);
+    const pinned = kinds.find(({ name }) => name === kind)?.pinned?.(settings, own) ?? null;
+    return pinned === null ? planned : { ...planned, fault: { kind, ...pinned } };
+  });
+  return { moment: momentOf(failure, readVerdict(folder), events), pinned: { ...plan, faults } };
+}
+
+/** Null if none of the failure's findings has a time, or if it showed before the load. */
+export function momentOf(
+  failure: Failure,
+  { checks }: Pick<Verdict, "checks">,
+  events: readonly RunEvent[],
+): Moment | null {
+  const findings = checks.flatMap((check) =>
+    check.findings.filter((one) => includesFailure(failuresOf({ checks: [{ ...check, findings: [one] }] }), failure)),
+  );
+  const crashes = events.filter((event) => includesFailure(crashOf(event), failure));
+  const atNs = Math.min(...[...findings, ...crashes].map((one) => one.atNs ?? Infinity));
+  const earlier = events.filter((event) => event.atNs <= atNs);
+  const started = earlier.findLast((event) => event.kind === "phase-started");
+  if (atNs === Infinity || started === undefined) return null;
+  const faults = earlier.flatMap((event) => (event.kind === "fault-injected" ? event.fault : []));
+  return { phase: started.phase, afterMs: (atNs - started.atNs) / 1e6, faults };
+}

@@ -1,0 +1,169 @@
+/**
+ * The steps of shrinking, stage by stage. A step proposes a candidate, and its result determines the steps that follow
+ * it. The steps of a stage do not depend on each other's results, so they can be tried side by side.
+ */
+import type { Fault, Phase, Plan } from "../../model/plan.ts";
+import { cutAfter, type Moment, withFaults } from "./schedule.ts";
+import {
+  type Amount,
+  amountsOf,
+  type List,
+  listsOf,
+  type PlanBasics,
+  simplificationsOf,
+  simplified,
+} from "./simplifications.ts";
+
+export interface Step {
+  readonly what: string;
+  /** If it is rejected, something stays in the plan for good. It therefore gets more runs than other steps. */
+  readonly isLastChance: boolean;
+  candidate(current: Plan): Plan;
+  /** With false it has no effect, so the search may look ahead. */
+  next(isAccepted: boolean): readonly Step[];
+}
+
+/** What a run with the failure has shown. */
+export interface Sighting {
+  /** When the failure first showed. Null if that is unknown, or was before the load. */
+  readonly moment: Moment | null;
+  /** The run's plan with settings that name what its faults chose at random. */
+  readonly pinned: Plan;
+}
+
+export interface Stage {
+  readonly name: string;
+  /** Whether its steps remove something, as opposed to making a number smaller. */
+  readonly savesLines?: true;
+  steps(plan: Plan, seen: Sighting | null, basics: PlanBasics): readonly Step[];
+}
+
+/**
+ * What saves most time comes first. Sizes come last: they save no line, and they lower the failure rate most often, so
+ * they are the first steps to be undone.
+ */
+export const STAGES: readonly Stage[] = [
+  { name: "kinds of fault", savesLines: true, steps: (plan) => withoutKinds(plan) },
+  { name: "faults", savesLines: true, steps: (plan) => removals(plan.faults, (gone) => without(plan, gone)) },
+  {
+    name: "cut",
+    steps: (_, seen) => (seen?.moment ? [single("just after the failure", cutAfter.bind(null, seen.moment))] : []),
+  },
+  { name: "phases", savesLines: true, steps: (plan) => withoutPhases(plan) },
+  { name: "members", savesLines: true, steps: (plan) => fewerMembers(plan, [1, 3]) },
+  amounts("idle time", "phase", 0),
+  amounts("start times", "start", 3),
+  amounts("fault durations", "fault", 3),
+  amounts("phase durations", "phase", 2),
+  {
+    name: "settings",
+    savesLines: true,
+    steps: (plan, _, basics) => removals(simplificationsOf(plan, basics), (taken) => simplified(plan, taken)),
+  },
+  {
+    name: "random choices",
+    steps: (_, seen) => (seen === null ? [] : [single("as in the failed run", () => seen.pinned)]),
+  },
+  { name: "lists", savesLines: true, steps: (plan) => listsOf(plan).flatMap(shorter) },
+  amounts("sizes", undefined, 1),
+];
+
+/** A step that no other follows. */
+export function single(what: string, candidate: Step["candidate"]): Step {
+  return { what, isLastChance: true, candidate, next: () => [] };
+}
+
+export function without(plan: Plan, gone: Plan["faults"]): Plan {
+  return withFaults(
+    plan,
+    plan.faults.filter((fault) => !gone.includes(fault)),
+  );
+}
+
+/**
+ * Delta debugging as steps: removes all items, or else each half, and so on. `build` gets every item that is removed so
+ * far together with those of the step.
+ */
+function removals<Item>(
+  items: readonly Item[],
+  build: (gone: readonly Item[], current: Plan) => Plan,
+  of = "",
+): readonly Step[] {
+  const gone = new Set<Item>();
+  const stepOf = (from: number, to: number): Step => {
+    const [part, middle] = [items.slice(from, to), Math.ceil((from + to) / 2)];
+    return {
+      what: `without ${part.length === 1 ? to : `${from + 1} to ${to}`} of ${items.length}${of}`,
+      isLastChance: part.length === 1,
+      candidate: (current) =>
+        build(
+          items.filter((item, i) => gone.has(item) || (i >= from && i < to)),
+          current,
+        ),
+      next(isAccepted) {
+        if (isAccepted) for (const item of part) gone.add(item);
+        return isAccepted || part.length === 1 ? [] : [stepOf(from, middle), stepOf(middle, to)];
+      },
+    };
+  };
+  return items.length === 0 ? [] : [stepOf(0, items.length)];
+}
+
+/** A hunt's plan repeats a few kinds many times, in turns, so that no half of its faults is without one of them. */
+function withoutKinds(plan: Plan): readonly Step[] {
+  const kinds = [...new Set(plan.faults.map(({ fault }) => fault.kind))];
+  const faultsOf = (gone: readonly Fault["kind"][]) => plan.faults.filter(({ fault }) => gone.includes(fault.kind));
+  return removals(kinds, (gone) => without(plan, faultsOf(gone)));
+}
+
+function withoutPhases(plan: Plan): readonly Step[] {
+  const idle = plan.phases.filter(({ name }) => !plan.faults.some(({ phase }) => phase === name));
+  const build = (gone: readonly Phase[]): Plan => ({
+    ...plan,
+    phases: plan.phases.filter((one) => !gone.includes(one)),
+  });
+  return removals(idle, build);
+}
+
+function fewerMembers(plan: Plan, [members, ...larger]: readonly number[]): readonly Step[] {
+  if (members === undefined || members >= plan.members) return [];
+  const step = single(`${members} instead of ${plan.members}`, (current) => ({ ...current, members }));
+  return [{ ...step, next: (isAccepted) => (isAccepted ? [] : fewerMembers(plan, larger)) }];
+}
+
+function shorter({ name, items, write }: List): readonly Step[] {
+  const kept = (gone: readonly number[]): readonly unknown[] => items.filter((_, i) => !gone.includes(i));
+  return removals([...items.keys()], (gone, current) => write(current, kept(gone)), ` in ${name}`);
+}
+
+/** Tries each number's minimum, and then bisects up to `guesses` times. */
+function amounts(name: string, wanted: Amount["time"], guesses: number): Stage {
+  const stepsOf = (amount: Amount, tooSmall: number, guess: number, enough: number, left: number): readonly Step[] => [
+    {
+      what: `${amount.name}: ${guess}`,
+      isLastChance: false,
+      candidate: (current) => amount.write(current, guess),
+      next(isAccepted) {
+        const [low, high] = isAccepted ? [tooSmall, guess] : [guess, enough];
+        const isClose = high <= 1.5 * Math.max(1, low);
+        return left === 0 || isClose ? [] : stepsOf(amount, low, between(low, high, amount), high, left - 1);
+      },
+    },
+  ];
+  return {
+    name,
+    steps: (plan, _, { workloads }) =>
+      amountsOf(plan, workloads)
+        .filter(({ time, read, min }) => time === wanted && read(plan) > min)
+        .flatMap((amount) => stepsOf(amount, amount.min, amount.min, amount.read(plan), guesses)),
+  };
+}
+
+/**
+ * The next value to try: the geometric mean, since the right magnitude is unknown. A start time is halved instead,
+ * because its geometric mean with 0 is a few milliseconds, which would retry the plan that was just rejected.
+ */
+function between(tooSmall: number, enough: number, { time }: Amount): number {
+  const mean = time === "start" ? (tooSmall + enough) / 2 : Math.sqrt(Math.max(1, tooSmall) * enough);
+  return Math.round(Number(mean.toPrecision(2)));
+}
