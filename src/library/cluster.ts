@@ -37,6 +37,8 @@ export type FaultRequest = Readonly<Record<string, unknown>>;
 export interface LaunchOptions extends ClusterSettings, OutputOptions, PluginOptions {
   /** More flags for every member, without their dashes: `{ "snapshot-count": 100 }`. */
   readonly flags?: PlanFlags | undefined;
+  /** Sites and their round-trip times, as a plan writes them: `{ sites: ["east", "west"], rtt: "40ms" }`. */
+  readonly topology?: Readonly<Record<string, unknown>> | undefined;
   /**
    * Faults that affect how members are started (such as `quota`, `disk` and `grow`) must be listed here to be injected.
    */
@@ -85,6 +87,7 @@ const LAUNCH_FIELDS: z.ZodRawShape = {
   ...OUTPUT_FIELDS,
   ...PLUGIN_FIELDS,
   flags: z.record(z.string(), z.unknown()),
+  topology: z.record(z.string(), z.unknown()),
   prepareFor: z.array(z.record(z.string(), z.unknown())),
 };
 
@@ -94,12 +97,12 @@ const LAUNCH_FIELDS: z.ZodRawShape = {
  */
 export async function launchCluster(options: LaunchOptions = {}): Promise<TestCluster> {
   validateOptions("launchCluster", options, LAUNCH_FIELDS);
-  const { target, members, runtime, seed, flags, prepareFor = [], log = () => undefined } = options;
+  const { target, members, runtime, seed, flags, topology, prepareFor = [], log = () => undefined } = options;
   // Prefer the embedded proxy: it counts the traffic that it blocked, which is how network faults are verified.
   const proxy = (options.proxy ?? "auto") === "auto" ? "embedded" : options.proxy;
   const registry = await registryOf(options);
   const planWith = (caller: string, faults: readonly FaultRequest[]): Promise<LoadedPlan> =>
-    loadPlanText(clusterPlanText({ target, members, runtime, proxy, seed, flags }, faults), caller, ".", {
+    loadPlanText(clusterPlanText({ target, members, runtime, proxy, seed, flags, topology }, faults), caller, ".", {
       registry,
       // The caller named the target, and this plan names nothing else that runs.
       trust: true,

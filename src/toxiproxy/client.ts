@@ -18,6 +18,8 @@ export interface ProxyState extends ProxySpec {
 
 /** The attributes of each toxic type, under the API's names. */
 export type ToxicSettings =
+  | { readonly type: "noop"; readonly attributes: Readonly<Record<string, never>> }
+  | { readonly type: "tcp_loss"; readonly attributes: { readonly ppm: number; readonly rtt: number } }
   | { readonly type: "latency"; readonly attributes: { readonly latency: number; readonly jitter: number } }
   | { readonly type: "bandwidth"; readonly attributes: { readonly rate: number } }
   | { readonly type: "timeout" | "reset_peer"; readonly attributes: { readonly timeout: number } }
@@ -34,6 +36,9 @@ export type ToxicSpec = ToxicSettings & {
   /** The probability, in [0, 1], that the toxic is active on a connection. */
   readonly toxicity: number;
 };
+
+/** `toxiproxy-node-client` passes any type on, but its declarations lack these two. */
+type ListedToxic = Exclude<ToxicSpec, { readonly type: "noop" | "tcp_loss" }>;
 
 /** A failed API request. `status` is null if there was no HTTP error status, as when the server is unreachable. */
 export class ToxiproxyRequestError extends Error {
@@ -95,18 +100,24 @@ export class ToxiproxyClient {
   }
 
   async addToxic(proxy: string, toxic: ToxicSpec): Promise<void> {
-    await (await this.#toxiproxy.get(proxy)).addToxic<ToxicSpec["attributes"]>(toxic);
+    await (await this.#toxiproxy.get(proxy)).addToxic<ToxicSpec["attributes"]>(toxic as ListedToxic);
   }
 
   async updateToxic(proxy: string, toxic: ToxicSpec): Promise<void> {
     const current = await (await this.#toxiproxy.get(proxy)).getToxic<ToxicSpec["attributes"]>(toxic.name);
-    await current.update(toxic);
+    await current.update(toxic as ListedToxic);
   }
 
   /** The names of a proxy's toxics. */
   async toxics(proxy: string): Promise<readonly string[]> {
     const url = `${this.url}/proxies/${encodeURIComponent(proxy)}/toxics`;
     return (await this.#toxiproxy.api.get<readonly { readonly name: string }[]>(url)).data.map(({ name }) => name);
+  }
+
+  /** Embedded server only: the number of packets that a `tcp_loss` toxic has lost. */
+  async lostPackets(proxy: string, toxic: string): Promise<number> {
+    const url = `${this.url}/proxies/${encodeURIComponent(proxy)}/toxics/${encodeURIComponent(toxic)}`;
+    return (await this.#toxiproxy.api.get<{ readonly lost?: number }>(url)).data.lost ?? 0;
   }
 
   /** Removes a toxic. Also succeeds if it does not exist. */

@@ -178,6 +178,9 @@ class Slot implements Receiver {
       clock,
       prng: prng.fork(),
       memory: { passedBytes: 0 },
+      countLoss: () => {
+        toxic.lost = (toxic.lost ?? 0) + 1;
+      },
       forward: (chunk) => {
         if (this.#outputEnded) return;
         this.next.receive(chunk);

@@ -17,6 +17,8 @@ export interface Toxic {
   /** The probability of being active on a connection. Values outside [0, 1] are accepted and mean never or always. */
   toxicity: number;
   attributes: Attributes;
+  /** The number of packets that a `tcp_loss` has lost. Absent until the first. */
+  lost?: number;
 }
 
 export interface ToxicJson {
@@ -25,6 +27,7 @@ export interface ToxicJson {
   readonly type: string;
   readonly stream: string;
   readonly toxicity: number;
+  readonly lost?: number;
 }
 
 /**
@@ -64,8 +67,8 @@ export function updateToxic(toxic: Toxic, body: JsonObject): void {
 }
 
 export function toxicJson(toxic: Toxic): ToxicJson {
-  const { attributes, name, kind, stream, toxicity } = toxic;
-  return { attributes, name, type: kind.type, stream, toxicity };
+  const { attributes, name, kind, stream, toxicity, lost } = toxic;
+  return { attributes, name, type: kind.type, stream, toxicity, ...(lost === undefined ? {} : { lost }) };
 }
 
 function mergeAttributes(

@@ -9,6 +9,7 @@ import {
   formatRate,
   formatShare,
   NO_VALUE,
+  plural,
 } from "../../harness/model/format.ts";
 import { OPERATIONS, type OperationClass } from "../../harness/model/operations.ts";
 import { evidenceOf } from "../../harness/model/outcome.ts";
@@ -77,6 +78,7 @@ export function summaryText(
       : [
           `recovery ${formatDuration(samples.recoveryNs)} from the last heal until every member served every request shape`,
         ]),
+    ...electionLines(samples),
     ...stalenessLines(verdict),
     ...(leases === null ? [] : leaseLines(leases)),
     ...samples.environment.warnings.map((text) => `warning  ${text}`),
@@ -132,6 +134,13 @@ function outageLines(samples: Samples): string[] {
   return [
     `outage   ${formatDuration(endNs - startNs)} without an acknowledged write, from ${(startNs / 1e9).toFixed(1)} s`,
   ];
+}
+
+function electionLines({ total, electionsWithoutFault: unprovoked = 0 }: Samples): string[] {
+  const { elections = 0 } = total ?? {};
+  if (elections === 0) return [];
+  const without = unprovoked === 0 ? "" : `, ${formatCount(unprovoked)} without a fault`;
+  return [`leader   ${plural(elections, "election")}${without}`];
 }
 
 function stalenessLines(verdict: Verdict): string[] {

@@ -7,6 +7,7 @@ import { CHANGE_USERS } from "./kinds/change-users.ts";
 import { COMPACT } from "./kinds/compact.ts";
 import { CORRUPT } from "./kinds/corrupt.ts";
 import { CUT_CLIENTS } from "./kinds/cut-clients.ts";
+import { CUT_LINK } from "./kinds/cut-link.ts";
 import { DEFRAGMENT } from "./kinds/defragment.ts";
 import { DISK } from "./kinds/disk.ts";
 import { FAILPOINT } from "./kinds/failpoint.ts";
@@ -16,6 +17,7 @@ import { KILL } from "./kinds/kill.ts";
 import { LATENCY } from "./kinds/latency.ts";
 import { MOVE_LEADER } from "./kinds/move-leader.ts";
 import { NEMESIS, nemesisOf } from "./kinds/nemesis.ts";
+import { PACKET_LOSS } from "./kinds/packet-loss.ts";
 import { PARTITION } from "./kinds/partition.ts";
 import { PAUSE } from "./kinds/pause.ts";
 import { POWER_LOSS } from "./kinds/power-loss.ts";
@@ -60,8 +62,11 @@ const KINDS: readonly FaultKind[] = [
   FAILPOINT,
 ];
 
+/** A nemesis injects these only if its `kinds` names them, so that the seeds of earlier releases keep their faults. */
+const LATER_KINDS: readonly FaultKind[] = [CUT_LINK, PACKET_LOSS];
+
 /** Every built-in fault, including a nemesis that chooses among the others. */
-export const FAULT_KINDS: readonly FaultKind[] = [...KINDS, nemesisOf(KINDS, KINDS)];
+export const FAULT_KINDS: readonly FaultKind[] = withFaults(KINDS, LATER_KINDS);
 
 /** Adds a plugin's faults, which a nemesis then injects only if its `kinds` names them. */
 export function withFaults(kinds: readonly FaultKind[], added: readonly FaultKind[]): readonly FaultKind[] {

@@ -7,6 +7,7 @@ import type { FaultMetric, RunEvent, Unverified } from "../model/events.ts";
 import type { MemberHashes } from "../model/hashes.ts";
 import type { RecordCustom } from "../model/history.ts";
 import type { Fault, PlannedFault } from "../model/plan.ts";
+import type { Topology } from "../model/topology.ts";
 import type { FaultSpec } from "../plan/faults.ts";
 import type { FlagNumbers } from "./members/requirements.ts";
 import type { RoundTrips } from "./network/round-trips.ts";
@@ -46,6 +47,8 @@ export interface FaultContext {
   /** Aborted when the run is interrupted. From then on the fault only needs to be undone. */
   readonly interrupted: AbortSignal;
   readonly cluster: LaunchedCluster;
+  /** The plan's sites, whose round-trip times the links already have. Absent if it has none. */
+  readonly topology?: Topology | undefined;
   /** The proxies on every peer link and in front of every member's client port. */
   readonly toxiproxy: ToxiproxyClient;
   /** A random number generator, seeded from the run's seed and the fault's name. */

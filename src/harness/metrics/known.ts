@@ -9,6 +9,7 @@ import {
   STANDARD_PERCENTILES,
   splitMetricName,
   standardName,
+  UNPROVOKED_METRIC,
   WHOLE_RUN,
 } from "../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
@@ -41,7 +42,9 @@ export function planMetrics(plan: Pick<Plan, "phases" | "faults">): ReadonlyMap<
       if (isOpen && OPERATIONS[one].request === "put") for (const what of ["watch", "watch-lag"]) add(what, LATENCIES);
     }
     add("member", { memory: "bytes" });
+    add("cluster", { elections: "count" });
   }
+  if (intervals.length > 0) known.set(UNPROVOKED_METRIC, "count");
   if (plan.faults.length > 0) known.set(RECOVERY_METRIC, "ns");
   return known;
 }

@@ -1,5 +1,5 @@
 /** Turns a run's samples into a flat list of metrics named WHAT.WHERE.MEASURE. */
-import { aliasName, type Metric, RECOVERY_METRIC, WHOLE_RUN } from "../model/metric.ts";
+import { aliasName, type Metric, RECOVERY_METRIC, UNPROVOKED_METRIC, WHOLE_RUN } from "../model/metric.ts";
 import type {
   IntervalSummary,
   LatencySummary,
@@ -23,6 +23,7 @@ export function metricsOf(samples: Samples, verdict: Staleness): readonly Metric
     ...intervals.flatMap((interval) => intervalMetrics(interval, interval.name)),
     ...(total === undefined ? outagesOfRun(intervals) : intervalMetrics(total, WHOLE_RUN)),
     ...(samples.recoveryNs === undefined ? [] : [time(RECOVERY_METRIC, samples.recoveryNs, 1)]),
+    ...counted(UNPROVOKED_METRIC, samples.electionsWithoutFault),
     ...stalenessOf(verdict),
   ].flatMap((metric) => {
     const alias = aliasName(metric.name);
@@ -51,7 +52,7 @@ function intervalMetrics(interval: IntervalSummary, where: string): Metric[] {
     const { peakBytes: value, readings: samples } = memory;
     metrics.push({ name: `member.${where}.memory`, value, unit: "bytes", samples, better: "lower" });
   }
-  return metrics;
+  return [...metrics, ...counted(`cluster.${where}.elections`, interval.elections)];
 }
 
 function requestMetrics(summary: RequestSummary, name: string): Metric[] {
@@ -96,6 +97,10 @@ function countOf({ classes }: IntervalSummary, name: string): number {
 
 function sentOf({ ok, failed, unknown }: RequestSummary): number {
   return ok + failed + unknown;
+}
+
+function counted(name: string, value: number | undefined): Metric[] {
+  return value === undefined ? [] : [{ name, value, unit: "count", samples: 1, better: "lower" }];
 }
 
 function time(name: string, value: number, samples: number): Metric {

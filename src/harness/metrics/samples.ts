@@ -22,6 +22,7 @@ import type {
 } from "../model/samples.ts";
 import { comparisonsOf } from "./comparisons.ts";
 import { type CpuReading, cpuIn, memoryIn } from "./cpu.ts";
+import { countElections, type Elections, electionsOf } from "./elections.ts";
 import { isIndicativeOnly, withIndicative } from "./indicative.ts";
 import {
   type Interval,
@@ -58,6 +59,8 @@ export interface SamplesInput
   readonly entries?: readonly AccountEntry[];
   /** Percentiles to record in addition to the standard ones: see `percentilesIn`. */
   readonly percentiles?: readonly number[];
+  /** Whether a fault explains an election at this time. Without it, there is no `electionsWithoutFault`. */
+  readonly isDisrupted?: (atNs: number) => boolean;
 }
 
 /**
@@ -91,6 +94,7 @@ class SamplesBuilder {
   /** For each interval, whether it ends because another fault starts. */
   readonly #endsInFault: readonly boolean[];
   readonly #percentiles: readonly number[];
+  readonly #elections: readonly Elections[] | null;
   #hint = 0;
   /** The phases that the charts cover: the open-loop ones, or the closed-loop ones if there are none. */
   readonly #charted: readonly TimedPhase[];
@@ -109,7 +113,9 @@ class SamplesBuilder {
     this.#operations = operations;
     this.#classOf = classesOf(operations);
     const { phases, events, durationNs } = input;
-    const measured = timedPhases(phases, events, durationNs).filter(({ phase }) => phase.measured);
+    const timed = timedPhases(phases, events, durationNs);
+    this.#elections = electionsOf(events, timed);
+    const measured = timed.filter(({ phase }) => phase.measured);
     this.#measured = measured;
     this.#open = measured.filter(({ phase }) => phase.loop.kind === "open");
     this.#closed = measured.filter(({ phase }) => phase.loop.kind === "closed");
@@ -182,7 +188,7 @@ class SamplesBuilder {
   }
 
   finish(): Samples {
-    const { run, command, startedAt, durationNs, environment, unsent } = this.#input;
+    const { run, command, startedAt, durationNs, environment, unsent, isDisrupted } = this.#input;
     const windows = windowsAround(this.#open, this.#fault).map((window) => ({
       ...window,
       tally: this.#sum(({ phase, startNs }) => phase.loop.kind === "open" && isWithin(startNs, window)),
@@ -216,6 +222,8 @@ class SamplesBuilder {
       startLag,
       indicativeOnly: isIndicativeOnly({ startLag, ...overview }),
       unsent,
+      ...(this.#elections &&
+        isDisrupted && { electionsWithoutFault: countElections(this.#elections, (atNs) => !isDisrupted(atNs)) }),
     };
   }
 
@@ -283,6 +291,8 @@ class SamplesBuilder {
     const memory = memoryIn(spans, this.#input.cpu);
     const open = spans.filter(({ phase }) => phase.loop.kind === "open");
     const outage = this.#acknowledged.outage(OPERATION_CLASSES, open, this.#open);
+    const isOwn = (atNs: number): boolean =>
+      spans.includes(this.#intervals.findLast(({ startNs }) => startNs <= atNs) as Interval);
     const summary = {
       durationNs,
       classes: tally.summaries(sentNs, percentiles),
@@ -294,6 +304,7 @@ class SamplesBuilder {
       outagesNs: this.#acknowledged.outagesIn(open, this.#open),
       ...(outage === null ? {} : { outageNs: outage.endNs - outage.startNs }),
       ...(memory === null ? {} : { memory }),
+      ...(this.#elections && { elections: countElections(this.#elections, isOwn) }),
     };
     return withIndicative(summary, summaryOf(tally.startLags, percentiles));
   }

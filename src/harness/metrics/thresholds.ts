@@ -97,6 +97,8 @@ function limitOf(text: string, unit: MetricUnit): number | string {
         ? `"${text}" is not a rate; write, for example, 1000/s`
         : Number((rate[1] as string).replaceAll(/[_,]/g, ""));
     }
+    case "count":
+      return /^\d+$/.test(text) ? Number(text) : `"${text}" is not a whole number`;
     case "bytes": {
       const [, amount, prefix = "", binary] = SIZE.exec(text) ?? [];
       if (amount === undefined) return `"${text}" is not a size; write, for example, 512MiB or 2GB`;

@@ -1,5 +1,6 @@
 /** Generates names for the faults that a plan leaves unnamed. */
 import type { PlannedFault } from "./plan.ts";
+import { isSiteChoice } from "./topology.ts";
 
 /** A fault whose name is optional, as in plan files and in the plan.json of release f09421d. */
 export type MaybeNamed = Omit<PlannedFault, "name"> & { readonly name?: string | undefined };
@@ -20,6 +21,7 @@ export function withNames(
   const names = new Map<MaybeNamed, string>();
   for (const each of [...faults].sort((a, b) => phaseIndex(a) - phaseIndex(b))) {
     const generated = [...Object.values(each.fault), each.role]
+      .map((word) => (isSiteChoice(word) ? word.site : word))
       .filter((word) => typeof word === "string")
       .join("-")
       .replace(/[^A-Za-z0-9]+/g, "-")

@@ -86,6 +86,8 @@ export function formatMetric({ value, unit }: Pick<Metric, "value" | "unit">): s
       return formatRate(value);
     case "bytes":
       return formatBytes(value);
+    case "count":
+      return formatCount(value);
   }
 }
 

@@ -4,8 +4,8 @@
 export interface Metric {
   /**
    * WHAT.WHERE.MEASURE, such as `put.steady.p99`. WHAT is an operation class, `request` (all classes), `watch` (from a
-   * put's start to its event), `watch-lag` (from its acknowledgement) or `member`. WHERE is a phase until its first
-   * fault, a fault, `after-` a fault (`NamedIntervalSummary.name`), or `run`.
+   * put's start to its event), `watch-lag` (from its acknowledgement), `member` or `cluster`. WHERE is a phase until
+   * its first fault, a fault, `after-` a fault (`NamedIntervalSummary.name`), or `run`.
    */
   readonly name: string;
   readonly value: number;
@@ -18,13 +18,16 @@ export interface Metric {
 }
 
 /** The unit of a metric. A `share` is a fraction from 0 to 1. */
-export type MetricUnit = "ns" | "share" | "per-second" | "bytes";
+export type MetricUnit = "ns" | "share" | "per-second" | "bytes" | "count";
 
 /** The middle part of the names of metrics that cover all measured phases, as in `put.run.p99`. */
 export const WHOLE_RUN = "run";
 
 /** The time from the last heal until every shape of request succeeded again through every member. */
 export const RECOVERY_METRIC: string = `request.${WHOLE_RUN}.recovery`;
+
+/** The elections that were not during a fault, or in the time to recover from one. */
+export const UNPROVOKED_METRIC: string = `cluster.${WHOLE_RUN}.elections-without-fault`;
 
 /** Every run records these percentiles; any other is recorded when a threshold names it. */
 export const STANDARD_PERCENTILES: readonly number[] = [50, 90, 95, 99, 99.9];

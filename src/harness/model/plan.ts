@@ -15,6 +15,7 @@
 import type { OperationClass } from "./operations.ts";
 import type { Role } from "./roles.ts";
 import type { HasTraits, StoreTraits } from "./store-traits.ts";
+import type { Topology } from "./topology.ts";
 
 export interface Plan {
   readonly name: string;
@@ -23,6 +24,8 @@ export interface Plan {
   readonly runtime: Runtime;
   readonly proxy: ProxyChoice;
   readonly members: number;
+  /** Absent if all members and clients are in one place. */
+  readonly topology?: Topology | undefined;
   readonly resources: Resources;
   readonly logLevel: LogLevel;
   /** Extra command-line flags for the members. */

@@ -87,6 +87,8 @@ export interface IntervalSummary {
   readonly startLag?: LatencySummary;
   /** The largest resident set that any member reported. Absent when none did, and in runs of earlier versions. */
   readonly memory?: { readonly peakBytes: number; readonly readings: number };
+  /** The number of Raft terms that began. Absent if the store has no leader, and in runs of earlier versions. */
+  readonly elections?: number;
 }
 
 /**
@@ -283,4 +285,6 @@ export interface Samples {
   readonly account?: readonly ShapeTotal[];
   /** The time from the last heal until every shape of request succeeded again. Absent if that was not shown. */
   readonly recoveryNs?: number;
+  /** How many of the run's `elections` no fault explains. */
+  readonly electionsWithoutFault?: number;
 }

@@ -18,6 +18,7 @@ import { validatePlan } from "./plan.ts";
 import { type PlanScale, scaled } from "./scale.ts";
 import type { PlanKinds } from "./schema.ts";
 import { readLaunchedTarget, readTarget } from "./target.ts";
+import { NO_TOPOLOGY_OUTSIDE } from "./topology.ts";
 
 /** Settings that override the plan's own. Null or absent keeps the plan's value. */
 export interface PlanOverrides {
@@ -45,6 +46,8 @@ export function withOverrides(plan: Plan, overrides: PlanOverrides, kinds: PlanK
   const limited = Object.values(plan.resources).some((limit) => limit !== null);
   if (limited && runtime === "process" && !isExternal(target))
     throw new PlanError(`${file}: resources are container limits; run this plan with --runtime docker`);
+  if (plan.topology !== undefined && isExternal(target))
+    throw new PlanError(`${file}: topology: ${NO_TOPOLOGY_OUTSIDE}`);
   const faults = overrides.upgradeTo === undefined ? plan.faults : upgradingTo(overrides.upgradeTo, plan, file);
   const overridden = {
     ...withTarget(plan, target, kinds),

@@ -17,6 +17,7 @@ import { fromStoredPlan, survivesStoring } from "./record.ts";
 import { type PlanKinds, planSchemas, pluginPaths } from "./schema.ts";
 import { whyNotLaunched } from "./target.ts";
 import { readPlanText, type ValidationError } from "./text.ts";
+import { topologyErrors } from "./topology.ts";
 import { settingsOf, workloadErrors } from "./workloads.ts";
 import { type PlanYamlOptions, planYaml } from "./write.ts";
 
@@ -78,6 +79,7 @@ function retargeted(plan: unknown, retarget?: (named: string | undefined) => str
 export function validatePlan(plan: Plan, kinds: PlanKinds): readonly ValidationError[] {
   return [
     ...crossChecks(plan),
+    ...topologyErrors(plan),
     ...sequenceErrors(plan),
     ...workloadErrors(plan, kinds.workloads),
     ...checkErrors(plan, kinds),

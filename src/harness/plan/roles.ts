@@ -16,7 +16,7 @@ import { suggestion } from "./advice.ts";
 const ETCD_ONLY = ["corrupt", "fall-behind", "quota", "replace-member", "shrink", "grow", "upgrade", "failpoint"];
 const NEED_API = ["compact", "defragment", "save-snapshots", "change-users"];
 const NEED_LEADER = ["move-leader", "bridge"];
-const NEED_PEERS = ["bridge", "ring"];
+const NEED_PEERS = ["bridge", "ring", "cut-link"];
 /** The faults of a cluster that its users run themselves, and the commands that each needs. */
 const COMMANDED: ReadonlyMap<string, readonly Action[]> = new Map([
   ["kill", ["kill"]],
@@ -63,7 +63,9 @@ function whyNotByDesign(fault: Fault, { name, hasApi, hasLeader, hasPeers, links
   if (!hasLeader && NEED_LEADER.includes(kind)) return `${name} has no leader`;
   if (!hasLeader && Object.values(fault).some(isRaftRole))
     return `${name} has no leader and no followers; select a member by its name, such as n1`;
-  if (!hasPeers && NEED_PEERS.includes(kind)) return `the members of ${name} do not connect to each other`;
+  const isOneLink = typeof between === "string" && between.includes("/");
+  if (!hasPeers && (NEED_PEERS.includes(kind) || isOneLink))
+    return `the members of ${name} do not connect to each other`;
   if (kind === "latency" && !hasApi)
     return `a delay is verified through etcd's API, which ${name} does not serve; use \`between: members\` on the role that connects to it`;
   if (!hasPeers && links.length === 0 && actions === undefined && (kind === "partition" || between === "members"))
@@ -72,10 +74,14 @@ function whyNotByDesign(fault: Fault, { name, hasApi, hasLeader, hasPeers, links
 }
 
 /** Returns why the plan cannot run on its target's roles, in one line, or null if it can. */
-export function whyNotOnRoles(plan: Pick<Plan, "target" | "faults" | "phases" | "peerTls">): string | null {
+export function whyNotOnRoles(
+  plan: Pick<Plan, "target" | "faults" | "phases" | "peerTls" | "topology">,
+): string | null {
   const serving = roleOf(plan.target);
   if (serving !== undefined && plan.peerTls === true)
     return "peerTls needs etcd's own flags, so it does not work on a target file";
+  if (serving?.hasLeader === false && plan.topology?.leader !== undefined)
+    return `topology.leader: ${serving.name} has no leader`;
   const byRaftRole = plan.phases.find(({ ask }) =>
     (typeof ask === "object" ? Object.values(ask) : [ask]).some(isRaftRole),
   );

@@ -19,6 +19,7 @@ import { type FaultSpec, faultsSchema, type WrittenFault } from "./faults.ts";
 import { type JsonSchema, jsonSchemaOf } from "./json-schema.ts";
 import { envSchema, RESERVED_FLAGS } from "./member-env.ts";
 import { parseTarget, type TargetSpecs, targetForms, whyNotTarget } from "./target.ts";
+import { topologySchema } from "./topology.ts";
 import { type WorkloadSpec, workloadFields } from "./workloads.ts";
 
 const CONCURRENCY_MAX = 10_000;
@@ -247,6 +248,9 @@ const planSchema = (kinds: PlanKinds) =>
       .default("auto")
       .describe("Shopify's Toxiproxy or the embedded one. `auto` prefers Shopify's for containers only."),
     members: count(MEMBERS_MAX).default(3).describe("Cluster size. The members are named n1, n2 and so on."),
+    topology: topologySchema
+      .describe("Places members and clients in sites with round-trip times between them.")
+      .optional(),
     resources: resourcesSchema
       .default({ cpus: null, memoryMegabytes: null, dataMegabytes: null })
       .describe(

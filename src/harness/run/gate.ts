@@ -9,8 +9,8 @@ import type { Verdict } from "../model/verdict.ts";
 import { measuredText } from "../report/text/threshold.ts";
 
 const KINDS = { met: "pass", missed: "threshold", inconclusive: "inconclusive" } as const;
-/** Measures that are maxima: a longer run could only have raised them. */
-const MAXIMA: readonly string[] = ["max", "outage", "staleness", "memory"];
+/** Measures that are maxima or counts: a longer run could only have raised them. */
+const MAXIMA: readonly string[] = ["max", "outage", "staleness", "memory", "elections", "elections-without-fault"];
 
 /** Returns the verdict with the threshold results added and its outcome updated. */
 export function gate(verdict: Verdict, results: readonly ThresholdResult[]): Verdict {

@@ -220,7 +220,8 @@ function controllerOf(
 ): FaultController | null {
   if (launched === null) return null;
   const toxiproxy = new ToxiproxyClient(launched.proxyUrl);
-  return new FaultController({ kinds: registry.faults, cluster: launched, toxiproxy, seed: plan.seed, ...load });
+  const { seed, topology } = plan;
+  return new FaultController({ kinds: registry.faults, cluster: launched, toxiproxy, seed, topology, ...load });
 }
 
 /** Whether other clients may be writing to the store during the run. */

@@ -5,7 +5,7 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { ToxiproxyClient } from "../../toxiproxy/client.ts";
-import type { LaunchedCluster, MemberExit } from "../cluster/cluster.ts";
+import { initialMemberNames, type LaunchedCluster, type MemberExit } from "../cluster/cluster.ts";
 import { FaultController } from "../faults/controller.ts";
 import { type FaultResult, Injection, type InjectionOptions } from "../faults/injection.ts";
 import { watchLeaders } from "../faults/members/leaders.ts";
@@ -15,6 +15,7 @@ import { groupDurationMs, phaseGroups } from "../model/alternation.ts";
 import type { RunEvent } from "../model/events.ts";
 import { plural } from "../model/format.ts";
 import { isExternal, type PlannedFault, SNAPSHOT } from "../model/plan.ts";
+import { topologyText } from "../model/topology.ts";
 import { eventText } from "../report/text/event.ts";
 import { RunError } from "./error.ts";
 import { Filler } from "./filler.ts";
@@ -123,7 +124,9 @@ export class ManagedCluster {
     };
     const toxiproxy = new ToxiproxyClient(cluster.proxyUrl);
     const { putLarge } = this.#filler;
-    this.#injecting = { kinds: registry.faults, cluster, toxiproxy, putLarge, seed: plan.seed, nowNs, record };
+    const { seed, topology } = plan;
+    if (topology !== undefined) log(`sites: ${topologyText(topology, initialMemberNames(cluster))}`);
+    this.#injecting = { kinds: registry.faults, cluster, topology, toxiproxy, putLarge, seed, nowNs, record };
     this.#controller = new FaultController(this.#injecting);
     cluster.onStart((member, pid) => log(`${member} restarted (pid ${pid})`));
     cluster.onExit((exit) => {

@@ -1,6 +1,9 @@
 /** The one owner of a cluster: launches it or connects to it, handles both signals, and cleans up. */
 import { Prng } from "../../base/prng.ts";
+import { initialMemberNames } from "../cluster/cluster.ts";
+import { applyTopology } from "../faults/network/topology.ts";
 import type { Plan } from "../model/plan.ts";
+import { topologyText } from "../model/topology.ts";
 import { type Interruption, unlessForced, unlessInterrupted } from "./hooks.ts";
 import type { Journal } from "./journal.ts";
 import { type Connection, connectMembers, launchMembers, type SystemUnderTest } from "./launch.ts";
@@ -45,6 +48,11 @@ export function withClusters<Result>(
       ? launchMembers(via, plan, folder, prng, journal)
       : connectMembers(via, plan, folder, prng));
     running.push(subject);
+    const { launched } = subject.cluster;
+    if (plan.topology !== undefined && launched !== null) {
+      await applyTopology(launched, plan.topology, interruption.signal);
+      journal?.note(`sites: ${topologyText(plan.topology, initialMemberNames(launched))}`);
+    }
     return subject;
   };
   const own = async (): Promise<Result> => {

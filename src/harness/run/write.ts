@@ -1,5 +1,7 @@
 /** Builds a run's history header and its samples.json. */
 
+import { disruptionsOf } from "../checks/liveness/disruptions.ts";
+import { RECOVERY_ELECTIONS } from "../checks/liveness/liveness.ts";
 import type { LoadDriver } from "../load/driver.ts";
 import { saturationWarning } from "../load/saturation.ts";
 import { samplesOf } from "../metrics/samples.ts";
@@ -13,11 +15,13 @@ import type { Registry } from "../registry.ts";
 import type { Journal } from "./journal.ts";
 import type { SystemUnderTest } from "./launch.ts";
 import { type LoadResult, sharesStore } from "./load.ts";
+import { electionTimeoutMsOf } from "./recovery.ts";
 
 const PROFILED = "the members ran under a CPU profiler, which adds to their CPU time and latency";
 
 interface Recorded {
   readonly plan: Plan;
+  readonly registry: Registry;
   readonly command: string;
   readonly version: string;
   readonly label?: string | undefined;
@@ -52,10 +56,13 @@ export function headerOf(
 
 /** Computes the metrics of a run that has just ended. */
 export function samplesOfRun(run: string, recorded: Recorded): Samples {
-  const { plan, command, version, label, subject, load, journal } = recorded;
+  const { plan, registry, command, version, label, subject, load, journal } = recorded;
   const { cluster, machine, description, build, buildName } = subject;
   const { operations, watchEvents } = load.driver.recorder;
   const { events } = journal;
+  const recoveryNs = RECOVERY_ELECTIONS * electionTimeoutMsOf(plan, registry) * 1e6;
+  const members = cluster.members.map(({ name }) => name);
+  const disrupted = disruptionsOf(events, members, plan.faults, recoveryNs).spans;
   const samples = samplesOf(
     {
       run,
@@ -82,6 +89,7 @@ export function samplesOfRun(run: string, recorded: Recorded): Samples {
       phases: plan.phases,
       events,
       cpu: load.cpu,
+      isDisrupted: (atNs) => disrupted.touches(atNs, atNs),
       percentiles: percentilesIn(readThresholds(plan).thresholds),
     },
     operations,

@@ -40,6 +40,8 @@ export interface StagePort {
   readonly prng: Prng;
   /** Per-link state that survives restarts of the stage, until the toxic is removed. */
   readonly memory: { passedBytes: number };
+  /** Counts a lost packet for the toxic, over all its links. */
+  countLoss(): void;
   forward(chunk: Chunk): void;
   /** Sends EOF onwards, and drops any later input. Further calls do nothing. */
   end(): void;

@@ -106,6 +106,7 @@ export class Bench implements ClusterTarget {
     const measured = {
       run: "",
       command: "",
+      isDisrupted: () => false,
       startedAt: journal.startedAt.toISOString(),
       durationNs: journal.nowNs(),
       environment: { ...machine, faultlineVersion: "", target: description, proxy: cluster.proxyVersion },

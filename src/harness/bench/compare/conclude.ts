@@ -123,21 +123,22 @@ function othersOf({ pairs, units, limits }: ComparisonFindings): readonly Change
   return [...units].flatMap(([figure, unit]): Change[] => {
     // Skip throughput, which is the fixed rate for both builds, and whole-run metrics, which repeat the only phase.
     const { where, measure } = splitMetricName(figure) ?? {};
-    if (unit === "per-second" || (where === WHOLE_RUN && measure !== "outage")) return [];
+    if (unit === "per-second" || unit === "count" || (where === WHOLE_RUN && measure !== "outage")) return [];
     if (limits.some((limit) => limit.figure === figure)) return [];
     const change = changeOf(pairs, figure, unit, OTHERS_TAILS);
     return change.pairs === 0 ? [] : [change];
   });
 }
 
-/** Evaluates a threshold over B's runs: on the worst run for an outage or a maximum, otherwise on the median. */
+/** Evaluates a threshold over B's runs: on the worst for an outage, a maximum or a count, otherwise on the median. */
 function overRuns(threshold: Threshold, runs: readonly ThresholdResult[]): ThresholdResult {
   const decided = runs.filter(({ verdict }) => verdict !== "inconclusive");
   const [first] = decided;
   if (first === undefined) return runs[0] ?? (evaluateThresholds([threshold], [])[0] as ThresholdResult);
   // A decided result has no value if the percentile fell on a request that timed out.
   const values = decided.map(({ value }) => value ?? Number.POSITIVE_INFINITY);
-  const value = /\.(outage|longest|max)$/.test(threshold.figure) ? Math.max(...values) : median(values);
+  const value =
+    first.unit === "count" || /\.(outage|longest|max)$/.test(threshold.figure) ? Math.max(...values) : median(values);
   if (!Number.isFinite(value)) return decided[values.indexOf(value)] as ThresholdResult;
   const figure = {
     name: threshold.figure,

@@ -6,12 +6,11 @@ import { readMetrics } from "../../../client/metrics.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import { isMember, memberOf } from "../../cluster/cluster.ts";
-import type { MemberChoice } from "../../model/plan.ts";
 import { enumWithAliases, standardValue } from "../../plan/aliases.ts";
 import { duration } from "../../plan/duration.ts";
 import type { ActiveFault, FaultContext, FaultKind } from "../fault.ts";
 import { hold, isHeld } from "../holds.ts";
-import { chooseMember, memberText, oneOrAllMembers, validateMember } from "../members/choose.ts";
+import { chooseMembers, type MembersChoice, membersText, someMembers, validateMember } from "../members/choose.ts";
 import { whyNoData } from "../members/data.ts";
 import { isDown, keepDown } from "../members/down.ts";
 
@@ -34,7 +33,7 @@ interface Syncs {
 
 interface DiskFault {
   readonly is: (typeof DISK_MODES)[keyof typeof DISK_MODES];
-  readonly member: MemberChoice | "all";
+  readonly member: MembersChoice;
   readonly syncMs?: number | undefined;
   readonly megabytes?: number | undefined;
 }
@@ -44,7 +43,7 @@ const settings: z.ZodType<DiskFault> = z
     is: enumWithAliases(DISK_MODES).describe(
       "`full`: no free space. `slow`: each fsync is delayed. `lossy`: the member is killed when the fault ends, and its unsynced writes are dropped.",
     ),
-    member: oneOrAllMembers,
+    member: someMembers,
     sync: duration.describe("Delay added to each fsync of a slow disk. Default: `100ms`.").optional(),
     megabytes: z
       .int()
@@ -75,9 +74,8 @@ export const DISK: FaultKind<DiskFault> = {
   },
   validate: validateMember,
   async inject({ is, member, syncMs = SYNC_MS }, context) {
-    const { cluster } = context;
-    const members = member === "all" ? cluster.members.map(({ name }) => name) : [await chooseMember(member, context)];
-    const diskName = `the disk of ${member === "all" ? "every member" : memberText(member, members[0])}`;
+    const members = await chooseMembers(member, context);
+    const diskName = `the disk of ${member === "all" ? "every member" : membersText(member, members)}`;
     const effects = { full, slow, forgetful: lossy };
     return { members, ...(await effects[is](members, diskName, context, syncMs)) };
   },

@@ -2,16 +2,24 @@
 
 import { z } from "zod";
 import type { ToxicSettings } from "../../../toxiproxy/client.ts";
-import { allMemberNames } from "../../cluster/cluster.ts";
-import { MEMBER_ROLES, type MemberChoice } from "../../model/plan.ts";
 import { traitsOf } from "../../model/store-traits.ts";
+import { isSiteChoice } from "../../model/topology.ts";
 import { withKeyAliases } from "../../plan/aliases.ts";
 import { durationOrZero } from "../../plan/duration.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
-import { chooseMember, memberText, unknownMember, wordOrMember } from "../members/choose.ts";
 import { every, flap, flapText } from "../network/flap.ts";
-import { clientLinks, type DirectedLink, linksIn, peerLinks, reachableNames } from "../network/links.ts";
+import type { DirectedLink } from "../network/links.ts";
+import { watchTraffic } from "../network/probe-link.ts";
 import { measureRoundTrips, type RoundTripProbe, type RoundTrips } from "../network/round-trips.ts";
+import {
+  isOneLink,
+  type LinkSelection,
+  membersNeeded,
+  refineSelection,
+  SELECTION_FIELDS,
+  selectionErrors,
+  selectLinks,
+} from "../network/selection.ts";
 import { addToxics, type PlacedToxic, putToxics, removeToxics } from "../network/toxics.ts";
 
 const DELAY_MAX_MS = 10_000;
@@ -30,12 +38,7 @@ const TRANSFER_MAX_BYTES = 1_000_000;
  */
 const TRANSFER_SHARE = 0.5;
 
-interface Latency {
-  readonly between: "members" | "clients";
-  /** The member whose links are affected. Null: all members. */
-  readonly of: MemberChoice | null;
-  /** The direction, as seen from that member. Null: both directions. */
-  readonly way: "in" | "out" | null;
+interface Latency extends LinkSelection {
   /** The one-way delay. */
   readonly delayMs: number;
   readonly jitterMs: number;
@@ -46,18 +49,7 @@ interface Latency {
 
 const settings: z.ZodType<Latency> = withKeyAliases(
   z.strictObject({
-    between: z
-      .enum(["members", "clients"])
-      .describe("The links to affect: peer links (`members`) or client links (`clients`)."),
-    member: wordOrMember(MEMBER_ROLES)
-      .nullable()
-      .default(null)
-      .describe("Affect only this member's links, by role or name. Default: all members."),
-    direction: z
-      .enum(["in", "out"])
-      .nullable()
-      .default(null)
-      .describe("Affect only the peer traffic to (`in`) or from (`out`) that member. Default: both directions."),
+    ...SELECTION_FIELDS,
     delay: durationOrZero.prefault("0ms").describe("Delay added in each direction, so a round trip gains twice this."),
     jitter: durationOrZero
       .prefault("0ms")
@@ -79,8 +71,7 @@ const settings: z.ZodType<Latency> = withKeyAliases(
   if (delay === 0 && rest.kilobytesPerSecond === null) reject("delay", "required unless kilobytesPerSecond is set");
   if (delay > DELAY_MAX_MS) reject("delay", `must be at most ${DELAY_MAX_MS / 1000}s`);
   if (jitter > delay) reject("jitter", "must be at most the delay");
-  if (rest.way !== null && (rest.of === null || rest.between === "clients"))
-    reject("direction", "requires `between: members` and `member`");
+  refineSelection(rest, context);
   return { ...rest, delayMs: delay, jitterMs: jitter, ...(everyMs === undefined ? {} : { everyMs }) };
 });
 
@@ -89,18 +80,20 @@ export const LATENCY: FaultKind<Latency> = {
   name: "latency",
   description: "Adds delay, jitter or a bandwidth limit to the links between members, or between clients and members.",
   settings,
-  minMembers: ({ between, of }) => (between === "members" || of === "follower" ? 2 : 1),
-  validate: ({ of }, plan) => unknownMember(of, plan, "member"),
+  minMembers: membersNeeded,
+  validate: selectionErrors,
   async inject(latency, context) {
-    const { name, cluster, recordRoundTrips } = context;
-    const names = cluster.members.map((member) => member.name);
-    const chosen = latency.of === null ? null : await chooseMember(latency.of, context);
-    const measure = await roundTripMeter(latency, chosen, context);
+    const { name, recordRoundTrips } = context;
+    const { links, members, text } = await selectLinks(latency, context);
+    const measure = await roundTripMeter(latency, members, context);
     const measureBaseline = (): Promise<RoundTrips> => measure(AbortSignal.timeout(BASELINE_TIMEOUT_MS));
     recordRoundTrips("before", await measureBaseline());
-    const links = linksIn(cluster, affectedLinks(latency, cluster, chosen));
     const toxics = toxicsOf(latency).map((toxic) => links.map(placed(toxic, name)));
     for (const each of toxics) await addToxics(context, each);
+    // A quorum can avoid one link or site, and the sites' own round trips could pass for the delay.
+    const isAvoidable = isOneLink(latency.between) || isSiteChoice(latency.of);
+    const needsCounters = isAvoidable || context.topology !== undefined;
+    const whyNoTraffic = needsCounters ? await watchTraffic(links, context.toxiproxy) : null;
     const lift = (): Promise<void> => removeToxics(context.toxiproxy, toxics.flat());
     const place = async (): Promise<void> => {
       for (const each of toxics) await putToxics(context.toxiproxy, each);
@@ -111,13 +104,14 @@ export const LATENCY: FaultKind<Latency> = {
       seen = resolve;
     });
     return {
-      members: chosen === null ? names : [chosen],
-      description: `${describe(latency, chosen)}${flapText(everyMs)}`,
+      members,
+      description: `${text}: ${effectText(latency)}${flapText(everyMs)}`,
       async verify(ended) {
         const trips = await measure(ended).finally(seen);
         recordRoundTrips("during", trips);
-        return whyUnproven(trips, minRoundTripNs(latency));
+        return isAvoidable ? null : whyUnproven(trips, minRoundTripNs(latency));
       },
+      ...(whyNoTraffic === null ? {} : { verifyAtEnd: whyNoTraffic }),
       // Flapping starts only after the delay has been measured.
       ...(everyMs === undefined
         ? {}
@@ -126,25 +120,6 @@ export const LATENCY: FaultKind<Latency> = {
     };
   },
 };
-
-function affectedLinks(
-  { between, way }: Latency,
-  cluster: FaultContext["cluster"],
-  chosen: string | null,
-): readonly DirectedLink[] {
-  const [members, ends] = [allMemberNames(cluster), reachableNames(cluster)];
-  const links =
-    between === "clients"
-      ? members.flatMap(clientLinks)
-      : ends.flatMap((from) =>
-          ends
-            .filter((to) => to !== from && (members.includes(from) || members.includes(to)))
-            .flatMap((to) => peerLinks(from, to)),
-        );
-  const isAffected = ({ from, to }: DirectedLink): boolean =>
-    chosen === null || (way !== "in" && from === chosen) || (way !== "out" && to === chosen);
-  return links.filter(isAffected);
-}
 
 /**
  * The Toxiproxy toxics for these settings. Their order matters: a latency toxic placed after the bandwidth toxic would
@@ -170,7 +145,7 @@ function placed(toxic: ToxicSettings, fault: string): (line: DirectedLink) => Pl
  */
 async function roundTripMeter(
   latency: Latency,
-  chosen: string | null,
+  chosen: readonly string[],
   { cluster, prng }: FaultContext,
 ): Promise<(ended: AbortSignal) => Promise<RoundTrips>> {
   const { between, way, delayMs } = latency;
@@ -178,8 +153,8 @@ async function roundTripMeter(
   const isClients = between === "clients";
   // A leader receives large payloads only as forwarded proposals, so its inbound bandwidth is probed through a
   // follower.
-  const isForwarded = way === "in" && bytes > 0 && (await cluster.leader())?.member === chosen;
-  const probed = cluster.members.filter(({ name }) => chosen === null || (name === chosen) !== isForwarded);
+  const isForwarded = way === "in" && bytes > 0 && chosen.includes((await cluster.leader())?.member ?? "");
+  const probed = cluster.members.filter(({ name }) => chosen.includes(name) !== isForwarded);
   const urls = probed.map(
     ({ name, clientEndpoint, directClientEndpoint }) =>
       [name, isClients ? clientEndpoint : directClientEndpoint] as const,
@@ -211,15 +186,10 @@ function whyUnproven(trips: RoundTrips, minNs: number): string | null {
   return early === undefined ? null : `${early[0]} responded in ${ms(early[1])}, expected at least ${ms(minNs)}`;
 }
 
-function describe({ between, of, way, delayMs, jitterMs, kilobytesPerSecond }: Latency, chosen: string | null): string {
+function effectText({ delayMs, jitterMs, kilobytesPerSecond }: Latency): string {
   const jitter = jitterMs === 0 ? "" : ` (± ${jitterMs} ms)`;
-  const what = [
+  return [
     ...(delayMs === 0 ? [] : [`${delayMs} ms${jitter} delay`]),
     ...(kilobytesPerSecond === null ? [] : [`at most ${kilobytesPerSecond} KB/s per connection`]),
   ].join(", ");
-  const member = of === null || chosen === null ? "members" : memberText(of, chosen);
-  if (between === "clients") return `between clients and ${member}, each direction: ${what}`;
-  if (chosen === null) return `between members, each direction: ${what}`;
-  if (way === null) return `between ${member} and its peers, each direction: ${what}`;
-  return `${way === "in" ? `from its peers to ${member}` : `from ${member} to its peers`}: ${what}`;
 }

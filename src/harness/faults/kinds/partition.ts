@@ -2,9 +2,10 @@
 
 import { z } from "zod";
 import { MEMBERS_MAX, memberNames } from "../../model/plan.ts";
+import { isSiteChoice, membersAt } from "../../model/topology.ts";
 import { withKeyAliases } from "../../plan/aliases.ts";
 import type { FaultKind } from "../fault.ts";
-import { memberText, unknownMember, wordOrMember } from "../members/choose.ts";
+import { membersText, unknownMember, wordMemberOrSite } from "../members/choose.ts";
 import { cutMode } from "../network/cut.ts";
 import { every, withEvery } from "../network/flap.ts";
 import { GROUP_CHOICES, type GroupChoice, isolate } from "../network/isolate.ts";
@@ -22,10 +23,10 @@ const group = z
 
 const settings: z.ZodType<Partition> = withKeyAliases(
   z.strictObject({
-    isolate: z.union([group, wordOrMember(GROUP_CHOICES)]).meta({
+    isolate: z.union([group, wordMemberOrSite(GROUP_CHOICES)]).meta({
       examples: [...GROUP_CHOICES],
       description:
-        "A role, a member's name, or a group. A `minority` or a list such as `[n1, n2]` stays connected internally. Each member of a `majority` is isolated alone, so that no quorum remains.",
+        "A role, a member's name, or a group. A `minority`, a list such as `[n1, n2]` or `{ site: NAME }` stays connected internally. Each member of a `majority` is isolated alone, so that no quorum remains.",
     }),
     as: cutMode,
     direction: z
@@ -53,8 +54,10 @@ export const PARTITION: FaultKind<Partition> = {
   minMembers: () => 3,
   validate({ isolate: choice }, plan) {
     if (typeof choice === "string") return unknownMember(choice, plan, "isolate");
-    const unknown = choice.flatMap((name, i) => unknownMember(name, plan, "isolate", i));
-    if (unknown.length > 0 || choice.length < plan.members) return unknown;
+    const [unknown, inside] = isSiteChoice(choice)
+      ? [unknownMember(choice, plan, "isolate"), membersAt(choice.site, memberNames(plan.members), plan.topology)]
+      : [choice.flatMap((name, i) => unknownMember(name, plan, "isolate", i)), choice];
+    if (unknown.length > 0 || inside.length < plan.members) return unknown;
     return [{ path: ["isolate"], message: "must leave at least one member on the other side" }];
   },
   async inject({ isolate: choice, ...how }, context) {
@@ -65,7 +68,7 @@ export const PARTITION: FaultKind<Partition> = {
     const { linkedMembers = [], builds } = context.cluster;
     const peers = builds.initial.role?.hasPeers === false ? [] : [members.length === 1 ? "its peers" : "the others"];
     const others = [...peers, ...linkedMembers].join(", ");
-    const who = typeof choice === "string" ? memberText(choice, members.join(", ")) : choice.join(", ");
+    const who = typeof choice === "string" || isSiteChoice(choice) ? membersText(choice, members) : choice.join(", ");
     const { isolator } = context.cluster;
     if (isolator !== undefined) return await isolateByCommand(isolator, members, `${who} ${apart}`, context);
     return await injectPartition(isolation, how, `${who} ${apart} from ${others}, ${direction}`, context);

@@ -2,9 +2,9 @@
 
 import { z } from "zod";
 import { initialMemberNames, whyNoMembershipChange } from "../../cluster/cluster.ts";
-import type { MemberChoice } from "../../model/plan.ts";
+import { MEMBER_ROLES, type MemberChoice } from "../../model/plan.ts";
 import type { FaultKind } from "../fault.ts";
-import { chooseMember, memberText, oneOrAllMembers, shuffled, validateMember } from "../members/choose.ts";
+import { chooseMember, memberText, shuffled, validateMember, wordOrMember } from "../members/choose.ts";
 import { Membership } from "../members/membership.ts";
 
 interface ReplaceMember {
@@ -13,7 +13,7 @@ interface ReplaceMember {
 }
 
 const settings: z.ZodType<ReplaceMember> = z.strictObject({
-  member: oneOrAllMembers.describe(
+  member: wordOrMember([...MEMBER_ROLES, "all"]).describe(
     "The member to replace: its role, its name, or `all` for each in turn (about 5 s each with Go etcd).",
   ),
   learner: z

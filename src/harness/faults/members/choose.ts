@@ -10,7 +10,9 @@ import {
   memberNames,
   type Plan,
 } from "../../model/plan.ts";
+import { isSiteChoice, membersAt, type SiteChoice } from "../../model/topology.ts";
 import type { ValidationError } from "../../plan/text.ts";
+import { siteChoice, whyEmptySite } from "../../plan/topology.ts";
 import type { FaultContext } from "../fault.ts";
 import { waitForLeader } from "./leaders.ts";
 
@@ -22,33 +24,70 @@ export function wordOrMember<const Word extends string>(words: readonly Word[]):
   return z.enum([...words, ...memberNames(MEMBERS_MAX)]).meta({ examples: [...words] });
 }
 
+/** Like `wordOrMember`, and also accepts `{ site: NAME }`. */
+export function wordMemberOrSite<const Word extends string>(
+  words: readonly Word[],
+): z.ZodType<Word | MemberName | SiteChoice> {
+  return z.union([siteChoice, wordOrMember(words)]).meta({ examples: [...words] });
+}
+
 export const oneMember: z.ZodType<MemberChoice> = wordOrMember(MEMBER_ROLES).describe(
   "The affected member: its role when the fault starts, or its name.",
 );
 
-export const oneOrAllMembers: z.ZodType<MemberChoice | "all"> = wordOrMember([...MEMBER_ROLES, "all"]).describe(
-  "The affected member: its role when the fault starts, its name, or `all`.",
+/** One member, those of a site, or all. */
+export type MembersChoice = MemberChoice | SiteChoice | "all";
+
+export const someMembers: z.ZodType<MembersChoice> = wordMemberOrSite([...MEMBER_ROLES, "all"]).describe(
+  "The affected member: its role when the fault starts, its name, `all`, or all in `{ site: NAME }`.",
 );
 
 function isMemberName(choice: string): choice is MemberName {
   return /^n\d+$/.test(choice);
 }
 
-/** Returns an error at `path` if `choice` names a member that the plan's cluster does not have. */
-export function unknownMember(choice: string | null, plan: Plan, ...path: PropertyKey[]): readonly ValidationError[] {
+/** Returns an error at `path` if `choice` names a member or site that the plan's cluster does not have. */
+export function unknownMember(
+  choice: string | SiteChoice | null,
+  plan: Plan,
+  ...path: PropertyKey[]
+): readonly ValidationError[] {
+  if (isSiteChoice(choice)) {
+    const message = whyEmptySite(choice.site, plan);
+    return message === null ? [] : [{ path: [...path, "site"], message }];
+  }
   const names = memberNames(plan.members);
   if (choice === null || !isMemberName(choice) || names.includes(choice)) return [];
   return [{ path, message: `no member is named ${choice}; the members are ${names.join(", ")}` }];
 }
 
 /** The `validate` of a fault with a `member` setting. */
-export function validateMember({ member }: { readonly member: string }, plan: Plan): readonly ValidationError[] {
+export function validateMember(
+  { member }: { readonly member: string | SiteChoice },
+  plan: Plan,
+): readonly ValidationError[] {
   return unknownMember(member, plan, "member");
 }
 
 /** Names a chosen member in a fault's description: "leader n2" if it was chosen by role, "member n2" if by name. */
 export function memberText(choice: string, member: string | undefined): string {
   return `${isMemberName(choice) ? "member" : choice} ${member}`;
+}
+
+/** Like `memberText`, for any choice: "all members", "site east (n1, n4)". */
+export function membersText(choice: string | SiteChoice, members: readonly string[]): string {
+  if (isSiteChoice(choice)) return `site ${choice.site} (${members.join(", ")})`;
+  return choice === "all" ? "all members" : memberText(choice, members.join(", "));
+}
+
+/** Resolves a choice to current members. Rejects as `chooseMember` does. */
+export async function chooseMembers(
+  choice: MembersChoice,
+  context: Pick<FaultContext, "cluster" | "topology" | "prng" | "interrupted">,
+): Promise<readonly string[]> {
+  const names = context.cluster.members.map(({ name }) => name);
+  if (isSiteChoice(choice)) return membersAt(choice.site, names, context.topology);
+  return choice === "all" ? names : [await chooseMember(choice, context)];
 }
 
 /**

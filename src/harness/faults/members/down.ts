@@ -3,21 +3,20 @@ import { z } from "zod";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import { isMember, type LaunchedCluster } from "../../cluster/cluster.ts";
-import type { MemberChoice } from "../../model/plan.ts";
 import type { ActiveFault, FaultContext } from "../fault.ts";
 import { hold, type Release } from "../holds.ts";
-import { chooseMember, memberText, oneOrAllMembers } from "./choose.ts";
+import { chooseMembers, type MembersChoice, membersText, someMembers } from "./choose.ts";
 
 const SERVES_TIMEOUT_MS = 1000;
 const START_TIMEOUT_MS = 30_000;
 
 export interface TakeDownSettings {
-  readonly member: MemberChoice | "all";
+  readonly member: MembersChoice;
 }
 
 /** The settings of `kill` and `power-loss`. */
 export const takeDownSettings: z.ZodType<TakeDownSettings> = z.strictObject({
-  member: oneOrAllMembers,
+  member: someMembers,
 });
 
 /**
@@ -31,15 +30,14 @@ export async function takeDown(
   end: (members: readonly string[]) => Promise<unknown>,
 ): Promise<ActiveFault> {
   const { cluster, undo } = context;
-  const members = choice === "all" ? cluster.members.map(({ name }) => name) : [await chooseMember(choice, context)];
+  const members = await chooseMembers(choice, context);
   undo(await keepDown(cluster, members));
   await end(members);
   const running = async (): Promise<string | null> => {
     const found = cluster.members.find(({ name, pid }) => members.includes(name) && pid !== null);
     return found === undefined ? null : `${found.name} is still running`;
   };
-  const who = choice === "all" ? "all members" : memberText(choice, members[0]);
-  return { members, description: `${who} ${how}`, verify: running, verifyAtEnd: running };
+  return { members, description: `${membersText(choice, members)} ${how}`, verify: running, verifyAtEnd: running };
 }
 
 /** Keeps other faults from restarting members that the caller is about to stop. The last release restarts them. */

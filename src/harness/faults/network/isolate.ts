@@ -1,13 +1,14 @@
 /** Partition topologies: which directed member pairs are cut for an isolation, a bridge or a ring. */
 import type { Prng } from "../../../base/prng.ts";
 import type { MemberName } from "../../model/plan.ts";
+import { isSiteChoice, membersAt, type SiteChoice } from "../../model/topology.ts";
 import type { FaultContext } from "../fault.ts";
-import { chooseMember, shuffled } from "../members/choose.ts";
+import { chooseMember, chooseMembers, shuffled } from "../members/choose.ts";
 import { type DirectedLink, peerLinks, reachableNames } from "./links.ts";
 
 export const GROUP_CHOICES = ["leader", "follower", "minority", "majority"] as const;
-/** A role, a random group, one member's name, or a list of names. */
-export type GroupChoice = (typeof GROUP_CHOICES)[number] | MemberName | readonly MemberName[];
+/** A role, a random group, one member's name, a list of names, or a site. */
+export type GroupChoice = (typeof GROUP_CHOICES)[number] | MemberName | readonly MemberName[] | SiteChoice;
 
 /** A partition of the cluster. */
 export interface Isolation {
@@ -24,14 +25,16 @@ export interface Isolation {
 export async function isolate(
   choice: GroupChoice,
   way: "in" | "out" | null,
-  context: Pick<FaultContext, "cluster" | "prng" | "interrupted">,
+  context: Pick<FaultContext, "cluster" | "topology" | "prng" | "interrupted">,
 ): Promise<Isolation> {
   const members = await chooseGroup(choice, context);
   const apart = choice === "majority";
   // Spares are included, so that a member that joins during the partition cannot reach across it.
-  const pairs = members.flatMap((inside) =>
-    reachableNames(context.cluster)
-      .filter((other) => other !== inside && (apart || !members.includes(other)))
+  const names = reachableNames(context.cluster);
+  const group = isSiteChoice(choice) ? membersAt(choice.site, names, context.topology) : members;
+  const pairs = group.flatMap((inside) =>
+    names
+      .filter((other) => other !== inside && (apart || !group.includes(other)))
       .flatMap((other) => [
         ...(way === "in" ? [] : [[inside, other] as const]),
         ...(way === "out" ? [] : [[other, inside] as const]),
@@ -43,8 +46,9 @@ export async function isolate(
 
 async function chooseGroup(
   choice: GroupChoice,
-  context: Pick<FaultContext, "cluster" | "prng" | "interrupted">,
+  context: Pick<FaultContext, "cluster" | "topology" | "prng" | "interrupted">,
 ): Promise<readonly string[]> {
+  if (isSiteChoice(choice)) return await chooseMembers(choice, context);
   if (typeof choice !== "string") return await Promise.all(choice.map((name) => chooseMember(name, context)));
   if (choice !== "minority" && choice !== "majority") return [await chooseMember(choice, context)];
   const all = context.cluster.members.map(({ name }) => name);

@@ -1,6 +1,7 @@
-/** Sends traffic through proxies, so that a cut can be verified on idle links. */
+/** Sends traffic through proxies, so that a fault can be verified on idle links. */
 import { connect } from "node:net";
 import type { ToxiproxyClient } from "../../../toxiproxy/client.ts";
+import { type DirectedLink, proxiesOf } from "./links.ts";
 
 /** Timeout for one probe: long enough for a local proxy to count the bytes that it received. */
 const PROBE_TIMEOUT_MS = 200;
@@ -19,6 +20,26 @@ export async function probeLinks(proxies: readonly string[], toxiproxy: Toxiprox
     return host === hostname && enabled && proxies.includes(name) ? [Number(port)] : [];
   });
   await Promise.all(ports.map((port) => probePort(hostname.replace(/^\[|\]$/g, ""), port)));
+}
+
+/**
+ * Returns a `verifyAtEnd` that requires the links to have carried data since this call. Shopify's server has no
+ * counters, so with it the result is undefined.
+ */
+export async function watchTraffic(
+  links: readonly DirectedLink[],
+  toxiproxy: ToxiproxyClient,
+): Promise<() => Promise<string | null | undefined>> {
+  const receivedBytes = async (): Promise<number | null> => {
+    const traffic = await toxiproxy.traffic();
+    return traffic && links.reduce((sum, { proxy, stream }) => sum + (traffic[proxy]?.[stream].receivedBytes ?? 0), 0);
+  };
+  const before = await receivedBytes();
+  return async () => {
+    if (before === null) return undefined;
+    if ((await receivedBytes()) === before) await probeLinks(proxiesOf(links), toxiproxy);
+    return (await receivedBytes()) === before ? "there was no traffic on its links" : null;
+  };
 }
 
 /** Sends the probe request to one port. Resolves on a response, an error, a closed connection or a timeout. */

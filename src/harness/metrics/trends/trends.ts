@@ -52,7 +52,13 @@ interface VersionChange {
  * Smaller values are raised to these floors: zero has no logarithm, and doubling a negligible value is not a
  * regression.
  */
-export const FLOORS: Readonly<Record<MetricUnit, number>> = { ns: 1_000, share: 0.001, "per-second": 0.1, bytes: 1024 };
+export const FLOORS: Readonly<Record<MetricUnit, number>> = {
+  ns: 1_000,
+  share: 0.001,
+  "per-second": 0.1,
+  bytes: 1024,
+  count: 0.5,
+};
 
 /** Number of suite runs by which a detected change point may be off. */
 const NEARBY_RUNS = 3;

@@ -6,7 +6,7 @@
  */
 import type { MetricUnit } from "../../model/metric.ts";
 
-export type Unit = MetricUnit | "count";
+export type Unit = MetricUnit;
 
 /** The horizontal axis. All plots on a page whose axes have the same `id` share one zoom and one cursor. */
 export interface Axis {

@@ -1,0 +1,37 @@
+/** The fault `cut-link`: cuts one link between two sites or members. */
+
+import { z } from "zod";
+import { endsOf } from "../../model/topology.ts";
+import { linkName } from "../../plan/topology.ts";
+import type { FaultKind } from "../fault.ts";
+import { cutMode } from "../network/cut.ts";
+import { every, withEvery } from "../network/flap.ts";
+import { namedLink, selectionErrors } from "../network/selection.ts";
+import { injectPartition, type PartitionSettings } from "../network/separation.ts";
+
+interface CutLink extends PartitionSettings {
+  readonly between: string;
+}
+
+const settings: z.ZodType<CutLink> = z
+  .strictObject({
+    between: linkName().meta({
+      title: "a link",
+      examples: ["n1/n2"],
+      description: "The two ends, each a [site](plans.md#topology) or a member: `east/west`, `n1/n3`.",
+    }),
+    as: cutMode,
+    every,
+  })
+  .transform(withEvery);
+
+/** A partial partition: Raft does not route around it, so an end that loses its leader keeps campaigning. */
+export const CUT_LINK: FaultKind<CutLink> = {
+  name: "cut-link",
+  description: "Cuts one link. Both ends still reach all other members.",
+  settings,
+  minMembers: () => 2,
+  validate: selectionErrors,
+  inject: ({ between, ...how }, context) =>
+    injectPartition(namedLink(between, context), how, endsOf(between).join(" cut off from "), context),
+};

@@ -1,0 +1,70 @@
+/** The fault `packet-loss`: imitates lost packets by the stalls that TCP makes of them. */
+
+import { z } from "zod";
+import { rttMsBetween } from "../../model/topology.ts";
+import type { FaultKind } from "../fault.ts";
+import {
+  type LinkSelection,
+  membersNeeded,
+  refineSelection,
+  SELECTION_FIELDS,
+  selectionErrors,
+  selectLinks,
+} from "../network/selection.ts";
+import { addToxics, type PlacedToxic } from "../network/toxics.ts";
+
+/** Beyond this, the expected time to deliver a segment is infinite, because each retransmission waits twice as long. */
+const PERCENT_MAX = 50;
+
+interface PacketLoss extends Pick<LinkSelection, "between"> {
+  readonly member: LinkSelection["of"];
+  readonly direction: LinkSelection["way"];
+  readonly percent: number;
+}
+
+const selectionOf = ({ between, member, direction }: PacketLoss): LinkSelection => ({
+  between,
+  of: member,
+  way: direction,
+});
+
+const settings: z.ZodType<PacketLoss> = z
+  .strictObject({
+    ...SELECTION_FIELDS,
+    percent: z
+      .number()
+      .min(0.001)
+      .max(PERCENT_MAX)
+      .meta({ examples: [5, 20], description: "The share of packets that are lost in each direction." }),
+  })
+  .superRefine((loss, context) => refineSelection(selectionOf(loss), context));
+
+export const PACKET_LOSS: FaultKind<PacketLoss> = {
+  name: "packet-loss",
+  description:
+    "Imitates [packet loss](#latency-and-loss): a connection stalls until TCP would have sent the data again.",
+  settings,
+  minMembers: (loss) => membersNeeded(selectionOf(loss)),
+  validate: (loss, plan) => selectionErrors(selectionOf(loss), plan),
+  async inject(loss, context) {
+    const { name, toxiproxy, topology, metric } = context;
+    if ((await toxiproxy.traffic()) === null) throw new Error("it needs --proxy embedded");
+    const { links, members, text } = await selectLinks(selectionOf(loss), context);
+    const toxics = links.map(({ proxy, stream, from, to }): PlacedToxic => {
+      const rtt = topology === undefined ? 0 : rttMsBetween(topology, from, to);
+      const attributes = { ppm: Math.round(loss.percent * 10_000), rtt };
+      return { proxy, toxic: { type: "tcp_loss", name: `${name}-loss-${stream}`, attributes, stream, toxicity: 1 } };
+    });
+    await addToxics(context, toxics);
+    return {
+      members,
+      description: `${text}: ${loss.percent} % packet loss`,
+      async verifyAtEnd() {
+        const counts = await Promise.all(toxics.map(({ proxy, toxic }) => toxiproxy.lostPackets(proxy, toxic.name)));
+        const value = counts.reduce((sum, count) => sum + count, 0);
+        metric({ name: "packets lost", value, unit: "count" });
+        return value > 0 ? null : "the links carried too few packets to lose one";
+      },
+    };
+  },
+};

@@ -1,0 +1,126 @@
+/** The settings with which `latency` and `packet-loss` select links: `between`, `member` and `direction`. */
+import { z } from "zod";
+import { allMemberNames } from "../../cluster/cluster.ts";
+import { MEMBER_ROLES, type MemberChoice, type Plan } from "../../model/plan.ts";
+import { endsOf, membersAt, type SiteChoice } from "../../model/topology.ts";
+import type { ValidationError } from "../../plan/text.ts";
+import { linkName, whyNoLink } from "../../plan/topology.ts";
+import type { FaultContext } from "../fault.ts";
+import { chooseMembers, membersText, unknownMember, wordMemberOrSite } from "../members/choose.ts";
+import type { Isolation } from "./isolate.ts";
+import { clientLinks, type DirectedLink, linksIn, peerLinks, reachableNames } from "./links.ts";
+
+const ALL_LINKS = ["members", "clients"];
+
+export interface LinkSelection {
+  /** "members", "clients", or the name of one link. */
+  readonly between: string;
+  /** The members whose links are affected. Null: all members. */
+  readonly of: MemberChoice | SiteChoice | null;
+  /** The direction, as seen from those members. Null: both directions. */
+  readonly way: "in" | "out" | null;
+}
+
+export const SELECTION_FIELDS: {
+  readonly between: z.ZodType<LinkSelection["between"]>;
+  readonly member: z.ZodType<LinkSelection["of"]>;
+  readonly direction: z.ZodType<LinkSelection["way"]>;
+} = {
+  between: z.union([linkName(ALL_LINKS), z.enum(ALL_LINKS)]).meta({
+    examples: ALL_LINKS,
+    description: "All peer links, all client links, or one link between sites or members, such as `east/west`.",
+  }),
+  member: wordMemberOrSite(MEMBER_ROLES)
+    .nullable()
+    .default(null)
+    .describe("Affect only the links of this member, or those that leave `{ site: NAME }`. Default: all members."),
+  direction: z
+    .enum(["in", "out"])
+    .nullable()
+    .default(null)
+    .describe("Affect only the peer traffic to (`in`) or from (`out`) that member. Default: both directions."),
+};
+
+/** Whether `between` names one link. */
+export function isOneLink(between: string): boolean {
+  return !ALL_LINKS.includes(between);
+}
+
+/** Adds an issue for each of the three settings that does not fit the others. */
+export function refineSelection({ between, of, way }: LinkSelection, context: z.RefinementCtx): void {
+  if (way !== null && (of === null || between !== "members"))
+    context.addIssue({ code: "custom", path: ["direction"], message: "requires `between: members` and `member`" });
+  if (of !== null && isOneLink(between))
+    context.addIssue({ code: "custom", path: ["member"], message: "cannot be set for one link" });
+}
+
+/** The `minMembers` of a fault that selects links. */
+export function membersNeeded({ between, of }: LinkSelection): number {
+  return between !== "clients" || of === "follower" ? 2 : 1;
+}
+
+/** The `validate` of a fault that selects links. */
+export function selectionErrors(
+  { between, of = null }: Pick<LinkSelection, "between"> & Partial<Pick<LinkSelection, "of">>,
+  plan: Plan,
+): readonly ValidationError[] {
+  const message = isOneLink(between) ? whyNoLink(between, plan) : null;
+  return message === null ? unknownMember(of, plan, "member") : [{ path: ["between"], message }];
+}
+
+/** The members at both ends of a named link, and the pairs that it joins. Spares are cut off like their site. */
+export function namedLink(link: string, { cluster, topology }: FaultContext): Isolation {
+  const at = (end: string): readonly string[] => [
+    ...membersAt(end, allMemberNames(cluster), topology),
+    ...membersAt(`${cluster.namePrefix ?? ""}${end}`, allMemberNames(cluster)),
+  ];
+  const [a = [], b = []] = endsOf(link).map((end) => [...new Set(at(end))]);
+  return {
+    members: cluster.members.flatMap(({ name }) => (a.includes(name) || b.includes(name) ? name : [])),
+    pairs: a.flatMap((one) => b.flatMap((other) => [[one, other] as const, [other, one] as const])),
+  };
+}
+
+interface SelectedLinks {
+  readonly links: readonly DirectedLink[];
+  /** The members that the fault reports as affected. */
+  readonly members: readonly string[];
+  /** Starts the fault's description: "from leader n2 to its peers". */
+  readonly text: string;
+}
+
+/** Resolves a selection in the running cluster. Rejects as `chooseMembers` does. */
+export async function selectLinks({ between, of, way }: LinkSelection, context: FaultContext): Promise<SelectedLinks> {
+  const { cluster } = context;
+  if (isOneLink(between)) {
+    const { members, pairs } = namedLink(between, context);
+    const links = pairs.flatMap(([from, to]) => peerLinks(from, to));
+    return {
+      links: linksIn(cluster, links),
+      members,
+      text: `between ${endsOf(between).join(" and ")}, each direction`,
+    };
+  }
+  const members = await chooseMembers(of ?? "all", context);
+  const [own, ends] = [allMemberNames(cluster), reachableNames(cluster)];
+  const all =
+    between === "clients"
+      ? own.flatMap(clientLinks)
+      : ends.flatMap((from) =>
+          ends
+            .filter((to) => to !== from && (own.includes(from) || own.includes(to)))
+            .flatMap((to) => peerLinks(from, to)),
+        );
+  const leaves = (from: string, to: string): boolean => members.includes(from) && !members.includes(to);
+  const isAffected = ({ from, to }: DirectedLink): boolean =>
+    of === null || (way !== "in" && leaves(from, to)) || (way !== "out" && leaves(to, from));
+  const text = selectionText(between, way, of === null ? null : membersText(of, members));
+  return { links: linksIn(cluster, all.filter(isAffected)), members, text };
+}
+
+function selectionText(between: string, way: LinkSelection["way"], who: string | null): string {
+  if (between === "clients") return `between clients and ${who ?? "members"}, each direction`;
+  if (who === null) return "between members, each direction";
+  if (way === null) return `between ${who} and its peers, each direction`;
+  return way === "in" ? `from its peers to ${who}` : `from ${who} to its peers`;
+}

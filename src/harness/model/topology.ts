@@ -1,0 +1,59 @@
+/** A plan's topology: the sites that members and clients are in, and the round-trip times between them. */
+
+export interface Topology {
+  readonly sites: readonly string[];
+  /** The round-trip time between two sites, unless `links` has another. Within a site, none is added. */
+  readonly rttMs: number;
+  /** Round-trip times in milliseconds, by the link's name: "east/west". */
+  readonly links?: Readonly<Record<string, number>> | undefined;
+  /** The sites of the members that are not placed round-robin. */
+  readonly members?: Readonly<Record<string, string>> | undefined;
+  /** The site of all clients. Default: each client is in the site of its member. */
+  readonly clients?: string | undefined;
+  /** The site to which leadership is moved after the launch. */
+  readonly leader?: string | undefined;
+}
+
+/** A fault's choice of all members in one site. */
+export interface SiteChoice {
+  readonly site: string;
+}
+
+export function isSiteChoice(choice: unknown): choice is SiteChoice {
+  return typeof choice === "object" && choice !== null && "site" in choice && typeof choice.site === "string";
+}
+
+/** The two ends of a link's name, "A/B". Each is a site or a member. */
+export function endsOf(link: string): readonly [string, string] {
+  const [a = "", b = ""] = link.split("/");
+  return [a, b];
+}
+
+/** The site of a member, of a spare, or of another role's process, such as "database-n1". */
+export function siteOf({ sites, members = {} }: Topology, member: string): string {
+  return members[member] ?? (sites[(Number(/\d+$/.exec(member)) - 1) % sites.length] as string);
+}
+
+/** Those of `members` that are in the site `place`, or that have this name. */
+export function membersAt(place: string, members: readonly string[], topology?: Topology): readonly string[] {
+  return members.filter((name) => name === place || (topology !== undefined && siteOf(topology, name) === place));
+}
+
+/** The round-trip time between two members in milliseconds. Any other name, such as "clients", is a client. */
+export function rttMsBetween(topology: Topology, one: string, other: string): number {
+  const [a, b] = [one, other].map((end) => (/\bn\d+$/.test(end) ? siteOf(topology, end) : topology.clients));
+  if (a === undefined || b === undefined || a === b) return 0;
+  return topology.links?.[`${a}/${b}`] ?? topology.links?.[`${b}/${a}`] ?? topology.rttMs;
+}
+
+/** One line for the terminal and the report: "east (n1, clients), west (n2, n3); round trips of 40 ms". */
+export function topologyText(topology: Topology, members: readonly string[]): string {
+  const { sites, clients, rttMs, links = {} } = topology;
+  const places = sites.map((site) => {
+    const inside = [...membersAt(site, members, topology), ...(site === clients ? ["clients"] : [])];
+    return `${site} (${inside.join(", ") || "empty"})`;
+  });
+  const times = Object.entries(links).map(([link, ms]) => `${ms} ms on ${link}`);
+  const isComplete = times.length === (sites.length * (sites.length - 1)) / 2;
+  return `${places.join(", ")}; round trips of ${[...(isComplete ? [] : [`${rttMs} ms`]), ...times].join(", ")}`;
+}

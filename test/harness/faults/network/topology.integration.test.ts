@@ -1,0 +1,109 @@
+/** Tests the delays between sites, and the faults on sites and links, on real proxies. */
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { FAULT_KINDS } from "../../../../src/harness/faults/catalogue.ts";
+import { Injection } from "../../../../src/harness/faults/injection.ts";
+import { applyTopology } from "../../../../src/harness/faults/network/topology.ts";
+import type { RunEvent } from "../../../../src/harness/model/events.ts";
+import type { Fault } from "../../../../src/harness/model/plan.ts";
+import type { Topology } from "../../../../src/harness/model/topology.ts";
+import { dial } from "../../../toxiproxy/support.ts";
+import { fakeCluster, killable } from "../support.ts";
+
+/** n1 and n3 are in east, and n2 is in west. */
+const topology: Topology = { sites: ["east", "west"], rttMs: 41, clients: "east" };
+const NEVER = new AbortController().signal;
+const LATENCY = { kind: "latency", of: null, way: null, delayMs: 30, jitterMs: 0, kilobytesPerSecond: null };
+
+async function sites(t: TestContext) {
+  const fake = await fakeCluster(t);
+  const { toxiproxy, listen } = fake;
+  const cluster = killable(fake);
+  await applyTopology(cluster, topology, NEVER);
+  const events: RunEvent[] = [];
+  const options = { cluster, topology, toxiproxy, kinds: FAULT_KINDS, seed: 1, putLarge: () => false, nowNs: () => 0 };
+  return {
+    cluster,
+    events,
+    inject: (fault: Fault) =>
+      Injection.begin({ name: "f", fault, durationMs: 1 }, { ...options, record: (one) => events.push(one) }, NEVER),
+    /** The proxies that have a toxic of the fault. */
+    async affected(): Promise<readonly string[]> {
+      const all = await Promise.all(
+        [...listen.keys()].map(async (name) => [name, await toxiproxy.toxics(name)] as const),
+      );
+      return all.flatMap(([name, toxics]) => (toxics.some((toxic) => toxic.startsWith("f-")) ? name : [])).sort();
+    },
+    async roundTripMs(proxy: string, text = "x"): Promise<number> {
+      const peer = await dial(t, listen.get(proxy) as string);
+      const startMs = performance.now();
+      peer.socket.write(text);
+      await peer.until(({ length }) => length === text.length);
+      return performance.now() - startMs;
+    },
+  };
+}
+
+test("only the links between sites are delayed, by half the round trip in each direction", async (t) => {
+  const { cluster } = await sites(t);
+  type Proxies = Record<string, { readonly toxics: readonly { readonly attributes: { readonly latency?: number } }[] }>;
+  const proxies = (await (await fetch(`${cluster.proxyUrl}/proxies`)).json()) as Proxies;
+  const delays = Object.entries(proxies).flatMap(([name, { toxics }]) =>
+    toxics.length === 0 ? [] : [[name, toxics.flatMap(({ attributes }) => attributes.latency ?? [])]],
+  );
+  assert.deepEqual(Object.fromEntries(delays), {
+    "client-n2": [21, 20],
+    "peer-n1-n2": [21, 20],
+    "peer-n2-n1": [20, 21],
+    "peer-n2-n3": [21, 20],
+    "peer-n3-n2": [20, 21],
+  });
+});
+
+test("faults take exactly the links of a site or a name, and the sites' delay outlasts their healing", async (t) => {
+  const { inject, affected, roundTripMs } = await sites(t);
+  const across = ["peer-n1-n2", "peer-n2-n1", "peer-n2-n3", "peer-n3-n2"];
+  const cases: readonly (readonly [Fault, readonly string[]])[] = [
+    [{ kind: "partition", isolate: { site: "east" } }, across],
+    [{ kind: "partition", isolate: { site: "west" }, as: "refusal" }, []],
+    [{ kind: "cut-link", between: "east/west", as: "reset" }, across],
+    [{ kind: "cut-link", between: "n2/n1" }, ["peer-n1-n2", "peer-n2-n1"]],
+    [{ ...LATENCY, between: "members", of: { site: "east" } }, across],
+    [{ ...LATENCY, between: "clients", of: { site: "east" } }, ["client-n1", "client-n3"]],
+    [{ kind: "packet-loss", between: "west/n3", member: null, direction: null, percent: 1 }, across.slice(2)],
+  ];
+  for (const [fault, proxies] of cases) {
+    const injection = await inject(fault);
+    assert.deepEqual(await affected(), proxies, JSON.stringify(fault));
+    assert.ok((await injection.end(AbortSignal.abort())).healed);
+    assert.deepEqual(await affected(), []);
+    assert.ok((await roundTripMs("peer-n1-n2")) >= 41, JSON.stringify(fault));
+  }
+});
+
+test("a fault's delay adds to the sites'", async (t) => {
+  const { inject, roundTripMs } = await sites(t);
+  const injection = await inject({ ...LATENCY, between: "east/west" });
+  assert.ok((await roundTripMs("peer-n2-n3")) >= 41 + 2 * 30);
+  assert.equal((await injection.end(AbortSignal.abort())).unverified, null);
+});
+
+test("a site's members are killed together", async (t) => {
+  const { inject, cluster } = await sites(t);
+  const injection = await inject({ kind: "kill", member: { site: "east" } });
+  assert.deepEqual(
+    cluster.members.flatMap(({ name, pid }) => (pid === null ? name : [])),
+    ["n1", "n3"],
+  );
+  await injection.end(AbortSignal.abort());
+});
+
+test("packet loss is verified only if it lost a packet", async (t) => {
+  const { inject, roundTripMs } = await sites(t);
+  const loss = { kind: "packet-loss", between: "n1/n2", member: null, direction: null, percent: 5 };
+  assert.equal((await (await inject(loss)).end(AbortSignal.abort())).unverified?.cause, "no-effect");
+  const injection = await inject(loss);
+  // Of these 550 segments, all would get through once in 10^12 times.
+  assert.ok((await roundTripMs("peer-n1-n2", "x".repeat(400_000))) >= 2 * 41);
+  assert.equal((await injection.end(AbortSignal.abort())).unverified, null);
+});
