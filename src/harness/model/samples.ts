@@ -252,6 +252,7 @@ export interface Environment extends MachineEnvironment {
 export interface Samples {
   readonly run: string;
   readonly command: string;
+  /** The wall-clock time of the time 0: when the load began, or up to release e8000bac when the command did. */
   readonly startedAt: string;
   readonly durationNs: number;
   readonly environment: Environment;

@@ -6,9 +6,10 @@ import type { Progress } from "./hooks.ts";
 
 /** Records a run's events and prints them as progress lines. */
 export class Journal {
-  readonly startedAt: Date = new Date();
-  readonly originMs: number = nodeClock.monotonicMs();
-  readonly #events: RunEvent[] = [];
+  /** The time 0 of the run, on the wall clock and on the monotonic one. */
+  startedAt: Date = new Date();
+  originMs: number = nodeClock.monotonicMs();
+  #events: RunEvent[] = [];
   readonly #progress: Progress;
   readonly #onRecord: (event: RunEvent) => void;
 
@@ -17,7 +18,13 @@ export class Journal {
     this.#onRecord = onRecord;
   }
 
-  /** Nanoseconds since the run began. */
+  /** Restarts the clock, so that building and launching the target are not on it. Earlier events move to the time 0. */
+  startLoad(): void {
+    [this.startedAt, this.originMs] = [new Date(), nodeClock.monotonicMs()];
+    this.#events = this.events.map((event) => ({ ...event, atNs: 0 }));
+  }
+
+  /** Nanoseconds since the time 0. */
   readonly nowNs = (): number => Math.round((nodeClock.monotonicMs() - this.originMs) * 1e6);
 
   readonly record = (event: RunEvent): void => {

@@ -74,6 +74,7 @@ export interface LoadResult extends ServerReadings {
  */
 export async function runLoad(context: LoadContext): Promise<LoadResult> {
   const { plan, cluster, prng, signal, journal } = context;
+  journal.startLoad();
   const { originMs, nowNs } = journal;
   const meter = new ServerMeter({ cluster, clock: nodeClock, nowNs, scrapeEveryMs: context.scrapeEveryMs });
   const record = (event: RunEvent): void => {
