@@ -70,7 +70,7 @@ test("a counterexample has a lane per client, the reason between the conflicting
   for (const part of [
     "1. stale read Linearizability · rule Linearizable · at 7.000 s",
     "By fault: partition 300, outside faults 13.",
-    "partition (n1) n2 leads term 3 client 3 · n1 put k3 = 7 → revision 9",
+    "n2 leads term 3 partition (n1) client 3 · n1 put k3 = 7 → revision 9",
     "client 1 · n2 put k3 = 41 → revision 52 2 The read returns revision 9",
     "starts at 4.900 s, when n1 leads term 2",
   ])
@@ -200,7 +200,11 @@ test("findings of one class become one entry, and a lease's counterexample has t
 test("every time chart marks the violation, also one that the final reads found after the load", async () => {
   const late = { ...STALE_READ, class: "lost write", atNs: 12.7 * S };
   const page = await pageOf(withChecks(failedCheck("converged", [late]), failedCheck("linearizable", [STALE_READ])));
-  const figures = (sectionOf(page, "time") + sectionOf(page, "members")).split("<figure").slice(1);
+  const figures = ["timeline", "time", "members"]
+    .map((id) => sectionOf(page, id))
+    .join("")
+    .split("<figure")
+    .slice(1);
   assert.equal(figures.length, 10);
   for (const figure of figures)
     assert.match(figure, /href="#incident-1">1\. stale read<.*href="#incident-2">2\. lost write</);

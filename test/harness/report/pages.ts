@@ -24,7 +24,7 @@ export async function pageOf(run: Run, logs?: Logs): Promise<string> {
 
 /** The section whose heading has this id; empty if there is none. */
 export function sectionOf(page: string, id: string): string {
-  return new RegExp(`<section><h2 id="${id}">[\\s\\S]*?</section>`).exec(page)?.[0] ?? "";
+  return new RegExp(`<section>(?:<details><summary>)?<h2 id="${id}">[\\s\\S]*?</section>`).exec(page)?.[0] ?? "";
 }
 
 /** Markup as a reader sees it, with one space for any tags and white space. */

@@ -12,6 +12,10 @@ export interface Section {
   readonly title: string;
   /** Null leaves the section out. */
   readonly body: Html | null;
+  /** Collapses the section under its title. */
+  readonly folded?: boolean;
+  /** A few words beside the title of a collapsed section. */
+  readonly about?: string;
 }
 
 interface Report {
@@ -30,11 +34,13 @@ export function reportPage({ title, header, sections, style = "" }: Report): str
 <header>${header}</header>
 <nav class="contents" aria-label="Contents">${shown.map(({ id, title }) => html`<a href="#${id}">${title}</a> `)}</nav>
 <main>
-${shown.map(
-  ({ id, title, body }) => html`<section><h2 id="${id}">${title}</h2>
-${body}</section>
-`,
-)}</main>`;
+${shown.map(sectionHtml)}</main>`;
   const script = body.markup.includes('data-plots="') ? plotScript() : null;
   return htmlDocument({ title, style: STYLE + PLOT_STYLE + style, body, script });
+}
+
+function sectionHtml({ id, title, body, folded = false, about }: Section): Html {
+  const heading = html`<h2 id="${id}">${title}</h2>`;
+  const summary = html`<summary>${heading} <span class="soft">${about ?? null}</span></summary>`;
+  return html`<section>${folded ? html`<details>${summary}\n${body}</details>` : html`${heading}\n${body}`}</section>\n`;
 }

@@ -20,7 +20,7 @@ export const STYLE: string = `
 body { margin: 0 auto; max-width: 1080px; padding: 24px 20px 64px; background: var(--page); color: var(--ink);
   font: 15px/1.5 system-ui, -apple-system, "Segoe UI", sans-serif; }
 h1 { font-size: 24px; line-height: 1.3; margin: 8px 0 4px; }
-h2 { font-size: 18px; margin: 40px 0 8px; }
+h2 { font-size: 18px; margin: 28px 0 8px; }
 h3 { font-size: 15px; margin: 20px 0 2px; }
 p { margin: 4px 0 12px; max-width: 75ch; }
 .soft { color: var(--soft); } .worse { color: var(--invalid); } .better { color: var(--valid); }
@@ -65,8 +65,12 @@ details { margin: 8px 0; } summary { cursor: pointer; }
 ul { margin: 4px 0 12px; padding-left: 20px; }
 :focus-visible { outline: 3px solid var(--get-linearizable); outline-offset: 2px; }
 a { color: var(--get-linearizable); }
-.contents { display: flex; flex-wrap: wrap; gap: 4px 18px; margin-top: 20px; padding: 10px 0; font-size: 14px;
-  border: solid var(--line); border-width: 1px 0; }
+.contents { position: sticky; top: 0; z-index: 4; display: flex; align-items: center; gap: 16px; height: 40px; margin-top: 16px; font-size: 14px;
+  white-space: nowrap; overflow-x: auto; scrollbar-width: thin; background: var(--page); border: solid var(--line); border-width: 1px 0; }
+.contents ~ main { --nav: 40px; } .contents ~ main [id] { scroll-margin-top: 88px; } .contents ~ main h2[id] { scroll-margin-top: 52px; }
+section > details:only-child { margin: 0; border-bottom: 1px solid var(--line); } section > details[open]:only-child { padding-bottom: 16px; }
+section > details:only-child > summary { padding: 9px 0; } summary h2 { display: inline; font-size: 15px; margin: 0 8px 0 4px; } summary h2 + .soft { font-size: 13px; }
+section:has(> h2) + section > details:only-child { margin-top: 32px; border-top: 1px solid var(--line); }
 .contents a { text-decoration: none; } .contents a:hover { text-decoration: underline; }
 .facts td, .data .text { overflow-wrap: anywhere; } .data td { vertical-align: top; } .data td.name, .data thead th { white-space: normal; }
 .data .heading th { text-align: left; white-space: normal; color: var(--ink); font-size: 14px; background: var(--page); }
@@ -84,7 +88,7 @@ a { color: var(--get-linearizable); }
 @media screen and (max-width: 500px) { body { padding: 14px 10px 40px; } h1 { font-size: 20px; } }
 @media print {
   body { max-width: none; padding: 0; font-size: 12px; background: none; print-color-adjust: exact; }
-  figure, tr, .tile { break-inside: avoid; } h2, h3 { break-after: avoid; }
+  .contents { display: none; } figure, tr, .tile { break-inside: avoid; } h2, h3 { break-after: avoid; }
   .scripted .hint { display: none; } .scroll, .chart, pre { overflow: visible; } pre { white-space: pre-wrap; }
   th, td { padding: 2px 5px; font-size: 10px; } .chart svg { min-width: 0; }
 }

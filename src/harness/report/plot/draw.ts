@@ -7,11 +7,22 @@ import { drawnSpans, laneLayer } from "./lanes.ts";
 import { type Layer, WIDTH } from "./layer.ts";
 import { drawnSeries, lineLayer } from "./lines.ts";
 import type { Axis, LegendKey, Plot, Range } from "./model.ts";
-import { percent, positionOf, type Scale, ticksOf, tickText } from "./scale.ts";
+import {
+  percent,
+  positionOf,
+  type Scale,
+  ticksOf,
+  tickText,
+  type View,
+  wallClockText,
+  wallClockTicks,
+} from "./scale.ts";
 
 const TICKS_MAX = 10;
 /** Fewer, because ticks at 1, 2 and 5 are not evenly spaced. */
 const LOG_TICKS_MAX = 5;
+/** Fewer, because a time of day is longer. */
+const WALL_CLOCK_TICKS_MAX = 7;
 
 /** The colours that a plot draws, for its legend. A plot without any is empty. */
 export function keysOf(plot: Plot): readonly LegendKey[] {
@@ -28,7 +39,7 @@ export function keysOf(plot: Plot): readonly LegendKey[] {
 }
 
 /** The plot's content within `view`, without the keys whose labels are `hidden`. */
-export function layerOf(plot: Plot, view: Scale, hidden: ReadonlySet<string> = new Set()): Layer {
+export function layerOf(plot: Plot, view: View, hidden: ReadonlySet<string> = new Set()): Layer {
   switch (plot.kind) {
     case "lines":
       return lineLayer(plot, view, hidden);
@@ -47,12 +58,20 @@ export function viewOf(axis: Axis, range: Range = axis.initial ?? axis): Scale {
 }
 
 /** The labels above the plot, its area, and the ticks under it. */
-export function drawPlot({ height, shapes, labels }: Layer, axis: Axis, view: Scale): Html {
-  const ticks = ticksOf(view, view.log ? LOG_TICKS_MAX : TICKS_MAX).map(
-    (value) => html`<span style="left:${percent(positionOf(view, value))}">${tickText(axis.unit, value)}</span>`,
+export function drawPlot(plot: Plot, axis: Axis, view: View, hidden?: ReadonlySet<string>): Html {
+  const { height, shapes, labels } = layerOf(plot, view, hidden);
+  const ticks = ticksIn(axis, view).map(
+    ([value, text]) => html`<span style="left:${percent(positionOf(view, value))}">${text}</span>`,
   );
-  const { above, behind } = annotations(axis, view);
+  const { above, behind } = annotations(axis, view, plot.kind === "lanes" && plot.explainsAxis === true);
   return html`${above}<div class="area" style="height:${height}px">${behind}
 <svg viewBox="0 0 ${WIDTH} ${height}" preserveAspectRatio="none" aria-hidden="true">${shapes}</svg>
 ${labels}</div><div class="x">${ticks}</div>${axis.title === undefined ? null : html`<div class="x-title">${axis.title}</div>`}`;
+}
+
+function ticksIn({ unit, epochMs }: Axis, view: View): readonly (readonly [value: number, text: string])[] {
+  if (view.isWallClock !== true || epochMs === undefined)
+    return ticksOf(view, view.log ? LOG_TICKS_MAX : TICKS_MAX).map((value) => [value, tickText(unit, value)]);
+  const ticks = wallClockTicks(view, epochMs, WALL_CLOCK_TICKS_MAX);
+  return ticks.map((ns) => [ns, wallClockText(epochMs, ns).replace(".000", "")]);
 }

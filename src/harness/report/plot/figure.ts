@@ -1,6 +1,6 @@
 /** Embeds plots in a page as static HTML, with the data from which the page's script redraws them. */
 import { type Html, html } from "../document/html.ts";
-import { drawPlot, keysOf, layerOf, viewOf } from "./draw.ts";
+import { drawPlot, keysOf, viewOf } from "./draw.ts";
 import type { Axis, Plot, PlotData } from "./model.ts";
 import { rangeText } from "./scale.ts";
 import { packed } from "./script.ts";
@@ -35,6 +35,7 @@ function zoomBar(axis: Axis): Html {
     button("left", "←", "Pan left"),
     button("right", "→", "Pan right"),
     button("reset", "Reset", "Reset the zoom"),
+    ...(axis.epochMs === undefined ? [] : [button("clock", "UTC", "Show wall-clock time, as in the logs")]),
   ]}<output>${rangeText(axis.unit, viewOf(axis))}</output><span>Drag to zoom. Keys: + − ← → 0</span></div>
 `;
 }
@@ -47,6 +48,6 @@ function figure(plot: Plot, axis: Axis): Html {
   );
   return html`<figure class="plot of-${plot.kind}" id="${plot.id}"><figcaption><h3>${plot.title}</h3>${plot.caption === undefined ? null : html` ${plot.caption}`}</figcaption>
 <ul class="keys">${keys}</ul>
-<div class="canvas" role="group" aria-label="${plot.title}">${drawPlot(layerOf(plot, view), axis, view)}</div></figure>
+<div class="canvas" role="group" aria-label="${plot.title}">${drawPlot(plot, axis, view)}</div></figure>
 `;
 }

@@ -21,6 +21,8 @@ export interface Axis {
   readonly title?: string;
   /** The range that is shown first. Default: all. */
   readonly initial?: Range;
+  /** The Unix time of the 0 of a `time` axis. With it, the reader can switch to wall-clock time. */
+  readonly epochMs?: number | undefined;
   readonly bands?: readonly Band[];
   readonly marks?: readonly Mark[];
 }
@@ -112,12 +114,19 @@ export interface HeatPlot extends Titled {
 /** Labelled bars in lanes: phases, roles, a client's operations. */
 export interface LanePlot extends Titled {
   readonly kind: "lanes";
+  /** The lanes themselves show the axis's bands and notes, which therefore get no labels above them. */
+  readonly explainsAxis?: boolean;
   readonly keys: readonly LegendKey[];
   readonly lanes: readonly Lane[];
 }
 
+/** Lanes with the keys that their spans refer to. */
+export type LaneSet = Pick<LanePlot, "keys" | "lanes">;
+
 export interface Lane {
   readonly label: string;
+  /** What becomes of a span's label that is longer than its bar. Default: it is left to the tooltip. */
+  readonly longLabels?: "overflow" | "clip";
   /** Each row's spans in ascending order of `from`. Those that overlap in the view are stacked. */
   readonly rows: readonly (readonly PlotSpan[])[];
 }
@@ -125,7 +134,7 @@ export interface Lane {
 export interface PlotSpan extends Range {
   /** An index into the plot's `keys`. */
   readonly key: number;
-  /** Shown in the bar if it fits, and in the tooltip. */
+  /** Shown in the bar, and in the tooltip. */
   readonly label: string;
   /** A further line for the tooltip. */
   readonly detail?: string;

@@ -5,9 +5,25 @@ import type { Axis, Range, Unit } from "./model.ts";
 export const DAY_MS = 86_400_000;
 /** The room above and below the values of a tight scale, as a factor. */
 const TIGHT_MARGIN = 1.04;
+const WALL_CLOCK_STEPS_S = [15, 30, 60, 120, 300, 600, 1800, 3600, 7200, 21_600];
 
 export interface Scale extends Range {
   readonly log: boolean;
+}
+
+/** The visible range of a horizontal axis. */
+export interface View extends Scale {
+  /** The share of the plot's width that a label takes. Only the page's script can measure it. */
+  readonly measure?: (text: string) => number;
+  readonly isWallClock?: boolean;
+}
+
+/** The share of a plot's width that one character of a label takes on a desktop screen. */
+const CHARACTER = 0.0072;
+
+/** The share of the plot's width that a label takes, with its padding. */
+export function widthOf({ measure }: View, text: string): number {
+  return measure?.(text) ?? (text.length + 1.5) * CHARACTER;
 }
 
 /** The position of a value: 0 at the scale's start, 1 at its end. */
@@ -84,6 +100,20 @@ export function tickText(unit: Axis["unit"], value: number): string {
   const suffixes = SUFFIXES[unit];
   const thousands = clamp(Math.floor(Math.log10(short(value)) / 3), 0, suffixes.length - 1);
   return `${short(value / 1000 ** thousands)}${suffixes[thousands]}`;
+}
+
+/** Round times of day within the scale, as values of a time axis whose 0 is at the Unix time `epochMs`. */
+export function wallClockTicks({ from, to }: Range, epochMs: number, count: number): readonly number[] {
+  const offsetNs = (epochMs % DAY_MS) * 1e6;
+  const leastNs = Math.max(1e6, (to - from) / count);
+  const stepS = leastNs > 10e9 ? WALL_CLOCK_STEPS_S.find((seconds) => seconds * 1e9 >= leastNs) : undefined;
+  const stepNs = stepS === undefined ? roundStep(leastNs) : stepS * 1e9;
+  return multiples(from + offsetNs, to + offsetNs, stepNs).map((ns) => ns - offsetNs);
+}
+
+/** The time of day in UTC: "23:47:51.708". */
+export function wallClockText(epochMs: number, ns: number): string {
+  return new Date(Math.round(epochMs + ns / 1e6)).toISOString().slice(11, 23);
 }
 
 /** A measured value, as the tables show it. */

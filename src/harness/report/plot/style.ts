@@ -16,13 +16,13 @@ function seriesColours(palette: 0 | 1): string {
 }
 
 export const PLOT_STYLE: string = `
-:root { ${seriesColours(0)} --heat: #1c4f9c; --band: rgb(200 150 40 / 15%); --band-ink: #7d5a0a; }
+:root { ${seriesColours(0)} --heat: #1c4f9c; --band: rgb(200 150 40 / 15%); --band-ink: #7d5a0a; --band-edge: #c8962a; }
 @media (prefers-color-scheme: dark) {
-  :root { ${seriesColours(1)} --heat: #8dbdfb; --band: rgb(227 179 65 / 12%); --band-ink: #dcb556; }
+  :root { ${seriesColours(1)} --heat: #8dbdfb; --band: rgb(227 179 65 / 12%); --band-ink: #dcb556; --band-edge: #a5822c; }
 }
 .plots { background: var(--card); border: 1px solid var(--line); border-radius: 8px; margin: 12px 0; }
 .plots.compact { display: grid; grid-template-columns: repeat(auto-fit, minmax(min(100%, 300px), 1fr)); }
-.plot { margin: 0; padding: 12px 24px 8px 16px; border: 0; border-radius: 0; background: none; --gutter: 60px; scroll-margin-top: 40px; overflow-x: clip; }
+.plot { margin: 0; padding: 12px 24px 8px 16px; border: 0; border-radius: 0; background: none; --gutter: 60px; scroll-margin-top: calc(var(--nav, 0px) + 44px); overflow-x: clip; }
 .plot + .plot { border-top: 1px solid var(--line); } .compact .plot { border: 0; }
 .plot figcaption { margin: 0; } .plot h3 { display: inline; color: var(--ink); margin-right: 6px; }
 .keys { display: flex; flex-wrap: wrap; gap: 0 16px; list-style: none; margin: 2px 0 10px; padding: 0; font-size: 13px; overflow-wrap: anywhere; }
@@ -42,27 +42,30 @@ export const PLOT_STYLE: string = `
 .canvas .dots { stroke-width: 5; } .canvas .dashed { stroke-dasharray: 3 4; }
 .of-bars path, .of-heat path { shape-rendering: crispEdges; }
 .canvas .spans { fill: currentColor; fill-opacity: .2; stroke: currentColor; stroke-width: 1; } .canvas .spans.dashed { fill-opacity: .05; }
-.canvas .span { padding-left: 4px; overflow: hidden; text-overflow: ellipsis; color: var(--ink); } .canvas .badged { padding-left: 12px; }
+.canvas .span { padding: 0 2px 0 4px; overflow: hidden; text-overflow: ellipsis; color: var(--ink); } .canvas .badged { padding-left: 12px; }
 .canvas .number { min-width: 16px; margin-left: -8px; border-radius: 8px; text-align: center; color: var(--badge-ink); }
 .canvas .y { right: 100%; max-width: calc(var(--gutter) + 10px); padding-right: 6px; margin-top: -8px; overflow: hidden; text-overflow: ellipsis; }
 .canvas .x { height: 20px; container-type: inline-size; } .canvas .x > * { top: 4px; transform: translateX(-50%); } .canvas .x-title { text-align: center; }
-.canvas .limit { transform: translateY(-100%); border-bottom: 1px dashed; color: var(--invalid); text-align: right; overflow: hidden; text-overflow: ellipsis; }
+.canvas .limit { transform: translateY(-100%); border-bottom: 1px dashed; color: var(--invalid); display: flex; justify-content: end; }
 .canvas .band { background: var(--band); min-width: 2px; }
 .canvas .note { border-left: 1px dashed var(--soft); } .canvas .alert { border-left: 2px solid var(--invalid); margin-left: -1px; z-index: 1; }
-.canvas .labels { height: 16px; } .canvas .labels > * { z-index: 2; padding-left: 4px; overflow: hidden; text-overflow: ellipsis; }
+.canvas .labels { height: 16px; } .canvas .labels > span { padding: 0 4px; overflow: hidden; text-overflow: ellipsis; }
+.canvas .labels > i { height: 100%; } .of-bands > i { background: var(--band); min-width: 2px; border-top: 2px solid var(--band-edge); }
+.of-notes > i { border-left: 1px dashed; } .of-alerts > i { border-left: 2px solid; margin-left: -1px; }
+.canvas .of-bands { height: 19px; line-height: 20px; }
 .of-bands { color: var(--band-ink); font-weight: 600; } .of-alerts, .of-alerts a { color: var(--invalid); font-weight: 600; }
 .canvas .cursor { border-left: 1px solid var(--ink); opacity: .5; } .canvas .selection { background: var(--ink); opacity: .12; }
 .canvas .area > .focus { outline: 2px solid var(--ink); height: 10px; margin-top: -5px; min-width: 2px; }
-.zoom { display: none; position: sticky; top: 0; z-index: 3; align-items: center; gap: 4px; padding: 6px 16px; font-size: 13px;
+.zoom { display: none; position: sticky; top: var(--nav, 0); z-index: 3; align-items: center; gap: 4px; padding: 6px 16px; font-size: 13px;
   color: var(--soft); background: var(--card); border-bottom: 1px solid var(--line); border-radius: 8px 8px 0 0; }
 .scripted .zoom { display: flex; } .zoom output { margin-left: 8px; white-space: nowrap; } .zoom span { margin-left: auto; }
 .zoom button { font: inherit; min-width: 30px; height: 28px; padding: 0 8px; color: var(--ink); background: none; border: 1px solid var(--line); border-radius: 6px; cursor: pointer; }
-.zoom button:hover { background: var(--page); }
+.zoom button:hover { background: var(--page); } .zoom [aria-pressed=true] { background: var(--ink) !important; color: var(--card); }
 .tip.readout { white-space: normal; max-width: min(460px, 100vw - 16px); width: max-content; overflow-wrap: anywhere; background: var(--card); color: var(--ink);
   border: 1px solid var(--line); box-shadow: 0 2px 10px rgb(0 0 0 / 15%); }
 .tip.readout:empty { padding: 0; border: 0; } .readout b { float: right; margin-left: 16px; }
 @media (max-width: 700px) {
-  .plot { padding: 10px 18px 6px 8px; --gutter: 48px; } .zoom { padding: 6px 8px; font-size: 12px; } .zoom span { display: none; }
+  .plot { padding: 10px 18px 6px 8px; --gutter: 48px; } .zoom { padding: 6px 8px; font-size: 12px; } .zoom span, .zoom output { display: none; }
 }
 @container (max-width: 480px) { .canvas .x > :nth-child(even):not(:first-child:nth-last-child(-n+4) ~ *) { display: none; } }
 @media print { .scripted .zoom { display: none; } }

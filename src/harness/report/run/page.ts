@@ -23,6 +23,7 @@ import { account, environment, events, staleness, thresholds } from "./sections.
 import { type PhaseProfiles, profilesSection } from "./server/profiles.ts";
 import { serverSection } from "./server/section.ts";
 import { timeAxis } from "./time-axis.ts";
+import { timelinePlot } from "./timeline.ts";
 
 /** The contents of a run folder that the report displays. */
 interface RunFiles extends OptionalServer {
@@ -41,6 +42,7 @@ export function page(run: RunFiles): string {
   const { plan, samples, verdict, leases, incidents } = run;
   const axis = timeAxis(run);
   const sections: readonly Section[] = [
+    { id: "timeline", title: "Timeline", body: plotGroup(axis, [timelinePlot(run)]) },
     incidentSection(run, incidents),
     { id: "leases", title: "Lost leases", body: leases === null ? null : leaseSection(leases, axis) },
     { id: "thresholds", title: "Thresholds", body: thresholds(samples, verdict) },

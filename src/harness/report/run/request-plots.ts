@@ -1,7 +1,7 @@
 /** The time charts of the clients' requests: by request type, by error and by member. */
 
 import { reasonText } from "../../checks/steps.ts";
-import { measuredIntervals, timedGroups, timedPhases } from "../../metrics/intervals.ts";
+import { measuredIntervals, timedPhases } from "../../metrics/intervals.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { formatDuration } from "../../model/format.ts";
 import { splitMetricName, standardName, WHOLE_RUN } from "../../model/metric.ts";
@@ -36,7 +36,7 @@ const CLASS_SOURCES: readonly ChartLine[] = OPERATION_CLASSES.map((name) => ({
   summaryIn: ({ classes }) => classes[name],
 }));
 
-/** The phases, then throughput, errors and latency by request type. */
+/** Throughput, errors and latency by request type. */
 export function requestPlots(run: PlottedRun): readonly Plot[] {
   const { samples } = run;
   const timeline = samples.timeline ?? releasedTimeline(run);
@@ -71,7 +71,6 @@ export function requestPlots(run: PlottedRun): readonly Plot[] {
   const slice =
     first === undefined ? "" : ` about ${formatDuration(Number((first.endNs - first.startNs).toPrecision(2)))}`;
   return [
-    phasesPlot(run),
     {
       id: "throughput",
       title: "Throughput",
@@ -173,35 +172,6 @@ export function seriesOf(
 /** Digits that no chart shows would double the size of its data. */
 export function rounded(value: number): number {
   return Number(value.toPrecision(4));
-}
-
-function phasesPlot({ plan, events, samples }: PlottedRun): Plot {
-  const phases = timedGroups(plan.phases, events, samples.durationNs).map(({ phase, label, startNs, endNs }) => ({
-    from: startNs,
-    to: endNs,
-    label,
-    key: !phase.measured ? 0 : phase.loop.kind === "closed" ? 1 : 2,
-  }));
-  const leaders = events
-    .filter((event) => event.kind === "leader")
-    .map(({ atNs, member, term }, i, all) => {
-      return { from: atNs, to: all[i + 1]?.atNs ?? samples.durationNs, label: member, detail: `term ${term}`, key: 3 };
-    });
-  return {
-    id: "phases",
-    title: "Phases and leaders",
-    kind: "lanes",
-    keys: [
-      { label: "not measured", colour: "var(--soft)", dashed: true },
-      { label: "closed loop", colour: "var(--series-0)" },
-      { label: "open loop", colour: "var(--series-1)" },
-      { label: "leader", colour: "var(--soft)" },
-    ],
-    lanes: [
-      { label: "phase", rows: [phases] },
-      { label: "leader", rows: [leaders] },
-    ].filter(({ rows }) => rows.flat().length > 0),
-  };
 }
 
 function errorsPlot({ reasons, buckets }: Timeline): Plot {

@@ -10,7 +10,7 @@ import { incidentsOf } from "./incidents/incidents.ts";
 
 interface TimedRun {
   readonly events: readonly RunEvent[];
-  readonly samples: Pick<Samples, "durationNs">;
+  readonly samples: Pick<Samples, "durationNs" | "startedAt">;
   readonly verdict: Pick<Verdict, "checks">;
 }
 
@@ -28,17 +28,26 @@ export function timeAxis({ events, samples, verdict }: TimedRun): Axis {
   return {
     id: "time",
     unit: "time",
-    from: Math.max(0, Math.min(startNs, ...alerts.map(({ at }) => at - marginNs))),
+    epochMs: epochOf(samples),
+    // Connecting the clients takes a moment. Earlier releases also counted building and launching the target.
+    from: Math.max(0, Math.min(startNs < 5 * marginNs ? 0 : startNs, ...alerts.map(({ at }) => at - marginNs))),
     to: Math.max(endNs, ...alerts.map(({ at }) => at + marginNs)),
     bands: faultBands(events, samples.durationNs),
     marks: [...leaderMarks(events), ...alerts],
   };
 }
 
+/** The Unix time of the run's time 0; undefined if the stored one is not a date. */
+export function epochOf({ startedAt }: Pick<Samples, "startedAt">): number | undefined {
+  return Date.parse(startedAt) || undefined;
+}
+
 /** Each fault from its injection to its heal, or to `endNs`, named with the members that it hit. */
 export function faultBands(events: readonly RunEvent[], endNs: number): readonly Band[] {
+  const started = new Set(events.flatMap((event) => (event.kind === "member-started" ? event.member : [])));
   return faultSpans(events).map(({ name, members, fromNs, toNs }) => {
-    const label = members.length === 0 ? name : `${name} (${members.join(", ")})`;
+    const isAll = members.length > 2 && members.length === started.size && members.every((one) => started.has(one));
+    const label = members.length === 0 ? name : `${name} (${isAll ? "all" : members.join(", ")})`;
     return { from: Math.round(fromNs), to: Math.round(toNs ?? endNs), label };
   });
 }

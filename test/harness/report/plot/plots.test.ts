@@ -7,7 +7,14 @@ import { dataTable } from "../../../../src/harness/report/document/table.ts";
 import { layerOf, viewOf } from "../../../../src/harness/report/plot/draw.ts";
 import { plotGroup } from "../../../../src/harness/report/plot/figure.ts";
 import type { Axis, HeatPlot, LinePlot, Plot, Range } from "../../../../src/harness/report/plot/model.ts";
-import { fittedScale, ticksOf, tickText } from "../../../../src/harness/report/plot/scale.ts";
+import { packRows, placeLabel } from "../../../../src/harness/report/plot/rows.ts";
+import {
+  fittedScale,
+  ticksOf,
+  tickText,
+  wallClockText,
+  wallClockTicks,
+} from "../../../../src/harness/report/plot/scale.ts";
 import { timeAxis } from "../../../../src/harness/report/run/time-axis.ts";
 import { exampleRun, HOSTILE } from "../example.ts";
 import { onlyOwnScripts } from "../scripts-of-page.ts";
@@ -98,8 +105,8 @@ test("every plot on a run's time axis has its faults labelled and its violations
   const findings = [{ text: "stale", class: "stale read", operations: [], atNs: 18e9 }];
   const check = { check: "linearizable", verdict: "invalid", summary: "", findingsTotal: 1, tookMs: 0 } as const;
   const markup = markupOf(lines({ a: [1, 2] }), timeAxis({ ...run, verdict: { checks: [{ ...check, findings }] } }));
-  assert.match(markup, /of-bands"><span[^>]*>partition \(n2\)</);
-  assert.match(markup, /of-notes"><span[^>]*>n3 leads term 3</);
+  assert.match(markup, /of-bands"><i[^>]*><\/i><span[^>]*>partition \(n2\)</);
+  assert.match(markup, /of-notes"><i[^>]*><\/i><span[^>]*>n3 leads term 3</);
   assert.match(markup, /<a href="#incident-1">1\. stale read</);
 });
 
@@ -108,9 +115,12 @@ test("faults and leader changes that are too many to label are counted, until th
   const bands = times.map((from, i) => ({ from, to: from + 1e8, label: `f${i}` }));
   const axis: Axis = { ...AXIS, bands, marks: times.map((at, i) => ({ at, kind: "note", label: `n${i}` })) };
   const labels = (initial: Range): readonly (string | undefined)[] =>
-    matches(markupOf(lines({ a: [1] }), { ...axis, initial }), /right:calc[^>]*>([^<:]*)/g);
-  assert.deepEqual(labels(AXIS), ["50 faults", "50 leader changes"]);
-  assert.deepEqual(labels({ from: 0, to: 3e8 }), ["f0", "f1", "n0", "n1"]);
+    matches(
+      markupOf(lines({ a: [1] }), { ...axis, initial }),
+      /<span(?: style="[^"]*max-width[^>]*)?>(\d\d \w[^<:]*|[fn]\d+)/g,
+    );
+  assert.deepEqual(labels(AXIS), ["50 leader changes", "50 faults"]);
+  assert.deepEqual(labels({ from: 0, to: 3e8 }), ["n0", "n1", "f0", "f1"]);
 });
 
 test("overlapping spans are stacked, and a high stack has no labels", () => {
@@ -122,6 +132,47 @@ test("overlapping spans are stacked, and a high stack has no labels", () => {
   assert.deepEqual(matches(drawn(3), /class="span" .*?top:([\d.]+)px/g), ["4.5", "23.5", "42.5"]);
   assert.doesNotMatch(drawn(80), /class="span"/);
   assert.match(drawn(80), /class="area" style="height:61px"/);
+});
+
+test("a label touches its own bar and no other label, also at the plot's right edge", () => {
+  const view = { from: 0, to: 100, log: false, measure: (text: string): number => text.length / 100 };
+  const bars = [
+    { from: 0, to: 2, label: "0123456789" },
+    { from: 5, to: 50, label: "01234" },
+    { from: 70, to: 72, label: "0123456789" },
+    { from: 88, to: 90, label: "01234567890123456789" },
+  ];
+  const { rows } = packRows(
+    bars.map((bar) => placeLabel(bar, view)),
+    3,
+  );
+  assert.deepEqual(
+    rows.map((row) => row.map(({ from, to }) => `${Math.round(100 * from)}-${Math.round(100 * to)}`)),
+    [
+      ["0-10", "70-80"],
+      ["5-50", "70-90"],
+    ],
+  );
+});
+
+test("a lane's label is whole: beside a short bar if the lane allows that, or else left out", () => {
+  const spans = ["warm-up", "steady"].map((label, i) => ({ from: i * 4e8, to: 4e8 + i * 9e9, key: 0, label }));
+  const labels = (options: { longLabels?: "overflow" }): readonly (string | undefined)[] => {
+    const [keys, lanes] = [[{ label: "key", colour: "red" }], [{ label: "phase", rows: [spans], ...options }]];
+    return matches(markupOf({ id: "l", title: "", kind: "lanes", keys, lanes }), /class="span" .*?top:(.*?)</g);
+  };
+  assert.deepEqual(labels({}), ['4.5px">steady']);
+  assert.deepEqual(labels({ longLabels: "overflow" }), ['4.5px">warm-up', '23.5px">steady']);
+});
+
+test("wall-clock ticks are round times of day, also across midnight", () => {
+  const epochMs = Date.parse("2026-12-26T23:59:47.300Z");
+  const texts = (to: number): string =>
+    wallClockTicks({ from: 0, to }, epochMs, 3)
+      .map((ns) => wallClockText(epochMs, ns))
+      .join(" ");
+  assert.equal(texts(25e9), "23:59:50.000 00:00:00.000 00:00:10.000");
+  assert.equal(texts(800e9), "00:00:00.000 00:05:00.000 00:10:00.000");
 });
 
 test("hostile labels stay text in plots, tables and the frame", () => {

@@ -10,6 +10,7 @@ import type { MetricsSample, RaftState, ServerSamples } from "../../../../src/ha
 import { serverPlots } from "../../../../src/harness/report/run/server/plots.ts";
 import { profilesSection, readPhaseProfiles } from "../../../../src/harness/report/run/server/profiles.ts";
 import { serverSection } from "../../../../src/harness/report/run/server/section.ts";
+import { timelinePlot } from "../../../../src/harness/report/run/timeline.ts";
 import { temporaryDirectory } from "../../cluster/support.ts";
 import { v8Profile } from "../../history/profiles/v8-sample.ts";
 import { HOSTILE } from "../example.ts";
@@ -34,7 +35,7 @@ test("a stored server.json is summarized for each phase, and an earlier release'
     cellsOf(section).join(" | "),
     "a/b c | 16.9 % | 45.5 MB | 205 KB | 12.7 ms | ≤ 128 ms | ≤ 128 ms | 23.3 ms | ≤ 128 ms | 3",
   );
-  assert.equal(section?.match(/<figure/g)?.length, 7);
+  assert.equal(section?.match(/<figure/g)?.length, 6);
   assert.equal(sectionOf(readServer("test/harness/report/released-run")), undefined);
 });
 
@@ -48,7 +49,9 @@ test("lines and roles break exactly at a gap", () => {
   const metrics = [sample(0, 2, "leader"), sample(2, 4, "leaderless"), sample(4, 5, "leaderless")];
   metrics.push(sample(8, 8, "follower"), sample(8, 10, "follower"));
   const process = [0, 2, 8].map((at) => ({ startNs: at * S, endNs: (at + 2) * S, cpuSeconds: 1, residentBytes: 1 }));
-  const plots = serverPlots({ members: [{ member: "n1", process, metrics }] });
+  const server = { members: [{ member: "n1", process, metrics }] };
+  const timeline = timelinePlot({ plan: { phases: [] }, events: [], samples: { durationNs: 10 * S }, server });
+  const plots = [timeline, ...serverPlots(server)];
   const drawn = (id: string): string | undefined => {
     const plot = plots.find((one) => one.id === id);
     if (plot?.kind === "lines")
@@ -59,7 +62,7 @@ test("lines and roles break exactly at a gap", () => {
   };
   assert.equal(drawn("server-cpu"), "| 0:0.5 1:0.5 3:0.5 4:0.5 | 8:0.5 9:0.5 10:0.5");
   assert.equal(drawn("server-pending"), "| 2:2 4:4 5:5 | 8:8 10:10");
-  assert.equal(drawn("server-roles"), "leader 0-4,knows no leader 4-5,follower 8-10");
+  assert.equal(drawn("lanes"), "leader 0-4,knows no leader 4-5,follower 8-10");
 });
 
 test("a member without metrics is named, as text", () => {

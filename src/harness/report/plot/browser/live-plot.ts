@@ -2,7 +2,7 @@
 import { drawPlot, keysOf, layerOf } from "../draw.ts";
 import { extent, overlaps, type Stop, type TooltipLine } from "../layer.ts";
 import type { Axis, Plot } from "../model.ts";
-import { clamp, percent, positionOf, rangeText, valueAt, valueText } from "../scale.ts";
+import { clamp, percent, positionOf, rangeText, type View, valueAt, valueText, wallClockText } from "../scale.ts";
 import type { Tooltip } from "./tooltip.ts";
 import type { Zoom, ZoomAction } from "./zoom.ts";
 
@@ -23,6 +23,8 @@ export class LivePlot {
   readonly #cursor = overlay("cursor");
   readonly #selection = overlay("selection");
   readonly #focus = overlay("focus");
+  /** The width of the area in pixels. A plot in a collapsed section gets it once it is shown. */
+  #width = 1;
   #cachedStops: readonly Stop[] | null = null;
   #current: Stop | null = null;
   /** The position at which the current drag began. */
@@ -47,11 +49,13 @@ export class LivePlot {
     canvas.addEventListener("wheel", (event) => this.#wheel(event), { passive: false });
     canvas.addEventListener("keydown", (event) => this.#key(event));
     if (plot.kind !== "heat") this.#connectLegend(figure);
+    // Labels are arranged for the plot's width. The caption has that width too, and keeps its size when they move.
+    this.#fit();
+    new ResizeObserver(() => this.#fit()).observe(figure.querySelector("figcaption") as HTMLElement);
   }
 
   redraw(): void {
-    const { view } = this.#zoom;
-    this.#canvas.innerHTML = drawPlot(layerOf(this.#plot, view, this.#hidden), this.#axis, view).markup;
+    this.#canvas.innerHTML = drawPlot(this.#plot, this.#axis, this.#view, this.#hidden).markup;
     this.#cachedStops = null;
     this.#tooltip.hide();
   }
@@ -60,13 +64,25 @@ export class LivePlot {
     this.#place(this.#cursor, position === null ? null : `left:${percent(position)}`);
   }
 
+  #fit(): void {
+    const width = this.#area.clientWidth;
+    if (width === 0 || width === this.#width) return;
+    this.#width = width;
+    this.redraw();
+  }
+
+  get #view(): View {
+    const { view, isWallClock } = this.#zoom;
+    return { ...view, isWallClock, measure: (text) => labelWidth(text) / this.#width };
+  }
+
   get #area(): HTMLElement {
     return this.#canvas.querySelector(".area") as HTMLElement;
   }
 
   /** The visible stops from left to right. */
   get #stops(): readonly Stop[] {
-    this.#cachedStops ??= layerOf(this.#plot, this.#zoom.view, this.#hidden).stops().toSorted(compareStops);
+    this.#cachedStops ??= layerOf(this.#plot, this.#view, this.#hidden).stops().toSorted(compareStops);
     return this.#cachedStops;
   }
 
@@ -186,11 +202,16 @@ export class LivePlot {
       return;
     }
     const { left, top, width } = this.#area.getBoundingClientRect();
-    const { unit, bands = [], marks = [] } = this.#axis;
+    const { unit, epochMs, bands = [], marks = [] } = this.#axis;
     const at = valueAt(view, position);
     const range = stop ?? { from: at, to: at };
     const lines: TooltipLine[] = [
-      { text: range.from === range.to ? valueText(unit, range.from) : rangeText(unit, range) },
+      {
+        text: range.from === range.to ? valueText(unit, range.from) : rangeText(unit, range),
+        ...(this.#zoom.isWallClock && epochMs !== undefined
+          ? { value: `${wallClockText(epochMs, range.from)} UTC` }
+          : {}),
+      },
       ...(stop?.lines ?? []),
       ...bands
         .filter((band) => overlaps(band, { from: at, to: at }))
@@ -202,6 +223,14 @@ export class LivePlot {
     ];
     this.#tooltip.show(lines, left + position * width, clientY ?? top + (stop?.y ?? 0));
   }
+}
+
+const RULER = document.createElement("canvas").getContext("2d") as CanvasRenderingContext2D;
+RULER.font = `600 11px ${getComputedStyle(document.body).fontFamily}`;
+
+/** The width of a label in pixels, with its padding. */
+function labelWidth(text: string): number {
+  return RULER.measureText(text).width + 9;
 }
 
 function compareStops(a: Stop, b: Stop): number {

@@ -33,4 +33,15 @@ async function start(): Promise<void> {
   document.documentElement.classList.add("scripted");
 }
 
+/** Expands the collapsed section that a link leads to. */
+function reveal(link: string): void {
+  const target = link.startsWith("#") ? document.getElementById(link.slice(1)) : null;
+  target?.closest("details")?.setAttribute("open", "");
+}
+
+reveal(location.hash);
+addEventListener("click", ({ target }) => reveal((target as Element).closest("a")?.getAttribute("href") ?? ""));
+addEventListener("beforeprint", () => {
+  for (const details of document.querySelectorAll("section > details")) details.setAttribute("open", "");
+});
 start().catch(console.error);

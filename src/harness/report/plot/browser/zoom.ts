@@ -3,7 +3,7 @@ import { viewOf } from "../draw.ts";
 import type { Axis } from "../model.ts";
 import { clamp, positionOf, rangeText, type Scale, valueAt } from "../scale.ts";
 
-export type ZoomAction = "in" | "out" | "left" | "right" | "reset";
+export type ZoomAction = "in" | "out" | "left" | "right" | "reset" | "clock";
 
 /** The narrowest view, as a share of the axis. Ticks would lose precision in a narrower one. */
 const WIDTH_MIN = 1e-6;
@@ -16,6 +16,7 @@ interface Follower {
 
 export class Zoom {
   view: Scale;
+  isWallClock = false;
   readonly #axis: Axis;
   readonly #followers: Follower[] = [];
   readonly #outputs: HTMLElement[] = [];
@@ -39,7 +40,10 @@ export class Zoom {
 
   /** Zooming keeps the position `anchor` in place. */
   apply(action: ZoomAction, anchor = 0.5): void {
-    if (action === "reset") this.#show(viewOf(this.#axis));
+    if (action === "clock") {
+      this.isWallClock = !this.isWallClock;
+      this.#show(this.view);
+    } else if (action === "reset") this.#show(viewOf(this.#axis));
     else if (action === "left") this.select(-0.25, 0.75);
     else if (action === "right") this.select(0.25, 1.25);
     else this.scale(action === "in" ? 0.5 : 2, anchor);
@@ -62,6 +66,9 @@ export class Zoom {
   #show(view: Scale): void {
     this.view = view;
     for (const follower of this.#followers) follower.redraw();
-    for (const output of this.#outputs) output.textContent = rangeText(this.#axis.unit, view);
+    for (const output of this.#outputs) {
+      output.textContent = rangeText(this.#axis.unit, view);
+      output.parentElement?.querySelector("[data-action=clock]")?.setAttribute("aria-pressed", `${this.isWallClock}`);
+    }
   }
 }

@@ -17,9 +17,11 @@ const EVENTS_MAX = 8;
 /** The room before the first time and after the last, in units of the distance between two times. */
 const MARGIN = 0.3;
 export const REASON_MAX_CHARACTERS = 600;
-const VIEW = { from: 0, to: 1, log: false };
+/** No script redraws this figure, so its labels get the room that they need on a narrow screen. */
+const VIEW = { from: 0, to: 1, log: false, measure: (text: string): number => (text.length + 1.5) * 0.018 };
 
-export type Backdrop = Pick<Axis, "bands" | "marks">;
+export type Backdrop = Pick<Axis, "bands" | "marks" | "epochMs">;
+type Annotated = Required<Pick<Axis, "bands" | "marks">>;
 type StepEmphasis = "wrong" | "against" | "other";
 
 export function roleOf({ conflict }: Proof, index: number): StepEmphasis {
@@ -43,7 +45,7 @@ export function counterexampleFigure(proof: Proof, around: Backdrop): Html {
   const own = proof.steps.flatMap(({ startNs, endNs }) => [startNs, endNs]);
   const [first, last] = [Math.min(...own), Math.max(...own)];
   const between = during(around, [{ startNs: first, endNs: last }]);
-  const eventsOf = ({ bands, marks }: Required<Backdrop>): readonly number[] =>
+  const eventsOf = ({ bands, marks }: Annotated): readonly number[] =>
     [...bands.flatMap(({ from, to }) => [from, to]), ...marks.map(({ at }) => at)].filter(
       (ns) => ns > first && ns < last,
     );
@@ -74,7 +76,7 @@ ${rowsOf(proof, place)}</div><div class="gaps">${gaps}</div></div>
 }
 
 /** The faults and leader changes during any of the spans. */
-export function during({ bands = [], marks = [] }: Backdrop, spans: readonly Span[]): Required<Backdrop> {
+export function during({ bands = [], marks = [] }: Backdrop, spans: readonly Span[]): Annotated {
   const overlaps = (from: number, to: number): boolean =>
     spans.some(({ startNs, endNs }) => from <= endNs && to >= startNs);
   return {

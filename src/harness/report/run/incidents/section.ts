@@ -9,7 +9,7 @@ import type { Samples } from "../../../model/samples.ts";
 import type { Finding } from "../../../model/verdict.ts";
 import type { Section } from "../../document/frame.ts";
 import { type Html, html } from "../../document/html.ts";
-import { faultBands, leaderMarks } from "../time-axis.ts";
+import { epochOf, faultBands, leaderMarks } from "../time-axis.ts";
 import { counterexampleFigure, REASON_MAX_CHARACTERS } from "./counterexample.ts";
 import type { IncidentDetails, Incidents } from "./details.ts";
 import { findingText } from "./finding-text.ts";
@@ -66,7 +66,11 @@ function article(
 ): Html {
   const { id, finding, similar, atNs } = incident;
   const { proof, surroundings, logs } = details;
-  const around = { bands: faultBands(run.events, run.samples.durationNs), marks: leaderMarks(run.events) };
+  const around = {
+    bands: faultBands(run.events, run.samples.durationNs),
+    marks: leaderMarks(run.events),
+    epochMs: epochOf(run.samples),
+  };
   const isInFigure = finding.text === clip(proof.conflict?.reason ?? "", REASON_MAX_CHARACTERS);
   const operations = proof.steps.flatMap(({ operation }) => operation ?? []);
   const commands = commandsFor(incident, { plan: run.plan, command: run.samples.command, folder }, operations);

@@ -98,7 +98,15 @@ function axisOf(id: string, steps: readonly Entry[], others: readonly Entry[], a
   const marginNs = clamp((focus.to - focus.from) / 2, ...MARGIN_NS);
   const initial = { from: Math.max(0, focus.from - marginNs), to: focus.to + marginNs };
   const [from, to] = [Math.min(initial.from, all.from), Math.max(initial.to, all.to)];
-  return { id, unit: "time", from, to, initial, ...during(around, [{ startNs: from, endNs: to }]) };
+  return {
+    id,
+    unit: "time",
+    from,
+    to,
+    initial,
+    epochMs: around.epochMs,
+    ...during(around, [{ startNs: from, endNs: to }]),
+  };
 }
 
 /** A lane over the times that are further than `reachNs` from every step, which would otherwise look like outages. */
@@ -125,7 +133,7 @@ function laneWith(label: string, entries: readonly Entry[]): Lane {
   const ofKind = (wanted: Entry["kind"]): readonly PlotSpan[] => own.filter(({ kind }) => kind === wanted).map(spanOf);
   const steps = own.filter(({ badge }) => badge !== undefined).map((entry) => [spanOf(entry)]);
   const rest = (["related", "doubtful", "elsewhere", "unsuccessful"] as const).map(ofKind);
-  return { label, rows: [...steps, ...rest] };
+  return { label, longLabels: "clip", rows: [...steps, ...rest] };
 }
 
 function spanOf({ step, kind, badge }: Entry): PlotSpan {

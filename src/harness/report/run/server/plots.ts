@@ -1,17 +1,10 @@
 /** The time charts of the server's side, with a line for each member that breaks wherever its samples have a gap. */
 import { diskLatency } from "../../../metrics/server.ts";
-import type { MemberSamples, MetricsSample, RaftState, SampleSpan, ServerSamples } from "../../../model/server.ts";
-import type { LegendKey, LinePlot, Plot, PlotSeries, PlotSpan } from "../../plot/model.ts";
+import type { MemberSamples, SampleSpan, ServerSamples } from "../../../model/server.ts";
+import type { LinePlot, Plot, PlotSeries } from "../../plot/model.ts";
 import { memberColour, rounded } from "../request-plots.ts";
 
 const HEIGHT = 110;
-
-const ROLES: readonly (LegendKey & { readonly role: RaftState })[] = [
-  { role: "leader", label: "leader", colour: "var(--get-linearizable)" },
-  { role: "follower", label: "follower", colour: "var(--soft)" },
-  { role: "learner", label: "learner", colour: "var(--series-0)" },
-  { role: "leaderless", label: "knows no leader", colour: "var(--invalid)" },
-];
 
 type Points = PlotSeries["points"];
 
@@ -71,37 +64,11 @@ export function serverPlots({ members }: ServerSamples): readonly Plot[] {
       series: [...gauge("dbBytes"), ...gauge("dbInUseBytes", "in use")],
     },
   ];
-  return [rolesPlot(members), ...plots.map((plot): Plot => ({ kind: "lines", height: HEIGHT, ...plot }))];
+  return plots.map((plot): Plot => ({ kind: "lines", height: HEIGHT, ...plot }));
 }
 
-function rolesPlot(members: readonly MemberSamples[]): Plot {
-  return {
-    id: "server-roles",
-    title: "Role",
-    caption: "As each member reported it. A gap means that the member was down or did not respond.",
-    kind: "lanes",
-    keys: ROLES.map(({ label, colour }) => ({ label, colour })),
-    lanes: members.map(({ member, metrics }) => ({ label: member, rows: [roleSpans(metrics)] })),
-  };
-}
-
-/** A role lasts from the reading that reported it until the next reading, unless a gap lies between. */
-function roleSpans(samples: readonly MetricsSample[]): readonly PlotSpan[] {
-  const spans: PlotSpan[] = [];
-  const extend = (role: RaftState | undefined, from: number, to: number): void => {
-    const key = ROLES.findIndex((one) => one.role === role);
-    const last = spans.at(-1);
-    if (last?.key === key && last.to === from) spans[spans.length - 1] = { ...last, to };
-    else if (key >= 0) spans.push({ from, to, key, label: (ROLES[key] as LegendKey).label });
-  };
-  for (const [i, { startNs, endNs, role }] of samples.entries()) {
-    extend(follows(samples, i) ? samples[i - 1]?.role : role, startNs, endNs);
-    extend(role, endNs, endNs);
-  }
-  return spans;
-}
-
-function follows(samples: readonly SampleSpan[], i: number): boolean {
+/** Whether sample `i` begins where the previous one ended. */
+export function follows(samples: readonly SampleSpan[], i: number): boolean {
   return i > 0 && samples[i - 1]?.endNs === samples[i]?.startNs;
 }
 
