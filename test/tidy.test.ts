@@ -388,7 +388,7 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
   "src/harness/worker": [...FEATURE, "src/harness/runtimes"],
   "src/harness/bench": FEATURE,
   "src/harness/reproduce": [...FEATURE, "src/harness/worker"],
-  "src/harness/suite": [...FEATURE, "src/harness/worker", "src/harness/bench"],
+  "src/harness/suite": [...FEATURE, "src/harness/worker", "src/harness/bench", "src/harness/reproduce"],
   // The conformance rows send raw gRPC requests.
   "src/harness/conformance": [...FEATURE, "src/harness/bench", "src/grpc", "src/proto"],
   // The simulator runs the server's unmodified core, and imports the modules whose internals it inspects.

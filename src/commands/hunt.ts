@@ -2,37 +2,46 @@
 import { join } from "node:path";
 import { shellLine } from "../base/shell-word.ts";
 import { headlineOf, type Outcome } from "../harness/model/outcome.ts";
-import { readLaunchedTarget } from "../harness/plan/target.ts";
+import { formatTarget, readLaunchedTarget } from "../harness/plan/target.ts";
 import type { ResultDocument } from "../harness/report/document/result.ts";
 import { huntInPods } from "../harness/reproduce/hunt/fan-out.ts";
+import { readFindings, type StoredFindings, writeFindings } from "../harness/reproduce/hunt/findings.ts";
 import type { FailureGroup } from "../harness/reproduce/hunt/hunt.ts";
-import { huntTarget, savedPlanFile, type TargetHuntResult } from "../harness/reproduce/hunt/hunt-target.ts";
+import {
+  huntTarget,
+  PLAN_NAME_PREFIX,
+  savedPlanFile,
+  type TargetHuntResult,
+} from "../harness/reproduce/hunt/hunt-target.ts";
 import { huntJson, outcomeOfHunt } from "../harness/reproduce/hunt/outcome.ts";
-import { PLAN_NAME_PREFIX } from "../harness/reproduce/hunt/plan-source.ts";
 import { SHRUNK_FILE } from "../harness/reproduce/shrink/shrink-run.ts";
-import { randomSeed } from "../harness/run/plan-file.ts";
+import { loadPlanFile, randomSeed } from "../harness/run/plan-file.ts";
 import { TARGET_FORMS } from "../harness/targets/catalogue.ts";
 import { withShards } from "../harness/worker/fan-out.ts";
 import { type Command, type CommandLine, defineCommand } from "./shared/command.ts";
 import { option, toggle, type Values } from "./shared/option.ts";
-import { countUpTo, longBudgetOption, outOption, seedOption } from "./shared/options.ts";
+import { countUpTo, JOBS, longBudgetOption, outOption, seedOption } from "./shared/options.ts";
 import { outputOptions } from "./shared/outputs.ts";
 import { fanOutRuntime, fansOut, PARALLEL_OPTIONS } from "./shared/parallel-options.ts";
-import { PLUGIN_OPTIONS, registryOf } from "./shared/plugin-options.ts";
+import { PLUGIN_OPTIONS, pluginsOf } from "./shared/plugin-options.ts";
 import { withSeriesContext } from "./shared/series-context.ts";
 
 const PLANS_MAX = 1_000_000;
 
 const OPTIONS = {
-  target: option("<target>", TARGET_FORMS).default("ts").with({ isPinned: true }),
+  target: option("<target>", `${TARGET_FORMS} (default: that of --plan, or ts)`),
+  plan: option("<plan>", "keep this plan's cluster, workloads and applications, and draw its phases and faults"),
   budget: longBudgetOption("total time limit including shrinking, such as 30m or 3h").default("1h"),
   plans: option("<n>", "maximum number of plans", countUpTo(PLANS_MAX, "plans")),
   seed: seedOption("seed of the first plan; each further plan uses the next one (default: random)"),
   upgradeTo: option("<target>", "a second build, to which some plans upgrade, so that they run mixed versions"),
   includeKnownBugs: toggle("also use the features that trigger the target's known bugs"),
+  findings: option("<file>", "continue the hunts that this file records, and add this one to it"),
+  skipShrinking: toggle("spend the whole budget on random plans"),
+  jobs: JOBS,
   out: outOption("directory for the folders of failed runs"),
   ...outputOptions("print the findings as JSON"),
-  plugin: PLUGIN_OPTIONS.plugin,
+  ...PLUGIN_OPTIONS,
   ...PARALLEL_OPTIONS,
 };
 type Options = Values<typeof OPTIONS>;
@@ -42,13 +51,26 @@ export const HUNT: Command = defineCommand({ name: "hunt", options: OPTIONS, run
 
 async function huntFor(options: Options, line: CommandLine<typeof OPTIONS>): Promise<ResultDocument> {
   const isInPods = fansOut(options);
-  const registry = await registryOf(options);
-  const target = readLaunchedTarget(options.target, registry.targets, "faultline: --target");
+  const plugins = await pluginsOf(options);
+  const loaded =
+    options.plan === undefined ? null : await loadPlanFile(options.plan, { ...plugins, target: options.target });
+  const { registry } = loaded ?? plugins;
+  const targetText = options.target ?? (loaded === null ? "ts" : formatTarget(loaded.plan.target, registry.targets));
+  const target = readLaunchedTarget(targetText, registry.targets, "faultline: --target");
   const seed = options.seed ?? randomSeed();
-  const { upgradeTo } = options;
+  const { upgradeTo, findings: file } = options;
+  const findings = file === undefined ? undefined : readFindings(file);
+  const saveFindings = file === undefined ? undefined : (all: StoredFindings): void => writeFindings(file, all);
+  // A file that cannot be written should not cost a run.
+  if (findings !== undefined) saveFindings?.(findings);
   const request = {
     target,
-    targetText: options.target,
+    targetText,
+    base: loaded?.plan,
+    findings,
+    jobs: options.jobs,
+    saveFindings,
+    skipShrinking: options.skipShrinking,
     seed,
     budgetMs: options.budget,
     plansMax: options.plans,
@@ -67,12 +89,12 @@ async function huntFor(options: Options, line: CommandLine<typeof OPTIONS>): Pro
     const detailsOf = (kind: FailureGroup): readonly string[] => reproductionLines(kind, options.out, line, isInPods);
     const ofRuns = outcomeOfHunt(result, { interruptedBy, durationMs: performance.now(), detailsOf });
     const outcome = shards === null ? ofRuns : withShards(ofRuns, shards);
-    return huntResult(result, outcome, options.target, seed);
+    return huntResult(result, outcome, targetText, seed);
   });
 }
 
 export function huntResult(result: TargetHuntResult, outcome: Outcome, target: string, seed: number): ResultDocument {
-  const tally = `${result.plans} plans on ${target} from seed ${seed}, ${result.passed} of them passed, ${result.states.length} states reached`;
+  const tally = `${result.plans} plans on ${target} from seed ${seed}, ${result.passed} of them passed, ${result.partial} more with some faults unverified, ${result.states.length} states reached`;
   const headline = headlineOf(outcome, `Nothing found: ${tally}`);
   const sections = [{ blocks: [outcome.status === "PASS" ? null : tally] }];
   return { name: "hunt", outcome, headline, json: { seed, ...huntJson(result) }, sections };
@@ -84,9 +106,9 @@ function reproductionLines(
   line: CommandLine<typeof OPTIONS>,
   isInPods: boolean,
 ): readonly string[] {
-  const { target, upgradeTo, includeKnownBugs } = OPTIONS;
-  const choices = line.words({ target, upgradeTo, includeKnownBugs });
-  // A variant depends on the runs before it, so only its saved plan repeats it. And a seed can give
+  const { target, plan: base, upgradeTo, includeKnownBugs } = OPTIONS;
+  const choices = line.words({ target, plan: base, upgradeTo, includeKnownBugs });
+  // A redrawn plan depends on the runs before it, so only its saved plan repeats it. And a seed can give
   // another plan here than in a pod, which may lack the privileges for disk faults.
   const args =
     !isInPods && plan.name.startsWith(PLAN_NAME_PREFIX)

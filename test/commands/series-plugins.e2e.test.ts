@@ -40,7 +40,7 @@ plans: [{ plan: small.yaml, name: alarmed }]
 known: [{ target: ts, plan: alarmed, check: quiet }]
 `;
 /** With the plugin, this seed's plan is short, has one member and no fault, and enables `alarm` but not `api`. */
-const HUNT_SEED = "1651";
+const HUNT_SEED = "467";
 
 function setUp(t: TestContext, plan: string): { place: Workspace; plugin: string; flags: readonly string[] } {
   const place = new Workspace(plan);
@@ -72,7 +72,7 @@ test("a suite hands its plugin flags to each run, and may list a plugin's check 
 
 test("a hunt enables a plugin's workload, and names the plugin in its plan and its repeat command", async (t) => {
   const { plugin, flags } = setUp(t, PLAN);
-  const limits = ["--seed", HUNT_SEED, "--plans", "1", "--budget", "10s"];
+  const limits = ["--seed", HUNT_SEED, "--plans", "1", "--skip-shrinking"];
   const { code, stdout, stderr } = await faultline("hunt", "--plugin", plugin, ...limits, ...flags);
   assert.equal(code, 2, stdout + stderr);
   assert.match(stderr, /the workload feed is left out/);

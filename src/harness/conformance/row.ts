@@ -1,7 +1,7 @@
 /** The definition of a conformance row: one call, request shape or guarantee. */
 
+import type { KnownIssue } from "../model/known-issues.ts";
 import type { Deviation } from "../model/store-traits.ts";
-import type { KnownIssue } from "../targets/target.ts";
 import type { NO_QUORUM, OutageKind, Probe } from "./probe.ts";
 
 export interface RowTraits {

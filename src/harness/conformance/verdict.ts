@@ -1,8 +1,8 @@
 /** Turns the observed rows of one store into a verdict for each profile, and into evidence for the outcome. */
 import { plural } from "../model/format.ts";
+import type { KnownIssue } from "../model/known-issues.ts";
 import { about, type Evidence } from "../model/outcome.ts";
 import type { Deviation, Profile } from "../model/store-traits.ts";
-import type { KnownIssue } from "../targets/target.ts";
 import { type RowObservation, statusText } from "./result.ts";
 import type { Row } from "./row.ts";
 

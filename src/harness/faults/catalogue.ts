@@ -2,6 +2,7 @@
 import { CAPABILITIES } from "../model/capabilities.ts";
 import { traitsOf } from "../model/store-traits.ts";
 import type { FaultKind } from "./fault.ts";
+import { ADMIN } from "./kinds/admin.ts";
 import { BRIDGE } from "./kinds/bridge.ts";
 import { CHANGE_USERS } from "./kinds/change-users.ts";
 import { COMPACT } from "./kinds/compact.ts";
@@ -63,7 +64,7 @@ const KINDS: readonly FaultKind[] = [
 ];
 
 /** A nemesis injects these only if its `kinds` names them, so that the seeds of earlier releases keep their faults. */
-const LATER_KINDS: readonly FaultKind[] = [CUT_LINK, PACKET_LOSS];
+const LATER_KINDS: readonly FaultKind[] = [CUT_LINK, PACKET_LOSS, needsEtcdApi(ADMIN)];
 
 /** Every built-in fault, including a nemesis that chooses among the others. */
 export const FAULT_KINDS: readonly FaultKind[] = withFaults(KINDS, LATER_KINDS);

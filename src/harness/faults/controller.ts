@@ -1,8 +1,9 @@
 /** Schedules the faults of each phase around that phase's load. */
 import { setTimeout as delay } from "node:timers/promises";
 import type { RunEvent } from "../model/events.ts";
-import type { Phase, PlannedFault } from "../model/plan.ts";
+import { NEEDS_SNAPSHOT, type Phase, type PlannedFault } from "../model/plan.ts";
 import { type FaultResult, Injection, type InjectionOptions } from "./injection.ts";
+import { leaveBehind } from "./members/behind.ts";
 import { Triggers } from "./triggers.ts";
 
 /** Injects and heals a plan's faults on one cluster, and records each step as an event. */
@@ -34,7 +35,8 @@ export class FaultController {
     load: () => Promise<void>,
   ): Promise<readonly FaultResult[]> {
     const whole = planned.filter(
-      ({ atMs, durationMs, after }) => after === undefined && atMs === 0 && durationMs === phase.durationMs,
+      ({ atMs, durationMs, after, until }) =>
+        (after ?? until) === undefined && atMs === 0 && durationMs === phase.durationMs,
     );
     const phaseLong = await Promise.all(whole.map((fault) => this.#begin(fault, signal)));
     const over = new AbortController();
@@ -59,8 +61,19 @@ export class FaultController {
     await sleep(atMs, until);
     if (until.aborted) return this.#missed(name, after, signal);
     const injection = await this.#begin(planned, signal);
-    await sleep(durationMs, until);
+    if (planned.until === undefined) await sleep(durationMs, until);
+    else if (planned.until === NEEDS_SNAPSHOT) await injection.lastUntil(leaveBehind);
+    else await injection.lastUntil(() => this.#fired(planned.until as string, durationMs, until));
     return await this.#end(injection, over);
+  }
+
+  /** Resolves when the trigger fires. Rejects if it has not within `timeoutMs`, or when the signal aborts. */
+  async #fired(trigger: string, timeoutMs: number, signal: AbortSignal): Promise<void> {
+    const done = new AbortController();
+    const fired = this.#triggers.next(trigger, done.signal).then(() => true);
+    const hasFired = await Promise.race([fired, sleep(timeoutMs, AbortSignal.any([signal, done.signal]))]);
+    done.abort();
+    if (hasFired !== true) throw new Error(`it ended before its condition held (until: ${trigger})`);
   }
 
   #missed(fault: string, after: string | undefined, signal: AbortSignal): FaultResult {

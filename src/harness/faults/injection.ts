@@ -44,11 +44,14 @@ export class Injection {
   readonly #undoSteps = new UndoList();
   readonly #metrics = new Map<string, FaultMetric>();
   readonly #ended = new AbortController();
+  #context: FaultContext | null = null;
   #effect: ActiveFault | null = null;
   #impact: ImpactMeter | null = null;
   #nested: Injection | null = null;
   /** The result of `verify`: null if the fault took effect, the cause if not, undefined while there is no result. */
   #verified: Unverified | null | undefined = undefined;
+  /** Why the condition that the fault was to last until did not come to hold. */
+  #unmet: Unverified | null = null;
   /** The result of `sustain`: its error, or null. */
   #sustained: Promise<Unverified | null> = Promise.resolve(null);
 
@@ -82,13 +85,21 @@ export class Injection {
     return this.#effect;
   }
 
+  /** Waits for `condition`, unless injecting failed. If it rejects, the fault is unverified. */
+  async lastUntil(condition: (members: readonly string[], context: FaultContext) => Promise<void>): Promise<void> {
+    if (this.#effect === null || this.#context === null) return;
+    await condition(this.#effect.members, this.#context).catch((error: unknown) => {
+      this.#unmet = unverifiedBy(error, "no-effect");
+    });
+  }
+
   /** Heals the fault, then waits for writes to resume in order to measure its impact, at most until `loadOver` aborts.
    */
   async end(loadOver: AbortSignal): Promise<FaultResult> {
     const { nowNs, record } = this.#options;
     const fault = this.#fault;
     this.#ended.abort();
-    const unverified = (await this.#sustained) ?? (await this.#whyUnverified());
+    const unverified = (await this.#sustained) ?? (await this.#whyUnverified()) ?? this.#unmet;
     const isInterrupted = this.#interrupted.aborted;
     if (unverified !== null && !isInterrupted) record({ atNs: nowNs(), kind: "fault-unproven", fault, ...unverified });
     const failures = await this.#undoSteps.run();
@@ -127,7 +138,7 @@ export class Injection {
     const name = this.#fault;
     let atNs: number | null = null;
     try {
-      this.#effect = await kind.inject(fault, {
+      this.#context = {
         name,
         durationMs,
         cluster,
@@ -158,7 +169,8 @@ export class Injection {
           record({ atNs: nowNs(), kind: "observed", check: "hashes", members, text }),
         recordRoundTrips: (when, membersNs) =>
           record({ atNs: nowNs(), kind: "round-trips", fault: name, when, membersNs }),
-      });
+      };
+      this.#effect = await kind.inject(fault, this.#context);
     } catch (error) {
       const { cause, reason } = unverifiedBy(error, "not-injected");
       this.#verified = { cause, reason: `it could not be injected: ${reason}` };

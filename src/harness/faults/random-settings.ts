@@ -1,7 +1,9 @@
 /** Generates random settings for a fault from its JSON schema, for the nemesis and `hunt`. */
 import { z } from "zod";
 import type { Prng } from "../../base/prng.ts";
+import { MEMBERS_MAX, memberNames } from "../model/plan.ts";
 import type { FaultSpec } from "../plan/faults.ts";
+import { isRaftRole } from "../plan/roles.ts";
 
 /**
  * Returns settings in plan syntax. JSON Schema cannot express constraints between settings, so this retries until the
@@ -15,6 +17,14 @@ export function randomSettings(prng: Prng, { name, settings }: Pick<FaultSpec, "
   }
   throw new Error(
     `cannot generate valid settings for the fault ${name}; add \`examples\` to its schema: ${JSON.stringify(schema)}`,
+  );
+}
+
+/** Replaces `leader` and `follower` with a random member's name, for a cluster that has neither. */
+export function byName(settings: object, members: number, prng: Prng): object {
+  const names = memberNames(Math.min(members, MEMBERS_MAX));
+  return Object.fromEntries(
+    Object.entries(settings).map(([key, value]) => [key, isRaftRole(value) ? prng.pick(names) : value]),
   );
 }
 

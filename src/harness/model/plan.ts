@@ -270,6 +270,8 @@ export interface PlannedFault {
    * The trigger that the fault waits for: one of FAULT_TRIGGERS, or the name of another fault, which must heal first.
    */
   readonly after?: string | undefined;
+  /** Heals the fault as soon as this holds. `durationMs` is then a limit, which `NEEDS_SNAPSHOT` may outlast. */
+  readonly until?: FaultCondition | undefined;
   /** The role of a target file that the fault affects. Default: the one that serves the clients. */
   readonly role?: string | undefined;
 }
@@ -279,6 +281,10 @@ export const LEADER_CHANGE = "leader-change";
 /** Fault trigger: a member starts sending a snapshot to a peer that is behind its compacted log. */
 export const SNAPSHOT = "snapshot";
 export const FAULT_TRIGGERS: readonly string[] = [LEADER_CHANGE, SNAPSHOT];
+/** Fault condition: the other members have appended more entries than they keep for the affected ones. */
+export const NEEDS_SNAPSHOT = "needs-snapshot";
+export const FAULT_CONDITIONS = ["leader-change", "snapshot", "needs-snapshot"] as const;
+export type FaultCondition = (typeof FAULT_CONDITIONS)[number];
 
 /** A fault: the name of its kind (see faults/) and its parsed settings. */
 export interface Fault {

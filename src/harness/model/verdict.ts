@@ -60,6 +60,8 @@ export interface Finding {
   readonly rule?: string;
   /** The class of anomaly: "stale read", "lost write", "duplicate write", "missed event". */
   readonly class?: string;
+  /** The kind of KV request whose response is wrong: "range", "put", "delete" or "txn". */
+  readonly shape?: string;
   /** The number of anomalies of this class, of which the finding describes the earliest. */
   readonly count?: number;
   /** `count` by the member that responded, and by the fault that was active ("none" outside faults). */

@@ -3,8 +3,10 @@
 import { z } from "zod";
 import { type MaybeNamed, withNames } from "../model/fault-names.ts";
 import {
+  FAULT_CONDITIONS,
   FAULT_TRIGGERS,
   LEADER_CHANGE,
+  NEEDS_SNAPSHOT,
   type Phase,
   type Plan,
   type PlannedFault,
@@ -14,6 +16,7 @@ import {
 import type { Role } from "../model/roles.ts";
 import { suggestion } from "./advice.ts";
 import { duration, durationOrZero } from "./duration.ts";
+import type { FaultRanges } from "./ranges.ts";
 import type { ValidationError } from "./text.ts";
 
 /** What the plan parser needs to know about a kind of fault. */
@@ -27,6 +30,8 @@ export interface FaultSpec<Settings = unknown> {
    * `.transform`, except to rename a `duration` setting to end in `Ms`.
    */
   readonly settings: z.ZodType<Settings>;
+  /** How `faultline hunt` uses the fault. Default: with any settings that the schema allows. */
+  readonly ranges?: FaultRanges<Settings>;
   /** The smallest cluster that the fault can be injected into. Default: 1. */
   minMembers?(settings: Settings): number;
   /** Checks the settings against the rest of the plan. Error paths start at the fault's settings. */
@@ -77,8 +82,14 @@ export function faultsSchema(kinds: readonly FaultSpec[]): z.ZodType<readonly Wr
         .optional(),
       at: durationOrZero.describe("Delay from the start of the phase, or from the trigger. Default: 0s.").optional(),
       duration: duration.describe("How long the fault lasts. Default: until the phase ends.").optional(),
+      until: z
+        .enum(FAULT_CONDITIONS)
+        .describe(
+          `Heal as soon as this happens, which it must within \`duration\`. For \`${NEEDS_SNAPSHOT}\`, the other members append entries until they have compacted those that the affected ones lack, however long that takes.`,
+        )
+        .optional(),
     })
-    .transform(({ name, phase, role, after, at, duration, ...byKind }, context): WrittenFault => {
+    .transform(({ name, phase, role, after, until, at, duration, ...byKind }, context): WrittenFault => {
       const given = Object.entries(byKind).filter(([, settings]) => settings !== undefined);
       const [first] = given;
       if (first === undefined || given.length > 1) {
@@ -97,6 +108,7 @@ export function faultsSchema(kinds: readonly FaultSpec[]): z.ZodType<readonly Wr
         fault: { kind, ...(settings as object) },
         phase,
         ...times,
+        ...(until === undefined ? {} : { until }),
         ...(role === undefined ? {} : { role }),
       };
     });
@@ -129,7 +141,7 @@ export function faultErrors(plan: Plan, kinds: readonly FaultSpec[]): readonly V
     const kind = kinds.find((each) => each.name === fault.kind);
     const role = roleOf(plan.target, planned.role);
     const members = role?.count ?? plan.members;
-    const fewest = fewestMembers(kind, fault, role);
+    const fewest = Math.max(fewestMembers(kind, fault, role), planned.until === NEEDS_SNAPSHOT ? 3 : 1);
     if (members < fewest)
       errors.push({ path: ["members"], message: `the fault ${name} needs at least ${fewest} members` });
     for (const { path, message } of kind?.validate?.(fault, { ...plan, members }) ?? [])
@@ -162,7 +174,7 @@ function triggerError({ name, phase, after }: PlannedFault, faults: readonly Pla
 
 function scheduleError(
   phases: readonly Phase[],
-  { phase: name, atMs, durationMs, after }: PlannedFault,
+  { phase: name, atMs, durationMs, after, until }: PlannedFault,
 ): { readonly setting: "phase" | "at" | "duration"; readonly message: string } | null {
   const phase = phases.find((candidate) => candidate.name === name);
   const names = phases.map((each) => each.name);
@@ -173,7 +185,7 @@ function scheduleError(
   if (atMs + durationMs > phaseMs)
     return { setting: "duration", message: `the fault ends after its phase (${phaseMs} ms)` };
   // Only a measured open loop is split into intervals; other phases would mix faulty and healthy time in one metric.
-  if ((durationMs < phaseMs || after !== undefined) && (phase.loop.kind !== "open" || !phase.measured))
+  if ((durationMs < phaseMs || (after ?? until) !== undefined) && (phase.loop.kind !== "open" || !phase.measured))
     return {
       setting: "phase",
       message:

@@ -5,7 +5,7 @@ import { isFields } from "./json-schema.ts";
 type FileKind = "plan" | "suite" | "target file";
 
 /** Top-level keys that only one kind has. Any one suffices, so that a file with a misspelt key is still recognized. */
-const SUITE_KEYS = ["budget", "targets", "upgrades", "plans", "compare", "search"];
+const SUITE_KEYS = ["budget", "targets", "upgrades", "plans", "compare", "hunts", "search"];
 const TARGET_KEYS = ["roles", "profile", "deviations", "disposable", "commands"];
 const USES: Readonly<Record<FileKind, string>> = {
   plan: "run it with `faultline run`",

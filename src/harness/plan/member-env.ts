@@ -9,7 +9,7 @@ import { PlanError } from "./error.ts";
 const VARIABLES_MAX = 50;
 const VALUE_MAX_LENGTH = 4096;
 /** The variables that need no consent. Whatever their values, they only switch on assertions or tune a runtime. */
-const HARMLESS: readonly string[] = ["ETCD_VERIFY", "GOGC", "GOMAXPROCS", "GOMEMLIMIT"];
+const HARMLESS: readonly string[] = ["ETCD_VERIFY", "GOGC", "GOMAXPROCS", "GOMEMLIMIT", "FAULTLINE_KNOBS"];
 /** faultline routes peer traffic and controls the fault hooks through these. */
 const RESERVED = /^((HTTPS?|ALL|NO)_PROXY|REQUEST_METHOD|GOFAIL_.*|FAULTLINE_.*)$/i;
 /** The flags that faultline controls: a member's identity, directories, addresses, bootstrap and logging. */
@@ -36,7 +36,7 @@ export const envSchema: z.ZodType<NonNullable<Plan["env"]>> = z
 /** etcd also reads each flag from a variable: ETCD_DATA_DIR is --data-dir. */
 function isReserved(name: string): boolean {
   const flag = /^ETCD_(.+)/.exec(name)?.[1]?.toLowerCase().replaceAll("_", "-");
-  return RESERVED.test(name) || (flag !== undefined && RESERVED_FLAGS.test(flag));
+  return (RESERVED.test(name) && !HARMLESS.includes(name)) || (flag !== undefined && RESERVED_FLAGS.test(flag));
 }
 
 /** Throws `PlanError` if the plan sets a variable that needs consent. `source` names the plan in the message. */

@@ -4,6 +4,7 @@ import {
   isFileTarget,
   LEADER_CHANGE,
   MEMBER_ROLES,
+  NEEDS_SNAPSHOT,
   type Plan,
   type PlannedFault,
   roleOf,
@@ -14,7 +15,7 @@ import { suggestion } from "./advice.ts";
 
 /** Faults that set etcd's flags or know its files, which a target file does not describe. */
 const ETCD_ONLY = ["corrupt", "fall-behind", "quota", "replace-member", "shrink", "grow", "upgrade", "failpoint"];
-const NEED_API = ["compact", "defragment", "save-snapshots", "change-users"];
+const NEED_API = ["compact", "defragment", "save-snapshots", "change-users", "admin"];
 const NEED_LEADER = ["move-leader", "bridge"];
 const NEED_PEERS = ["bridge", "ring", "cut-link"];
 /** The faults of a cluster that its users run themselves, and the commands that each needs. */
@@ -94,12 +95,19 @@ export function whyNotOnRoles(
   return null;
 }
 
-function whyNotPlanned({ fault, role: name, after }: PlannedFault, { target }: Pick<Plan, "target">): string | null {
+function whyNotPlanned(
+  { fault, role: name, after, until }: PlannedFault,
+  { target }: Pick<Plan, "target">,
+): string | null {
   if (!isFileTarget(target)) return name === undefined ? null : "`role` needs a target file, which defines the roles";
   const [role, names] = [roleOf(target, name), target.roles.map((each) => each.name)];
   if (role === undefined)
     return `${target.name} has no role ${name} (${names.join(", ")})${suggestion(name ?? "", names)}`;
   if ((after === LEADER_CHANGE || after === SNAPSHOT) && roleOf(target)?.hasLeader !== true)
     return `${names.at(-1)} has no leader, so \`after: ${after}\` never happens`;
+  if (until === NEEDS_SNAPSHOT)
+    return `\`until: ${until}\` needs etcd's own flags, so it does not work on a target file`;
+  if (until !== undefined && roleOf(target)?.hasLeader !== true)
+    return `${names.at(-1)} has no leader, so \`until: ${until}\` never happens`;
   return whyNotOnRole(fault, role);
 }

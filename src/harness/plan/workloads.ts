@@ -1,6 +1,8 @@
 /** The plan's side of workloads: their keys in the schema, and their validation. */
+
 import type { z } from "zod";
 import type { Plan } from "../model/plan.ts";
+import type { Ranges } from "./ranges.ts";
 import type { ValidationError } from "./text.ts";
 
 /** What the plan parser needs to know about a kind of workload. */
@@ -14,6 +16,8 @@ export interface WorkloadSpec<Settings = unknown> {
    * `duration` setting to end in `Ms`.
    */
   readonly settings: z.ZodType<Settings>;
+  /** How `faultline hunt` uses the workload. Default: with any settings that the schema allows. */
+  readonly ranges?: Ranges;
   /** Checks the settings against the rest of the plan. Error paths start at the plan's top level. */
   validate?(settings: Settings, plan: Plan): readonly ValidationError[];
   /** The names of checks that apply to a plan because it has this workload, whatever its phases send. */

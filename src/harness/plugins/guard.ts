@@ -72,6 +72,7 @@ export function guardFault(kind: FaultKind): FaultKind {
   ] as const;
   return {
     ...withHooks(kind, `fault ${kind.name}`, hooks),
+    ...(kind.ranges && { ranges: withHooks(kind.ranges, `fault ${kind.name}`, ["settings", "until"]) }),
     async inject(settings, context) {
       const undo = (step: () => Promise<void>): void => context.undo(() => settle("undo", step));
       const active = await settle("inject", () => kind.inject(settings, { ...context, undo }));
@@ -98,6 +99,7 @@ export function guardWorkload(kind: WorkloadKind): WorkloadKind {
   const what = `workload ${kind.name}`;
   return {
     ...withHooks(kind, what, ["validate", "exercises"]),
+    ...(kind.ranges && { ranges: withHooks(kind.ranges, what, ["settings"]) }),
     async open(settings, context) {
       const workload = await settle("open", async (): Promise<Workload> => {
         const opened = await kind.open(settings, context);

@@ -3,8 +3,9 @@
 import type { ClusterBuilds } from "../cluster/cluster.ts";
 import type { DiskNeeds } from "../cluster/disk-faults.ts";
 import type { FaultKind } from "../faults/fault.ts";
+import { SHORT_LOG_FLAGS } from "../faults/members/behind.ts";
 import { mergeDiskNeeds, mergeFlags } from "../faults/members/requirements.ts";
-import { type LaunchedTarget, type Plan, roleOf } from "../model/plan.ts";
+import { type LaunchedTarget, NEEDS_SNAPSHOT, type Plan, roleOf } from "../model/plan.ts";
 import { whyNotOnRoles } from "../plan/roles.ts";
 import { formatTarget, readLaunchedTarget } from "../plan/target.ts";
 import type { Registry } from "../registry.ts";
@@ -21,7 +22,10 @@ export function otherTargets({ faults }: Plan, registry: Registry): ReadonlyMap<
 /** The plan's `flags` and those that its faults need. A fault's value overrides the plan's. */
 export function memberFlags({ faults, flags = {}, peerTls }: Plan, registry: Registry): MemberFlags {
   const own = Object.entries(flags).map(([name, value]) => [`--${name}`, value] as const);
-  const needed = mergeFlags(faults.map(({ fault }) => kindOf(fault.kind, registry)?.memberFlags?.(fault) ?? {}));
+  const needed = mergeFlags([
+    ...faults.map(({ fault }) => kindOf(fault.kind, registry)?.memberFlags?.(fault) ?? {}),
+    faults.some(({ until }) => until === NEEDS_SNAPSHOT) ? SHORT_LOG_FLAGS : {},
+  ]);
   return { ...Object.fromEntries(own), ...needed, ...(peerTls === true && { "--peer-auto-tls": true }) };
 }
 

@@ -93,7 +93,9 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
   });
   const leadersEnd = new AbortController();
   const leaders = watchLeaders({ cluster, nowNs, record, signal: leadersEnd.signal });
-  const awaitsSnapshot = plan.faults.some(({ after }) => after === SNAPSHOT || context.recordsSnapshots === true);
+  const awaitsSnapshot = plan.faults.some(
+    ({ after, until }) => after === SNAPSHOT || until === SNAPSHOT || context.recordsSnapshots === true,
+  );
   const snapshots =
     awaitsSnapshot && cluster.launched !== null
       ? watchSnapshots({ cluster: cluster.launched, nowNs, record, signal: leadersEnd.signal })

@@ -1,7 +1,9 @@
 /** The result of one run within a suite run. The suite run's outcome and history are derived from these records. */
+
 import type { BuildIdentity } from "../model/build.ts";
 import { type Evidence, sourceName } from "../model/outcome.ts";
 import type { SuiteMetric } from "../model/suite-run.ts";
+import type { Anomaly, Failure } from "../reproduce/trials/failure.ts";
 import type { Part } from "./suite.ts";
 
 /** The result of one run. It is stored in the suite run's journal, so the field names are part of that format. */
@@ -30,6 +32,8 @@ export interface Attempt {
   readonly rules: Readonly<Record<string, readonly string[]>>;
   /** The signature of each crash, or null for a crash without one. */
   readonly crashes: readonly (string | null)[];
+  /** Only for a hunt: its failures, by the subject of their evidence. */
+  readonly causes?: Readonly<Record<string, Failure | Anomaly>>;
   /** Missed thresholds, as they were written. */
   readonly missed: readonly string[];
   /** Those of `missed` that a slow host cannot explain. Absent if there are none. */

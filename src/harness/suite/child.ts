@@ -9,6 +9,7 @@ import type { Metric } from "../model/metric.ts";
 import type { Outcome } from "../model/outcome.ts";
 import type { Samples } from "../model/samples.ts";
 import type { Verdict } from "../model/verdict.ts";
+import type { Anomaly, Failure } from "../reproduce/trials/failure.ts";
 import type { Interruption } from "../run/hooks.ts";
 
 /** What `faultline run --json` prints. */
@@ -16,6 +17,12 @@ export interface RunReport {
   readonly samples: Samples;
   readonly verdict: Verdict;
   readonly figures: readonly Metric[];
+}
+
+/** What a suite reads of the output of `faultline hunt --json`. */
+export interface HuntReport {
+  readonly outcome: Outcome;
+  readonly kinds: readonly { readonly cause: Failure | Anomaly }[];
 }
 
 /** What any command prints with `--json` when it ends without a result. */
@@ -38,7 +45,7 @@ interface ChildOptions {
 export interface ChildEnd {
   readonly exitCode: number;
   /** The JSON that the child printed, or null if it printed none. */
-  readonly report: RunReport | Comparison | ErrorReport | null;
+  readonly report: RunReport | Comparison | HuntReport | ErrorReport | null;
   /** The child's first error line, or the reason why it died. Explains a missing `report`. */
   readonly error: string;
 }

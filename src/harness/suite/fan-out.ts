@@ -111,7 +111,7 @@ export async function runSuiteInPods(options: PodSuiteOptions, runtime: FanOutRu
 function inputsOf({ entries, against }: Suite): PodInputs {
   const collector = new InputCollector();
   for (const { part, argument, plan, targets, registry } of entries) {
-    collector.addPlan(argument, plan);
+    if (argument !== "") collector.addPlan(argument, plan);
     const previous = against !== null && (part === "upgrades" || part === "compare") ? [against] : [];
     for (const text of [...targets, ...previous]) collector.addTarget(text, registry);
   }

@@ -1,7 +1,8 @@
-/** Matches a run's violations and crashes against the suite's `known` list. No other kind of failure can be listed. */
+/** Matches a run's violations and crashes against the suite's `known` list. */
 
 import { about, type Evidence, sourceName } from "../model/outcome.ts";
 import type { Registry } from "../registry.ts";
+import { type Anomaly, type Failure, siteOf } from "../reproduce/trials/failure.ts";
 import type { Attempt } from "./attempt.ts";
 import type { KnownFailure } from "./suite.ts";
 
@@ -27,6 +28,9 @@ const LOSS_RULES: readonly string[] = ["Reliable", "Resumable"];
 /** Checks whose rules a `known` entry of release e8000bac could not name. Such an entry draws no warning. */
 const RULE_IS_OPTIONAL: readonly string[] = ["lease", "lock"];
 
+/** Stands for a check in the `known` entries of a hunt. */
+export const LIVENESS = "liveness";
+
 /** The rules of a check, or an empty list if the check is a single rule. */
 export function rulesOfCheck(check: string, { checks }: Registry): readonly string[] {
   return checks.find(({ name }) => name === check)?.rules ?? [];
@@ -48,6 +52,12 @@ export function knownText({ check, crash, issue }: KnownFailure): string {
 /** The run's evidence, with each violation and crash that the entries cover in full turned into a known failure. */
 export function withKnown(attempt: Attempt, known: readonly KnownFailure[], registry: Registry): readonly Evidence[] {
   const entries = knownOf(known, attempt);
+  const { causes } = attempt;
+  if (causes !== undefined)
+    return attempt.evidence.map((one) => {
+      const matches = entries.filter((entry) => coversFinding(entry, causes[one.subject], registry));
+      return matches.length > 0 ? asKnown(one, matches) : one;
+    });
   const crash = knownCrashes(attempt, entries);
   return attempt.evidence.flatMap((one): readonly Evidence[] => {
     if (one.kind === "violation") return matchViolation(one, attempt, entries, registry);
@@ -58,6 +68,15 @@ export function withKnown(attempt: Attempt, known: readonly KnownFailure[], regi
     const followsFromCrash = one.source?.type === "run" || one.source?.type === "check";
     return [one.kind === "inconclusive" && followsFromCrash ? { ...one, kind: "warning" } : one];
   });
+}
+
+/** Whether the entry names a hunt's finding. A hunt has no plan to correct, so a stuck cluster can be named too. */
+function coversFinding(entry: KnownFailure, found: Failure | Anomaly | undefined, registry: Registry): boolean {
+  if (found?.kind === "crash") return entry.crash !== null && found.site?.includes(siteOf(entry.crash)) === true;
+  if (found?.kind === "liveness") return entry.check === LIVENESS;
+  if (found?.kind !== "violation" || entry.check !== found.check) return false;
+  const rules = rulesCovered(entry, rulesOfCheck(found.check, registry));
+  return (found.rule === undefined || rules.includes(found.rule)) && entry.class?.includes(found.class ?? "") !== false;
 }
 
 /** The entries that match the run's crashes. Returns null unless there was a crash and every crash is listed. */

@@ -6,15 +6,17 @@ import { EXIT } from "../model/exit.ts";
 import { PlanError } from "../plan/error.ts";
 import { scaleOf } from "../plan/scale.ts";
 import { noSuchSuite, shippedFile } from "../plan/shipped.ts";
-import { readTarget } from "../plan/target.ts";
+import { readLaunchedTarget, readTarget } from "../plan/target.ts";
 import { isFile } from "../plugins/files.ts";
 import type { Registry } from "../registry.ts";
+import { EMPTY_PLAN } from "../reproduce/hunt/ground.ts";
 import { accessOf } from "../run/access.ts";
 import { exitCodeOfError } from "../run/error.ts";
 import {
   findPlan,
   type LoadedPlan,
   loadPlanFile,
+  loadPlanText,
   type PlanFileOptions,
   readInputFile,
   readThresholdFile,
@@ -101,7 +103,12 @@ async function load(
 ): Promise<LoadedPlan> {
   const { part, scale, against } = request;
   const isUpgrade = part === "upgrades";
-  const loaded = await loadPlanFile(argument, {
+  if (part === "hunts") readLaunchedTarget(target, options.registry.targets, "a hunt");
+  const read = (settings: PlanFileOptions): Promise<LoadedPlan> =>
+    part === "hunts" && argument === ""
+      ? loadPlanText(EMPTY_PLAN, "hunt", ".", settings)
+      : loadPlanFile(argument, settings);
+  const loaded = await read({
     registry: options.registry,
     trust: options.trust,
     target: isUpgrade && against !== null ? against : target,

@@ -6,7 +6,7 @@ import { type PlanSettings, SELF_CHECKS } from "./suite.ts";
 
 /** Whether the plan's measurements can fail the suite or enter its baselines. */
 export function isTimed({ part, plan, thresholds, metrics }: PlanSettings): boolean {
-  if (SELF_CHECKS.includes(part)) return false;
+  if (SELF_CHECKS.includes(part) || part === "hunts") return false;
   return part === "compare" || thresholds.length + metrics.length + (plan.thresholds?.length ?? 0) > 0;
 }
 

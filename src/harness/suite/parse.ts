@@ -169,7 +169,8 @@ async function planOf(
 ): Promise<SuitePlan | string> {
   const { plan: argument, rate, duration, members, budget, thresholds = [], limits = [] } = entry;
   const metrics = listedMetrics(entry).names;
-  const name = entry.name ?? (part === "compare" ? `compare ${argument}` : argument);
+  const name =
+    entry.name ?? { compare: `compare ${argument}`, hunts: `hunt ${argument}`.trim() }[part as string] ?? argument;
   const scale = {
     ...(rate === undefined ? {} : { rate }),
     ...(duration === undefined ? {} : { duration }),
@@ -177,5 +178,8 @@ async function planOf(
     ...(budget === undefined ? {} : { budget }),
   };
   const found = await find({ part, argument, scale, targets, against });
-  return typeof found === "string" ? found : { part, name, scale, targets, thresholds, limits, metrics, ...found };
+  const bugs = entry.includeKnownBugs === true ? { includeKnownBugs: true as const } : {};
+  return typeof found === "string"
+    ? found
+    : { part, name, scale, targets, thresholds, limits, metrics, ...bugs, ...found };
 }

@@ -33,8 +33,9 @@ export function argumentsOf(
     ...subcommand(part, entry.argument, target, against ?? ""),
     ...Object.entries(entry.scale).flatMap(([name, value]) => [`--${name}`, String(value)]),
     ...entry.thresholds.flatMap((text) => (refersToBaseline(text) ? [] : ["--threshold", text])),
+    ...(entry.includeKnownBugs ? ["--include-known-bugs"] : []),
     ...entry.limits.flatMap((text) => ["--limit", text]),
-    ...(label === null || SELF_CHECKS.includes(part) ? [] : ["--label", label]),
+    ...(label === null || SELF_CHECKS.includes(part) || part === "hunts" ? [] : ["--label", label]),
     ...pluginArguments,
     "--seed",
     String(seed),
@@ -43,6 +44,7 @@ export function argumentsOf(
 
 function subcommand(part: Job["part"], plan: string, target: string, against: string): readonly string[] {
   if (part === "compare") return ["compare", against, target, "--plan", plan];
+  if (part === "hunts") return ["hunt", "--target", target, ...(plan === "" ? [] : ["--plan", plan])];
   if (part === "upgrades") return ["run", plan, "--target", against, "--upgrade-to", target];
   return ["run", plan, "--target", target];
 }

@@ -1,13 +1,23 @@
 /** Runs one plan on one target in a child process, and turns the result, whatever it is, into an `Attempt`. */
-import { join } from "node:path";
+import { existsSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { readEvents } from "../history/run-files.ts";
 import { SIGNAL_EXITS } from "../model/exit.ts";
 import { formatDuration } from "../model/format.ts";
-import { ABOUT_RUN, type Evidence, evidenceOf, kindOfExitCode, type Outcome, statusOf } from "../model/outcome.ts";
+import {
+  ABOUT_RUN,
+  type Evidence,
+  evidenceOf,
+  headlineOf,
+  kindOfExitCode,
+  type Outcome,
+  statusOf,
+} from "../model/outcome.ts";
 import { detailedOutcome } from "../report/ci/run-result.ts";
+import { failureText } from "../reproduce/trials/failure.ts";
 import type { Interruption } from "../run/hooks.ts";
 import type { Attempt } from "./attempt.ts";
-import { type ChildEnd, type RunReport, runChild } from "./child.ts";
+import { type ChildEnd, type HuntReport, type RunReport, runChild } from "./child.ts";
 import { trackedValues } from "./metrics.ts";
 import { expectedMs, type Job } from "./schedule.ts";
 import type { PlanSettings } from "./suite.ts";
@@ -36,14 +46,20 @@ interface Launcher {
 const TIMEOUT_MARGIN_MS = 15 * 60_000;
 /** The maximum number of details that the history keeps for each piece of evidence. The run's report has the rest. */
 const DETAILS_MAX = 3;
+/** Keeps a file name valid if the target is a long path. */
+const HUNT_NAME_MAX = 200;
 
 /** Runs the plan in a child process. Resolves even if the run crashes, hangs or prints no result. */
 export async function runOnce(request: RunRequest, { program, environment }: Launcher): Promise<Attempt> {
   const { job, seed, args, command, folder, status, interruption } = request;
   const startedMs = performance.now();
+  // A hunt's runs share one folder, and its findings outlive the suite run, so that the next one continues from them.
+  const hunt = `${job.entry.name} on ${job.target}`.replace(/[^\w.@+]+/g, "-").slice(-HUNT_NAME_MAX);
+  const places =
+    job.part === "hunts" ? [join(folder, hunt), "--findings", join(dirname(folder), `${hunt}.json`)] : [folder];
   const end = await runChild({
     program,
-    args: [...args, "--out", folder],
+    args: [...args, "--out", ...places],
     environment,
     interruption,
     timeoutMs: expectedMs(job.entry, job.ended) + TIMEOUT_MARGIN_MS,
@@ -76,6 +92,8 @@ export async function runOnce(request: RunRequest, { program, environment }: Lau
   };
   if (report === null) return base;
   if ("samples" in report) return { ...base, ...factsOf(report, request) };
+  if ("kinds" in report)
+    return { ...base, ...findingsOf(report), folder: existsSync(join(folder, hunt)) ? hunt : null };
   if (!("pairs" in report)) return base;
   return { ...base, headline: report.headline, version: report.b.label, build: report.b.build, folder: report.run };
 }
@@ -116,6 +134,14 @@ function factsOf({ samples, verdict, figures }: RunReport, { job, folder }: RunR
     missed: (verdict.thresholds ?? []).flatMap((one) => (one.verdict === "missed" ? [one.text] : [])),
     ...(beyondTiming.length === 0 ? {} : { missedBeyondTiming: beyondTiming }),
     figures: trackedValues(job.entry, { figures, samples }),
+  };
+}
+
+function findingsOf({ outcome, kinds }: HuntReport): Partial<Attempt> {
+  return {
+    headline: headlineOf(outcome, "Nothing found"),
+    broken: [...new Set(kinds.flatMap(({ cause }) => (cause.kind === "violation" ? [cause.check] : [])))],
+    causes: Object.fromEntries(kinds.map(({ cause }) => [failureText(cause), cause])),
   };
 }
 

@@ -67,7 +67,7 @@ export function progressText(suite: Suite, attempts: readonly Attempt[], leftMs:
 
 /** The estimated duration of a run: the longest of its earlier runs, or else derived from its phases. */
 export function expectedMs({ part, name, plan, scale }: PlanSettings, attempts: readonly Attempt[]): number {
-  // A comparison may use its whole budget.
+  // A comparison or a hunt may use its whole budget.
   if (scale.budget !== undefined) return parseDurationMs(scale.budget) as number;
   // Match the part too: a self-check may have the name of a longer plan of the suite.
   const before = attempts.filter((one) => one.part === part && one.plan === name && !hasNoVerdict(one));

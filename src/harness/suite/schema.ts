@@ -13,8 +13,8 @@ import type { PlanText } from "../plan/text.ts";
 import type { KnownFailure, Part, Retention } from "./suite.ts";
 
 /** The parts that a suite file writes as lists of plans. */
-type ListPart = Extract<Part, "upgrades" | "plans" | "compare" | "search">;
-export const LISTS: readonly ListPart[] = ["upgrades", "plans", "compare", "search"];
+type ListPart = Extract<Part, "upgrades" | "plans" | "compare" | "hunts" | "search">;
+export const LISTS: readonly ListPart[] = ["upgrades", "plans", "compare", "hunts", "search"];
 
 /** One entry in a suite's list of plans. A bare name is short for `{ plan: NAME }`. */
 export interface EntrySettings {
@@ -28,9 +28,10 @@ export interface EntrySettings {
   readonly metrics?: readonly string[] | undefined;
   /** The older spelling of `metrics`. */
   readonly figures?: readonly string[] | undefined;
-  /** Only comparisons have `budget` and `limits`. */
+  /** Only comparisons and hunts have `budget`, only comparisons `limits`, and only hunts `includeKnownBugs`. */
   readonly budget?: string;
   readonly limits?: readonly string[];
+  readonly includeKnownBugs?: boolean | undefined;
 }
 
 /** The settings of a suite file, with defaults applied. */
@@ -60,6 +61,7 @@ const KNOWN_MAX = 500;
 const RULES_MAX = 20;
 const ACCEPTED_MAX = 200;
 const THRESHOLDS_MAX = 200;
+const HUNT_MIN_MS = 10_000;
 const FOLDERS_MAX = 10_000;
 
 const UNIT_BYTES = { KB: 1e3, MB: 1e6, GB: 1e9, TB: 1e12 } as const;
@@ -137,6 +139,23 @@ const compared = z.strictObject({
   limits: z.array(z.string().max(200)).max(THRESHOLDS_MAX).describe("Same as `faultline compare --limit`.").default([]),
 });
 
+const hunted = z.strictObject({
+  plan: z.string().describe("Same as `faultline hunt --plan`. Default: none.").default(""),
+  name: z
+    .string()
+    .min(1)
+    .max(60)
+    .describe("The `plan` of its `known` entries. Default: `hunt`, or `hunt PLAN`.")
+    .optional(),
+  targets: entry.shape.targets,
+  budget: z
+    .string()
+    .refine((text) => (duration.safeParse(text).data ?? 0) >= HUNT_MIN_MS, "must be a duration from 10s to 24h")
+    .describe("Same as `faultline hunt --budget`, on each target.")
+    .default("15m"),
+  includeKnownBugs: z.boolean().describe("Same as `faultline hunt --include-known-bugs`.").optional(),
+});
+
 /** Why `faultline compare` would reject this budget, or null if it is valid. */
 function budgetError(text: string): string | null {
   const ms = parseDurationMs(text);
@@ -159,6 +178,10 @@ const known = z.strictObject({
     .union([z.string().transform((rule) => [rule]), z.array(z.string()).max(RULES_MAX)])
     .describe("The violated rules of the check `watch`: Ordered, Reliable, ...")
     .default([]),
+  class: z
+    .union([z.string().transform((name) => [name]), z.array(z.string()).min(1).max(RULES_MAX)])
+    .describe("For a hunt: the classes of anomaly, such as `stale read`. Default: all.")
+    .optional(),
   crash: z
     .string()
     .trim()
@@ -238,6 +261,7 @@ const suiteSchema = z
       "Plans that run once on each target. Their metrics are compared with earlier suite runs.",
     ),
     compare: listOf(compared).describe("Performance comparisons of each target with the previous build."),
+    hunts: listOf(hunted).describe("Hunts with random plans. Each finding fails the suite until `known` names it."),
     search: listOf(entry).describe("Plans that are repeated with new seeds until the budget is spent."),
     thresholds,
     metrics: metrics.describe("Metrics that the history tracks for every plan that has them; at most 30 in total."),

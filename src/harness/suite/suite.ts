@@ -10,9 +10,10 @@ import type { Registry } from "../registry.ts";
  * - `upgrades`: rolling upgrades from the previous build to each target.
  * - `plans`: measured runs, whose metrics are compared with the history.
  * - `compare`: performance comparisons of each target with the previous build.
+ * - `hunts`: random plans, for a budget of their own.
  * - `search`: runs with new seeds that look for consistency violations until the budget is spent.
  */
-const PARTS = ["before", "mustFail", "upgrades", "plans", "compare", "search", "after"] as const;
+const PARTS = ["before", "mustFail", "upgrades", "plans", "compare", "hunts", "search", "after"] as const;
 export type Part = (typeof PARTS)[number];
 
 /** The parts that check the host and the harness rather than a target. */
@@ -45,7 +46,7 @@ export interface SuitePlan {
   readonly part: Part;
   /** The plan's name. It is unique within the suite, except that a self-check may share a name with another plan. */
   readonly name: string;
-  /** The plan argument for `faultline run`: a file, or the name of a shipped plan. */
+  /** The plan argument for `faultline run`: a file, or the name of a shipped plan. Empty for a plain hunt. */
   readonly argument: string;
   readonly scale: ScaleFlags;
   /** The plan after scaling, as loaded for its first target. */
@@ -60,6 +61,8 @@ export interface SuitePlan {
   readonly thresholds: readonly string[];
   /** For a comparison: how much worse a build may be, in the syntax of `faultline compare --limit`. */
   readonly limits: readonly string[];
+  /** For a hunt: whether to use the features that trigger the target's known bugs. */
+  readonly includeKnownBugs?: true;
   /** The names of the metrics that the history tracks. */
   readonly metrics: readonly string[];
 }
@@ -67,7 +70,7 @@ export interface SuitePlan {
 /** What a run needs to know of its plan. Unlike a registry, it can be sent to another process. */
 export type PlanSettings = Omit<SuitePlan, "registry">;
 
-/** Options that are passed on as flags: `budget` to `faultline compare`, the others to `faultline run`. */
+/** Options that are passed on as flags: `budget` to `compare` and `hunt`, the others to `faultline run`. */
 interface ScaleFlags {
   readonly rate?: number;
   readonly duration?: string;
@@ -83,6 +86,8 @@ export interface KnownFailure {
   readonly check: string | null;
   /** The violated rules, for a check that has several. If empty, `issue` may imply them. */
   readonly rules: readonly string[];
+  /** For a hunt: the classes of anomaly that the entry covers. Absent: all. */
+  readonly class?: readonly string[] | undefined;
   /** A substring of the crash signature. */
   readonly crash: string | null;
   /** A reference to the bug report: an issue number, or any text. */

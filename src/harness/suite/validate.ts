@@ -4,7 +4,7 @@ import { readLimits } from "../bench/compare/limits.ts";
 import { comparedPhase, NO_COMPARED_PHASE } from "../bench/compare/load.ts";
 import { knownMetrics } from "../metrics/known.ts";
 import type { ValidationError } from "../plan/text.ts";
-import { rulesOfCheck } from "./known.ts";
+import { LIVENESS, rulesOfCheck } from "./known.ts";
 import { LISTS, listedMetrics, METRICS_MAX, type SuiteSettings } from "./schema.ts";
 import type { Suite, SuiteOverrides, SuitePlan } from "./suite.ts";
 import { thresholdError, trackedMetrics } from "./thresholds.ts";
@@ -94,15 +94,19 @@ function metricErrors(data: SuiteSettings, plans: readonly SuitePlan[]): readonl
  */
 function knownErrors(all: readonly SuitePlan[], { known }: Suite, otherTargets: boolean): readonly ValidationError[] {
   const names = all.map(({ name }) => name);
-  return known.flatMap(({ target, plan, check, rules, crash }, i) => {
+  return known.flatMap(({ target, plan, check, rules, crash, class: classes }, i) => {
     const entry = all.find(({ name }) => name === plan);
     if (entry === undefined) return notOneOf(["known", i, "plan"], "plan", plan, names);
     if ((check === null) === (crash === null))
       return [{ path: ["known", i], message: "specify either the `check` that fails or a `crash` signature" }];
+    const isHunt = entry.part === "hunts";
+    if (classes !== undefined && (!isHunt || check === null))
+      return [{ path: ["known", i, "class"], message: "applies only to a `check` of a hunt" }];
+    const checks = isHunt ? [...entry.registry.checks.map(({ name }) => name), LIVENESS] : entry.plan.checks;
     const what = check === null ? "rule of a crash" : `rule of the check ${check}`;
     return [
       ...(otherTargets ? [] : notOneOf(["known", i, "target"], "target of that plan", target, entry.targets)),
-      ...(check === null ? [] : notOneOf(["known", i, "check"], "check of that plan", check, entry.plan.checks)),
+      ...(check === null ? [] : notOneOf(["known", i, "check"], "check of that plan", check, checks)),
       ...rules.flatMap((rule) => notOneOf(["known", i, "rule"], what, rule, rulesOfCheck(check ?? "", entry.registry))),
     ];
   });

@@ -99,7 +99,7 @@ function ownBuild(mutant: string | null): Partial<ServerBuild> {
   return {
     ...ANY_PACKAGE,
     capabilities: [...ANY_PACKAGE.capabilities, "disk-hooks", "catch-up-entries", "failpoints", "peer-tls"],
-    variations: { flags: variedFlags(7) },
+    variations: { flags: variedFlags(7, 0), ...(mutant === "tiny-knobs" && { seedVariable: "FAULTLINE_KNOBS" }) },
     async image(context, builder) {
       const variant = variantOf(mutant, context);
       const image = await builder.fromStage(variant === null ? "etcd-ts" : "etcd-ts-mutant");

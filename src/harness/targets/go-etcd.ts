@@ -3,13 +3,13 @@
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { CommandFailure, runCommand } from "../host/exec.ts";
+import type { KnownIssue } from "../model/known-issues.ts";
 import type { EtcdSource, GoEtcdTarget } from "../model/plan.ts";
 import { buildEtcd, cacheFolder } from "./go-etcd-build.ts";
 import {
   type BuildName,
   type ContainerImage,
   type ImageBuilder,
-  type KnownIssue,
   type ResolveContext,
   type ServerCapability,
   TargetError,
@@ -86,7 +86,7 @@ export const GO_ETCD: TargetKind<GoEtcdTarget> = {
       ...(version === undefined ? {} : { version }),
       capabilities,
       knownIssues: knownIssuesOf(minor, patch),
-      variations: { ...(minor >= 5 && { assertions: { ETCD_VERIFY: "all" } }), flags: variedFlags(minor) },
+      variations: { ...(minor >= 5 && { assertions: { ETCD_VERIFY: "all" } }), flags: variedFlags(minor, patch) },
       image: (context, builder) => findImage(target, context, builder),
     };
   },
@@ -103,7 +103,12 @@ function parsePlain(text: string): GoEtcdTarget | null {
 function knownIssuesOf(minor: number, patch: number): readonly KnownIssue[] {
   /** `fixedIn` has the first fixed patch release of each affected minor release. Nothing was fixed before 3.4. */
   const predates = (fixedIn: Readonly<Record<number, number>>): boolean => minor < 4 || patch < (fixedIn[minor] ?? 0);
-  const issues: KnownIssue[] = ["compaction-loses-rewrite", "removed-member-panics", "no-checksums"];
+  const issues: KnownIssue[] = [
+    "compaction-loses-rewrite",
+    "removed-member-panics",
+    "deposed-leader-revokes",
+    "no-checksums",
+  ];
   if (predates({ 4: 31, 5: 13 })) issues.push("progress-overtakes-events");
   if (predates({ 4: 38, 5: 22, 6: 2 })) issues.push("watch-start-revision");
   if (minor < 5) issues.push("lock-without-lease");

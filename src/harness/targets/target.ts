@@ -6,6 +6,7 @@
 
 import type { BuildIdentity } from "../model/build.ts";
 import { EnvironmentError } from "../model/exit.ts";
+import type { KnownIssue } from "../model/known-issues.ts";
 import type { LogLevel, PlanFlags, PluginTarget, Target } from "../model/plan.ts";
 import type { Role } from "../model/roles.ts";
 import type { HasTraits } from "../model/store-traits.ts";
@@ -86,30 +87,16 @@ export type ServerCapability =
   /** With `--enable-pprof`, the server serves CPU profiles on its client port, for `--profile`. */
   | "cpu-profiles";
 
-/** Known bugs, which `faultline hunt` avoids so that it does not keep finding them. Numbers are etcd-io/etcd issues. */
-export type KnownIssue =
-  /** A watch progress notification can overtake events (15220). */
-  | "progress-overtakes-events"
-  /**
-   * A watch from a compacted revision misses its delete (18089), or one from a future revision gets old events (20221).
-   */
-  | "watch-start-revision"
-  /** A waiter acquires a lock although its lease has expired (11456). */
-  | "lock-without-lease"
-  /** A transaction that reads a compacted revision fails on one member and is applied on the others (18667). */
-  | "compacted-read-in-txn"
-  /** A key that one transaction deleted and put is lost when that revision is compacted (22376). */
-  | "compaction-loses-rewrite"
-  /** A removed member panics on a Status request (21966). */
-  | "removed-member-panics"
-  /** The database has no checksums, so corrupted data is served. */
-  | "no-checksums";
-
 /** Settings with which a server is correct too, and runs code that its defaults rarely reach. */
 export interface ServerVariations {
   /** The variables that switch on its internal assertions. */
   readonly assertions?: Readonly<Record<string, string>>;
-  /** Groups of alternatives, each written like a plan's `flags`. A random plan takes at most one of each group. */
+  /** A variable from which the server draws settings of its own. Each random plan sets it to its seed. */
+  readonly seedVariable?: string;
+  /**
+   * Groups of alternatives, each written like a plan's `flags`, from what suits the lightest load to what suits the
+   * heaviest. A random plan takes at most one of each group.
+   */
   readonly flags: readonly (readonly PlanFlags[])[];
 }
 

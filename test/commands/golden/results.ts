@@ -78,9 +78,17 @@ function hunt(failures: readonly Failure[]): ResultDocument {
       idle: [],
       folder: "reports/run-3",
     } as const;
-    return { failure, count: 2, first, shrunk: null };
+    return { failure, count: 2, first, isNew: true, foundAfterMs: 41_000, shrunk: null };
   });
-  const result = { plans: 12, passed: 12 - 2 * kinds.length, kinds, idle: [], states: ["leader changed"] };
+  const result = {
+    plans: 12,
+    passed: 12 - 2 * kinds.length,
+    partial: 0,
+    failed: 2 * kinds.length,
+    kinds,
+    idle: [],
+    states: ["leader changed"],
+  };
   const detailsOf = (): readonly string[] => ["repeat   faultline run reports/run-3"];
   return huntResult(result, outcomeOfHunt(result, { interruptedBy: null, durationMs: 60_000, detailsOf }), "ts", 7);
 }

@@ -216,6 +216,23 @@ test("a leader is recorded once per term, and a stale leader is ignored", { time
   ]);
 });
 
+test("a fault heals when its condition holds, and is unproven if its duration ends first", { timeout }, async (t) => {
+  const { controller, toxics } = await control(t);
+  const planned: readonly PlannedFault[] = [
+    { ...partition(0, PHASE.durationMs), until: "leader-change" },
+    { ...partition(0, 1, "short"), until: "snapshot" },
+  ];
+  const results = controller.runPhase(PHASE, planned, t.signal, async () => {});
+  await eventually(toxics);
+  const elections = setInterval(() => controller.onEvent({ atNs: 1, kind: "leader", member: "n1", term: 2 }), 5);
+  const ended = await results.finally(() => clearInterval(elections));
+  assert.deepEqual(
+    ended.map(({ unverified }) => unverified?.cause),
+    [undefined, "no-effect"],
+  );
+  assert.equal(await toxics(), false);
+});
+
 test("a fault can wait for another fault to heal or for a leader change, and is unproven if its trigger never fires", {
   timeout,
 }, async (t) => {

@@ -5,15 +5,15 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { z } from "zod";
-import { Prng } from "../../../src/base/prng.ts";
 import { FAULT_KINDS } from "../../../src/harness/faults/catalogue.ts";
 import { readPlan } from "../../../src/harness/history/run-files.ts";
 import type { Plan } from "../../../src/harness/model/plan.ts";
 import { parsePlan, planText } from "../../../src/harness/plan/plan.ts";
 import { shippedPlans } from "../../../src/harness/plan/shipped.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
-import { generatePlan, randomKinds } from "../../../src/harness/reproduce/hunt/random-plan.ts";
+import { randomPlan } from "../../../src/harness/reproduce/hunt/random-plan.ts";
 import fc from "../../support/fast-check.ts";
+import { groundFor } from "../reproduce/hunt/grounds.ts";
 
 const readBack = (text: string): Plan => parsePlan(text, "p", () => assert.fail("the seed is kept"), BUILT_IN);
 
@@ -135,22 +135,15 @@ const target = fc.constantFrom<Plan["target"]>(
 const words = fc.string({ unit: "grapheme", minLength: 1, maxLength: 20 });
 
 test("random plans with arbitrary names survive the round trip", () => {
+  const ground = groundFor("ts");
   fc.assert(
     fc.property(fc.nat(), words, words, target, fc.boolean(), (seed, description, name, target, named) => {
-      const random = JSON.stringify({
-        ...generatePlan(
-          new Prng(seed),
-          "random",
-          { progress: false, starts: false, locks: false, operations: [] },
-          randomKinds(BUILT_IN),
-        ),
-        description,
-        seed,
-      });
-      const plan = readBack(random);
+      const plan = { ...randomPlan(seed, "random", ground), description };
       const renamed: Plan = {
         ...plan,
         target,
+        // An external cluster is started already.
+        ...(target.kind === "endpoints" && { flags: {}, peerTls: false }),
         keys: { ...plan.keys, prefix: name },
         phases: plan.phases.map((phase) => ({ ...phase, name: name + phase.name })),
         faults: plan.faults.map((fault, i) => ({

@@ -8,7 +8,7 @@ import type { PlanFinder } from "../../../src/harness/suite/parse.ts";
 
 /** Loads shipped plans without any overrides. */
 export const findShipped: PlanFinder = async ({ argument, targets }) => {
-  const file = shippedFile(argument);
+  const file = shippedFile(argument === "" ? "steady" : argument);
   if (file === null) return `there is no ${argument}`;
   const plan = parsePlan(readFileSync(file, "utf8"), argument, () => 1, BUILT_IN);
   const fingerprints = Object.fromEntries(targets.map((target) => [target, fingerprintOf(plan, BUILT_IN)]));

@@ -94,3 +94,27 @@ test("a known failure does not hide a missed threshold, a liveness failure or an
   // The check is inconclusive because of the dead member.
   assert.equal(await exitCodeOf("crash: panic", { crashes: ["panic"], evidence: [crash, undecided] }), 0);
 });
+
+test("each finding of a hunt fails the suite until an entry names it", async (t) => {
+  const stale = { kind: "violation", check: "linearizable", class: "stale read" } as const;
+  const crash = { kind: "crash", site: "index N is out of range" } as const;
+  for (const [entry, found, exitCode] of [
+    ["check: linearizable", [stale], 0],
+    ["check: linearizable, class: stale read", [stale], 0],
+    ["check: linearizable, class: stale read", [stale, { ...stale, class: "lost write" }], 2],
+    ["check: linearizable", [stale, crash], 1],
+    ["crash: index 7 is out", [crash], 0],
+    ["check: watch, issue: 15220", [{ kind: "violation", check: "watch", rule: "Reliable" }], 2],
+    ["check: liveness", [{ kind: "liveness", cause: "unavailable" }], 0],
+  ] as const) {
+    const text = `{ name: own, budget: 1h, mustFail: null, hunts: [{ budget: 5m }], known: [{ target: ts, plan: hunt, ${entry} }] }`;
+    const { outcome, runs } = await fakeSuiteRunner(t).run(await suiteOf(text), () => ({
+      exitCode: 2,
+      evidence: found.map(({ kind }, i) => ({ subject: `finding ${i}`, kind, summary: "" })),
+      causes: Object.fromEntries(found.map((one, i) => [`finding ${i}`, one])),
+    }));
+    assert.equal(outcome.exitCode, exitCode, entry);
+    assert.match(runs[0]?.command ?? "", /^faultline hunt --target ts --budget 5m --seed \d+$/);
+  }
+  await assert.rejects(runWithKnown(t, "check: linearizable, class: stale read", {}), /known\.0\.class/);
+});

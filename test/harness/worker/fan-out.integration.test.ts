@@ -91,7 +91,7 @@ describe("a hunt", () => {
     assert.equal((await hunting(2, []).run(undefined, 20_000)).result.plans, 8);
   });
 
-  test("keeps ten folders of a failure over all shards, and one shrunk plan with the run that it came from", async () => {
+  test("keeps three folders of a failure over all shards, and one shrunk plan with the run that it came from", async () => {
     const seeds = Array.from({ length: 15 }, (_, i) => 10 + i);
     const { job, reportsDir, run } = hunting(3, seeds, async (pod, seed) => {
       await job.sleep(pod.shard === 2 ? 0 : 10_000);
@@ -104,7 +104,7 @@ describe("a hunt", () => {
       [15, join(reportsDir, "run-11"), { runs: 23 }, []],
     );
     assert.equal(readFileSync(join(reportsDir, "run-11", "shrunk.yaml"), "utf8"), "small");
-    assert.equal(readdirSync(reportsDir).length, 10);
+    assert.equal(readdirSync(reportsDir).length, 3);
   });
 
   test("continues after an eviction with the next plan, and still fails for what the evicted pod found", async () => {

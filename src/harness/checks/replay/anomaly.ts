@@ -3,6 +3,7 @@
 import type { WatcherRecord } from "../../model/history.ts";
 import type { CounterexampleStep, Finding } from "../../model/verdict.ts";
 import { sentenceOf } from "../findings.ts";
+import { callOfRecord } from "../index/calls.ts";
 import type { IndexedHistory } from "../index/history.ts";
 import type { Key } from "../model/store.ts";
 import { stepOf } from "../steps.ts";
@@ -67,12 +68,15 @@ export function findingOf(
   const proof = other < 0 ? "" : `: ${sentenceOf(steps[other] as CounterexampleStep)}`;
   const heading = check === "watch" ? `${rule}: ${explanation.class}` : explanation.class;
   const { startNs } = steps[wrong] as CounterexampleStep;
+  const record = typeof source === "number" ? history.record(source) : source;
+  const isRequest = record.type === "operation" || record.type === "call" || record.type === "list";
   return {
     text: `${heading}: ${sentenceOf(steps[wrong] as CounterexampleStep)}, but ${reason}${proof}`,
     operations: sources.flatMap((one) => ordered.find((each) => each.one === one)?.step.operation ?? []),
     atNs: startNs,
     rule,
     class: explanation.class,
+    ...(isRequest && { shape: callOfRecord(record).call.kind }),
     counterexample: { steps, conflict: { wrong, against: other < 0 ? null : other, reason } },
   };
 }

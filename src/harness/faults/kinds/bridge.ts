@@ -1,10 +1,11 @@
 /** The fault `bridge`: Jepsen's bridge partition. */
+
 import { z } from "zod";
 import { allMemberNames, isMember } from "../../cluster/cluster.ts";
 import type { FaultKind } from "../fault.ts";
 import { waitForLeader } from "../members/leaders.ts";
 import { cutMode } from "../network/cut.ts";
-import { every, withEvery } from "../network/flap.ts";
+import { drawCut, every, withEvery } from "../network/flap.ts";
 import { bridge } from "../network/isolate.ts";
 import { injectPartition, type PartitionSettings } from "../network/separation.ts";
 
@@ -18,6 +19,7 @@ export const BRIDGE: FaultKind<PartitionSettings> = {
   name: "bridge",
   description: "Partitions the members into two halves that are connected only through one follower, the bridge.",
   settings,
+  ranges: { weight: 0.5, settings: drawCut },
   minMembers: () => 3,
   async inject(how, context) {
     const { cluster, prng, interrupted } = context;

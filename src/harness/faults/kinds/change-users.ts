@@ -1,6 +1,7 @@
 /** The fault `change-users`: keeps changing the auth store under load. */
+
 import type { FaultKind } from "../fault.ts";
-import { Operator, type RepeatSettings, repeatSettings } from "../members/operator.ts";
+import { Operator, type RepeatSettings, repeatRanges, repeatSettings } from "../members/operator.ts";
 
 /** The temporary user has no role, so its password protects nothing. */
 const PASSWORD = "faultline";
@@ -14,6 +15,7 @@ export const CHANGE_USERS: FaultKind<RepeatSettings> = {
   description:
     "Repeatedly adds and deletes a user, through each member in turn, which forces all clients to authenticate again.",
   settings: repeatSettings,
+  ranges: repeatRanges(0.5, 50, 2000),
   minMembers: () => 1,
   async inject({ everyMs }, context) {
     const operator = new Operator(context);

@@ -30,6 +30,11 @@ export const COMPACT: FaultKind<Compact> = {
   name: "compact",
   description: "Compacts the store repeatedly, and compares the members' hashes after each compaction.",
   settings,
+  ranges: {
+    weight: 2,
+    durationMs: "phase",
+    settings: (draw) => ({ every: draw.duration(10, 1000), keep: draw.pick([0, draw.scaled(1, 100) - 1]) }),
+  },
   compacts: true,
   minMembers: () => 1,
   async inject({ everyMs, keep }, context) {

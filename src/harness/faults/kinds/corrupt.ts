@@ -42,6 +42,16 @@ export const CORRUPT: FaultKind<Corrupt> = {
   description:
     "Stops a member, damages one of its files, and restarts it when the fault ends. The member may refuse to start.",
   settings,
+  ranges: {
+    weight: 0.5,
+    repeats: 1,
+    // The member may stay down for good, which a second fault could not distinguish from a stuck cluster.
+    isAlone: true,
+    settings: (draw) =>
+      draw.avoids("no-checksums")
+        ? null
+        : { member: draw.pick(["leader", "follower"]), file: draw.pick(CORRUPTIBLE_FILES), damage: draw.pick(DAMAGES) },
+  },
   // The other members keep a quorum if this one refuses to start, and they hold the entries that it loses.
   minMembers: () => 3,
   memberFlags: ({ file = "snapshot" }) => (file === "snapshot" ? { "--snapshot-count": SNAPSHOT_COUNT } : {}),

@@ -6,7 +6,7 @@ import { enumWithAliases } from "../../plan/aliases.ts";
 import type { FaultKind } from "../fault.ts";
 import { chooseMember, memberText, oneMember, validateMember } from "../members/choose.ts";
 import { CUT_MODES, CUT_MODES_TEXT, Cut, type CutMode, cutModeText } from "../network/cut.ts";
-import { every, flapText, withEvery } from "../network/flap.ts";
+import { drawCut, every, flapText, withEvery } from "../network/flap.ts";
 import { clientLinks } from "../network/links.ts";
 
 interface CutClients {
@@ -28,6 +28,10 @@ export const CUT_CLIENTS: FaultKind<CutClients> = {
   name: "cut-clients",
   description: "Partitions a member from its clients. Its peer links stay up.",
   settings,
+  ranges: {
+    durationMs: [20, 2000],
+    settings: (draw) => ({ member: draw.pick(["leader", "follower"]), ...drawCut(draw) }),
+  },
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),
   validate: validateMember,
   async inject({ member: choice, as, everyMs }, context) {

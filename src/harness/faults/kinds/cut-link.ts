@@ -5,7 +5,7 @@ import { endsOf } from "../../model/topology.ts";
 import { linkName } from "../../plan/topology.ts";
 import type { FaultKind } from "../fault.ts";
 import { cutMode } from "../network/cut.ts";
-import { every, withEvery } from "../network/flap.ts";
+import { drawCut, every, withEvery } from "../network/flap.ts";
 import { namedLink, selectionErrors } from "../network/selection.ts";
 import { injectPartition, type PartitionSettings } from "../network/separation.ts";
 
@@ -30,6 +30,11 @@ export const CUT_LINK: FaultKind<CutLink> = {
   name: "cut-link",
   description: "Cuts one link. Both ends still reach all other members.",
   settings,
+  ranges: {
+    weight: 1.5,
+    settings: (draw) =>
+      draw.members < 3 ? null : { between: `n1/n${draw.integer(2, draw.members)}`, ...drawCut(draw) },
+  },
   minMembers: () => 2,
   validate: selectionErrors,
   inject: ({ between, ...how }, context) =>

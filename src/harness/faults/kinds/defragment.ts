@@ -33,6 +33,11 @@ export const DEFRAGMENT: FaultKind<Defragment> = {
   name: "defragment",
   description: "Defragments each member in turn, and compares the members' hashes after each defragmentation.",
   settings,
+  ranges: {
+    weight: 3,
+    durationMs: "phase",
+    settings: (draw) => ({ every: draw.duration(20, 2000), ...draw.sometimes({ concurrency: draw.integer(1, 64) }) }),
+  },
   minMembers: () => 1,
   async inject({ everyMs, together }, context) {
     const operator = new Operator(context);

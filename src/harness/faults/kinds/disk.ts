@@ -8,6 +8,7 @@ import { pollUntil } from "../../../env/poll.ts";
 import { isMember, memberOf } from "../../cluster/cluster.ts";
 import { enumWithAliases, standardValue } from "../../plan/aliases.ts";
 import { duration } from "../../plan/duration.ts";
+import { bytesPerSecond } from "../../plan/ranges.ts";
 import type { ActiveFault, FaultContext, FaultKind } from "../fault.ts";
 import { hold, isHeld } from "../holds.ts";
 import { chooseMembers, type MembersChoice, membersText, someMembers, validateMember } from "../members/choose.ts";
@@ -63,6 +64,20 @@ export const DISK: FaultKind<DiskFault> = {
   description:
     "Makes a member's disk full, slow to fsync, or lossy (it drops unsynced writes when the member is killed).",
   settings,
+  ranges: {
+    weight: 2,
+    durationMs: [1500, 9000],
+    repeats: 2,
+    settings(draw) {
+      const [is, member] = [
+        draw.pick(["slow", "slow", "slow", "lossy", "full"]),
+        draw.pick(["leader", "follower", "all"]),
+      ];
+      if (is === "slow") return { is, member, sync: draw.duration(5, 500) };
+      // The plan's own writes must fit on the small disk.
+      return is === "full" && bytesPerSecond(draw.plan) > 500_000 ? null : { is, member };
+    },
+  },
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),
   diskNeeds: ({ is, megabytes = MEGABYTES }) => ({
     ...(is === "full" || is === undefined ? { megabytes } : {}),

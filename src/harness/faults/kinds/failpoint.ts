@@ -48,6 +48,12 @@ export const FAILPOINT: FaultKind<Settings> = {
   description:
     "Arms a [failpoint](#failpoints) and triggers it. A member that panics there is restarted on its data directory when the fault ends. This can outlast the fault's duration.",
   settings,
+  ranges: {
+    weight: 8,
+    durationMs: [1000, 3000],
+    repeats: 2,
+    settings: (draw) => ({ point: draw.pick(POINT_NAMES), ...draw.sometimes({ sleep: draw.duration(5, 2000) }, 0.3) }),
+  },
   compacts: ({ point }) => triggerOf(point as PointName).compacts === true,
   usesFailpoints: () => true,
   minMembers: ({ point, member = FAILPOINTS[point].role }) =>

@@ -6,9 +6,8 @@ import { readMetrics } from "../../../client/metrics.ts";
 import { allMemberNames, initialMemberNames, isMember, memberOf } from "../../cluster/cluster.ts";
 import type { MemberChoice } from "../../model/plan.ts";
 import { duration } from "../../plan/duration.ts";
-import { CATCHUP_ENTRIES_FLAG } from "../../targets/command-line.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
-import { appendEntries } from "../members/behind.ts";
+import { appendEntries, entriesToFallBehind, FALL_BEHIND_TIMEOUT_MS, SHORT_LOG_FLAGS } from "../members/behind.ts";
 import { chooseMember, memberText, oneMember, validateMember } from "../members/choose.ts";
 import { keepDown } from "../members/down.ts";
 import { lockMembership } from "../members/membership-lock.ts";
@@ -17,11 +16,6 @@ import { waitUntilServing } from "../members/rolling.ts";
 import { peerLinks } from "../network/links.ts";
 import { addToxics, type PlacedToxic, removeToxics } from "../network/toxics.ts";
 
-/** Members compact their Raft logs after this many entries, and keep as many for slow followers. */
-const SNAPSHOT_COUNT = 300;
-/** The number of log entries that a member keeps for slow followers, in builds without `--snapshot-catchup-entries`. */
-const KEPT_ENTRIES = 5000;
-const FALL_BEHIND_TIMEOUT_MS = 90_000;
 /** Time allowed for the member to start and for the leader to find that it needs a snapshot. */
 const START_MS = 5000;
 /** The number of recent revisions that the MVCC compaction keeps for readers and watchers. */
@@ -50,9 +44,14 @@ export const FALL_BEHIND: FaultKind<FallBehind> = {
   description:
     "Stops a member until the others have compacted the log entries it lacks, then restarts it, so that it needs a snapshot. This can outlast the fault's duration.",
   settings,
+  ranges: {
+    repeats: 1,
+    fires: "snapshot",
+    settings: (draw) => ({ member: draw.pick(["leader", "follower"]), transfer: draw.duration(20, 1000) }),
+  },
   compacts: true,
   minMembers: () => 3,
-  memberFlags: () => ({ "--snapshot-count": SNAPSHOT_COUNT, [CATCHUP_ENTRIES_FLAG]: SNAPSHOT_COUNT }),
+  memberFlags: () => SHORT_LOG_FLAGS,
   validate: validateMember,
   async inject({ member: choice, transferMs }, context) {
     const { cluster } = context;
@@ -79,10 +78,9 @@ async function forceSnapshot(
   const hadSnapshot = async (): Promise<boolean> =>
     ((await readMetrics(directClientEndpoint, [RECEIVED]))?.get(RECEIVED) ?? 0) > 0;
   let untilMs: number | undefined;
-  const kept = cluster.builds.initial.capabilities.includes("catch-up-entries") ? SNAPSHOT_COUNT : KEPT_ENTRIES;
   // Members compact their logs only up to what their backends have persisted. That index is not exposed and can lag far
   // behind fast writes, so retry with twice as many entries until a snapshot is needed.
-  for (let behind = kept + 2 * SNAPSHOT_COUNT; ; behind *= 2) {
+  for (let behind = entriesToFallBehind(cluster); ; behind *= 2) {
     const unlock = await lockMembership(cluster);
     undo(async () => unlock());
     untilMs ??= performance.now() + FALL_BEHIND_TIMEOUT_MS;

@@ -32,6 +32,13 @@ export const GROW: FaultKind<Grow> = {
   name: "grow",
   description: "Adds members with empty disks one by one, and removes them, still running, when the fault ends.",
   settings,
+  ranges: {
+    weight: 2.5,
+    durationMs: [100, 2000],
+    repeats: 2,
+    settings: (draw) =>
+      draw.avoids("removed-member-panics") ? null : { by: draw.integer(1, 2), learner: draw.chance(0.5) },
+  },
   minMembers: () => 1,
   refuse: (_, builds) => whyNoMembershipChange(builds),
   spares: ({ by = BY }) => by,

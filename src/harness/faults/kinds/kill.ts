@@ -10,6 +10,7 @@ export const KILL: FaultKind<TakeDownSettings> = {
   description:
     "Kills a member, or all members, with SIGKILL, and restarts it on its data directory when the fault ends.",
   settings: takeDownSettings,
+  ranges: { weight: 5, durationMs: [10, 3000] },
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),
   validate: validateMember,
   inject: (settings, context) =>

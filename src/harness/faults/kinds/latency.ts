@@ -6,6 +6,7 @@ import { traitsOf } from "../../model/store-traits.ts";
 import { isSiteChoice } from "../../model/topology.ts";
 import { withKeyAliases } from "../../plan/aliases.ts";
 import { durationOrZero } from "../../plan/duration.ts";
+import { bytesPerSecond } from "../../plan/ranges.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
 import { every, flap, flapText } from "../network/flap.ts";
 import type { DirectedLink } from "../network/links.ts";
@@ -80,6 +81,30 @@ export const LATENCY: FaultKind<Latency> = {
   name: "latency",
   description: "Adds delay, jitter or a bandwidth limit to the links between members, or between clients and members.",
   settings,
+  ranges: {
+    weight: 5,
+    // Verifying a delay takes several delayed responses.
+    durationMs: [4000, 9000],
+    settings(draw) {
+      const member = draw.pick(["leader", "leader", "follower", null]);
+      // A bandwidth limit matters only near the rate at which the plan writes.
+      const written = Math.ceil(bytesPerSecond(draw.plan) / 1000);
+      if (written >= 200 && draw.chance(0.7)) {
+        const kilobytesPerSecond = draw.integer(Math.ceil(written / 20), written);
+        return { between: draw.pick(["clients", "clients", "members"]), member, kilobytesPerSecond };
+      }
+      const direction = member === null ? null : draw.pick(["in", "in", "out", null]);
+      const isPeers = draw.chance(0.75);
+      // Only a delay in one direction can be long, as otherwise hardly a request succeeds.
+      const delayMs = isPeers && direction !== null ? draw.integer(100, 2000) : draw.integer(5, 300);
+      return {
+        ...(isPeers ? { between: "members", direction } : { between: "clients" }),
+        member,
+        delay: `${delayMs}ms`,
+        ...draw.sometimes({ jitter: draw.duration(1, delayMs) }, 0.3),
+      };
+    },
+  },
   minMembers: membersNeeded,
   validate: selectionErrors,
   async inject(latency, context) {

@@ -1,11 +1,13 @@
 /** The fault `move-leader`: repeated leadership transfers. */
+
 import type { FaultKind } from "../fault.ts";
-import { Operator, type RepeatSettings, repeatSettings } from "../members/operator.ts";
+import { Operator, type RepeatSettings, repeatRanges, repeatSettings } from "../members/operator.ts";
 
 export const MOVE_LEADER: FaultKind<RepeatSettings> = {
   name: "move-leader",
   description: "Repeatedly transfers leadership to a random other member.",
   settings: repeatSettings,
+  ranges: { ...repeatRanges(4, 100, 3000), fires: "leader-change" },
   minMembers: () => 2,
   async inject({ everyMs }, context) {
     const { cluster, prng } = context;

@@ -4,14 +4,14 @@ import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import { Prng } from "../../../base/prng.ts";
 import { type ClusterBuilds, initialMemberNames } from "../../cluster/cluster.ts";
-import { type Fault, MEMBERS_MAX, memberNames } from "../../model/plan.ts";
+import type { Fault } from "../../model/plan.ts";
 import { withKeyAliases } from "../../plan/aliases.ts";
 import { duration, durationOrZero } from "../../plan/duration.ts";
 import { fewestMembers } from "../../plan/faults.ts";
-import { isRaftRole, whyNotOnRole } from "../../plan/roles.ts";
+import { whyNotOnRole } from "../../plan/roles.ts";
 import type { FaultKind } from "../fault.ts";
 import { mergeDiskNeeds, mergeFlags } from "../members/requirements.ts";
-import { randomSettings } from "../random-settings.ts";
+import { byName, randomSettings } from "../random-settings.ts";
 
 export const NEMESIS = "nemesis";
 const TRIES = 100;
@@ -56,6 +56,8 @@ export function nemesisOf(all: readonly FaultKind[], builtIn: readonly FaultKind
     description:
       "Injects random faults with random settings, one at a time, among the kinds that the cluster is large enough for. The seed determines the sequence.",
     settings,
+    // A hunt repeats and overlaps faults itself.
+    ranges: { weight: 0 },
     compacts: true,
     minMembers: () => 1,
     memberFlags: ({ kinds }) =>
@@ -113,14 +115,6 @@ function randomFault(
     if (reason === null && !isEmpty && fewestMembers(kind, settings, role) <= members) return fault;
   }
   return reason ?? `none of these kinds of fault is possible with ${members} members`;
-}
-
-/** Replaces `leader` and `follower` with a random member's name, for a cluster that has neither. */
-function byName(settings: object, members: number, prng: Prng): object {
-  const names = memberNames(Math.min(members, MEMBERS_MAX));
-  return Object.fromEntries(
-    Object.entries(settings).map(([key, value]) => [key, isRaftRole(value) ? prng.pick(names) : value]),
-  );
 }
 
 function pick(kinds: readonly FaultKind[], weights: Nemesis["kinds"], prng: Prng): FaultKind {

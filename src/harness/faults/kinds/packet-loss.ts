@@ -44,6 +44,10 @@ export const PACKET_LOSS: FaultKind<PacketLoss> = {
   description:
     "Imitates [packet loss](#latency-and-loss): a connection stalls until TCP would have sent the data again.",
   settings,
+  ranges: {
+    durationMs: [2000, 9000],
+    settings: (draw) => ({ between: draw.pick(["members", "clients"]), percent: draw.integer(2, 30) }),
+  },
   minMembers: (loss) => membersNeeded(selectionOf(loss)),
   validate: (loss, plan) => selectionErrors(selectionOf(loss), plan),
   async inject(loss, context) {

@@ -5,9 +5,9 @@ import { MEMBERS_MAX, memberNames } from "../../model/plan.ts";
 import { isSiteChoice, membersAt } from "../../model/topology.ts";
 import { withKeyAliases } from "../../plan/aliases.ts";
 import type { FaultKind } from "../fault.ts";
-import { membersText, unknownMember, wordMemberOrSite } from "../members/choose.ts";
+import { conditionsWithout, membersText, unknownMember, wordMemberOrSite } from "../members/choose.ts";
 import { cutMode } from "../network/cut.ts";
-import { every, withEvery } from "../network/flap.ts";
+import { drawCut, every, withEvery } from "../network/flap.ts";
 import { GROUP_CHOICES, type GroupChoice, isolate } from "../network/isolate.ts";
 import { isolateByCommand } from "../network/isolator.ts";
 import { injectPartition, type PartitionSettings } from "../network/separation.ts";
@@ -50,6 +50,15 @@ export const PARTITION: FaultKind<Partition> = {
   name: "partition",
   description: "Partitions members from their peers. Clients still reach all members.",
   settings,
+  ranges: {
+    weight: 4,
+    settings: (draw) => ({
+      isolate: draw.pick(["leader", "leader", "follower", "follower", "minority", "majority"]),
+      ...(draw.chance(0.25) ? { direction: draw.pick(["in", "out"]) } : drawCut(draw)),
+    }),
+    until: ({ isolate, way, everyMs, as }) =>
+      (way ?? everyMs) === undefined && as !== "break" ? conditionsWithout(isolate) : [],
+  },
   // The remaining members must have a quorum.
   minMembers: () => 3,
   validate({ isolate: choice }, plan) {

@@ -1,10 +1,11 @@
 /** The fault `pause`: freezes a member, like a long GC pause or a suspended VM. */
+
 import { z } from "zod";
 import { type Cluster, memberOf } from "../../cluster/cluster.ts";
 import type { MemberChoice } from "../../model/plan.ts";
 import type { FaultKind } from "../fault.ts";
 import { hold } from "../holds.ts";
-import { chooseMember, memberText, oneMember, validateMember } from "../members/choose.ts";
+import { chooseMember, conditionsWithout, memberText, oneMember, validateMember } from "../members/choose.ts";
 
 /**
  * Uses SIGSTOP or the container's freezer. The kernel still accepts connections, and the member's clocks jump on
@@ -14,6 +15,7 @@ export const PAUSE: FaultKind<{ readonly member: MemberChoice }> = {
   name: "pause",
   description: "Freezes a member's process (SIGSTOP). Its connections stay open and its clock keeps running.",
   settings: z.strictObject({ member: oneMember }),
+  ranges: { weight: 5, durationMs: [200, 6000], until: ({ member }) => conditionsWithout(member) },
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),
   validate: validateMember,
   async inject({ member: choice }, context) {

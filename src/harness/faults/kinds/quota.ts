@@ -1,7 +1,9 @@
 /** The fault `quota`: fills the backend until the NOSPACE alarm is raised, then recovers from it. */
+
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import { AlarmAction, AlarmType } from "../../../proto/gen/etcdserverpb.ts";
+import { bytesPerSecond } from "../../plan/ranges.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
 import { compareHashes } from "../members/hashes.ts";
 import { Operator } from "../members/operator.ts";
@@ -38,6 +40,12 @@ export const QUOTA: FaultKind<Quota> = {
   description:
     "Fills the store up to its quota, so that writes fail with NOSPACE. When the fault ends, it compacts, defragments and disarms the alarm.",
   settings,
+  ranges: {
+    weight: 0.5,
+    repeats: 1,
+    // The plan's own writes must fit into the quota.
+    settings: (draw) => (bytesPerSecond(draw.plan) > 50_000 ? null : { megabytes: draw.integer(4, 8) }),
+  },
   compacts: true,
   minMembers: () => 1,
   memberFlags: ({ megabytes = MEGABYTES }) => ({ "--quota-backend-bytes": megabytes * 1024 * 1024 }),

@@ -1,8 +1,9 @@
 /** The fault `ring`: Jepsen's majorities-ring partition. */
+
 import { z } from "zod";
 import type { FaultKind } from "../fault.ts";
 import { cutMode } from "../network/cut.ts";
-import { every, withEvery } from "../network/flap.ts";
+import { drawCut, every, withEvery } from "../network/flap.ts";
 import { ring } from "../network/isolate.ts";
 import { injectPartition, type PartitionSettings } from "../network/separation.ts";
 
@@ -12,6 +13,7 @@ export const RING: FaultKind<PartitionSettings> = {
   name: "ring",
   description: "Each member reaches only its neighbours in a ring, so that every member sees a different majority.",
   settings,
+  ranges: { settings: drawCut },
   // In a ring of three, all members are neighbours and nothing would be cut.
   minMembers: () => 4,
   async inject(how, context) {

@@ -1,7 +1,8 @@
 /** The fault `save-snapshots`: streams backups from the members under load. */
+
 import { createHash } from "node:crypto";
 import type { FaultKind } from "../fault.ts";
-import { Operator, type RepeatSettings, repeatSettings } from "../members/operator.ts";
+import { Operator, type RepeatSettings, repeatRanges, repeatSettings } from "../members/operator.ts";
 
 const SUM_BYTES = 32;
 
@@ -9,6 +10,7 @@ export const SAVE_SNAPSHOTS: FaultKind<RepeatSettings> = {
   name: "save-snapshots",
   description: "Repeatedly streams a snapshot of the store, as a backup job does, from each member in turn.",
   settings: repeatSettings,
+  ranges: repeatRanges(0.5, 20, 2000),
   minMembers: () => 1,
   async inject({ everyMs }, context) {
     const operator = new Operator(context);

@@ -11,6 +11,7 @@ export const STOP: FaultKind<{ readonly member: MemberChoice }> = {
   description:
     "Stops a member gracefully (SIGTERM), as for host maintenance, and restarts it on its data directory when the fault ends.",
   settings: z.strictObject({ member: oneMember }),
+  ranges: { weight: 0.5, durationMs: [10, 2000], repeats: 2 },
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),
   validate: validateMember,
   async inject({ member: choice }, context) {

@@ -3,11 +3,14 @@ import { z } from "zod";
 import type { Prng } from "../../../base/prng.ts";
 import { isMember } from "../../cluster/cluster.ts";
 import {
+  type FaultCondition,
+  LEADER_CHANGE,
   MEMBER_ROLES,
   MEMBERS_MAX,
   type MemberChoice,
   type MemberName,
   memberNames,
+  NEEDS_SNAPSHOT,
   type Plan,
 } from "../../model/plan.ts";
 import { isSiteChoice, membersAt, type SiteChoice } from "../../model/topology.ts";
@@ -41,6 +44,12 @@ export type MembersChoice = MemberChoice | SiteChoice | "all";
 export const someMembers: z.ZodType<MembersChoice> = wordMemberOrSite([...MEMBER_ROLES, "all"]).describe(
   "The affected member: its role when the fault starts, its name, `all`, or all in `{ site: NAME }`.",
 );
+
+/** The conditions that come about while the chosen members are cut off, for a kind's `ranges`. */
+export function conditionsWithout(choice: unknown): readonly FaultCondition[] {
+  if (choice === "leader") return [LEADER_CHANGE, NEEDS_SNAPSHOT];
+  return choice === "follower" ? [NEEDS_SNAPSHOT] : [];
+}
 
 function isMemberName(choice: string): choice is MemberName {
   return /^n\d+$/.test(choice);

@@ -6,6 +6,7 @@ import type { EtcdClient } from "../../../client/client.ts";
 import { clientOf } from "../../cluster/client.ts";
 import { memberOf } from "../../cluster/cluster.ts";
 import { duration } from "../../plan/duration.ts";
+import type { FaultRanges } from "../../plan/ranges.ts";
 import type { ActiveFault, FaultContext } from "../fault.ts";
 
 /** Timeout for one maintenance task, generous enough for a large store. */
@@ -19,6 +20,11 @@ export interface RepeatSettings {
 export const repeatSettings: z.ZodType<RepeatSettings> = z
   .strictObject({ every: duration.prefault("1s").describe("Interval between repetitions.") })
   .transform(({ every }) => ({ everyMs: every }));
+
+/** The `ranges` of such a fault. */
+export function repeatRanges(weight: number, lowMs: number, highMs: number): FaultRanges {
+  return { weight, durationMs: "phase", settings: (draw) => ({ every: draw.duration(lowMs, highMs) }) };
+}
 
 /** Holds one admin client per member, bypassing the proxies. The clients are closed when the fault is undone. */
 export class Operator {

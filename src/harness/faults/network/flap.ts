@@ -1,11 +1,19 @@
 /** Flapping: the `every` setting, which switches a network fault on and off. */
+
 import { setTimeout as delay } from "node:timers/promises";
 import type { z } from "zod";
 import { duration } from "../../plan/duration.ts";
+import type { Draw } from "../../plan/ranges.ts";
 
 export const every: z.ZodOptional<typeof duration> = duration
   .optional()
   .describe("Flap: the fault is alternately on and off for this long. Default: always on.");
+
+/** Draws how a cut behaves, for a kind's `ranges`. */
+export function drawCut(draw: Draw): object {
+  const as = draw.pick(["drop", "drop", "reject", "reset", "truncate"]);
+  return { as, ...draw.sometimes({ every: draw.duration(20, 1000) }, 0.2) };
+}
 
 /** Renames `every` to `everyMs`, as plan.json stores it, and omits it if it is unset. */
 export function withEvery<T extends { readonly every?: number | undefined }>({

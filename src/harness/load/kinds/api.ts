@@ -1,7 +1,9 @@
 /** The workload `api`: settings, validation, and the checks that apply to it. */
+
 import { z } from "zod";
 import { hasOperation } from "../../plan/checks.ts";
 import { duration } from "../../plan/duration.ts";
+import type { StepKind } from "../api/plan.ts";
 import { type ApiPlan, createsKeys, DEFAULT_MIX, hasStep, STEP_KINDS } from "../api/plan.ts";
 import { ApiWorkload } from "../api/workload.ts";
 import type { WorkloadKind } from "../kind.ts";
@@ -49,6 +51,23 @@ export const API: WorkloadKind<ApiPlan> = {
   description:
     "Clients that send random requests from the whole KV, lease and watch API to a few keys of their own, and record every field of every response.",
   settings,
+  ranges: {
+    weight: 1.5,
+    settings(draw) {
+      const isAvoided = (kind: StepKind): boolean =>
+        (kind === "watch-progress" && draw.avoids("progress-overtakes-events")) ||
+        (kind === "watch-past" && draw.avoids("watch-start-revision"));
+      const kinds = STEP_KINDS.filter((kind) => kind === "put" || (!isAvoided(kind) && draw.chance(0.5)));
+      return {
+        clients: draw.scaled(1, 20),
+        ratePerSecond: draw.scaled(5, 600),
+        keys: draw.integer(1, 40),
+        mix: Object.fromEntries(kinds.map((kind) => [kind, DEFAULT_MIX[kind] * draw.integer(1, 4)])),
+        leaseTtl: draw.leaseTtl(),
+        watchAll: draw.chance(0.8),
+      };
+    },
+  },
   requires: ["etcd-api"],
   recordsAllWrites: true,
   validate: (_, plan) =>

@@ -29,6 +29,7 @@ export const COMPACTIONS: WorkloadKind<Compactions> = {
   name: "compactions",
   description: "A client that repeatedly compacts up to the latest observed change, through each member in turn.",
   settings,
+  ranges: { weight: 2.5, settings: (draw) => ({ every: draw.duration(20, 1000) }) },
   // A compaction affects all keys in the store, not only the run's.
   requires: ["own-cluster"],
   recordsAllWrites: true,

@@ -30,6 +30,15 @@ export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
   description:
     "Simulated Kubernetes API servers, which list, count, request watch progress and compact during the phases.",
   settings,
+  ranges: {
+    settings: (draw) => ({
+      apiServers: draw.integer(1, 3),
+      pageKeys: draw.integer(1, 500),
+      listEvery: draw.duration(LIST_MIN_MS, 1000),
+      compactEvery: draw.duration(LIST_MIN_MS, 2000),
+      keysPerLease: draw.integer(1, 100),
+    }),
+  },
   // The workload compacts, which affects all keys in the store, not only the run's.
   requires: ["own-cluster"],
   recordsAllWrites: true,

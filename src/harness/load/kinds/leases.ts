@@ -62,6 +62,17 @@ export const LEASES: WorkloadKind<LeasePlan> = {
   name: "leases",
   description: "Leases that clients hold and keep alive while the phases run.",
   settings,
+  ranges: {
+    weight: 2,
+    settings: (draw) => ({
+      count: draw.integer(2, 50),
+      ttl: draw.leaseTtl(),
+      keepAliveEvery: draw.duration(100, 500),
+      via: draw.pick(["any", "followers", "every", "every"]),
+      abandon: draw.chance(0.5),
+      ...draw.sometimes({ replaceEvery: draw.duration(200, 3000) }, 0.25),
+    }),
+  },
   requires: ["etcd-api"],
   recordsAllWrites: true,
   validate({ count, keepAliveEveryMs, through, replaceEveryMs = Number.POSITIVE_INFINITY }, { members, phases }) {

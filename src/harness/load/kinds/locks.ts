@@ -1,8 +1,10 @@
 /** The workloads `locks` and `campaigns`: settings, validation and setup. */
+
 import { z } from "zod";
 import type { Plan } from "../../model/plan.ts";
 import { hasOperation } from "../../plan/checks.ts";
 import { duration } from "../../plan/duration.ts";
+import type { Draw } from "../../plan/ranges.ts";
 import type { ValidationError } from "../../plan/text.ts";
 import { Campaigns } from "../campaigns.ts";
 import { type Contenders, type LockPlan, lockName } from "../contenders.ts";
@@ -45,6 +47,15 @@ function validate(workload: string, plan: Plan): readonly ValidationError[] {
   ];
 }
 
+function drawContenders(draw: Draw): object {
+  return {
+    clients: draw.integer(2, 40),
+    names: draw.integer(1, 3),
+    ttl: draw.leaseTtl(),
+    hold: draw.duration(10, 1000),
+  };
+}
+
 function workloadOf(clients: Contenders): Workload {
   return { during: (_, ended) => clients.run(ended), close: () => clients.close() };
 }
@@ -54,6 +65,7 @@ export const LOCKS: WorkloadKind<LockPlan> = {
   description:
     "Clients that repeatedly acquire, hold and release locks through etcd's Lock service. A quarter of the attempts send no keepalives, so their lease can expire.",
   settings: settingsOf("lock", CLIENTS_MAX, "a lock is held"),
+  ranges: { settings: (draw) => (draw.avoids("lock-without-lease") ? null : drawContenders(draw)) },
   requires: ["etcd-api"],
   validate: (_, plan) => validate("locks", plan),
   open: async (plan, context) => workloadOf(new Locks(plan, context)),
@@ -64,6 +76,7 @@ export const CAMPAIGNS: WorkloadKind<LockPlan> = {
   description:
     "Clients that repeatedly campaign, proclaim, ask for the leader and resign through etcd's Election service, and observe each election on every member. A quarter of the attempts send no keepalives.",
   settings: settingsOf("election", ELECTIONS_MAX, "a client leads"),
+  ranges: { weight: 0.5, settings: drawContenders },
   requires: ["etcd-api"],
   validate: (_, plan) => validate("campaigns", plan),
   open: async (plan, context) => workloadOf(new Campaigns(plan, context)),

@@ -37,6 +37,8 @@ export const RECIPES: WorkloadKind<RecipePlan> = {
   description:
     "Applications on faultline's client library, which take locks, lead elections, register and discover a service, and run transactions.",
   settings,
+  // It tests the client library rather than the store.
+  ranges: { weight: 0 },
   requires: ["etcd-api"],
   validate(_, plan) {
     const message = "cannot be combined with `rewrite`, whose open-ended delete may remove the workload's keys";

@@ -38,6 +38,8 @@ export const V2_REGISTERS: WorkloadKind<V2Settings> = {
   name: "v2",
   description: "Clients that read, write and compare-and-swap registers through etcd's v2 API.",
   settings,
+  // Most targets have no v2 API.
+  ranges: { weight: 0 },
   requires: ["own-cluster", "etcd-api"],
   // v2 writes create no v3 revision.
   recordsAllWrites: true,

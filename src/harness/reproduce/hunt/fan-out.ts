@@ -17,16 +17,17 @@ import type { RemoteShard } from "../../worker/remote-shard.ts";
 import { SeedShare } from "../../worker/split.ts";
 import type { ShrunkPlan } from "../shrink/shrink.ts";
 import { SHRUNK_FILE } from "../shrink/shrink-run.ts";
-import { type Failure, failureName } from "../trials/failure.ts";
+import { type Failure, failureKey } from "../trials/failure.ts";
 import type { TrialOptions } from "../trials/runner.ts";
 import type { TrialRecord } from "../trials/trial.ts";
+import { Findings } from "./findings.ts";
 import { HuntTally } from "./hunt.ts";
 import { type HuntRequest, huntTarget, savedPlanFile, type TargetHuntResult } from "./hunt-target.ts";
 
 /** Stands for "unlimited", which JSON cannot express. No budget is long enough to reach it. */
 const PLANS_MAX = 1e12;
 
-export interface HuntInput extends Omit<HuntRequest, "target" | "upgrade" | "observer"> {
+export interface HuntInput extends Omit<HuntRequest, "target" | "upgrade" | "observer" | "base" | "saveFindings"> {
   readonly upgradeTo: string | undefined;
   readonly plugins: readonly string[];
   readonly reportsDir: string;
@@ -87,14 +88,31 @@ export async function huntInPods(
   runtime: FanOutRuntime,
   context: SeriesContext,
 ): Promise<{ readonly result: TargetHuntResult; readonly shards: ShardResults }> {
-  const { target, targetText, seed, budgetMs, plansMax = PLANS_MAX, includeKnownBugs } = request;
+  const {
+    target,
+    targetText,
+    seed,
+    budgetMs,
+    plansMax = PLANS_MAX,
+    includeKnownBugs,
+    findings,
+    skipShrinking,
+  } = request;
   const upgradeTo = request.upgrade?.text;
   checkReportsDir(reportsDir);
-  if (isFileTarget(target)) throw new RunError(`${targetText} is a target file, which hunts do not support`, "usage");
+  if (isFileTarget(target) || request.base !== undefined)
+    throw new RunError("a hunt in pods takes neither a target file nor --plan", "usage");
   const collector = new InputCollector();
   for (const text of [targetText, upgradeTo ?? targetText]) collector.addTarget(text, registry);
-  const common = { targetText, upgradeTo, includeKnownBugs, plugins: portablePlugins(registry) };
-  const merged = new MergedHunt(reportsDir, context);
+  const common = {
+    targetText,
+    upgradeTo,
+    includeKnownBugs,
+    findings,
+    skipShrinking,
+    plugins: portablePlugins(registry),
+  };
+  const merged = new MergedHunt(reportsDir, context, new Findings(registry, findings), request.saveFindings);
   const work = async (shard: RemoteShard, elapsedMs: () => number): Promise<void> => {
     const share = new SeedShare(seed, plansMax, shard.shard);
     const all = share.missing;
@@ -109,7 +127,7 @@ export async function huntInPods(
     const take = async (report: HuntReport): Promise<void> => {
       if ("shrunk" in report) return await merged.addShrunk(report, shard);
       share.add(report.run.plan.seed);
-      await merged.addRun(report, shard);
+      await merged.addRun(report, shard, elapsedMs());
     };
     const isDone = (): boolean => share.missing === 0 || (share.missing < all && elapsedMs() >= budgetMs);
     while (!(await shard.run(HUNT_TASK, input, take)) && !isDone());
@@ -125,58 +143,60 @@ class MergedHunt {
   readonly #reportsDir: string;
   readonly #context: SeriesContext;
   readonly #tally: HuntTally;
+  readonly #save: () => void;
   readonly #states = new Set<string>();
   /** The local folders of failed runs, by seed. */
   readonly #folders = new Map<number, string>();
-  /** The failed runs whose folders are still being fetched. */
-  readonly #arriving = new Set<TrialRecord>();
-  /** By `failureName`. */
+  /** The failed runs whose folders are still being fetched, and when they ended. */
+  readonly #arriving = new Map<TrialRecord, number>();
+  /** By `failureKey`. */
   readonly #shrunk = new Map<string, { readonly first: TrialRecord; readonly shrunk: ShrunkPlan }>();
 
-  constructor(reportsDir: string, context: SeriesContext) {
+  constructor(reportsDir: string, context: SeriesContext, findings: Findings, save: HuntRequest["saveFindings"]) {
     this.#reportsDir = reportsDir;
     this.#context = context;
-    this.#tally = new HuntTally((text) => context.progress.log(text));
+    this.#tally = new HuntTally(findings, (text) => context.progress.log(text));
+    this.#save = () => save?.(findings.stored);
   }
 
-  async addRun({ run, text, states }: RanPlan, shard: RemoteShard): Promise<void> {
+  async addRun({ run, text, states }: RanPlan, shard: RemoteShard, elapsedMs: number): Promise<void> {
     const { progress } = this.#context;
-    const fresh = states.filter((state) => !this.#states.has(state));
-    for (const state of fresh) this.#states.add(state);
-    if (fresh.length > 0) progress.log(`${run.plan.name}: first to reach ${fresh.join("; ")}`);
+    for (const state of states) this.#states.add(state);
     const saved = savedPlanFile(this.#reportsDir, run.plan);
     const isWanted = text !== null && this.#tally.keepsFolderOf(run);
     let folder = "";
     if (isWanted) {
       // The plan is saved first, so that the failure can be repeated even if its folder never arrives.
-      this.#arriving.add(run);
+      this.#arriving.set(run, elapsedMs);
       makeDirectories(this.#reportsDir);
       writeFileSync(saved, text);
       folder = await this.#fetch(run, shard);
       this.#arriving.delete(run);
     }
-    const isKept = this.#tally.add({ ...run, folder });
+    const isKept = this.#tally.add({ ...run, folder }, elapsedMs);
+    this.#save();
     if (isWanted && (folder !== "" || !isKept)) rmSync(saved, { force: true });
     if (folder !== "" && isKept) this.#folders.set(run.plan.seed, folder);
     else if (folder !== "") rmSync(folder, { recursive: true, force: true });
-    progress.status(`${this.#tally.plans} plans in all shards, ${this.#tally.groups.size} kinds of failure`);
+    const { plans, kinds } = this.#tally.result;
+    progress.status(`${plans} plans in all shards, ${kinds.length} kinds of failure`);
   }
 
   /** Each shard shrinks its own first run of a failure. The first that succeeds represents the group. */
   async addShrunk({ run, failure, shrunk, text }: ShrunkRun, shard: RemoteShard): Promise<void> {
-    if (this.#shrunk.has(failureName(failure))) return;
+    if (this.#shrunk.has(failureKey(failure))) return;
     const folder = this.#folders.get(run.plan.seed) ?? (await this.#fetch(run, shard));
     if (folder === "") return;
     writeFileSync(join(folder, SHRUNK_FILE), text);
-    this.#shrunk.set(failureName(failure), { first: { ...run, folder }, shrunk });
+    this.#shrunk.set(failureKey(failure), { first: { ...run, folder }, shrunk });
   }
 
   result(): TargetHuntResult {
     // A second signal does not wait for downloads, but their findings count.
-    for (const run of this.#arriving) this.#tally.add({ ...run, folder: "" });
-    const { plans, passed, idle, groups } = this.#tally;
-    const kinds = [...groups].map(([name, group]) => ({ ...group, shrunk: null, ...this.#shrunk.get(name) }));
-    return { plans, passed, kinds, idle, states: [...this.#states].sort() };
+    for (const [run, elapsedMs] of this.#arriving) this.#tally.add({ ...run, folder: "" }, elapsedMs);
+    const { result } = this.#tally;
+    const kinds = result.kinds.map((group) => ({ ...group, ...this.#shrunk.get(failureKey(group.failure)) }));
+    return { ...result, kinds, states: [...this.#states].sort() };
   }
 
   async #fetch({ folder }: TrialRecord, shard: RemoteShard): Promise<string> {

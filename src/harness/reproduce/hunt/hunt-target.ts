@@ -2,28 +2,33 @@
 
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { namedPrng } from "../../../base/named-prng.ts";
 import type { DiskFaultType } from "../../cluster/disk-faults.ts";
 import { whyNoDiskFault } from "../../cluster/disks/process-disks.ts";
 import { whyNoUpgrade } from "../../faults/members/upgrades.ts";
 import type { RunEvent } from "../../model/events.ts";
-import type { LaunchedTarget, Plan } from "../../model/plan.ts";
+import { isFileTarget, type LaunchedTarget, type Plan } from "../../model/plan.ts";
 import { planText } from "../../plan/plan.ts";
 import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
 import { unlessInterrupted } from "../../run/hooks.ts";
 import { Series, type SeriesContext } from "../../run/series.ts";
-import { findProgram } from "../../targets/resolve.ts";
-import type { KnownIssue, Program } from "../../targets/target.ts";
+import { describeTarget, findProgram } from "../../targets/resolve.ts";
+import type { Program } from "../../targets/target.ts";
 import type { ShrunkPlan } from "../shrink/shrink.ts";
 import { SHRUNK_FILE, shrinkWith, shrunkText } from "../shrink/shrink-run.ts";
-import { type Failure, failureName } from "../trials/failure.ts";
+import { type Failure, failureText } from "../trials/failure.ts";
 import { type TrialOptions, TrialRunner } from "../trials/runner.ts";
 import type { TrialRecord } from "../trials/trial.ts";
+import { Findings, type StoredFindings } from "./findings.ts";
+import { type Ground, groundOf } from "./ground.ts";
 import { type HuntResult, hunt } from "./hunt.ts";
-import { PlanGenerator, VARIANT_NAME_PREFIX } from "./plan-source.ts";
-import { type Avoided, randomKinds } from "./random-plan.ts";
-import { reachedBy } from "./states.ts";
+import { randomPlan } from "./random-plan.ts";
+import { statesOf } from "./states.ts";
 
+/** The name of a plan that its seed alone determines is this prefix followed by the seed. */
+export const PLAN_NAME_PREFIX = "drawn-";
+const REDRAWS_MAX = 10;
 const SHRINK_RUNS_MAX = 200;
 
 export interface HuntRequest {
@@ -42,6 +47,16 @@ export interface HuntRequest {
   readonly upgrade?: { readonly target: LaunchedTarget; readonly text: string } | undefined;
   /** Whether plans may use the features that trigger the builds' known bugs. Default: false. */
   readonly includeKnownBugs?: boolean | undefined;
+  /** The plan whose cluster, workloads and applications all plans keep. Default: none. */
+  readonly base?: Plan | undefined;
+  /** What the earlier hunts found that this one continues. Default: nothing. */
+  readonly findings?: StoredFindings | undefined;
+  /** Gets `findings` with this hunt's runs added, after each run. */
+  readonly saveFindings?: ((findings: StoredFindings) => void) | undefined;
+  /** The most runs at a time. Default: 1. */
+  readonly jobs?: number | undefined;
+  /** Whether to spend the whole budget on random plans. Default: false. */
+  readonly skipShrinking?: boolean | undefined;
   /** Gets each result as it appears, instead of the progress log. Default: none. */
   readonly observer?: HuntObserver;
 }
@@ -58,7 +73,7 @@ export interface TargetHuntResult extends HuntResult {
   readonly states: readonly string[];
 }
 
-/** Where the plan of a variant is saved if its run ended without a folder. */
+/** Where a plan that its seed does not repeat is saved if its run ended without a folder. */
 export function savedPlanFile(reportsDir: string, { name }: Plan): string {
   return join(reportsDir, `${name}.yaml`);
 }
@@ -72,80 +87,74 @@ export async function huntTarget(
   options: TrialOptions,
   context: SeriesContext,
 ): Promise<TargetHuntResult> {
-  const { target, targetText, seed, budgetMs, plansMax = Infinity, seedStep = 1, observer } = request;
+  const { targetText, seed, budgetMs, plansMax = Infinity, seedStep = 1, observer, saveFindings } = request;
   const { registry } = options;
-  const avoided = await avoidedOn(request, registry, context);
+  const ground = await groundOn(request, registry, context);
   context.progress.log(`running random plans on ${targetText}, from seed ${seed}`);
-  const kinds = randomKinds(registry);
-  for (const note of kinds.notes) context.progress.log(note);
-  const series = new Series(context, { budgetMs, firstSeed: seed, seedStep });
+  for (const note of ground.notes) context.progress.log(note);
+  const series = new Series(context, { budgetMs, firstSeed: seed, seedStep, lanesMax: request.jobs ?? 1 });
   const trials = new TrialRunner(series, options);
   const run = (plan: Plan, what: string, observe?: (events: readonly RunEvent[]) => void): Promise<TrialRecord> =>
     trials.run(plan, `${what}, ${Math.max(0, Math.ceil(series.leftMs / 60_000))} min left`, observe);
-  const source = new PlanGenerator(avoided, kinds, registry);
+  const findings = new Findings(registry, request.findings);
+  const states = new Set<string>();
+  const shrink = async (found: TrialRecord, failure: Failure, budgetMs: number): Promise<ShrunkPlan | null> => {
+    const { plan, folder } = found;
+    context.progress.log(`shrinking ${plan.name}: ${failureText(failure)}`);
+    const shrunk = await shrinkWith(trials, { plan, failure, source: folder, runsMax: SHRINK_RUNS_MAX, budgetMs });
+    if (shrunk === null) return null;
+    const text = shrunkText(shrunk, failure, registry);
+    writeFileSync(join(folder, SHRUNK_FILE), text);
+    observer?.shrank(found, failure, shrunk, text);
+    return shrunk;
+  };
   const result = await hunt(series, {
     plansMax,
+    findings,
     isQuiet: observer !== undefined,
     run: async (index) => {
       let events: readonly RunEvent[] = [];
-      const drawn = { ...source.next(index, seed + index * seedStep), target };
-      const record = await run(drawn, `plan ${index + 1}`, (all) => {
+      const record = await run(nextPlan(seed + index * seedStep, ground, findings), `plan ${index + 1}`, (all) => {
         events = all;
       });
-      const { plan, folder, status, anomalies } = record;
-      const fresh = source.learn(plan, reachedBy(plan, events), status === "PASS");
-      if (observer !== undefined) observer.ran(record, fresh);
-      else if (fresh.length > 0) context.progress.log(`${plan.name}: first to reach ${fresh.join("; ")}`);
-      if (folder === "" && anomalies.length > 0 && plan.name.startsWith(VARIANT_NAME_PREFIX))
+      const { plan, folder, anomalies } = record;
+      const fresh = [...statesOf(plan, events)].filter((state) => !states.has(state));
+      for (const state of fresh) states.add(state);
+      observer?.ran(record, fresh);
+      if (folder === "" && anomalies.length > 0 && !plan.name.startsWith(PLAN_NAME_PREFIX))
         writeFileSync(savedPlanFile(options.reportsDir, plan), planText(plan, registry));
       return record;
     },
-    shrink: async (found, failure, budgetMs) => {
-      const { plan, folder } = found;
-      context.progress.log(`shrinking ${plan.name}: ${failureName(failure)}`);
-      const shrunk = await shrinkWith(trials, { plan, failure, source: folder, runsMax: SHRINK_RUNS_MAX, budgetMs });
-      if (shrunk === null) return null;
-      const text = shrunkText(shrunk, failure, registry);
-      writeFileSync(join(folder, SHRUNK_FILE), text);
-      observer?.shrank(found, failure, shrunk, text);
-      return shrunk;
-    },
+    counted: () => saveFindings?.(findings.stored),
+    shrink: request.skipShrinking === true ? null : shrink,
     discard: ({ folder }) => {
       if (folder !== "") rmSync(folder, { recursive: true, force: true });
     },
   });
-  return { ...result, states: source.states };
+  return { ...result, states: [...states].sort() };
 }
 
-/** What random plans must avoid on this target: its known bugs would otherwise be found again and again. */
-async function avoidedOn(request: HuntRequest, registry: Registry, context: SeriesContext): Promise<Avoided> {
+/** The seed's own plan, or another if that is likely to fail in a way that is known already. */
+export function nextPlan(seed: number, ground: Ground, findings: Findings): Plan {
+  const prng = namedPrng(seed, "redraw");
+  let plan = randomPlan(seed, `${PLAN_NAME_PREFIX}${seed}`, ground);
+  for (let redraws = 0; redraws < REDRAWS_MAX && prng.float() >= findings.chanceOf(plan); redraws++)
+    plan = randomPlan(seed, `redrawn-${seed}`, ground, prng.fork());
+  return plan;
+}
+
+async function groundOn(request: HuntRequest, registry: Registry, context: SeriesContext): Promise<Ground> {
   const { progress, interruption, environment } = context;
   const options = { environment, log: (text: string) => progress.log(text), signal: interruption.signal };
-  const { target, upgrade, includeKnownBugs = false } = request;
+  const { target, upgrade, base, includeKnownBugs } = request;
   const find = (one: LaunchedTarget): Promise<Program> =>
     unlessInterrupted(findProgram(one, registry.targets, options), interruption, "the first run");
-  const program = await find(target);
+  if (upgrade !== undefined && isFileTarget(target))
+    throw new RunError("--upgrade-to: a target file cannot be upgraded", "usage");
+  const initial = isFileTarget(target) ? describeTarget(target, registry.targets) : await find(target);
   const other = upgrade === undefined ? undefined : { target: upgrade.text, build: await find(upgrade.target) };
-  const whyNot = other === undefined ? null : whyNoUpgrade(program, other.build, false);
+  const whyNot = other === undefined ? null : whyNoUpgrade(initial, other.build, false);
   if (whyNot !== null) throw new RunError(`--upgrade-to: ${whyNot}`, "usage");
-  const builds = {
-    initial: program,
-    others: new Map(),
-    whyNoDiskFault: (type: DiskFaultType) => whyNoDiskFault(program, type),
-  };
-  const has = (issue: KnownIssue): boolean =>
-    // Serving corrupted data is a limitation of the design, which no fix is expected for.
-    (!includeKnownBugs || issue === "no-checksums") &&
-    [program, other?.build].some((each) => each?.knownIssues.includes(issue));
-  const ifHas = <Name extends string>(issue: KnownIssue, name: Name): Name[] => (has(issue) ? [name] : []);
-  return {
-    progress: has("progress-overtakes-events"),
-    starts: has("watch-start-revision"),
-    locks: has("lock-without-lease"),
-    operations: [...ifHas("compacted-read-in-txn", "look-back"), ...ifHas("compaction-loses-rewrite", "rewrite")],
-    faults: [...ifHas("removed-member-panics", "grow"), ...ifHas("no-checksums", "corrupt")],
-    shortLeases: includeKnownBugs,
-    builds,
-    other,
-  };
+  const builds = { initial, others: new Map(), whyNoDiskFault: (type: DiskFaultType) => whyNoDiskFault(initial, type) };
+  return groundOf({ registry, target, builds, base, other, includeKnownBugs });
 }

@@ -1,29 +1,34 @@
 /** The strategy of `faultline hunt`: how the budget is split between running random plans and shrinking failures. */
 import type { Series } from "../../run/series.ts";
 import type { ShrunkPlan } from "../shrink/shrink.ts";
-import { type Anomaly, type Failure, failureName, failureText } from "../trials/failure.ts";
+import { type Anomaly, type Failure, failureKey, failureText, includesFailure } from "../trials/failure.ts";
 import type { TrialRecord } from "../trials/trial.ts";
+import type { Findings } from "./findings.ts";
 
 interface HuntOptions {
   readonly plansMax: number;
   /** Generates and runs the plan with this index, counted from 0. */
   readonly run: (index: number) => Promise<TrialRecord>;
-  /** Shrinks a violation or a crash, and starts no run after `budgetMs`. Returns null if it did not recur. */
-  readonly shrink: (found: TrialRecord, failure: Failure, budgetMs: number) => Promise<ShrunkPlan | null>;
+  /** Shrinks a violation or a crash, and returns null if it did not recur. Null if nothing is to be shrunk. */
+  readonly shrink: ((found: TrialRecord, failure: Failure, budgetMs: number) => Promise<ShrunkPlan | null>) | null;
+  readonly findings: Findings;
+  /** Called after each run has been added to `findings`. */
+  readonly counted?: () => void;
   /** Deletes the folder of a run, once enough runs with the same failure have been kept. */
   readonly discard: (found: TrialRecord) => void;
   /** Whether to leave the runs' results out of the progress log. Default: false. */
   readonly isQuiet?: boolean;
 }
 
-/**
- * Runs that failed in the same way: grouped by their first violation or crash, or else by their first anomaly. One that
- * no earlier run had takes precedence, so that a frequent bug does not hide a rare one.
- */
+/** The runs that had one failure. A run is in the group of each of its violations and crashes, or else anomalies. */
 export interface FailureGroup {
   readonly failure: Failure | Anomaly;
   readonly count: number;
   readonly first: TrialRecord;
+  /** Whether none of the earlier hunts that this one continues had the failure. */
+  readonly isNew: boolean;
+  /** The time from the start of the hunt to the end of `first`. */
+  readonly foundAfterMs: number;
   readonly shrunk: ShrunkPlan | null;
 }
 
@@ -31,6 +36,11 @@ export interface HuntResult {
   readonly plans: number;
   /** The number of runs that passed every check, with every fault verified. */
   readonly passed: number;
+  /** The number of runs that found nothing, and verified most of their faults but not all. */
+  readonly partial: number;
+  /** The number of runs with a violation, a crash or an anomaly. */
+  readonly failed: number;
+  /** The new ones first, and then in the order in which they were found. */
   readonly kinds: readonly FailureGroup[];
   /**
    * The checks that had nothing to check in most of their runs, so that the hunt says little about their guarantees.
@@ -38,86 +48,112 @@ export interface HuntResult {
   readonly idle: readonly string[];
 }
 
-/** The share of the budget that is reserved for shrinking, once there is a failure to shrink. */
-const SHRINKING_SHARE = 0.4;
+/** The time that is reserved for shrinking each failure, and the share of the budget for all of them together. */
+const SHRINK_MS = 5 * 60_000;
+const SHRINKING_SHARE = 0.3;
 /** The number of folders kept for each failure. A week on a buggy store would otherwise fill any disk. */
-const KEPT_PER_FAILURE = 10;
+const KEPT_PER_FAILURE = 3;
 
 /** Counts a hunt's runs, groups those that failed, and logs each result that needs attention. */
 export class HuntTally {
-  plans = 0;
-  passed = 0;
-  /** By `failureName`, as is `#seen`. */
-  readonly groups: Map<string, Omit<FailureGroup, "shrunk">> = new Map();
-  readonly #seen = new Set<string>();
+  readonly #counts = { plans: 0, passed: 0, partial: 0, failed: 0 };
+  /** By `failureKey`. */
+  readonly #groups = new Map<string, FailureGroup>();
+  readonly #findings: Findings;
   readonly #log: (text: string) => void;
   /**
    * For each check: the number of runs in which it had nothing to check, minus the number in which it had something.
    */
   readonly #idleness = new Map<string, number>();
 
-  constructor(log: (text: string) => void) {
+  /** Each run is added to `findings` too. */
+  constructor(findings: Findings, log: (text: string) => void) {
+    this.#findings = findings;
     this.#log = log;
   }
 
-  get idle(): HuntResult["idle"] {
-    return [...this.#idleness].flatMap(([check, more]) => (more > 0 ? [check] : []));
+  get result(): HuntResult {
+    const kinds = [...this.#groups.values()].sort((a, b) => Number(b.isNew) - Number(a.isNew));
+    return { ...this.#counts, kinds, idle: [...this.#idleness].flatMap(([check, more]) => (more > 0 ? [check] : [])) };
   }
 
   /** Whether `one` failed in a way of which too few folders have been kept. */
   keepsFolderOf(one: TrialRecord): boolean {
-    const failure = this.#failureOf(one);
-    return failure !== undefined && (this.groups.get(failureName(failure))?.count ?? 0) < KEPT_PER_FAILURE;
+    return foundIn(one).some((each) => (this.#groups.get(failureKey(each))?.count ?? 0) < KEPT_PER_FAILURE);
   }
 
-  /** Counts a run, and returns whether its folder is to be kept. */
-  add(one: TrialRecord): boolean {
-    const { name, checks } = one.plan;
-    this.plans++;
-    if (one.status === "PASS") this.passed++;
+  /** Counts a run that ended `elapsedMs` into the hunt, and returns whether its folder is to be kept. */
+  add(one: TrialRecord, elapsedMs: number): boolean {
+    const { name, checks, faults } = one.plan;
+    const [found, isKept] = [foundIn(one), this.keepsFolderOf(one)];
+    this.#counts.plans++;
+    if (one.status === "PASS") this.#counts.passed++;
+    else if (found.length > 0) this.#counts.failed++;
+    else if (one.unproven.length > 0 && one.unproven.length * 2 <= faults.length) this.#counts.partial++;
     for (const text of one.unproven) this.#log(`${name}: ${text}`);
     if (one.idle.length > 0) this.#log(`${name}: nothing to check for ${one.idle.join(", ")}`);
     for (const check of checks)
       this.#idleness.set(check, (this.#idleness.get(check) ?? 0) + (one.idle.includes(check) ? 1 : -1));
-    const failures = [...one.failures, ...one.anomalies];
-    const failure = this.#failureOf(one);
-    if (failure === undefined) return false;
-    const isKept = this.keepsFolderOf(one);
-    for (const each of failures) this.#seen.add(failureName(each));
-    const group = this.groups.get(failureName(failure)) ?? { failure, count: 0, first: one };
-    this.groups.set(failureName(failure), { ...group, count: group.count + 1 });
-    const where = isKept && one.folder !== "" ? `: ${one.folder}` : "";
-    this.#log(`${name}: ${failures.map(failureText).join(", ")}${group.count === 0 ? " (new)" : ""}${where}`);
+    this.#findings.add(one.plan, found);
+    const texts = found.map((failure) => {
+      const [isNew, foundAfterMs] = [this.#findings.isNew(failure), Math.round(elapsedMs)];
+      const group = this.#groups.get(failureKey(failure)) ?? {
+        failure,
+        count: 0,
+        first: one,
+        isNew,
+        foundAfterMs,
+        shrunk: null,
+      };
+      this.#groups.set(failureKey(failure), { ...group, count: group.count + 1 });
+      return `${failureText(failure)}${isNew && group.count === 0 ? " (new)" : ""}`;
+    });
+    if (texts.length > 0)
+      this.#log(`${name}: ${texts.join("; ")}${isKept && one.folder !== "" ? `: ${one.folder}` : ""}`);
     return isKept;
-  }
-
-  #failureOf({ failures, anomalies }: TrialRecord): Failure | Anomaly | undefined {
-    return failures.find((each) => !this.#seen.has(failureName(each))) ?? failures[0] ?? anomalies[0];
   }
 }
 
-/**
- * Runs random plans one after the other, groups the failed runs, and shrinks the first run of
- * each group. Rejects as `options.run` does.
- */
+/** A violation or a crash explains the anomalies of its run. */
+function foundIn({ failures, anomalies }: TrialRecord): readonly (Failure | Anomaly)[] {
+  return failures.length > 0 ? failures : anomalies;
+}
+
+/** Runs random plans, groups the failed runs, and shrinks those with a new failure. Rejects as `options.run` does. */
 export async function hunt(series: Series, options: HuntOptions): Promise<HuntResult> {
-  const tally = new HuntTally((text) => (options.isQuiet === true ? undefined : series.context.progress.log(text)));
-  const shrinkable = (): number => [...tally.groups.values()].filter(({ failure }) => isShrinkable(failure)).length;
-  const reserveMs = (): number => (shrinkable() > 0 ? series.budgetMs * SHRINKING_SHARE : 0);
-  for (const index of series.steps(options.plansMax, reserveMs)) {
+  const { findings, shrink, isQuiet = false } = options;
+  const tally = new HuntTally(findings, (text) => (isQuiet ? undefined : series.context.progress.log(text)));
+  const due = (): readonly ShrinkableGroup[] => (shrink === null ? [] : dueForShrinking(tally.result.kinds));
+  const reserveMs = (): number => Math.min(due().length * SHRINK_MS, series.budgetMs * SHRINKING_SHARE);
+  const steps = series.steps(options.plansMax, reserveMs);
+  const runPlan = async (index: number): Promise<void> => {
     const one = await options.run(index);
-    if (!tally.add(one) && one.failures.length + one.anomalies.length > 0) options.discard(one);
+    if (!tally.add(one, series.elapsedMs) && foundIn(one).length > 0) options.discard(one);
+    options.counted?.();
+  };
+  await series.sideBySide(() => {
+    const step = steps.next();
+    return step.done === true ? null : runPlan(step.value);
+  });
+  const shrunk = new Map<FailureGroup, ShrunkPlan | null>();
+  for (const [i, group] of due().entries()) {
+    if (shrink === null || series.isInterrupted || series.leftMs <= 0) break;
+    // A few plans that are small are worth more than many whose search has just begun.
+    const budgetMs = Math.max(series.leftMs / (due().length - i), Math.min(series.leftMs, SHRINK_MS));
+    shrunk.set(group, await shrink(group.first, group.failure, budgetMs));
   }
-  const kinds: FailureGroup[] = [];
-  let toShrink = shrinkable();
-  for (const { failure, first, count } of tally.groups.values()) {
-    const budgetMs = series.leftMs / toShrink;
-    if (isShrinkable(failure)) toShrink--;
-    const hasTime = !series.isInterrupted && budgetMs > 0;
-    const shrunk = isShrinkable(failure) && hasTime ? await options.shrink(first, failure, budgetMs) : null;
-    kinds.push({ failure, count, first, shrunk });
-  }
-  return { plans: tally.plans, passed: tally.passed, kinds, idle: tally.idle };
+  const { result } = tally;
+  return { ...result, kinds: result.kinds.map((group) => ({ ...group, shrunk: shrunk.get(group) ?? null })) };
+}
+
+type ShrinkableGroup = FailureGroup & { readonly failure: Failure };
+
+/** The first new failure of each run, since its others mostly follow from that one. One shape of each is enough. */
+function dueForShrinking(groups: readonly FailureGroup[]): readonly ShrinkableGroup[] {
+  const fresh = groups.filter((group): group is ShrinkableGroup => group.isNew && isShrinkable(group.failure));
+  return fresh.filter(({ first, failure }, i) =>
+    fresh.slice(0, i).every((earlier) => earlier.first !== first && !includesFailure([earlier.failure], failure)),
+  );
 }
 
 /** Only violations and crashes can be shrunk, because the search has to recognize them again. */

@@ -1,5 +1,6 @@
 /** The outcome of a hunt, and its JSON. Each group of failures is evidence, and a pass needs enough conclusive runs. */
 import type { StopSignal } from "../../model/events.ts";
+import { formatDuration } from "../../model/format.ts";
 import { decideOutcome, type Evidence, interruptEvidence, type Outcome } from "../../model/outcome.ts";
 import { failureName, failureText } from "../trials/failure.ts";
 import type { FailureGroup, HuntResult } from "./hunt.ts";
@@ -13,13 +14,13 @@ interface HuntFacts {
   readonly detailsOf: (kind: FailureGroup) => readonly string[];
 }
 
-export function outcomeOfHunt({ plans, passed, kinds, idle }: HuntResult, facts: HuntFacts): Outcome {
+export function outcomeOfHunt({ plans, passed, partial, failed, kinds, idle }: HuntResult, facts: HuntFacts): Outcome {
   const failures = kinds.map(
     (kind): Evidence => ({
       subject: failureText(kind.failure),
       kind: kind.failure.kind,
-      summary: `${failureText(kind.failure)}: in ${kind.count} of ${plans} runs`,
-      details: facts.detailsOf(kind),
+      summary: `${failureText(kind.failure)}: in ${kind.count} of ${plans} runs${kind.isNew ? "" : " (found by an earlier hunt too)"}`,
+      details: [...facts.detailsOf(kind), `after    ${formatDuration(kind.foundAfterMs * 1e6)}`],
     }),
   );
   const unexercised = idle.map(
@@ -30,7 +31,7 @@ export function outcomeOfHunt({ plans, passed, kinds, idle }: HuntResult, facts:
     }),
   );
   // Random faults can interfere with each other, so some inconclusive runs are normal; a majority of them is not.
-  const undecided = plans - passed - kinds.reduce((sum, { count }) => sum + count, 0);
+  const undecided = plans - passed - partial - failed;
   const isCovered = plans > 0 && undecided * 2 <= plans;
   const coverage: Evidence = {
     subject: SUBJECT,
@@ -38,10 +39,12 @@ export function outcomeOfHunt({ plans, passed, kinds, idle }: HuntResult, facts:
     summary: isCovered ? `${passed} of ${plans} runs passed` : `${undecided} of ${plans} runs were inconclusive`,
     durationMs: facts.durationMs,
   };
-  return decideOutcome(
+  const outcome = decideOutcome(
     [SUBJECT],
     [...failures, ...interruptEvidence(SUBJECT, facts.interruptedBy), coverage, ...unexercised],
   );
+  const old = new Set(failures.filter((_, i) => kinds[i]?.isNew === false));
+  return { ...outcome, reasons: outcome.reasons.toSorted((a, b) => Number(old.has(a)) - Number(old.has(b))) };
 }
 
 /** What `hunt --json` prints of a result. Its released fields hold names; `cause` is the group's failure as a value. */

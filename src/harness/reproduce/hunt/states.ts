@@ -1,17 +1,10 @@
-/** Names the states that a run reached, so that a hunt can tell which plans got somewhere new. */
+/** Names the states that a run reached, which show how much ground a hunt has covered. */
 import { FAILPOINT } from "../../faults/kinds/failpoint.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { type Fault, LEADER_CHANGE, type Plan, SNAPSHOT } from "../../model/plan.ts";
 
-export interface Reached {
-  /** Such as "kill on the leader", "pause during partition" or "snapshot during failpoint afterCommit (panic)". */
-  readonly states: ReadonlySet<string>;
-  /** The events of the run that a fault can wait for with `after`. */
-  readonly triggers: ReadonlySet<string>;
-}
-
-/** What the run's events show. A fault that could not be verified reached nothing. */
-export function reachedBy({ faults }: Pick<Plan, "faults">, events: readonly RunEvent[]): Reached {
+/** Such as "kill on the leader" or "pause during partition". A fault that could not be verified reached nothing. */
+export function statesOf({ faults }: Pick<Plan, "faults">, events: readonly RunEvent[]): ReadonlySet<string> {
   const labels = new Map(faults.map(({ name, fault }) => [name, labelOf(fault)]));
   for (const event of events) if (event.kind === "fault-unproven") labels.delete(event.fault);
   const [states, triggers] = [new Set<string>(), new Set<string>()];
@@ -38,7 +31,7 @@ export function reachedBy({ faults }: Pick<Plan, "faults">, events: readonly Run
   for (const { name, after } of faults)
     if (after !== undefined && triggers.has(after) && labels.has(name))
       states.add(`${labels.get(name)} after ${after}`);
-  return { states, triggers };
+  return states;
 }
 
 function labelOf({ kind, point, sleep }: Fault): string {

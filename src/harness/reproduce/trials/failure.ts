@@ -1,7 +1,6 @@
 /** The ways in which a run failed, as values by which `hunt`, `shrink` and `fixed` recognize the same failure again. */
 import type { Unverified } from "../../model/events.ts";
 import type { CheckResult, Verdict } from "../../model/verdict.ts";
-import { shapeOf } from "../../report/document/text-shape.ts";
 
 /** A failure that can be reproduced and shrunk. `kind` is that of its evidence. */
 export type Failure =
@@ -10,9 +9,9 @@ export type Failure =
       readonly check: string;
       /** Absent if the check is a single rule, or the verdict is too old to name one. */
       readonly rule?: string | undefined;
-      /** Of the earliest finding: "stale read". Like `shape`, it describes the failure but does not identify it. */
+      /** The class of anomaly: "stale read". Absent if the check has none, or the verdict is too old. */
       readonly class?: string | undefined;
-      /** That finding's wrong request without its numbers: "get k0". */
+      /** The kind of request with the wrong response, such as "txn". Absent for all but KV requests. */
       readonly shape?: string | undefined;
     }
   /** `site` is the crash signature without what differs from run to run; null if the member logged none. */
@@ -35,30 +34,41 @@ export function failuresOf(verdict: Pick<Verdict, "checks" | "crashed" | "crashR
     ...checks.filter(({ verdict }) => verdict === "invalid").flatMap(violationsOf),
     ...sites.map((site): Failure => ({ kind: "crash", site })),
   ];
-  return all.filter((one, i) => !includesFailure(all.slice(0, i), one));
+  return [...new Map(all.map((one) => [failureKey(one), one])).values()];
 }
 
 function violationsOf({ check, rules, findings }: CheckResult): readonly Failure[] {
   if (findings.length === 0) return [{ kind: "violation", check }];
-  return findings.map(({ rule, class: name, counterexample }) => {
-    const request = counterexample?.steps[counterexample.conflict.wrong]?.request;
+  return findings.map(({ rule, class: name, shape }) => {
     // A single-rule check names the step of its reasoning in `rule`, which differs between runs with the same bug.
     const listed = rules === undefined ? undefined : rule;
-    return { kind: "violation", check, rule: listed, class: name, shape: request && shapeOf(request) };
+    return { kind: "violation", check, rule: listed, class: name, shape };
   });
 }
 
-function siteOf(signature: string): string {
+/** A crash signature, or a part of one, without what differs from run to run. */
+export function siteOf(signature: string): string {
   const site = signature.replace(/(?:\/[^\s/]+)+/g, "PATH").replace(/\b(?:0x)?[0-9a-f]*\d[0-9a-f]*\b/g, "N");
   return site.length > SITE_MAX_CHARACTERS ? `${site.slice(0, SITE_MAX_CHARACTERS)}...` : site;
 }
 
-/** Whether one of `failures` is the same as `wanted`. A violation without a rule stands for any rule of its check. */
+/** Identifies a failure: those with the same key form one group of a hunt. Files of findings store it. */
+export function failureKey(one: Failure | Anomaly): string {
+  return one.kind === "violation" ? [failureName(one), one.class ?? "", one.shape ?? ""].join("/") : failureName(one);
+}
+
+/**
+ * Whether one of `failures` reproduces `wanted`. A violation without a rule or a class stands for any. Shapes are not
+ * compared, because a simpler plan may expose the same bug through another request.
+ */
 export function includesFailure(failures: readonly Failure[], wanted: Failure): boolean {
   return failures.some((one) =>
     wanted.kind === "crash"
       ? one.kind === "crash" && one.site === wanted.site
-      : one.kind === "violation" && one.check === wanted.check && (wanted.rule ?? one.rule) === one.rule,
+      : one.kind === "violation" &&
+        one.check === wanted.check &&
+        (wanted.rule ?? one.rule) === one.rule &&
+        (wanted.class ?? one.class) === one.class,
   );
 }
 
@@ -101,8 +111,10 @@ export function failureName(one: Failure | Anomaly): string {
   return one.cause === "undecided" ? `${one.check} undecided` : ANOMALY_NAMES[one.cause];
 }
 
-/** The name as it is shown to the user, which is clearer for two anomalies. */
+/** The name as it is shown to the user, with a violation's class and shape. It is clearer for two anomalies. */
 export function failureText(one: Failure | Anomaly): string {
+  if (one.kind === "violation" && one.class !== undefined)
+    return `${failureName(one)}, ${one.class}${one.shape === undefined ? "" : ` in a ${one.shape}`}`;
   if (one.kind === "inconclusive" && one.cause === "unresponsive") return "too few successful requests";
   return one.kind === "liveness" && one.cause === "membership-timeout"
     ? "a membership change timed out"

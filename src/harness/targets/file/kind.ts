@@ -46,9 +46,7 @@ export const TARGET_FILE: TargetKind<FileTarget> = {
   whyInvalid,
   format: ({ source, version }) => (version === undefined ? source : `${source}@${version}`),
   resolve({ name }) {
-    throw new TargetError(
-      `${name} is a target file, which hunts and upgrades do not support: they need etcd's own flags`,
-    );
+    throw new TargetError(`${name} is a target file, which upgrades do not support: they need etcd's own flags`);
   },
   describe: ({ name }) => ({ dataFormat: `target file ${name}`, capabilities: ["disk-faults", "disk-throttling"] }),
 };

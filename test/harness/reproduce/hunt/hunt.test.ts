@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { decideOutcome } from "../../../../src/harness/model/outcome.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
+import { Findings } from "../../../../src/harness/reproduce/hunt/findings.ts";
 import { type HuntResult, hunt } from "../../../../src/harness/reproduce/hunt/hunt.ts";
 import { huntJson, outcomeOfHunt } from "../../../../src/harness/reproduce/hunt/outcome.ts";
 import { anomaliesOf } from "../../../../src/harness/reproduce/trials/failure.ts";
@@ -36,11 +37,13 @@ async function runHunt(
   ends: Ends = SOME,
   shrunk: unknown[] = [],
   log: string[] = [],
+  findings = new Findings(BUILT_IN),
 ): Promise<HuntResult> {
   const context = new FakeContext();
   context.progress.log = (text) => void log.push(text);
   return await hunt(new Series(context, { budgetMs }), {
     plansMax: 100,
+    findings,
     run: async (number) => {
       context.clockMs += 1000;
       return {
@@ -55,7 +58,7 @@ async function runHunt(
       };
     },
     shrink: async ({ folder }, failure, budgetMs) => {
-      context.clockMs += budgetMs;
+      context.clockMs += budgetMs / 2;
       shrunk.push([failure, folder, context.clockMs]);
       return null;
     },
@@ -63,51 +66,62 @@ async function runHunt(
   });
 }
 
-test("equal failures form one group, and the remaining budget goes to shrinking the first run of each violation", async () => {
+test("equal failures form one group, and the remaining budget goes to shrinking the first failure of a run", async () => {
   const shrunk: unknown[] = [];
   const { plans, kinds } = await runHunt(20_000, SOME, shrunk);
-  assert.equal(plans, 12);
+  assert.equal(plans, 14);
   assert.deepEqual(
     kinds.map(({ failure, count, first }) => [failure, count, first.folder]),
     [
       [UNORDERED, 2, "run 3"],
+      [EXPIRY, 2, "run 3"],
       [UNDECIDED, 1, "run 4"],
-      [EXPIRY, 1, "run 6"],
     ],
   );
-  assert.deepEqual(shrunk, [
-    [UNORDERED, "run 3", 16_000],
-    [EXPIRY, "run 6", 20_000],
-  ]);
+  assert.deepEqual(shrunk, [[UNORDERED, "run 3", 17_000]]);
 });
 
 test("a hunt with nothing to shrink spends its whole budget on plans", async () => {
   assert.equal((await runHunt(20_000, { 4: { anomalies: [UNRESPONSIVE] } })).plans, 20);
-  assert.deepEqual(await runHunt(3000), { plans: 3, passed: 3, kinds: [], idle: [] });
+  assert.deepEqual(await runHunt(3000), { plans: 3, passed: 3, partial: 0, failed: 0, kinds: [], idle: [] });
 });
 
 test("a run whose fault had no effect is reported, and does not count as passed", async () => {
   const log: string[] = [];
   const ends = { 1: { unproven: ["fault kill could not be verified: n1 runs"] } };
-  assert.deepEqual(await runHunt(3000, ends, [], log), { plans: 3, passed: 2, kinds: [], idle: [] });
+  assert.deepEqual(await runHunt(3000, ends, [], log), {
+    plans: 3,
+    passed: 2,
+    partial: 0,
+    failed: 0,
+    kinds: [],
+    idle: [],
+  });
   assert.deepEqual(log, ["p: fault kill could not be verified: n1 runs"]);
 });
 
 test("a check with nothing to check is reported, and counts as idle if that happens in most of its runs", async () => {
   const log: string[] = [];
   const idle = { idle: ["watch"] };
-  assert.deepEqual(await runHunt(3000, { 1: idle }, [], log), { plans: 3, passed: 2, kinds: [], idle: [] });
+  assert.deepEqual(await runHunt(3000, { 1: idle }, [], log), {
+    plans: 3,
+    passed: 2,
+    partial: 0,
+    failed: 0,
+    kinds: [],
+    idle: [],
+  });
   assert.deepEqual(log, ["p: nothing to check for watch"]);
   assert.deepEqual((await runHunt(3000, { 0: idle, 2: idle })).idle, ["watch"]);
 });
 
-test("only ten runs of a group keep their folders, but all are counted", async () => {
+test("only three runs of a group keep their folders, but all are counted", async () => {
   const log: string[] = [];
-  const ends = Array.from({ length: 12 }, () => ({ anomalies: [UNDECIDED] }));
-  assert.equal((await runHunt(12_000, ends, [], log)).kinds[0]?.count, 12);
+  const ends = Array.from({ length: 5 }, () => ({ anomalies: [UNDECIDED] }));
+  assert.equal((await runHunt(5000, ends, [], log)).kinds[0]?.count, 5);
   assert.deepEqual(
     log.filter((text) => text.endsWith("removed")),
-    ["run 10 is removed", "run 11 is removed"],
+    ["run 3 is removed", "run 4 is removed"],
   );
 });
 
@@ -117,7 +131,8 @@ test("a new violation gets a group of its own, even behind a frequent one", asyn
   assert.deepEqual(
     kinds.map(({ failure, count }) => [failure, count]),
     [
-      [UNORDERED, 11],
+      [UNORDERED, 12],
+      [EXPIRY, 11],
       [CRASH, 1],
     ],
   );
@@ -149,6 +164,8 @@ test("two rules of one check form two groups, and the JSON keeps its released fi
     {
       failure: "lease (Expiry)",
       cause: EXPIRY,
+      isNew: true,
+      foundAfterMs: 1000,
       count: 1,
       first: { ...first, folder: "run 0", broken: ["lease (Expiry)"], odd: ["too little was answered"] },
       shrunk: null,
@@ -156,9 +173,44 @@ test("two rules of one check form two groups, and the JSON keeps its released fi
     {
       failure: "lease (TTL)",
       cause: WRONG_TTL,
+      isNew: true,
+      foundAfterMs: 2000,
       count: 1,
       first: { ...first, folder: "run 1", broken: ["lease (TTL)"], odd: [] },
       shrunk: null,
     },
   ]);
+});
+
+test("classes and shapes form groups of their own, and one shape of each class is shrunk", async () => {
+  const stale = { kind: "violation", check: "linearizable", class: "stale read", shape: "range" } as const;
+  const all = [stale, { ...stale, shape: "txn" }, { ...stale, class: "lost write" }];
+  const shrunk: [unknown][] = [];
+  const { kinds } = await runHunt(
+    20_000,
+    all.map((one) => ({ failures: [one] })),
+    shrunk,
+  );
+  assert.deepEqual(
+    kinds.map(({ failure }) => failure),
+    all,
+  );
+  assert.deepEqual(
+    shrunk.map(([failure]) => failure),
+    [all[0], all[2]],
+  );
+});
+
+test("a later hunt lists its new findings first, shrinks only those, and still fails for the others", async () => {
+  const earlier = new Findings(BUILT_IN);
+  await runHunt(2000, [{ failures: [UNORDERED] }], [], [], earlier);
+  const shrunk: [unknown][] = [];
+  const ends = [{ failures: [UNORDERED] }, { failures: [CRASH] }];
+  const result = await runHunt(9000, ends, shrunk, [], new Findings(BUILT_IN, earlier.stored));
+  const { reasons, exitCode } = outcomeOfHunt(result, { interruptedBy: null, durationMs: 0, detailsOf: () => [] });
+  assert.deepEqual([reasons.map(({ kind }) => kind), exitCode], [["crash", "violation"], 2]);
+  assert.deepEqual(
+    shrunk.map(([failure]) => failure),
+    [CRASH],
+  );
 });

@@ -1,73 +1,117 @@
-/** Random plans are valid, cover every feature of a plan, and avoid a target's known bugs. */
-
+/** Random plans are valid for their target, dense, cover every feature of a plan, and avoid known bugs. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { z } from "zod";
 import { hasStep } from "../../../../src/harness/load/api/plan.ts";
-import { WORKLOAD_KINDS } from "../../../../src/harness/load/catalogue.ts";
 import { API } from "../../../../src/harness/load/kinds/api.ts";
 import { LEASES } from "../../../../src/harness/load/kinds/leases.ts";
-import { LOCKS } from "../../../../src/harness/load/kinds/locks.ts";
 import { OPERATION_CLASSES } from "../../../../src/harness/model/operations.ts";
-import type { Plan } from "../../../../src/harness/model/plan.ts";
+import type { LaunchedTarget, Plan } from "../../../../src/harness/model/plan.ts";
+import { hasOperation } from "../../../../src/harness/plan/checks.ts";
+import { parsePlan, planText } from "../../../../src/harness/plan/plan.ts";
+import type { Draw } from "../../../../src/harness/plan/ranges.ts";
 import { settingsOf } from "../../../../src/harness/plan/workloads.ts";
+import { PluginError } from "../../../../src/harness/plugins/error.ts";
 import { withPlugin } from "../../../../src/harness/plugins/plugin.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
-import { type Avoided, randomKinds, randomPlan } from "../../../../src/harness/reproduce/hunt/random-plan.ts";
-import { CHECK_NAMES } from "../../checks/check-one.ts";
+import { Findings } from "../../../../src/harness/reproduce/hunt/findings.ts";
+import { nextPlan } from "../../../../src/harness/reproduce/hunt/hunt-target.ts";
+import { refuseTargets } from "../../../../src/harness/run/extra-targets.ts";
+import { loadPlanText } from "../../../../src/harness/run/plan-file.ts";
+import { refuseOutsideProfile } from "../../../../src/harness/run/requirements.ts";
+import { buildOf } from "../../cluster/programs.ts";
+import { UNORDERED } from "../failures.ts";
+import { groundFor, hasFault, plansFor } from "./grounds.ts";
 
-const KINDS = randomKinds(BUILT_IN);
-
-function planOfSeed(
-  seed: number,
-  avoided: Avoided = { progress: false, starts: false, locks: false, operations: [] },
-): Plan {
-  return randomPlan(seed, `drawn-${seed}`, avoided, KINDS, BUILT_IN);
-}
-
-test("random plans are valid, deterministic, and together use every feature", () => {
-  const plans = Array.from({ length: 400 }, (_, seed) => planOfSeed(seed));
-  assert.deepEqual(planOfSeed(17), plans[17]);
+test("plans are deterministic and dense, and together use every feature", () => {
+  const plans = plansFor("ts", 300);
+  assert.deepEqual(plansFor("ts", 3), plans.slice(0, 3));
   const some = (what: string, holds: (plan: Plan) => boolean): void => assert.ok(plans.some(holds), what);
   for (const members of [1, 3, 5]) some(`${members} members`, (plan) => plan.members === members);
-  // Go etcd 3.6 and later have no v2 API.
-  assert.ok(plans.every((plan) => plan["v2"] === null));
-  for (const check of CHECK_NAMES)
-    if (!["v2", "recipes"].includes(check)) some(check, (plan) => plan.checks.includes(check));
-  for (const one of OPERATION_CLASSES) some(one, ({ phases }) => phases.some(({ mix }) => (mix[one] ?? 0) > 0));
-  for (const kind of KINDS.faults)
-    some(kind.name, ({ faults }) => faults.some(({ fault }) => fault.kind === kind.name));
-  for (const kind of WORKLOAD_KINDS)
-    if (!["v2", "recipes"].includes(kind.name)) some(kind.name, (plan) => settingsOf(plan, kind) !== null);
-  some("leases that are replaced", (plan) => settingsOf(plan, LEASES)?.replaceEveryMs !== undefined);
-  some("values of several sizes", ({ keys }) => typeof keys.valueBytes !== "number");
-  for (const ask of ["leader", "follower"]) some(ask, ({ phases }) => phases.some((phase) => phase.ask === ask));
-  some("steps", ({ phases }) => phases.some(({ loop }) => loop.kind === "open" && loop.steps !== undefined));
-  for (const start of ["next", "oldest", 100])
-    some(`watches from ${start}`, ({ clients }) => clients.watchAgainEveryMs !== null && clients.watchFrom === start);
-  some("progress", ({ clients }) => clients.progressEveryMs !== null);
+  for (const one of OPERATION_CLASSES) some(one, (plan) => hasOperation(plan, one));
+  const { faults, workloads, notes } = groundFor("ts");
+  assert.deepEqual(notes, []);
+  for (const { name } of workloads) some(name, (plan) => plan[name] !== null);
+  for (const name of ["admin", "pause", "grow", "failpoint", "disk"]) some(name, (plan) => hasFault(plan, name));
+  assert.ok(!faults.some(({ name }) => name === "nemesis"));
+  some("until", (plan) => plan.faults.some(({ until }) => until === "leader-change"));
+  some("after", (plan) => plan.faults.some(({ after }) => after === "snapshot"));
+  some("peer TLS", ({ peerTls }) => peerTls === true);
+  assert.ok(plans.filter((plan) => plan.faults.length >= 3).length > 200);
+  assert.ok(plans.every((plan) => !hasFault(plan, "corrupt") || plan.faults.length === 1));
+});
+
+test("each target accepts its plans, which can be repeated without consent", async () => {
+  for (const target of [
+    "etcd@3.5.0",
+    "etcd@3.6.4+failpoints",
+    "mutant:tiny-knobs",
+    "kine",
+    "kine-postgres",
+    "grpc-proxy",
+  ])
+    for (const plan of plansFor(target, 12)) {
+      refuseTargets(plan, BUILT_IN, plan.target as LaunchedTarget);
+      refuseOutsideProfile(plan, BUILT_IN);
+      assert.deepEqual((await loadPlanText(planText(plan, BUILT_IN), "saved", ".", {})).plan, plan);
+    }
+  assert.ok(plansFor("kine-postgres", 12).some(({ faults }) => faults.some(({ role }) => role !== undefined)));
+});
+
+test("members get the assertions, flags and seed that their build has", () => {
+  const flagsOf = (target: string): string[] => plansFor(target, 10).flatMap(({ flags = {} }) => Object.keys(flags));
+  assert.ok(flagsOf("etcd@3.4.23").includes("experimental-compaction-batch-limit"));
+  assert.ok(!flagsOf("etcd@3.5.0").some((name) => /catchup|sleep-interval/.test(name)));
+  assert.ok(!flagsOf("etcd@3.7.5").some((name) => name.startsWith("experimental-")));
+  assert.deepEqual(plansFor("etcd@3.7.5", 1)[0]?.env, { ETCD_VERIFY: "all" });
+  assert.deepEqual(plansFor("mutant:tiny-knobs", 2)[1]?.env, { FAULTLINE_KNOBS: 1 });
+});
+
+test("some plans upgrade to a second build, and use only what both builds have", () => {
+  const other = { target: "etcd@3.5.16", build: buildOf("etcd@3.5.16") };
+  const plans = plansFor("etcd@3.6.4+failpoints", 20, { other });
+  const mixed = plans.filter((plan) => hasFault(plan, "upgrade"));
+  assert.ok(mixed.length > 0 && mixed.length < plans.length);
+  assert.ok(mixed.every((plan) => !("snapshot-catchup-entries" in (plan.flags ?? {})) && !hasFault(plan, "failpoint")));
 });
 
 test("features that trigger a target's known bugs are avoided", () => {
-  for (let seed = 0; seed < 50; seed++) {
-    const plan = planOfSeed(seed, { progress: true, starts: true, locks: true, operations: ["look-back"] });
-    const { clients, phases } = plan;
-    assert.equal(settingsOf(plan, LOCKS), null);
-    assert.equal(clients.progressEveryMs ?? null, null);
-    assert.equal(clients.watchFrom ?? "next", "next");
-    assert.equal(hasStep(settingsOf(plan, API)?.mix ?? {}, "watch-progress", "watch-past"), false);
-    for (const { mix } of phases) assert.equal(mix["look-back"], undefined);
+  for (const plan of plansFor("etcd@3.4.23", 80, { includeKnownBugs: false })) {
+    assert.deepEqual([plan["locks"], plan.clients.progressEveryMs, plan.clients.watchFrom], [null, null, "next"]);
+    assert.ok(!hasStep(settingsOf(plan, API)?.mix ?? {}, "watch-progress", "watch-past"));
+    assert.ok(!hasOperation(plan, "look-back") && !hasOperation(plan, "rewrite") && !hasFault(plan, "grow", "corrupt"));
+    assert.equal(settingsOf(plan, LEASES)?.ttlSeconds ?? 30, 30);
   }
 });
 
-test("a fault that triggers a target's known bug is avoided", () => {
-  const avoided = { progress: false, starts: false, locks: false, operations: [], faults: ["grow"] };
-  const plans = Array.from({ length: 400 }, (_, seed) => planOfSeed(seed, avoided));
-  assert.ok(plans.every(({ faults }) => faults.every(({ fault }) => fault.kind !== "grow")));
+test("a base plan keeps its cluster, workloads and duration", () => {
+  const text = `{ name: mine, members: 2, flags: { snapshot-count: 77 }, clients: { deadline: 7s }, locks: { clients: 9 },
+    phases: [{ name: p, open: { ratePerSecond: 9 }, duration: 20s, mix: { put: 1 } }], faults: [{ stop: { member: n1 }, phase: p }] }`;
+  const base = parsePlan(text, "mine", () => 1, BUILT_IN);
+  for (const plan of plansFor("ts", 15, { base })) {
+    const { members, flags, clients, phases } = plan;
+    assert.deepEqual(
+      [members, flags?.["snapshot-count"], clients.deadlineMs, plan["locks"]],
+      [2, 77, 7000, base["locks"]],
+    );
+    assert.ok(phases.some(({ durationMs }) => durationMs === 20_000));
+    assert.ok(plan.faults.every(({ fault }) => fault["member"] !== "n1"));
+  }
 });
 
-test("plugins' faults and workloads are used, except those whose settings cannot be generated", () => {
-  assert.deepEqual([KINDS.workloads, KINDS.notes], [[], []]);
+test("the ingredient of a frequent failure is drawn less often, and the others are not", () => {
+  const [ground, findings] = [groundFor("ts"), new Findings(BUILT_IN)];
+  const plans = Array.from({ length: 150 }, (_, seed) => {
+    const plan = nextPlan(seed, ground, findings);
+    findings.add(plan, plan["compactions"] === null ? [] : [UNORDERED]);
+    return plan;
+  }).slice(30);
+  const share = (name: string): number => plans.filter((plan) => plan[name] !== null).length / plans.length;
+  assert.ok(share("compactions") > 0 && share("compactions") < 0.2, String(share("compactions")));
+  assert.ok(share("leases") > 0.25, String(share("leases")));
+});
+
+test("plugins take part with their ranges or their schema, unless settings cannot be generated", () => {
   const unused = (): Promise<never> => Promise.reject(new Error("nothing runs here"));
   const kind = (name: string, settings: z.ZodType) => ({
     name,
@@ -81,21 +125,21 @@ test("plugins' faults and workloads are used, except those whose settings cannot
     ...kind("queue", z.strictObject({ count: z.int().positive() })),
     validate: (_: unknown, { members }: Plan) => (members === 1 ? [{ path: ["queue"], message: "needs peers" }] : []),
   };
-  const plugin = {
-    faults: [kind("hiccup", z.strictObject({})), kind("webhook", url)],
-    workloads: [queue, kind("feed", url)],
-  };
-  const registry = { ...withPlugin(BUILT_IN, plugin, "plugin"), pluginFiles: ["/plugin.js"] };
-  const kinds = randomKinds(registry);
-  assert.deepEqual(
-    kinds.notes.map((note) => note.split(":")[0]),
-    ["the fault webhook is left out", "the workload feed is left out"],
-  );
-  const avoided = { progress: false, starts: false, locks: false, operations: [] };
-  const plans = Array.from({ length: 150 }, (_, seed) => randomPlan(seed, "random", avoided, kinds, registry));
-  assert.ok(plans.some(({ faults }) => faults.some(({ fault }) => fault.kind === "hiccup")));
+  const settings = (draw: Draw) => ({ url: `http://127.0.0.1/${draw.integer(10, 99)}` });
+  const ranged = { ...kind("poke", url), ranges: { weight: 50, durationMs: [70, 80], settings } };
+  const faults = [kind("hiccup", z.strictObject({})), kind("webhook", url), ranged];
+  const registry = withPlugin(BUILT_IN, { faults, workloads: [queue, kind("feed", url)] }, "plugin");
+  const left = groundFor("ts", { registry }).notes.map((note) => note.split(":")[0]);
+  assert.deepEqual(left, ["the fault webhook is left out", "the workload feed is left out"]);
+  const plans = plansFor("ts", 100, { registry });
+  assert.ok(plans.some((plan) => hasFault(plan, "hiccup")));
+  const pokes = plans.flatMap((plan) => plan.faults.filter(({ fault }) => fault.kind === "poke"));
+  assert.ok(pokes.length > 100 && pokes.every(({ durationMs }) => durationMs >= 70 && durationMs <= 80));
   const queued = plans.filter((plan) => plan["queue"] !== null);
-  assert.ok(queued.length > 0 && queued.length < plans.length);
-  assert.ok(queued.every((plan) => plan.members > 1 && (plan["queue"] as { count: number }).count <= 100));
-  assert.deepEqual(plans[0]?.plugins, ["/plugin.js"]);
+  assert.ok(queued.length > 0 && queued.every((plan) => plan.members > 1));
+  const broken = { ...ranged, ranges: { weight: 50, settings: () => assert.fail("broken") } };
+  assert.throws(
+    () => plansFor("ts", 5, { registry: withPlugin(BUILT_IN, { faults: [broken] }, "plugin") }),
+    PluginError,
+  );
 });

@@ -32,14 +32,14 @@ const result = (
   findings: findings.map((one) => ({ text: "", operations: [], atNs: null, ...one })),
 });
 
-test("a premature expiry and a wrong TTL are different failures, with their class and shape", () => {
+test("a premature expiry and a wrong TTL are different failures, with their class", () => {
   const failuresAfter = (record: LeaseRecord): readonly Failure[] =>
     failuresOf({ checks: [checkLease([leaseRecord("grant", 0, 0.1, 4), record], { planned: 1 })] });
   assert.deepEqual(failuresAfter(leaseRecord("keepalive", 1, 1.1, 0)), [
-    { ...EXPIRY, class: "premature expiry", shape: "keepalive a0" },
+    { ...EXPIRY, class: "premature expiry", shape: undefined },
   ]);
   assert.deepEqual(failuresAfter(leaseRecord("keepalive", 1, 1.1, 5)), [
-    { ...WRONG_TTL, class: "wrong TTL", shape: "keepalive a0" },
+    { ...WRONG_TTL, class: "wrong TTL", shape: undefined },
   ]);
 });
 
@@ -49,9 +49,20 @@ test("a violation without a rule, from an old verdict, is the same as one of any
   assert.ok(!includesFailure([WRONG_TTL], EXPIRY));
 });
 
+test("a violation of another class does not reproduce a failure, and one of another shape does", () => {
+  const stale = { kind: "violation", check: "linearizable", class: "stale read", shape: "range" } as const;
+  assert.ok(!includesFailure([{ ...stale, class: "lost write" }], stale));
+  assert.ok(includesFailure([{ ...stale, shape: "txn" }], stale));
+});
+
 test("each violation counts once, and an inconclusive check is an anomaly rather than a failure", () => {
   const checks = [
-    result("linearizable", "invalid", { rule: "Contents", class: "stale read" }, { rule: "Revisions" }),
+    result(
+      "linearizable",
+      "invalid",
+      { rule: "Contents", class: "stale read" },
+      { rule: "Revisions", class: "stale read" },
+    ),
     result("watch", "unknown"),
     result("lease", "valid"),
   ];

@@ -1,0 +1,126 @@
+/** How a kind of fault or workload declares the settings with which `faultline hunt` uses it. */
+import type { Prng } from "../../base/prng.ts";
+import type { KnownIssue } from "../model/known-issues.ts";
+import type { FaultCondition, Plan } from "../model/plan.ts";
+
+export interface Ranges {
+  /**
+   * Draws settings in plan syntax. Returns null if the kind does not apply to `draw.plan`. Settings that the kind's own
+   * validation or the target rejects are drawn again. Default: any settings that the schema allows.
+   */
+  settings?(draw: Draw): object | null;
+  /** How often plans take this kind, relative to the others; 0 is never. Default: 1. */
+  readonly weight?: number;
+}
+
+export interface FaultRanges<Settings = unknown> extends Ranges {
+  /** The range of one injection's duration, or "phase" for one injection that runs in the background. */
+  readonly durationMs?: readonly [low: number, high: number] | "phase";
+  /** The most injections in a row. Default: 8. */
+  readonly repeats?: number;
+  /** The conditions that an injection can last until, because it brings them about. Default: none. */
+  until?(settings: Settings): readonly FaultCondition[];
+  /** The trigger that the fault fires, for which other faults may then wait. Default: none. */
+  readonly fires?: "leader-change" | "snapshot";
+  /** The fault is the only one of its plan. */
+  readonly isAlone?: true;
+}
+
+interface DrawContext {
+  /** The plan so far, without faults. */
+  readonly plan: Plan;
+  /** The number of members that the fault can choose from. */
+  readonly members: number;
+  /** The size of the plan's load, from 0 for the lightest to 1 for the heaviest. */
+  readonly scale: number;
+  readonly avoided: readonly KnownIssue[];
+}
+
+/** How far the position of a scaled number may be from the plan's scale. */
+const SCALE_SPREAD = 0.2;
+
+/**
+ * The seeded choices for one plan. Numbers are log-uniform, so that a range that spans a server's timeouts and
+ * thresholds has values on both sides of each.
+ */
+export class Draw {
+  readonly plan: Plan;
+  readonly members: number;
+  readonly #prng: Prng;
+  readonly #context: DrawContext;
+
+  constructor(prng: Prng, context: DrawContext) {
+    this.plan = context.plan;
+    this.members = context.members;
+    this.#prng = prng;
+    this.#context = context;
+  }
+
+  /** An integer from `low` to `high`, which must both be at least 1. */
+  integer(low: number, high: number): number {
+    return onLogScale(low, high, this.#prng.float());
+  }
+
+  /** A duration such as "120ms". */
+  duration(lowMs: number, highMs: number): string {
+    return `${this.integer(lowMs, highMs)}ms`;
+  }
+
+  /** Like `integer`, for a rate or a size: those of one plan are low or high together, so that some plans are quiet. */
+  scaled(low: number, high: number): number {
+    return onLogScale(low, high, this.#nearScale());
+  }
+
+  /** One of `items`, which are ordered from what suits the lightest load to what suits the heaviest. */
+  scaledPick<Item>(items: readonly Item[]): Item {
+    return items[Math.floor(this.#nearScale() * items.length)] as Item;
+  }
+
+  /** A lease's TTL in whole seconds: shorter than many faults, unless the target is known to revoke such leases. */
+  leaseTtl(): string {
+    return `${this.avoids("deposed-leader-revokes") ? 30 : this.integer(1, 4)}s`;
+  }
+
+  pick<const Item>(items: readonly Item[]): Item {
+    return this.#prng.pick(items);
+  }
+
+  /** At least one of `items` and at most `max`, in random order. Few are more likely than many. */
+  some<Item>(items: readonly Item[], max: number = items.length): readonly Item[] {
+    const left = [...items];
+    const length = this.integer(1, Math.min(max, items.length));
+    return Array.from({ length }, () => left.splice(this.#prng.below(left.length), 1)[0] as Item);
+  }
+
+  /** True with this probability, from 0 to 1. */
+  chance(probability: number): boolean {
+    return this.#prng.float() < probability;
+  }
+
+  /** `settings` with this probability, and otherwise none of them. */
+  sometimes<Settings extends object>(settings: Settings, probability = 0.5): Partial<Settings> {
+    return this.chance(probability) ? settings : {};
+  }
+
+  /** Whether plans must leave out what triggers this bug of the target. */
+  avoids(issue: KnownIssue): boolean {
+    return this.#context.avoided.includes(issue);
+  }
+
+  /** Mirrored at the ends, so that positions stay uniform over all plans. Below 1. */
+  #nearScale(): number {
+    const position = Math.abs(this.#context.scale + (2 * this.#prng.float() - 1) * SCALE_SPREAD);
+    return Math.min(position, 2 - position, 1 - Number.EPSILON);
+  }
+}
+
+/** The integer at `position`, from 0 to below 1, between `low` and `high` inclusive. */
+function onLogScale(low: number, high: number, position: number): number {
+  return Math.min(high, Math.floor(low * ((high + 1) / low) ** position));
+}
+
+/** The highest rate at which the plan's open-loop phases can write values, in bytes per second. */
+export function bytesPerSecond({ keys: { valueBytes }, phases }: Plan): number {
+  const largest = typeof valueBytes === "number" ? valueBytes : Math.max(...Object.keys(valueBytes).map(Number));
+  return largest * Math.max(1, ...phases.map(({ loop }) => (loop.kind === "open" ? loop.ratePerSecond : 0)));
+}

@@ -1,0 +1,126 @@
+/**
+ * What hunts have found, and with which ingredients of a plan. Plans whose ingredients keep causing a known failure are
+ * drawn less often. The file of `hunt --findings` carries this from one hunt to the next.
+ */
+import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { dirname } from "node:path";
+import { z } from "zod";
+import { makeDirectories } from "../../../env/node/directories.ts";
+import type { Plan } from "../../model/plan.ts";
+import type { Registry } from "../../registry.ts";
+import { RunError } from "../../run/error.ts";
+import { type Anomaly, type Failure, failureKey } from "../trials/failure.ts";
+
+/** A plan is run with at least this probability, since a frequent bug's ingredients may also cause a rare one. */
+const KEPT_MIN = 0.1;
+/** The oldest failures beyond this number are forgotten. */
+const FAILURES_MAX = 1000;
+
+/** A number of runs, and how many of them had each ingredient. */
+interface Counts {
+  readonly runs: number;
+  readonly ingredients: Readonly<Record<string, number>>;
+}
+
+/** The file's content. */
+export interface StoredFindings extends Counts {
+  readonly format: 1;
+  /** By `failureKey`. */
+  readonly failures: Readonly<Record<string, Counts>>;
+}
+
+const counts = { runs: z.int().nonnegative(), ingredients: z.record(z.string(), z.int().nonnegative()) };
+const stored = z.object({ format: z.literal(1), ...counts, failures: z.record(z.string(), z.object(counts)) });
+const NO_RUNS: Counts = { runs: 0, ingredients: {} };
+const NO_FINDINGS: StoredFindings = { format: 1, ...NO_RUNS, failures: {} };
+
+/** The findings in `file`, or none if it does not exist. Throws `RunError` if it holds anything else. */
+export function readFindings(file: string): StoredFindings {
+  try {
+    return existsSync(file) ? stored.parse(JSON.parse(readFileSync(file, "utf8"))) : NO_FINDINGS;
+  } catch (error) {
+    const reason = error instanceof Error && "syscall" in error ? error.message : "it does not hold a hunt's findings";
+    throw new RunError(`--findings ${file}: ${reason}`, "usage");
+  }
+}
+
+/** Replaces the file atomically. Throws `RunError`. */
+export function writeFindings(file: string, findings: StoredFindings): void {
+  try {
+    makeDirectories(dirname(file));
+    writeFileSync(`${file}.${process.pid}`, `${JSON.stringify(findings)}\n`);
+    renameSync(`${file}.${process.pid}`, file);
+  } catch (error) {
+    throw new RunError(`cannot write ${file}: ${(error as Error).message}`, "environment");
+  }
+}
+
+export class Findings {
+  readonly #registry: Pick<Registry, "workloads">;
+  readonly #earlier: StoredFindings;
+  #now: StoredFindings;
+
+  constructor(registry: Pick<Registry, "workloads">, earlier: StoredFindings = NO_FINDINGS) {
+    this.#registry = registry;
+    this.#earlier = earlier;
+    this.#now = earlier;
+  }
+
+  get stored(): StoredFindings {
+    return this.#now;
+  }
+
+  /** Whether no earlier hunt had this failure. */
+  isNew(failure: Failure | Anomaly): boolean {
+    return !Object.hasOwn(this.#earlier.failures, failureKey(failure));
+  }
+
+  add(plan: Plan, found: readonly (Failure | Anomaly)[]): void {
+    const own = this.#ingredientsOf(plan);
+    const counted = ({ runs, ingredients }: Counts = NO_RUNS): Counts => ({
+      runs: runs + 1,
+      ingredients: { ...ingredients, ...Object.fromEntries(own.map((one) => [one, (ingredients[one] ?? 0) + 1])) },
+    });
+    const failures = { ...this.#now.failures };
+    for (const key of found.map(failureKey)) failures[key] = counted(failures[key]);
+    const kept = Object.fromEntries(Object.entries(failures).slice(-FAILURES_MAX));
+    this.#now = { format: 1, ...counted(this.#now), failures: kept };
+  }
+
+  /** The probability of running this plan rather than another. It falls as a known failure gets likelier. */
+  chanceOf(plan: Plan): number {
+    const own = this.#ingredientsOf(plan);
+    let risk = 0;
+    for (const failed of Object.values(this.#now.failures)) {
+      const top = Math.max(0, ...Object.keys(failed.ingredients).map((one) => this.#effectOf(one, failed)));
+      // The ingredients that matter much less than the failure's main one are taken for bystanders.
+      const blamed = own.map((one) => this.#effectOf(one, failed)).filter((effect) => effect >= top * 0.75);
+      risk = Math.max(risk, ...blamed);
+    }
+    return Math.max(KEPT_MIN, 1 / (1 + 10 * risk));
+  }
+
+  /** How much more often runs with this ingredient had the failure than runs without. Few runs count for less. */
+  #effectOf(ingredient: string, failed: Counts): number {
+    const { runs, ingredients } = this.#now;
+    const [having, failedHaving] = [ingredients[ingredient] ?? 0, failed.ingredients[ingredient] ?? 0];
+    return failedHaving / (having + 3) - (failed.runs - failedHaving) / (runs - having + 1);
+  }
+
+  #ingredientsOf(plan: Plan): readonly string[] {
+    const { faults, phases, clients } = plan;
+    const { watchFrom = "next", progressEveryMs = null, users = 0 } = clients;
+    const all = [
+      ...faults.flatMap(({ fault, until }) => [
+        `fault ${fault.kind}`,
+        ...(until === undefined ? [] : [`until ${until}`]),
+      ]),
+      ...this.#registry.workloads.flatMap(({ name }) => ((plan[name] ?? null) === null ? [] : [`workload ${name}`])),
+      ...phases.flatMap(({ mix }) => Object.keys(mix).map((name) => `operation ${name}`)),
+      ...(watchFrom === "next" ? [] : [`watch from ${watchFrom === "oldest" ? watchFrom : "future"}`]),
+      ...(progressEveryMs === null ? [] : ["progress requests"]),
+      ...(users === 0 ? [] : ["users"]),
+    ];
+    return [...new Set(all)];
+  }
+}

@@ -1,0 +1,82 @@
+/** What the random plans of one hunt have in common: the target, the user's plan, and the kinds to draw from. */
+import { parse } from "yaml";
+import { Prng } from "../../../base/prng.ts";
+import type { ClusterBuilds } from "../../cluster/cluster.ts";
+import { randomSettings } from "../../faults/random-settings.ts";
+import type { KnownIssue } from "../../model/known-issues.ts";
+import type { Plan, Target } from "../../model/plan.ts";
+import { parsePlan, planText } from "../../plan/plan.ts";
+import { formatTarget } from "../../plan/target.ts";
+import type { Registry } from "../../registry.ts";
+import type { ServerBuild } from "../../targets/target.ts";
+
+/** A plan, or a part of one, in plan-file syntax. */
+export type Written = Readonly<Record<string, unknown>>;
+
+export interface GroundOptions {
+  readonly registry: Registry;
+  readonly target: Target;
+  readonly builds: ClusterBuilds;
+  /** The plan whose cluster, workloads and applications all plans keep. Default: none. */
+  readonly base?: Plan | undefined;
+  /** A second build, and how the user wrote it. Some plans upgrade to it. Default: none. */
+  readonly other?: { readonly target: string; readonly build: ServerBuild } | undefined;
+  /** Whether plans may use the features that trigger the builds' known bugs. Default: false. */
+  readonly includeKnownBugs?: boolean | undefined;
+}
+
+export interface Ground extends GroundOptions, Pick<Registry, "faults" | "workloads"> {
+  /** `base`, or else an empty plan on the target. */
+  readonly start: Plan;
+  /** The settings of `base` that override the drawn ones. */
+  readonly kept: Written;
+  readonly avoided: readonly KnownIssue[];
+  /** One line for each kind that cannot be used, with the reason. */
+  readonly notes: readonly string[];
+}
+
+/** The phase in which faults are injected. */
+export const FAULT_PHASE = "steady";
+/** The last phase, almost without load. A restart in it meets the state that maintenance and the last write left. */
+export const QUIET_PHASE = "quiet";
+
+/** A plan that every target can run. */
+export const EMPTY_PLAN =
+  "{ name: hunt, phases: [{ name: p, open: { ratePerSecond: 1 }, duration: 1s, mix: { update: 1 } }] }";
+/** The keys of a base plan that describe its own run. */
+const REDRAWN = ["name", "description", "seed", "target", "plugins", "phases", "faults", "checks", "thresholds"];
+
+export function groundOf(options: GroundOptions): Ground {
+  const { registry, target, builds, base, other, includeKnownBugs = false } = options;
+  const notes: string[] = [];
+  const isUsable = (what: string) => (kind: Ground["faults" | "workloads"][number]) => {
+    if (kind.ranges?.weight === 0) return false;
+    try {
+      if (kind.ranges?.settings === undefined) randomSettings(new Prng(0), kind);
+      return true;
+    } catch {
+      notes.push(`the ${what} ${kind.name} is left out: cannot generate its settings; give it \`ranges\``);
+      return false;
+    }
+  };
+  const written = base === undefined ? {} : { ...parse(planText(base, registry)), members: base.members };
+  const known = [...builds.initial.knownIssues, ...(other?.build.knownIssues ?? [])];
+  return {
+    ...options,
+    start:
+      base ??
+      parsePlan(
+        EMPTY_PLAN,
+        "hunt",
+        () => 0,
+        registry,
+        () => formatTarget(target, registry.targets),
+      ),
+    kept: Object.fromEntries(Object.entries(written).filter(([key]) => !REDRAWN.includes(key))),
+    // Serving corrupted data is a limitation of the design, which no fix is expected for.
+    avoided: known.filter((issue) => !includeKnownBugs || issue === "no-checksums"),
+    faults: registry.faults.filter((kind) => kind.programs === undefined).filter(isUsable("fault")),
+    workloads: registry.workloads.filter(isUsable("workload")),
+    notes,
+  };
+}

@@ -1,0 +1,168 @@
+/** Schedules the faults of a random plan: a few kinds, each repeated throughout the load, so that they overlap. */
+import type { Prng } from "../../../base/prng.ts";
+import type { FaultKind } from "../../faults/fault.ts";
+import { KILL } from "../../faults/kinds/kill.ts";
+import { byName, randomSettings } from "../../faults/random-settings.ts";
+import { isFileTarget, NEEDS_SNAPSHOT, type Plan, roleOf, SNAPSHOT } from "../../model/plan.ts";
+import type { Role } from "../../model/roles.ts";
+import { fewestMembers } from "../../plan/faults.ts";
+import type { Draw } from "../../plan/ranges.ts";
+import { whyNotOnRole } from "../../plan/roles.ts";
+import { FAULT_PHASE, type Ground, QUIET_PHASE, type Written } from "./ground.ts";
+import type { Upgrade } from "./server-setup.ts";
+
+const DURATION_MS = [100, 5000] as const;
+const REPEATS = 8;
+/** How often settings are drawn before a kind is taken not to apply. */
+const TRIES = 10;
+
+interface ScheduleOptions {
+  readonly ground: Ground;
+  /** The plan without faults. */
+  readonly plan: Plan;
+  readonly prng: Prng;
+  readonly drawFor: (plan: Plan, members?: number) => Draw;
+  readonly phaseMs: number;
+  readonly upgrade: Upgrade | undefined;
+}
+
+/** A fault in plan-file syntax without its schedule, and its parsed settings. */
+interface Drawn {
+  readonly entry: Written;
+  readonly settings: unknown;
+}
+
+/** The plan's `faults`, and the kinds among them. */
+export function randomFaults(options: ScheduleOptions): {
+  readonly faults: readonly Written[];
+  readonly kinds: readonly FaultKind[];
+} {
+  const { ground, plan, prng, upgrade } = options;
+  const schedule = new Schedule(options);
+  const draw = options.drawFor(plan);
+  const wanted = draw.pick([0, 1, 2, 2, 2, 3, 3, 3, 3, 3, 3, 4, 4, 4, 4, 5]);
+  const kinds: FaultKind[] = [];
+  for (const kind of weightedOrder(ground.faults, prng)) {
+    if (kinds.length === wanted) break;
+    const isAlone = kind.ranges?.isAlone === true;
+    if ((isAlone && (kinds.length > 0 || upgrade !== undefined)) || !schedule.addSeries(kind)) continue;
+    kinds.push(kind);
+    if (isAlone) return { faults: schedule.faults, kinds };
+  }
+  if (kinds.length > 0 && draw.chance(0.6)) schedule.addTriggered(draw.pick(kinds));
+  if (draw.chance(0.5)) schedule.addRestart();
+  return { faults: [...(upgrade === undefined ? [] : [upgrade.fault]), ...schedule.faults], kinds };
+}
+
+/** A random order in which each next kind is chosen in proportion to its weight. */
+function weightedOrder(kinds: readonly FaultKind[], prng: Prng): readonly FaultKind[] {
+  return kinds
+    .map((kind) => ({ kind, rank: prng.exponential(1 / (kind.ranges?.weight ?? 1)) }))
+    .sort((a, b) => a.rank - b.rank)
+    .map(({ kind }) => kind);
+}
+
+class Schedule {
+  readonly faults: Written[] = [];
+  readonly #options: ScheduleOptions;
+  readonly #draw: Draw;
+  /** The triggers that the faults so far will fire. */
+  readonly #triggers: string[] = [];
+
+  constructor(options: ScheduleOptions) {
+    this.#options = options;
+    this.#draw = options.drawFor(options.plan);
+  }
+
+  /** Adds injections of one kind, one after the other. Returns false if the kind does not apply. */
+  addSeries(kind: FaultKind): boolean {
+    const [draw, { phaseMs, upgrade }] = [this.#draw, this.#options];
+    const { durationMs: range = DURATION_MS, repeats = REPEATS, fires } = kind.ranges ?? {};
+    const first = this.#drawFault(kind);
+    if (first === null) return false;
+    if (fires !== undefined && roleOf(this.#options.plan.target)?.hasLeader !== false) this.#triggers.push(fires);
+    if (range === "phase") {
+      this.faults.push({ ...first.entry, phase: FAULT_PHASE });
+      return true;
+    }
+    const isSame = draw.chance(0.3);
+    let atMs = (upgrade?.mixedFromMs ?? 0) + draw.integer(200, 1500);
+    for (let turn = 0; turn < repeats && atMs + (turn === 0 ? 0 : range[0]) < phaseMs; turn++) {
+      const { entry, settings } = turn === 0 || isSame ? first : (this.#drawFault(kind) ?? first);
+      const until = this.#conditionOf(kind, settings);
+      // A fault with a condition needs a generous duration, and the next one must not count on its end.
+      const durationMs = Math.min(phaseMs - atMs, until === undefined ? draw.integer(...range) : phaseMs);
+      this.faults.push({ ...entry, phase: FAULT_PHASE, at: `${atMs}ms`, duration: `${durationMs}ms`, until });
+      atMs += (until === undefined ? durationMs : phaseMs / 2) + draw.integer(200, 2000);
+    }
+    return true;
+  }
+
+  /** Adds an injection that hits an election or a snapshot transfer, if another fault causes one. */
+  addTriggered(kind: FaultKind): void {
+    const draw = this.#draw;
+    const { durationMs: range = DURATION_MS, repeats = REPEATS } = kind.ranges ?? {};
+    const drawn = this.#triggers.length === 0 || repeats < REPEATS ? null : this.#drawFault(kind);
+    if (drawn === null) return;
+    const durationMs = Math.min(range === "phase" ? 1000 : draw.integer(...range), this.#options.phaseMs / 2);
+    const times = {
+      after: draw.pick(this.#triggers),
+      at: `${draw.integer(1, 100) - 1}ms`,
+      duration: `${durationMs}ms`,
+    };
+    this.faults.push({ ...drawn.entry, phase: FAULT_PHASE, ...times });
+  }
+
+  /** Restarts all members after the other faults have healed, so that they must recover from what those left. */
+  addRestart(): void {
+    const drawn = this.#accept(KILL, { member: "all" }, roleOf(this.#options.plan.target));
+    if (drawn !== null)
+      this.faults.push({ ...drawn.entry, phase: QUIET_PHASE, at: this.#draw.duration(100, 800), duration: "10ms" });
+  }
+
+  #conditionOf(kind: FaultKind, settings: unknown): string | undefined {
+    const { plan } = this.#options;
+    const conditions = plan.members < 3 || isFileTarget(plan.target) ? [] : (kind.ranges?.until?.(settings) ?? []);
+    // A leader does not compact its log for a while after it has sent a snapshot, so one such fault is enough.
+    const fresh = conditions.filter((one) => one !== NEEDS_SNAPSHOT || !this.#triggers.includes(SNAPSHOT));
+    if (fresh.length === 0 || !this.#draw.chance(0.25)) return undefined;
+    const until = this.#draw.pick(fresh);
+    if (until === NEEDS_SNAPSHOT) this.#triggers.push(SNAPSHOT);
+    return until;
+  }
+
+  #drawFault(kind: FaultKind): Drawn | null {
+    const { plan, prng, drawFor } = this.#options;
+    const { target } = plan;
+    for (let tries = 0; tries < TRIES; tries++) {
+      const role = isFileTarget(target) ? prng.pick(target.roles) : undefined;
+      const draw = drawFor(plan, role?.count ?? plan.members);
+      const written = kind.ranges?.settings === undefined ? randomSettings(prng, kind) : kind.ranges.settings(draw);
+      const drawn =
+        written && this.#accept(kind, role?.hasLeader === false ? byName(written, draw.members, prng) : written, role);
+      if (drawn !== null) return drawn;
+    }
+    return null;
+  }
+
+  /** Returns null if the kind, the role or the builds reject these settings. */
+  #accept(kind: FaultKind, written: object, role: Role | undefined): Drawn | null {
+    const { ground, plan, upgrade } = this.#options;
+    const { success, data: settings } = kind.settings.safeParse(written);
+    if (!success) return null;
+    const members = role?.count ?? plan.members;
+    const builds = {
+      ...ground.builds,
+      initial: { ...ground.builds.initial, ...(role && { role }) },
+      others: new Map(upgrade === undefined ? [] : [[upgrade.target, upgrade.build]]),
+    };
+    const isRejected =
+      fewestMembers(kind, settings, role) > members ||
+      (members < 3 && Object.values(written).includes("minority")) ||
+      (role !== undefined && whyNotOnRole({ kind: kind.name, ...(settings as object) }, role) !== null) ||
+      (kind.validate?.(settings, { ...plan, members }) ?? []).length > 0 ||
+      (kind.refuse?.(settings, builds) ?? null) !== null;
+    const named = role === roleOf(plan.target) ? {} : { role: role?.name };
+    return isRejected ? null : { entry: { [kind.name]: written, ...named }, settings };
+  }
+}

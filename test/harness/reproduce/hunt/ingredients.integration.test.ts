@@ -1,0 +1,127 @@
+/**
+ * Random plans often have what the known bugs of workloads/bugs need. An hour's hunt runs a few hundred plans, so one
+ * plan in a hundred is several attempts. The generator itself knows none of these combinations.
+ */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { LEASES } from "../../../../src/harness/load/kinds/leases.ts";
+import { LOCKS } from "../../../../src/harness/load/kinds/locks.ts";
+import type { Plan, PlannedFault } from "../../../../src/harness/model/plan.ts";
+import { hasOperation } from "../../../../src/harness/plan/checks.ts";
+import { bytesPerSecond } from "../../../../src/harness/plan/ranges.ts";
+import { settingsOf } from "../../../../src/harness/plan/workloads.ts";
+import { hasFault, plansFor } from "./grounds.ts";
+
+const PLANS = Number(process.env["FAULTLINE_PLANS"] ?? 500);
+
+const faultsOf = (plan: Plan, kind: string): readonly PlannedFault[] =>
+  plan.faults.filter((one) => one.fault.kind === kind);
+const flag = ({ flags = {} }: Plan, name: string, otherwise: number): number =>
+  Number(flags[name] ?? flags[`experimental-${name}`] ?? otherwise);
+const rateOf = ({ phases }: Plan): number =>
+  Math.max(...phases.map(({ loop }) => (loop.kind === "open" ? loop.ratePerSecond : 0)));
+const compacts = (plan: Plan): boolean =>
+  (plan["compactions"] ?? plan["kubernetes"]) !== null || hasFault(plan, "compact");
+const deletes = (plan: Plan): boolean => hasOperation(plan, "delete") || hasOperation(plan, "remove");
+const snapshotsLiveMember = ({ faults, clients }: Plan): boolean =>
+  clients.watchersPerMember > 0 && faults.some(({ until }) => until === "needs-snapshot");
+const hasTinyLog = (plan: Plan): boolean =>
+  flag(plan, "snapshot-count", 1e4) <= 10 && flag(plan, "snapshot-catchup-entries", 5000) <= 5;
+
+function outlivesLease(plan: Plan): boolean {
+  const leases = settingsOf(plan, LEASES);
+  return faultsOf(plan, "pause").some(
+    ({ fault, durationMs, until }) =>
+      plan.members > 1 &&
+      fault["member"] === "leader" &&
+      until !== "leader-change" &&
+      durationMs > 1000 * (leases?.ttlSeconds ?? Infinity),
+  );
+}
+
+function removesPolledMember(plan: Plan): boolean {
+  const polls = ({ fault }: PlannedFault): boolean =>
+    (fault["requests"] as readonly string[]).includes("status") && (fault["everyMs"] as number) <= 20;
+  return hasFault(plan, "grow") && faultsOf(plan, "admin").some(polls);
+}
+
+/** Each bug with the least share of plans, in percent, that must have its ingredients. */
+const BUGS: Readonly<Record<string, Readonly<Record<string, readonly [number, (plan: Plan) => boolean]>>>> = {
+  "etcd@3.4.23": {
+    11456: [
+      2,
+      (plan) => {
+        const locks = settingsOf(plan, LOCKS);
+        return locks !== null && (locks.clients / locks.names) * locks.holdMs > 1000 * locks.ttlSeconds;
+      },
+    ],
+    15220: [4, (plan) => plan.clients.progressEveryMs !== null && rateOf(plan) > 100],
+    15247: [2, outlivesLease],
+    15271: [5, snapshotsLiveMember],
+    17529: [
+      0.5,
+      (plan) =>
+        plan.clients.watchersPerMember > 0 &&
+        compacts(plan) &&
+        faultsOf(plan, "latency").some(
+          ({ fault }) =>
+            fault["between"] === "clients" &&
+            Number(fault["kilobytesPerSecond"] ?? Infinity) * 1000 < bytesPerSecond(plan),
+        ),
+    ],
+    17780: [
+      2,
+      (plan) =>
+        flag(plan, "compaction-batch-limit", 1000) === 1 &&
+        compacts(plan) &&
+        deletes(plan) &&
+        faultsOf(plan, "kill").some(({ fault }) => fault["member"] === "all"),
+    ],
+    18089: [
+      3,
+      (plan) =>
+        plan.clients.watchFrom === "oldest" &&
+        plan.clients.watchAgainEveryMs !== null &&
+        compacts(plan) &&
+        deletes(plan),
+    ],
+    18667: [5, (plan) => plan.members > 1 && hasOperation(plan, "look-back") && compacts(plan)],
+    20221: [1, (plan) => snapshotsLiveMember(plan) && typeof plan.clients.watchFrom === "number"],
+    20418: [
+      0.5,
+      (plan) =>
+        hasOperation(plan, "get-linearizable") &&
+        hasFault(plan, "move-leader") &&
+        faultsOf(plan, "latency").some(({ fault }) => fault["way"] === "in" && (fault["delayMs"] as number) > 500),
+    ],
+    21966: [1, removesPolledMember],
+  },
+  "etcd@3.7.5": {
+    15247: [2, outlivesLease],
+    18055: [
+      0.5,
+      (plan) => plan.members > 1 && hasTinyLog(plan) && hasFault(plan, "defragment") && hasFault(plan, "move-leader"),
+    ],
+    20426: [
+      2,
+      (plan) =>
+        plan.members > 1 &&
+        hasTinyLog(plan) &&
+        faultsOf(plan, "kill").some(({ fault }) => fault["member"] === "all") &&
+        plan.faults.some(({ fault }) => (fault["member"] ?? fault["isolate"]) === "follower"),
+    ],
+    21966: [1, removesPolledMember],
+    22376: [2, (plan) => hasOperation(plan, "rewrite") && compacts(plan) && rateOf(plan) < 50],
+  },
+};
+
+for (const [target, bugs] of Object.entries(BUGS))
+  test(`plans for ${target} have the ingredients of its known bugs`, (t) => {
+    const plans = plansFor(target, PLANS);
+    const rare = Object.entries(bugs).flatMap(([issue, [least, has]]) => {
+      const percent = (100 * plans.filter(has).length) / PLANS;
+      t.diagnostic(`${issue}: ${percent.toFixed(1)} %`);
+      return percent < least ? [issue] : [];
+    });
+    assert.deepEqual(rare, []);
+  });
