@@ -9,15 +9,22 @@ import { RUN_FILES } from "../harness/history/run-files.ts";
 import { SUITE_HISTORY_FILE } from "../harness/history/suite-history.ts";
 import { type Command, defineCommand } from "./shared/command.ts";
 import { CommandError } from "./shared/exit.ts";
-import { argument } from "./shared/option.ts";
+import { argument, toggle } from "./shared/option.ts";
 
 export const REPORT: Command = defineCommand({
   name: "report",
   options: {
     folder: argument("<folder>", `a run folder, or a folder with a suite's ${SUITE_HISTORY_FILE}`),
     second: argument("[run]", "a second run folder, to compare the two runs side by side"),
+    csv: toggle("instead of a page, write one run's metrics and time series into its folder as CSV"),
   },
-  async run({ folder, second }) {
+  async run({ folder, second, csv }) {
+    if (csv) {
+      if (second !== undefined) throw new CommandError("--csv takes one run");
+      requireFinishedRun(folder);
+      const { writeCsv } = await import("../harness/report/csv.ts");
+      return { text: writeCsv(folder).join("\n") };
+    }
     if (second === undefined && isSuiteFolder(folder)) {
       const { writeDashboard } = await import("../harness/report/dashboard/write.ts");
       return { text: writeDashboard(folder) };

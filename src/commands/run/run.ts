@@ -12,6 +12,7 @@ import { repeatRuns } from "../../harness/run/repeat.ts";
 import { runPlan } from "../../harness/run/run.ts";
 import { TARGET_FORMS } from "../../harness/targets/catalogue.ts";
 import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
+import { CommandError } from "../shared/exit.ts";
 import { Interrupt } from "../shared/interrupt.ts";
 import { KUBE_OPTIONS, kubernetesOptionsOf } from "../shared/kubernetes-options.ts";
 import { argument, choice, option, repeatable, section, toggle, type Values } from "../shared/option.ts";
@@ -30,6 +31,7 @@ import { outputOptions } from "../shared/outputs.ts";
 import { PLUGIN_OPTIONS, pluginsOf } from "../shared/plugin-options.ts";
 import { print } from "../shared/print.ts";
 import { Progress } from "../shared/progress.ts";
+import { readListenAddress, serveMetrics } from "./metrics-server.ts";
 import { repeatResult, runLines } from "./repeat.ts";
 import { resultOf } from "./result.ts";
 
@@ -78,6 +80,12 @@ const OPTIONS = {
     out: outOption("directory in which to create the run folder"),
     keep: toggle("keep the members' data directories even if the run passes"),
     profile: toggle("keep the members' CPU profiles, and list their top functions in the report"),
+    csv: toggle("also write the metrics and time series into the run folder as CSV").notRepeated(),
+    metricsListen: option(
+      "<[host:]port>",
+      "serve the load's rates, latencies and faults to Prometheus (default host: 127.0.0.1)",
+      readListenAddress,
+    ).notRepeated(),
   }),
   ...outputOptions("print the metrics and verdict as JSON instead of the summary"),
   ...ACCESS_OPTIONS,
@@ -113,6 +121,10 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
   const access = accessOf({ plan, registry }, options);
   const kubernetes = kubernetesOptionsOf(options, plan.runtime === "kubernetes" && !isExternal(plan.target));
   const progress = new Progress();
+  if (options.metricsListen !== undefined && plan.runtime === "kubernetes" && !isExternal(plan.target))
+    throw new CommandError("--metrics-listen needs the load on this machine, not in a pod");
+  const metrics = options.metricsListen && (await serveMetrics(options.metricsListen));
+  if (metrics !== undefined) progress.log(`serving metrics at ${metrics.url}`);
   const interrupt = new Interrupt((signal) =>
     progress.log(`${signal}: healing faults, stopping and saving partial results`),
   );
@@ -128,6 +140,8 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
       reportsDir: options.out,
       keep: options.keep === true,
       profile: options.profile,
+      csv: options.csv,
+      onLoad: metrics?.show,
       environment: process.env,
       progress,
       interruption: interrupt,
@@ -153,6 +167,7 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
     return resultOf(result, interrupt.by);
   } finally {
     interrupt.close();
+    metrics?.close();
   }
 }
 

@@ -17,9 +17,10 @@ import { LoadDriver } from "../load/driver.ts";
 import type { LoadMember } from "../load/kind.ts";
 import type { PhaseRun } from "../load/phase-runner.ts";
 import { saturatedPhases } from "../load/saturation.ts";
+import { LiveMeter } from "../metrics/live.ts";
 import { type PhaseGroup, phaseGroups } from "../model/alternation.ts";
 import type { RunEvent } from "../model/events.ts";
-import { formatCount, formatRate } from "../model/format.ts";
+import { formatCount, formatDuration, formatRate } from "../model/format.ts";
 import { isExternal, type Plan, SNAPSHOT } from "../model/plan.ts";
 import type { Starvation } from "../model/samples.ts";
 import { traitsOf } from "../model/store-traits.ts";
@@ -55,7 +56,7 @@ export interface LoadContext {
   /** A CPU profile covers whole seconds of one phase, so phases do not alternate while profiles are taken. */
   readonly isProfiled?: boolean;
   /** Called once all clients are connected, before the first request. */
-  readonly opened?: (driver: LoadDriver) => void;
+  readonly opened?: (driver: LoadDriver, live: LiveMeter) => void;
 }
 
 export interface LoadResult extends ServerReadings {
@@ -77,9 +78,11 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
   journal.startLoad();
   const { originMs, nowNs } = journal;
   const meter = new ServerMeter({ cluster, clock: nodeClock, nowNs, scrapeEveryMs: context.scrapeEveryMs });
+  const live = new LiveMeter();
   const record = (event: RunEvent): void => {
     journal.record(event);
     meter.happened(event);
+    live.happened(event);
     context.onEvent?.(event, cluster);
     controller?.onEvent(event);
   };
@@ -122,8 +125,8 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
       leader: async () => (await cluster.leader())?.member ?? null,
     });
     const opened = driver;
-    context.opened?.(opened);
-    display = setInterval(() => showProgress(opened, context.progress), STATUS_INTERVAL_MS);
+    context.opened?.(opened, live);
+    display = setInterval(() => showProgress(opened, live, context), STATUS_INTERVAL_MS);
     const realTimeNs = await runPhases(context, opened, controller, runs);
     await driver.finish();
     runs.push(...(await afterLoad(context, driver)));
@@ -232,12 +235,16 @@ export function sharesStore(plan: Plan): boolean {
   return isExternal(plan.target);
 }
 
-function showProgress(driver: LoadDriver, progress: Progress): void {
+/** The line is cut at the width of the terminal, so the totals come last. */
+function showProgress(driver: LoadDriver, live: LiveMeter, { progress, journal }: LoadContext): void {
+  live.update(driver.recorder.operations, journal.nowNs());
   const { phase, elapsedMs, durationMs, perSecond, ok, failed, unknown, inFlight } = driver.progress();
   if (phase === null) return;
   const seconds = `${(elapsedMs / 1000).toFixed(0)}/${(durationMs / 1000).toFixed(0)} s`;
   const errors = failed + unknown === 0 ? "" : `, ${formatCount(failed)} failed, ${formatCount(unknown)} unknown`;
+  const faults = live.faults.size === 0 ? "" : ` [${[...live.faults].join(", ")}]`;
+  const latency = live.recent && `, p50 ${formatDuration(live.recent.p50Ns)}, p99 ${formatDuration(live.recent.p99Ns)}`;
   progress.status(
-    `${phase} ${seconds}: ${formatRate(perSecond)}, ${formatCount(ok)} ok${errors}, ${formatCount(inFlight)} in flight`,
+    `${phase} ${seconds}${faults}: ${formatRate(perSecond)}${latency ?? ""}, ${formatCount(ok)} ok${errors}, ${formatCount(inFlight)} in flight`,
   );
 }

@@ -6,6 +6,7 @@ import type { Samples } from "../model/samples.ts";
 import type { ServerSamples } from "../model/server.ts";
 import type { Verdict } from "../model/verdict.ts";
 import type { Registry } from "../registry.ts";
+import type { LiveRun } from "../report/prometheus.ts";
 import type { LeaseEvidence } from "../report/run/lease-evidence.ts";
 import type { Interruption, Progress } from "./hooks.ts";
 import type { Access } from "./launch.ts";
@@ -38,6 +39,10 @@ export interface RunOptions {
    * settling at the first event that `endsAt`.
    */
   readonly trial?: { readonly endsAt: (event: RunEvent) => boolean };
+  /** Whether to write the metrics and time series as CSV files too. Default: false. */
+  readonly csv?: boolean | undefined;
+  /** Called before the first request, with a view of the load that stays current. Not called for a run in pods. */
+  readonly onLoad?: ((run: LiveRun) => void) | undefined;
   readonly onEvent?: LoadContext["onEvent"];
   readonly recordsSnapshots?: LoadContext["recordsSnapshots"];
   /** Where a plan with the runtime "kubernetes" runs. Default: what the environment names. */

@@ -2,7 +2,7 @@
 
 import { randomBytes } from "node:crypto";
 import { rmSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { assert } from "../../base/assert.ts";
 import { Prng } from "../../base/prng.ts";
 import { nodeClock } from "../../env/node/clock.ts";
@@ -25,6 +25,7 @@ import { plural } from "../model/format.ts";
 import { isExternal, type LaunchedTarget } from "../model/plan.ts";
 import type { Verdict } from "../model/verdict.ts";
 import { planText } from "../plan/plan.ts";
+import { writeCsv } from "../report/csv.ts";
 import { type LeaseEvidence, readLeaseEvidence } from "../report/run/lease-evidence.ts";
 import { checkRecorded } from "./evaluate.ts";
 import { checkReportsDir, makeRunFolder } from "./folder.ts";
@@ -47,6 +48,17 @@ import { toWriteError } from "./write-error.ts";
  * or `EnvironmentError` if the run cannot start, if it is stopped by force, or if its files cannot be written.
  */
 export async function runPlan(options: RunOptions): Promise<RunResult> {
+  const result = await executePlan(options);
+  const folder = dirname(result.reportPath);
+  try {
+    if (options.csv === true) writeCsv(folder);
+  } catch (error) {
+    throw toWriteError(error, folder, result.verdict);
+  }
+  return result;
+}
+
+async function executePlan(options: RunOptions): Promise<RunResult> {
   const { plan, inPod, onEvent, interruption } = options;
   // A caller that observes the cluster cannot do so from another machine, and is refused by `findRuntime`.
   const isRemote = plan.runtime === "kubernetes" && inPod === undefined && onEvent === undefined;
@@ -141,7 +153,8 @@ class Run {
           profiler?.happened(event);
           this.#options.onEvent?.(event, cluster);
         },
-        opened: (driver) => {
+        opened: (driver, meter) => {
+          this.#options.onLoad?.({ run, plan, meter });
           const header = headerOf(run, plan, registry, driver, subject);
           this.#history = new HistoryLog(this.#folder, header, driver.recorder, ({ message }) =>
             journal.note(`cannot write the history (${message}); the run continues and will be checked from memory`),
