@@ -99,6 +99,11 @@ const COMMANDS: Readonly<Record<string, readonly CommandEntry[]>> = {
   ],
   "Write plans:": [
     {
+      usage: "init [options] [file]",
+      description: "write a commented starter plan, or one with the load that a running cluster's metrics show",
+      load: async () => (await import("./init.ts")).INIT,
+    },
+    {
       usage: "plans [options]",
       description: "list the built-in plans",
       load: async () => (await import("./plans.ts")).PLANS,

@@ -14,7 +14,7 @@ interface ListenAddress {
   readonly port: number;
 }
 
-export interface MetricsServer {
+interface MetricsServer {
   readonly url: string;
   /** Serves this run from now on. Its counters start at 0, which Prometheus takes for a restart. */
   show(run: LiveRun): void;

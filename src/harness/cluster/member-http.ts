@@ -3,7 +3,7 @@ import { Agent as HttpAgent, request as requestHttp } from "node:http";
 import { Agent as HttpsAgent, request as requestHttps } from "node:https";
 import { contextOptions, type TlsOptions } from "../../env/node/streams-tls.ts";
 
-const BODY_MAX_BYTES: number = 16 * 1024 * 1024;
+export const BODY_MAX_BYTES: number = 16 * 1024 * 1024;
 
 export interface HttpResponse {
   readonly status: number;
@@ -26,7 +26,12 @@ export class MemberHttp {
 
   /** Resolves with null if there is no complete response within `timeoutMs`, or once `signal` aborts. Never rejects. */
   get(path: string, timeoutMs: number, signal?: AbortSignal): Promise<HttpResponse | null> {
-    return new Promise((resolve) => {
+    return this.request(path, timeoutMs, signal).catch(() => null);
+  }
+
+  /** Like `get`, but rejects with the cause. */
+  request(path: string, timeoutMs: number, signal?: AbortSignal): Promise<HttpResponse> {
+    return new Promise((resolve, reject) => {
       const request = this.#agent instanceof HttpsAgent ? requestHttps : requestHttp;
       const outgoing = request(`${this.#endpoint}${path}`, { agent: this.#agent, signal }, (incoming) => {
         const parts: Buffer[] = [];
@@ -34,18 +39,21 @@ export class MemberHttp {
         incoming.on("data", (part: Buffer) => {
           parts.push(part);
           bytes += part.length;
-          if (bytes > BODY_MAX_BYTES) end(null);
+          if (bytes > BODY_MAX_BYTES) end(new Error(`the response exceeds ${BODY_MAX_BYTES >> 20} MiB`));
         });
         incoming.on("end", () => end({ status: incoming.statusCode ?? 0, body: Buffer.concat(parts) }));
-        incoming.on("error", () => end(null));
+        incoming.on("error", end);
       });
-      const timer = setTimeout(() => end(null), timeoutMs);
-      const end = (response: HttpResponse | null): void => {
+      const timer = setTimeout(() => end(new Error(`no response within ${timeoutMs} ms`)), timeoutMs);
+      const end = (result: HttpResponse | Error): void => {
         clearTimeout(timer);
-        if (response === null) outgoing.destroy();
-        resolve(response);
+        if (!(result instanceof Error)) resolve(result);
+        else {
+          outgoing.destroy();
+          reject(result);
+        }
       };
-      outgoing.on("error", () => end(null));
+      outgoing.on("error", end);
       outgoing.end();
     });
   }

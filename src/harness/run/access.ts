@@ -3,7 +3,7 @@
 import { isIPv4 } from "node:net";
 import type { Credentials } from "../../client/credentials.ts";
 import { readCaFile, readPemFile } from "../../env/node/pem.ts";
-import { tlsStreams } from "../../env/node/streams-tls.ts";
+import { type TlsOptions, tlsStreams } from "../../env/node/streams-tls.ts";
 import { CAPABILITIES } from "../model/capabilities.ts";
 import { isDeclaredDisposable, isExternal, isFileTarget, type Target } from "../model/plan.ts";
 import { PlanError } from "../plan/error.ts";
@@ -73,6 +73,12 @@ export function accessOf(
   const remote = target.endpoints.find((endpoint) => !isLoopback(new URL(endpoint).hostname));
   if (remote !== undefined && options.yes !== true && !disposable)
     throw new PlanError(`${remote} is not a loopback address; pass --yes to confirm sending load to it`);
+  const [tls, user] = [tlsOf(options), userOf(options, environment)];
+  return { tls, ...(user === null ? {} : { user }), ...(disposable && { disposable }) };
+}
+
+/** Reads the files of `--cacert`, `--cert` and `--key`. Throws `PlanError` if they are unusable. */
+export function tlsOf(options: Pick<AccessOptions, "cacert" | "cert" | "key">): TlsOptions {
   if ((options.cert === undefined) !== (options.key === undefined))
     throw new PlanError("--cert and --key must be given together");
   const pem = {
@@ -80,10 +86,9 @@ export function accessOf(
     ...(options.cert === undefined ? {} : { cert: read("cert", options.cert) }),
     ...(options.key === undefined ? {} : { key: read("key", options.key) }),
   };
-  const user = userOf(options, environment);
   try {
-    if (secure) tlsStreams(pem);
-    return { tls: pem, ...(user === null ? {} : { user }), ...(disposable && { disposable }) };
+    if (Object.keys(pem).length > 0) tlsStreams(pem);
+    return pem;
   } catch (error) {
     throw new PlanError(`invalid --cacert, --cert or --key: ${(error as Error).message}`);
   }

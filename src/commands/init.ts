@@ -1,0 +1,95 @@
+/** `faultline init`: writes a commented starter plan, optionally with the load of a running cluster. */
+
+import { existsSync, writeFileSync } from "node:fs";
+import { parse } from "node:path";
+import { formatDuration } from "../harness/model/format.ts";
+import { tlsOf } from "../harness/run/access.ts";
+import { MemberRates, type Readings } from "../harness/starter/member-rates.ts";
+import { observedLoad } from "../harness/starter/observed-load.ts";
+import { starterPlan } from "../harness/starter/plan-text.ts";
+import { originOf, readScrapes, scrapeTwice } from "../harness/starter/sources.ts";
+import { type Command, defineCommand } from "./shared/command.ts";
+import { CommandError } from "./shared/exit.ts";
+import { argument, firstGiven, option, repeatable, section, type Values } from "./shared/option.ts";
+import { ACCESS_OPTIONS, timeBetween } from "./shared/options.ts";
+import { printable } from "./shared/printable.ts";
+import { commandText } from "./shared/program-text.ts";
+
+const INTERVAL_MS = 30_000;
+const SOURCES_MAX = 32;
+
+const TLS_OPTIONS = { cacert: ACCESS_OPTIONS.cacert, cert: ACCESS_OPTIONS.cert, key: ACCESS_OPTIONS.key };
+
+const OPTIONS = {
+  file: argument("[file]", "the plan to create, or - for standard output (default: plan.yaml)"),
+  ...section("Take the load from a cluster's metrics:", {
+    from: repeatable("<urls>", "the members whose /metrics to read twice, comma-separated or repeated"),
+    scrapes: repeatable("<before,after>", "two saved scrapes of one member; repeat it for each member"),
+    interval: option(
+      "<time>",
+      "the time between the scrapes (default: 30s, or that between the files)",
+      timeBetween(1000, 24 * 3_600_000, "expected 1s to 24h"),
+    ),
+    ...TLS_OPTIONS,
+  }),
+};
+
+const EXAMPLES = `
+Examples:
+  # imitate the load of a running cluster
+  faultline init --from http://10.0.0.1:2379,http://10.0.0.2:2379,http://10.0.0.3:2379
+  # the same from two scrapes that were saved a minute apart
+  faultline init --scrapes before.txt,after.txt --interval 1m`;
+
+export const INIT: Command = defineCommand({
+  name: "init",
+  options: OPTIONS,
+  examples: EXAMPLES,
+  async run(options) {
+    const { file = "plan.yaml" } = options;
+    if (file !== "-" && existsSync(file)) throw new CommandError(`${file} exists; name another file, or remove it`);
+    const rates = (await readingsOf(options)).map((readings) => new MemberRates(readings));
+    for (const { source } of rates.filter(({ hasRestarted }) => hasRestarted))
+      console.error(printable(`warning: ${source}: the member restarted between the scrapes, so its rates are rough`));
+    const text = starterPlan(planName(file), rates.length === 0 ? null : observedLoad(rates));
+    if (file === "-") return { text: text.trimEnd() };
+    try {
+      writeFileSync(file, text, { flag: "wx" });
+    } catch (error) {
+      throw new CommandError(`cannot write ${file}: ${(error as Error).message}`);
+    }
+    return { text: `wrote ${file}; read its comments, then: ${commandText(["run", file])}` };
+  },
+});
+
+async function readingsOf(options: Values<typeof OPTIONS>): Promise<readonly Readings[]> {
+  const { scrapes = [], interval } = options;
+  const urls = (options.from ?? []).flatMap((list) => list.split(","));
+  const tlsOption = firstGiven(TLS_OPTIONS, options);
+  if (urls.length > 0 && scrapes.length > 0) throw new CommandError("give either --from or --scrapes, not both");
+  if (urls.length + scrapes.length > SOURCES_MAX) throw new CommandError(`name at most ${SOURCES_MAX} members`);
+  if (urls.length === 0) {
+    if (tlsOption !== undefined) throw new CommandError(`${tlsOption} requires --from`);
+    if (interval !== undefined && scrapes.length === 0)
+      throw new CommandError("--interval requires --from or --scrapes");
+    return await Promise.all(scrapes.map((pair) => readScrapes(pair, interval)));
+  }
+  const [origins, tls] = [urls.map((url) => originOf(url, tlsOption !== undefined)), tlsOf(options)];
+  const intervalMs = interval ?? INTERVAL_MS;
+  console.error(`reading /metrics now and in ${formatDuration(intervalMs * 1e6)}`);
+  // One member's failure ends the others' waits.
+  const ended = new AbortController();
+  return await Promise.all(origins.map((one) => scrapeTwice(one, tls, intervalMs, ended.signal))).finally(() =>
+    ended.abort(),
+  );
+}
+
+/** The file's name as far as a plan may have it. It starts with a letter, so that YAML takes it for text. */
+function planName(file: string): string {
+  const name = /[a-z][a-z0-9-]{0,39}/.exec(
+    parse(file)
+      .name.toLowerCase()
+      .replace(/[^a-z0-9]+/g, "-"),
+  )?.[0];
+  return name === undefined || name === "null" ? "plan" : name;
+}

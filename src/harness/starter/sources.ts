@@ -1,0 +1,66 @@
+/** Gets two readings of each member's /metrics: from the members themselves, or from saved files. */
+import { statSync } from "node:fs";
+import { setTimeout as delay } from "node:timers/promises";
+import type { TlsOptions } from "../../env/node/streams-tls.ts";
+import { readTextFile } from "../../env/node/text-files.ts";
+import { BODY_MAX_BYTES, MemberHttp } from "../cluster/member-http.ts";
+import { EnvironmentError } from "../model/exit.ts";
+import { PlanError } from "../plan/error.ts";
+import { Exposition } from "./exposition.ts";
+import { type Readings, requireEtcd } from "./member-rates.ts";
+
+const TIMEOUT_MS = 10_000;
+
+/** The origin of a member's metrics. Without a scheme, it is https if `isSecure`. Throws `PlanError`. */
+export function originOf(text: string, isSecure: boolean): string {
+  const url = URL.parse(text.includes("://") ? text : `${isSecure ? "https" : "http"}://${text}`);
+  if (url !== null && url.username + url.password !== "") throw new PlanError("--from: a URL cannot hold credentials");
+  if (url === null || !/^https?:$/.test(url.protocol) || !["/", "/metrics"].includes(url.pathname + url.search))
+    throw new PlanError(`--from ${text}: expected a member's client or metrics URL, such as http://127.0.0.1:2379`);
+  if (isSecure && url.protocol === "http:") throw new PlanError("--cacert, --cert and --key require https URLs");
+  return url.origin;
+}
+
+/** Sends `GET /metrics` twice, and nothing else. Rejects with `EnvironmentError` or `PlanError`. */
+export async function scrapeTwice(
+  origin: string,
+  tls: TlsOptions,
+  intervalMs: number,
+  signal: AbortSignal,
+): Promise<Readings> {
+  const source = `${origin}/metrics`;
+  const scrape = async (): Promise<readonly [Exposition, number]> => {
+    const http = new MemberHttp(origin, tls);
+    const response = await http
+      .request("/metrics", TIMEOUT_MS, signal)
+      .catch((error: Error) => Promise.reject(new EnvironmentError(`cannot read ${source}: ${error.message}`)))
+      .finally(() => http.close());
+    const atMs = performance.now();
+    if (response.status !== 200) throw new EnvironmentError(`cannot read ${source}: status ${response.status}`);
+    return [new Exposition(response.body.toString()), atMs];
+  };
+  const [before, startMs] = await scrape();
+  requireEtcd(before, source);
+  await delay(intervalMs, undefined, { signal });
+  const [after, endMs] = await scrape();
+  return { source, before, after, seconds: (endMs - startMs) / 1000, endSeconds: Date.now() / 1000 };
+}
+
+/** Reads "BEFORE,AFTER". A scrape holds no time, so by default the files' own are used. Rejects with `PlanError`. */
+export async function readScrapes(source: string, intervalMs?: number): Promise<Readings> {
+  const [first, second, ...more] = source.split(",");
+  if (!first || !second || more.length > 0)
+    throw new PlanError(`--scrapes ${source}: expected two files, BEFORE,AFTER`);
+  const read = async (file: string): Promise<readonly [Exposition, number]> => {
+    try {
+      return [new Exposition(await readTextFile(file, BODY_MAX_BYTES)), statSync(file).mtimeMs];
+    } catch (error) {
+      throw new PlanError(`cannot read ${file}: ${(error as Error).message}`);
+    }
+  };
+  const [[before, startMs], [after, endMs]] = [await read(first), await read(second)];
+  const seconds = (intervalMs ?? endMs - startMs) / 1000;
+  if (seconds < 1)
+    throw new PlanError(`${second} was not written a second or more after ${first}; give their distance as --interval`);
+  return { source, before, after, seconds, endSeconds: endMs / 1000 };
+}

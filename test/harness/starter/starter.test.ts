@@ -1,0 +1,126 @@
+/** Tests the plans that `faultline init` derives from two readings of /metrics. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Prng } from "../../../src/base/prng.ts";
+import type { Plan } from "../../../src/harness/model/plan.ts";
+import { PlanError } from "../../../src/harness/plan/error.ts";
+import { parsePlan } from "../../../src/harness/plan/plan.ts";
+import { BUILT_IN } from "../../../src/harness/registry.ts";
+import { Exposition } from "../../../src/harness/starter/exposition.ts";
+import { MemberRates } from "../../../src/harness/starter/member-rates.ts";
+import { observedLoad } from "../../../src/harness/starter/observed-load.ts";
+import { starterPlan } from "../../../src/harness/starter/plan-text.ts";
+import { originOf } from "../../../src/harness/starter/sources.ts";
+
+type Series = Readonly<Record<string, number>>;
+
+const call = (method: string): string => `grpc_server_started_total{grpc_method="${method}",grpc_type="unary"}`;
+const peer = (id: string): string => `etcd_network_peer_sent_bytes_total{To="${id}"}`;
+
+/** One of three members: its share of the clients, and the changes of the whole cluster. */
+const RATES: Series = {
+  [call("Range")]: 200,
+  [call("Put")]: 30,
+  [call("Txn")]: 20,
+  [call("LeaseGrant")]: 1,
+  [peer("a")]: 9,
+  [peer("b")]: 9,
+  [peer("removed")]: 0,
+  'grpc_server_msg_received_total{grpc_method="LeaseKeepAlive"}': 10,
+  etcd_mvcc_put_total: 135,
+  etcd_mvcc_delete_total: 15,
+  etcd_debugging_mvcc_total_put_size_in_bytes: 135 * 1014,
+  etcd_debugging_mvcc_events_total: 100,
+};
+const GAUGES: Series = {
+  etcd_debugging_mvcc_keys_total: 5000,
+  etcd_debugging_mvcc_watcher_total: 10,
+  etcd_debugging_lease_granted_total: 1090,
+  etcd_debugging_lease_revoked_total: 1000,
+  etcd_debugging_lease_ttl_total_sum: 900,
+  etcd_debugging_lease_ttl_total_count: 100,
+};
+
+/** The member `id` at `atSeconds`, if it started at `startedSeconds`. */
+function reading(id: string, atSeconds: number, startedSeconds = 0, rates = RATES, gauges = GAUGES): Exposition {
+  const counters = Object.entries(rates).map(([name, rate]) => `${name} ${rate * (atSeconds - startedSeconds)}`);
+  const head = `# TYPE a gauge\netcd_server_has_leader 1\r\netcd_server_id{server_id="${id}"} 1`;
+  const rest = Object.entries({ ...gauges, process_start_time_seconds: startedSeconds }).map((pair) => pair.join(" "));
+  return new Exposition([head, ...counters, ...rest].join("\n"));
+}
+
+const ratesOf = (before: Exposition, after: Exposition): MemberRates =>
+  new MemberRates({ source: "s", before, after, seconds: 100, endSeconds: 1100 });
+const member = (id: string, rates = RATES, gauges = GAUGES): MemberRates =>
+  ratesOf(reading(id, 1000, 0, rates, gauges), reading(id, 1100, 0, rates, gauges));
+const parse = (text: string): Plan => parsePlan(text, "p", () => 1, BUILT_IN);
+const planOf = (...members: readonly MemberRates[]): Plan => parse(starterPlan("p", observedLoad(members)));
+const MIX = { "get-linearizable": 600, put: 90, update: 45, remove: 15 };
+
+test("the example is a valid plan, also with everything in it that is commented out", () => {
+  const text = starterPlan("p", null);
+  assert.deepEqual(parse(text).faults, []);
+  const plan = parse(text.replace(/^# (?=(flags|topology|leases|faults):)|^#(?= +- )/gm, ""));
+  assert.deepEqual([plan.faults.length, plan.thresholds?.length, plan.topology?.rttMs], [1, 2, 40]);
+});
+
+test("the plan has the cluster's mix, sizes, keys, watchers and leases, from all members or from one", () => {
+  const plan = planOf(member("1"), member("2"), member("3"));
+  assert.deepEqual(plan.phases[1]?.mix, MIX);
+  assert.deepEqual(plan.phases[1]?.loop, { kind: "open", ratePerSecond: 750, arrivals: "poisson" });
+  assert.deepEqual([plan.members, plan.keys.count, plan.keys.valueBytes], [3, 5000, 1000]);
+  assert.deepEqual([plan.clients.watchersPerMember, plan.clients.watchedKeys], [10, 333]);
+  const leases = { count: 90, ttlSeconds: 9, keepAliveEveryMs: 3000, replaceEveryMs: 30_000 };
+  assert.deepEqual(plan["leases"], { ...leases, through: "any", abandon: false });
+  assert.deepEqual(planOf(member("1")), plan);
+  assert.match(starterPlan("p", observedLoad([member("1")])), /1 of 3 members.*Unknown: the other members' clients/s);
+});
+
+test("puts that went to other members are counted from what was applied", () => {
+  const rates = { ...RATES, [call("Put")]: 0, [call("Txn")]: 0 };
+  assert.equal(planOf(member("1", rates)).phases[1]?.mix.put, 135);
+});
+
+test("after a restart the rates count from the new start, also if the counters have already passed their old values", () => {
+  for (const firstStart of [0, 990]) {
+    const restarted = ratesOf(reading("1", 1000, firstStart), reading("1", 1100, 1060));
+    assert.deepEqual(planOf(restarted).phases[1]?.mix, MIX);
+    assert.match(starterPlan("p", observedLoad([restarted])), /1 member restarted/);
+  }
+});
+
+test("readings that would give wrong rates are refused", () => {
+  assert.throws(() => ratesOf(reading("1", 1100), reading("1", 1000)), /older than the first/);
+  assert.throws(() => ratesOf(reading("1", 1100, 1060), reading("1", 1000)), /older than the first/);
+  assert.throws(() => ratesOf(reading("1", 1000), reading("2", 1100)), /different members/);
+  assert.throws(() => ratesOf(new Exposition("<html>"), reading("1", 1100)), /not the metrics of an etcd member/);
+  assert.throws(() => planOf(member("1"), member("1")), /named twice/);
+  assert.throws(() => planOf(ratesOf(reading("1", 1000), reading("1", 1000))), /no key-value request/);
+});
+
+test("whatever a cluster reports, the plan is valid", () => {
+  const prng = new Prng(1);
+  const random = (series: Series): Series =>
+    Object.fromEntries(
+      Object.keys(series).map((name) => [name, prng.below(4) === 0 ? 0 : 10 ** (prng.float() * 12 - 4)]),
+    );
+  for (let i = 0; i < 200; i++) {
+    const gauges = { ...random(GAUGES), 'etcd_server_version{server_version="3.7.5\\nplugins: [x]"}': 1 };
+    const text = starterPlan("p", observedLoad([member("1", { ...random(RATES), [call("Range")]: 1 }, gauges)]));
+    assert.doesNotMatch(text, /plugins/);
+    parse(text);
+  }
+});
+
+test("a URL can name only a member's /metrics", () => {
+  assert.equal(originOf("127.0.0.1:2379", false), "http://127.0.0.1:2379");
+  assert.equal(originOf("127.0.0.1:2379/metrics", true), "https://127.0.0.1:2379");
+  for (const url of [
+    "",
+    "ftp://127.0.0.1",
+    "http://127.0.0.1/v3/kv/range",
+    "http://127.0.0.1/?a",
+    "http://a:b@127.0.0.1",
+  ])
+    assert.throws(() => originOf(url, false), PlanError);
+});
