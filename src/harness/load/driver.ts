@@ -372,7 +372,9 @@ export class LoadDriver {
   progress(): LoadProgress {
     const now = this.#nowNs();
     const [ok, failed, unknown] = [this.#total("ok"), this.#total("failed"), this.#total("unknown")];
-    const seconds = (now - this.#lastProgress.atNs) / 1e9;
+    // The first interval starts with the first phase, not with the connections before it.
+    const firstNs = this.#lastProgress.ok === 0 ? (this.#phases.running?.startNs ?? 0) : 0;
+    const seconds = (now - Math.max(this.#lastProgress.atNs, firstNs)) / 1e9;
     const perSecond = seconds > 0 ? (ok - this.#lastProgress.ok) / seconds : 0;
     this.#lastProgress = { atNs: now, ok };
     return {
