@@ -11,7 +11,7 @@ import type { Rate } from "../harness/stats/binomial.ts";
 import { TARGET_FORMS } from "../harness/targets/catalogue.ts";
 import { type Command, type CommandLine, defineCommand, type Printout } from "./shared/command.ts";
 import { argument, option, type Values } from "./shared/option.ts";
-import { jsonOption, outOption } from "./shared/options.ts";
+import { jsonOption, outOption, SET } from "./shared/options.ts";
 import { PLUGIN_OPTIONS, pluginsOf } from "./shared/plugin-options.ts";
 import { withSeriesContext } from "./shared/series-context.ts";
 
@@ -30,6 +30,7 @@ const OPTIONS = {
     "the old build failed in k of n earlier runs, so one failure here is enough",
     parseRate,
   ).with({ formerly: "was" }),
+  set: SET,
   out: outOption("directory for the folders of failed runs"),
   json: jsonOption("print the result as JSON"),
   ...PLUGIN_OPTIONS,
@@ -44,7 +45,12 @@ async function fixed(options: Options, line: CommandLine<typeof OPTIONS>): Promi
   const read = (flag: "old" | "new") =>
     readLaunchedTarget(options[flag], plugins.registry.targets, `faultline: --${flag}`);
   const targets = { old: read("old"), new: read("new") };
-  const { plan, registry } = await loadPlanFile(options.plan, { ...plugins, target: targets.old, seed: null });
+  const { plan, registry } = await loadPlanFile(options.plan, {
+    ...plugins,
+    set: options.set,
+    target: targets.old,
+    seed: null,
+  });
   const known = { failure: recordedFailures(options.plan)?.[0] ?? null, oldRate: options.oldRate ?? null };
   const pluginArguments = line.words(PLUGIN_OPTIONS);
   const trials = { registry, reportsDir: options.out, pluginArguments, endsAt: endingAt(known.failure) };

@@ -19,8 +19,9 @@ import { loadPlanFile, randomSeed } from "../harness/run/plan-file.ts";
 import { TARGET_FORMS } from "../harness/targets/catalogue.ts";
 import { withShards } from "../harness/worker/fan-out.ts";
 import { type Command, type CommandLine, defineCommand } from "./shared/command.ts";
+import { CommandError } from "./shared/exit.ts";
 import { option, toggle, type Values } from "./shared/option.ts";
-import { countUpTo, JOBS, longBudgetOption, outOption, seedOption } from "./shared/options.ts";
+import { countUpTo, JOBS, longBudgetOption, outOption, SET, seedOption } from "./shared/options.ts";
 import { outputOptions } from "./shared/outputs.ts";
 import { fanOutRuntime, fansOut, PARALLEL_OPTIONS } from "./shared/parallel-options.ts";
 import { PLUGIN_OPTIONS, pluginsOf } from "./shared/plugin-options.ts";
@@ -31,6 +32,7 @@ const PLANS_MAX = 1_000_000;
 const OPTIONS = {
   target: option("<target>", `${TARGET_FORMS} (default: that of --plan, or ts)`),
   plan: option("<plan>", "keep this plan's cluster, workloads and applications, and draw its phases and faults"),
+  set: SET,
   budget: longBudgetOption("total time limit including shrinking, such as 30m or 3h").default("1h"),
   plans: option("<n>", "maximum number of plans", countUpTo(PLANS_MAX, "plans")),
   seed: seedOption("seed of the first plan; each further plan uses the next one (default: random)"),
@@ -51,9 +53,12 @@ export const HUNT: Command = defineCommand({ name: "hunt", options: OPTIONS, run
 
 async function huntFor(options: Options, line: CommandLine<typeof OPTIONS>): Promise<ResultDocument> {
   const isInPods = fansOut(options);
+  if (options.set !== undefined && options.plan === undefined) throw new CommandError("--set requires --plan");
   const plugins = await pluginsOf(options);
   const loaded =
-    options.plan === undefined ? null : await loadPlanFile(options.plan, { ...plugins, target: options.target });
+    options.plan === undefined
+      ? null
+      : await loadPlanFile(options.plan, { ...plugins, set: options.set, target: options.target });
   const { registry } = loaded ?? plugins;
   const targetText = options.target ?? (loaded === null ? "ts" : formatTarget(loaded.plan.target, registry.targets));
   const target = readLaunchedTarget(targetText, registry.targets, "faultline: --target");
@@ -106,8 +111,8 @@ function reproductionLines(
   line: CommandLine<typeof OPTIONS>,
   isInPods: boolean,
 ): readonly string[] {
-  const { target, plan: base, upgradeTo, includeKnownBugs } = OPTIONS;
-  const choices = line.words({ target, plan: base, upgradeTo, includeKnownBugs });
+  const { target, plan: base, set, upgradeTo, includeKnownBugs } = OPTIONS;
+  const choices = line.words({ target, plan: base, set, upgradeTo, includeKnownBugs });
   // A redrawn plan depends on the runs before it, so only its saved plan repeats it. And a seed can give
   // another plan here than in a pod, which may lack the privileges for disk faults.
   const args =

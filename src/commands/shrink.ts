@@ -11,7 +11,7 @@ import { type Command, type CommandLine, defineCommand, type Printout } from "./
 import { CommandError } from "./shared/exit.ts";
 import { stoppedBy } from "./shared/interrupt.ts";
 import { argument, option, type Values } from "./shared/option.ts";
-import { countUpTo, JOBS, jsonOption, longBudgetOption } from "./shared/options.ts";
+import { countUpTo, JOBS, jsonOption, longBudgetOption, SET } from "./shared/options.ts";
 import { PLUGIN_OPTIONS, pluginsOf } from "./shared/plugin-options.ts";
 import { withSeriesContext } from "./shared/series-context.ts";
 
@@ -21,6 +21,7 @@ const RUNS_MAX = 10_000;
 const OPTIONS = {
   run: argument("<run>", "the folder of a run with a consistency violation or a crash, or a plan that causes one"),
   target: option("<target>", `${TARGET_FORMS}: overrides the plan's target`),
+  set: SET,
   check: option("<name>", "the failure to preserve, if there are several: linearizable, 'watch (Ordered)', crash").with(
     { formerly: "promise" },
   ),
@@ -42,7 +43,12 @@ export const SHRINK: Command = defineCommand({ name: "shrink", options: OPTIONS,
 
 async function shrink(options: Options, line: CommandLine<typeof OPTIONS>): Promise<Printout | number> {
   const plugins = await pluginsOf(options);
-  const { plan, registry } = await loadPlanFile(options.run, { ...plugins, target: options.target, seed: null });
+  const { plan, registry } = await loadPlanFile(options.run, {
+    ...plugins,
+    set: options.set,
+    target: options.target,
+    seed: null,
+  });
   if (isExternal(plan.target))
     throw new CommandError("shrink starts a new cluster for each run: pass a --target that faultline can launch");
   return await withSeriesContext("stopping", async (context) => {

@@ -20,11 +20,12 @@ import { parseTargetFile } from "../harness/targets/file/parse.ts";
 import { type Command, defineCommand } from "./shared/command.ts";
 import { CommandError } from "./shared/exit.ts";
 import { argument, option } from "./shared/option.ts";
-import { jsonOption } from "./shared/options.ts";
+import { jsonOption, SET } from "./shared/options.ts";
 import { PLUGIN_OPTIONS, type PluginOptions, pluginsOf } from "./shared/plugin-options.ts";
 
 interface Options extends PluginOptions {
   readonly target?: string;
+  readonly set?: readonly string[];
   readonly thresholds?: string;
 }
 
@@ -49,6 +50,7 @@ export const VALIDATE: Command = defineCommand({
   options: {
     file: argument("<file>", "a plan, suite or target file: a file, - for standard input, or a built-in name"),
     target: option("<target>", `the store to test (overrides the file): ${TARGET_FORMS}`),
+    set: SET,
     thresholds: option("<file>", "also validate the thresholds in this file against the available metrics"),
     json: jsonOption("print the result as JSON"),
     ...PLUGIN_OPTIONS,
@@ -72,12 +74,14 @@ export async function validate(argument: string, options: Options): Promise<Vali
       `${displayName(file)}: thresholds need their plan: faultline validate PLAN --thresholds FILE`,
     );
   const [kind] = fileKindsOf(value);
+  if (options.set !== undefined && (kind === "suite" || kind === "target file"))
+    throw new CommandError(`--set applies to a plan, and ${displayName(file)} is a ${kind}`);
   if (kind === "target file") return { kind: "target", name: parseTargetFile(text, displayName(file)).name, plans: [] };
   return kind === "suite" ? await validateSuite(file, text, keys, options) : await validatePlan(file, text, options);
 }
 
 async function validatePlan(file: string, text: string, options: Options): Promise<Validated> {
-  const overrides = { target: options.target, seed: 0, thresholdFile: options.thresholds };
+  const overrides = { target: options.target, set: options.set, seed: 0, thresholdFile: options.thresholds };
   const { plan, registry } = await loadPlanFile(file, { ...overrides, ...(await pluginsOf(options)), text });
   refuseOutsideProfile(plan, registry);
   // Validation sends no requests, so remote endpoints do not need the user's confirmation here.

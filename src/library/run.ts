@@ -12,6 +12,7 @@ import { RATE_MAX, WORKERS_MAX } from "../harness/model/plan.ts";
 import type { Samples } from "../harness/model/samples.ts";
 import type { Verdict } from "../harness/model/verdict.ts";
 import { PlanError } from "../harness/plan/error.ts";
+import { settingTexts } from "../harness/plan/settings.ts";
 import { type AccessOptions, accessOf, targetOf } from "../harness/run/access.ts";
 import { checkPath } from "../harness/run/check-path.ts";
 import { asRunError } from "../harness/run/error.ts";
@@ -34,6 +35,8 @@ import { guardSignals } from "./signals.ts";
 export type PlanSource = string | Readonly<Record<string, unknown>>;
 
 export interface LoadPlanOptions extends ClusterSettings, TrustOptions {
+  /** Any settings of the plan by their paths, as for `--set`: `{ "flags.election-timeout": 500 }`. */
+  readonly set?: Readonly<Record<string, unknown>> | undefined;
   /** Requests per second in the busiest open-loop phase; the others scale in proportion. */
   readonly ratePerSecond?: number | undefined;
   /** The total duration of the open-loop phases. The times of their faults scale in proportion. */
@@ -79,6 +82,7 @@ export interface RunResult {
 const PLAN_FIELDS: z.ZodRawShape = {
   ...CLUSTER_FIELDS,
   ...TRUST_FIELDS,
+  set: z.record(z.string(), z.json()),
   workers: z.int().min(1).max(WORKERS_MAX),
   ratePerSecond: z.number().positive().max(RATE_MAX),
   durationMs: z
@@ -202,6 +206,7 @@ async function load(source: PlanSource, options: RunOptions): Promise<LoadedPlan
     ...options,
     registry,
     target,
+    set: settingTexts(options.set),
     scale: isScaled ? { ratePerSecond, durationMs, members, workers } : undefined,
   };
   return typeof source === "string"

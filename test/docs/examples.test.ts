@@ -188,7 +188,7 @@ test("every command line in the docs uses commands and options that exist", asyn
 test("every example in the help uses commands and options that exist", async () => {
   const lines = readFileSync("test/commands/golden/help.txt", "utf8").match(/^ {2}faultline .*/gm) ?? [];
   const { commands } = readPage("help.txt", ["```", ...lines.map((line) => line.trim()), "```"].join("\n"));
-  assert.equal(commands.length, 6);
+  assert.equal(commands.length, 7);
   assert.deepEqual(await problemsOf(commands, commandProblem), []);
 });
 

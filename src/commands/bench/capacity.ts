@@ -1,15 +1,15 @@
 /** `faultline bench capacity`: its options and its output. */
 
-import { InvalidArgumentError } from "commander";
 import { displayName } from "../../env/node/text-files.ts";
 import { benchmarkCapacity } from "../../harness/bench/capacity/benchmark.ts";
-import { addVaried, PARAMETER_NAMES, type Varied } from "../../harness/bench/capacity/grid.ts";
+import { addParameter, PARAMETER_NAMES, variedPaths } from "../../harness/bench/capacity/parameters.ts";
 import { prepareCapacity, type SearchSubject } from "../../harness/bench/capacity/prepare.ts";
 import type { BenchTarget } from "../../harness/bench/target.ts";
 import { isExternal, RATE_MAX } from "../../harness/model/plan.ts";
+import { loadGrid } from "../../harness/plan/grid.ts";
 import { withThresholds } from "../../harness/plan/overrides.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
-import { findPlan, loadPlanFile, readInputFile, readThresholdFile } from "../../harness/run/plan-file.ts";
+import { loadPlanFile, readPlanOnce, readThresholdFile } from "../../harness/run/plan-file.ts";
 import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
 import { argument, option, repeatable, type Values } from "../shared/option.ts";
 import {
@@ -19,8 +19,10 @@ import {
   outOption,
   PROXY,
   RUNTIME,
+  SET,
   seedOption,
   timeBetween,
+  varyOption,
   WORKERS,
 } from "../shared/options.ts";
 import { outputOptions } from "../shared/outputs.ts";
@@ -34,7 +36,8 @@ const OPTIONS = {
   targets: targetsOption("the plan's"),
   threshold: repeatable("<text>", "what must hold (default: 'request.run.p99 < 50ms'); repeatable"),
   thresholds: option("<file>", "add the thresholds listed in a YAML file"),
-  vary: repeatable("<name[=list]>", `search a grid over ${PARAMETER_NAMES.join(", ")}; repeatable`, readVaried),
+  set: SET,
+  vary: varyOption(`search a grid over a path as for --set, or over ${PARAMETER_NAMES.join(", ")}`, addParameter),
   phase: option("<name>", "the open-loop phase whose mix is sent (default: the one that the thresholds name)"),
   budget: budgetOption("time for all searches together (default: 5m, or more for a large grid)"),
   step: option(
@@ -62,18 +65,14 @@ export const CAPACITY: Command = defineCommand({
   run: capacity,
 });
 
-function readVaried(text: string, before: Varied = {}): Varied {
-  const varied = addVaried(before, text);
-  if (typeof varied === "string") throw new InvalidArgumentError(`${varied}.`);
-  return varied;
-}
-
 async function capacity(options: Options, line: CommandLine<typeof OPTIONS>): Promise<ResultDocument> {
-  const { vary: varied = {}, phase, budget: budgetMs, step: stepMs, maxRate, out: reportsDir } = options;
-  const file = findPlan(options.plan);
-  // Read the plan once, because standard input cannot be read again for the next target.
-  const text = file === null ? undefined : await readInputFile(file);
-  const targets = await targetsOf(options, (overrides) => loadPlanFile(options.plan, { ...overrides, text }));
+  const { vary = {}, set = [], phase, budget: budgetMs, step: stepMs, maxRate, out: reportsDir } = options;
+  const text = await readPlanOnce(options.plan);
+  const targets = await loadGrid(variedPaths(vary), (own) =>
+    targetsOf({ ...options, set: [...set, ...own] }, (overrides) => loadPlanFile(options.plan, { ...overrides, text })),
+  );
+  // The result has an axis of its own for targets.
+  const { target: _, ...varied } = vary;
   const thresholds = await givenThresholds(targets[0] as BenchTarget, options);
   const prepared = prepareCapacity({ targets, varied, thresholds, phase, budgetMs, stepMs, maxRate });
   const command = line.repeat();

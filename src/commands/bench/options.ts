@@ -27,6 +27,7 @@ export function targetsOption(ifAbsent: string): Option<readonly string[] | unde
 
 interface TargetOptions extends AccessOptions, PluginOptions {
   readonly targets?: readonly string[];
+  readonly set?: readonly string[];
   readonly runtime?: Runtime;
   readonly proxy?: ProxyChoice;
   readonly seed?: number;
@@ -42,8 +43,8 @@ export async function targetsOf(
   options: TargetOptions,
   load: (overrides: PlanFileOptions) => Promise<LoadedPlan>,
 ): Promise<readonly BenchTarget[]> {
-  const { runtime, proxy, seed, members, workers } = options;
-  const overrides = { ...(await pluginsOf(options)), runtime, proxy, seed, scale: { members, workers } };
+  const { runtime, proxy, seed, members, workers, set } = options;
+  const overrides = { ...(await pluginsOf(options)), runtime, proxy, seed, set, scale: { members, workers } };
   const targets = [];
   for (const name of options.targets ?? [null]) {
     const { plan, registry } = await load({ ...overrides, target: name === null ? null : targetOf(name, options) });

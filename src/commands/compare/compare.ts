@@ -17,7 +17,7 @@ import { TARGET_FORMS } from "../../harness/targets/catalogue.ts";
 import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
 import { CommandError } from "../shared/exit.ts";
 import { argument, option, repeatable, toggle, type Values } from "../shared/option.ts";
-import { LABEL, outOption, seedOption, timeBetween } from "../shared/options.ts";
+import { LABEL, outOption, SET, seedOption, timeBetween } from "../shared/options.ts";
 import { outputOptions } from "../shared/outputs.ts";
 import { PLUGIN_OPTIONS, pluginsOf, registryOf } from "../shared/plugin-options.ts";
 import { commandText } from "../shared/program-text.ts";
@@ -31,6 +31,7 @@ const OPTIONS = {
   a: argument("[a]", `the baseline: ${TARGET_FORMS}`),
   b: argument("[b]", "the build under test"),
   plan: option("<plan>", "the plan that supplies the load; its faults are ignored").default("steady"),
+  set: SET,
   safetyPlan: option("<plan>", "the plan with faults and checks that each build must pass first").default("safety"),
   duration: option(
     "<time>",
@@ -92,7 +93,7 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
 /** `faultline compare --calibrate`: measures how small a regression this host can detect. */
 async function runCalibration(options: Options): Promise<ResultDocument> {
   const seed = options.seed ?? randomSeed();
-  const compared = await loadComparedPlan(options.plan, { seed, ...(await pluginsOf(options)) });
+  const compared = await loadComparedPlan(options.plan, { seed, set: options.set, ...(await pluginsOf(options)) });
   return await withSeriesContext("stopping", async (context) => {
     const calibration = await calibrate({
       ...compared,

@@ -1,27 +1,36 @@
-/** What `faultline run --repeat N` prints: a line for each run, then the outcome and the failure rate. */
+/** What `faultline run --repeat N` prints: a line for each run, then the metrics, the outcome and the failure rate. */
 
+import { repeatTable } from "../../harness/bench/vary/document.ts";
+import type { MetricSummary } from "../../harness/bench/vary/metrics.ts";
 import { EXIT } from "../../harness/model/exit.ts";
 import { formatCount, formatDuration } from "../../harness/model/format.ts";
 import { headlineOf } from "../../harness/model/outcome.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
 import type { RepeatedRun, RepeatResult } from "../../harness/run/repeat.ts";
-import { statusLine } from "../shared/outcome-text.ts";
+import { blockLines, statusLine } from "../shared/outcome-text.ts";
 import { paint } from "../shared/table.ts";
 import { leaseLines } from "./lease-text.ts";
 
 /** Builds the result of `run --repeat`. `name` is the plan's name, `times` the number of runs that were requested. */
-export function repeatResult(name: string, times: number, result: RepeatResult): ResultDocument {
+export function repeatResult(
+  name: string,
+  times: number,
+  result: RepeatResult,
+  metrics: readonly MetricSummary[] = [],
+): ResultDocument {
   const { outcome, runs, violations } = result;
   const headline = headlineOf(outcome, `All ${formatCount(times)} runs passed`);
   const rate = rateText(result);
+  const table = repeatTable(metrics);
+  const lines = metrics.length === 0 ? [] : [...blockLines(table), ""];
   return {
     name,
     outcome,
     headline,
-    sections: [{ blocks: [rate] }],
+    sections: [{ blocks: [table, rate] }],
     // The lines of the runs precede it, and have shown the evidence.
-    terminal: { text: ["", statusLine(outcome, headline), rate].join("\n") },
-    json: { planned: times, exitCode: outcome.exitCode, broken: violations, runs },
+    terminal: { text: ["", ...lines, statusLine(outcome, headline), rate].join("\n") },
+    json: { planned: times, exitCode: outcome.exitCode, broken: violations, runs, metrics },
   };
 }
 

@@ -1,36 +1,43 @@
-/** `faultline run <plan>`: parses the options, runs the plan once or repeatedly, and publishes the outcome. */
+/** `faultline run <plan>`: runs the plan once, repeatedly or with varied settings, and publishes the outcome. */
 
 import { InvalidArgumentError } from "commander";
-import { STANDARD_INPUT } from "../../env/node/text-files.ts";
+import { displayName, STANDARD_INPUT } from "../../env/node/text-files.ts";
+import { chooseMetrics, type Measured, measure, summarize } from "../../harness/bench/vary/metrics.ts";
+import { scheduleOf, type Variant } from "../../harness/bench/vary/rounds.ts";
+import { varyRuns } from "../../harness/bench/vary/vary.ts";
 import { isExternal, RATE_MAX } from "../../harness/model/plan.ts";
+import { addVaried, loadGrid, settingsOfCell } from "../../harness/plan/grid.ts";
+import { withThresholds } from "../../harness/plan/overrides.ts";
 import { scaleOf } from "../../harness/plan/scale.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
 import { accessOf, targetOf } from "../../harness/run/access.ts";
-import type { RunResult } from "../../harness/run/options.ts";
-import { loadPlanFile } from "../../harness/run/plan-file.ts";
+import type { RunOptions } from "../../harness/run/options.ts";
+import { type LoadedPlan, loadPlanFile, readPlanOnce, readThresholdFile } from "../../harness/run/plan-file.ts";
 import { repeatRuns } from "../../harness/run/repeat.ts";
 import { runPlan } from "../../harness/run/run.ts";
 import { TARGET_FORMS } from "../../harness/targets/catalogue.ts";
 import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
 import { CommandError } from "../shared/exit.ts";
-import { Interrupt } from "../shared/interrupt.ts";
 import { KUBE_OPTIONS, kubernetesOptionsOf } from "../shared/kubernetes-options.ts";
 import { argument, choice, option, repeatable, section, toggle, type Values } from "../shared/option.ts";
 import {
   ACCESS_OPTIONS,
   countUpTo,
   LABEL,
+  longBudgetOption,
   membersOption,
   outOption,
   PROXY,
+  SET,
   seedOption,
   timeBetween,
+  varyOption,
   WORKERS,
 } from "../shared/options.ts";
 import { outputOptions } from "../shared/outputs.ts";
 import { PLUGIN_OPTIONS, pluginsOf } from "../shared/plugin-options.ts";
 import { print } from "../shared/print.ts";
-import { Progress } from "../shared/progress.ts";
+import { withSeriesContext } from "../shared/series-context.ts";
 import { readListenAddress, serveMetrics } from "./metrics-server.ts";
 import { repeatResult, runLines } from "./repeat.ts";
 import { resultOf } from "./result.ts";
@@ -49,7 +56,8 @@ const OPTIONS = {
     ]),
     proxy: PROXY,
   }),
-  ...section("Scale the plan:", {
+  ...section("Change the plan:", {
+    set: SET,
     rate: option(
       "<n>",
       "requests per second in the busiest open-loop phase; other phases scale in proportion",
@@ -67,9 +75,14 @@ const OPTIONS = {
     seed: seedOption("random seed, to reproduce a run (overrides the plan)"),
     repeat: option(
       "<n>",
-      "run n times with different seeds and report the failure rate",
+      "run n times with different seeds and report the failure rate and the metrics",
       countUpTo(REPEAT_MAX, "runs"),
-    ).notRepeated(),
+    ),
+  }),
+  ...section("Compare settings:", {
+    vary: varyOption("run every combination of values in turns, such as members=3,5; paths as for --set", addVaried),
+    budget: longBudgetOption("time for all runs of --vary (default: 10m, unless --repeat gives the rounds)"),
+    metric: repeatable("<name>", "a metric for --vary or --repeat to show instead of the main ones; repeatable"),
   }),
   ...section("Gate on performance:", {
     threshold: repeatable("<text>", "add a threshold, such as 'put.steady.p99 < 50ms'; repeatable"),
@@ -100,75 +113,103 @@ Examples:
   faultline run steady --rate 2000 --threshold 'put.steady.p99 < 50ms'
   # measure how often a plan fails on a release of Go etcd
   faultline run quickstart --target etcd@3.7.3 --repeat 10
+  # compare three members with five, within ten minutes
+  faultline run steady --vary members=3,5
   # send load to a cluster that is already running
   faultline run steady --target endpoints=127.0.0.1:2379`;
 
 export const RUN: Command = defineCommand({ name: "run", options: OPTIONS, examples: EXAMPLES, run });
 
+/** The plan with one combination of `--vary`, or the only one, and what a run needs to reach its cluster. */
+type Runnable = Variant & LoadedPlan & Pick<RunOptions, "access" | "kubernetes">;
+
+/** What a single run's repeat command leaves out. */
+const ALONE = { vary: [], repeat: [], budget: [], metric: [] } as const;
+
 async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise<ResultDocument> {
-  const target = options.target === undefined ? null : targetOf(options.target, options);
-  const { plan, registry } = await loadPlanFile(options.plan ?? "", {
+  const { vary, repeat: times, out, set = [] } = options;
+  if (vary === undefined && options.budget !== undefined) throw new CommandError("--budget requires --vary");
+  if ((vary ?? times) === undefined && options.metric !== undefined)
+    throw new CommandError("--metric requires --vary or --repeat");
+  const variants = await variantsOf(options);
+  const [first] = variants as readonly [Runnable];
+  const plans = variants.map(({ plan }) => plan);
+  const metrics = chooseMetrics(plans, options.metric);
+  const keep = options.keep === true;
+  const server = options.metricsListen && (await serveMetrics(options.metricsListen));
+  return await withSeriesContext("healing faults, stopping and saving partial results", async (context) => {
+    if (server !== undefined) context.progress.log(`serving metrics at ${server.url}`);
+    const runOf = ({ cell, ...variant }: Runnable, seed: number, reportsDir = out, progress = context.progress) =>
+      runPlan({
+        ...context,
+        ...variant,
+        plan: { ...variant.plan, seed },
+        // A plan read from standard input can only be repeated from its copy in the run folder.
+        command: (folder) =>
+          options.plan === STANDARD_INPUT
+            ? line.repeat({ ...ALONE, seed, plan: folder, set: [] })
+            : line.repeat({ ...ALONE, seed, set: [...set, ...settingsOfCell(cell)] }),
+        label: options.label,
+        reportsDir,
+        keep,
+        profile: options.profile,
+        csv: options.csv,
+        onLoad: server?.show,
+        progress,
+      });
+    const { name, seed: firstSeed } = first.plan;
+    if (vary !== undefined) {
+      const series = { ...scheduleOf(variants, times, options.budget), command: line.repeat({ seed: firstSeed }) };
+      return await varyRuns(variants, { ...series, metrics, reportsDir: out, keep, run: runOf }, context);
+    }
+    if (times === undefined) return resultOf(await runOf(first, firstSeed), context.interruption.by);
+    const measured: (readonly Measured[])[] = [];
+    const repeated = await repeatRuns(
+      {
+        times,
+        firstSeed,
+        run: async (seed) => {
+          const result = await runOf(first, seed);
+          measured.push(measure(result, first.plan, metrics));
+          return result;
+        },
+        commandOf: (seed) => line.repeat({ ...ALONE, seed }),
+        onRun: async (one, number) => {
+          if (!options.json) await print(runLines(one, number, times).join("\n"));
+        },
+      },
+      context,
+    );
+    return repeatResult(name, times, repeated, summarize(metrics, [measured]));
+  }).finally(() => server?.close());
+}
+
+async function variantsOf(options: Options): Promise<readonly Runnable[]> {
+  const { plan: argument = "", set = [], vary = {} } = options;
+  const overrides = {
     ...(await pluginsOf(options)),
-    target,
+    target: options.target === undefined ? null : targetOf(options.target, options),
     upgradeTo: options.upgradeTo,
     runtime: options.runtime,
     proxy: options.proxy,
     seed: options.seed ?? null,
     scale: scaleOf(options),
     thresholds: options.threshold,
-    thresholdFile: options.thresholds,
-  });
-  const access = accessOf({ plan, registry }, options);
-  const kubernetes = kubernetesOptionsOf(options, plan.runtime === "kubernetes" && !isExternal(plan.target));
-  const progress = new Progress();
-  if (options.metricsListen !== undefined && plan.runtime === "kubernetes" && !isExternal(plan.target))
-    throw new CommandError("--metrics-listen needs the load on this machine, not in a pod");
-  const metrics = options.metricsListen && (await serveMetrics(options.metricsListen));
-  if (metrics !== undefined) progress.log(`serving metrics at ${metrics.url}`);
-  const interrupt = new Interrupt((signal) =>
-    progress.log(`${signal}: healing faults, stopping and saving partial results`),
-  );
-  const runOf = (seed: number): Promise<RunResult> =>
-    runPlan({
-      plan: { ...plan, seed },
-      registry,
-      access,
-      kubernetes,
-      // A plan read from standard input can only be repeated from its copy in the run folder.
-      command: (folder) => line.repeat(options.plan === STANDARD_INPUT ? { plan: folder, seed } : { seed }),
-      label: options.label,
-      reportsDir: options.out,
-      keep: options.keep === true,
-      profile: options.profile,
-      csv: options.csv,
-      onLoad: metrics?.show,
-      environment: process.env,
-      progress,
-      interruption: interrupt,
-    });
-  try {
-    if (options.repeat !== undefined) {
-      const times = options.repeat;
-      const repeated = await repeatRuns(
-        {
-          times,
-          firstSeed: plan.seed,
-          run: runOf,
-          commandOf: (seed) => line.repeat({ seed }),
-          onRun: async (one, number) => {
-            if (!options.json) await print(runLines(one, number, times).join("\n"));
-          },
-        },
-        { progress, interruption: interrupt, environment: process.env },
-      );
-      return repeatResult(plan.name, times, repeated);
+    text: await readPlanOnce(argument),
+  };
+  let listed: readonly string[] | undefined;
+  return await loadGrid(vary, async (own) => {
+    let loaded = await loadPlanFile(argument, { ...overrides, set: [...set, ...own] });
+    if (options.thresholds !== undefined) {
+      // This file may be a pipe too.
+      listed ??= await readThresholdFile(options.thresholds);
+      loaded = { ...loaded, plan: withThresholds(loaded.plan, listed, displayName(options.thresholds)) };
     }
-    const result = await runOf(plan.seed);
-    return resultOf(result, interrupt.by);
-  } finally {
-    interrupt.close();
-    metrics?.close();
-  }
+    const isInPods = loaded.plan.runtime === "kubernetes" && !isExternal(loaded.plan.target);
+    if (isInPods && options.metricsListen !== undefined)
+      throw new CommandError("--metrics-listen needs the load on this machine, not in a pod");
+    return [{ ...loaded, access: accessOf(loaded, options), kubernetes: kubernetesOptionsOf(options, isInPods) }];
+  });
 }
 
 function readRate(text: string): number {

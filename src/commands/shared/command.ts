@@ -14,7 +14,7 @@ export type Command = (parent: commander.Command, exit: (code: number) => void) 
 /** The given command line, with options in the order of their declarations and values as they were written. */
 export interface CommandLine<All extends Declarations> {
   /** The shell command that repeats this one, with `changes` instead of the given values. */
-  repeat(changes?: { readonly [Key in keyof All]?: string | number }): string;
+  repeat(changes?: { readonly [Key in keyof All]?: string | number | readonly string[] }): string;
   /** The arguments that pass some of the options on to another command. */
   words(some: Partial<All>): readonly string[];
 }
@@ -94,10 +94,12 @@ function addOption(command: commander.Command, key: string, { syntax }: Option<u
 }
 
 function commandLine<All extends Declarations>(path: readonly string[], all: All, texts: Texts): CommandLine<All> {
-  const words = (some: object, changes: Readonly<Record<string, string | number | undefined>> = {}): string[] =>
+  const words = (some: object, changes: Readonly<Record<string, unknown>> = {}): string[] =>
     Object.entries(all)
       .filter(([key]) => key in some)
-      .flatMap(([key, one]) => wordsOf(key, one, changes[key] === undefined ? texts.get(key) : [`${changes[key]}`]));
+      .flatMap(([key, one]) =>
+        wordsOf(key, one, changes[key] === undefined ? texts.get(key) : [changes[key]].flat().map(String)),
+      );
   return { words, repeat: (changes) => commandText([...path, ...words(all, changes)]) };
 }
 

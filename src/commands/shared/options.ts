@@ -2,9 +2,10 @@
 import { InvalidArgumentError } from "commander";
 import { durationError, parseDurationMs } from "../../base/duration.ts";
 import { MEMBERS_MAX, type ProxyChoice, type Runtime, WORKERS_MAX } from "../../harness/model/plan.ts";
+import type { Varied } from "../../harness/plan/grid.ts";
 import type { AccessOptions } from "../../harness/run/access.ts";
 import { TRIAL_LANES_MAX } from "../../harness/run/lanes.ts";
-import { choice, type Declared, type Option, option, section, toggle } from "./option.ts";
+import { choice, type Declared, type Option, option, repeatable, section, toggle } from "./option.ts";
 
 const LABEL_MAX_CHARACTERS = 100;
 const JOBS_MAX = 64;
@@ -46,6 +47,22 @@ export const JOBS: Option<number> = option(
   "the most runs at a time; fewer unless cores are free",
   countUpTo(JOBS_MAX, "jobs"),
 ).default(`${TRIAL_LANES_MAX}`);
+export const SET: Option<readonly string[] | undefined> = repeatable(
+  "<path=value>",
+  "override any setting of the plan, such as flags.election-timeout=500 or phases.steady.duration=1m; repeatable",
+);
+
+/** `--vary`. `add` returns the grid with one more axis, or an error message. */
+export function varyOption(
+  help: string,
+  add: (before: Varied, text: string) => Varied | string,
+): Option<Varied | undefined> {
+  return repeatable<Varied>("<path=list>", `${help}; repeatable`, (text, before = {}) => {
+    const varied = add(before, text);
+    if (typeof varied === "string") throw new InvalidArgumentError(`${varied}.`);
+    return varied;
+  });
+}
 
 export const LABEL: Option<string | undefined> = option(
   "<text>",

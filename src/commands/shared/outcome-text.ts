@@ -44,7 +44,7 @@ function detailLines({ kind, details = [] }: Evidence): readonly string[] {
   return kind === "pass" || kind === "known" ? [] : details.map((detail) => `    ${detail}`);
 }
 
-function blockLines(block: TextBlock): readonly string[] {
+export function blockLines(block: TextBlock): readonly string[] {
   if (typeof block === "string" || "text" in block) return [painted(block)];
   if ("facts" in block) return factLines(block.facts).map((line) => `  ${oneLine(line)}`);
   const columns = block.columns.map((column) => (typeof column === "string" ? { title: column } : column));

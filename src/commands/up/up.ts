@@ -11,7 +11,7 @@ import { type Command, defineCommand } from "../shared/command.ts";
 import { CommandError } from "../shared/exit.ts";
 import { Interrupt } from "../shared/interrupt.ts";
 import { option, toggle, type Values } from "../shared/option.ts";
-import { membersOption, outOption, PROXY, RUNTIME, seedOption, timeBetween } from "../shared/options.ts";
+import { membersOption, outOption, PROXY, RUNTIME, SET, seedOption, timeBetween } from "../shared/options.ts";
 import { PLUGIN_OPTIONS, pluginsOf } from "../shared/plugin-options.ts";
 import { Progress } from "../shared/progress.ts";
 import { overview } from "./overview.ts";
@@ -25,6 +25,7 @@ const OPTIONS = {
   runtime: RUNTIME,
   proxy: PROXY,
   plan: option("<plan>", "launch this plan's cluster and inject its faults; your application supplies the load"),
+  set: SET,
   delay: option(
     "<time>",
     "with --plan: time to start your application before the first phase (default: 10s)",
@@ -64,9 +65,9 @@ async function up(options: Options): Promise<number> {
 }
 
 async function planOf(options: Options): Promise<LoadedPlan> {
-  const { plan: file, target, members, runtime, proxy, seed } = options;
+  const { plan: file, target, members, runtime, proxy, seed, set } = options;
   const scale = members === undefined ? undefined : { members };
-  const overrides = { ...(await pluginsOf(options)), target, runtime, proxy, seed, scale };
+  const overrides = { ...(await pluginsOf(options)), target, runtime, proxy, seed, set, scale };
   if (file === undefined) {
     const misplaced = (["delay", "loop", "seed"] as const).find((name) => options[name] !== undefined);
     if (misplaced !== undefined) throw new CommandError(`--${misplaced} requires --plan`);

@@ -45,7 +45,7 @@ export function parseThreshold(text: string, known: KnownMetrics): Threshold | s
   if (match === null) return `"${text}" is not a threshold; write, for example, put.steady.p99 < 50ms`;
   const [, metric, comparison, limitText] = match as unknown as readonly [string, string, string, string];
   const unit = unitOf(metric, known);
-  if (unit === undefined) return `unknown metric "${metric}"${hintFor(metric, known)}`;
+  if (unit === undefined) return unknownMetricText(metric, known);
   if (refersToBaseline(text))
     return `${metric}: a single run has no history and so no baseline; put this threshold in a suite file`;
   const limit = limitOf(limitText, unit);
@@ -56,6 +56,10 @@ export function parseThreshold(text: string, known: KnownMetrics): Threshold | s
 /** Whether the limit is relative to the history, as in `put.steady.p99 < baseline + 10%`. Only a suite has one. */
 export function refersToBaseline(text: string): boolean {
   return /[<>]=?\s*baseline/i.test(text);
+}
+
+export function unknownMetricText(name: string, known: KnownMetrics): string {
+  return `unknown metric "${name}"${hintFor(name, known)}`;
 }
 
 /** A hint for an unknown metric name. Never suggests another percentile, which would be a different threshold. */

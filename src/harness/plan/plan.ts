@@ -8,6 +8,7 @@ import { isExternal, memberCount, type Plan } from "../model/plan.ts";
 import { forEditors, standardize } from "./aliases.ts";
 import { checkErrors, defaultChecks } from "./checks.ts";
 import { parseLeniently } from "./coerce.ts";
+import { PlanError } from "./error.ts";
 import { faultErrors, plannedFaults } from "./faults.ts";
 import { refuseOtherKind } from "./file-kind.ts";
 import { validationErrorsOf } from "./issues.ts";
@@ -15,8 +16,9 @@ import { isFields, type SchemaNode, schemaAt } from "./json-schema.ts";
 import { sequenceErrors } from "./phases.ts";
 import { fromStoredPlan, survivesStoring } from "./record.ts";
 import { type PlanKinds, planSchemas, pluginPaths } from "./schema.ts";
+import { type AppliedSetting, applySettings, settingAt } from "./settings.ts";
 import { whyNotLaunched } from "./target.ts";
-import { readPlanText, type ValidationError } from "./text.ts";
+import { type PlanText, readPlanText, type ValidationError } from "./text.ts";
 import { topologyErrors } from "./topology.ts";
 import { settingsOf, workloadErrors } from "./workloads.ts";
 import { type PlanYamlOptions, planYaml } from "./write.ts";
@@ -31,27 +33,45 @@ export function pluginsNamedIn(text: string, file: string): readonly string[] {
   throw written.toError([{ path: ["plugins"], message: "expected a list of at most 20 file paths" }]);
 }
 
+/** Changes to a plan as it was written, before it is validated. */
+interface PlanEdits {
+  /** Values of `--set`. */
+  readonly set?: readonly string[] | undefined;
+  /** May replace the plan's `target`, which is undefined if absent. It is called after `set` has been applied. */
+  readonly retarget?: ((named: string | undefined) => string | undefined) | undefined;
+}
+
 /**
  * Parses a plan file, or the plan.json of a run. `file` is only named in errors. `randomSeed` is called if the plan has
  * no seed, and must return a safe integer. Throws `PlanError` with one "file:line:column path: message" line per error.
- * `retarget` may replace the plan's `target`, which is undefined if absent, before that is parsed.
  */
 export function parsePlan(
   text: string,
   file: string,
   randomSeed: () => number,
   kinds: PlanKinds,
-  retarget?: (named: string | undefined) => string | undefined,
+  { set = [], retarget }: PlanEdits = {},
 ): Plan {
   const { parser, json } = planSchemas(kinds);
   const written = readPlanText(text, file);
   refuseOtherKind(written.value, file, "plan");
   const value = withoutExtensions(fromStoredPlan(written.value, json, kinds.targets));
-  const standard = standardize(retargeted(value, retarget), json);
-  const failure = (errors: readonly ValidationError[]): Error =>
-    written.toError(errors.map(({ path, message }) => ({ path: standard.asWritten(path), message })));
+  const original = standardize(value, json);
+  const asWritten = ({ path, message }: ValidationError) => ({ path: original.asWritten(path), message });
+  if (original.errors.length > 0) throw written.toError(original.errors.map(asWritten));
+  const isStored = isFields(written.value) && isFields(written.value["target"]);
+  const base =
+    isStored && set.length > 0
+      ? withoutDerived(parsePlan(text, file, randomSeed, kinds, { retarget }), (value as SchemaNode)["target"], kinds)
+      : original.value;
+  const { value: edited, applied } = applySettings(base, set, json, (plan) => faultNames(plan, kinds));
+  const standard = standardize(retargeted(edited, retarget), json);
+  const failure = (errors: readonly ValidationError[]): Error => locatedError(errors, applied, written, asWritten);
   if (standard.errors.length > 0) throw failure(standard.errors);
-  const parsed = parseLeniently(parser, standard.value, written.source);
+  const parsed = parseLeniently(parser, standard.value, (path) => {
+    const setting = settingAt(applied, path);
+    return setting === undefined ? written.source(path) : setting.source(path.slice(setting.path.length));
+  });
   if (!parsed.success) throw failure(validationErrorsOf(parsed.error.issues, json));
   const { seed, faults, checks, plugins: _named, ...rest } = parsed.data;
   const { pluginFiles: plugins = [] } = kinds;
@@ -69,7 +89,41 @@ export function parsePlan(
   return plan;
 }
 
-function retargeted(plan: unknown, retarget?: (named: string | undefined) => string | undefined): unknown {
+/** Reports each error at the setting that caused it, or else at its line in the file. */
+function locatedError(
+  errors: readonly ValidationError[],
+  applied: readonly AppliedSetting[],
+  written: PlanText,
+  asWritten: (error: ValidationError) => ValidationError,
+): PlanError {
+  const lines = errors.flatMap(({ path, message }) => {
+    const setting = settingAt(applied, path);
+    if (setting === undefined) return [];
+    return `${setting.text}: ${path.length === setting.path.length ? "" : `${path.join(".")}: `}${message}`;
+  });
+  const context = applied.length === 0 ? "" : ` (with ${applied.map(({ text }) => text).join(", ")})`;
+  const others = errors
+    .filter(({ path }) => settingAt(applied, path) === undefined)
+    .map(({ path, message }) => asWritten({ path, message: message + context }));
+  return new PlanError([...lines, ...(others.length === 0 ? [] : [written.toError(others).message])].join("\n"));
+}
+
+/** The names of the faults of a plan in plan syntax. Null if its phases or faults are invalid. */
+function faultNames(plan: unknown, kinds: PlanKinds): readonly string[] | null {
+  const { phases, faults } = plan as SchemaNode;
+  const { data } = parseLeniently(planSchemas(kinds).parser, { name: "plan", phases, faults }, () => undefined);
+  return data === undefined ? null : plannedFaults(data.faults, data.phases).map(({ name }) => name);
+}
+
+/**
+ * A plan.json in plan syntax without what its parser had derived, which must follow the settings: a new workload needs
+ * its check, and a fault that lasts for its whole phase grows with it.
+ */
+function withoutDerived(stored: Plan, target: unknown, kinds: PlanKinds): unknown {
+  return { ...(readPlanText(planText(stored, kinds), "plan").value as SchemaNode), target };
+}
+
+function retargeted(plan: unknown, retarget: PlanEdits["retarget"]): unknown {
   if (retarget === undefined || !isFields(plan)) return plan;
   const named = plan["target"] ?? undefined;
   return named === undefined || typeof named === "string" ? { ...plan, target: retarget(named) } : plan;

@@ -12,6 +12,7 @@ import { PlanError } from "../plan/error.ts";
 import { refuseUntrustedEnv } from "../plan/member-env.ts";
 import { type PlanOverrides, withOverrides, withThresholds } from "../plan/overrides.ts";
 import { parsePlan, pluginsNamedIn } from "../plan/plan.ts";
+import { isSet } from "../plan/settings.ts";
 import { noSuchPlan, releasedName, shippedFile } from "../plan/shipped.ts";
 import { formatTarget, readTarget } from "../plan/target.ts";
 import { PLAN_MAX_BYTES, readPlanText } from "../plan/text.ts";
@@ -25,6 +26,8 @@ import { isTargetPath } from "../targets/file/kind.ts";
 const SEED_BOUND = 1_000_000;
 
 export interface PlanFileOptions extends PlanOverrides {
+  /** Values of `--set`: "PATH=VALUE". They are part of the plan, so the other overrides apply to their result. */
+  readonly set?: readonly string[] | undefined;
   /** A file with more thresholds. */
   readonly thresholdFile?: string | undefined;
   /** The kinds of target, fault, workload and check that the plan may name. Default: the built-in ones. */
@@ -65,22 +68,33 @@ export async function loadPlanText(
   folder: string,
   options: PlanFileOptions,
 ): Promise<LoadedPlan> {
-  const { trust = false, thresholdFile } = options;
+  const { trust = false, thresholdFile, set = [] } = options;
+  refuseOverridden(set, options);
+  const source = set.length === 0 ? name : `${name} with ${set.map((one) => one.split("=")[0]).join(", ")}`;
+  // A target file on the command line is relative to the working directory.
+  const origin = { folder: isSet(set, "target") ? "." : folder, source, trust };
   const named = { paths: pluginsNamedIn(text, name), folder, source: name, trust };
   const registry = await loadNamedPlugins(options.registry ?? BUILT_IN, named);
   let plan: Plan;
   try {
     const retarget = (target: string | undefined): string | undefined =>
-      targetToParse(target, { folder, source: name, trust }, options.target ?? null, registry);
-    plan = withOverrides(parsePlan(text, name, randomSeed, registry, retarget), options, registry, name);
+      targetToParse(target, origin, options.target ?? null, registry);
+    plan = withOverrides(parsePlan(text, name, randomSeed, registry, { set, retarget }), options, registry, name);
   } catch (error) {
     // A plugin's settings schema runs inside the plan's, where it cannot be wrapped.
     if (error instanceof PlanError || registry === BUILT_IN) throw error;
     throw new PluginError(`${name}: a plugin failed while the plan was validated: ${messageOf(error)}`);
   }
-  if (!trust) refuseUntrustedEnv(plan, name);
+  if (!trust) refuseUntrustedEnv(plan, source);
   if (thresholdFile === undefined) return { plan, registry };
   return { plan: withThresholds(plan, await readThresholdFile(thresholdFile), displayName(thresholdFile)), registry };
+}
+
+/** Throws `PlanError` for a setting that another override would silently replace. */
+function refuseOverridden(set: readonly string[], { target, runtime, proxy, scale }: PlanOverrides): void {
+  const overrides = { target, runtime, proxy, members: scale?.members, "clients.workers": scale?.workers };
+  const [path] = Object.entries(overrides).find(([path, value]) => value != null && isSet(set, path)) ?? [];
+  if (path !== undefined) throw new PlanError(`cannot set ${path}: the command or another of its options decides it`);
 }
 
 /**
@@ -123,6 +137,12 @@ export function findPlan(argument: string): string | null {
   if (existsSync(argument) && !statSync(argument).isDirectory()) return argument;
   const recorded = join(argument, RUN_FILES.plan);
   return existsSync(recorded) ? recorded : shippedFile(argument);
+}
+
+/** The `text` for a caller that loads a plan several times, which standard input or a pipe would not allow. */
+export async function readPlanOnce(argument: string): Promise<string | undefined> {
+  const file = findPlan(argument);
+  return file === null ? undefined : await readInputFile(file);
 }
 
 /** Reads a plan, suite or threshold file, or standard input ("-"). Rejects with `PlanError`. */

@@ -101,7 +101,7 @@ async function load(
   request: PlanRequest,
   options: LoadSuiteOptions,
 ): Promise<LoadedPlan> {
-  const { part, scale, against } = request;
+  const { part, scale, set, against } = request;
   const isUpgrade = part === "upgrades";
   if (part === "hunts") readLaunchedTarget(target, options.registry.targets, "a hunt");
   const read = (settings: PlanFileOptions): Promise<LoadedPlan> =>
@@ -114,6 +114,7 @@ async function load(
     target: isUpgrade && against !== null ? against : target,
     upgradeTo: isUpgrade ? target : undefined,
     seed: 0,
+    set,
     scale: scaleOf(scale),
   });
   accessOf(loaded, {});

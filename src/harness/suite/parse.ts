@@ -3,6 +3,7 @@
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { refuseOtherKind } from "../plan/file-kind.ts";
+import { settingTexts } from "../plan/settings.ts";
 import { parseTarget, type TargetSpecs, whyNotTarget } from "../plan/target.ts";
 import { readPlanText, type ValidationError } from "../plan/text.ts";
 import { locatedTarget, refuseUntrusted } from "../targets/file/consent.ts";
@@ -13,7 +14,7 @@ import { withThresholds } from "./thresholds.ts";
 import { validateSuite } from "./validate.ts";
 
 /** One plan of a suite, with the options that `faultline run` will get for it. */
-export type PlanRequest = Pick<SuitePlan, "part" | "argument" | "scale" | "targets"> & Pick<Suite, "against">;
+export type PlanRequest = Pick<SuitePlan, "part" | "argument" | "scale" | "set" | "targets"> & Pick<Suite, "against">;
 
 /** Loads a plan, and returns it with the argument that `faultline run` needs for it. Returns a string on error. */
 export type PlanFinder = (
@@ -177,9 +178,10 @@ async function planOf(
     ...(members === undefined ? {} : { members }),
     ...(budget === undefined ? {} : { budget }),
   };
-  const found = await find({ part, argument, scale, targets, against });
+  const set = settingTexts(entry.set);
+  const found = await find({ part, argument, scale, set, targets, against });
   const bugs = entry.includeKnownBugs === true ? { includeKnownBugs: true as const } : {};
   return typeof found === "string"
     ? found
-    : { part, name, scale, targets, thresholds, limits, metrics, ...bugs, ...found };
+    : { part, name, scale, set, targets, thresholds, limits, metrics, ...bugs, ...found };
 }

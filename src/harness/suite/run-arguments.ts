@@ -32,6 +32,7 @@ export function argumentsOf(
   return [
     ...subcommand(part, entry.argument, target, against ?? ""),
     ...Object.entries(entry.scale).flatMap(([name, value]) => [`--${name}`, String(value)]),
+    ...entry.set.flatMap((text) => ["--set", text]),
     ...entry.thresholds.flatMap((text) => (refersToBaseline(text) ? [] : ["--threshold", text])),
     ...(entry.includeKnownBugs ? ["--include-known-bugs"] : []),
     ...entry.limits.flatMap((text) => ["--limit", text]),

@@ -23,6 +23,7 @@ export interface EntrySettings {
   readonly rate?: number | undefined;
   readonly duration?: string | undefined;
   readonly members?: number | undefined;
+  readonly set?: Readonly<Record<string, unknown>> | undefined;
   readonly targets?: readonly string[] | undefined;
   readonly thresholds?: readonly string[];
   readonly metrics?: readonly string[] | undefined;
@@ -121,6 +122,10 @@ const entry = z
     rate: z.number().positive().describe("Same as `faultline run --rate`.").optional(),
     duration: z.string().describe("Same as `faultline run --duration`.").optional(),
     members: z.int().positive().describe("Same as `faultline run --members`.").optional(),
+    set: z
+      .record(z.string(), z.unknown())
+      .describe("Same as `--set`: a map from paths to values, such as `flags.election-timeout: 500`.")
+      .optional(),
     targets: targets.describe("Overrides the suite's targets.").optional(),
     thresholds,
     metrics: metrics.describe("Metrics of this plan that the history tracks, in addition to the suite's."),
@@ -130,6 +135,7 @@ const entry = z
 const compared = z.strictObject({
   plan: entry.shape.plan,
   name: entry.shape.name,
+  set: entry.shape.set,
   targets: entry.shape.targets,
   budget: z
     .string()

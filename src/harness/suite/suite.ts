@@ -49,6 +49,8 @@ export interface SuitePlan {
   /** The plan argument for `faultline run`: a file, or the name of a shipped plan. Empty for a plain hunt. */
   readonly argument: string;
   readonly scale: ScaleFlags;
+  /** Values of `--set`. */
+  readonly set: readonly string[];
   /** The plan after scaling, as loaded for its first target. */
   readonly plan: Plan;
   /** What the plan measures on each target, which may decide the cluster's size. */

@@ -9,11 +9,10 @@ import { isExternal } from "../../model/plan.ts";
 import type { ResultDocument } from "../../report/document/result.ts";
 import { writeReport } from "../../report/run/write.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
-import { unlessInterrupted } from "../../run/hooks.ts";
-import { runtimeOfPlan } from "../../run/plan-runtime.ts";
 import { runPlan } from "../../run/run.ts";
 import { saveResult } from "../../run/save-result.ts";
 import type { SeriesContext } from "../../run/series.ts";
+import { findTargets } from "../target.ts";
 import { conclude } from "./conclude.ts";
 import type { Prepared, SearchSubject } from "./prepare.ts";
 import { CAPACITY_PAGE, capacityDocument } from "./report/document.ts";
@@ -42,7 +41,14 @@ export async function benchmarkCapacity(
   const { subjects, varied, phase } = prepared;
   const [{ target, design }] = subjects as [SearchSubject];
   checkReportsDir(reportsDir);
-  await findTargets(subjects, reportsDir, context);
+  const steps = new Map(
+    subjects.map(({ target, design }) => [target, { ...target, plan: design.planAt(design.range.min, 0) }]),
+  );
+  await findTargets([...steps.values()], reportsDir, context);
+  if (subjects.some((one) => isExternal(one.target.plan.target)))
+    context.progress.log(
+      "the search overloads the external cluster on purpose, and its writes use space until it is compacted",
+    );
   const startedAt = new Date();
   const folder = join(reportsDir, makeRunFolder(reportsDir, "capacity", startedAt));
   announce(prepared, context);
@@ -90,26 +96,6 @@ export async function benchmarkCapacity(
       for (const name of kept) await writeReport(join(folder, name));
     },
   });
-}
-
-/** Finds or builds every target before the budget starts, so that a missing one is reported at once. */
-async function findTargets(
-  subjects: readonly SearchSubject[],
-  reportsDir: string,
-  context: SeriesContext,
-): Promise<void> {
-  const { environment, progress, interruption } = context;
-  const log = (text: string): void => progress.log(text);
-  for (const [{ registry }, design] of new Map(subjects.map((one) => [one.target, one.design]))) {
-    const plan = design.planAt(design.range.min, 0);
-    const { target } = plan;
-    if (isExternal(target)) {
-      log("the search overloads the external cluster on purpose, and its writes use space until it is compacted");
-      continue;
-    }
-    const options = { plan, registry, target, reportsDir, keep: false, environment, log, signal: interruption.signal };
-    await unlessInterrupted(runtimeOfPlan(options), interruption, "the load started");
-  }
 }
 
 function announce({ subjects, phase, stepMs, budgetMs }: Prepared, { progress }: SeriesContext): void {

@@ -10,7 +10,7 @@ import { defaultChecks } from "../../plan/checks.ts";
 import { PlanError } from "../../plan/error.ts";
 import { validatePlan } from "../../plan/plan.ts";
 import type { PlanKinds } from "../../plan/schema.ts";
-import type { Load } from "./grid.ts";
+import type { Load } from "./parameters.ts";
 import type { RateRange } from "./search.ts";
 
 const DEFAULT_THRESHOLD = "request.run.p99 < 50ms";

@@ -2,12 +2,12 @@
 import type { Cell } from "../../model/capacity.ts";
 import { RATE_MAX } from "../../model/plan.ts";
 import { PlanError } from "../../plan/error.ts";
+import { CELLS_MAX, cellCount, cellsOf, type Varied } from "../../plan/grid.ts";
 import type { BenchTarget } from "../target.ts";
 import { choosePhase, Design, rampMs, warmUpsOf } from "./design.ts";
-import { cellCount, cellsOf, type Varied, withCell } from "./grid.ts";
+import { variedPaths, withCell } from "./parameters.ts";
 import { cellText } from "./report/text.ts";
 
-const SEARCHES_MAX = 64;
 const DEFAULT_BUDGET_MS = 300_000;
 /** The default budget grows with a large grid, so that each search gets this many steps. */
 const DEFAULT_STEPS_MIN = 10;
@@ -18,8 +18,8 @@ const STEP_MS = { min: 2000, max: 60_000 } as const;
 const RUN_OVERHEAD_MS = 3000;
 
 export interface CapacityOptions {
-  /** At least one. All have the same plan, apart from its target. */
-  readonly targets: readonly BenchTarget[];
+  /** At least one: the plan on each target, for each `cell` of the varied paths if there are any. */
+  readonly targets: readonly (BenchTarget & { readonly cell?: Cell })[];
   readonly varied: Varied;
   /** Thresholds in addition to the plan's. */
   readonly thresholds: readonly string[];
@@ -49,9 +49,9 @@ export interface Prepared {
 /** Throws `PlanError` if the plan, the thresholds, the grid and the budget do not fit together. */
 export function prepareCapacity(options: CapacityOptions): Prepared {
   const { targets, varied, thresholds, maxRate = RATE_MAX } = options;
-  const searches = targets.length * cellCount(varied);
-  if (searches > SEARCHES_MAX)
-    throw new PlanError(`the targets and --vary make ${searches} searches; at most ${SEARCHES_MAX} are allowed`);
+  const searches = (targets.length * cellCount(varied)) / cellCount(variedPaths(varied));
+  if (searches > CELLS_MAX)
+    throw new PlanError(`the targets and --vary make ${searches} searches; at most ${CELLS_MAX} are allowed`);
   const { plan } = targets[0] as BenchTarget;
   const phase = choosePhase(plan, options.phase, thresholds);
   const fixedMs = warmUpsOf({ plan, phase }).reduce((sum, { durationMs }) => sum + durationMs, RUN_OVERHEAD_MS);
@@ -69,9 +69,11 @@ export function prepareCapacity(options: CapacityOptions): Prepared {
   const { stepMs = fittingMs } = options;
   const limits = { stepMs, stepMaxMs: Math.max(stepMs, Math.min(STEP_MS.max, shareMs / STEPS.min)), maxRate };
   const subjects = cellsOf(varied).flatMap((cell) =>
-    targets.map((target) => {
+    targets.flatMap((target) => {
+      if (Object.entries(target.cell ?? {}).some(([path, value]) => path in cell && cell[path] !== value)) return [];
       try {
-        const design = new Design(withCell({ plan: target.plan, phase }, cell), thresholds, target.registry, limits);
+        const load = { plan: target.plan, phase: choosePhase(target.plan, phase.name, thresholds) };
+        const design = new Design(withCell(load, cell), thresholds, target.registry, limits);
         return { target, cell, design };
       } catch (error) {
         const isOfCell = error instanceof PlanError && Object.keys(cell).length > 0;

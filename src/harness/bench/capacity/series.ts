@@ -83,7 +83,7 @@ function nextStep(
     const { design, target, failures } = searched;
     const search = searches[index] as Search;
     // The previous cell's limit is a better guess than the plan's rate.
-    const neighbour = searches.findLast((_, i) => i < index && all[i]?.target === target);
+    const neighbour = searches.findLast((_, i) => i < index && all[i]?.target.name === target.name);
     const rate = failures.length > 0 ? null : search.next(design.startRate(neighbour?.bracket.rate ?? null));
     return rate === null || design.durationMs(rate) > leftMs ? [] : [{ searched, rate, width: search.width }];
   });

@@ -9,13 +9,15 @@ import type { CompareOptions } from "./options.ts";
 /** The inputs as named on the command line. Plans are named as `loadPlanFile` expects. */
 interface ComparisonSources {
   readonly plan: string;
+  /** Values of `--set`, for `plan`. */
+  readonly set?: readonly string[];
   readonly safetyPlan: string;
   readonly limit?: readonly string[];
   /** A file of thresholds. */
   readonly thresholds?: string;
 }
 
-type LoadOptions = Pick<PlanFileOptions, "seed" | "registry" | "trust">;
+type LoadOptions = Pick<PlanFileOptions, "seed" | "registry" | "trust" | "set">;
 type ComparedPlan = Pick<CompareOptions, "plan" | "phase" | "registry">;
 
 /** The plan that supplies the load, and its measured phase. Rejects with `PlanError` or `RunError`. */
@@ -34,7 +36,7 @@ export async function prepareComparison(
   sources: ComparisonSources,
   options: LoadOptions,
 ): Promise<ComparedPlan & Pick<CompareOptions, "safety" | "limits" | "thresholds">> {
-  const { plan, phase, registry } = await loadComparedPlan(sources.plan, options);
+  const { plan, phase, registry } = await loadComparedPlan(sources.plan, { ...options, set: sources.set });
   const { limits, errors } = readLimits(sources.limit ?? [], plan, phase);
   refuse("--limit", errors);
   const file = sources.thresholds;

@@ -37,14 +37,22 @@ const DESCRIBED = /<path aria-label="([^"]*)"[^>]*\/>/g;
 
 /** The chart as a figure. It needs no script: the browser shows the `<title>` of a mark as its tooltip. */
 export async function chartFigure({ title, caption, spec }: Chart): Promise<Html> {
+  return html`<figure><h3>${title}</h3><figcaption>${caption}</figcaption><div class="chart">${raw(await svgOf(spec))}</div></figure>
+`;
+}
+
+/** The chart as an SVG file. It has a white background, because an image does not inherit a page's colours. */
+export function chartsImage(spec: TopLevelSpec): Promise<string> {
+  return svgOf({ ...spec, background: "white", padding: 12 });
+}
+
+async function svgOf(spec: TopLevelSpec): Promise<string> {
   const view = new View(parse(compile(spec, { config: CONFIG }).spec), { renderer: "none", logLevel: ErrorLevel });
   try {
-    const svg = (await view.toSVG()).replace(
+    return (await view.toSVG()).replace(
       DESCRIBED,
       (mark, text) => `${mark.slice(0, -2)}><title>${text}</title></path>`,
     );
-    return html`<figure><h3>${title}</h3><figcaption>${caption}</figcaption><div class="chart">${raw(svg)}</div></figure>
-`;
   } finally {
     view.finalize();
   }

@@ -65,13 +65,7 @@ export function groundOf(options: GroundOptions): Ground {
     ...options,
     start:
       base ??
-      parsePlan(
-        EMPTY_PLAN,
-        "hunt",
-        () => 0,
-        registry,
-        () => formatTarget(target, registry.targets),
-      ),
+      parsePlan(EMPTY_PLAN, "hunt", () => 0, registry, { retarget: () => formatTarget(target, registry.targets) }),
     kept: Object.fromEntries(Object.entries(written).filter(([key]) => !REDRAWN.includes(key))),
     // Serving corrupted data is a limitation of the design, which no fix is expected for.
     avoided: known.filter((issue) => !includeKnownBugs || issue === "no-checksums"),

@@ -44,13 +44,9 @@ export function randomPlan(seed: number, name: string, ground: Ground, prng: Prn
 function generatePlan(seed: number, name: string, ground: Ground, prng: Prng): Plan {
   const { registry, target, start, kept, avoided } = ground;
   const read = (written: Written): Plan => ({
-    ...parsePlan(
-      JSON.stringify(written),
-      name,
-      () => seed,
-      registry,
-      () => formatTarget(target, registry.targets),
-    ),
+    ...parsePlan(JSON.stringify(written), name, () => seed, registry, {
+      retarget: () => formatTarget(target, registry.targets),
+    }),
     target,
   });
   const scale = prng.float();

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { addVaried } from "../../../../src/harness/bench/capacity/grid.ts";
+import { addParameter } from "../../../../src/harness/bench/capacity/parameters.ts";
 import {
   type CapacityOptions,
   prepareCapacity,
@@ -86,16 +86,19 @@ test("a search starts at the plan's rate or a guess, but lower if the values are
 });
 
 test("--vary takes defaults or a list, and names what is wrong", () => {
-  assert.deepEqual(addVaried({ clients: [1] }, "value-bytes=1024, 64,64"), { clients: [1], "value-bytes": [64, 1024] });
-  assert.deepEqual(addVaried({}, "read-share"), { "read-share": [10, 50, 90] });
+  assert.deepEqual(addParameter({ clients: [1] }, "value-bytes=1024, 64,64"), {
+    clients: [1],
+    "value-bytes": [64, 1024],
+  });
+  assert.deepEqual(addParameter({}, "read-share"), { "read-share": [10, 50, 90] });
   for (const [text, message] of [
-    ["size=1", /^expected NAME or NAME=A,B/],
+    ["size", /^expected PATH=A,B,..., or one of value-bytes/],
     ["clients=2", /^clients is already varied$/],
     ["read-share=101", /integer from 0 to 100$/],
     ["value-bytes=", /integer from 16 to 1048576$/],
     ["read-mode=fast", /must be serializable or linearizable$/],
   ] as const)
-    assert.match(String(addVaried({ clients: [1] }, text)), message);
+    assert.match(String(addParameter({ clients: [1] }, text)), message);
 });
 
 test("what cannot be searched is refused before anything runs", () => {

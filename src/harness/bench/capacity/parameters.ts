@@ -1,12 +1,11 @@
-/** The parameters that `--vary` can change in a plan, and the grid that they span. */
+/** The names that `bench capacity --vary` takes besides the paths of settings. */
 import type { Cell } from "../../model/capacity.ts";
 import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../../model/operations.ts";
 import type { Phase, Plan } from "../../model/plan.ts";
+import { addVaried, type Varied } from "../../plan/grid.ts";
 import { CONNECTIONS_MAX, VALUE_MAX_BYTES, VALUE_MIN_BYTES } from "../../plan/schema.ts";
 import { READ_MODES } from "../read-modes/options.ts";
 
-/** The values of each varied parameter, in the order of the command line. */
-export type Varied = Readonly<Record<string, readonly Value[]>>;
 type Value = Cell[string];
 type Mix = Phase["mix"];
 
@@ -65,11 +64,14 @@ const PARAMETERS: readonly Parameter[] = [
 
 export const PARAMETER_NAMES: readonly string[] = PARAMETERS.map(({ name }) => name);
 
-/** Adds `NAME` or `NAME=A,B,...` to the varied parameters. Returns an error message if the text is invalid. */
-export function addVaried(before: Varied, text: string): Varied | string {
+/** Adds `NAME`, `NAME=A,B,...` or `PATH=A,B,...` to the grid. Returns an error message if the text is invalid. */
+export function addParameter(before: Varied, text: string): Varied | string {
   const [, name = "", list] = /^([^=]*)(?:=(.*))?$/s.exec(text) ?? [];
   const parameter = PARAMETERS.find((one) => one.name === name);
-  if (parameter === undefined) return `expected NAME or NAME=A,B,..., where NAME is ${PARAMETER_NAMES.join(", ")}`;
+  if (parameter === undefined)
+    return list === undefined
+      ? `expected PATH=A,B,..., or one of ${PARAMETER_NAMES.join(", ")}`
+      : addVaried(before, text);
   if (name in before) return `${name} is already varied`;
   const { defaults, range } = parameter;
   const words = list?.split(",").map((word) => word.trim());
@@ -84,16 +86,9 @@ export function addVaried(before: Varied, text: string): Varied | string {
   return { ...before, [name]: [...new Set(numbers)].sort((a, b) => a - b) };
 }
 
-export function cellCount(varied: Varied): number {
-  return Object.values(varied).reduce((product, values) => product * values.length, 1);
-}
-
-/** Every combination of values. With nothing varied, that is one empty cell. */
-export function cellsOf(varied: Varied): readonly Cell[] {
-  return Object.entries(varied).reduce<readonly Cell[]>(
-    (cells, [name, values]) => cells.flatMap((cell) => values.map((value) => ({ ...cell, [name]: value }))),
-    [{}],
-  );
+/** The varied settings of the plan, without the named parameters. */
+export function variedPaths(varied: Varied): Varied {
+  return Object.fromEntries(Object.entries(varied).filter(([name]) => !PARAMETER_NAMES.includes(name)));
 }
 
 export function withCell(load: Load, cell: Cell): Load {

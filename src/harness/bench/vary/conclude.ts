@@ -1,0 +1,101 @@
+/** Decides which combinations of `run --vary` meet the thresholds, and the outcome of the whole series. */
+import type { Cell } from "../../model/capacity.ts";
+import type { StopSignal } from "../../model/events.ts";
+import { decideOutcome, type Evidence, interruptEvidence, type Outcome, statusOf } from "../../model/outcome.ts";
+import type { ThresholdResult } from "../../model/threshold.ts";
+import { type MetricSummary, summarize } from "./metrics.ts";
+import { ROUNDS, runName, type Variant, type VariedRun, variantName } from "./rounds.ts";
+
+export interface Combination {
+  readonly settings: Cell;
+  /** `met` if every run has met every threshold, `missed` if any run has missed one. Null without thresholds. */
+  readonly thresholds: ThresholdResult["verdict"] | null;
+  /** Whether a run had a violation, a crash or a liveness failure. */
+  readonly hasFailed: boolean;
+  readonly runs: readonly VariedRun[];
+}
+
+/** The content of vary.json. */
+export interface VaryResult {
+  readonly outcome: Outcome;
+  readonly combinations: readonly Combination[];
+  /** Each has an estimate for each combination. */
+  readonly metrics: readonly MetricSummary[];
+  /** The chosen metrics that no run has measured. */
+  readonly unmeasured: readonly string[];
+}
+
+/** `runs` has the runs of each variant. `rounds` is the number that was asked for, if any. */
+export function conclude(
+  variants: readonly Variant[],
+  runs: readonly (readonly VariedRun[])[],
+  { rounds, metrics: names }: { readonly rounds: number | null; readonly metrics: readonly string[] },
+  signal: StopSignal | null,
+): VaryResult {
+  const needed = rounds ?? ROUNDS.min;
+  const combinations = variants.map((variant, i) => combinationOf(variant, runs[i] ?? [], needed));
+  const metrics = summarize(
+    names,
+    runs.map((own) => own.map((run) => run.metrics)),
+  );
+  const unmeasured = names.filter((name) => !metrics.some((one) => one.name === name));
+  const short = variants.flatMap((variant, i): readonly Evidence[] => {
+    const [subject, own = []] = [variantName(variant), runs[i]];
+    if (own.length >= needed || own.length === 0 || own[0]?.run === null || signal !== null) return [];
+    return [
+      { subject, kind: "inconclusive", summary: `The budget allowed ${own.length} of ${needed} runs of ${subject}` },
+    ];
+  });
+  const evidence = [
+    ...interruptEvidence("vary", signal),
+    ...runs.flat().flatMap((run) => run.evidence),
+    ...short,
+    ...thresholdEvidence(combinations),
+    ...unmeasured.map(
+      (name): Evidence => ({
+        subject: name,
+        kind: metrics.length === 0 ? "inconclusive" : "warning",
+        summary: `No run has enough samples for ${name}`,
+      }),
+    ),
+  ];
+  return {
+    outcome: decideOutcome(
+      variants.map((variant) => runName(variant, 1)),
+      evidence,
+    ),
+    combinations,
+    metrics,
+    unmeasured,
+  };
+}
+
+/** Whether the combination can be recommended. */
+export function isSuitable({ thresholds, hasFailed }: Combination): boolean {
+  return thresholds === "met" && !hasFailed;
+}
+
+function combinationOf({ cell, plan }: Variant, runs: readonly VariedRun[], needed: number): Combination {
+  const evaluated = runs.filter(({ thresholds }) => thresholds.length > 0);
+  const verdicts = evaluated.flatMap(({ thresholds }) => thresholds.map(({ verdict }) => verdict));
+  const isMet = evaluated.length >= needed && verdicts.every((verdict) => verdict === "met");
+  const verdict = verdicts.includes("missed") ? "missed" : isMet ? "met" : "inconclusive";
+  return {
+    settings: cell,
+    thresholds: (plan.thresholds ?? []).length === 0 ? null : verdict,
+    hasFailed: runs.some(({ evidence }) => evidence.some(({ kind }) => statusOf(kind) === "FAIL")),
+    runs,
+  };
+}
+
+function thresholdEvidence(combinations: readonly Combination[]): readonly Evidence[] {
+  const subject = "thresholds";
+  const gated = combinations.filter(({ thresholds }) => thresholds !== null);
+  const suitable = gated.filter(isSuitable).map(({ settings }) => variantName({ cell: settings }));
+  if (gated.length === 0) return [];
+  if (suitable.length > 0)
+    return [{ subject, kind: "pass", summary: `The thresholds are met by ${suitable.join("; ")}` }];
+  return gated.every(({ thresholds, hasFailed }) => thresholds === "missed" || hasFailed)
+    ? [{ subject, kind: "threshold", summary: "No combination meets the thresholds in every run" }]
+    : [{ subject, kind: "inconclusive", summary: "No combination was shown to meet the thresholds" }];
+}

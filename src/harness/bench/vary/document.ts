@@ -1,0 +1,144 @@
+/** Shows the result of `run --vary`, and the metrics of `run --repeat`. */
+import { RUN_FILES } from "../../history/run-files.ts";
+import { formatChange, formatMetric, NO_VALUE, plural } from "../../model/format.ts";
+import { type MetricUnit, standardName } from "../../model/metric.ts";
+import { headlineOf, statusOf } from "../../model/outcome.ts";
+import { type ResultDocument, statusText, type Text, type TextBlock } from "../../report/document/result.ts";
+import { measuredText } from "../../report/text/threshold.ts";
+import { type MetricChart, metricSpec } from "./chart.ts";
+import { type Combination, isSuitable, type VaryResult } from "./conclude.ts";
+import { type Estimate, isRelative, type MetricSummary } from "./metrics.ts";
+import { variantName } from "./rounds.ts";
+
+const ESTIMATE_COLUMNS = ["mean", "95 % interval", "runs"];
+const NOISE_NOTE =
+  "Noise: these runs cannot tell the two apart (Welch's test, 5 % false alarms per metric). More rounds may.";
+
+/** The mean and the interval of each metric over the runs of one plan. */
+export function repeatTable(metrics: readonly MetricSummary[]): TextBlock {
+  return {
+    columns: [{ title: "metric", kind: "name" }, ...ESTIMATE_COLUMNS, "min", "max"],
+    rows: metrics.flatMap(({ name, unit, estimates }) =>
+      estimates.map((one) => {
+        const range = [Math.min(...one.values), Math.max(...one.values)];
+        return [name, ...estimateCells(one, unit), ...range.map((value) => formatMetric({ value, unit }))];
+      }),
+    ),
+  };
+}
+
+export function varyDocument(plan: string, result: VaryResult, command: string): ResultDocument {
+  const { outcome, combinations } = result;
+  const paths = Object.keys(combinations[0]?.settings ?? {});
+  const runs = plural(combinations.flatMap((one) => one.runs).length, "run");
+  return {
+    name: plan,
+    outcome,
+    headline: headlineOf(outcome, answerText(result)),
+    command,
+    json: { command, plan, ...result },
+    sections: [
+      { title: "Metrics", blocks: [table(result, paths), combinations.length > 1 ? NOISE_NOTE : null] },
+      { title: "Thresholds", blocks: [{ facts: combinations.flatMap(thresholdFacts) }] },
+      { title: "Charts", blocks: varyCharts(result) },
+      { title: "Runs", only: ["page"], blocks: [runsTable(combinations)] },
+    ],
+    terminal: { headlineLast: true },
+    page: { about: `${plan}: ${runs} over ${paths.join(", ")}` },
+  };
+}
+
+export function varyCharts({ combinations, metrics }: VaryResult): readonly MetricChart[] {
+  const names = combinations.map(({ settings }, i) => `#${i + 1} ${Object.values(settings).join(", ")}`);
+  const paths = Object.keys(combinations[0]?.settings ?? {}).join(", ");
+  const thresholds = combinations.flatMap(({ runs }) => runs[0]?.thresholds ?? []);
+  return metrics.map((metric) => {
+    const limits = thresholds.flatMap(({ figure, limit }) => (standardName(figure) === metric.name ? limit : []));
+    return {
+      title: `${metric.name} by ${paths}`,
+      caption: `A dot is a run, the tick their mean, and the bar its 95 % interval; ${metric.better} is better.`,
+      spec: metricSpec(metric, names, [...new Set(limits)]),
+    };
+  });
+}
+
+/** The headline of a pass: the combinations that meet the thresholds, or else the metrics that differ. */
+function answerText({ combinations, metrics }: VaryResult): string {
+  const suitable = combinations.filter(isSuitable).map(({ settings }) => variantName({ cell: settings }));
+  if (suitable.length === combinations.length) return "Every combination meets the thresholds";
+  if (suitable.length > 0) return `The thresholds are met by ${suitable.join("; ")}`;
+  const differing = metrics.filter(({ estimates }) => estimates.some(({ differsFrom }) => differsFrom.length > 0));
+  if (differing.length > 0) return `The combinations differ in ${differing.map(({ name }) => name).join(", ")}`;
+  const isCompared = metrics.some(({ estimates }) => estimates.filter(({ interval }) => interval !== null).length > 1);
+  return isCompared ? "All differences are within the noise" : "All runs passed; there are too few to compare";
+}
+
+function table({ combinations, metrics }: VaryResult, paths: readonly string[]): TextBlock {
+  const rows = metrics.flatMap((metric) =>
+    metric.estimates.map((one, i) => {
+      const alike = metric.estimates.flatMap(({ interval }, other) =>
+        other === i || interval === null || one.differsFrom.includes(other) ? [] : `#${other + 1}`,
+      );
+      return [
+        i === 0 ? metric.name : "",
+        `#${i + 1}`,
+        ...Object.values(combinations[i]?.settings ?? {}).map(String),
+        ...estimateCells(one, metric.unit),
+        i === 0 ? "" : changeCell(metric, one),
+        one.interval === null ? NO_VALUE : alike.length > 1 && one.differsFrom.length === 0 ? "all" : alike.join(" "),
+      ];
+    }),
+  );
+  return {
+    columns: [{ title: "metric", kind: "name" }, "#", ...paths, ...ESTIMATE_COLUMNS, "against #1", "within noise of"],
+    rows,
+  };
+}
+
+function estimateCells({ mean, interval, values }: Estimate, unit: MetricUnit): readonly string[] {
+  const format = (value: number): string => formatMetric({ value, unit });
+  return [mean === null ? NO_VALUE : format(mean), interval?.map(format).join(" to ") ?? NO_VALUE, `${values.length}`];
+}
+
+function changeCell(
+  { unit, better, estimates: [first] }: MetricSummary,
+  { mean, interval, differsFrom }: Estimate,
+): Text {
+  if (mean === null || first?.mean == null) return NO_VALUE;
+  const text =
+    isRelative(unit) && mean > 0 && first.mean > 0
+      ? formatChange(mean / first.mean)
+      : `${mean < first.mean ? "-" : "+"}${formatMetric({ value: Math.abs(mean - first.mean), unit })}`;
+  if (interval === null || first.interval === null) return text;
+  if (!differsFrom.includes(0)) return { text: `${text} (noise)`, style: "soft" };
+  return mean < first.mean === (better === "lower")
+    ? { text: `${text} (better)`, style: "good" }
+    : { text: `${text} (worse)`, style: "bad" };
+}
+
+function thresholdFacts(combination: Combination, index: number): readonly (readonly [string, Text])[] {
+  const { settings, thresholds, hasFailed, runs } = combination;
+  if (thresholds === null) return [];
+  const name = `#${index + 1} ${variantName({ cell: settings })}`;
+  const evaluated = runs.filter((run) => run.thresholds.length > 0);
+  if (isSuitable(combination)) return [[name, { text: `met in ${plural(evaluated.length, "run")}`, style: "good" }]];
+  const results = evaluated.flatMap((run) => run.thresholds).filter(({ verdict }) => verdict === thresholds);
+  const parts = [...new Set(results.map(({ text }) => text))].map((text) => {
+    const own = results.filter((result) => result.text === text);
+    const cause = thresholds === "missed" ? "" : `: ${measuredText(own[0] as (typeof own)[number])}`;
+    return `${text} ${thresholds} in ${own.length} of ${plural(evaluated.length, "run")}${cause}`;
+  });
+  const text = hasFailed && thresholds !== "missed" ? "a run failed" : parts.join("; ") || "too few runs";
+  return [[name, { text, style: hasFailed || thresholds === "missed" ? "bad" : "warning" }]];
+}
+
+function runsTable(combinations: readonly Combination[]): TextBlock {
+  const rows = combinations.flatMap(({ settings, runs }) =>
+    runs.map(({ round, run, evidence: [first] }) => [
+      variantName({ cell: settings }),
+      run === null ? `${round}` : { text: `${round}`, link: `${run}/${RUN_FILES.report}` },
+      statusText(statusOf(first?.kind ?? "inconclusive")),
+    ]),
+  );
+  return { columns: [{ title: "combination", kind: "name" }, "round", "checks"], rows };
+}

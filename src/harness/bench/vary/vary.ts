@@ -1,0 +1,61 @@
+/** Runs `run --vary` on real clusters, and writes its folder. */
+import { rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { RUN_FILES } from "../../history/run-files.ts";
+import { plural } from "../../model/format.ts";
+import type { ResultDocument } from "../../report/document/result.ts";
+import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
+import type { Progress } from "../../run/hooks.ts";
+import type { RunOptions, RunResult } from "../../run/options.ts";
+import type { LoadedPlan } from "../../run/plan-file.ts";
+import { saveResult } from "../../run/save-result.ts";
+import type { SeriesContext } from "../../run/series.ts";
+import { findTargets } from "../target.ts";
+import { conclude } from "./conclude.ts";
+import { varyCharts, varyDocument } from "./document.ts";
+import { runRounds, type Schedule, type Variant, withoutThresholds } from "./rounds.ts";
+
+interface VaryOptions<One> extends Schedule, Pick<RunOptions, "reportsDir" | "keep"> {
+  readonly metrics: readonly string[];
+  /** The command line that repeats the series. */
+  readonly command: string;
+  /** Runs the variant's plan once, in a new folder under `reportsDir`. Rejects as `runPlan` does. */
+  readonly run: (variant: One, seed: number, reportsDir: string, progress: Progress) => Promise<RunResult>;
+}
+
+/**
+ * Writes vary.html, vary.json, charts.svg and the folders of the runs. Rejects before the first run if a target is
+ * missing or the folder cannot be created.
+ */
+export async function varyRuns<One extends Variant & LoadedPlan>(
+  variants: readonly One[],
+  options: VaryOptions<One>,
+  context: SeriesContext,
+): Promise<ResultDocument> {
+  const { reportsDir, budgetMs, rounds } = options;
+  const { name } = (variants[0] as One).plan;
+  checkReportsDir(reportsDir);
+  await findTargets(variants, reportsDir, context);
+  const folder = join(reportsDir, makeRunFolder(reportsDir, `vary-${name}`, new Date()));
+  const limit = rounds === null ? `within ${Math.round(budgetMs / 1000)} s` : `in ${plural(rounds, "round")}`;
+  context.progress.log(`${plural(variants.length, "combination")} of ${name} ${limit}`);
+  const run = async (variant: One, seed: number, progress: Progress): Promise<RunResult> => {
+    const result = await options.run(variant, seed, folder, progress);
+    // The members' data says nothing about a missed threshold, which many of these runs are expected to have.
+    if (!options.keep && withoutThresholds(result).verdict.outcome.reasons.length === 0)
+      rmSync(join(folder, result.samples.run, RUN_FILES.data), { recursive: true, force: true });
+    return result;
+  };
+  const result = conclude(variants, await runRounds(variants, options, run, context), options, context.interruption.by);
+  const document = varyDocument(name, result, options.command);
+  return await saveResult(document, {
+    folder: () => folder,
+    page: "vary.html",
+    json: ["vary.json", document.json],
+    linked: async () => {
+      const { chartsImage } = await import("../../report/document/chart.ts");
+      const vconcat = varyCharts(result).map(({ title, spec }) => ({ ...spec, title }));
+      if (vconcat.length > 0) writeFileSync(join(folder, "charts.svg"), await chartsImage({ vconcat }));
+    },
+  });
+}

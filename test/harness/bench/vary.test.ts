@@ -1,0 +1,148 @@
+/** `run --vary` with simulated runs: its schedule, statistics, outcome and report. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Prng } from "../../../src/base/prng.ts";
+import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
+import { conclude } from "../../../src/harness/bench/vary/conclude.ts";
+import { varyDocument } from "../../../src/harness/bench/vary/document.ts";
+import { chooseMetrics, summarize } from "../../../src/harness/bench/vary/metrics.ts";
+import { runRounds, scheduleOf } from "../../../src/harness/bench/vary/rounds.ts";
+import { combine } from "../../../src/harness/checks/verdict.ts";
+import { evaluateRunThresholds, readThresholds } from "../../../src/harness/metrics/thresholds.ts";
+import type { Samples } from "../../../src/harness/model/samples.ts";
+import { parsePlan } from "../../../src/harness/plan/plan.ts";
+import { BUILT_IN } from "../../../src/harness/registry.ts";
+import { resultPage } from "../../../src/harness/report/document/page.ts";
+import { RunError } from "../../../src/harness/run/error.ts";
+import { gate } from "../../../src/harness/run/gate.ts";
+import type { RunResult } from "../../../src/harness/run/options.ts";
+import { meanMargin, welchPValue } from "../../../src/harness/stats/welch.ts";
+import { FakeContext } from "../run/series-context.ts";
+
+const PLAN =
+  "{ name: p, seed: 7, phases: [{ name: steady, open: { ratePerSecond: 9 }, duration: 7s, mix: { put: 1 } }] }";
+const METRIC = "put.run.mean";
+const planWith = (...set: string[]) => parsePlan(PLAN, "p", () => 0, BUILT_IN, { set });
+
+/** A run's mean latency in milliseconds, or what else becomes of it. */
+type End = number | "violation" | "timeouts" | "SIGINT" | Error;
+
+/** Each key of `ends` is a combination, with the end of its run in each round. A run takes 10 s. */
+async function vary(
+  ends: Record<string, readonly End[]>,
+  more: { limit?: string; rounds?: number; budgetMs?: number },
+) {
+  const plan = planWith(...(more.limit === undefined ? [] : [`thresholds=${METRIC} < ${more.limit}`]));
+  const variants = Object.keys(ends).map((description) => ({ cell: { description }, plan }));
+  const context = new FakeContext();
+  const order: string[] = [];
+  const options = { ...scheduleOf(variants, more.rounds, more.budgetMs), metrics: [METRIC] };
+  const run = async ({ cell: { description } }: (typeof variants)[number], seed: number): Promise<RunResult> => {
+    order.push(`${description}${seed}`);
+    context.clockMs += 10_000;
+    const end = ends[description]?.[seed - 7] ?? 1;
+    if (end instanceof Error) throw end;
+    if (end === "SIGINT") context.interruption.by = end;
+    const ns = typeof end === "number" ? end * 1e6 : 1e6;
+    const timeouts = end === "timeouts" ? 100 : 0;
+    const latency = { count: 100, meanNs: ns, maxNs: ns, p50Ns: null, p99Ns: null, p999Ns: null };
+    const put = { class: "put", ok: 100, failed: 0, unknown: timeouts, timeouts, perSecond: 9, latency };
+    const total = {
+      classes: [put],
+      outagesNs: {},
+      watchDelivery: { ...latency, count: 0 },
+      serverCpuMicrosPerOperation: null,
+    };
+    const samples = { run: "r", command: "again", total } as unknown as Samples;
+    const kind = end === "violation" ? "invalid" : "valid";
+    const checked = combine({
+      run: "r",
+      planned: [],
+      checks: [{ check: "lease", verdict: kind, summary: "s", findings: [], findingsTotal: 0, tookMs: 0 }],
+      interruptedBy: context.interruption.by,
+      crashed: [],
+      doubts: [],
+      silentPhases: [],
+      staleness: [],
+      serializableAsLinearizable: "unknown",
+    });
+    const verdict = gate(checked, evaluateRunThresholds(readThresholds(plan).thresholds, samples, checked));
+    return { samples, server: {} as RunResult["server"], verdict, leases: null, reportPath: "" };
+  };
+  const result = conclude(variants, await runRounds(variants, options, run, context), options, context.interruption.by);
+  const document = varyDocument("p", result, "again");
+  return { ...result, ...document, order, text: terminalText(document), document, tookMs: context.clockMs };
+}
+
+test("the rounds alternate their order, share a seed, and end within the budget", async () => {
+  const { order, tookMs, headline } = await vary({ a: [], b: [], c: [] }, { budgetMs: 115_000 });
+  assert.equal(order.join(" "), "a7 b7 c7 c8 b8 a8 a9 b9 c9");
+  assert.deepEqual([tookMs, headline], [90_000, "All differences are within the noise"]);
+  await assert.rejects(vary({ a: [], b: [] }, { budgetMs: 39_000 }), /takes at least 20s, and 2 must fit/);
+});
+
+test("the table tells a difference from noise, and names what meets the thresholds in every run", async () => {
+  const ends = { a: [10, 11, 9, 10], b: [11, 9, 13, 10], "<c>": [20, 22, 19, 21] };
+  const { text, outcome, headline, document } = await vary(ends, { rounds: 4, limit: "12ms" });
+  assert.deepEqual([outcome.exitCode, headline], [0, "The thresholds are met by description=a"]);
+  assert.match(text, /#2 +b +10.7 ms +8.31 ms to 13.7 ms +4 +\+6.8 % \(noise\) +#1\n/);
+  assert.match(text, /#3 +<c> +20.5 ms .* 2.05 times \(worse\)\n/);
+  assert.match(text, /#2 description=b +put.run.mean < 12ms missed in 1 of 4 runs\n/);
+  const page = await resultPage(document);
+  assert.ok(page.includes("limit 12.0 ms") && page.includes("#3 &lt;c&gt;") && !page.includes("<c>"));
+});
+
+test("only thresholds may be missed, and not by every combination", async () => {
+  const codeOf = async (a: readonly End[], b: readonly End[]) =>
+    (await vary({ a, b }, { rounds: 2, limit: "5ms" })).outcome.exitCode;
+  assert.equal(await codeOf([9, 9], [1, 1]), 0);
+  assert.equal(await codeOf([9, 1], [1, 9]), 1);
+  assert.equal(await codeOf([1, "violation"], [1, 1]), 2);
+  assert.equal(await codeOf([1, 1], [1, "SIGINT"]), 130);
+});
+
+test("a combination that cannot start is dropped, and the others are still compared", async () => {
+  const { order, outcome, metrics } = await vary({ a: [new RunError("no", "environment")], b: [] }, { rounds: 3 });
+  assert.deepEqual([order.join(" "), outcome.exitCode], ["a7 b7 b8 b9", 69]);
+  assert.deepEqual(
+    metrics[0]?.estimates.map(({ values }) => values.length),
+    [0, 3],
+  );
+});
+
+test("timeouts count as slow requests, and an interrupted run has no metrics", async () => {
+  const { metrics } = await vary({ a: ["timeouts", "SIGINT"] }, { rounds: 2 });
+  assert.deepEqual(metrics[0]?.estimates[0]?.values, [1000.5e6]);
+});
+
+test("the main metrics are the default, and the thresholds' are always shown", () => {
+  const main = ["request.steady.p50", "request.steady.p99", "request.steady.cpu", "request.run.errors"];
+  assert.deepEqual(chooseMetrics([planWith()]), main);
+  assert.deepEqual(chooseMetrics([planWith("thresholds=put.run.p99.5 < 1s")], ["put.run.rate"]), [
+    "put.run.p99.5",
+    "put.run.throughput",
+  ]);
+  assert.throws(() => chooseMetrics([planWith()], ["put.stedy.p50"]), /did you mean put.steady.p50/);
+});
+
+test("Student's interval and Welch's test agree with their closed forms", () => {
+  // With two degrees of freedom, p = 1 - t / sqrt(t² + 2), so the critical value at 5 % is 4.3027.
+  assert.equal(meanMargin([1, 2, 3], 0.05)?.toFixed(3), (4.3027 / Math.sqrt(3)).toFixed(3));
+  assert.equal(welchPValue([0, 2], [4, 6], 1e-9).toFixed(6), (1 - Math.sqrt(0.8)).toFixed(6));
+});
+
+test("equal combinations seem to differ in at most 5 % of the series, and the intervals cover the truth", () => {
+  const prng = new Prng(1);
+  const noise = (): number => Math.exp([1, 2, 3, 4].reduce((sum) => sum + prng.below(1000) / 999 - 0.5, 0));
+  const run = () => [{ name: METRIC, value: noise(), unit: "ns", better: "lower" } as const];
+  const series = Array.from({ length: 1000 }, () => {
+    const groups = Array.from({ length: 4 }, () => Array.from({ length: 4 }, run));
+    return summarize([METRIC], groups)[0]?.estimates ?? [];
+  });
+  const alarms = series.filter((all) => all.some(({ differsFrom }) => differsFrom.length > 0)).length;
+  const covered = series
+    .flat()
+    .filter(({ interval }) => interval !== null && interval[0] < 1 && interval[1] > 1).length;
+  assert.ok(alarms > 10 && alarms <= 50, `${alarms}`);
+  assert.ok(covered > 3720 && covered < 3880, `${covered}`);
+});
