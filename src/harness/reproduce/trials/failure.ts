@@ -25,6 +25,8 @@ export type Anomaly =
   | { readonly kind: "inconclusive"; readonly cause: "undecided"; readonly check: string };
 
 const SITE_MAX_CHARACTERS = 160;
+/** The few requests of a quiet phase may all fall into one restart. */
+const SILENT_REQUESTS_MIN = 5;
 
 /** A run's distinct failures: its violations in the order of the verdict, then its crashes. */
 export function failuresOf(verdict: Pick<Verdict, "checks" | "crashed" | "crashReasons">): readonly Failure[] {
@@ -85,7 +87,7 @@ export function anomaliesOf(
   for (const { check, verdict, judged } of checks)
     if (verdict === "unknown" && judged !== 0) anomalies.push({ kind: "inconclusive", cause: "undecided", check });
   const idle = idleChecksOf({ checks }).length;
-  if (idle > 0 && (idle === checks.length || silentPhases.length > 0))
+  if (idle > 0 && (idle === checks.length || silentPhases.some(({ requests }) => requests >= SILENT_REQUESTS_MIN)))
     anomalies.push({ kind: "inconclusive", cause: "unresponsive" });
   return anomalies;
 }

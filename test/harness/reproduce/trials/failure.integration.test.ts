@@ -92,6 +92,8 @@ test("checks with nothing to check are an anomaly if all of them are, or if a ph
   assert.deepEqual(idleChecksOf({ checks }), ["linearizable", "lists"]);
   assert.deepEqual(anomaliesOf({ checks, silentPhases }), [UNDECIDED, UNRESPONSIVE]);
   assert.deepEqual(anomaliesOf({ checks }), [UNDECIDED]);
+  const quiet = [{ phase: "quiet", requests: 1, answered: 0, reason: "no leader" }];
+  assert.deepEqual(anomaliesOf({ checks, silentPhases: quiet }), [UNDECIDED]);
   assert.deepEqual(anomaliesOf({ checks: checks.filter(({ judged }) => judged === 0) }), [UNRESPONSIVE]);
 });
 

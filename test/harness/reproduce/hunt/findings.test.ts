@@ -1,0 +1,36 @@
+/** The file of `hunt --findings`. */
+import assert from "node:assert/strict";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import { parsePlan } from "../../../../src/harness/plan/plan.ts";
+import { BUILT_IN } from "../../../../src/harness/registry.ts";
+import { Findings, readFindings, writeFindings } from "../../../../src/harness/reproduce/hunt/findings.ts";
+import { EMPTY_PLAN } from "../../../../src/harness/reproduce/hunt/ground.ts";
+import { CRASH, UNORDERED } from "../failures.ts";
+
+/** Format 1, after one run with a violation. */
+const FORMAT_1 =
+  '{"format":1,"runs":1,"ingredients":{"operation update":1},"failures":{"watch (Ordered)//":{"runs":1,"ingredients":{"operation update":1}}}}\n';
+
+test("a missing file has no findings, a written one is continued, and any other is refused", (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "faultline-findings-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const file = join(folder, "new", "findings.json");
+  const first = new Findings(BUILT_IN, readFindings(file));
+  first.add(
+    parsePlan(EMPTY_PLAN, "p", () => 1, BUILT_IN),
+    [UNORDERED],
+  );
+  writeFindings(file, first.stored);
+  assert.equal(readFileSync(file, "utf8"), FORMAT_1);
+  const second = new Findings(BUILT_IN, readFindings(file));
+  assert.deepEqual([first.isNew(UNORDERED), second.isNew(UNORDERED), second.isNew(CRASH)], [true, false, true]);
+  for (const text of ["", "name: a plan", '{"format":2}']) {
+    writeFileSync(file, text);
+    assert.throws(() => readFindings(file), { kind: "usage" });
+  }
+  assert.throws(() => readFindings(folder), { kind: "usage" });
+  assert.throws(() => writeFindings(join(file, "below"), first.stored), { kind: "environment" });
+});
