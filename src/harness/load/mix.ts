@@ -7,7 +7,7 @@ import type { Clock } from "../../env/clock.ts";
 import type { StreamNetwork } from "../../env/streams.ts";
 import type { Account } from "../history/account.ts";
 import type { OperationLog } from "../history/recorder.ts";
-import type { Phase, Plan } from "../model/plan.ts";
+import { isIdle, type Phase, type Plan } from "../model/plan.ts";
 import type { Profile } from "../model/store-traits.ts";
 import { Calls, IN_FLIGHT_MAX, NO_LANE } from "./calls.ts";
 import { clientPicker, type LoadClient } from "./clients.ts";
@@ -122,7 +122,14 @@ export class Mix {
     const { loop } = phase;
     const part = { mix: phase.mix, durationMs: order.partMs ?? phase.durationMs };
     if (loop.kind === "closed") return await this.#runClosed(options, part, loop.concurrency, clientFor, prng);
-    const source = new OperationSource(phase.mix, this.#pick, plan.ordinaryKeys - 1, prng, share);
+    // No operation of an idle phase is ever due, but the loop still times out the requests that faults send.
+    const source = new OperationSource(
+      isIdle(phase) ? { put: 1 } : phase.mix,
+      this.#pick,
+      plan.ordinaryKeys - 1,
+      prng,
+      share,
+    );
     const arrivals = new Arrivals(loop, phase.durationMs * 1e6, arrivalsPrng, share);
     // Consecutive operations go to different members, also across threads.
     const staggered: ClientPicker = (kind, sequence) => clientFor(kind, sequence + share.index);

@@ -12,6 +12,7 @@
  *
  * All times are integer nanoseconds since the start of the run, on one monotonic clock, unless a name says otherwise.
  */
+import type { App } from "./apps.ts";
 import type { OperationClass } from "./operations.ts";
 import type { Role } from "./roles.ts";
 import type { HasTraits, StoreTraits } from "./store-traits.ts";
@@ -39,6 +40,8 @@ export interface Plan {
   readonly seed: number;
   readonly keys: KeySpace;
   readonly clients: ClientPlan;
+  /** Absent if there are none. */
+  readonly apps?: readonly App[] | undefined;
   readonly phases: readonly Phase[];
   readonly faults: readonly PlannedFault[];
   readonly checks: readonly CheckName[];
@@ -256,6 +259,16 @@ export interface Phase {
   readonly untilSteadyMs?: number;
   /** Divides the duration into this many slices, which alternate with those of adjacent phases: see `phaseGroups`. */
   readonly slices?: number;
+}
+
+/** The load of a phase in which only the plan's applications and background workloads send requests. */
+export const IDLE: Pick<Phase, "loop" | "mix"> = {
+  loop: { kind: "open", ratePerSecond: 0, arrivals: "even" },
+  mix: {},
+};
+
+export function isIdle({ mix }: Pick<Phase, "mix">): boolean {
+  return Object.keys(mix).length === 0;
 }
 
 export interface PlannedFault {

@@ -6,6 +6,7 @@ import { readThresholds } from "../metrics/thresholds.ts";
 import { FINAL_PHASE } from "../model/history.ts";
 import { isExternal, memberCount, type Plan } from "../model/plan.ts";
 import { forEditors, standardize } from "./aliases.ts";
+import { appErrors } from "./apps.ts";
 import { checkErrors, defaultChecks } from "./checks.ts";
 import { parseLeniently } from "./coerce.ts";
 import { PlanError } from "./error.ts";
@@ -134,6 +135,7 @@ export function validatePlan(plan: Plan, kinds: PlanKinds): readonly ValidationE
   return [
     ...crossChecks(plan),
     ...topologyErrors(plan),
+    ...appErrors(plan),
     ...sequenceErrors(plan),
     ...workloadErrors(plan, kinds.workloads),
     ...checkErrors(plan, kinds),

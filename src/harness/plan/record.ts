@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { z } from "zod";
 import { parseDurationMs } from "../../base/duration.ts";
-import type { Target } from "../model/plan.ts";
+import { IDLE, type Target } from "../model/plan.ts";
 import { standardize } from "./aliases.ts";
 import {
   isDuration,
@@ -22,11 +22,23 @@ import { formatTarget, type TargetSpecs } from "./target.ts";
 export function fromStoredPlan(value: unknown, schema: JsonSchema, targets: TargetSpecs): unknown {
   if (!isFields(value) || !isFields(value["target"])) return value;
   const tagged = Object.entries(value).map(([key, field]) => {
-    if (key === "phases") return [key, keyedByKind(field, "loop")];
+    if (key === "phases") return [key, keyedByKind(withoutIdleLoad(field), "loop")];
+    // No check may apply to a plan whose phases are all idle.
+    if (key === "checks" && isDeepStrictEqual(field, [])) return [key, undefined];
     if (key === "faults") return [key, keyedByKind(field, "fault")];
     return [key, key === "target" ? targetText(field, targets) : field];
   });
   return fromStored(Object.fromEntries(tagged), schema);
+}
+
+/** An idle phase is written without a loop and a mix. */
+function withoutIdleLoad(phases: unknown): unknown {
+  if (!Array.isArray(phases)) return phases;
+  return phases.map((phase: unknown) => {
+    if (!isFields(phase)) return phase;
+    const { loop, mix, ...rest } = phase;
+    return isDeepStrictEqual({ loop, mix }, IDLE) ? rest : phase;
+  });
 }
 
 /** Turns `fault: { kind: pause, ... }` into `pause: { ... }` in each item of a list, where `tag` is "fault". */

@@ -26,7 +26,7 @@ export function scaled(
   const busiest = peakRate(plan);
   const totalMs = open.reduce((sum, phase) => sum + phase.durationMs, 0);
   // Multiply before dividing, so that the requested value comes out exactly.
-  const scaleRate = (rate: number): number => (rate * (ratePerSecond ?? busiest)) / busiest;
+  const scaleRate = (rate: number): number => rate && (rate * (ratePerSecond ?? busiest)) / busiest;
   const scaleTime = (ms: number): number => Math.round((ms * (durationMs ?? totalMs)) / totalMs);
   const isOpen = (name: string): boolean => open.some((phase) => phase.name === name);
   return {

@@ -4,6 +4,7 @@ import { SLICES_MAX, SLICES_MIN } from "../model/alternation.ts";
 import { OPERATION_CLASSES } from "../model/operations.ts";
 import {
   DEFAULT_KEYS,
+  IDLE,
   MEMBERS_MAX,
   type Phase,
   type Plan,
@@ -13,6 +14,7 @@ import {
   WORKERS_MAX,
 } from "../model/plan.ts";
 import { withKeyAliases } from "./aliases.ts";
+import { appsSchema, NO_LOOP } from "./apps.ts";
 import type { CheckSpec } from "./checks.ts";
 import { duration } from "./duration.ts";
 import { type FaultSpec, faultsSchema, type WrittenFault } from "./faults.ts";
@@ -93,7 +95,8 @@ const phaseFields = z.strictObject({
   duration: duration.describe("How long the phase starts requests."),
   mix: z
     .partialRecord(z.enum(OPERATION_CLASSES), z.number().nonnegative())
-    .describe("Relative weight of each class of operation."),
+    .describe("Relative weight of each class of operation. With `apps`, a phase needs neither a mix nor a loop.")
+    .optional(),
   via: z
     .union([z.partialRecord(z.enum(OPERATION_CLASSES), z.enum(RECIPIENTS)), z.enum(RECIPIENTS)])
     .describe(
@@ -113,22 +116,22 @@ const phaseFields = z.strictObject({
 });
 
 const phaseSchema = withKeyAliases(phaseFields, { via: "ask" }).transform((phase, context): Phase => {
-  if ((phase.open === undefined) === (phase.closed === undefined)) {
-    context.addIssue({
-      code: "custom",
-      message: "requires exactly one of `open` (a rate) and `closed` (a concurrency)",
-    });
+  const hasLoad = (phase.open ?? phase.closed ?? phase.mix) !== undefined;
+  if (hasLoad && (phase.open === undefined) === (phase.closed === undefined)) {
+    context.addIssue({ code: "custom", message: NO_LOOP });
     return z.NEVER;
   }
-  if (Object.values(phase.mix).every((weight) => weight === 0)) {
-    context.addIssue({ code: "custom", path: ["mix"], message: NO_WEIGHT });
+  if (hasLoad && Object.values(phase.mix ?? {}).every((weight) => weight === 0)) {
+    context.addIssue({ code: "custom", path: ["mix"], message: phase.mix ? NO_WEIGHT : "required (a map)" });
     return z.NEVER;
   }
   const loop: Phase["loop"] =
     phase.closed !== undefined
       ? { kind: "closed", concurrency: phase.closed.concurrency }
-      : { kind: "open", ...(phase.open as NonNullable<typeof phase.open>) };
-  const { name, duration: durationMs, mix, ask, measured, untilSteady, slices } = phase;
+      : phase.open !== undefined
+        ? { kind: "open", ...phase.open }
+        : IDLE.loop;
+  const { name, duration: durationMs, mix = IDLE.mix, ask, measured, untilSteady, slices } = phase;
   return {
     name,
     loop,
@@ -269,6 +272,7 @@ const planSchema = (kinds: PlanKinds) =>
     keys: keysSchema.prefault({}).describe("The keys and values that the operations use."),
     clients: clientsSchema.prefault({}).describe("Connections, timeouts, watchers and authentication."),
     ...workloadFields(kinds.workloads),
+    apps: appsSchema.describe("Applications to run against the cluster. Their commands need `--trust`.").optional(),
     phases: z.array(phaseSchema).min(1).max(50).describe("The stages of the load, which run in order."),
     thresholds: z
       .array(z.string().max(THRESHOLD_MAX_LENGTH))

@@ -6,6 +6,7 @@ import type { Credentials } from "../../client/credentials.ts";
 import { nodeStreams } from "../../env/node/streams.ts";
 import type { TlsOptions } from "../../env/node/streams-tls.ts";
 import type { StreamNetwork } from "../../env/streams.ts";
+import type { Applications } from "../cluster/applications.ts";
 import { allProcessNames, type Cluster, type LaunchedCluster } from "../cluster/cluster.ts";
 import { connectDisposable } from "../cluster/commanded-cluster.ts";
 import { connectEndpoints } from "../cluster/external-cluster.ts";
@@ -40,6 +41,8 @@ export interface Connection {
 /** The cluster under load, and what the report says about it. */
 export interface SystemUnderTest {
   readonly cluster: Cluster;
+  /** Absent if the plan has none. */
+  readonly apps?: Applications | undefined;
   /** The network for connections to the members' `clientEndpoint`. */
   readonly network: StreamNetwork;
   /** What `network` was made with, if it speaks TLS. */

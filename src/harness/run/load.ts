@@ -6,6 +6,7 @@ import { nodeClock } from "../../env/node/clock.ts";
 import type { TlsOptions } from "../../env/node/streams-tls.ts";
 import type { StreamNetwork } from "../../env/streams.ts";
 import { ToxiproxyClient } from "../../toxiproxy/client.ts";
+import type { Applications } from "../cluster/applications.ts";
 import type { Cluster, ClusterMember, SpareMember } from "../cluster/cluster.ts";
 import { FaultController } from "../faults/controller.ts";
 import type { InjectionOptions } from "../faults/injection.ts";
@@ -37,6 +38,8 @@ export interface LoadContext {
   readonly plan: Plan;
   readonly registry: Registry;
   readonly cluster: Cluster;
+  /** They are started just before the first phase. */
+  readonly apps?: Applications | undefined;
   /** The network used to dial each member's `clientEndpoint`. */
   readonly network: StreamNetwork;
   /** What `network` was made with, if it speaks TLS. */
@@ -127,6 +130,7 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
     const opened = driver;
     context.opened?.(opened, live);
     display = setInterval(() => showProgress(opened, live, context), STATUS_INTERVAL_MS);
+    await context.apps?.start();
     const realTimeNs = await runPhases(context, opened, controller, runs);
     await driver.finish();
     runs.push(...(await afterLoad(context, driver)));
@@ -185,13 +189,13 @@ async function afterLoad(context: LoadContext, driver: LoadDriver): Promise<read
   const settling = { ...context, checks: plan.checks, recoveryMs: recoveryMsOf(plan, registry) };
   const settled = signal.aborted ? null : await settle(settling, driver, sharesStore(plan));
   const cleanUp = async (): Promise<void> => {
-    if (!sharesStore(plan)) return;
+    if (!isExternal(plan.target)) return;
     // A write of unknown outcome could still take effect after the cleanup, and would leave a key behind.
     if (hasUnknownOutcome(driver)) await lateWrites(progress);
     await driver.cleanUp();
   };
   const hadErrors = await verifyRecovery(context, driver, settled?.recovered ?? [], cleanUp);
-  if (sharesStore(plan) && hadErrors) await lateWrites(progress);
+  if (isExternal(plan.target) && hadErrors) await lateWrites(progress);
   return settled === null ? [] : [settled.finalReads];
 }
 
@@ -232,7 +236,7 @@ function controllerOf(
 
 /** Whether other clients may be writing to the store during the run. */
 export function sharesStore(plan: Plan): boolean {
-  return isExternal(plan.target);
+  return isExternal(plan.target) || plan.apps !== undefined;
 }
 
 /** The line is cut at the width of the terminal, so the totals come last. */

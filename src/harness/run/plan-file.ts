@@ -8,6 +8,7 @@ import { TextError } from "../../base/text.ts";
 import { displayName, readTextFile, STANDARD_INPUT } from "../../env/node/text-files.ts";
 import { RUN_FILES } from "../history/run-files.ts";
 import { isFileTarget, type Plan, type Target } from "../model/plan.ts";
+import { refuseUntrustedApps, withAppsIn } from "../plan/apps.ts";
 import { PlanError } from "../plan/error.ts";
 import { refuseUntrustedEnv } from "../plan/member-env.ts";
 import { type PlanOverrides, withOverrides, withThresholds } from "../plan/overrides.ts";
@@ -79,12 +80,14 @@ export async function loadPlanText(
   try {
     const retarget = (target: string | undefined): string | undefined =>
       targetToParse(target, origin, options.target ?? null, registry);
-    plan = withOverrides(parsePlan(text, name, randomSeed, registry, { set, retarget }), options, registry, name);
+    const parsed = parsePlan(text, name, randomSeed, registry, { set, retarget });
+    plan = withOverrides(withAppsIn(parsed, folder), options, registry, name);
   } catch (error) {
     // A plugin's settings schema runs inside the plan's, where it cannot be wrapped.
     if (error instanceof PlanError || registry === BUILT_IN) throw error;
     throw new PluginError(`${name}: a plugin failed while the plan was validated: ${messageOf(error)}`);
   }
+  if (!trust) refuseUntrustedApps(plan, source);
   if (!trust) refuseUntrustedEnv(plan, source);
   if (thresholdFile === undefined) return { plan, registry };
   return { plan: withThresholds(plan, await readThresholdFile(thresholdFile), displayName(thresholdFile)), registry };

@@ -4,15 +4,22 @@ import { z } from "zod";
 import { MEMBERS_MAX } from "../../model/plan.ts";
 import type { Action } from "../../model/roles.ts";
 import { DEVIATIONS, PROFILES, type StoreTraits } from "../../model/store-traits.ts";
+import {
+  argument,
+  commandLine,
+  roleName,
+  type STOP_SIGNALS,
+  searchPath,
+  stopSignal,
+  userName,
+  variables,
+} from "../../plan/commands.ts";
 import { duration } from "../../plan/duration.ts";
 import { jsonSchemaOf } from "../../plan/json-schema.ts";
 
 /** A version may become part of a path, so it has no slash and does not start with a dot. */
 export const VERSION: RegExp = /^\w[\w.+-]{0,39}$/;
 const ROLES_MAX = 5;
-const ARGUMENTS_MAX = 200;
-const ARGUMENT_MAX_LENGTH = 4096;
-const STOP_SIGNALS = ["SIGTERM", "SIGINT", "SIGQUIT", "SIGHUP"] as const;
 const READY_PROBES = ["range", "leader", "tcp"] as const;
 
 /** A program and its arguments, with placeholders. */
@@ -50,17 +57,8 @@ export interface TargetDescription extends StoreTraits {
   readonly commands?: Readonly<Partial<Record<Action, CommandTemplate | undefined>>> | undefined;
 }
 
-const name = z
-  .string()
-  .regex(/^[a-z][a-z0-9-]{0,29}$/, "must be at most 30 lower-case letters, digits and dashes, and start with a letter");
-const text = z
-  .string()
-  .max(ARGUMENT_MAX_LENGTH)
-  .refine((written) => !written.includes("\0"), "must not contain a NUL character");
-const commandLine = z.array(text).min(1).max(ARGUMENTS_MAX);
-
 const role = z.strictObject({
-  name: name.describe("Names the role in `{link.NAME}`, in a fault's `role`, and in logs."),
+  name: roleName.describe("Names the role in `{link.NAME}`, in a fault's `role`, and in logs."),
   count: z
     .int()
     .min(1)
@@ -69,21 +67,13 @@ const role = z.strictObject({
     .optional(),
   prepare: commandLine.describe("A command that runs once for each process, before its first start.").optional(),
   command: commandLine.describe("The program and its arguments. It must stay in the foreground. No shell is involved."),
-  environment: z
-    .record(z.string().regex(/^[A-Za-z_]\w{0,99}$/, "must be the name of an environment variable"), text)
-    .default({})
-    .describe("Variables for the role's commands, in addition to faultline's own."),
-  path: z
-    .array(text.min(1))
-    .max(20)
-    .default([])
-    .describe("Folders to search for programs after the PATH. One `*` stands for the highest version."),
-  user: z
-    .string()
-    .regex(/^[a-z_][\w.-]{0,31}$/, "must be the name of a user")
-    .describe("The user that runs the role's commands if faultline runs as root.")
+  environment: variables.describe("Variables for the role's commands, in addition to faultline's own."),
+  path: searchPath,
+  user: userName.describe("The user that runs the role's commands if faultline runs as root.").optional(),
+  image: argument
+    .min(1)
+    .describe("The container image for containers and pods, which has the role's programs.")
     .optional(),
-  image: text.min(1).describe("The container image for containers and pods, which has the role's programs.").optional(),
   ready: z
     .union([commandLine, z.enum(READY_PROBES)])
     .default("range")
@@ -94,7 +84,7 @@ const role = z.strictObject({
   startTimeout: duration
     .prefault("2m")
     .describe("How long a process may take to become ready at the launch. `prepare` may take as long again."),
-  stopSignal: z.enum(STOP_SIGNALS).default("SIGTERM").describe("The signal for a graceful shutdown."),
+  stopSignal,
   peerDialing: z
     .enum(["direct", "socks5"])
     .default("direct")
@@ -109,7 +99,7 @@ const role = z.strictObject({
 });
 
 const member = z.strictObject({
-  endpoint: text.describe("The member's client address: HOST:PORT, or a URL."),
+  endpoint: argument.describe("The member's client address: HOST:PORT, or a URL."),
   host: z
     .string()
     .regex(/^\w[\w.:@-]{0,252}$/, "must be a host's name or address")
@@ -130,7 +120,7 @@ const commands = z
   .partial();
 
 export const targetFileSchema: z.ZodType<TargetDescription> = z.strictObject({
-  name: name.describe("Names the store in reports."),
+  name: roleName.describe("Names the store in reports."),
   description: z.string().max(500).default("").describe("One sentence on the store and its set-up."),
   version: z
     .string()
