@@ -1,6 +1,7 @@
 /** Builds a member's client or peer network: TCP, plus TLS as configured by the flags. */
 import { getCiphers } from "node:tls";
 import { nodeClock } from "../../env/node/clock.ts";
+import { makeSelfSigned } from "../../env/node/self-signed.ts";
 import { nodeStreams } from "../../env/node/streams.ts";
 import { type TlsAddress, type TlsNetwork, type TlsOptions, tlsStreams } from "../../env/node/streams-tls.ts";
 import { rateLimited } from "../../env/rate-limited-trace.ts";
@@ -9,7 +10,6 @@ import type { Trace } from "../../env/trace.ts";
 import type { TlsConfig } from "../config/tls.ts";
 import { EnvironmentError, messageOf } from "./environment.ts";
 import { peerAddressCheck } from "./peer-address.ts";
-import { makeSelfSigned } from "./self-signed.ts";
 import { watchTlsFiles } from "./tls-files.ts";
 
 /** An address from the flags. `secure` selects TLS. */

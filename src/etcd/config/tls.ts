@@ -34,7 +34,7 @@ export interface TlsConfig {
   readonly ciphers: readonly string[];
 }
 
-export interface SelfSigned {
+interface SelfSigned {
   /** The certificate's subject alternative names. */
   readonly hosts: readonly string[];
   readonly years: number;

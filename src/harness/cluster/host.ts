@@ -52,8 +52,11 @@ export interface Slot extends ProcessHandle {
   clearData(): Promise<void>;
   /** Runs `restart` while no power cut unmounts the data. Default: there are no power cuts. */
   holdData?(restart: () => Promise<void>): Promise<void>;
-  /** Runs a command beside the process, and kills it when `signal` aborts. Its output is logged if `isLogged`. */
-  run(command: Command, signal: AbortSignal, isLogged: boolean): Promise<ProcessExit>;
+  /**
+   * Runs a command beside the process, and kills it when `signal` aborts. If `isLogged`, its output goes to the
+   * process's log, or on this host to `logFile`.
+   */
+  run(command: Command, signal: AbortSignal, isLogged: boolean, logFile?: string): Promise<ProcessExit>;
 }
 
 /** Passes the starts and exits of all processes of a host on to the cluster's listeners. */

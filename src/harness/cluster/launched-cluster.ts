@@ -163,11 +163,11 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
 
   override async servesLinearizable(member: string, timeoutMs: number): Promise<boolean> {
     if (this.#role.hasApi) return await super.servesLinearizable(member, timeoutMs);
-    return (await this.#role.responds?.(this.#member(member), timeoutMs)) ?? false;
+    return (await this.#role.responds?.(this.member(member), timeoutMs)) ?? false;
   }
 
   override async scrape(member: string, timeoutMs: number, signal?: AbortSignal): Promise<Scrape | null> {
-    const { instance } = this.#member(member);
+    const { instance } = this.member(member);
     const metrics = this.#role.metricsAt?.(instance);
     if (metrics === undefined) return await super.scrape(member, timeoutMs, signal);
     const http = new MemberHttp(`http://${authority(instance.host, metrics.port)}`, {});
@@ -176,7 +176,7 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
   }
 
   processUsage(member: string): ProcessUsage | null {
-    const { localPid } = this.#member(member).supervisor;
+    const { localPid } = this.member(member).supervisor;
     return localPid === null ? null : processUsage(localPid);
   }
 
@@ -193,11 +193,11 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
   }
 
   allowCrash(member: string, allowed: boolean): void {
-    this.#member(member).supervisor.crashAllowed = allowed;
+    this.member(member).supervisor.crashAllowed = allowed;
   }
 
   expectRemoval(spare: string): void {
-    this.#member(spare).supervisor.removalExpected = true;
+    this.member(spare).supervisor.removalExpected = true;
   }
 
   async removeSpare(spare: string): Promise<void> {
@@ -205,45 +205,45 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
     if (!this.spares.some(({ name }) => name === spare)) throw new Error(`${spare} is not a spare member`);
     this.#roster.delete(spare);
     await this.terminate(spare);
-    this.#member(spare).supervisor.removalExpected = false;
+    this.member(spare).supervisor.removalExpected = false;
   }
 
   async kill(member: string): Promise<void> {
-    await this.#member(member).supervisor.kill();
+    await this.member(member).supervisor.kill();
   }
 
   async terminate(member: string): Promise<void> {
-    await this.#member(member).supervisor.terminate(TERMINATE_GRACE_MS);
+    await this.member(member).supervisor.terminate(TERMINATE_GRACE_MS);
   }
 
   async setTarget(member: string, target: string | null): Promise<string> {
     const server = target === null ? this.#options.target : this.#options.others?.get(target);
     if (server === undefined) throw new Error(`the cluster was launched without ${target}`);
-    this.#member(member).server = server;
+    this.member(member).server = server;
     return server.label;
   }
 
   async prepareToJoin(member: string, peerUrls: readonly string[]): Promise<void> {
-    await this.#member(member).prepareToJoin(peerUrls);
+    await this.member(member).prepareToJoin(peerUrls);
     this.#roster.add(member);
   }
 
   async restart(name: string): Promise<void> {
-    const member = this.#member(name);
+    const member = this.member(name);
     assert(!member.isSpare || member.joins !== null, "a spare is prepared to join before it is started", { name });
     await member.restart();
   }
 
   async pause(member: string): Promise<void> {
-    await this.#member(member).supervisor.pause();
+    await this.member(member).supervisor.pause();
   }
 
   async resume(member: string): Promise<void> {
-    await this.#member(member).supervisor.resume();
+    await this.member(member).supervisor.resume();
   }
 
   async isPaused(member: string): Promise<boolean> {
-    return await this.#member(member).supervisor.isPaused();
+    return await this.member(member).supervisor.isPaused();
   }
 
   stop(): Promise<void> {
@@ -258,7 +258,7 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
     return Object.fromEntries(this.members.map(({ name }) => [name, null]));
   }
 
-  #member(name: string): Member {
+  protected member(name: string): Member {
     const member = this.#all.find((each) => each.name === name);
     if (member === undefined) throw new Error(`the cluster has no member ${name}`);
     return member;

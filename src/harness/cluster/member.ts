@@ -45,6 +45,7 @@ export class Member implements RoleMember, SpareMember {
       command: () => role.command(this),
       clock: nodeClock,
       acceptPanic: host.failpoints?.acceptPanic.bind(host.failpoints, name),
+      restarts: role.application?.restarts,
       started: (pid) => host.events.started(name, pid),
       exited: (exit) => host.events.exited(exit),
     });
@@ -83,8 +84,8 @@ export class Member implements RoleMember, SpareMember {
     await (this.#slot.holdData?.(restart) ?? restart());
   }
 
-  run(command: Command, signal: AbortSignal, isLogged: boolean): Promise<ProcessExit> {
-    return this.#slot.run(command, signal, isLogged);
+  run(command: Command, signal: AbortSignal, isLogged: boolean, logFile?: string): Promise<ProcessExit> {
+    return this.#slot.run(command, signal, isLogged, logFile);
   }
 
   logTail(): Promise<string> {

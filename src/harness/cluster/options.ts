@@ -28,6 +28,8 @@ export interface ClusterOptions extends Pick<Plan, "env" | "peerTls"> {
   readonly failpoints?: boolean;
   /** If given, authentication is enabled with these users. */
   readonly logins?: Logins | undefined;
+  /** The client URL that each member of a built-in target advertises. Default: that of its client proxy. */
+  readonly advertised?: ReadonlyMap<string, string> | undefined;
   /** Keeps the members' data in the run folder. */
   readonly keepData: boolean;
   /** Aborts the launch. It has no effect once the cluster is up. */

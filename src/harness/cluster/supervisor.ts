@@ -1,6 +1,7 @@
 /** Supervises one member in any runtime: orders the operations on it, classifies its exits, and restarts it. */
 import type { Clock, Timer } from "../../env/clock.ts";
 import type { ProcessExit } from "../host/managed-process.ts";
+import { descendantsOf } from "../host/pid.ts";
 import { CrashReasons, foundNoCluster } from "../targets/crash-signature.ts";
 import type { MemberExit } from "./cluster.ts";
 
@@ -49,6 +50,8 @@ export interface ProcessHandle {
   pid(): Promise<number | null>;
   /** Whether `pid` names the member on this host too. Default: it does not. */
   isLocal?(pid: number): boolean;
+  /** Further processes that belong to the member, although they are no longer its descendants. Default: none. */
+  familyPids?(): readonly number[];
   kill(): Promise<unknown>;
   /** Sends the stop signal, and SIGKILL after `graceMs`. */
   stop(graceMs: number): Promise<unknown>;
@@ -69,6 +72,8 @@ interface SupervisorOptions {
   readonly clock: Clock;
   /** Gets the crash signature at each exit, and returns true if a fault armed that panic. The exit is then planned. */
   readonly acceptPanic?: ((signature: string | null) => boolean) | undefined;
+  /** Decides whether an exit that was not requested is followed by a restart, in place of the rules for servers. */
+  readonly restarts?: ((exit: ProcessExit) => boolean) | undefined;
   readonly started: (pid: number) => void;
   readonly exited: (exit: MemberExit) => void;
 }
@@ -109,6 +114,17 @@ export class Supervisor {
   /** The same, but also null if the process is not on this host, as with a remote container engine. */
   get localPid(): number | null {
     return this.#pid !== null && this.#options.process.isLocal?.(this.#pid) === true ? this.#pid : null;
+  }
+
+  /** The member's process and all that stem from it, as far as they are on this host. */
+  get localPids(): readonly number[] {
+    const { localPid } = this;
+    if (localPid === null) return [];
+    return [
+      localPid,
+      ...descendantsOf(localPid).map(({ pid }) => pid),
+      ...(this.#options.process.familyPids?.() ?? []),
+    ];
   }
 
   /** The member has crashed since its last start, and stays down. */
@@ -194,13 +210,14 @@ export class Supervisor {
   }
 
   async #report(exit: ProcessExit): Promise<void> {
-    const { member, process, clock, acceptPanic, exited } = this.#options;
+    const { member, process, clock, acceptPanic, restarts, exited } = this.#options;
     // A crash during a requested shutdown still counts as a crash, except in the final `stop`.
-    const expected = this.#stopped || (isCrash(exit) ? this.crashAllowed : this.#exitRequested || this.removalExpected);
-    // The crash signature is read from the log, here and by the listeners.
-    if (!expected) await process.flushLog?.();
+    const isServerCrash = restarts === undefined && isCrash(exit);
+    const expected = this.#stopped || (isServerCrash ? this.crashAllowed : this.#exitRequested || this.removalExpected);
+    // The crash signature is read from the log, here and by the listeners. An application's exit follows its output.
+    if (!expected || restarts !== undefined) await process.flushLog?.();
     // etcd-ts ends a failpoint's panic with SIGKILL, so with failpoints every exit may have a signature.
-    const reason = this.#reasons.ended(process.logFile, isCrash(exit) || acceptPanic !== undefined);
+    const reason = this.#reasons.ended(process.logFile, isServerCrash || acceptPanic !== undefined);
     const planned = acceptPanic?.(reason) === true || expected;
     const crashed = !planned && (await this.#isFailure(exit, reason));
     this.#crashed = crashed;
@@ -217,6 +234,7 @@ export class Supervisor {
 
   /** Whether an unplanned exit is the member's own failure. */
   async #isFailure(exit: ProcessExit, reason: string | null): Promise<boolean> {
+    if (this.#options.restarts !== undefined) return !this.#options.restarts(exit);
     // An OOM kill is a SIGKILL that we did not send.
     if (exit.signal === "SIGKILL") return (await this.#options.process.ranOutOfMemory?.()) === true;
     return isCrash(exit) && !foundNoCluster(reason);

@@ -1,11 +1,13 @@
 /** The built-in kinds of fault. Their order determines which faults a seed selects. */
 import { CAPABILITIES } from "../model/capabilities.ts";
 import { traitsOf } from "../model/store-traits.ts";
+import { alsoOnApps } from "./apps/on-app.ts";
 import type { FaultKind } from "./fault.ts";
 import { ADMIN } from "./kinds/admin.ts";
 import { BRIDGE } from "./kinds/bridge.ts";
 import { CHANGE_USERS } from "./kinds/change-users.ts";
 import { COMPACT } from "./kinds/compact.ts";
+import { COMPACT_WATCH } from "./kinds/compact-watch.ts";
 import { CORRUPT } from "./kinds/corrupt.ts";
 import { CUT_CLIENTS } from "./kinds/cut-clients.ts";
 import { CUT_LINK } from "./kinds/cut-link.ts";
@@ -16,6 +18,7 @@ import { FALL_BEHIND } from "./kinds/fall-behind.ts";
 import { GROW } from "./kinds/grow.ts";
 import { KILL } from "./kinds/kill.ts";
 import { LATENCY } from "./kinds/latency.ts";
+import { LOSE_RESPONSE } from "./kinds/lose-response.ts";
 import { MOVE_LEADER } from "./kinds/move-leader.ts";
 import { NEMESIS, nemesisOf } from "./kinds/nemesis.ts";
 import { PACKET_LOSS } from "./kinds/packet-loss.ts";
@@ -24,6 +27,8 @@ import { PAUSE } from "./kinds/pause.ts";
 import { POWER_LOSS } from "./kinds/power-loss.ts";
 import { QUOTA } from "./kinds/quota.ts";
 import { REPLACE_MEMBER } from "./kinds/replace-member.ts";
+import { RESET_CONNECTIONS } from "./kinds/reset-connections.ts";
+import { REVOKE_LEASE } from "./kinds/revoke-lease.ts";
 import { RING } from "./kinds/ring.ts";
 import { ROLLING_RESTART } from "./kinds/rolling-restart.ts";
 import { SAVE_SNAPSHOTS } from "./kinds/save-snapshots.ts";
@@ -44,23 +49,26 @@ function needsEtcdApi(kind: FaultKind): FaultKind {
 }
 
 const KINDS: readonly FaultKind[] = [
-  PARTITION,
+  alsoOnApps(PARTITION, "links", "isolate"),
   BRIDGE,
   RING,
   CUT_CLIENTS,
-  PAUSE,
-  KILL,
+  alsoOnApps(PAUSE, "process"),
+  alsoOnApps(KILL, "process"),
   POWER_LOSS,
-  STOP,
+  alsoOnApps(STOP, "process"),
   ROLLING_RESTART,
   needsEtcdApi(FALL_BEHIND),
-  LATENCY,
+  alsoOnApps(LATENCY, "links"),
   DISK,
   CORRUPT,
   ...[COMPACT, DEFRAGMENT, SAVE_SNAPSHOTS, QUOTA, CHANGE_USERS, MOVE_LEADER].map(needsEtcdApi),
   ...[REPLACE_MEMBER, SHRINK, GROW].map(needsEtcdApi),
   UPGRADE,
   FAILPOINT,
+  ...[REVOKE_LEASE, COMPACT_WATCH].map(needsEtcdApi),
+  RESET_CONNECTIONS,
+  LOSE_RESPONSE,
 ];
 
 /** A nemesis injects these only if its `kinds` names them, so that the seeds of earlier releases keep their faults. */

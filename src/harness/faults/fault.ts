@@ -1,6 +1,7 @@
 /** The interface that every kind of fault implements, built in or from a plugin. */
 import type { Prng } from "../../base/prng.ts";
 import type { ToxiproxyClient } from "../../toxiproxy/client.ts";
+import type { Applications } from "../cluster/applications.ts";
 import type { ClusterBuilds, LaunchedCluster } from "../cluster/cluster.ts";
 import type { DiskNeeds } from "../cluster/disk-faults.ts";
 import type { FaultMetric, RunEvent, Unverified } from "../model/events.ts";
@@ -16,6 +17,8 @@ import type { RoundTrips } from "./network/round-trips.ts";
 export interface FaultKind<Settings = unknown> extends FaultSpec<Settings> {
   /** The fault compacts the store without a history record, so a "compacted" error is not a violation. */
   readonly compacts?: true | ((fault: Fault) => boolean);
+  /** The fault exists only for a plan's applications, so a nemesis never chooses it. */
+  readonly needsApp?: true;
   /**
    * Flags that members must be started with. If two faults set the same flag, the smaller value applies. `settings` may
    * be empty when a nemesis chooses them later.
@@ -49,6 +52,8 @@ export interface FaultContext {
   readonly cluster: LaunchedCluster;
   /** The plan's sites, whose round-trip times the links already have. Absent if it has none. */
   readonly topology?: Topology | undefined;
+  /** Absent if the plan has none. */
+  readonly apps?: Applications | undefined;
   /** The proxies on every peer link and in front of every member's client port. */
   readonly toxiproxy: ToxiproxyClient;
   /** A random number generator, seeded from the run's seed and the fault's name. */

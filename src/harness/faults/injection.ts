@@ -8,7 +8,8 @@ import { type ActiveFault, type FaultContext, type FaultKind, UnverifiedError } 
 import { ImpactMeter, type LoadProgressSource } from "./impact.ts";
 import { UndoList } from "./undo.ts";
 
-export interface InjectionOptions extends Pick<FaultContext, "cluster" | "topology" | "toxiproxy" | "putLarge"> {
+export interface InjectionOptions
+  extends Pick<FaultContext, "cluster" | "apps" | "topology" | "toxiproxy" | "putLarge"> {
   readonly nowNs: LoadProgressSource["nowNs"];
   /**
    * Returns the revision of the latest change that the load has observed. Absent if faultline does not generate the
@@ -134,7 +135,7 @@ export class Injection {
   async #inject({ fault, durationMs }: Injected): Promise<void> {
     const kind = this.#options.kinds.find(({ name }) => name === fault.kind);
     assert(kind !== undefined, "a validated plan names only registered faults", { fault });
-    const { cluster, topology, toxiproxy, putLarge, seed, nowNs, newestChange, record } = this.#options;
+    const { cluster, apps, topology, toxiproxy, putLarge, seed, nowNs, newestChange, record } = this.#options;
     const name = this.#fault;
     let atNs: number | null = null;
     try {
@@ -142,6 +143,7 @@ export class Injection {
         name,
         durationMs,
         cluster,
+        apps,
         topology,
         toxiproxy,
         putLarge,

@@ -43,6 +43,13 @@ function randomValue(prng: Prng, schema: z.core.JSONSchema._JSONSchema): unknown
   // A string without `enum` or `examples` is taken for a duration.
   if (type === "string") return prng.pick(["5ms", "50ms", "300ms"]);
   if (type !== "object") return null;
-  const wanted = Object.entries(properties).filter(([name]) => required.includes(name) || prng.below(2) === 0);
+  const wanted = Object.entries(properties).filter(
+    ([name, value]) => isDrawn(value) ?? (required.includes(name) || prng.below(2) === 0),
+  );
   return Object.fromEntries(wanted.map(([name, value]) => [name, randomValue(prng, value)]));
+}
+
+/** `x-random` says that an optional setting is always or never drawn, which keeps what released seeds select. */
+function isDrawn(schema: z.core.JSONSchema._JSONSchema): boolean | undefined {
+  return typeof schema === "boolean" ? undefined : (schema["x-random"] as boolean | undefined);
 }

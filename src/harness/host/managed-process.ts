@@ -1,6 +1,7 @@
 /** Starts, signals and stops a run's long-lived processes, and reads the end of their logs. */
 
 import { type ChildProcess, spawn } from "node:child_process";
+import { randomUUID } from "node:crypto";
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 import { dirname } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
@@ -8,7 +9,9 @@ import { nodeClock } from "../../env/node/clock.ts";
 import { makeDirectories } from "../../env/node/directories.ts";
 import { pollUntil } from "../../env/poll.ts";
 import { EnvironmentError } from "../model/exit.ts";
-import { descendantsOf, isRunning, type ProcessIdentity, signalEach } from "./pid.ts";
+import { FAMILY_VARIABLE, familyOf, signalFamily } from "./family.ts";
+import { type OutputPipe, openOutputPipe } from "./output-pipe.ts";
+import { descendantsOf, isRunning, type ProcessIdentity, processStart, signalEach } from "./pid.ts";
 import type { ProcessRegistry } from "./pid-registry.ts";
 
 const LOG_END_MAX_BYTES = 4 * 1024 * 1024;
@@ -36,6 +39,12 @@ interface ProcessOptions {
   readonly stopSignal?: NodeJS.Signals;
   /** Also kills and pauses descendants that have left the process group, as PostgreSQL's do. Default: false. */
   readonly withDescendants?: boolean;
+  /** Does the same to daemons that it has started, and kills all of them when it exits, as a container does. */
+  readonly isContained?: boolean;
+  /** The working directory. Default: the harness's. */
+  readonly dir?: string | undefined;
+  /** Gets stdout and stderr in place of `logFile`, all of it before `exited` resolves. */
+  readonly onOutput?: ((bytes: Buffer) => void) | undefined;
 }
 
 /** How a process ended. Exactly one of its exit code and its signal is not null. */
@@ -55,6 +64,8 @@ export class ManagedProcess {
   /** Resolves once the process has exited and has been removed from the registry. */
   readonly exited: Promise<ProcessExit>;
   readonly #options: ProcessOptions;
+  /** The marker of a contained process. */
+  readonly #family: string | undefined;
   #exit: ProcessExit | null = null;
   /** The descendants that were sent SIGKILL. */
   #killed: readonly ProcessIdentity[] = [];
@@ -67,14 +78,18 @@ export class ManagedProcess {
     });
   }
 
-  private constructor(options: ProcessOptions, child: ChildProcess, pid: number) {
+  private constructor(options: ProcessOptions, child: ChildProcess, pid: number, family?: string, pipe?: OutputPipe) {
     this.name = options.name;
     this.pid = pid;
     this.#options = options;
+    this.#family = family;
     this.logFile = options.logFile;
     this.exited = new Promise((resolve) => {
-      child.once("exit", (code, signal) => {
+      child.once("exit", async (code, signal) => {
+        if (family !== undefined) this.#signal("SIGKILL");
         this.#exit = { code, signal };
+        if (family !== undefined) await this.#descendantsGone();
+        if (pipe !== undefined) await pipe.drain();
         ManagedProcess.#running.delete(this);
         options.registry.remove(pid);
         resolve(this.#exit);
@@ -86,17 +101,23 @@ export class ManagedProcess {
   static start(options: ProcessOptions): ManagedProcess {
     const [program = "", ...args] = options.command;
     makeDirectories(dirname(options.logFile));
-    const log = openSync(options.logFile, "a");
+    const family = options.isContained === true ? randomUUID() : undefined;
+    const env =
+      family === undefined
+        ? options.environment
+        : { ...(options.environment ?? process.env), [FAMILY_VARIABLE]: family };
+    const pipe = options.onOutput && openOutputPipe(options.onOutput);
+    const log = pipe?.fd ?? openSync(options.logFile, "a");
     try {
-      const child = spawn(program, args, { detached: true, stdio: ["ignore", log, log], env: options.environment });
+      const child = spawn(program, args, { detached: true, stdio: ["ignore", log, log], env, cwd: options.dir });
       // A spawn error is emitted on a later tick, but the missing pid shows the failure now.
       child.on("error", () => undefined);
       if (child.pid === undefined)
         throw new SpawnError(`cannot start ${options.name}: ${program} is not an executable program`);
-      const managed = new ManagedProcess(options, child, child.pid);
+      const managed = new ManagedProcess(options, child, child.pid, family, pipe);
       ManagedProcess.#running.add(managed);
       try {
-        options.registry.add(options.name, child.pid);
+        options.registry.add(options.name, child.pid, family);
       } catch (error) {
         // An unregistered process could never be cleaned up, so it must not keep running.
         managed.#signal("SIGKILL");
@@ -127,9 +148,7 @@ export class ManagedProcess {
   async kill(): Promise<ProcessExit> {
     this.#signal("SIGKILL");
     const exit = await this.exited;
-    // Until they are gone, descendants hold the files and the shared memory that a restart needs.
-    const polling = { clock: nodeClock, intervalMs: 2, timeoutMs: DESCENDANTS_TIMEOUT_MS };
-    if (this.#killed.length > 0) await pollUntil(() => !this.#killed.some(isRunning), polling);
+    await this.#descendantsGone();
     return exit;
   }
 
@@ -142,13 +161,25 @@ export class ManagedProcess {
     this.#signal("SIGCONT");
   }
 
+  /** The pids of the daemons of a contained process, among others of its descendants. */
+  familyPids(): readonly number[] {
+    return this.#family === undefined ? [] : familyOf(this.#family, harness()).map(({ pid }) => pid);
+  }
+
+  /** Until they are gone, descendants hold the files and the shared memory that a restart needs. */
+  async #descendantsGone(): Promise<void> {
+    const polling = { clock: nodeClock, intervalMs: 2, timeoutMs: DESCENDANTS_TIMEOUT_MS };
+    if (this.#killed.length > 0) await pollUntil(() => !this.#killed.some(isRunning), polling);
+  }
+
   /** Signals the whole group. Sends nothing after the exit, when the pid may have been reused. */
   #signal(signal: NodeJS.Signals): void {
     if (this.#exit !== null) return;
     if (this.#options.withDescendants === true && FORCED_SIGNALS.includes(signal)) {
       // A stopped parent forks no more children, and a dead one would no longer list them.
       if (signal !== "SIGCONT") this.#signalGroup("SIGSTOP");
-      const descendants = descendantsOf(this.pid);
+      const descendants = [...descendantsOf(this.pid)];
+      if (this.#family !== undefined) descendants.push(...signalFamily(this.#family, harness(), signal));
       signalEach(descendants, signal);
       if (signal === "SIGKILL") this.#killed = [...this.#killed, ...descendants];
     }
@@ -163,6 +194,10 @@ export class ManagedProcess {
       if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
     }
   }
+}
+
+function harness(): ProcessIdentity {
+  return { pid: process.pid, start: processStart(process.pid) ?? "0" };
 }
 
 /**

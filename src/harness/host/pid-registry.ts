@@ -20,6 +20,8 @@ export interface RegistryFile {
 
 export interface RegisteredProcess extends ProcessIdentity {
   readonly name: string;
+  /** Marks the processes that stem from it, if they are to end with it (family.ts). */
+  readonly family?: string | undefined;
 }
 
 const FILE_NAME = "processes.json";
@@ -29,6 +31,8 @@ const FILE_NAME = "processes.json";
  * file whose harness is no longer running marks a killed run.
  */
 export class ProcessRegistry {
+  static readonly #open = new Map<string, ProcessRegistry>();
+  #users = 1;
   readonly #runDir: string;
   readonly #harness: ProcessIdentity;
   readonly #keepData: boolean;
@@ -44,11 +48,20 @@ export class ProcessRegistry {
     this.#write();
   }
 
+  /** The run's registry, which the hosts of its members and of its applications share. Each must call `close`. */
+  static of(runDir: string, options: { readonly keepData: boolean }): ProcessRegistry {
+    const known = ProcessRegistry.#open.get(runDir);
+    if (known !== undefined) known.#users++;
+    const registry = known ?? new ProcessRegistry(runDir, options);
+    ProcessRegistry.#open.set(runDir, registry);
+    return registry;
+  }
+
   /** Records a process, unless it has already exited. Synchronous, so that it can run in the same tick as the spawn. */
-  add(name: string, pid: number): void {
+  add(name: string, pid: number, family?: string): void {
     const start = processStart(pid);
     if (start === null) return;
-    this.#processes = [...this.#processes, { name, pid, start }];
+    this.#processes = [...this.#processes, { name, pid, start, family }];
     this.#write();
   }
 
@@ -64,6 +77,8 @@ export class ProcessRegistry {
 
   /** Deletes the file at the orderly end of a run. All processes must have exited. */
   close(): void {
+    if (--this.#users > 0) return;
+    ProcessRegistry.#open.delete(this.#runDir);
     assert(this.#processes.length === 0, "a run's processes end before it does", { processes: this.#processes });
     rmSync(join(this.#runDir, FILE_NAME), { force: true });
   }

@@ -70,12 +70,7 @@ export function processUsage(pid: number): ProcessUsage | null {
 
 /** All descendants of a process, parents first. Empty on systems without /proc. */
 export function descendantsOf(pid: number): readonly ProcessIdentity[] {
-  let threads: readonly string[];
-  try {
-    threads = readdirSync(`/proc/${pid}/task`);
-  } catch {
-    return [];
-  }
+  const threads = procEntries(`${pid}/task`);
   const children = threads.flatMap((thread) => procFile(pid, `task/${thread}/children`).match(/\d+/g) ?? []);
   return children.map(Number).flatMap((child) => {
     const start = processStart(child);
@@ -115,11 +110,20 @@ function procFields(pid: number): (number: number) => string {
 }
 
 /** A file in /proc/PID; empty if it cannot be read. */
-function procFile(pid: number, name: string): string {
+export function procFile(pid: number, name: string): string {
   try {
     return readFileSync(`/proc/${pid}/${name}`, "latin1");
   } catch {
     return "";
+  }
+}
+
+/** The names in a folder of /proc; none if it cannot be read. */
+export function procEntries(folder: string): readonly string[] {
+  try {
+    return readdirSync(`/proc/${folder}`);
+  } catch {
+    return [];
   }
 }
 

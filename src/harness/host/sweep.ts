@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { nodeClock } from "../../env/node/clock.ts";
 import { pollUntil } from "../../env/poll.ts";
 import { sweepThrottles } from "./cgroup-io.ts";
+import { signalFamily } from "./family.ts";
 import { descendantsOf, isRunning, type ProcessIdentity, signalEach } from "./pid.ts";
 import { type RegistryFile, readRegistry, removeRegistry } from "./pid-registry.ts";
 
@@ -40,6 +41,8 @@ async function sweepRun(runDir: string, run: string): Promise<string | null> {
   }
   if (registry === null || registry.host !== hostname() || isRunning(registry.harness)) return null;
   const leftOver = registry.processes.filter(isRunning);
+  for (const { family } of registry.processes)
+    if (family !== undefined) signalFamily(family, registry.harness, "SIGKILL");
   for (const identity of leftOver) killGroup(identity);
   if (!(await allGone(leftOver))) return `${run}: ${names(leftOver)} could not be stopped`;
   const dataDir = join(runDir, "data");

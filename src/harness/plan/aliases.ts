@@ -80,7 +80,7 @@ export function standardize(written: unknown, schema: JsonSchema): Standardized 
 
 /** Replaces faultline's own keywords by standard JSON Schema, in which aliases are valid but deprecated. */
 export function forEditors(schema: JsonSchema): JsonSchema {
-  const { "x-aliases": aliases, "x-duration": _, ...plain } = schema;
+  const { "x-aliases": aliases, "x-duration": _, "x-random": _random, ...plain } = schema;
   const { properties, items, additionalProperties: others, anyOf, oneOf } = plain;
   const converted: JsonSchema = {
     ...plain,

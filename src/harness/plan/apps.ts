@@ -25,7 +25,7 @@ const appFields = z.strictObject({
   restart: z
     .enum(RESTART_POLICIES)
     .default("always")
-    .describe("Whether an instance that exits by itself is started again, after one second."),
+    .describe("Whether an instance that exits without a fault is started again, after one second."),
   stopSignal,
   tls: z.boolean().default(false).describe("Serves the instances' endpoints over TLS, with the CA bundle `{cacert}`."),
 });

@@ -17,6 +17,8 @@ export interface JsonSchema {
   readonly oneOf?: readonly JsonSchema[];
   /** Marks a string that is parsed into milliseconds. */
   readonly "x-duration"?: true;
+  /** Whether random settings always or never have this optional one. */
+  readonly "x-random"?: boolean;
   /** Maps each alias of a map's keys, or of an enum's values, to the standard spelling. */
   readonly "x-aliases"?: Readonly<Record<string, string>>;
 }

@@ -76,7 +76,7 @@ function whyNotByDesign(fault: Fault, { name, hasApi, hasLeader, hasPeers, links
 
 /** Returns why the plan cannot run on its target's roles, in one line, or null if it can. */
 export function whyNotOnRoles(
-  plan: Pick<Plan, "target" | "faults" | "phases" | "peerTls" | "topology">,
+  plan: Pick<Plan, "target" | "faults" | "phases" | "peerTls" | "topology" | "apps">,
 ): string | null {
   const serving = roleOf(plan.target);
   if (serving !== undefined && plan.peerTls === true)
@@ -97,8 +97,10 @@ export function whyNotOnRoles(
 
 function whyNotPlanned(
   { fault, role: name, after, until }: PlannedFault,
-  { target }: Pick<Plan, "target">,
+  { target, apps }: Pick<Plan, "target" | "apps">,
 ): string | null {
+  if (fault["app"] !== undefined && apps !== undefined)
+    return name === undefined ? null : "`role` and `app` exclude each other";
   if (!isFileTarget(target)) return name === undefined ? null : "`role` needs a target file, which defines the roles";
   const [role, names] = [roleOf(target, name), target.roles.map((each) => each.name)];
   if (role === undefined)

@@ -6,7 +6,6 @@ import type { Credentials } from "../../client/credentials.ts";
 import { nodeStreams } from "../../env/node/streams.ts";
 import type { TlsOptions } from "../../env/node/streams-tls.ts";
 import type { StreamNetwork } from "../../env/streams.ts";
-import type { Applications } from "../cluster/applications.ts";
 import { allProcessNames, type Cluster, type LaunchedCluster } from "../cluster/cluster.ts";
 import { connectDisposable } from "../cluster/commanded-cluster.ts";
 import { connectEndpoints } from "../cluster/external-cluster.ts";
@@ -16,6 +15,7 @@ import { logTail } from "../host/managed-process.ts";
 import type { BuildIdentity } from "../model/build.ts";
 import { isDeclaredDisposable, isExternal, type Plan } from "../model/plan.ts";
 import type { MachineEnvironment } from "../model/samples.ts";
+import type { AppDeployment } from "../runtimes/apps/applications.ts";
 import { CrashReasons } from "../targets/crash-signature.ts";
 import type { Journal } from "./journal.ts";
 import type { Runtime } from "./runtime-options.ts";
@@ -42,7 +42,7 @@ export interface Connection {
 export interface SystemUnderTest {
   readonly cluster: Cluster;
   /** Absent if the plan has none. */
-  readonly apps?: Applications | undefined;
+  readonly apps?: AppDeployment | undefined;
   /** The network for connections to the members' `clientEndpoint`. */
   readonly network: StreamNetwork;
   /** What `network` was made with, if it speaks TLS. */
@@ -73,11 +73,13 @@ export async function launchMembers(
   prng: Prng,
   journal?: Journal,
 ): Promise<SystemUnderTest> {
-  const { cluster, machine, runsAs } = await runtime.launch(folder, prng.uint32());
+  const onBroken = (reason: string): void => journal?.record({ atNs: journal.nowNs(), kind: "harness-broke", reason });
+  const { cluster, apps, machine, runsAs } = await runtime.launch(folder, prng.uint32(), { onBroken });
   if (journal !== undefined) recordMembers(cluster, folder, journal);
   const description = `${runtime.label}, ${cluster.members.length} members, ${runsAs}`;
   return {
     cluster,
+    apps,
     network: nodeStreams,
     plan,
     description,

@@ -130,7 +130,6 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
     const opened = driver;
     context.opened?.(opened, live);
     display = setInterval(() => showProgress(opened, live, context), STATUS_INTERVAL_MS);
-    await context.apps?.start();
     const realTimeNs = await runPhases(context, opened, controller, runs);
     await driver.finish();
     runs.push(...(await afterLoad(context, driver)));
@@ -164,6 +163,7 @@ async function runPhases(
   runs: PhaseRun[],
 ): Promise<number> {
   const { plan, signal } = context;
+  await context.apps?.start();
   // With workers, this thread does not send the operation mix.
   const priority = new GeneratorPriority(nodeClock, (plan.clients.workers ?? 1) === 1 ? hostScheduler() : null);
   try {
@@ -225,13 +225,13 @@ function loadMember({
  * requirements.ts).
  */
 function controllerOf(
-  { plan, registry, cluster: { launched } }: LoadContext,
+  { plan, registry, apps, cluster: { launched } }: LoadContext,
   load: Pick<InjectionOptions, "nowNs" | "record" | "newestChange" | "putLarge" | "recordCustom">,
 ): FaultController | null {
   if (launched === null) return null;
   const toxiproxy = new ToxiproxyClient(launched.proxyUrl);
   const { seed, topology } = plan;
-  return new FaultController({ kinds: registry.faults, cluster: launched, toxiproxy, seed, topology, ...load });
+  return new FaultController({ kinds: registry.faults, cluster: launched, apps, toxiproxy, seed, topology, ...load });
 }
 
 /** Whether other clients may be writing to the store during the run. */

@@ -31,9 +31,13 @@ export interface PlanRuntimeOptions
  * faults, and with the errors of `findRuntime`.
  */
 export async function runtimeOfPlan(options: PlanRuntimeOptions): Promise<Runtime> {
-  const runtime = await (options.findRuntime ?? findRuntime)(runtimeOptionsOf(options), options.reportsDir);
+  const wanted = runtimeOptionsOf(options);
+  const runtime = await (options.findRuntime ?? findRuntime)(wanted, options.reportsDir);
   refuseBuilds(options.plan, options.registry, runtime.builds);
-  return runtime;
+  if (options.plan.apps === undefined) return runtime;
+  // Imported lazily, because most plans have no applications.
+  const { withApps } = await import("./runtime-apps.ts");
+  return await withApps(runtime, options.plan, wanted);
 }
 
 /** What the plan asks of its runtime. Throws `RunError` if its targets are already known not to support that. */

@@ -6,11 +6,12 @@ import { RUN_FILES } from "../history/run-files.ts";
 import { inspectEnvironment, inspectMachine, storageEnvironment } from "../host/environment.ts";
 import { type FileTarget, isFileTarget } from "../model/plan.ts";
 import { formatTarget } from "../plan/target.ts";
+import type { CreateHost } from "../runtimes/apps/app-cluster.ts";
 import { sweepEngine } from "../runtimes/docker/cleanup.ts";
 import { whyNoDiskFault } from "../runtimes/docker/disks.ts";
-import { connectEngine } from "../runtimes/docker/engine/engine.ts";
+import { connectEngine, type Engine } from "../runtimes/docker/engine/engine.ts";
 import { findMemberImage, findProxyImage, requireImage } from "../runtimes/docker/images/images.ts";
-import { launchOnHostNetwork, whyNoRoleDiskFault } from "../runtimes/docker/local-host.ts";
+import { ContainerHost, launchOnHostNetwork, whyNoRoleDiskFault } from "../runtimes/docker/local-host.ts";
 import { launchInContainers } from "../runtimes/docker/star-host.ts";
 import { findRoles } from "../targets/file/programs.ts";
 import { describeFound, describeTarget, findServers } from "../targets/resolve.ts";
@@ -44,8 +45,8 @@ export async function findContainers(options: RuntimeOptions): Promise<Runtime> 
     label: target.label,
     identity: target.identity,
     builds: { initial: target, others, whyNoDiskFault: (fault) => whyNoDiskFault(target, fault) },
-    launch: async (runDir, seed) => {
-      const cluster = await launchInContainers({ ...launchOptions, runDir, seed });
+    launch: async (runDir, seed, extras) => {
+      const cluster = await launchInContainers({ ...launchOptions, ...extras, runDir, seed });
       const machine = { ...inspectMachine(), ...(await cluster.host.storage()) };
       return { cluster, machine, runsAs: `containers (Docker ${engine.version})` };
     },
@@ -58,9 +59,7 @@ async function findRoleContainers(file: FileTarget, options: RuntimeOptions): Pr
   const { roles, ...name } = await findRoles(file, { environment, log, signal }, "docker");
   if (resources.dataMegabytes !== null)
     throw new TargetError("resources.dataMegabytes does not apply to a target file, whose data is in the run folder");
-  const engine = await connectEngine(environment);
-  if (process.platform !== "linux" || !engine.url.startsWith("unix:"))
-    throw new TargetError(`a target file's containers need a local engine on Linux, and this one is at ${engine.url}`);
+  const engine = await connectLocalEngine("a target file's", environment);
   for (const line of await sweepEngine(engine)) log(`cleaned up: ${line}`);
   for (const { image = "" } of roles) await requireImage(image, { ...engine, log, signal });
   const target = { ...describeFound(file, options.registry.targets, name), command: [] };
@@ -79,4 +78,21 @@ async function findRoleContainers(file: FileTarget, options: RuntimeOptions): Pr
       return { cluster, machine, runsAs: "containers on the host's network" };
     },
   };
+}
+
+/** Prepares an application's containers, which also share this host's network. The members' limits do not apply. */
+export async function findAppContainers(
+  image: string,
+  { environment, log, signal }: RuntimeOptions,
+): Promise<CreateHost> {
+  const engine = await connectLocalEngine("an application's", environment);
+  await requireImage(image, { ...engine, log, signal });
+  const resources = { cpus: null, memoryMegabytes: null, dataMegabytes: null };
+  return (launch, network) => new ContainerHost({ ...launch, engine, resources, log }, network);
+}
+
+async function connectLocalEngine(whose: string, environment: NodeJS.ProcessEnv): Promise<Engine> {
+  const engine = await connectEngine(environment);
+  if (process.platform === "linux" && engine.url.startsWith("unix:")) return engine;
+  throw new TargetError(`${whose} containers need a local engine on Linux, and this one is at ${engine.url}`);
 }

@@ -2,10 +2,12 @@
 import type { ClusterBuilds, LaunchedCluster } from "../cluster/cluster.ts";
 import type { Logins } from "../cluster/credentials.ts";
 import type { DiskNeeds } from "../cluster/disk-faults.ts";
+import type { ClusterOptions } from "../cluster/options.ts";
 import type { BuildIdentity } from "../model/build.ts";
 import type { LaunchedTarget, Plan } from "../model/plan.ts";
 import type { MachineEnvironment } from "../model/samples.ts";
 import type { Registry } from "../registry.ts";
+import type { AppDeployment } from "../runtimes/apps/applications.ts";
 import type { MemberFlags } from "../targets/target.ts";
 
 export interface RuntimeOptions
@@ -44,11 +46,18 @@ export interface Runtime {
    * Launches the cluster in the run folder. If it rejects, with an `EnvironmentError` or the signal's reason, nothing
    * is left running.
    */
-  launch(runDir: string, seed: number): Promise<Launched>;
+  launch(runDir: string, seed: number, extras?: LaunchExtras): Promise<Launched>;
+}
+
+interface LaunchExtras extends Pick<ClusterOptions, "advertised"> {
+  /** Learns if something that the applications depend on exits. */
+  readonly onBroken?: (reason: string) => void;
 }
 
 interface Launched {
   readonly cluster: LaunchedCluster;
+  /** The plan's applications, which have not been started. They must be closed before the cluster is stopped. */
+  readonly apps?: AppDeployment;
   readonly machine: MachineEnvironment;
   /** How the members run, for the report, such as "processes". */
   readonly runsAs: string;

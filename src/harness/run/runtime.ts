@@ -46,11 +46,11 @@ async function findProcesses(options: RuntimeOptions): Promise<Runtime> {
     label: target.label,
     identity: target.identity,
     builds: { initial: target, others, whyNoDiskFault: (fault) => whyNoDiskFault(target, fault) },
-    launch: async (runDir, seed) => {
+    launch: async (runDir, seed, extras) => {
       const mounted =
         powerLoss || isSmall ? storageEnvironment(powerLoss ? "ext4 on a loop device" : "tmpfs", null) : {};
       const machine = { ...inspectEnvironment(join(runDir, RUN_FILES.data), options.measuresSyncs), ...mounted };
-      const cluster = await launchCluster({ ...launchOptions, runDir, seed });
+      const cluster = await launchCluster({ ...launchOptions, ...extras, runDir, seed });
       return { cluster, machine, runsAs: "processes" };
     },
   };

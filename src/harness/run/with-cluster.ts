@@ -59,14 +59,20 @@ export function withClusters<Result>(
     try {
       return await body(await unlessInterrupted(allEnded(targets.map(open)), interruption, "the cluster was up"));
     } finally {
-      await allEnded(running.map(({ cluster }) => cluster.stop()));
+      await allEnded(running.map(stop));
       for (const { cleanUp } of targets) cleanUp?.();
     }
   };
   const kill = (): void => {
+    for (const { apps } of running) apps?.killAll();
     for (const { cluster } of running) cluster.killAll();
   };
   return unlessForced(own(), interruption, { kill });
+}
+
+/** The applications stop first, while they can still release their leases. */
+async function stop({ apps, cluster }: SystemUnderTest): Promise<void> {
+  await (apps?.close() ?? Promise.resolve()).finally(() => cluster.stop());
 }
 
 /** Like `Promise.all`, but waits for every promise before it rejects, so that no work continues unobserved. */

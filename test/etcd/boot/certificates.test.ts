@@ -6,8 +6,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { normalizeSerial } from "../../../src/env/node/peer-certificates.ts";
+import { makeSelfSigned } from "../../../src/env/node/self-signed.ts";
 import { revokedSerials } from "../../../src/etcd/boot/revocations.ts";
-import { makeSelfSigned } from "../../../src/etcd/boot/self-signed.ts";
 import { CA, CLIENT, REVOKED_FILE, SERVER } from "../../support/tls.ts";
 
 test("a DER revocation list yields the revoked serial numbers", () => {

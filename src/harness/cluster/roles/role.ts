@@ -28,6 +28,15 @@ export interface LaunchRole extends Role {
   readonly stopSignal?: NodeJS.Signals;
   /** Whether a process may have descendants that leave its process group. Default: false. */
   readonly withDescendants?: boolean;
+  /** Present if the role is one of the plan's applications. What stems from such a process ends with it. */
+  readonly application?: {
+    /** The working directory of processes. Containers have their image's. */
+    readonly dir: string;
+    /** Gets an instance's stdout and stderr in place of its log. */
+    output(instance: string, bytes: Buffer): void;
+    /** Whether an instance is started again after this exit of its own. */
+    restarts(exit: ProcessExit): boolean;
+  };
   /** Called at each start. */
   command(member: RoleMember): Command;
   /** Called before the first start. Rejects with `LaunchError` or the launch's signal, as does `waitUntilUp`. */

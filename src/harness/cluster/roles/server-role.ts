@@ -40,7 +40,7 @@ function command(member: RoleMember): Command {
     listenPeerUrl: `${role.peerScheme}://${authority(host, instance.peerPort)}`,
     listenClientUrl: `http://${authority(host, instance.clientPort)}`,
     ...instance.listenUrls,
-    advertiseClientUrl: member.clientEndpoint,
+    advertiseClientUrl: options.advertised?.get(name) ?? member.clientEndpoint,
     initialCluster: new Map(current.map((peer) => [peer.name, peerUrlOf(peer)])),
     initialClusterState: joins === null ? "new" : "existing",
     peerRoutes: all.flatMap((peer) => {

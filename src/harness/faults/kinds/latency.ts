@@ -2,12 +2,16 @@
 
 import { z } from "zod";
 import type { ToxicSettings } from "../../../toxiproxy/client.ts";
+import { isAppCluster } from "../../cluster/applications.ts";
+import { MEMBER_ROLES } from "../../model/plan.ts";
 import { traitsOf } from "../../model/store-traits.ts";
 import { isSiteChoice } from "../../model/topology.ts";
 import { withKeyAliases } from "../../plan/aliases.ts";
 import { durationOrZero } from "../../plan/duration.ts";
 import { bytesPerSecond } from "../../plan/ranges.ts";
+import { optionalApp } from "../apps/instances.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
+import { wordMemberOrSite } from "../members/choose.ts";
 import { every, flap, flapText } from "../network/flap.ts";
 import type { DirectedLink } from "../network/links.ts";
 import { watchTraffic } from "../network/probe-link.ts";
@@ -51,6 +55,13 @@ interface Latency extends LinkSelection {
 const settings: z.ZodType<Latency> = withKeyAliases(
   z.strictObject({
     ...SELECTION_FIELDS,
+    between: SELECTION_FIELDS.between
+      .optional()
+      .meta({ "x-random": true, description: `${SELECTION_FIELDS.between.description} Required without \`app\`.` }),
+    member: wordMemberOrSite(MEMBER_ROLES, true)
+      .nullable()
+      .default(null)
+      .describe(SELECTION_FIELDS.member.description ?? ""),
     delay: durationOrZero.prefault("0ms").describe("Delay added in each direction, so a round trip gains twice this."),
     jitter: durationOrZero
       .prefault("0ms")
@@ -65,10 +76,15 @@ const settings: z.ZodType<Latency> = withKeyAliases(
       .default(null)
       .describe("Bandwidth limit per connection and direction (1 KB is 1,000 bytes)."),
     every,
+    app: optionalApp,
   }),
   { member: "of", direction: "way" },
-).transform(({ delay, jitter, every: everyMs, ...rest }, context): Latency => {
+).transform(({ delay, jitter, every: everyMs, ...written }, context): Latency => {
   const reject = (path: string, message: string) => context.addIssue({ code: "custom", path: [path], message });
+  if (written.between === undefined && written.app === undefined)
+    reject("between", "required (one of members, clients)");
+  // An instance's links all lead to members.
+  const rest = { ...written, between: written.app === undefined ? (written.between ?? "members") : "members" };
   if (delay === 0 && rest.kilobytesPerSecond === null) reject("delay", "required unless kilobytesPerSecond is set");
   if (delay > DELAY_MAX_MS) reject("delay", `must be at most ${DELAY_MAX_MS / 1000}s`);
   if (jitter > delay) reject("jitter", "must be at most the delay");
@@ -175,15 +191,17 @@ async function roundTripMeter(
 ): Promise<(ended: AbortSignal) => Promise<RoundTrips>> {
   const { between, way, delayMs } = latency;
   const bytes = transferBytes(latency);
-  const isClients = between === "clients";
+  const isClients = between === "clients" || isAppCluster(cluster);
   // A leader receives large payloads only as forwarded proposals, so its inbound bandwidth is probed through a
   // follower.
   const isForwarded = way === "in" && bytes > 0 && chosen.includes((await cluster.leader())?.member ?? "");
   const probed = cluster.members.filter(({ name }) => chosen.includes(name) !== isForwarded);
-  const urls = probed.map(
-    ({ name, clientEndpoint, directClientEndpoint }) =>
-      [name, isClients ? clientEndpoint : directClientEndpoint] as const,
-  );
+  const urls = isAppCluster(cluster)
+    ? cluster.linkUrlsOf(chosen[0] as string)
+    : probed.map(
+        ({ name, clientEndpoint, directClientEndpoint }) =>
+          [name, isClients ? clientEndpoint : directClientEndpoint] as const,
+      );
   const timeoutMs = PROBE_TIMEOUT_MS + 10 * delayMs;
   const user = cluster.logins?.operator;
   const { profile } = traitsOf(cluster.builds.initial);

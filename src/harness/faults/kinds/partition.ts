@@ -4,6 +4,7 @@ import { z } from "zod";
 import { MEMBERS_MAX, memberNames } from "../../model/plan.ts";
 import { isSiteChoice, membersAt } from "../../model/topology.ts";
 import { withKeyAliases } from "../../plan/aliases.ts";
+import { optionalApp } from "../apps/instances.ts";
 import type { FaultKind } from "../fault.ts";
 import { conditionsWithout, membersText, unknownMember, wordMemberOrSite } from "../members/choose.ts";
 import { cutMode } from "../network/cut.ts";
@@ -23,7 +24,8 @@ const group = z
 
 const settings: z.ZodType<Partition> = withKeyAliases(
   z.strictObject({
-    isolate: z.union([group, wordMemberOrSite(GROUP_CHOICES)]).meta({
+    app: optionalApp,
+    isolate: z.union([group, wordMemberOrSite(GROUP_CHOICES, true)]).meta({
       examples: [...GROUP_CHOICES],
       description:
         "A role, a member's name, or a group. A `minority`, a list such as `[n1, n2]` or `{ site: NAME }` stays connected internally. Each member of a `majority` is isolated alone, so that no quorum remains.",

@@ -3,9 +3,10 @@
 import { z } from "zod";
 import { type Cluster, memberOf } from "../../cluster/cluster.ts";
 import type { MemberChoice } from "../../model/plan.ts";
+import { optionalApp } from "../apps/instances.ts";
 import type { FaultKind } from "../fault.ts";
 import { hold } from "../holds.ts";
-import { chooseMember, conditionsWithout, memberText, oneMember, validateMember } from "../members/choose.ts";
+import { chooseMember, conditionsWithout, memberText, oneMemberOrInstance, validateMember } from "../members/choose.ts";
 
 /**
  * Uses SIGSTOP or the container's freezer. The kernel still accepts connections, and the member's clocks jump on
@@ -14,7 +15,7 @@ import { chooseMember, conditionsWithout, memberText, oneMember, validateMember 
 export const PAUSE: FaultKind<{ readonly member: MemberChoice }> = {
   name: "pause",
   description: "Freezes a member's process (SIGSTOP). Its connections stay open and its clock keeps running.",
-  settings: z.strictObject({ member: oneMember }),
+  settings: z.strictObject({ app: optionalApp, member: oneMemberOrInstance }),
   ranges: { weight: 5, durationMs: [200, 6000], until: ({ member }) => conditionsWithout(member) },
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),
   validate: validateMember,

@@ -1,8 +1,9 @@
 /** The fault `stop`: shuts a member down gracefully. */
 import { z } from "zod";
 import type { MemberChoice } from "../../model/plan.ts";
+import { optionalApp } from "../apps/instances.ts";
 import type { FaultKind } from "../fault.ts";
-import { chooseMember, memberText, oneMember, validateMember } from "../members/choose.ts";
+import { chooseMember, memberText, oneMemberOrInstance, validateMember } from "../members/choose.ts";
 import { keepDown } from "../members/down.ts";
 
 /** Uses SIGTERM, so a leader can transfer leadership first and the member flushes its state. */
@@ -10,7 +11,7 @@ export const STOP: FaultKind<{ readonly member: MemberChoice }> = {
   name: "stop",
   description:
     "Stops a member gracefully (SIGTERM), as for host maintenance, and restarts it on its data directory when the fault ends.",
-  settings: z.strictObject({ member: oneMember }),
+  settings: z.strictObject({ app: optionalApp, member: oneMemberOrInstance }),
   ranges: { weight: 0.5, durationMs: [10, 2000], repeats: 2 },
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),
   validate: validateMember,

@@ -1,7 +1,9 @@
 /** A fault's `member` setting: its schema, its validation, and its resolution to a member of the running cluster. */
 import { z } from "zod";
 import type { Prng } from "../../../base/prng.ts";
+import { isAppCluster } from "../../cluster/applications.ts";
 import { isMember } from "../../cluster/cluster.ts";
+import { INSTANCE_CHOICES } from "../../model/apps.ts";
 import {
   type FaultCondition,
   LEADER_CHANGE,
@@ -16,26 +18,36 @@ import {
 import { isSiteChoice, membersAt, type SiteChoice } from "../../model/topology.ts";
 import type { ValidationError } from "../../plan/text.ts";
 import { siteChoice, whyEmptySite } from "../../plan/topology.ts";
+import { chooseInstance } from "../apps/instances.ts";
 import type { FaultContext } from "../fault.ts";
 import { waitForLeader } from "./leaders.ts";
 
 /**
  * A schema that accepts one of `words` or any member's name. Random settings use only the `examples`, and so never a
- * name.
+ * name. `forApps` adds the words for an application's instances, which `chooseMember` resolves too.
  */
-export function wordOrMember<const Word extends string>(words: readonly Word[]): z.ZodType<Word | MemberName> {
-  return z.enum([...words, ...memberNames(MEMBERS_MAX)]).meta({ examples: [...words] });
+export function wordOrMember<const Word extends string>(
+  words: readonly Word[],
+  forApps = false,
+): z.ZodType<Word | MemberName> {
+  const all = z.enum([...words, ...memberNames(MEMBERS_MAX), ...(forApps ? INSTANCE_CHOICES : [])]);
+  return all.meta({ examples: [...words] }) as z.ZodType<Word | MemberName>;
 }
 
 /** Like `wordOrMember`, and also accepts `{ site: NAME }`. */
 export function wordMemberOrSite<const Word extends string>(
   words: readonly Word[],
+  forApps = false,
 ): z.ZodType<Word | MemberName | SiteChoice> {
-  return z.union([siteChoice, wordOrMember(words)]).meta({ examples: [...words] });
+  return z.union([siteChoice, wordOrMember(words, forApps)]).meta({ examples: [...words] });
 }
 
 export const oneMember: z.ZodType<MemberChoice> = wordOrMember(MEMBER_ROLES).describe(
   "The affected member: its role when the fault starts, or its name.",
+);
+
+export const oneMemberOrInstance: z.ZodType<MemberChoice> = wordOrMember(MEMBER_ROLES, true).describe(
+  oneMember.description ?? "",
 );
 
 /** One member, those of a site, or all. */
@@ -80,7 +92,7 @@ export function validateMember(
 
 /** Names a chosen member in a fault's description: "leader n2" if it was chosen by role, "member n2" if by name. */
 export function memberText(choice: string, member: string | undefined): string {
-  return `${isMemberName(choice) ? "member" : choice} ${member}`;
+  return `${isMemberName(choice) ? "member" : choice === "random" ? "instance" : choice} ${member}`;
 }
 
 /** Like `memberText`, for any choice: "all members", "site east (n1, n4)". */
@@ -109,6 +121,7 @@ export async function chooseMember(
   { cluster, prng, interrupted }: Pick<FaultContext, "cluster" | "prng" | "interrupted">,
   preferred: readonly string[] = [],
 ): Promise<string> {
+  if (isAppCluster(cluster)) return await chooseInstance(choice, cluster, prng, interrupted);
   if (isMemberName(choice)) {
     const name = `${cluster.namePrefix ?? ""}${choice}`;
     if (!isMember(cluster, name)) throw new Error(`the cluster has no member ${name}`);

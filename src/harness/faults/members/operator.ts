@@ -8,6 +8,7 @@ import { memberOf } from "../../cluster/cluster.ts";
 import { duration } from "../../plan/duration.ts";
 import type { FaultRanges } from "../../plan/ranges.ts";
 import type { ActiveFault, FaultContext } from "../fault.ts";
+import { waitForLeader } from "./leaders.ts";
 
 /** Timeout for one maintenance task, generous enough for a large store. */
 const TASK_TIMEOUT_MS = 120_000;
@@ -50,6 +51,17 @@ export class Operator {
     });
     this.#clients.set(member, client);
     return client;
+  }
+
+  /** Rejects if no leader emerges. A store that has none is reached through a running member. */
+  async atLeader(): Promise<EtcdClient> {
+    const { cluster, interrupted } = this.#context;
+    const member =
+      cluster.builds.initial.role?.hasLeader === false
+        ? cluster.members.find(({ pid }) => pid !== null)?.name
+        : (await waitForLeader(cluster, interrupted))?.member;
+    if (member === undefined) throw new Error("there is no leader");
+    return this.at(member);
   }
 
   /**

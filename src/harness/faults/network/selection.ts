@@ -1,5 +1,6 @@
 /** The settings with which `latency` and `packet-loss` select links: `between`, `member` and `direction`. */
 import { z } from "zod";
+import { isAppCluster } from "../../cluster/applications.ts";
 import { allMemberNames } from "../../cluster/cluster.ts";
 import { MEMBER_ROLES, type MemberChoice, type Plan } from "../../model/plan.ts";
 import { endsOf, membersAt, type SiteChoice } from "../../model/topology.ts";
@@ -114,13 +115,16 @@ export async function selectLinks({ between, of, way }: LinkSelection, context: 
   const leaves = (from: string, to: string): boolean => members.includes(from) && !members.includes(to);
   const isAffected = ({ from, to }: DirectedLink): boolean =>
     of === null || (way !== "in" && leaves(from, to)) || (way !== "out" && leaves(to, from));
-  const text = selectionText(between, way, of === null ? null : membersText(of, members));
+  const who = of === null ? null : membersText(of, members);
+  const text = isAppCluster(cluster)
+    ? selectionText(between, way, who ?? cluster.app.name, "the members")
+    : selectionText(between, way, who);
   return { links: linksIn(cluster, all.filter(isAffected)), members, text };
 }
 
-function selectionText(between: string, way: LinkSelection["way"], who: string | null): string {
+function selectionText(between: string, way: LinkSelection["way"], who: string | null, peers = "its peers"): string {
   if (between === "clients") return `between clients and ${who ?? "members"}, each direction`;
   if (who === null) return "between members, each direction";
-  if (way === null) return `between ${who} and its peers, each direction`;
-  return way === "in" ? `from its peers to ${who}` : `from ${who} to its peers`;
+  if (way === null) return `between ${who} and ${peers}, each direction`;
+  return way === "in" ? `from ${peers} to ${who}` : `from ${who} to ${peers}`;
 }

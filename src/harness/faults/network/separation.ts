@@ -1,4 +1,5 @@
 /** Injects a partition between members, for `partition`, `bridge` and `ring`. */
+import { isAppCluster } from "../../cluster/applications.ts";
 import type { ActiveFault, FaultContext } from "../fault.ts";
 import { Cut, type CutMode, cutModeText } from "./cut.ts";
 import { flapText } from "./flap.ts";
@@ -25,7 +26,7 @@ export async function injectPartition(
   await cut.place();
   return {
     members,
-    description: `${description}${as === "silence" ? "" : cutModeText(as)}${flapText(everyMs)}; clients still reach all members`,
+    description: `${description}${as === "silence" ? "" : cutModeText(as)}${flapText(everyMs)}${isAppCluster(context.cluster) ? "" : "; clients still reach all members"}`,
     ...cut.effect(everyMs),
   };
 }

@@ -46,7 +46,7 @@ export async function launchOnHostNetwork(options: ContainerOptions): Promise<La
 }
 
 /** Also owns everything in the engine that is labelled with its ID. */
-class ContainerHost extends LocalHost<ContainerSlot> {
+export class ContainerHost extends LocalHost<ContainerSlot> {
   override readonly options: ContainerOptions;
   readonly owner: Owner;
   #dieEvents: DieEventWatch | null = null;
@@ -83,11 +83,6 @@ class ContainerHost extends LocalHost<ContainerSlot> {
     super.killAll();
   }
 
-  /** Appends a container's output to the log of the member `name`. */
-  logOf(name: string, container: Dockerode.Container): LogFile {
-    return new LogFile(memberLogFile(this.options.runDir, name), container, this.options.engine.dockerode.modem);
-  }
-
   protected slotFor(instance: Instance): ContainerSlot {
     return new ContainerSlot(instance, this);
   }
@@ -104,7 +99,13 @@ class ContainerSlot extends MemberContainer implements Slot {
   constructor(instance: Instance, host: ContainerHost) {
     const containerName = `faultline-${host.owner.cluster}-${instance.name}`;
     const container = host.options.engine.dockerode.getContainer(containerName);
-    super(container, host.logOf(instance.name, container));
+    const {
+      name,
+      role: { application },
+    } = instance;
+    const { runDir, engine } = host.options;
+    const write = application && ((bytes: Buffer) => application.output(name, bytes));
+    super(container, new LogFile(memberLogFile(runDir, name), container, engine.dockerode.modem, write));
     this.#instance = instance;
     this.#host = host;
     this.#containerName = containerName;
@@ -140,9 +141,9 @@ class ContainerSlot extends MemberContainer implements Slot {
   }
 
   /** Keeps a power cut from remounting the disk while the command's container mounts it. */
-  run(command: Command, signal: AbortSignal, isLogged: boolean): Promise<ProcessExit> {
+  run(command: Command, signal: AbortSignal, isLogged: boolean, logFile: string = this.logFile): Promise<ProcessExit> {
     return this.#host.disks.use(this.#instance.name, async (folder) =>
-      this.#waitForExit(await this.#run(command, folder), signal, isLogged),
+      this.#waitForExit(await this.#run(command, folder), signal, isLogged ? logFile : null),
     );
   }
 
@@ -155,8 +156,12 @@ class ContainerSlot extends MemberContainer implements Slot {
     this.#nextData = null;
   }
 
-  async #waitForExit(container: Dockerode.Container, signal: AbortSignal, isLogged: boolean): Promise<ProcessExit> {
-    const log = isLogged ? this.#host.logOf(this.#instance.name, container) : null;
+  async #waitForExit(
+    container: Dockerode.Container,
+    signal: AbortSignal,
+    logFile: string | null,
+  ): Promise<ProcessExit> {
+    const log = logFile === null ? null : new LogFile(logFile, container, this.#host.options.engine.dockerode.modem);
     log?.follow();
     try {
       const { StatusCode } = (await container.wait({ abortSignal: signal })) as { readonly StatusCode: number };

@@ -22,6 +22,7 @@ export class LogFile {
   readonly path: string;
   readonly #container: EngineContainer;
   readonly #modem: Dockerode["modem"];
+  readonly #write: (bytes: Buffer) => void;
   /**
    * The last timestamp written. `#written` counts the chunks that had it, since all chunks of a long line share one.
    */
@@ -29,7 +30,9 @@ export class LogFile {
   #written = 0;
   #following: Promise<void> = Promise.resolve();
 
-  constructor(path: string, container: EngineContainer, modem: Dockerode["modem"]) {
+  /** `write` gets the output in place of the file. */
+  constructor(path: string, container: EngineContainer, modem: Dockerode["modem"], write?: (bytes: Buffer) => void) {
+    this.#write = write ?? ((bytes) => appendFileSync(path, bytes));
     this.path = path;
     this.#container = container;
     this.#modem = modem;
@@ -76,7 +79,7 @@ export class LogFile {
     if (stamp === undefined || stamp < copied.stamp || (stamp === copied.stamp && copied.pieces-- > 0)) return;
     this.#written = stamp === this.#lastStamp ? this.#written + 1 : 1;
     this.#lastStamp = stamp;
-    appendFileSync(this.path, piece.subarray(STAMP_BYTES));
+    this.#write(piece.subarray(STAMP_BYTES));
   }
 }
 

@@ -48,6 +48,10 @@ export abstract class ChildHandle implements ProcessHandle {
     return true;
   }
 
+  familyPids(): readonly number[] {
+    return this.#process?.familyPids() ?? [];
+  }
+
   async kill(): Promise<void> {
     await this.#process?.kill();
   }

@@ -25,7 +25,7 @@ export async function launchCluster(options: LaunchOptions): Promise<ProcessClus
   return await launchOn(await withLocalNetwork(options, (network) => new ProcessHost(options, network)), options);
 }
 
-class ProcessHost extends LocalHost<ProcessSlot> {
+export class ProcessHost extends LocalHost<ProcessSlot> {
   whyNoDiskFault(fault: DiskFaultType): string | null {
     return whyNoDiskFault(this.options.target, fault);
   }
@@ -71,26 +71,35 @@ class ProcessSlot extends ChildHandle implements Slot {
     await this.#host.disks.use(this.#instance.name, restart);
   }
 
-  async run(command: Command, signal: AbortSignal, isLogged: boolean): Promise<ProcessExit> {
-    const process = this.#spawn(command, isLogged ? this.logFile : devNull);
+  async run(
+    command: Command,
+    signal: AbortSignal,
+    isLogged: boolean,
+    logFile: string = this.logFile,
+  ): Promise<ProcessExit> {
+    const process = this.#spawn(command, isLogged ? logFile : devNull);
     const kill = (): void => void process.kill();
     signal.addEventListener("abort", kill);
     return await process.exited.finally(() => signal.removeEventListener("abort", kill));
   }
 
   protected spawn({ argv, environment: own }: Command): ManagedProcess {
-    const { name } = this.#instance;
+    const {
+      name,
+      role: { application },
+    } = this.#instance;
     const { failpoints, options } = this.#host;
     const hooks = options.disks?.injectable === true && { [DISK_HOOKS_VARIABLE]: hookFile(options.runDir, name) };
     return this.#spawn(
       { argv, environment: { ...own, ...failpoints?.environmentAtStart(name), ...hooks } },
       this.logFile,
+      application && ((bytes) => application.output(name, bytes)),
     );
   }
 
-  #spawn({ argv, environment }: Command, logFile: string): ManagedProcess {
+  #spawn({ argv, environment }: Command, logFile: string, onOutput?: (bytes: Buffer) => void): ManagedProcess {
     const { commandPrefix, registry } = this.#host;
-    const { user, stopSignal = "SIGTERM", withDescendants = false } = this.#instance.role;
+    const { user, stopSignal = "SIGTERM", withDescendants = false, application } = this.#instance.role;
     // The user changes last, because entering the disks' namespace needs root.
     const asUser =
       user === undefined ? [] : ["setpriv", `--reuid=${user.uid}`, `--regid=${user.gid}`, "--clear-groups"];
@@ -102,6 +111,9 @@ class ProcessSlot extends ChildHandle implements Slot {
       registry,
       stopSignal,
       withDescendants,
+      isContained: application !== undefined,
+      dir: application?.dir,
+      onOutput,
     });
   }
 }

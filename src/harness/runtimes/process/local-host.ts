@@ -81,7 +81,7 @@ export abstract class LocalHost<S extends Slot & { readonly diskWriter: DiskWrit
     this.#network = network;
     this.instances = network.instances;
     this.failpoints = network.failpoints;
-    this.registry = new ProcessRegistry(runDir, options);
+    this.registry = ProcessRegistry.of(runDir, options);
     this.proxyUrl = localUrl(network.proxyPort);
     this.control = proxy.connect(this.proxyUrl);
     this.disks = new ProcessDisks({ runDir, target, mounts: () => this.#mounts, writerOf });
@@ -171,7 +171,7 @@ export abstract class LocalHost<S extends Slot & { readonly diskWriter: DiskWrit
   /** Creates the members' data directories, each on its own file system if a fault needs that. */
   async #createDisks(): Promise<void> {
     const { runDir, disks } = this.options;
-    const dataDirs = this.instances.map(({ name }) => memberDataDir(runDir, name));
+    const dataDirs = [...this.slots.keys()].map((name) => memberDataDir(runDir, name));
     for (const dataDir of dataDirs) mkdirSync(dataDir, { recursive: true });
     if (disks?.megabytes === undefined && disks?.powerLoss !== true) return;
     const logFile = memberLogFile(runDir, "own-disks");

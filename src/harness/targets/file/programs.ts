@@ -64,7 +64,7 @@ export async function findRoles(
       image,
       role: target.roles[index] as Role,
       programs,
-      account: await accountOf(role, context, runtime),
+      account: await accountOf(`role ${role.name}`, role.user, context, runtime),
       values,
     });
   }
@@ -126,8 +126,10 @@ function matching(pattern: string, folder: string): readonly string[] {
   }
 }
 
-async function accountOf(
-  { name, user }: RoleDescription,
+/** The user to switch to, or null to stay faultline's own. `owner` is named in errors. Rejects with `TargetError`. */
+export async function accountOf(
+  owner: string,
+  user: string | undefined,
   context: ResolveContext,
   runtime: Runtime,
 ): Promise<UnixUser | null> {
@@ -136,7 +138,7 @@ async function accountOf(
   const id = async (flag: string): Promise<number> => {
     const output = await runCommand(["id", flag, user], { ...context, timeoutMs: ID_TIMEOUT_MS }).catch(() => null);
     context.signal.throwIfAborted();
-    if (output === null) throw new TargetError(`role ${name}: this machine has no user ${user}`);
+    if (output === null) throw new TargetError(`${owner}: this machine has no user ${user}`);
     return Number(output);
   };
   return { uid: await id("-u"), gid: await id("-g") };

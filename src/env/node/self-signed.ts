@@ -1,15 +1,14 @@
 /**
- * Generates the key and self-signed certificate (RFC 5280, section 4.1) for --auto-tls and --peer-auto-tls. They
- * provide encryption but no authentication.
+ * Generates the key and self-signed certificate (RFC 5280, section 4.1) for --auto-tls and --peer-auto-tls, and for
+ * the endpoints of a plan's applications.
  */
 import { generateKeyPairSync, randomBytes, sign } from "node:crypto";
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { isIP } from "node:net";
 import { dirname } from "node:path";
 import { DerTag, writeDer } from "../../base/der.ts";
-import { AltNameTag, ipBytes, SUBJECT_ALT_NAME } from "../../env/node/certificate-names.ts";
-import { nodeClock } from "../../env/node/clock.ts";
-import type { SelfSigned } from "../config/tls.ts";
+import { AltNameTag, ipBytes, SUBJECT_ALT_NAME } from "./certificate-names.ts";
+import { nodeClock } from "./clock.ts";
 
 const { SEQUENCE, INTEGER, BIT_STRING, OBJECT, UTC_TIME, GENERALIZED_TIME } = DerTag;
 const [BOOLEAN, OCTET_STRING, UTF8, SET] = [0x01, 0x04, 0x0c, 0x31];
@@ -30,7 +29,11 @@ const YEAR_MS = 365 * 24 * 3_600_000;
  * Writes a key and a self-signed certificate unless the files exist: as in etcd, later starts reuse them. Throws file
  * system errors.
  */
-export function makeSelfSigned(certFile: string, keyFile: string, { hosts, years }: SelfSigned): void {
+export function makeSelfSigned(
+  certFile: string,
+  keyFile: string,
+  { hosts, years }: { readonly hosts: readonly string[]; readonly years: number },
+): void {
   if (existsSync(certFile) && existsSync(keyFile)) return;
   mkdirSync(dirname(certFile), { recursive: true, mode: 0o700 });
   const { privateKey, publicKey } = generateKeyPairSync("ec", { namedCurve: "prime256v1" });

@@ -1,0 +1,49 @@
+/** The fault `compact-watch`: compacts the history past an instance's watch, which then cannot resume. */
+import { once } from "node:events";
+import { memberOf } from "../../cluster/cluster.ts";
+import { waitFor } from "../apps/instances.ts";
+import { instanceFault, onUsedLinks } from "../apps/on-app.ts";
+import type { FaultKind } from "../fault.ts";
+import { Operator } from "../members/operator.ts";
+import { Cut } from "../network/cut.ts";
+import { peerLinks } from "../network/links.ts";
+
+const KEY = new TextEncoder().encode("faultline-compact-watch");
+
+export const COMPACT_WATCH: FaultKind = instanceFault({
+  name: "compact-watch",
+  description:
+    "Cuts off an application's instance that has a watch, and compacts the whole history just before it reconnects.",
+  compacts: true,
+  async inject(instance, context, store) {
+    const { cluster, interrupted } = context;
+    await waitFor(() => cluster.trafficOf(instance).watches > 0, `${instance} has no watch`, interrupted);
+    const pid = memberOf(cluster, instance)?.pid;
+    const operator = new Operator(store);
+    const links = (cluster.linkedMembers ?? []).flatMap((to) => [
+      ...peerLinks(instance, to),
+      ...peerLinks(to, instance),
+    ]);
+    const cut = new Cut(context, "silence", links);
+    return await onUsedLinks(cluster, async () => {
+      await cut.place();
+      return {
+        members: [instance],
+        description: "cut off, and the history compacted past its watch",
+        async sustain(ended) {
+          if (!ended.aborted) await once(ended, "abort");
+          if (interrupted.aborted) return;
+          // A watch can resume at the compaction revision, so it must be two behind even if nothing else writes.
+          const { kv } = await operator.atLeader();
+          await kv.put({ key: KEY });
+          const { header } = await kv.deleteRange({ key: KEY });
+          await kv.compact({ revision: header?.revision ?? 0, physical: true });
+        },
+        verifyAtEnd: async () =>
+          memberOf(cluster, instance)?.pid === pid
+            ? await cut.verify()
+            : `${instance} exited, so no watch had to resume`,
+      };
+    });
+  },
+});

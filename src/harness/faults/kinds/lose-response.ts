@@ -1,0 +1,20 @@
+/** The fault `lose-response`: a write commits, but its client gets an error. A blind retry applies it twice. */
+import { instanceFault } from "../apps/on-app.ts";
+import type { FaultKind } from "../fault.ts";
+
+export const LOSE_RESPONSE: FaultKind = instanceFault({
+  name: "lose-response",
+  description:
+    "Lets the next put, delete or writing transaction of an application's instance commit, and resets the connection in place of the response.",
+  async inject(instance, { cluster, log, name }) {
+    let isLost = false;
+    return {
+      description: "loses the response to its next write",
+      async sustain(ended) {
+        isLost = await cluster.trafficOf(instance).loseResponse(ended);
+        if (isLost) log(`${name}: a write of ${instance} has committed, and its response was lost`);
+      },
+      verifyAtEnd: async () => (isLost ? null : `${instance} made no write that changed the store`),
+    };
+  },
+});

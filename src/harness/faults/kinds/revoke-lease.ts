@@ -1,0 +1,33 @@
+/** The fault `revoke-lease`: ends an instance's session behind its back, as an operator or a restore can. */
+import { messageOf } from "../../../client/errors.ts";
+import { plural } from "../../model/format.ts";
+import { waitFor } from "../apps/instances.ts";
+import { instanceFault } from "../apps/on-app.ts";
+import type { FaultKind } from "../fault.ts";
+import { Operator } from "../members/operator.ts";
+
+export const REVOKE_LEASE: FaultKind = instanceFault({
+  name: "revoke-lease",
+  description:
+    "Revokes the leases that an application's instance has granted or renewed. It notices at its next keepalive.",
+  async inject(instance, { cluster, metric, interrupted }, store) {
+    const operator = new Operator(store);
+    const revokeAll = async (): Promise<number | null> => {
+      const { lease } = await operator.atLeader();
+      let revoked = 0;
+      for (const id of [...cluster.trafficOf(instance).leases]) {
+        const { ttl, grantedTtl } = await lease.timeToLive({ id });
+        if (ttl < 0) continue;
+        cluster.announceRevocation(instance, grantedTtl * 1000);
+        await lease.revoke(id).then(
+          () => revoked++,
+          (error: unknown) => (messageOf(error).endsWith("requested lease not found") ? null : Promise.reject(error)),
+        );
+      }
+      return revoked === 0 ? null : revoked;
+    };
+    const value = await waitFor(revokeAll, `${instance} has no lease`, interrupted);
+    metric({ name: "leases revoked", value, unit: "count" });
+    return { description: `had ${plural(value, "lease")} revoked` };
+  },
+});

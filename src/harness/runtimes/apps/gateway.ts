@@ -1,0 +1,126 @@
+/**
+ * The near end of an instance's links. It ends TLS and reads along, so that faults know the instance's leases, watches
+ * and writes whatever its transport. Behind it are the link's proxy, the member's client proxy, and the member.
+ */
+import { once } from "node:events";
+import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
+import { type SecureContext, TLSSocket } from "node:tls";
+import type { InstanceTraffic } from "../../cluster/applications.ts";
+import { Tap } from "./tap.ts";
+
+const HOST = "127.0.0.1";
+const CONNECTIONS_MAX = 4096;
+const LEASES_MAX = 1000;
+/** The first byte of a TLS connection. */
+const TLS_HANDSHAKE = 0x16;
+
+/** Owns listeners on 127.0.0.1, and the connections that they accept. */
+export class Listeners {
+  readonly #servers: Server[] = [];
+  readonly #sockets = new Set<Socket>();
+
+  /** Resolves with the port. */
+  async add(accept: (socket: Socket) => void): Promise<number> {
+    const server = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => {
+      this.#sockets.add(socket);
+      socket.on("error", () => undefined).once("close", () => this.#sockets.delete(socket));
+      accept(socket);
+    });
+    server.maxConnections = CONNECTIONS_MAX;
+    this.#servers.push(server);
+    await once(server.listen(0, HOST), "listening");
+    return (server.address() as AddressInfo).port;
+  }
+
+  close(): void {
+    for (const server of this.#servers) server.close();
+    for (const socket of this.#sockets) socket.destroy();
+  }
+}
+
+/** Passes bytes both ways between `client`, which is `raw` or TLS on top of it, and a new connection to `target`. */
+export function relay(raw: Socket, client: Socket, target: { host: string; port: number }, tap?: Tap): void {
+  const server = connect({ ...target, allowHalfOpen: true, noDelay: true });
+  // These listeners come before those of `pipe`, so a reset by the tap's listener keeps a response from the client.
+  client.on("data", (bytes: Buffer) => tap?.read("request", bytes));
+  server.on("data", (bytes: Buffer) => tap?.read("response", bytes));
+  client.pipe(server).pipe(client);
+  client.on("error", () => raw.destroy());
+  server.on("error", () => reset(raw));
+  raw.once("close", () => (client.readableEnded ? server.destroySoon() : server.destroy()));
+}
+
+function reset(socket: Socket): void {
+  // A socket that is sending its FIN cannot be reset.
+  if (socket.writableEnded) socket.destroy();
+  else if (!socket.destroyed) socket.resetAndDestroy();
+}
+
+export class Gateway implements InstanceTraffic {
+  opened = 0;
+  readonly leases: Set<bigint> = new Set();
+  readonly #tls: SecureContext | null;
+  readonly #taps = new Map<Socket, Tap>();
+  /** The faults that wait for a response to lose. */
+  readonly #waiting = new Set<(isLost: boolean) => void>();
+
+  constructor(tls: SecureContext | null) {
+    this.#tls = tls;
+  }
+
+  get open(): number {
+    return this.#taps.size;
+  }
+
+  get watches(): number {
+    return [...this.#taps.values()].reduce((sum, { watches }) => sum + watches, 0);
+  }
+
+  /** Serves one of the instance's connections through the proxy at `port`. */
+  serve(raw: Socket, port: number): void {
+    const tap = new Tap({ leased: (id) => this.#leased(id), wrote: () => this.#wrote(raw) });
+    this.opened++;
+    this.#taps.set(raw, tap);
+    raw.once("close", () => this.#taps.delete(raw));
+    const secureContext = this.#tls;
+    if (secureContext === null) {
+      relay(raw, raw, { host: HOST, port }, tap);
+      return;
+    }
+    // The advertised URLs are http, and a client that has discovered them may or may not keep to TLS.
+    raw.once("readable", () => {
+      const first = raw.read() as Buffer | null;
+      if (first === null) return void raw.destroy();
+      raw.unshift(first);
+      const options = { isServer: true, secureContext, ALPNProtocols: ["h2", "http/1.1"] };
+      relay(raw, first[0] === TLS_HANDSHAKE ? new TLSSocket(raw, options) : raw, { host: HOST, port }, tap);
+    });
+  }
+
+  reset(): void {
+    for (const socket of this.#taps.keys()) reset(socket);
+  }
+
+  loseResponse(signal: AbortSignal): Promise<boolean> {
+    return new Promise((resolve) => {
+      if (signal.aborted) return resolve(false);
+      this.#waiting.add(resolve);
+      signal.addEventListener("abort", () => this.#waiting.delete(resolve) && resolve(false), { once: true });
+    });
+  }
+
+  /** Keeps the leases that were used last. */
+  #leased(id: bigint): void {
+    this.leases.delete(id);
+    this.leases.add(id);
+    if (this.leases.size > LEASES_MAX) this.leases.delete(this.leases.values().next().value as bigint);
+  }
+
+  #wrote(socket: Socket): void {
+    const [first] = this.#waiting;
+    if (first === undefined || socket.destroyed) return;
+    this.#waiting.delete(first);
+    reset(socket);
+    first(true);
+  }
+}
